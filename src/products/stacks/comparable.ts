@@ -47,7 +47,7 @@ export function toComparableService(
   return { spec, fingerprint: digest(spec).slice(0, 12), digest: imageDigest }
 }
 
-/** Returns the mark of the driver and its options for each named volume that these services mount. */
+/** Maps each named volume that the services mount to a mark, which stands for its driver and options. */
 export function markVolumes(specs: readonly ServiceSpec[], mark: (value: unknown) => string): Texts {
   const mounts = specs.flatMap(spec => normalizeSpec(spec).TaskTemplate.ContainerSpec.Mounts ?? [])
   return Object.fromEntries(
@@ -68,7 +68,7 @@ export function withDigest({ spec, digest: imageDigest }: ComparableService): Se
   return imageDigest === '' ? spec : changeContainer(spec, { Image: `${Image}@${imageDigest}` })
 }
 
-/** Returns the spec with another number of replicas. It stays as it is without a number, or in another mode. */
+/** Returns the spec with another number of replicas. Without a number, or if it is not replicated, the spec stays the same. */
 export function changeReplicas(spec: ServiceSpec, Replicas: number | undefined): ServiceSpec {
   return Replicas === undefined || !spec.Mode.Replicated
     ? spec

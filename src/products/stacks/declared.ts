@@ -44,9 +44,9 @@ export interface DeclaredStack {
   readonly secrets: readonly ManagedObject[]
   /** Each name ends with a digest of the content. */
   readonly configs: readonly ManagedObject[]
-  /** The networks, secrets and configs that the swarm must have already, since no stack up to this one creates them: `network NAME`. */
+  /** The networks, secrets and configs that must exist already, as `network NAME`. Neither this stack nor an earlier one creates them. */
   readonly external: readonly string[]
-  /** A secret that no service uses. It shows that the playbook has deployed the stack, and with which logins. A part has none. */
+  /** An unused secret, which records that the playbook has deployed the stack, and with which logins. Undefined for part of a stack. */
   readonly receipt: ManagedObject | undefined
 }
 
@@ -69,11 +69,11 @@ export function formatPlaceholder(variable: string): string {
 
 export const splitAtPlaceholders = (text: string): readonly string[] => text.split(/‹secret:\w+›/)
 
-const readings = new WeakMap<StackSpec, ReturnType<typeof readStack>>()
+const readingsBySpec = new WeakMap<StackSpec, ReturnType<typeof readStack>>()
 
-/** Reads the files as the manager's client does. While that is unknown: as the engine's own client, or else as the latest. */
+/** Reads the files as the manager's Docker client does. If its version is unknown, tries that of the engine, then the latest. */
 export function readComposeFiles({ docker }: Topology, spec: StackSpec): ReturnType<typeof readStack> {
-  const readAs = (client: string) =>
+  const readAsClient = (client: string) =>
     readStack({
       name: spec.name,
       files: spec.files,
@@ -82,17 +82,17 @@ export function readComposeFiles({ docker }: Topology, spec: StackSpec): ReturnT
         ...mapValues(spec.secretVariables, (_, key) => formatPlaceholder(key)),
       },
       readFile(path) {
-        const named = getOwn(spec.namedFiles, path)
-        return named && ('text' in named ? named.text : refuse(`env_file: ${named.unusable}`))
+        const file = getOwn(spec.namedFiles, path)
+        return file && ('text' in file ? file.text : refuse(`env_file: ${file.unusable}`))
       },
       directory: getComposeFolder(spec.name),
       client,
     })
-  return getOrCompute(readings, spec, () => {
-    const reading = readAs(spec.client ?? assumeClient(docker))
+  return getOrCompute(readingsBySpec, spec, () => {
+    const reading = readAsClient(spec.client ?? assumeClient(docker))
     if ('stack' in reading || spec.client !== undefined || !mayHaveLaterClient(docker)) return reading
-    const later = readAs(LATEST_CLIENT)
-    return 'stack' in later ? later : reading
+    const latestReading = readAsClient(LATEST_CLIENT)
+    return 'stack' in latestReading ? latestReading : reading
   })
 }
 
@@ -101,11 +101,11 @@ export function findNamedFile({ namedFiles }: StackSpec, path: string | undefine
   return named && 'text' in named ? named : undefined
 }
 
-const declared = new WeakMap<StackSpec, DeclaredStack>()
+const stacksBySpec = new WeakMap<StackSpec, DeclaredStack>()
 
 /** @throws if Docker would refuse the Compose files, which the rules report first */
 export function readDeclaredStack(topology: Topology, spec: StackSpec): DeclaredStack {
-  return getOrCompute(declared, spec, () => {
+  return getOrCompute(stacksBySpec, spec, () => {
     const reading = readComposeFiles(topology, spec)
     if (!('stack' in reading)) throw new Error(`the Compose files of stack ${spec.name} are not valid`)
     const { stack, ...selection } = selectServices(spec, reading.stack)
@@ -135,75 +135,85 @@ export function readDeclaredStack(topology: Topology, spec: StackSpec): Declared
         return content ? toManagedObject(secret, content) : []
       }),
       configs: [...configs.values()],
-      external: listExternal(topology, spec, stack),
-      receipt: spec.selected
-        ? undefined
-        : {
-            key: '',
-            name: `${spec.name}_runbook`,
-            labels: {},
-            content: { join: ['logins\n', listLogins(spec)] },
-          },
+      external: listExternalObjects(topology, spec, stack),
+      receipt: spec.selected ? undefined : buildReceipt(spec),
     }
   })
 }
 
-/** Reduces a stack and its variables to what the selected services need. */
-function selectServices({ selected, variables, secretVariables }: StackSpec, whole: Stack) {
-  if (selected === undefined) return { stack: whole, omitted: {}, variables, secretVariables }
-  const services = whole.services.filter(({ name }) => selected.includes(name))
-  const containers = services.map(({ spec }) => spec.TaskTemplate.ContainerSpec)
-  const isUsed = (getNames: (container: (typeof containers)[number]) => readonly string[]) => {
-    const names = containers.flatMap(getNames)
-    return ({ name }: StackObject): boolean => names.includes(name)
-  }
-  const stack = {
-    ...whole,
-    services,
-    secrets: whole.secrets.filter(isUsed(({ Secrets = [] }) => Secrets.map(one => one.SecretName))),
-    configs: whole.configs.filter(isUsed(({ Configs = [] }) => Configs.map(one => one.ConfigName))),
-  }
-  const environment = containers.flatMap(({ Env = [] }) => Env).join('\n')
-  const isNamed = (name: string, by: Stack['services']): boolean =>
-    by.some(one => one.variables.includes(name))
-  const pick = <Item>(items: { readonly [name: string]: Item }, isPicked: (name: string) => boolean) =>
-    Object.fromEntries(Object.entries(items).filter(([name]) => isPicked(name)))
+function buildReceipt(spec: StackSpec): ManagedObject {
   return {
-    stack,
-    omitted: {
-      services: whole.services.flatMap(one => (services.includes(one) ? [] : one.name)),
-      secrets: whole.secrets.flatMap(one => (stack.secrets.includes(one) ? [] : one.key)),
-      configs: whole.configs.flatMap(one => (stack.configs.includes(one) ? [] : one.key)),
-    },
-    variables: pick(variables, name => isNamed(name, services) || !isNamed(name, whole.services)),
-    secretVariables: pick(secretVariables, name => environment.includes(formatPlaceholder(name))),
+    key: '',
+    name: `${spec.name}_runbook`,
+    labels: {},
+    content: { join: ['logins\n', listLogins(spec)] },
   }
 }
 
-function listExternal(topology: Topology, spec: StackSpec, stack: Stack): readonly string[] {
+/** Lists the names of the secrets and configs, and the entries of the environments, that these services use. */
+function listUsedObjects(services: Stack['services']) {
+  const containers = services.map(({ spec }) => spec.TaskTemplate.ContainerSpec)
+  return {
+    secrets: containers.flatMap(({ Secrets = [] }) => Secrets.map(secret => secret.SecretName)),
+    configs: containers.flatMap(({ Configs = [] }) => Configs.map(config => config.ConfigName)),
+    environment: containers.flatMap(({ Env = [] }) => Env),
+  }
+}
+
+function filterByName<Item>(items: { readonly [name: string]: Item }, isKept: (name: string) => boolean) {
+  return Object.fromEntries(Object.entries(items).filter(([name]) => isKept(name)))
+}
+
+/** Reduces a stack and its variables to what the selected services need. */
+function selectServices({ selected, variables, secretVariables }: StackSpec, wholeStack: Stack) {
+  if (selected === undefined) return { stack: wholeStack, omitted: {}, variables, secretVariables }
+  const services = wholeStack.services.filter(({ name }) => selected.includes(name))
+  const used = listUsedObjects(services)
+  const secrets = wholeStack.secrets.filter(({ name }) => used.secrets.includes(name))
+  const configs = wholeStack.configs.filter(({ name }) => used.configs.includes(name))
+  const isUsedBy = (users: Stack['services'], variable: string): boolean =>
+    users.some(service => service.variables.includes(variable))
+  return {
+    stack: { ...wholeStack, services, secrets, configs },
+    omitted: {
+      services: wholeStack.services.flatMap(service => (services.includes(service) ? [] : service.name)),
+      secrets: wholeStack.secrets.flatMap(secret => (secrets.includes(secret) ? [] : secret.key)),
+      configs: wholeStack.configs.flatMap(config => (configs.includes(config) ? [] : config.key)),
+    },
+    // A variable that no service uses may be needed by another section, such as `networks`.
+    variables: filterByName(
+      variables,
+      name => isUsedBy(services, name) || !isUsedBy(wholeStack.services, name),
+    ),
+    secretVariables: filterByName(secretVariables, name =>
+      used.environment.some(entry => entry.includes(formatPlaceholder(name))),
+    ),
+  }
+}
+
+const BUILT_IN_NETWORKS = ['host', 'bridge', 'none']
+
+function listNetworksOfEarlierStacks(topology: Topology, spec: StackSpec): readonly string[] {
   const { stacks = [] } = topology
-  const earlier = stacks
-    .slice(
-      0,
-      stacks.findIndex(({ name }) => name === spec.name),
-    )
-    .flatMap(other => {
-      const reading = readComposeFiles(topology, other)
-      return 'stack' in reading ? reading.stack.networks.filter(({ external }) => !external) : []
-    })
-  const provided = ['host', 'bridge', 'none', ...earlier.map(({ name }) => name)]
-  const containers = stack.services.map(service => service.spec.TaskTemplate.ContainerSpec)
-  const [secrets, configs] = [
-    containers.flatMap(({ Secrets = [] }) => Secrets.map(one => one.SecretName)),
-    containers.flatMap(({ Configs = [] }) => Configs.map(one => one.ConfigName)),
-  ]
-  const list = (kind: string, objects: readonly StackObject[], isNeeded: (one: StackObject) => boolean) =>
-    objects.filter(one => one.external && isNeeded(one)).map(({ name }) => `${kind} ${name}`)
-  return [
-    ...list('network', stack.networks, ({ name }) => !provided.includes(name)),
-    ...list('secret', stack.secrets, ({ key, name }) => secrets.includes(name) && !getOwn(spec.secrets, key)),
-    ...list('config', stack.configs, ({ name }) => configs.includes(name)),
-  ]
+  const position = stacks.findIndex(({ name }) => name === spec.name)
+  return stacks.slice(0, position).flatMap(earlierStack => {
+    const reading = readComposeFiles(topology, earlierStack)
+    const networks = 'stack' in reading ? reading.stack.networks : []
+    return networks.filter(({ external }) => !external).map(({ name }) => name)
+  })
+}
+
+function listExternalObjects(topology: Topology, spec: StackSpec, stack: Stack): readonly string[] {
+  const providedNetworks = [...BUILT_IN_NETWORKS, ...listNetworksOfEarlierStacks(topology, spec)]
+  const used = listUsedObjects(stack.services)
+  const networks = stack.networks.filter(({ name }) => !providedNetworks.includes(name))
+  const secrets = stack.secrets.filter(
+    ({ key, name }) => used.secrets.includes(name) && !getOwn(spec.secrets, key),
+  )
+  const configs = stack.configs.filter(({ name }) => used.configs.includes(name))
+  return Object.entries({ network: networks, secret: secrets, config: configs }).flatMap(([kind, objects]) =>
+    objects.filter(({ external }) => external).map(({ name }) => `${kind} ${name}`),
+  )
 }
 
 function toManagedObject({ key, name, labels, templateDriver }: StackObject, content: Value): ManagedObject {
@@ -229,9 +239,9 @@ function listManagedConfigs(spec: StackSpec, { configs }: Stack): ReadonlyMap<st
 }
 
 function renameConfigs(spec: ServiceSpec, configs: ReadonlyMap<string, ManagedObject>): ServiceSpec {
-  const Configs = spec.TaskTemplate.ContainerSpec.Configs?.map(one => ({
-    ...one,
-    ConfigName: configs.get(one.ConfigName)?.name ?? one.ConfigName,
+  const Configs = spec.TaskTemplate.ContainerSpec.Configs?.map(config => ({
+    ...config,
+    ConfigName: configs.get(config.ConfigName)?.name ?? config.ConfigName,
   }))
   return changeContainer(spec, { Configs })
 }

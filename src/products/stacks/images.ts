@@ -70,9 +70,9 @@ export function imagesQuery(
   { services }: DeclaredStack,
   manager: HostName,
 ): TypedQuery<Lookups> | undefined {
-  const all = services.map(({ spec }) => spec.TaskTemplate.ContainerSpec.Image)
-  const canAsk = (image: string): boolean => !lacksSecrets || !Object.hasOwn(logins, getRegistryName(image))
-  const images = [...new Set(all)].filter(image => !image.includes('@') && canAsk(image)).sort()
+  const usedImages = services.map(({ spec }) => spec.TaskTemplate.ContainerSpec.Image)
+  const canLogIn = (image: string): boolean => !lacksSecrets || !Object.hasOwn(logins, getRegistryName(image))
+  const images = [...new Set(usedImages)].filter(image => !image.includes('@') && canLogIn(image)).sort()
   return images.length === 0
     ? undefined
     : factQuery(imagesFact, manager, { images, logins: lacksSecrets ? {} : logins })

@@ -76,7 +76,7 @@ export interface Verdict {
   readonly isJammed: boolean
   /** True if a `start-first` update could jam now: slots hold two places, or the swarm restarts tasks that it is about to replace. */
   readonly mayJam: boolean
-  /** What a deployment does first: wait for the end of the swarm's update, or revert the service to the spec of its older tasks. */
+  /** The first action of a deployment: wait for the end of the swarm's update, or revert the service to the spec of its older tasks. */
   readonly beforeUpdate?: 'wait' | 'revert' | undefined
 }
 
@@ -86,23 +86,23 @@ interface Slot {
   readonly task: Task | undefined
   /** True if another task beside `task` has a place, or waits for one with the present spec. */
   readonly hasSurplus: boolean
-  /** The crashes in a row that came last, the newest first. */
+  /** The latest unbroken series of crashes, the newest first. */
   readonly allCrashes: readonly Task[]
-  /** Those of `allCrashes` whose tasks began after the last deployment. */
+  /** The part of `allCrashes` whose tasks began after the last deployment. */
   readonly crashes: readonly Task[]
 }
 
-/** A swarm watches an updated task for as long. A container without a health check is `running` even if it is about to crash. */
+/** Time for which a swarm watches an updated task. A container without a health check is `running` even if it is about to crash. */
 const WATCH_MS = 5_000
-/** A swarm does not watch a new service at all, and no earlier release has shown that it can run. */
+/** Time for which a new service is watched. A swarm does not watch it at all, and no earlier release has shown that it can run. */
 const NEW_SERVICE_WATCH_MS = 15_000
-/** A new service may crash a few times while it waits for another, since a swarm starts them in no order. */
+/** Number of crashes that make a loop. A new service may crash while it waits for another, since a swarm starts them in no order. */
 const MAX_CRASHES = 3
-/** Two or more crashes are a loop already if they have taken this long, since another would keep a release waiting. */
+/** Total lifetime from which two crashes are a loop already, since waiting for a third would hold up the release. */
 const SLOW_LOOP_MS = 20_000
-/** A task that lives longer has come up, so its successor need not outlive it to count as healthy. */
+/** Longest lifetime of a task that crashed while starting. The successor of such a task must outlive it to count as healthy. */
 const EARLY_CRASH_MS = 60_000
-/** Older crashes are no part of a crash loop. */
+/** Age from which a crash no longer counts towards a crash loop. */
 const CRASH_MEMORY_MS = 900_000
 /** Longest time for which a task that is stopping holds back the report of a failure. */
 const MAX_STOP_WAIT_MS = 20_000
@@ -112,18 +112,22 @@ const MEETS_NO_CONSTRAINTS = /\(scheduling constraints not satisfied on \d+ node
 export const isReady = ({ state }: Pick<Verdict, 'state'>): boolean =>
   state === 'running' || state === 'finished'
 
-export function judgeService(service: Service, all: readonly Task[], circumstances: Circumstances): Verdict {
-  const { Spec: spec, UpdateStatus: { State: update = '', Message: message = '' } = {} } = service
-  const tasks = all
+export function judgeService(
+  service: Service,
+  allTasks: readonly Task[],
+  circumstances: Circumstances,
+): Verdict {
+  const { Spec: spec, UpdateStatus: { State: updateState = '', Message: updateMessage = '' } = {} } = service
+  const tasks = allTasks
     .filter(task => (task.JobIteration?.Index ?? 0) === (service.JobStatus?.JobIteration?.Index ?? 0))
     .toSorted((a, b) => Date.parse(b.CreatedAt) - Date.parse(a.CreatedAt))
-  const isPaused = update.endsWith('paused')
-  const isUpdating = update === 'updating' || update === 'rollback_started'
+  const isPaused = updateState.endsWith('paused')
+  const isUpdating = updateState === 'updating' || updateState === 'rollback_started'
   const slots = groupBySlot(spec, tasks, circumstances).map(slot => judgeSlot(spec, slot, circumstances))
   const listTasks = (state: Slot['state']) => slots.flatMap(slot => (slot.state === state && slot.task) || [])
   const [running, finished, abandoned] = [listTasks('running'), listTasks('finished'), listTasks('abandoned')]
-  const ailing = slots.filter(({ state }) => state === 'starting' || state === 'abandoned')
-  const crashes = ailing.flatMap(slot => slot.crashes)
+  const unhealthySlots = slots.filter(({ state }) => state === 'starting' || state === 'abandoned')
+  const crashes = unhealthySlots.flatMap(slot => slot.crashes)
   const live = tasks.filter(isLive)
   const wanted = spec.Mode.Replicated?.Replicas ?? spec.Mode.ReplicatedJob?.TotalCompletions ?? slots.length
   const isComplete = running.length + finished.length >= wanted && live.length === running.length
@@ -132,71 +136,81 @@ export function judgeService(service: Service, all: readonly Task[], circumstanc
   const isReplaceable = (task: Task): boolean =>
     !hasTemplateOf(spec, task) || ((isUpdating || isPaused) && !hasPlacementOf(spec, task))
   const older = isComplete ? [] : live.filter(task => isUp(task) && isReplaceable(task))
-  const renewed = running.filter(task => !older.includes(task))
-  const unplaced = findUnplacedTask(spec, tasks, circumstances)
-  const hasEnded = crashes.length + abandoned.length > 0
-  const isStalled = older.length > 0 && ailing.length > 0
-  const isMoving = (isUpdating || older.length > 0) && !isPaused && !hasEnded && !unplaced
+  const updatedTasks = running.filter(task => !older.includes(task))
+  const unplacedTask = findUnplacedTask(spec, tasks, circumstances)
+  const hasEndedTask = crashes.length + abandoned.length > 0
+  const isStalled = older.length > 0 && unhealthySlots.length > 0
+  const isMoving = (isUpdating || older.length > 0) && !isPaused && !hasEndedTask && !unplacedTask
   // The swarm updates the slots in random order, and waits for each new task without a limit.
-  const isBlocked =
+  const isBlockedBySurplus =
     slots.some(({ state, hasSurplus }) => state === 'running' && hasSurplus) &&
-    (unplaced !== undefined || (!isMoving && live.every(isUp)))
-  const crashed = slots.filter(slot => slot.crashes.length > 0)
-  const isPausedInVain = crashed.length > 0 && crashed.every(hasOnlyClashed)
-  const isJammed = !isDone && !hasEnded && (isPaused ? isPausedInVain && ailing.length === 0 : isBlocked)
+    (unplacedTask !== undefined || (!isMoving && live.every(isUp)))
+  const crashedSlots = slots.filter(slot => slot.crashes.length > 0)
+  const isPausedByPortClash = crashedSlots.length > 0 && crashedSlots.every(hasOnlyPortClash)
+  const isJammed =
+    !isDone &&
+    !hasEndedTask &&
+    (isPaused ? isPausedByPortClash && unhealthySlots.length === 0 : isBlockedBySurplus)
 
   const choosePreparation = (): Verdict['beforeUpdate'] => {
-    const isReplacing = isMoving && older.length + ailing.length > 0
-    if (isReplacing && update === 'rollback_started') return 'wait'
-    if (isStalled && renewed.length === 0) return 'revert'
+    const isReplacing = isMoving && older.length + unhealthySlots.length > 0
+    if (isReplacing && updateState === 'rollback_started') return 'wait'
+    if (isStalled && updatedTasks.length === 0) return 'revert'
     // A slot with an old and a new task holds two places, and the next update would need a third.
     if (!mayRunOutOfPlaces(spec) || older.length === 0) return undefined
     return isReplacing ? 'wait' : live.length > wanted ? 'revert' : undefined
   }
   const findTrouble = (): Pick<Verdict, 'state' | 'failure'> => {
-    const fail = (state: ServiceState, what: string, task: Task) => ({
+    const reportFailure = (state: ServiceState, problem: string, task: Task) => ({
       state,
-      failure: { reason: `${what}: ${describeEnd(spec, task)}`, task },
+      failure: { reason: `${problem}: ${describeEnd(spec, task)}`, task },
     })
-    const [crash] = [...ailing.flatMap(slot => (hasOnlyClashed(slot) ? [] : slot.crashes)), ...abandoned]
-    const imageless = crashes.find(lacksImage)
-    const loop = ailing.find(slot => isCrashLoop(slot, circumstances))?.allCrashes[0]
+    const [crash] = [
+      ...unhealthySlots.flatMap(slot => (hasOnlyPortClash(slot) ? [] : slot.crashes)),
+      ...abandoned,
+    ]
+    const taskWithoutImage = crashes.find(lacksImage)
+    const lastCrashOfLoop = unhealthySlots.find(slot => isCrashLoop(slot, circumstances))?.allCrashes[0]
     // The swarm may have begun to replace the next task before it paused. Until that has stopped, the damage is not known.
     if (isPaused && tasks.some(task => isStopping(task, circumstances))) return { state: 'starting' }
-    if (isPaused && crash) return fail('failing', 'has failed, and the swarm has paused its update', crash)
-    if (isPaused && ailing.length === 0)
-      return { state: 'failing', failure: { reason: `is updated in part, and can go on: ${message}` } }
-    if (unplaced) return fail('unplaceable', 'cannot be placed', unplaced)
-    if (imageless) return fail('failing', 'cannot get its image', imageless)
-    if (loop) return fail('crash-looping', 'keeps failing', loop)
-    if (abandoned[0]) return fail('failing', 'has stopped, and the swarm does not restart it', abandoned[0])
+    if (isPaused && crash)
+      return reportFailure('failing', 'has failed, and the swarm has paused its update', crash)
+    if (isPaused && unhealthySlots.length === 0)
+      return { state: 'failing', failure: { reason: `is updated in part, and can go on: ${updateMessage}` } }
+    if (unplacedTask) return reportFailure('unplaceable', 'cannot be placed', unplacedTask)
+    if (taskWithoutImage) return reportFailure('failing', 'cannot get its image', taskWithoutImage)
+    if (lastCrashOfLoop) return reportFailure('crash-looping', 'keeps failing', lastCrashOfLoop)
+    if (abandoned[0])
+      return reportFailure('failing', 'has stopped, and the swarm does not restart it', abandoned[0])
     if (isJammed)
       return { state: 'failing', failure: { reason: 'has surplus tasks, which the swarm does not stop' } }
     return { state: 'starting' }
   }
-  const undone = tasks.find(task => isOfRelease(task, circumstances) && isCrash(spec, task, circumstances))
-  const [erring] = [...live.filter(task => task.Status.Err), ...crashes, ...abandoned]
+  const crashOfUpdate = tasks.find(
+    task => beganSinceDeployment(task, circumstances) && isCrash(spec, task, circumstances),
+  )
+  const [taskWithError] = [...live.filter(task => task.Status.Err), ...crashes, ...abandoned]
   return {
     ...(isDone ? { state: running.length === 0 && wanted > 0 ? 'finished' : 'running' } : findTrouble()),
-    rollback: update.startsWith('rollback')
+    rollback: updateState.startsWith('rollback')
       ? {
-          reason: `is rolled back by the swarm: ${undone ? describeEnd(spec, undone) : message}`,
-          task: undone,
+          reason: `is rolled back by the swarm: ${crashOfUpdate ? describeEnd(spec, crashOfUpdate) : updateMessage}`,
+          task: crashOfUpdate,
         }
       : undefined,
     wanted,
     finished: finished.length,
-    running: renewed,
+    running: updatedTasks,
     older,
     live,
     abandoned: isDone ? [] : abandoned,
-    error: isDone ? undefined : erring && describeEnd(spec, erring),
-    isSteady: isDone && slots.every(slot => hasBeenWatched(service, slot, circumstances)),
-    isTroubled: !isDone && (isPaused || hasEnded || isJammed),
+    error: isDone ? undefined : taskWithError && describeEnd(spec, taskWithError),
+    isSteady: isDone && slots.every(slot => hasPassedMonitorTime(service, slot, circumstances)),
+    isTroubled: !isDone && (isPaused || hasEndedTask || isJammed),
     isStalled,
     isMoving,
     isJammed,
-    mayJam: hasEnded || (mayRunOutOfPlaces(spec) && older.length > 0),
+    mayJam: hasEndedTask || (mayRunOutOfPlaces(spec) && older.length > 0),
     beforeUpdate: choosePreparation(),
   }
 }
@@ -204,11 +218,11 @@ export function judgeService(service: Service, all: readonly Task[], circumstanc
 /** Groups the tasks by slot, without the slots that the service no longer has. */
 function groupBySlot(spec: ServiceSpec, tasks: readonly Task[], { nodes }: Circumstances) {
   const isGlobal = (spec.Mode.Global ?? spec.Mode.GlobalJob) !== undefined
-  const fitting = nodes?.filter(
+  const fittingNodes = nodes?.filter(
     node => meetsConstraints(node, spec.TaskTemplate.Placement?.Constraints) !== false,
   )
   const isWanted = ({ DesiredState, NodeID }: Task): boolean =>
-    DesiredState !== 'remove' && (!isGlobal || fitting?.some(({ id }) => id === NodeID) !== false)
+    DesiredState !== 'remove' && (!isGlobal || fittingNodes?.some(({ id }) => id === NodeID) !== false)
   return [...groupByKey(tasks, task => String(isGlobal ? task.NodeID : (task.Slot ?? 0))).values()].filter(
     slot => slot.some(isLive) || slot.every(isWanted),
   )
@@ -217,24 +231,29 @@ function groupBySlot(spec: ServiceSpec, tasks: readonly Task[], { nodes }: Circu
 /** @param tasks the newest first */
 function judgeSlot(spec: ServiceSpec, tasks: readonly Task[], circumstances: Circumstances): Slot {
   const live = tasks.filter(isLive)
-  const current = (live.length > 0 ? live : tasks.slice(0, 1)).filter(one => hasTemplateOf(spec, one))
-  const task = current.find(isUp) ?? current[0]
-  const hasSurplus = live.some(
-    one => one !== task && (one.Status.State !== 'pending' || current.includes(one)),
+  const currentTasks = (live.length > 0 ? live : tasks.slice(0, 1)).filter(candidate =>
+    hasTemplateOf(spec, candidate),
   )
-  const ended = tasks.filter(one => !isLive(one))
-  const rowEnd = ended.findIndex(one => !hasTemplateOf(spec, one) || !isCrash(spec, one, circumstances))
-  const allCrashes = ended.slice(0, rowEnd < 0 ? undefined : rowEnd)
-  const crashes = allCrashes.filter(one => isOfRelease(one, circumstances))
-  const judge = (): Slot['state'] => {
+  const task = currentTasks.find(isUp) ?? currentTasks[0]
+  const hasSurplus = live.some(
+    candidate =>
+      candidate !== task && (candidate.Status.State !== 'pending' || currentTasks.includes(candidate)),
+  )
+  const ended = tasks.filter(candidate => !isLive(candidate))
+  const firstNonCrashIndex = ended.findIndex(
+    candidate => !hasTemplateOf(spec, candidate) || !isCrash(spec, candidate, circumstances),
+  )
+  const allCrashes = ended.slice(0, firstNonCrashIndex < 0 ? undefined : firstNonCrashIndex)
+  const crashes = allCrashes.filter(candidate => beganSinceDeployment(candidate, circumstances))
+  const judgeState = (): Slot['state'] => {
     if (task === undefined) return crashes.length > 0 ? 'starting' : 'outdated'
     if (task.Status.State === 'complete' && mayFinish(spec)) return 'finished'
     if (!isLive(task)) return isAbandoned(spec, task) ? 'abandoned' : 'starting'
-    return isUp(task) && getUptimeMs(task, circumstances) >= getLongestEarlyLifeMs(allCrashes)
+    return isUp(task) && getUptimeMs(task, circumstances) >= getRequiredUptimeMs(allCrashes)
       ? 'running'
       : 'starting'
   }
-  return { state: judge(), task, hasSurplus, allCrashes, crashes }
+  return { state: judgeState(), task, hasSurplus, allCrashes, crashes }
 }
 
 const ENDED_STATES = ['complete', 'failed', 'rejected', 'shutdown', 'orphaned']
@@ -282,7 +301,7 @@ export function mayFinish(spec: ServiceSpec): boolean {
   return isJob(spec) || (readRestartPolicy(spec).condition !== 'any' && !isServer)
 }
 
-const isOfRelease = ({ CreatedAt }: Task, { deployedMs }: Circumstances): boolean =>
+const beganSinceDeployment = ({ CreatedAt }: Task, { deployedMs }: Circumstances): boolean =>
   Date.parse(CreatedAt) >= deployedMs
 
 function isCrash(spec: ServiceSpec, task: Task, { nowMs }: Circumstances): boolean {
@@ -293,32 +312,32 @@ function isCrash(spec: ServiceSpec, task: Task, { nowMs }: Circumstances): boole
   )
 }
 
-/** The swarm takes a host port for free as soon as it evicts a task, whose container may still run. The next try then succeeds. */
-const hasOnlyClashed = ({ crashes }: Slot): boolean =>
+/** True if the only crash was a clash of host ports. The swarm reuses an evicted task's port while its container may still run. */
+const hasOnlyPortClash = ({ crashes }: Slot): boolean =>
   crashes.length === 1 && /port is already allocated/.test(crashes[0]?.Status.Err ?? '')
 
 const getUptimeMs = ({ UpdatedAt }: Task, { nowMs }: Circumstances): number => nowMs - Date.parse(UpdatedAt)
 
-const listEarlyLivesMs = (crashes: readonly Task[]): readonly number[] =>
+const listEarlyCrashLifetimesMs = (crashes: readonly Task[]): readonly number[] =>
   crashes
     .map(({ CreatedAt, UpdatedAt }) => Date.parse(UpdatedAt) - Date.parse(CreatedAt))
     .filter(lifeMs => lifeMs <= EARLY_CRASH_MS)
 
-/** A task that has run for less may be between two crashes. */
-const getLongestEarlyLifeMs = (crashes: readonly Task[]): number =>
-  Math.max(-Infinity, ...listEarlyLivesMs(crashes))
+/** Returns the uptime that a task needs after these crashes. A task that has run for less may be about to crash too. */
+const getRequiredUptimeMs = (crashes: readonly Task[]): number =>
+  Math.max(-Infinity, ...listEarlyCrashLifetimesMs(crashes))
 
-/** A slow loop that a deployment of the same spec has not ended counts again from its first crash since. */
+/** True after several crashes since the deployment, or after slow crashes of which the last came since the deployment. */
 function isCrashLoop({ allCrashes, crashes }: Slot, { deployedMs }: Circumstances): boolean {
-  const livesMs = listEarlyLivesMs(allCrashes)
-  const isSlowLoop = livesMs.length > 1 && livesMs.reduce((sum, ms) => sum + ms) > SLOW_LOOP_MS
+  const lifetimesMs = listEarlyCrashLifetimesMs(allCrashes)
+  const isSlowLoop = lifetimesMs.length > 1 && lifetimesMs.reduce((sum, ms) => sum + ms) > SLOW_LOOP_MS
   return (
     crashes.length >= MAX_CRASHES || (isSlowLoop && Date.parse(allCrashes[0]?.UpdatedAt ?? '') >= deployedMs)
   )
 }
 
 /** True if a slot's task has run for the service's `monitor` time, after it has outlived the crashes before it. */
-function hasBeenWatched(
+function hasPassedMonitorTime(
   { Spec, CreatedAt = '' }: Service,
   slot: Slot,
   circumstances: Circumstances,
@@ -326,11 +345,11 @@ function hasBeenWatched(
   if (slot.state !== 'running' || slot.task === undefined) return true
   const defaultMs = Date.parse(CreatedAt) >= circumstances.deployedMs ? NEW_SERVICE_WATCH_MS : WATCH_MS
   const monitorMs = Math.min((Spec.UpdateConfig?.Monitor ?? 0) / 1e6 || defaultMs, EARLY_CRASH_MS)
-  const neededMs = Math.max(monitorMs, WATCH_MS + Math.max(0, getLongestEarlyLifeMs(slot.allCrashes)))
+  const neededMs = Math.max(monitorMs, WATCH_MS + Math.max(0, getRequiredUptimeMs(slot.allCrashes)))
   return getUptimeMs(slot.task, circumstances) >= neededMs
 }
 
-/** The engine stops a container whose health check fails. If that container then exits with 0, its task has no error. */
+/** Describes why a task has ended. A container that is stopped for its health check may exit with 0, and leave no error. */
 function describeEnd(spec: ServiceSpec, { Status: { State, Err } }: Task): string {
   if (State !== 'complete') return Err ?? 'its task was shut down'
   return `its task ended with exit code 0${hasHealthCheck(spec) ? ', as it may when its health check fails' : ''}`
@@ -346,11 +365,11 @@ function hasPlacementOf({ TaskTemplate }: ServiceSpec, { Spec }: Task): boolean 
   return canonicalJson({ ...TaskTemplate.Placement }) === canonicalJson({ ...Spec.Placement })
 }
 
-function getStopMs({ TaskTemplate }: ServiceSpec): number {
+function getStopGraceMs({ TaskTemplate }: ServiceSpec): number {
   return Number(TaskTemplate.ContainerSpec['StopGracePeriod'] ?? DEFAULT_STOP_NANOSECONDS) / 1e6
 }
 
-/** A task may have a long grace period, and on a node that is down it stays `running`, so there is a limit. */
+/** True while a task shuts down. The time is limited: grace periods may be long, and a task on a dead node stays `running`. */
 function isStopping(task: Task, { nowMs }: Circumstances): boolean {
   const isOverdue = nowMs - Date.parse(task.UpdatedAt) > MAX_STOP_WAIT_MS
   return task.DesiredState === 'shutdown' && task.Status.State === 'running' && !isOverdue
@@ -365,13 +384,13 @@ function findUnplacedTask(
   tasks: readonly Task[],
   { nowMs, deployedMs }: Circumstances,
 ): Task | undefined {
-  const changes = tasks.map(task => {
+  const changeTimesMs = tasks.map(task => {
     if (isLive(task)) return Date.parse(task.CreatedAt)
-    return Date.parse(task.UpdatedAt) + (task.Status.State === 'running' ? getStopMs(spec) : 0)
+    return Date.parse(task.UpdatedAt) + (task.Status.State === 'running' ? getStopGraceMs(spec) : 0)
   })
   const isOverdue = ({ CreatedAt, Status }: Task): boolean => {
-    const sinceMs = MEETS_NO_CONSTRAINTS.test(Status.Err ?? '') ? [Date.parse(CreatedAt)] : changes
-    return nowMs >= Math.max(deployedMs, ...sinceMs) + WATCH_MS
+    const waitStartsMs = MEETS_NO_CONSTRAINTS.test(Status.Err ?? '') ? [Date.parse(CreatedAt)] : changeTimesMs
+    return nowMs >= Math.max(deployedMs, ...waitStartsMs) + WATCH_MS
   }
   return tasks
     .filter(task => isLive(task) && hasTemplateOf(spec, task) && hasPlacementOf(spec, task))

@@ -11,7 +11,7 @@ import { changeReplicas, type ComparableService, toComparableService } from './c
 import { compareValues } from './compose/service.ts'
 import type { ServiceSpec, Texts } from './compose/spec.ts'
 import { parseApiLines, readNetworkNames } from './liveStack.ts'
-import { type ApiConfig, readRecord } from './releases.ts'
+import { type ApiConfig, unzipConfigData } from './releases.ts'
 import { keptScript } from './scripts.ts'
 
 type Services = { readonly [name: string]: ComparableService }
@@ -39,29 +39,33 @@ export const keptReleaseFact: Fact<KeptRelease> = {
     if (!answers) return answers
     const [services = [], networks = []] = answers
     const lines = exit.stdout.split('\n')
-    const record = parseJson(lines[4] ?? '')
+    // `keptScript` prints four lines of services and networks first.
+    const [recordLine = '', ...objectLines] = lines.slice(4)
+    const record = parseJson(recordLine)
     if (getProperty(record, 'Spec') === undefined)
-      return hasMessage('noConfig', lines[4] ?? '') ? null : undefined
-    const specs = readRecord(record as unknown as ApiConfig)
+      return hasMessage('noConfig', recordLine) ? null : undefined
+    const specs = unzipConfigData(record as unknown as ApiConfig)
       .split('\n')
       .filter(Boolean)
       .map(parseJson) as unknown as ServiceSpec[]
     const networkNames = readNetworkNames(networks, lines)
-    const describe = createDescriber(args as KeptArgs, networkNames)
-    const kept = describe(specs)
-    const live = describe(services.map(one => getProperty(one, 'Spec') as unknown as ServiceSpec))
-    const present = new Set([
+    const toComparable = createComparableConverter(args as KeptArgs, networkNames)
+    const kept = toComparable(specs)
+    const live = toComparable(services.map(service => getProperty(service, 'Spec') as unknown as ServiceSpec))
+    const existingIds = new Set([
       ...Object.keys(networkNames),
-      ...lines.slice(5).flatMap(line => line.split(' ')),
+      ...objectLines.flatMap(line => line.split(' ')),
     ])
-    const gone = specs.flatMap(listNeededObjects).flatMap(({ id, title }) => (present.has(id) ? [] : title))
+    const gone = specs
+      .flatMap(listNeededObjects)
+      .flatMap(({ id, title }) => (existingIds.has(id) ? [] : title))
     const isDeployed = canonicalJson(kept) === canonicalJson(live)
     return { kept, live, isDeployed, gone: [...new Set(gone)].sort() } as unknown as KeptRelease
   },
 }
 
 /** Returns a function that makes services comparable. It numbers their values, since a digest could betray a weak password. */
-function createDescriber({ stack, scaled }: KeptArgs, networkNames: Texts) {
+function createComparableConverter({ stack, scaled }: KeptArgs, networkNames: Texts) {
   const numbers = new Map<string, string>()
   const mark = (value: unknown): string =>
     getOrCompute(numbers, canonicalJson([value]), () => `#${numbers.size}`)
@@ -71,14 +75,8 @@ function createDescriber({ stack, scaled }: KeptArgs, networkNames: Texts) {
         .toSorted((a, b) => compareValues(a.Name, b.Name))
         .map(spec => {
           const name = spec.Name.replace(`${stack}_`, '')
-          return [
-            name,
-            toComparableService(
-              changeReplicas(spec, scaled.includes(name) ? 1 : undefined),
-              mark,
-              networkNames,
-            ),
-          ]
+          const unscaledSpec = changeReplicas(spec, scaled.includes(name) ? 1 : undefined)
+          return [name, toComparableService(unscaledSpec, mark, networkNames)]
         }),
     )
 }

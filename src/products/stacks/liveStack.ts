@@ -30,7 +30,7 @@ export type LiveStack = Json & {
   readonly missing: readonly string[]
   /** Secrets and configs that runbook has created and that are no longer wanted, in the same form. */
   readonly old: readonly string[]
-  /** Those of `old` that no service of the stack uses. */
+  /** The objects in `old` that no service of the stack uses. */
   readonly unused: readonly string[]
   /** The networks that the stack has created. */
   readonly networks?: { readonly [name: string]: NetworkSettings }
@@ -51,7 +51,7 @@ type ServicesArgs = {
   readonly templates: readonly string[]
   /** True if the secrets' contents and the secret variables are left out, so that any value passes. */
   readonly lacksSecrets?: true
-  /** The numbers that stand for the replicas which are left to an autoscaler, by service. */
+  /** The replica counts to assume for services that an autoscaler controls, by service. */
   readonly replicas?: { readonly [name: string]: number }
 }
 
@@ -95,8 +95,10 @@ export const servicesFact: Fact<LiveStack> = {
 
 /** Returns the networks' names by ID. The swarm's own `host` and `bridge` are in no list, but in the third and fourth line. */
 export function readNetworkNames(networks: readonly Json[], lines: readonly string[]): Texts {
-  const all = [...networks, ...lines.slice(2, 4).map(parseJson)]
-  return Object.fromEntries(all.map(one => [getProperty(one, 'Id'), getProperty(one, 'Name')])) as Texts
+  const allNetworks = [...networks, ...lines.slice(2, 4).map(parseJson)]
+  return Object.fromEntries(
+    allNetworks.map(network => [getProperty(network, 'Id'), getProperty(network, 'Name')]),
+  ) as Texts
 }
 
 function describeLiveStack(
@@ -113,13 +115,13 @@ function describeLiveStack(
     return { name, id, wanted: wanted?.name }
   })
   const nameSecret = (name: string): string => {
-    const own = secrets.find(secret => secret.name === name)
-    if (own) return own.wanted ?? `${name} (old content)`
+    const managedSecret = secrets.find(secret => secret.name === name)
+    if (managedSecret) return managedSecret.wanted ?? `${name} (old content)`
     return args.secrets.some(secret => secret.name === name) ? `${name} (unknown content)` : name
   }
   const mark = createMarker(args, listRows('variable'))
   const specs = services.map(one => getProperty(one, 'Spec') as unknown as ServiceSpec)
-  const described = specs.map(spec => {
+  const comparableServices = specs.map(spec => {
     const Secrets = spec.TaskTemplate.ContainerSpec.Secrets?.map(one => ({
       ...one,
       SecretName: nameSecret(one.SecretName),
@@ -140,8 +142,8 @@ function describeLiveStack(
     ...(container.Configs ?? []).map(one => `config ${one.ConfigName}`),
   ])
   return {
-    services: Object.fromEntries(described),
-    extra: described.flatMap(([name]) => (args.services.includes(name) ? [] : name)).sort(),
+    services: Object.fromEntries(comparableServices),
+    extra: comparableServices.flatMap(([name]) => (args.services.includes(name) ? [] : name)).sort(),
     missing: [
       ...args.secrets.flatMap(({ name }) =>
         secrets.some(one => one.wanted === name) ? [] : `secret ${name}`,
@@ -166,12 +168,16 @@ function describeLiveStack(
 function createMarker({ marks, templates, lacksSecrets }: ServicesArgs, variables: readonly string[][]) {
   const insertSecret = (text: string, [name = '', encoded = '']: readonly string[]): string =>
     text.replaceAll(formatPlaceholder(name), () => Buffer.from(encoded, 'base64').toString().slice(0, -1))
-  const known = new Set(marks.split(' '))
-  const filled = new Map<unknown, string>(templates.map(text => [variables.reduce(insertSecret, text), text]))
+  const wantedMarks = new Set(marks.split(' '))
+  const templatesByValue = new Map<unknown, string>(
+    templates.map(text => [variables.reduce(insertSecret, text), text]),
+  )
   return (value: unknown): string => {
-    const template = lacksSecrets ? templates.find(text => fitsTemplate(value, text)) : filled.get(value)
+    const template = lacksSecrets
+      ? templates.find(text => fitsTemplate(value, text))
+      : templatesByValue.get(value)
     const mark = markValue(template ?? value)
-    return known.has(mark) ? mark : 'other'
+    return wantedMarks.has(mark) ? mark : 'other'
   }
 }
 

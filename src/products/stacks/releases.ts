@@ -10,7 +10,7 @@ import { stackScriptOp } from './deployOps.ts'
 import { parseApiLines } from './liveStack.ts'
 import { beginScript, releasesScript, RUN_LABEL } from './scripts.ts'
 
-/** What a release deploys. */
+/** The images and variables that a release deploys. */
 export type ReleaseContent = {
   /** The image of each service that it deploys. */
   readonly images: Texts
@@ -30,7 +30,7 @@ export type Release = ReleaseContent & {
   readonly operator: string
   readonly run: string
   readonly outcome: 'unfinished' | 'done' | 'failed' | 'undone'
-  /** Why it has failed, also if it was undone afterwards. */
+  /** The reason for its failure. It is kept if the release was undone afterwards. */
   readonly reason?: string
   /** The secrets and configs that its services had, as `secret NAME` or `config NAME`. Absent unless it has come up. */
   readonly objects?: readonly string[]
@@ -41,36 +41,40 @@ export interface ApiConfig {
   readonly Spec: { readonly Name: string; readonly Labels?: Texts; readonly Data?: string }
 }
 
-export function readRecord({ Spec }: ApiConfig): string {
+export function unzipConfigData({ Spec }: ApiConfig): string {
   return gunzipSync(Buffer.from(Spec.Data ?? '', 'base64')).toString()
 }
 
 function parseReleases(exit: Exit): readonly Release[] | null | undefined {
   const answers = parseApiLines(exit, 1)
   if (!answers) return answers
-  const configs = new Map((answers.flat() as unknown as ApiConfig[]).map(one => [one.Spec.Name, one]))
+  const configs = new Map(
+    (answers.flat() as unknown as ApiConfig[]).map(config => [config.Spec.Name, config]),
+  )
   const releases = [...configs].flatMap(([name, config]): Release | [] => {
     const number = Number(/_release_(\d+)$/.exec(name)?.[1])
     if (Number.isNaN(number)) return []
-    const [operator = '', content = ''] = readRecord(config).split('\n')
-    const ends = (['undone', 'done', 'failed'] as const).filter(end => configs.has(`${name}_${end}`))
-    const [specs, reason] = ['done', 'failed']
-      .map(end => configs.get(`${name}_${end}`))
-      .map(one => one && readRecord(one))
+    const [operator = '', content = ''] = unzipConfigData(config).split('\n')
+    const findEndRecord = (outcome: Release['outcome']) => configs.get(`${name}_${outcome}`)
+    const [specs, reason] = [findEndRecord('done'), findEndRecord('failed')].map(
+      record => record && unzipConfigData(record),
+    )
     return {
       number,
       at: `${config.CreatedAt.slice(0, 19)}Z`,
       operator,
       run: config.Spec.Labels?.[RUN_LABEL] ?? '',
-      outcome: ends[0] ?? 'unfinished',
+      outcome: (['undone', 'done', 'failed'] as const).find(findEndRecord) ?? 'unfinished',
       ...(parseJson(content) as ReleaseContent),
-      ...(specs === undefined ? reason && { reason: reason.trim() } : { objects: listObjects(specs) }),
+      ...(specs === undefined
+        ? reason && { reason: reason.trim() }
+        : { objects: listSecretsAndConfigs(specs) }),
     }
   })
   return releases.sort((a, b) => b.number - a.number)
 }
 
-function listObjects(specs: string): readonly string[] {
+function listSecretsAndConfigs(specs: string): readonly string[] {
   const matches = [...specs.matchAll(/"(Secret|Config)Name":"([^"]+)"/g)]
   return [...new Set(matches.map(([, kind = '', name = '']) => `${kind.toLowerCase()} ${name}`))].sort()
 }
@@ -111,7 +115,7 @@ export function findPresentRelease(releases: readonly Release[] | null | undefin
   return releases?.find(({ outcome }) => outcome === 'done' || outcome === 'unfinished')
 }
 
-/** Returns the newest release that is done, before the last one that was not undone. */
+/** Returns the release to go back to: the newest done one before the current one. Undone releases are skipped. */
 export function findPreviousRelease(releases: readonly Release[]): Release | undefined {
   return releases
     .filter(({ outcome }) => outcome !== 'undone')

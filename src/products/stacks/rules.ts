@@ -102,7 +102,7 @@ function checkFiles(spec: StackSpec, { configs }: Stack): readonly Finding[] {
   ]
 }
 
-/** A manager's list of more tasks is surely longer than the 4 MiB that a query may answer. */
+/** Limit on a service's replicas. A list of more tasks is surely longer than the 4 MiB that a query may answer. */
 const MAX_TASKS = 5_000
 
 function checkSize(spec: StackSpec, { services }: Stack): readonly Finding[] {
@@ -118,17 +118,17 @@ function checkKeptNames(
   { name: stack, keep = {}, variables }: StackSpec,
   { services }: Stack,
 ): readonly Finding[] {
-  const check = (key: 'variables' | 'replicas', known: readonly string[], what: string) =>
+  const checkNames = (key: 'variables' | 'replicas', knownNames: readonly string[], noun: string) =>
     (keep[key] ?? []).flatMap((name, i) => {
-      const [path, help] = [['stacks', stack, 'keep', key, i], suggestName(name, known, `${what}s`)]
-      return known.includes(name)
+      const [path, help] = [['stacks', stack, 'keep', key, i], suggestName(name, knownNames, `${noun}s`)]
+      return knownNames.includes(name)
         ? []
-        : createFinding('RB1333', path, `the stack has no ${what} '${name}'`, help)
+        : createFinding('RB1333', path, `the stack has no ${noun} '${name}'`, help)
     })
-  const replicated = services.flatMap(({ name, spec }) => (spec.Mode.Replicated ? name : []))
+  const replicatedServices = services.flatMap(({ name, spec }) => (spec.Mode.Replicated ? name : []))
   return [
-    ...check('variables', Object.keys(variables), 'variable'),
-    ...check('replicas', replicated, 'replicated service'),
+    ...checkNames('variables', Object.keys(variables), 'variable'),
+    ...checkNames('replicas', replicatedServices, 'replicated service'),
   ]
 }
 

@@ -23,7 +23,7 @@ import { parseApiLines } from './liveStack.ts'
 import { listUsableNodes } from './nodes.ts'
 import { tasksScript } from './scripts.ts'
 
-/** Members that earlier versions did not save are optional. */
+/** The progress of one service. Members that earlier versions did not save are optional. */
 export type Progress = {
   readonly state?: ServiceState
   readonly ready: boolean
@@ -49,7 +49,7 @@ export type Progress = {
   readonly tasks?: readonly { readonly node: string; readonly placement: Json & Placement }[]
 }
 
-type Release = {
+type ReleaseState = {
   readonly ready: boolean
   /** True if deploying the same specs again may help a service, and stops no healthy task of another. */
   readonly mayRetry: boolean
@@ -57,7 +57,7 @@ type Release = {
   readonly isUnfinished: boolean
 }
 
-type StackTasks = Partial<Release> & {
+type StackTasks = Partial<ReleaseState> & {
   readonly services: { readonly [name: string]: Progress }
   readonly ready: boolean
   /** True if there is a failure, or all tasks have run for a while. */
@@ -108,7 +108,7 @@ export const tasksFact: Fact<StackTasks> = {
   },
 }
 
-/** A plan keeps no volatile answer, so goals ask this fact and the next. */
+/** The readiness of a stack, for goals. They cannot use `tasksFact`, since a plan keeps no volatile answer. */
 export const readyFact: Fact<boolean> = {
   name: 'stack.ready',
   subject: describeSubject,
@@ -122,7 +122,7 @@ export const readyFact: Fact<boolean> = {
   },
 }
 
-export const releaseFact: Fact<Release> = {
+export const releaseFact: Fact<ReleaseState> = {
   name: 'stack.release',
   subject: describeSubject,
   about:
@@ -136,80 +136,107 @@ export const releaseFact: Fact<Release> = {
   },
 }
 
-const GONE: Verdict = {
+const MISSING_SERVICE_VERDICT: Verdict = {
   ...{ state: 'failing', failure: { reason: 'is not there' }, wanted: 1, finished: 0 },
   ...{ running: [], older: [], live: [], abandoned: [], isSteady: false, isTroubled: true },
   ...{ isStalled: false, isMoving: false, isJammed: false, mayJam: false },
 }
 
+type JudgedService = Verdict & { readonly name: string; readonly spec: Service['Spec'] | undefined }
+
 function parseStackTasks(exit: Exit, args: Json | undefined): Required<StackTasks> | null | undefined {
   const answers = parseApiLines(exit, 2)
   if (!answers) return answers
-  const [services, tasks] = answers as unknown as [readonly Service[], readonly Task[]]
-  const [, , times = '', mark, nodes = ''] = exit.stdout.split('\n')
-  const [nowMs = 0, deployedMs = 0] = times.split(' ').map(text => 1000 * (Number.parseFloat(text) || 0))
-  const circumstances = { nowMs, deployedMs, nodes: listUsableNodes(parseJson(nodes)) }
-  const byService = groupByKey(tasks, task => task.ServiceID)
+  const [apiServices, tasks] = answers as unknown as [readonly Service[], readonly Task[]]
+  const [, , timesLine = '', unfinishedLine, nodesLine = ''] = exit.stdout.split('\n')
+  const [nowMs = 0, deployedMs = 0] = timesLine.split(' ').map(text => 1000 * (Number.parseFloat(text) || 0))
+  const circumstances = { nowMs, deployedMs, nodes: listUsableNodes(parseJson(nodesLine)) }
+  const tasksByService = groupByKey(tasks, task => task.ServiceID)
   const prefix = `${requireStringArg(args, 'stack')}_`
-  const byName = new Map(services.map(one => [one.Spec.Name.replace(prefix, ''), one]))
-  const names = (getProperty(args, 'services') as readonly string[] | undefined) ?? [...byName.keys()].sort()
-  const verdicts = names.map(name => {
-    const service = byName.get(name)
-    const verdict = service ? judgeService(service, byService.get(service.ID) ?? [], circumstances) : GONE
+  const servicesByName = new Map(apiServices.map(service => [service.Spec.Name.replace(prefix, ''), service]))
+  const names =
+    (getProperty(args, 'services') as readonly string[] | undefined) ?? [...servicesByName.keys()].sort()
+  const services = names.map(name => {
+    const service = servicesByName.get(name)
+    const verdict = service
+      ? judgeService(service, tasksByService.get(service.ID) ?? [], circumstances)
+      : MISSING_SERVICE_VERDICT
     return { name, spec: service?.Spec, ...verdict }
   })
-  type Named = (typeof verdicts)[number]
-  // A service may crash until another one is up, so only a task that began after that counts.
-  const mayHaveLacked = (other: Named, { CreatedAt }: Task): boolean =>
-    other.state === 'starting' ||
-    (other.state === 'running' &&
-      other.running.some(({ UpdatedAt }) => Date.parse(UpdatedAt) > Date.parse(CreatedAt)))
-  const getFailure = ({ state, failure }: Named) => {
-    const crash = state === 'crash-looping' && failure?.task
-    return crash && verdicts.some(other => mayHaveLacked(other, crash)) ? undefined : failure
-  }
-  const findFirst = (get: (one: Named) => Failure | undefined) =>
-    verdicts.flatMap(one => {
-      const { reason, task } = get(one) ?? {}
-      return reason ? { task, text: `service ${one.name} ${reason}`.replaceAll('\n', ' ') } : []
-    })[0]
-  const failure = findFirst(one => one.rollback ?? getFailure(one))
-  const hasLogs = failure?.task && ['failed', 'complete'].includes(failure.task.Status.State)
-  const listNames = (isListed: (one: Named) => boolean, suffix = (_: Named) => ''): string =>
-    verdicts.flatMap(one => (one.spec && isListed(one) ? one.spec.Name + suffix(one) : [])).join(' ')
-  const ready = verdicts.every(isReady)
-  // Only a deployment clears the state of a rollback by the swarm, which a wait for the release would take for its failure.
-  const isTroubled = verdicts.some(one => one.isTroubled || (!ready && one.rollback))
   return {
-    services: Object.fromEntries(verdicts.map(one => [one.name, toProgress(one, one.spec)])),
+    ...summarizeServices(services, unfinishedLine === 'unfinished'),
+    ...listServicesForScripts(services, deployedMs),
+  }
+}
+
+function summarizeServices(services: readonly JudgedService[], isMarkedUnfinished: boolean) {
+  const failure = findFirstFailure(services, service => service.rollback ?? findOwnFailure(service, services))
+  const hasLogs = failure?.task && ['failed', 'complete'].includes(failure.task.Status.State)
+  const ready = services.every(isReady)
+  // Only a deployment clears the state of a rollback by the swarm, which a wait for the release would take for its failure.
+  const isTroubled = services.some(service => service.isTroubled || (!ready && service.rollback))
+  return {
+    services: Object.fromEntries(services.map(service => [service.name, toProgress(service)])),
     ready,
-    settled: failure !== undefined || verdicts.every(({ isSteady }) => isSteady),
+    settled: failure !== undefined || services.every(({ isSteady }) => isSteady),
     failure: failure ? `${(hasLogs && failure.task?.ID) || '-'} ${failure.text}` : '',
-    obstacle: findFirst(getFailure)?.text ?? '',
-    mayRetry: isTroubled && !verdicts.some(isHeldUp),
-    isUnfinished: mark === 'unfinished' && !verdicts.some(one => one.rollback),
-    unready: listNames(one => !isReady(one)),
-    reverts: listNames(needsRevert, ({ older }) => `=${older[0]?.ID ?? ''}`),
-    busy: listNames(one => one.beforeUpdate === 'wait'),
-    crowded: listNames(one => one.mayJam),
-    jams: listNames(
-      one => one.isJammed,
+    obstacle: findFirstFailure(services, service => findOwnFailure(service, services))?.text ?? '',
+    mayRetry: isTroubled && !services.some(isStalledByNewTasks),
+    isUnfinished: isMarkedUnfinished && !services.some(({ rollback }) => rollback),
+  }
+}
+
+function findFirstFailure(
+  services: readonly JudgedService[],
+  getFailure: (service: JudgedService) => Failure | undefined,
+) {
+  return services.flatMap(service => {
+    const { reason, task } = getFailure(service) ?? {}
+    return reason ? { task, text: `service ${service.name} ${reason}`.replaceAll('\n', ' ') } : []
+  })[0]
+}
+
+/** Returns a service's failure, unless it is a crash loop that may only have waited for another service to come up. */
+function findOwnFailure({ state, failure }: Verdict, allServices: readonly Verdict[]): Failure | undefined {
+  const crashedTask = state === 'crash-looping' && failure?.task
+  const mayHaveLackedDependency =
+    crashedTask && allServices.some(other => wasStillStarting(other, crashedTask.CreatedAt))
+  return mayHaveLackedDependency ? undefined : failure
+}
+
+function wasStillStarting({ state, running }: Verdict, time: string): boolean {
+  const cameUpLater = ({ UpdatedAt }: Task): boolean => Date.parse(UpdatedAt) > Date.parse(time)
+  return state === 'starting' || (state === 'running' && running.some(cameUpLater))
+}
+
+function listServicesForScripts(services: readonly JudgedService[], deployedMs: number) {
+  const joinNames = (isListed: (verdict: Verdict) => boolean, getSuffix = (_: Verdict) => ''): string =>
+    services
+      .flatMap(service => (service.spec && isListed(service) ? service.spec.Name + getSuffix(service) : []))
+      .join(' ')
+  const beganBeforeDeployment = ({ CreatedAt }: Task): boolean => Date.parse(CreatedAt) < deployedMs
+  return {
+    unready: joinNames(verdict => !isReady(verdict)),
+    reverts: joinNames(needsRevert, ({ older }) => `=${older[0]?.ID ?? ''}`),
+    busy: joinNames(({ beforeUpdate }) => beforeUpdate === 'wait'),
+    crowded: joinNames(({ mayJam }) => mayJam),
+    jams: joinNames(
+      ({ isJammed }) => isJammed,
       ({ state }) => (state === 'unplaceable' ? '=pending' : ''),
     ),
-    revivals: listNames(
-      one => !one.isStalled && one.abandoned.some(task => Date.parse(task.CreatedAt) < deployedMs),
-    ),
+    revivals: joinNames(({ isStalled, abandoned }) => !isStalled && abandoned.some(beganBeforeDeployment)),
   }
 }
 
 const needsRevert = ({ beforeUpdate }: Verdict): boolean => beforeUpdate === 'revert'
 
 /** True if the new tasks of a stalled update are at fault, so that the same spec would only stop more of the older ones. */
-const isHeldUp = ({ isStalled, isMoving, isJammed }: Verdict): boolean => isStalled && !isMoving && !isJammed
+const isStalledByNewTasks = ({ isStalled, isMoving, isJammed }: Verdict): boolean =>
+  isStalled && !isMoving && !isJammed
 
-function toProgress(verdict: Verdict, spec: Service['Spec'] | undefined): Progress {
+function toProgress({ spec, ...verdict }: JudgedService): Progress {
   const { state, wanted, running, finished, older, error, live, abandoned, isMoving } = verdict
-  const isFragile = spec !== undefined && !isJob(spec) && !isAlwaysRestarted(spec)
+  const mayNotRestart = spec !== undefined && !isJob(spec) && !isAlwaysRestarted(spec)
   const tasks = live.map(task => ({
     node: task.NodeID ?? '',
     placement: (task.Spec.Placement ?? {}) as Json & Placement,
@@ -218,10 +245,10 @@ function toProgress(verdict: Verdict, spec: Service['Spec'] | undefined): Progre
     ...{ state, ready: isReady(verdict), wanted, running: running.length, finished, older: older.length },
     ...(error !== undefined && { error }),
     ...(abandoned.length > 0 && { isAbandoned: true }),
-    ...(isHeldUp(verdict) && { isStalled: true }),
+    ...(isStalledByNewTasks(verdict) && { isStalled: true }),
     ...(isMoving && { isMoving }),
     ...(needsRevert(verdict) && { needsRevert: true }),
-    ...(isFragile && { fragileOn: [...running, ...older].map(task => task.NodeID ?? '') }),
+    ...(mayNotRestart && { fragileOn: [...running, ...older].map(task => task.NodeID ?? '') }),
     ...(tasks.length > 0 && { tasks }),
   }
 }
@@ -230,7 +257,7 @@ export function buildReadyCheck(query: TypedQuery<StackTasks>): Check {
   return { ...query, fact: readyFact.name, is: true }
 }
 
-export function buildReleaseCheck(query: TypedQuery<StackTasks>, is: Partial<Release>): Check {
+export function buildReleaseCheck(query: TypedQuery<StackTasks>, is: Partial<ReleaseState>): Check {
   return { ...query, fact: releaseFact.name, is }
 }
 
@@ -247,7 +274,7 @@ export function describeProgress(progress: Progress): string {
   return `${counts.join(', ')}${note === undefined ? '' : ` (${label}${note})`}`
 }
 
-/** @param services those that count; by default all that the stack has */
+/** @param services the services to judge; by default all that the stack has */
 export function tasksQuery(
   stack: string,
   manager: HostName,

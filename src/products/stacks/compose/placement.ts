@@ -52,7 +52,7 @@ export function listFittingNodes<Node extends PlacementNode>(
   return nodes.filter(node => meetsConstraints(node, spec.TaskTemplate.Placement?.Constraints) !== false)
 }
 
-/** Returns how many of a service's tasks one node takes, if there is a limit. Only one can have a port of the host. */
+/** Returns the limit on a service's tasks per node, if it has one. A port of the host can be bound by only one task. */
 export function getTasksPerNode({ EndpointSpec, TaskTemplate }: ServiceSpec): number | undefined {
   const hasHostPort = EndpointSpec?.Ports?.some(port => port.PublishMode === 'host' && port.PublishedPort)
   return hasHostPort ? 1 : TaskTemplate.Placement?.MaxReplicas
@@ -60,9 +60,10 @@ export function getTasksPerNode({ EndpointSpec, TaskTemplate }: ServiceSpec): nu
 
 /** True if an update starts a new task before it stops an old one, and the old tasks fill every place. */
 export function lacksSparePlace(spec: ServiceSpec, nodes: readonly PlacementNode[]): boolean {
-  const [perNode, replicas] = [getTasksPerNode(spec), spec.Mode.Replicated?.Replicas]
-  if (spec.UpdateConfig?.Order !== 'start-first' || perNode === undefined || replicas === 0) return false
-  return replicas === undefined || replicas >= listFittingNodes(spec, nodes).length * perNode
+  const [tasksPerNode, replicas] = [getTasksPerNode(spec), spec.Mode.Replicated?.Replicas]
+  if (spec.UpdateConfig?.Order !== 'start-first' || tasksPerNode === undefined || replicas === 0) return false
+  const isGlobal = replicas === undefined
+  return isGlobal || replicas >= listFittingNodes(spec, nodes).length * tasksPerNode
 }
 
 /** Reads the attribute that a constraint names. Null for a key that a swarm does not know, which no node meets. */

@@ -49,7 +49,7 @@ export interface StackService extends Place {
   /** The name in the file, without the stack's. */
   readonly name: string
   readonly spec: ServiceSpec
-  /** The variables that its keys name. */
+  /** The variables that the service's definition uses. */
   readonly variables: readonly string[]
   /** The file and the offsets of the value that names the image. */
   readonly imageAt: { readonly file: string; readonly start: number; readonly end: number }
@@ -58,7 +58,7 @@ export interface StackService extends Place {
 export interface Stack {
   /** The files' `version`, which every further file must repeat. */
   readonly version?: string
-  /** The version of Docker's client that reads the files so, as a number. */
+  /** The version of Docker's client as which the files were read; see `toClientNumber`. */
   readonly client: number
   readonly services: readonly StackService[]
   readonly volumes: readonly StackObject[]
