@@ -2,7 +2,7 @@ import { machineQuery } from '../os/facts.ts'
 import { type Facts, lookUpAnswer } from '../plan/fact.ts'
 import { countQuorum, isMajorityLost, type Margin } from '../plan/quorum.ts'
 import type { Quorum } from '../plan/step.ts'
-import { dataQuery } from '../products/ownServices/data.ts'
+import { serviceDataQuery } from '../products/ownServices/data.ts'
 import { listOwnServices, type OwnService } from '../products/ownServices/declared.ts'
 import { buildHealthyCheck, healthQuery, listReplyQueries } from '../products/ownServices/facts.ts'
 import type { Diagnosis } from './diagnosis.ts'
@@ -50,7 +50,7 @@ export function listLeaders(service: OwnService, facts: Facts): readonly string[
 /** Says why a service lacks its data, to follow its name. A silent host counts as one that has it. */
 export function findMissingData(service: OwnService, facts: Facts): string | undefined {
   const { members, needed } = service
-  const answers = members.map(member => lookUpAnswer(dataQuery(service, member), facts))
+  const answers = members.map(member => lookUpAnswer(serviceDataQuery(service, member), facts))
   if (answers.some(data => data?.restore?.done === false)) return 'is half restored'
   if (diagnoseOwnService(service, facts).up >= needed) return undefined
   const bare = members.filter(

@@ -3,7 +3,7 @@ import { buildServiceQuorum } from '../../diagnosis/ownServices.ts'
 import { ownServicesModel } from '../../models/ownServices.ts'
 import { serviceDataModel } from '../../models/serviceData.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { dataFact, dataQuery, listBackedUpServices } from '../../products/ownServices/data.ts'
+import { dataFact, serviceDataQuery, listBackedUpServices } from '../../products/ownServices/data.ts'
 import { listOwnServices } from '../../products/ownServices/declared.ts'
 import {
   buildHealthyCheck,
@@ -36,7 +36,7 @@ export const ownServices: Product = {
   listPlanningQueries: topology => [
     ...listOwnServices(topology).flatMap(service => listReplyQueries(service, 'leader')),
     ...listBackedUpServices(topology).flatMap(service =>
-      service.members.flatMap(member => [healthQuery(service, member), dataQuery(service, member)]),
+      service.members.flatMap(member => [healthQuery(service, member), serviceDataQuery(service, member)]),
     ),
   ],
   plays: { converge: awaitServiceMembers },

@@ -14,7 +14,7 @@ import { ARCHIVE_TIMEOUT_SECONDS } from '../../products/backupSets/limits.ts'
 import type { StoredDataPart } from '../../products/backupSets/set.ts'
 import {
   buildDataCommand,
-  dataQuery,
+  serviceDataQuery,
   getDataFolder,
   listBackedUpServices,
   nameServiceData,
@@ -81,7 +81,9 @@ function buildSteps(service: OwnService, part: StoredDataPart, facts: Facts, sou
   const lead = (members.find(({ host }) => leaders.includes(host)) ?? members[0]) as ServiceMember
   const isStopped = getDataFolder(lead) !== undefined
   // The same set may be restored again, so the restores before this one are part of its id.
-  const earlier = members.map(member => lookUpAnswer(dataQuery(service, member), facts)?.restore?.id ?? '')
+  const earlier = members.map(
+    member => lookUpAnswer(serviceDataQuery(service, member), facts)?.restore?.id ?? '',
+  )
   const id = digest([source.set.set, earlier]).slice(0, 12)
   const file = `${restoreFolderOf(source)}/${part.file}`
   const awaitHealth = { await: members.map(member => buildHealthyCheck(service, member)), withinSeconds }
@@ -95,7 +97,7 @@ function buildSteps(service: OwnService, part: StoredDataPart, facts: Facts, sou
     timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS,
   })
   const reaches = (stage: 'cleared' | 'loaded' | 'done', member: ServiceMember) => ({
-    ...dataQuery(service, member),
+    ...serviceDataQuery(service, member),
     is: { restore: { id, [stage]: true } },
   })
   const buildStep = (
@@ -113,7 +115,7 @@ function buildSteps(service: OwnService, part: StoredDataPart, facts: Facts, sou
   })
   const clear = members.map(member => {
     const [{ host }, folder = ''] = [member, getDataFolder(member)]
-    const isReplacing = isStopped && lookUpAnswer(dataQuery(service, member), facts)?.isFilled === true
+    const isReplacing = isStopped && lookUpAnswer(serviceDataQuery(service, member), facts)?.isFilled === true
     return buildStep(member, {
       kind: 'service.clear',
       title: isStopped

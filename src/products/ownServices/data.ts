@@ -5,7 +5,7 @@ import type { Command, HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { listOwnServices, type OwnService, type ServiceMember } from './declared.ts'
 
-/** Has one file for each service that a restore has touched: its id, and how far it came on this host. */
+/** Folder with one file for each restored service. The file has the restore's id and its stage on this host. */
 export const RESTORES_DIR = '/var/lib/runbook/restores'
 
 export function listBackedUpServices(topology: Topology): readonly OwnService[] {
@@ -25,8 +25,8 @@ export const nameServiceData = ({ name }: OwnService): string => `service ${name
 export const getDataFolder = ({ commands }: ServiceMember): string | undefined =>
   commands['data.copy'] ?? commands['data.folder']
 
-/** Every script gets the service's name, its folder or '', and its units. A pipeline of the user fails with any of its parts. */
-const FUNCTIONS = `name=$1 folder=$2 units=$3; shift 3
+/** Shell functions of all scripts. Arguments: the service's name, its folder or '', its units. `run` fails if any part of a pipeline does. */
+const SHELL_FUNCTIONS = `name=$1 folder=$2 units=$3; shift 3
 fail() { echo "runbook: $*" >&2; exit 3; }
 run() { if command -v bash >/dev/null; then bash -o pipefail -c "$1"; else sh -c "$1"; fi; }
 note() { mkdir -p ${RESTORES_DIR} && echo "$*" >"${RESTORES_DIR}/.$name" && mv "${RESTORES_DIR}/.$name" "${RESTORES_DIR}/$name"; }
@@ -69,7 +69,7 @@ export DUMP="$2"
 if [ -n "$3" ]; then run "$3" <"$2" >/dev/null || fail "'load' of $name has failed"
 else mkdir -p "$folder" && tar --extract --file "$2" --directory "$folder" --same-permissions --xattrs --xattrs-include='*' || exit; fi
 sync; note "$1" loaded && rm -f "$2"`,
-  /** A unit may not count as started until other members run, so this only waits until it is starting. */
+  /** Waits only until the units are starting, since a unit may not count as started before other members run. */
   start: `systemctl reset-failed $units 2>/dev/null; systemctl start --no-block $units || exit
 for _ in $(seq 20); do systemctl is-active $units | grep -qx inactive || break; sleep 0.5; done`,
   /** Arguments: `count`, and the backup's number. A busy service changes between count and dump, so only a loss of half fails. */
@@ -88,20 +88,20 @@ export function buildDataCommand(
   member: ServiceMember,
   ...args: readonly string[]
 ): Command {
-  const common = [service.name, getDataFolder(member) ?? '', service.units.join(' ')]
-  const usesEnv = ['dump', 'load', 'count'].includes(script) && Object.keys(member.env).length > 0
+  const serviceArgs = [service.name, getDataFolder(member) ?? '', service.units.join(' ')]
+  const needsEnv = ['dump', 'load', 'count'].includes(script) && Object.keys(member.env).length > 0
   return {
-    ...scriptCommand(`${FUNCTIONS}\n${SCRIPTS[script]}`, `${DATA_SCRIPT_PREFIX}${script}`, [
-      ...common,
+    ...scriptCommand(`${SHELL_FUNCTIONS}\n${SCRIPTS[script]}`, `${DATA_SCRIPT_PREFIX}${script}`, [
+      ...serviceArgs,
       ...args,
     ]),
-    ...(usesEnv && { env: member.env }),
+    ...(needsEnv && { env: member.env }),
   }
 }
 
-const STAGES = ['begun', 'cleared', 'loaded', 'done']
+const RESTORE_STAGES = ['begun', 'cleared', 'loaded', 'done']
 
-type Data = {
+type ServiceData = {
   readonly isFilled: boolean
   readonly restore?: {
     readonly id: string
@@ -111,12 +111,12 @@ type Data = {
   }
 }
 
-export const dataFact: Fact<Data> = {
+export const dataFact: Fact<ServiceData> = {
   name: 'service.data',
   about:
     "The data of a declared service on a member, args {service, folder, units}: {isFilled, restore: {id, cleared, loaded, done}}. isFilled is true if no folder is declared. restore is the last one's progress here.",
   scope: 'cluster',
-  probe: createScriptProbe(`${FUNCTIONS}\n${SCRIPTS.look}`, `${DATA_SCRIPT_PREFIX}look`, [
+  probe: createScriptProbe(`${SHELL_FUNCTIONS}\n${SCRIPTS.look}`, `${DATA_SCRIPT_PREFIX}look`, [
     'service',
     'folder',
     'units',
@@ -124,18 +124,19 @@ export const dataFact: Fact<Data> = {
   parse({ code, stdout }) {
     const [state, id, stage = ''] = stdout.trim().split(/\s+/)
     if (code !== 0 || (state !== 'filled' && state !== 'empty')) return undefined
-    const reached = STAGES.indexOf(stage)
+    const hasReached = (wanted: string): boolean =>
+      RESTORE_STAGES.indexOf(stage) >= RESTORE_STAGES.indexOf(wanted)
     const restore = id !== undefined && {
       id,
-      cleared: reached >= 1,
-      loaded: reached >= 2,
-      done: reached >= 3,
+      cleared: hasReached('cleared'),
+      loaded: hasReached('loaded'),
+      done: hasReached('done'),
     }
     return { isFilled: state === 'filled', ...(restore && { restore }) }
   },
 }
 
-export function dataQuery({ name, units }: OwnService, member: ServiceMember) {
+export function serviceDataQuery({ name, units }: OwnService, member: ServiceMember) {
   return factQuery(dataFact, member.host, {
     service: name,
     folder: getDataFolder(member) ?? '',

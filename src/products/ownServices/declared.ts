@@ -27,22 +27,22 @@ export interface OwnService extends Omit<OwnServiceSpec, 'hosts' | 'commands' | 
   readonly members: readonly ServiceMember[]
 }
 
-interface Declared {
+interface DeclaredServices {
   readonly services: readonly OwnService[]
   readonly findings: readonly Finding[]
 }
 
-const cache = new WeakMap<readonly OwnServiceSpec[], Declared>()
+const servicesBySpecs = new WeakMap<readonly OwnServiceSpec[], DeclaredServices>()
 
 export function listOwnServices(topology: Topology): readonly OwnService[] {
   return readDeclaredServices(topology).services
 }
 
-/** A service with a wrong expression is left out, and has a finding. */
-export function readDeclaredServices(topology: Topology): Declared {
+/** Evaluates the declared services. A service with a wrong expression is left out, and has a finding. */
+export function readDeclaredServices(topology: Topology): DeclaredServices {
   const { services: specs, vars = {}, hostVars = {} } = topology
   if (!specs) return { services: [], findings: [] }
-  return getOrCompute(cache, specs, () => {
+  return getOrCompute(servicesBySpecs, specs, () => {
     const language = createLanguageWithFacts(getFactCelTypes(topology), vars, ...Object.values(hostVars))
     const findScopes = createScopeFinder(topology, language)
     const findings: Finding[] = []
@@ -51,7 +51,7 @@ export function readDeclaredServices(topology: Topology): Declared {
       if (scopes === undefined) {
         const message = `the members of ${spec.name} depend on what the hosts say, so nothing guards the service`
         findings.push(
-          createFinding('RB1424', [...spec.path.slice(0, -2), 'uses'], message, "choose them by 'hosts'"),
+          createFinding('RB1424', [...getIncludingStepPath(spec), 'uses'], message, "choose them by 'hosts'"),
         )
         return []
       }
@@ -69,18 +69,18 @@ export function readDeclaredServices(topology: Topology): Declared {
   })
 }
 
-/** Creates a function that returns the variables on each member's host, or undefined if only the hosts can tell them. */
+/** Creates a function that returns the variables on each member's host. It returns undefined if they depend on facts. */
 function createScopeFinder(topology: Topology, language: ExpressionLanguage) {
   const hostScopes = new HostScopes(topology, new Map(), host => resolveHostFacts(topology, host, new Map()))
   const scopesByFile = new Map<string, ReadonlyMap<HostName, Scope>>()
-  const undecided: KeyPath[] = []
+  const undecidedPaths: KeyPath[] = []
   try {
     expandLoops(topology.services?.some(isFromStepFile) ? (topology.steps ?? []) : [], {
       language,
       scopeOf: host => hostScopes.of(host),
       pathOf: (_, name) => ['vars', name],
       reportError: () => undefined,
-      reportUndecided: path => undecided.push(path),
+      reportUndecided: path => undecidedPaths.push(path),
       onIncludedFile: (path, scopes) =>
         scopesByFile.set(path.join(), new Map([...scopes, ...(scopesByFile.get(path.join()) ?? [])])),
     })
@@ -91,12 +91,17 @@ function createScopeFinder(topology: Topology, language: ExpressionLanguage) {
   return (spec: OwnServiceSpec): readonly Scope[] | undefined => {
     if (!isFromStepFile(spec)) return spec.hosts.map(host => hostScopes.of(host))
     const scopes = spec.hosts.flatMap(
-      host => scopesByFile.get(spec.path.slice(0, -2).join())?.get(host) ?? [],
+      host => scopesByFile.get(getIncludingStepPath(spec).join())?.get(host) ?? [],
     )
-    const isUndecided = undecided.some(path => path.every((key, i) => key === spec.path[i]))
-    return isUndecided || scopes.some(({ later = [] }) => later.length > 0) ? undefined : scopes
+    const isUndecided = undecidedPaths.some(path => path.every((key, i) => key === spec.path[i]))
+    return isUndecided || scopes.some(({ later: laterValues = [] }) => laterValues.length > 0)
+      ? undefined
+      : scopes
   }
 }
+
+/** Returns the path of the step whose file declares the service, by dropping `services.NAME`. */
+const getIncludingStepPath = ({ path }: OwnServiceSpec) => path.slice(0, -2)
 
 const isFromStepFile = ({ path }: OwnServiceSpec): boolean => path[0] === 'steps'
 
@@ -105,27 +110,28 @@ function evaluateMember(
   scope: Scope,
   language: ExpressionLanguage,
 ): ServiceMember {
-  const read = createValueReader(selectExpressionLanguage(scope, language), scope)
+  const evaluate = createValueReader(selectExpressionLanguage(scope, language), scope)
   return {
     host: scope.host.name,
     address: scope.host.address,
-    commands: mapValues(commands, (text, key) => read.text(text, key.split('.'))),
-    env: mapValues(env, (text, name) => read.value(text, ['env', name])),
+    commands: mapValues(commands, (text, key) => evaluate.text(text, key.split('.'))),
+    env: mapValues(env, (text, name) => evaluate.value(text, ['env', name])),
   }
 }
 
+/** Groups the members into one service, or with `needs: each` into one service for each member. */
 function groupMembers(spec: OwnServiceSpec, members: readonly ServiceMember[]): readonly OwnService[] {
-  const { hosts: _, commands: __, env: ___, needs, ...common } = spec
+  const { hosts: _, commands: __, env: ___, needs, ...settings } = spec
   if (needs === 'each')
-    return members.map(one => ({
-      ...common,
-      name: `${spec.name}-${one.host}`,
+    return members.map(member => ({
+      ...settings,
+      name: `${spec.name}-${member.host}`,
       needs: 1,
       needed: 1,
-      members: [one],
+      members: [member],
     }))
   const needed = needs === 'majority' ? countNeededMembers({}, members.length) : needs
-  return members.length === 0 ? [] : [{ ...common, needs, needed, members }]
+  return members.length === 0 ? [] : [{ ...settings, needs, needed, members }]
 }
 
 function reportExpressionError({ name, path }: OwnServiceSpec, error: unknown): Finding {

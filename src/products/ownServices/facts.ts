@@ -6,7 +6,7 @@ import type { Check, Command, HostName, Json } from '../../plan/step.ts'
 import type { ServiceCommand } from '../../playbook/ownServices.ts'
 import type { OwnService, ServiceMember } from './declared.ts'
 
-export const QUESTION_SECONDS = 10
+export const COMMAND_TIMEOUT_SECONDS = 10
 export const ASK_SCRIPT_NAME = 'runbook-service-ask'
 export const CLIENT_SCRIPT_NAME = 'runbook-service-client'
 
@@ -24,7 +24,7 @@ for unit do
   *) echo stopped; exit ;;
   esac
 done
-{ timeout -k 1 ${QUESTION_SECONDS} sh -c "$command" </dev/null; printf '\\nrunning %s\\n' $?; } 2>&1 | tail -c 8000`
+{ timeout -k 1 ${COMMAND_TIMEOUT_SECONDS} sh -c "$command" </dev/null; printf '\\nrunning %s\\n' $?; } 2>&1 | tail -c 8000`
 
 /** The result of a command. `passes` is null if it could not tell, and `why` completes "the command …". */
 type Reply = { readonly passes: boolean | null; readonly why?: string }
@@ -35,45 +35,53 @@ type Health = {
   readonly why?: string
 }
 
-const TIMED_OUT = [124, 137]
-const CANNOT_RUN = [126, 127]
+const TIMEOUT_EXIT_CODES = [124, 137]
+const CANNOT_RUN_EXIT_CODES = [126, 127]
 const NOT_FOUND = /^sh: (?:(?:line )?\d+: )?([\w./+-]{1,80}): (?:command )?not found$/m
 const SYNTAX_ERROR = /^sh: .*syntax error/im
-/** Some programs end with 0 after a subcommand that they do not know, as `etcdctl endpoint helth` does. */
+/** Matches a usage text. Some programs end with 0 after an unknown subcommand, as `etcdctl endpoint helth` does. */
 const USAGE = /^\s*usage:|\b(?:unknown|unrecognized|invalid) (?:sub)?(?:command|flag|option)\b/im
-const HANGS = `did not end within ${QUESTION_SECONDS} s`
+const TIMEOUT_REASON = `did not end within ${COMMAND_TIMEOUT_SECONDS} s`
 
-function findWhyUntold(code: number, output: string, masked: (text: string) => string): string | undefined {
-  if (masked(output) !== output) return 'printed a secret; send its output to /dev/null'
-  if (TIMED_OUT.includes(code)) return HANGS
-  const missing = NOT_FOUND.exec(output)?.[1]
-  if (missing !== undefined) return `calls ${missing}, which was not found`
-  if (CANNOT_RUN.includes(code)) return `could not be run (exit code ${code})`
+function explainUnusableResult(
+  exitCode: number,
+  output: string,
+  maskSecrets: (text: string) => string,
+): string | undefined {
+  if (maskSecrets(output) !== output) return 'printed a secret; send its output to /dev/null'
+  if (TIMEOUT_EXIT_CODES.includes(exitCode)) return TIMEOUT_REASON
+  const missingProgram = NOT_FOUND.exec(output)?.[1]
+  if (missingProgram !== undefined) return `calls ${missingProgram}, which was not found`
+  if (CANNOT_RUN_EXIT_CODES.includes(exitCode)) return `could not be run (exit code ${exitCode})`
   if (SYNTAX_ERROR.test(output)) return 'has a syntax error'
   return USAGE.test(output) ? 'printed its usage, or that it does not know an argument' : undefined
 }
 
 function parseReply(
   { code, stdout }: Exit,
-  masked = noMasking,
+  maskSecrets = noMasking,
 ): (Reply & Pick<Health, 'unit'>) | null | undefined {
+  if (code !== 0) return undefined
   const lines = stdout.trimEnd().split('\n')
-  const [unit, exitCode] = (code === 0 ? (lines.pop() ?? '') : '').split(' ')
-  if (unit === 'absent') return null
-  if (unit === 'stopped' || unit === 'starting') return { unit, passes: false }
-  if (unit !== 'running') return undefined
-  const why = findWhyUntold(Number(exitCode), lines.join('\n'), masked)
-  if (why !== undefined) return { unit, passes: null, why }
+  const [unitState, exitCode] = (lines.pop() ?? '').split(' ')
+  if (unitState === 'absent') return null
+  if (unitState === 'stopped' || unitState === 'starting') return { unit: unitState, passes: false }
+  if (unitState !== 'running') return undefined
+  const whyUnusable = explainUnusableResult(Number(exitCode), lines.join('\n'), maskSecrets)
+  if (whyUnusable !== undefined) return { unit: unitState, passes: null, why: whyUnusable }
   return exitCode === '0'
-    ? { unit, passes: true }
-    : { unit, passes: false, why: `ends with ${Number(exitCode)}` }
+    ? { unit: unitState, passes: true }
+    : { unit: unitState, passes: false, why: `ends with ${Number(exitCode)}` }
 }
 
 function buildAskCommand(args: Json | undefined): Command {
-  const words = ['command', 'key', 'service', 'group'].map(name => requireStringArg(args, name))
+  const scriptArgs = ['command', 'key', 'service', 'group'].map(name => requireStringArg(args, name))
   const env = getProperty(args, 'env') as Command['env']
   return {
-    ...scriptCommand(ASK_SCRIPT, ASK_SCRIPT_NAME, [...words, ...requireStringArg(args, 'units').split(' ')]),
+    ...scriptCommand(ASK_SCRIPT, ASK_SCRIPT_NAME, [
+      ...scriptArgs,
+      ...requireStringArg(args, 'units').split(' '),
+    ]),
     ...(env && { env }),
   }
 }
@@ -89,7 +97,7 @@ export function listAskedCommands(
   })
 }
 
-/** Says what is wrong with a member, to follow the name of its service. */
+/** Describes a member's health, in words that follow the name of its service. */
 export function describeHealth(health: Health | null | undefined): string {
   if (health === undefined) return 'could not be asked'
   if (health === null) return 'is not installed: its unit does not exist'
@@ -113,13 +121,15 @@ export const healthFact: Fact<Health> = {
   findDeadEnd(check, facts) {
     const health = lookUpAnswer<Health>(check, facts)
     if (health === undefined) return undefined
-    const isFinal =
-      health === null || health.unit === 'stopped' || (health.healthy === null && health.why !== HANGS)
-    return isFinal ? explainHealth(health, check.host) : undefined
+    const isDeadEnd =
+      health === null ||
+      health.unit === 'stopped' ||
+      (health.healthy === null && health.why !== TIMEOUT_REASON)
+    return isDeadEnd ? explainHealth(health, check.host) : undefined
   },
   probe: buildAskCommand,
-  parse(exit, _, masked) {
-    const reply = parseReply(exit, masked)
+  parse(exit, _, maskSecrets) {
+    const reply = parseReply(exit, maskSecrets)
     if (!reply) return reply
     const { passes: healthy, ...rest } = reply
     return { ...rest, healthy }
@@ -132,7 +142,7 @@ export const replyFact: Fact<Reply> = {
     'The result of `leader` or `client.read` of a declared service, args {service, key, units, command, env}: null if a unit does not exist, or {passes, why}. passes is null if the command could not tell.',
   scope: 'cluster',
   probe: buildAskCommand,
-  parse: (exit, _, masked) => parseReply(exit, masked),
+  parse: (exit, _, maskSecrets) => parseReply(exit, maskSecrets),
 }
 
 /** Describes the members to simulated hosts: how many are needed, their units and their addresses. */
@@ -140,7 +150,7 @@ export function describeGroup({ needed, units, members }: OwnService): string {
   return JSON.stringify({ needed, units, addresses: members.map(({ address }) => address) })
 }
 
-function buildArgs(service: OwnService, member: ServiceMember, key: ServiceCommand): Json {
+function buildAskArgs(service: OwnService, member: ServiceMember, key: ServiceCommand): Json {
   const env = { ...member.env, ...(key === 'client.read' && { KEY: 'runbook-status' }) }
   return {
     service: service.name,
@@ -153,7 +163,7 @@ function buildArgs(service: OwnService, member: ServiceMember, key: ServiceComma
 }
 
 export function healthQuery(service: OwnService, member: ServiceMember) {
-  return factQuery(healthFact, member.host, buildArgs(service, member, 'healthy'))
+  return factQuery(healthFact, member.host, buildAskArgs(service, member, 'healthy'))
 }
 
 export function buildHealthyCheck(service: OwnService, member: ServiceMember): Check {
@@ -165,6 +175,6 @@ export function listReplyQueries(service: OwnService, key: 'leader' | 'client.re
   return service.members.flatMap(member =>
     member.commands[key] === undefined
       ? []
-      : factQuery(replyFact, member.host, buildArgs(service, member, key)),
+      : factQuery(replyFact, member.host, buildAskArgs(service, member, key)),
   )
 }

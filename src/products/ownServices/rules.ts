@@ -15,35 +15,42 @@ export function checkOwnServices(topology: Topology): readonly Finding[] {
 const SYSTEM_FOLDER =
   /^\/(bin|boot|dev|etc|home|lib|opt|proc|root|run|sbin|srv|sys|tmp|(usr|var)(\/(bin|lib|local|log|share))?)$/
 
+/** The keys of `data` that choose how it is backed up, each with the keys that may stand beside it. */
+const OPTIONS_BY_METHOD = { copy: ['stop'], dump: ['load', 'folder', 'count'], elsewhere: [], disposable: [] }
+const PLAIN_ABSOLUTE_PATH = /^(\/\w[\w.@+-]*)+$/
+
+const isSafeToEmpty = (folder: string): boolean =>
+  PLAIN_ABSOLUTE_PATH.test(folder) && !SYSTEM_FOLDER.test(folder)
+
 function checkData({ name, path, data, members }: OwnService): readonly Finding[] {
   if (!data) return []
   const refuse = (message: string, help: string) => [
     createFinding('RB1420', [...path, 'data'], `'data' of ${name} ${message}`, help),
   ]
-  const ways = { copy: ['stop'], dump: ['load', 'folder', 'count'], elsewhere: [], disposable: [] }
-  const [way, further = []] = Object.entries<string[]>(ways).find(([key]) => key in data) ?? []
-  if (way === undefined)
+  const [method, options = []] =
+    Object.entries<string[]>(OPTIONS_BY_METHOD).find(([key]) => key in data) ?? []
+  if (method === undefined)
     return refuse('does not say how it is backed up', "write 'copy', 'dump', 'elsewhere' or 'disposable'")
-  const stray = Object.keys(data).find(key => key !== way && !further.includes(key))
-  if (stray !== undefined)
-    return refuse(`has '${way}', which does not go with '${stray}'`, 'delete one of them')
-  if (way === 'dump' && data.load === undefined)
+  const strayKey = Object.keys(data).find(key => key !== method && !options.includes(key))
+  if (strayKey !== undefined)
+    return refuse(`has '${method}', which does not go with '${strayKey}'`, 'delete one of them')
+  if (method === 'dump' && data.load === undefined)
     return refuse('could be dumped, and never restored', "add 'load'")
-  const folder = members
+  const unsafeFolder = members
     .map(getDataFolder)
-    .find(one => one !== undefined && (!/^(\/\w[\w.@+-]*)+$/.test(one) || SYSTEM_FOLDER.test(one)))
-  return folder === undefined
+    .find(folder => folder !== undefined && !isSafeToEmpty(folder))
+  return unsafeFolder === undefined
     ? []
     : refuse(
-        `names '${folder}', which a restore would empty`,
+        `names '${unsafeFolder}', which a restore would empty`,
         `name a folder of its own, without a final slash, such as /var/lib/${name}`,
       )
 }
 
-function checkService(service: OwnService, all: readonly OwnService[]): readonly Finding[] {
+function checkService(service: OwnService, allServices: readonly OwnService[]): readonly Finding[] {
   const { name, path, needed, members } = service
   const { handOver, leader } = members[0]?.commands ?? {}
-  if (all.find(other => other.name === name) !== service)
+  if (allServices.find(other => other.name === name) !== service)
     return [
       createFinding('RB1420', path, `two services are called ${name}`, 'declare it once, for all its hosts'),
     ]
@@ -55,7 +62,9 @@ function checkService(service: OwnService, all: readonly OwnService[]): readonly
     const message = `${name} needs ${needed} members, and has ${members.length}`
     return [createFinding('RB1420', [...path, 'needs'], message, "add hosts, or lower 'needs'")]
   }
-  if (needed < members.length || needed === 1) return []
+  const hasSpareMember = needed < members.length
+  const isSingleServer = needed === 1
+  if (hasSpareMember || isSingleServer) return []
   const message = `${name} needs all its ${needed} members, so each restart costs its quorum`
   return [createFinding('RB1421', path, message, "add a member, or lower 'needs'")]
 }
