@@ -15,7 +15,7 @@ fs.writeFileSync('runbook.yml', text.replace(old, now))`
 const translators = {
   sh: text => [
     ': >"$screen"',
-    ...text.match(/^.*<<END\n[^]*?^END$|^.+$/gm).map(command => {
+    ...text.match(/^.*<<'?END'?\n[^]*?^END$|^.+$/gm).map(command => {
       const [, code = '0'] = /# exit code (\d+)$/.exec(command) ?? []
       return `{ ${command}\n} >>"$screen" 2>&1 </dev/null; code=$?
 [ $code = ${code} ] || fail "exit code $code, not ${code}:" ${quote(command)}
