@@ -1,4 +1,5 @@
-// Rewrites the screens of the manual from the simulator. With --check it changes nothing, and fails if one is stale.
+// Rewrites the screens of the manual from the simulator: on all pages, or on those named (`npm run screens docs/stacks.md`).
+// With --check it changes nothing, and fails if a screen is stale.
 //
 // A screen is a block below a marker, which lists steps:
 //
@@ -158,7 +159,8 @@ async function makeScreen(block: Block, blocks: readonly Block[]): Promise<strin
   }
 }
 
-for (const page of listPages()) {
+const namedPages = process.argv.filter(word => word.endsWith('.md'))
+for (const page of namedPages.length > 0 ? namedPages : listPages()) {
   const [written, blocks] = [readPage(page), listBlocks(page)]
   let made = written
   for (const block of blocks.filter(({ marker }) => marker.startsWith('screen:'))) {
