@@ -4,7 +4,7 @@ import { type Facts, lookUpAnswer } from '../plan/fact.ts'
 import type { HostName } from '../plan/step.ts'
 import type { Topology } from '../playbook/topology.ts'
 import { isBackedUp, listTrackedVolumes, type Volume } from '../products/volumes/declared.ts'
-import { copiesQuery, type Copy, type Home, usesQuery } from '../products/volumes/facts.ts'
+import { volumeCopiesQuery, type Copy, type Home, usesQuery } from '../products/volumes/facts.ts'
 
 export type Whereabouts = {
   /** The hosts on which a task has the volume. */
@@ -32,7 +32,7 @@ export function listNodeHosts(topology: Topology): readonly HostName[] {
 
 /** Returns a host's copy of a volume: null if it has none, undefined if it could not tell. */
 export function findCopy(topology: Topology, facts: Facts, { name }: Volume, host: HostName) {
-  const copies = lookUpAnswer(copiesQuery(topology, host), facts)
+  const copies = lookUpAnswer(volumeCopiesQuery(topology, host), facts)
   return copies === undefined ? undefined : (copies?.find(copy => copy.name === name) ?? null)
 }
 

@@ -12,7 +12,7 @@ import {
   findDumpingUser,
   getVolumePath,
   isBackedUp,
-  nameHolding,
+  nameVolumeData,
   type Volume,
 } from '../../products/volumes/declared.ts'
 import type { Copy, Home } from '../../products/volumes/facts.ts'
@@ -100,7 +100,7 @@ function describePart({ volume, host, copy: { born }, doubt }: Source): DataPart
       ? (['copy', 'tar', 'files'] as const)
       : (['dump', 'dump', count ? 'rows' : 'bytes'] as const)
   return {
-    name: nameHolding(volume),
+    name: nameVolumeData(volume),
     file: `volume-${volume.name}.${extension}`,
     how,
     host,

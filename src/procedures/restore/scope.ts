@@ -10,7 +10,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import type { BackupSet } from '../../products/backupSets/set.ts'
 import { getSwarmField } from '../../products/docker/engineState.ts'
 import { asDtrTopology, dtrReplicaQuery, interruptedRunQuery } from '../../products/dtr/queries.ts'
-import { nameHolding } from '../../products/volumes/declared.ts'
+import { nameVolumeData } from '../../products/volumes/declared.ts'
 
 /** A restore brings back only the part that is lost. The other part may have changed in any way since the backup. */
 
@@ -36,7 +36,7 @@ export function isSwarmKeptForVolumes(topology: Topology, facts: Facts, set: Bac
   return (
     isKept &&
     listMissingVolumes(topology, facts).some(({ volume }) =>
-      set.data?.some(({ name }) => name === nameHolding(volume)),
+      set.data?.some(({ name }) => name === nameVolumeData(volume)),
     )
   )
 }

@@ -7,7 +7,7 @@ import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { StoredDataPart } from '../../products/backupSets/set.ts'
 import { nodesQuery } from '../../products/stacks/nodes.ts'
-import { findDumpingUser, getVolumePath, nameHolding } from '../../products/volumes/declared.ts'
+import { findDumpingUser, getVolumePath, nameVolumeData } from '../../products/volumes/declared.ts'
 import { listPlannedNodes } from '../apply/stacks/placement.ts'
 import { pickStackManager } from '../apply/stacks/survey.ts'
 import { fitsNode } from '../apply/volumes/placement.ts'
@@ -30,7 +30,7 @@ export function chooseVolumeTargets(topology: Topology, facts: Facts, source: Re
   const volumes = locateVolumes(topology, facts)
   for (const located of volumes) {
     const { volume } = located
-    const part = data.find(({ name }) => name === nameHolding(volume))
+    const part = data.find(({ name }) => name === nameVolumeData(volume))
     if (only ? !only.volumes.includes(volume.name) : !part || !isMissing(topology, facts, located, part))
       continue
     const refuse = (why: string, help: string) =>

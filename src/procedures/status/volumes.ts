@@ -2,11 +2,11 @@ import type { Holding, Problem } from '../../compile/offer.ts'
 import { listHostsWithData, locateVolume, locateVolumes } from '../../diagnosis/volumes.ts'
 import type { Facts } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { isBackedUp, listVolumes, nameHolding, type Volume } from '../../products/volumes/declared.ts'
+import { isBackedUp, listVolumes, nameVolumeData, type Volume } from '../../products/volumes/declared.ts'
 
 export function listVolumeHoldings(topology: Topology): readonly Holding[] {
   return listVolumes(topology).map(volume => ({
-    name: nameHolding(volume),
+    name: nameVolumeData(volume),
     ...describeBackup(topology, volume),
     judge: facts => (volume.isTracked ? judgeVolume(topology, facts, volume) : 'unknown'),
   }))

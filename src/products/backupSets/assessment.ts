@@ -34,51 +34,54 @@ interface EarlierSet {
 
 /**
  * Judges a new set by its inventory. Returns the assessment, and the names of some of the lost tags.
- * @param earlier the newest set of the same registry that is not marked. Tags that were broken in it count as known.
+ * @param earlierSet the newest set of the same registry that is not marked. Tags that were broken in it count as known.
  */
 export function assessInventory(
   inventory: Inventory | Unlisted | undefined,
-  earlier: EarlierSet | undefined,
+  earlierSet: EarlierSet | undefined,
 ): { readonly assessment: Assessment; readonly examples?: string } {
   const format = 'runbook.assessment/1'
   if (inventory?.tags === undefined) return { assessment: { format } }
-  const broken = listBrokenTags(inventory)
+  const brokenTags = listBrokenTags(inventory)
   const unchecked = listUncheckedTags(inventory).length
-  const tags = inventory.tags.length - broken.length - unchecked
+  const tags = inventory.tags.length - brokenTags.length - unchecked
   const counts = { format, tags, ...(unchecked > 0 && { unchecked }) } as const
-  const earlierTags = earlier?.inventory.tags ?? []
-  const known = new Set(listBrokenTags({ tags: earlierTags }).map(({ tag }) => tag))
-  const newlyBroken = broken.filter(({ tag }) => !known.has(tag))
+  const earlierTags = earlierSet?.inventory.tags ?? []
+  const knownBroken = new Set(listBrokenTags({ tags: earlierTags }).map(({ tag }) => tag))
+  const newlyBroken = brokenTags.filter(({ tag }) => !knownBroken.has(tag))
   if (newlyBroken.length > 0) {
     const marked = `${formatTagShare(newlyBroken.length, inventory.tags.length)} cannot be pulled`
     return { assessment: { ...counts, marked }, examples: nameSomeTags(newlyBroken) }
   }
-  const expected = earlierTags.filter(({ tag }) => !known.has(tag))
+  const expected = earlierTags.filter(({ tag }) => !knownBroken.has(tag))
   const { missing } = compareInventories(expected, inventory.tags)
-  if (!earlier || missing.length <= expected.length / 2) return { assessment: counts }
-  const marked = `${formatTagShare(missing.length, expected.length)} of set ${earlier.name} are gone`
+  // Tags are also deleted on purpose, so only the loss of more than half marks the set.
+  if (!earlierSet || missing.length <= expected.length / 2) return { assessment: counts }
+  const marked = `${formatTagShare(missing.length, expected.length)} of set ${earlierSet.name} are gone`
   const examples = nameSomeTags(missing.map(({ tag, digest }) => ({ tag, digest })))
   return { assessment: { ...counts, marked }, examples }
 }
 
 export function describeDataPart({ name, count, unit }: StoredDataPart): string {
-  return `${name} (${formatCount(count)} ${count === 1 ? unit.slice(0, -1) : unit})`
+  const singularUnit = unit.slice(0, -1)
+  return `${name} (${formatCount(count)} ${count === 1 ? singularUnit : unit})`
 }
 
 /**
- * Says why a set's data looks lost, if it does: nine tenths of a part are gone, or it is not what earlier sets had.
- * @param earlier the sets without a mark, newest first
+ * Explains why a set's data looks lost: a part has shrunk to under a tenth, or has a `doubt`. Undefined if it looks sound.
+ * @param earlierSets the sets without a mark, newest first
  */
-export function assessData(
-  data: readonly StoredDataPart[],
-  earlier: readonly { readonly name: string; readonly data: readonly StoredDataPart[] }[],
+export function explainDataLoss(
+  parts: readonly StoredDataPart[],
+  earlierSets: readonly { readonly name: string; readonly data: readonly StoredDataPart[] }[],
 ): string | undefined {
-  return data.flatMap(part => {
-    const isSame = ({ name, unit }: StoredDataPart): boolean => name === part.name && unit === part.unit
-    const last = earlier.find(set => set.data.some(isSame))
-    const before = last?.data.find(isSame)?.count ?? 0
-    if (!last || part.count * 10 >= before) return part.doubt ?? []
-    return `${part.name} has ${formatCount(part.count)} ${part.unit}, and had ${formatCount(before)} in set ${last.name}`
+  return parts.flatMap(part => {
+    const isSamePart = ({ name, unit }: StoredDataPart): boolean => name === part.name && unit === part.unit
+    const lastSet = earlierSets.find(set => set.data.some(isSamePart))
+    const lastCount = lastSet?.data.find(isSamePart)?.count ?? 0
+    const hasShrunk = part.count * 10 < lastCount
+    if (!lastSet || !hasShrunk) return part.doubt ?? []
+    return `${part.name} has ${formatCount(part.count)} ${part.unit}, and had ${formatCount(lastCount)} in set ${lastSet.name}`
   })[0]
 }
 

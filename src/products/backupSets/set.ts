@@ -13,13 +13,13 @@ export interface DataPart {
   readonly name: string
   readonly file: string
   readonly how: 'copy' | 'dump'
-  /** The host that it was read on. */
+  /** The host from which the data was read. */
   readonly host: string
-  /** What the `count` in the file's record counts, as a plural such as 'files'. Without a count, its bytes stand in. */
+  /** The unit of the `count` in the file's record, as a plural such as 'files'. Without a count, the file's size is used. */
   readonly unit: string
-  /** Tells the copy on that host from a later one with the same name. */
+  /** The time at which the data was created on that host. It tells this copy from a later one with the same name. */
   readonly born?: number
-  /** Why this is not the data of earlier sets, as after a loss. It marks the set. */
+  /** The reason why this may not be the data of earlier sets, as after a loss. A set with such a part is marked. */
   readonly doubt?: string
 }
 
@@ -67,7 +67,7 @@ export interface BackupSet {
   readonly services?: { readonly [service: string]: string }
 }
 
-/** A part with what its record says. */
+/** A data part with the checksum, size and count from its record in the store. */
 export interface StoredDataPart extends DataPart {
   readonly sha256: string
   readonly bytes: number
@@ -75,7 +75,7 @@ export interface StoredDataPart extends DataPart {
 }
 
 /** Returns an id of the cluster that was backed up, or '' if the backup has none. Two clusters may have the same name. */
-export function clusterIdentityOf({ swarm, registry, addresses }: BackupSet): string {
+export function identifyCluster({ swarm, registry, addresses }: BackupSet): string {
   if (swarm.clusterId !== '') return swarm.clusterId
   return registry ? `${registry.externalUrl} ${registry.storage}` : (addresses?.join(' ') ?? '')
 }

@@ -46,7 +46,7 @@ export function parseInventory(text: string): Inventory | Unlisted | undefined {
   return { tags, isWhole: ending === 'end', ...(ending === 'more' && { more: detail }) }
 }
 
-/** Parses a sample, whose requests have only seconds. If no answer is all that is wrong with it, it could not tell. */
+/** Parses a sample, whose requests have short timeouts. A sample with unchecked tags and no broken one gives no verdict. */
 export function parseSample(text: string): Inventory | Unlisted | undefined {
   const inventory = parseInventory(text)
   if (!inventory?.tags || listBrokenTags(inventory).length > 0) return inventory

@@ -8,7 +8,7 @@ export const LOSS_NOTE_FORMAT = 'runbook.loss/1'
 
 /** A loss of the users' images. */
 export type ImageLoss = {
-  /** When runbook first saw the loss, in RFC 3339 format. */
+  /** The time at which runbook first saw the loss, in RFC 3339 format. */
   readonly since: string
   readonly symptom: string
   /** The id of DTR's swarm. A DTR in another swarm has not had this loss. */
@@ -21,11 +21,11 @@ export type ImageLoss = {
 
 /**
  * The file in which the registry's hosts remember a loss, since new pushes and test images hide its traces.
- * A loss ends by a note without it, so that a host that was off meanwhile cannot bring it back.
+ * A note without `loss` ends the loss. Deleting the file would let a host that was off meanwhile bring the loss back.
  */
 export type LossNote = {
   readonly format: typeof LOSS_NOTE_FORMAT
-  /** Grows with each change. The note with the highest revision counts. */
+  /** Number of the note, raised with each change. The note with the highest one counts. */
   readonly revision: number
   readonly loss?: ImageLoss
 }
@@ -53,6 +53,7 @@ export const lossNoteFact: Fact<LossNote> = {
 }
 
 export function listLossNoteQueries(topology: Topology) {
-  const hosts = topology.registry?.mirrorOf && !topology.dtr ? [] : replicaHosts(topology)
+  const hasOnlyCachedImages = topology.registry?.mirrorOf && !topology.dtr
+  const hosts = hasOnlyCachedImages ? [] : replicaHosts(topology)
   return hosts.map(host => factQuery(lossNoteFact, host, { name: topology.name }))
 }

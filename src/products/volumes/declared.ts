@@ -17,12 +17,12 @@ export interface VolumeUser {
 export interface Volume {
   /** Docker's name, such as 'shop_orders'. */
   readonly name: string
-  /** The stack that decides on it, or else the first that mounts it, and its key in that stack's Compose files. */
+  /** The stack with the decision on the volume, or else the first that mounts it. `key` is its name in that stack's Compose files. */
   readonly stack: StackSpec
   readonly key: string
   readonly decision: VolumeDecision | undefined
   readonly users: readonly VolumeUser[]
-  /** Says why its data is not a folder on one node, such as 'has a driver'. */
+  /** The reason why its data is not a folder on one node, such as 'has a driver'. */
   readonly whyNotLocal: string | undefined
   /** True if runbook records on which node it lies. */
   readonly isTracked: boolean
@@ -34,21 +34,30 @@ export function listVolumes(topology: Topology): readonly Volume[] {
   const { stacks = [] } = topology
   return getOrCompute(volumesByStacks, stacks, () => {
     const mounts = stacks.flatMap(stack => listMounts(topology, stack))
-    return [...groupByKey(mounts, ({ name }) => name).values()].flatMap(same => {
-      const { name, stack, key, decision, external } = same.find(one => one.decision) ?? same[0] ?? {}
-      if (name === undefined || key === undefined || !stack) return []
-      const users = [...new Map(same.map(({ user }) => [user.spec.Name, user])).values()]
-      const whyNotLocal = same.some(({ hasDriver }) => hasDriver)
-        ? 'has a driver or its options'
-        : name.includes('{{') || users.some(({ spec }) => spec.Mode.Global)
-          ? 'has a copy for each task'
-          : undefined
-      // Without a decision, an external volume may have any driver, and replicas may each want their own copy.
-      const isSingle = !external && users.every(({ spec }) => (spec.Mode.Replicated?.Replicas ?? 1) <= 1)
-      const isTracked = !whyNotLocal && !decision?.disposable && (isSingle || isBackedUp(decision))
-      return { name, stack, key, decision, users, whyNotLocal, isTracked }
-    })
+    return [...groupByKey(mounts, ({ name }) => name).values()].flatMap(mergeMounts)
   })
+}
+
+type Mount = ReturnType<typeof listMounts>[number]
+
+/** Merges all mounts of one volume into its description. */
+function mergeMounts(mounts: readonly Mount[]): Volume | [] {
+  const decidingMount = mounts.find(({ decision }) => decision) ?? mounts[0]
+  if (!decidingMount) return []
+  const { name, stack, key, decision, external } = decidingMount
+  const users = [...new Map(mounts.map(({ user }) => [user.spec.Name, user])).values()]
+  const whyNotLocal = explainWhyNotLocal(mounts)
+  // Without a decision, an external volume may have any driver, and replicas may each want their own copy.
+  const hasOneCopy = !external && users.every(({ spec }) => (spec.Mode.Replicated?.Replicas ?? 1) <= 1)
+  const isTracked = !whyNotLocal && !decision?.disposable && (hasOneCopy || isBackedUp(decision))
+  return { name, stack, key, decision, users, whyNotLocal, isTracked }
+}
+
+function explainWhyNotLocal(mounts: readonly Mount[]): string | undefined {
+  if (mounts.some(({ hasDriver }) => hasDriver)) return 'has a driver or its options'
+  const isTemplate = (name: string): boolean => name.includes('{{')
+  const hasCopyPerTask = mounts.some(({ name, user }) => isTemplate(name) || user.spec.Mode.Global)
+  return hasCopyPerTask ? 'has a copy for each task' : undefined
 }
 
 function listMounts(topology: Topology, stack: StackSpec) {
@@ -84,14 +93,14 @@ export function listTrackedVolumes(topology: Topology): readonly Volume[] {
 
 /** Returns the service in whose container the volume is dumped and loaded. */
 export function findDumpingUser({ users, decision, stack }: Volume): VolumeUser | undefined {
-  const named = users.filter(
+  const candidates = users.filter(
     user => user.stack === stack && user.spec.Mode.Replicated && user.key === (decision?.service ?? user.key),
   )
-  return named.length === 1 ? named[0] : undefined
+  return candidates.length === 1 ? candidates[0] : undefined
 }
 
 /** Returns the name by which `status` and backup sets know the volume's data. */
-export const nameHolding = ({ name }: Volume): string => `volume ${name}`
+export const nameVolumeData = ({ name }: Volume): string => `volume ${name}`
 
 export const getVolumePath = ({ stack, key, decision }: Volume): readonly string[] =>
   decision ? ['stacks', stack.name, 'volumes', key] : ['stacks', stack.name]

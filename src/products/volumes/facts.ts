@@ -30,7 +30,7 @@ export const copiesFact: Fact<readonly Copy[]> = {
   },
 }
 
-export function copiesQuery(topology: Topology, host: HostName) {
+export function volumeCopiesQuery(topology: Topology, host: HostName) {
   const names = listTrackedVolumes(topology).map(({ name }) => name)
   return factQuery(copiesFact, host, names)
 }
@@ -46,7 +46,7 @@ export type Home = {
   readonly restore?: string
 }
 
-type Uses = {
+type VolumeUses = {
   /** `runsOn`: the hosts on which a task runs or starts with the volume. */
   readonly volumes: {
     readonly [name: string]: { readonly home: Home | null; readonly runsOn: readonly HostName[] }
@@ -82,12 +82,13 @@ interface ApiConfig {
 function parseSwarm(exit: Exit, args: Json | undefined) {
   const answers = parseApiLines(exit, 2 + 2 * (args as UsesArgs).stacks.length)
   if (!answers) return answers
-  const [nodes = [], configs = [], ...ofStacks] = answers
+  const [nodes = [], configs = [], ...stackAnswers] = answers
   const readyNodes = (nodes as unknown as ApiNode[]).filter(({ Status }) => Status?.State === 'ready')
-  const tasks = ofStacks.filter((_, i) => i % 2 === 1).flat() as unknown as Task[]
+  // Each stack gives two answers: its services, then its tasks.
+  const tasks = stackAnswers.filter((_, i) => i % 2 === 1).flat() as unknown as Task[]
   return {
     configs: (configs as unknown as ApiConfig[]).toSorted((a, b) => b.Version.Index - a.Version.Index),
-    services: ofStacks.filter((_, i) => i % 2 === 0).flat() as unknown as Service[],
+    services: stackAnswers.filter((_, i) => i % 2 === 0).flat() as unknown as Service[],
     /** The tasks that have, or are about to have, a container on a node that answers. */
     tasks: tasks.flatMap(task => {
       const host = readyNodes.find(({ ID }) => ID === task.NodeID)?.Description?.Hostname
@@ -115,7 +116,7 @@ export function describeService({ TaskTemplate: { Placement, ContainerSpec } }: 
   return { constraints: Placement?.Constraints ?? [], mounts: Object.fromEntries(mounts) }
 }
 
-export const usesFact: Fact<Uses> = {
+export const usesFact: Fact<VolumeUses> = {
   name: 'volume.uses',
   subject: () => "the swarm's record of the volumes",
   about:
@@ -127,10 +128,10 @@ export const usesFact: Fact<Uses> = {
     if (!swarm) return swarm
     const volumes = Object.entries((args as UsesArgs).volumes).map(([name, stack]) => {
       const record = swarm.configs.find(({ Spec }) => Spec.Labels[HOME_LABEL] === name)
-      const users = swarm.tasks.filter(({ Spec }) =>
+      const mountingTasks = swarm.tasks.filter(({ Spec }) =>
         Spec.ContainerSpec.Mounts?.some(({ Source }) => Source === name),
       )
-      const runsOn = [...new Set(users.map(({ host }) => host))].sort()
+      const runsOn = [...new Set(mountingTasks.map(({ host }) => host))].sort()
       return { name, stack, home: record ? parseHome(record) : null, runsOn }
     })
     return {
@@ -146,7 +147,7 @@ export const usesFact: Fact<Uses> = {
   },
 }
 
-function listUsesArgs(topology: Topology): UsesArgs {
+function buildUsesArgs(topology: Topology): UsesArgs {
   const volumes = listTrackedVolumes(topology)
   return {
     volumes: Object.fromEntries(volumes.map(({ name, stack }) => [name, stack.name])),
@@ -155,7 +156,7 @@ function listUsesArgs(topology: Topology): UsesArgs {
 }
 
 export function usesQuery(topology: Topology, manager: HostName) {
-  return factQuery(usesFact, manager, listUsesArgs(topology))
+  return factQuery(usesFact, manager, buildUsesArgs(topology))
 }
 
 export const straysFact: Fact<readonly string[]> = {
@@ -178,8 +179,8 @@ export const straysFact: Fact<readonly string[]> = {
   findDeadEnd: (check, facts) => (facts.get(factKey(check)) as readonly string[] | null | undefined)?.[0],
 }
 
-export function straysQuery(topology: Topology, manager: HostName, homes: Texts) {
-  return factQuery(straysFact, manager, { ...listUsesArgs(topology), homes })
+export function strayServicesQuery(topology: Topology, manager: HostName, homes: Texts) {
+  return factQuery(straysFact, manager, { ...buildUsesArgs(topology), homes })
 }
 
 export const heldFact: Fact<{ readonly isStopped: boolean; readonly isReleased: boolean }> = {
@@ -201,5 +202,5 @@ export const heldFact: Fact<{ readonly isStopped: boolean; readonly isReleased: 
 }
 
 export function heldQuery(topology: Topology, manager: HostName, services: readonly string[]) {
-  return factQuery(heldFact, manager, { ...listUsesArgs(topology), services })
+  return factQuery(heldFact, manager, { ...buildUsesArgs(topology), services })
 }

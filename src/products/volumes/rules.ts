@@ -14,18 +14,9 @@ export function checkVolumeDecisions(topology: Topology): readonly Finding[] {
   // The volumes of a Compose file that cannot be read are not known.
   if (stacks.length === 0 || checkStacks(topology).some(({ severity }) => severity === 'error')) return []
   return stacks.flatMap(stack => {
-    const own = listVolumes(topology).filter(volume => volume.stack === stack)
+    const volumes = listVolumes(topology).filter(volume => volume.stack === stack)
     return Object.entries(stack.volumes ?? {}).flatMap(([key, decision]) => {
-      const volume = own.find(one => one.key === key)
-      // A misspelt name is harmless only if nothing is to be kept.
-      if (!volume && decision.disposable) return []
-      const keys = own.map(one => one.key)
-      const [message, help] = volume
-        ? (findContradiction(decision) ?? findObstacle(volume) ?? [])
-        : [
-            'is mounted by no service of the stack, or another stack decides on it',
-            keys.length > 0 ? suggestName(key, keys, 'volumes') : 'delete the entry',
-          ]
+      const [message, help] = findObjection(key, decision, volumes) ?? []
       const path = ['stacks', stack.name, 'volumes', key]
       return message === undefined ? [] : createFinding('RB1440', path, `volume ${key} ${message}`, help)
     })
@@ -34,10 +25,26 @@ export function checkVolumeDecisions(topology: Topology): readonly Finding[] {
 
 type Objection = readonly [message: string, help: string]
 
+function findObjection(
+  key: string,
+  decision: VolumeDecision,
+  volumesOfStack: readonly Volume[],
+): Objection | undefined {
+  const volume = volumesOfStack.find(candidate => candidate.key === key)
+  if (volume) return findContradiction(decision) ?? findBackupObstacle(volume)
+  // A misspelt name is harmless only if nothing is to be kept.
+  if (decision.disposable) return undefined
+  const knownKeys = volumesOfStack.map(known => known.key)
+  return [
+    'is mounted by no service of the stack, or another stack decides on it',
+    knownKeys.length > 0 ? suggestName(key, knownKeys, 'volumes') : 'delete the entry',
+  ]
+}
+
 function findContradiction(decision: VolumeDecision): Objection | undefined {
   const kinds = KINDS.filter(kind => decision[kind] !== undefined)
   const [key, companion] =
-    Object.entries(COMPANIONS).find(([one, other]) => one in decision && !(other in decision)) ?? []
+    Object.entries(COMPANIONS).find(([given, required]) => given in decision && !(required in decision)) ?? []
   if (kinds.length !== 1)
     return [`has ${kinds.join(' and ') || 'no decision'}`, `write exactly one of ${KINDS.join(', ')}`]
   return key === undefined
@@ -45,7 +52,7 @@ function findContradiction(decision: VolumeDecision): Objection | undefined {
     : [`has '${key}' without '${companion}'`, `add '${companion}', or delete '${key}'`]
 }
 
-function findObstacle(volume: Volume): Objection | undefined {
+function findBackupObstacle(volume: Volume): Objection | undefined {
   const { decision, whyNotLocal, users } = volume
   if (isBackedUp(decision) && whyNotLocal)
     return [`${whyNotLocal}, so it cannot be backed up`, "write 'elsewhere' or 'disposable'"]

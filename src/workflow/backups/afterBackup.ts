@@ -6,7 +6,7 @@ import { DATA_LOST } from '../../findings/volumes.ts'
 import type { HostName } from '../../plan/step.ts'
 import { describeDataOutsideBackups } from '../../procedures/catalog/offers.ts'
 import { describeDataPart } from '../../products/backupSets/assessment.ts'
-import { clusterIdentityOf } from '../../products/backupSets/set.ts'
+import { identifyCluster } from '../../products/backupSets/set.ts'
 import {
   formatCount,
   formatTagShare,
@@ -24,24 +24,25 @@ import { withHostsAfterRun } from './registryHosts.ts'
 /**
  * Assesses the sets that a run has made, and says what they show.
  * @param createdName the set of `backup create`. If it shows no loss, the sets beyond `backup.keep` are deleted.
- * @param without the hosts that the run has left out
+ * @param excludedHosts the hosts that the run has left out
  */
 export async function concludeBackup(
   file: string,
   createdName: string | undefined,
   io: Io,
-  without: readonly HostName[] = [],
+  excludedHosts: readonly HostName[] = [],
 ): Promise<void> {
   const backups = await openBackups(file, io)
   const { store, spec, playbook, sessions } = backups
   try {
-    const sets = await withHostsAfterRun({ ...playbook, without }, [], io, connection =>
+    const sets = await withHostsAfterRun({ ...playbook, without: excludedHosts }, [], io, connection =>
       quitOnStoreError(assessNewSets(backups, connection, io)),
     )
     const created = sets.find(({ name }) => name === createdName)
     if (!created) return
-    const isSound = await quitOnStoreError(reportInventory(store, created, io))
-    if (isSound && spec.keep !== undefined) await pruneOlderSets(store, sets, created, spec.keep, io)
+    const mayReplaceOlderSets = await quitOnStoreError(reportInventory(store, created, io))
+    if (mayReplaceOlderSets && spec.keep !== undefined)
+      await pruneOlderSets(store, sets, created, spec.keep, io)
     if (created.data.length > 0) io.err(`in the backup: ${created.data.map(describeDataPart).join(', ')}\n`)
     io.err(describeDataOutsideBackups(playbook.topology, created.set))
     const isMarked = created.assessment?.marked !== undefined
@@ -62,15 +63,17 @@ async function assessNewSets(
   connection: Connection,
   io: Io,
 ): Promise<readonly AssessedSet[]> {
-  const known = await readNotedLoss(topology, connection)
-  const sets = await listAssessedSets(store, topology, known.loss !== undefined).catch((error: unknown) => {
-    // Only pruning has to list the store, so a key without that right is enough for a backup.
-    if (!(error instanceof StoreError) || spec.keep !== undefined) throw error
-    io.err(
-      `warning[RB1124] the new set was not compared with the last one: ${sanitizeOutput(error.message)}\n`,
-    )
-    return []
-  })
+  const knownLoss = await readNotedLoss(topology, connection)
+  const sets = await listAssessedSets(store, topology, knownLoss.loss !== undefined).catch(
+    (error: unknown) => {
+      // Only pruning has to list the store, so a key without that right is enough for a backup.
+      if (!(error instanceof StoreError) || spec.keep !== undefined) throw error
+      io.err(
+        `warning[RB1124] the new set was not compared with the last one: ${sanitizeOutput(error.message)}\n`,
+      )
+      return []
+    },
+  )
   for (const { name, assessment, isNewlyAssessed, examples, isMarkedForData } of sets.toReversed()) {
     if (!assessment || !isNewlyAssessed) continue
     const { marked, tags } = assessment
@@ -78,25 +81,30 @@ async function assessNewSets(
     const isNewest = name === sets.find(({ set }) => set?.cluster === topology.name)?.name
     const imageLoss = isMarkedForData ? undefined : reason
     // Only a set that was judged against the loss can end it.
-    const endsLoss = known.loss !== undefined && tags !== undefined
+    const endsLoss = knownLoss.loss !== undefined && tags !== undefined
     // `status` does not ask the store, so it learns of the mark from the hosts.
     if (isNewest && (imageLoss !== undefined || endsLoss)) {
       const loss =
         imageLoss === undefined
           ? undefined
-          : { ...(known.loss ?? createLoss(topology, known, imageLoss, connection)), markedSet: name }
-      await writeLossNote(topology, known.facts, loss, connection, io)
+          : { ...(knownLoss.loss ?? createLoss(topology, knownLoss, imageLoss, connection)), markedSet: name }
+      await writeLossNote(topology, knownLoss.facts, loss, connection, io)
     }
     await saveAssessment(store, name, assessment)
-    const [code, subject] = isMarkedForData ? [DATA_LOST, 'data'] : [IMAGES_LOST, 'images']
-    if (reason !== undefined)
-      io.err(
-        `warning[${code}] set ${name} is marked, because ${sanitizeOutput(reason)}\n` +
-          `  \`restore\` takes it only with --set, and it replaces no older set\n` +
-          `  = help: \`runbook explain ${code}\` shows how to bring the ${subject} back, or to accept ${isMarkedForData ? 'the loss' : 'that they are gone'}\n`,
-      )
+    if (reason !== undefined) io.err(formatMarkWarning(name, reason, isMarkedForData === true))
   }
   return sets
+}
+
+function formatMarkWarning(setName: string, reason: string, isMarkedForData: boolean): string {
+  const [code, subject, loss] = isMarkedForData
+    ? [DATA_LOST, 'data', 'the loss']
+    : [IMAGES_LOST, 'images', 'that they are gone']
+  return (
+    `warning[${code}] set ${setName} is marked, because ${sanitizeOutput(reason)}\n` +
+    `  \`restore\` takes it only with --set, and it replaces no older set\n` +
+    `  = help: \`runbook explain ${code}\` shows how to bring the ${subject} back, or to accept ${loss}\n`
+  )
 }
 
 /** Says how many tags the new set has. Returns true if the set may replace older ones. */
@@ -119,22 +127,24 @@ async function reportInventory(store: Store, created: SetSummary, io: Io): Promi
 }
 
 /**
- * Deletes the sets that are older than the newest `keep` complete sets without a mark.
+ * Deletes the sets that are older than the newest `keptCount` complete, unmarked sets.
  * Other clusters may share the store, so only sets of the same cluster as the new set are deleted.
  */
 async function pruneOlderSets(
   store: Store,
   sets: readonly SetSummary[],
   { set: created }: SetSummary,
-  keep: number,
+  keptCount: number,
   io: Io,
 ): Promise<void> {
-  if (!created || clusterIdentityOf(created) === '') return
+  if (!created || identifyCluster(created) === '') return
   const clusterSets = sets.filter(
-    ({ set }) => set?.cluster === created.cluster && clusterIdentityOf(set) === clusterIdentityOf(created),
+    ({ set }) => set?.cluster === created.cluster && identifyCluster(set) === identifyCluster(created),
   )
-  const sound = clusterSets.filter(({ missing, assessment }) => missing.length === 0 && !assessment?.marked)
-  const oldestKept = sound[keep - 1]
+  const soundSets = clusterSets.filter(
+    ({ missing, assessment }) => missing.length === 0 && !assessment?.marked,
+  )
+  const oldestKept = soundSets[keptCount - 1]
   if (oldestKept === undefined) return
   for (const { name } of clusterSets.slice(clusterSets.indexOf(oldestKept) + 1)) {
     try {
@@ -148,7 +158,7 @@ async function pruneOlderSets(
       return
     }
     io.err(
-      `removed the old backup set ${name}: only the newest ${formatCount(keep)} complete sets are kept\n`,
+      `removed the old backup set ${name}: only the newest ${formatCount(keptCount)} complete sets are kept\n`,
     )
   }
 }

@@ -7,7 +7,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import { listHoldings } from '../../procedures/catalog/offers.ts'
 import {
   ASSESSMENT_FILE,
-  assessData,
+  explainDataLoss,
   assessInventory,
   type Assessment,
   INVENTORY_FILE,
@@ -55,14 +55,14 @@ export async function listAssessedSets(
   const newest = summaries.find(({ set }) => set?.cluster === topology.name)
   for (const summary of summaries.toReversed()) {
     const { set, missing, assessment } = summary
-    const isDue = set?.cluster === topology.name && missing.length === 0 && assessment === undefined
+    const needsAssessment = set?.cluster === topology.name && missing.length === 0 && assessment === undefined
     // A set whose inventory cannot be read stays unassessed. `backup verify` and `restore` say what is wrong with it.
-    const assessed = isDue
+    const assessed = needsAssessment
       ? await assessSet(store, summary, sets, topology, isLossOpen && summary === newest).catch(
           ignoreStoreError,
         )
       : undefined
-    sets.unshift(isDue ? markLostData(assessed ?? summary, sets, topology) : summary)
+    sets.unshift(needsAssessment ? markLostData(assessed ?? summary, sets, topology) : summary)
   }
   return sets
 }
@@ -74,17 +74,19 @@ function markLostData(
 ): AssessedSet {
   const { set, data, assessment } = summary
   if (assessment?.marked !== undefined) return summary
-  const sound = olderSets.filter(
+  const soundSets = olderSets.filter(
     older => older.set?.cluster === set?.cluster && older.missing.length === 0 && !older.assessment?.marked,
   )
-  const [last] = sound
-  const has = (parts: SetSummary['data'] = [], name: string) => parts.some(part => part.name === name)
-  const lacking = listHoldings(topology).find(
-    ({ name, isDataPart }) => isDataPart && has(last?.data, name) && !has(data, name),
+  const [lastSoundSet] = soundSets
+  const hasPart = (parts: SetSummary['data'] = [], name: string) => parts.some(part => part.name === name)
+  const missingPart = listHoldings(topology).find(
+    ({ name, isDataPart }) => isDataPart && hasPart(lastSoundSet?.data, name) && !hasPart(data, name),
   )
-  if (data.length === 0 && !lacking) return summary
+  if (data.length === 0 && !missingPart) return summary
   const reason =
-    lacking && last ? `it lacks ${lacking.name}, which set ${last.name} has` : assessData(data, sound)
+    missingPart && lastSoundSet
+      ? `it lacks ${missingPart.name}, which set ${lastSoundSet.name} has`
+      : explainDataLoss(data, soundSets)
   const marked = isAccepted(topology, DATA_LOST) ? undefined : reason
   return {
     ...summary,
@@ -108,15 +110,20 @@ async function assessSet(
 ): Promise<AssessedSet | undefined> {
   const inventory = await readInventory(store, summary)
   if (inventory === undefined && !followsLoss) return undefined
-  const last = olderSets.find(older => hasSoundInventory(older) && areOfSameRegistry(older.set, summary.set))
-  const lastInventory = last && (await readInventory(store, last).catch(ignoreStoreError))
-  const earlier = last && lastInventory?.tags ? { name: last.name, inventory: lastInventory } : undefined
-  const { assessment, examples } = assessInventory(inventory, earlier)
+  const lastSoundSet = olderSets.find(
+    older => hasSoundInventory(older) && areOfSameRegistry(older.set, summary.set),
+  )
+  const lastInventory = lastSoundSet && (await readInventory(store, lastSoundSet).catch(ignoreStoreError))
+  const earlierSet =
+    lastSoundSet && lastInventory?.tags ? { name: lastSoundSet.name, inventory: lastInventory } : undefined
+  const { assessment, examples } = assessInventory(inventory, earlierSet)
   const { marked: _, ...unmarked } = assessment
-  const kept = earlier ? listPullableTags(earlier.inventory) : []
-  const isComparable = inventory?.tags !== undefined && (earlier !== undefined || last === undefined)
+  const expectedTags = earlierSet ? listPullableTags(earlierSet.inventory) : []
+  const isComparable =
+    inventory?.tags !== undefined && (earlierSet !== undefined || lastSoundSet === undefined)
   const lacksProof =
-    followsLoss && !(isComparable && isProvedWhole(topology, compareInventories(kept, inventory.tags), kept))
+    followsLoss &&
+    !(isComparable && isProvedWhole(topology, compareInventories(expectedTags, inventory.tags), expectedTags))
   const lossMark = lacksProof && { marked: 'it was made after a loss of images' }
   return {
     ...summary,

@@ -73,8 +73,8 @@ export function requireBackupSpec({ topology, file }: Pick<ValidPlaybook, 'topol
       'back up that registry',
     )
   if (backup !== undefined) return backup
-  const how = ['local', 'nfs', 'path'].includes(storage.kind) ? 'copy: true' : 'elsewhere: WHERE'
-  const images = (dtr ?? registry) === undefined ? '' : `, images: { ${how} }`
+  const imagesSetting = ['local', 'nfs', 'path'].includes(storage.kind) ? 'copy: true' : 'elsewhere: WHERE'
+  const images = (dtr ?? registry) === undefined ? '' : `, images: { ${imagesSetting} }`
   throw new Quit(
     'usage',
     `${basename(file)} has no 'backup' section`,

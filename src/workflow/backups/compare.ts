@@ -29,9 +29,9 @@ import { createLoss, readNotedLoss, writeLossNote } from '../survey/knownLoss.ts
 import type { ValidPlaybook } from '../survey/load.ts'
 import { hasSoundInventory, listAssessedSets, readInventory } from './assessedSets.ts'
 import { openBackups } from './backups.ts'
-import { listTagsAt, withHostsAfterRun } from './registryHosts.ts'
+import { pullAllTags, withHostsAfterRun } from './registryHosts.ts'
 
-/** A registry that has just started may refuse logins for some seconds. */
+/** Number of attempts to list the tags. A registry that has just started may refuse logins for some seconds. */
 const LIST_ATTEMPTS = 4
 const LIST_RETRY_MS = 5_000
 const MAX_NAMED_TAGS = 200
@@ -65,17 +65,17 @@ export function compareRegistryWithBackup(
   const queries = registry ? accesses.map(({ host }) => runningQuery(registry, host)) : []
   return withHostsAfterRun(playbook, [accesses, queries], io, async connection => {
     const { facts } = await readFactsFromHosts(queries, connection.world, connection.sessions)
-    const current = registry
+    const currentAccesses = registry
       ? accesses.map(({ host }) => accessRegistryMember(registry, host, facts))
       : accesses
-    const actual = await listAllTags(current, connection)
-    if (isDtrPostponed && actual.tags === undefined && !actual.isDenied)
+    const inventory = await listAllTags(currentAccesses, connection)
+    if (isDtrPostponed && inventory.tags === undefined && !inventory.isDenied)
       throw new Quit(
         'failed',
         'the swarm and UCP are restored, but DTR does not serve yet, as the plan warned',
         `its replicas were kept, and its images could not be checked. Go on with the repair that status names\nnext: ${formatCommand({ verb: 'status', file })}`,
       )
-    return judgeRegistry(playbook, actual, restoredSet, connection, io)
+    return judgeRegistry(playbook, inventory, restoredSet, connection, io)
   })
 }
 
@@ -88,14 +88,14 @@ async function judgeRegistry(
 ): Promise<string> {
   const { file, topology } = playbook
   const expected = await readExpectation(playbook, restoredSet, io)
-  const failUnchecked = (reason: string) =>
+  const createUncheckedError = (reason: string) =>
     new Quit(
       'failed',
       `the images could not be checked: ${reason}`,
       `every step has ended, but clients may not be served yet\nnext: ${formatCommand({ verb: 'status', file })}`,
     )
   if (actual.tags === undefined) {
-    const failure = failUnchecked(actual.unlisted)
+    const failure = createUncheckedError(actual.unlisted)
     // A token server may give runbook's account no more than its own test repository.
     if (actual.isDenied && topology.registry?.tokenServer) return `warning[RB1124] ${failure.message}`
     throw failure
@@ -108,27 +108,31 @@ async function judgeRegistry(
   const isEmpty = actual.tags.length === 0
   // Without an inventory, an empty registry is right only if the set has brought its own copy of the images.
   const lacksCopy = restoredSet !== undefined && !expected.tags && set?.images?.kind === 'elsewhere'
-  const known = await readNotedLoss(topology, connection)
+  const knownLoss = await readNotedLoss(topology, connection)
   if (missing.length + otherBroken.length === 0 && !(isEmpty && lacksCopy)) {
-    if (unchecked.length > 0) throw failUnchecked(`${result}; no verdict on ${nameSomeTags(unchecked)}`)
+    if (unchecked.length > 0)
+      throw createUncheckedError(`${result}; no verdict on ${nameSomeTags(unchecked)}`)
     // An older or a marked set lacks images itself, so its tags do not show that a loss is over.
     const endsLoss =
-      known.loss !== undefined &&
+      knownLoss.loss !== undefined &&
       expected.isBest === true &&
       (restoredSet !== undefined || isProvedWhole(topology, comparison, expected.tags))
-    if (endsLoss) await writeLossNote(topology, known.facts, undefined, connection, io)
+    if (endsLoss) await writeLossNote(topology, knownLoss.facts, undefined, connection, io)
     const ending = endsLoss
       ? ['images that were pushed between that backup and the loss are not in the set']
       : []
     return [result, ...describeMovedTags(comparison), ...ending].join('\n')
   }
-  const wasBroken = new Set(listBrokenTags({ tags: expected.tags ?? [] }).map(({ tag }) => tag))
-  if ([...missing, ...otherBroken].some(({ tag }) => !wasBroken.has(tag)) && !acceptsLostImages(topology)) {
+  const tagsBrokenInSet = new Set(listBrokenTags({ tags: expected.tags ?? [] }).map(({ tag }) => tag))
+  if (
+    [...missing, ...otherBroken].some(({ tag }) => !tagsBrokenInSet.has(tag)) &&
+    !acceptsLostImages(topology)
+  ) {
     const symptom = `after a ${restoredSet === undefined ? 'recovery' : 'restore'}, only ${result}`
     // A restore that knows of no loss may leave the images alone, so only one that knew has tried its set.
-    const tried = known.loss && restoredSet !== undefined && { triedSet: restoredSet }
-    const loss = { ...createLoss(topology, known, symptom, connection), ...tried }
-    await writeLossNote(topology, known.facts, loss, connection, io)
+    const tried = knownLoss.loss && restoredSet !== undefined && { triedSet: restoredSet }
+    const loss = { ...createLoss(topology, knownLoss, symptom, connection), ...tried }
+    await writeLossNote(topology, knownLoss.facts, loss, connection, io)
   }
   const details = [...(isEmpty ? ["the registry's storage is empty"] : []), ...listLostTags(comparison)]
   throw new Quit(
@@ -148,19 +152,22 @@ function listLostTags({ missing, otherBroken }: Comparison): readonly string[] {
     ...missing.map(({ tag, fault = '' }) => `${tag}: ${fault}`),
     ...otherBroken.map(({ tag, fault = '' }) => `${tag}: ${fault}, and the set does not have it`),
   ]
-  const more = lines.length - MAX_NAMED_TAGS
-  return [...lines.slice(0, MAX_NAMED_TAGS), ...(more > 0 ? [`and ${formatCount(more)} more`] : [])]
+  const omittedCount = lines.length - MAX_NAMED_TAGS
+  return [
+    ...lines.slice(0, MAX_NAMED_TAGS),
+    ...(omittedCount > 0 ? [`and ${formatCount(omittedCount)} more`] : []),
+  ]
 }
 
 function adviseOnLostTags(set: BackupSet | undefined, wasRestored: boolean, file: string): string {
-  const otherwise = 'Tags that were deleted on purpose count as missing too; push the others again'
+  const generalAdvice = 'Tags that were deleted on purpose count as missing too; push the others again'
   const { images } = set ?? {}
-  if (!set || !images) return otherwise
+  if (!set || !images) return generalAdvice
   if (images.kind === 'elsewhere')
     return `set ${set.set} has no copy of the images. It says where they are kept: ${images.where}. Put them back into the storage from there`
   if (wasRestored)
-    return `\`${formatCommand({ verb: 'status', file })}\` says whether a restore can bring back more. ${otherwise}`
-  return `\`${formatCommand({ verb: 'restore', file, flags: { set: set.set } })}\` may bring them back. ${otherwise}`
+    return `\`${formatCommand({ verb: 'status', file })}\` says whether a restore can bring back more. ${generalAdvice}`
+  return `\`${formatCommand({ verb: 'restore', file, flags: { set: set.set } })}\` may bring them back. ${generalAdvice}`
 }
 
 async function readExpectation(
@@ -202,7 +209,7 @@ async function listAllTags(
   for (let attempt = 0; attempt < LIST_ATTEMPTS && accesses.length > 0 && !refusal?.isDenied; attempt++) {
     if (attempt > 0) await connection.world.clock.sleep(LIST_RETRY_MS)
     for (const access of accesses) {
-      const inventory = await listTagsAt(access, connection)
+      const inventory = await pullAllTags(access, connection)
       if (inventory?.tags) return inventory
       refusal = inventory ?? refusal
     }

@@ -33,7 +33,7 @@ import type { ValidPlaybook } from '../survey/load.ts'
 import { listSets, type Restorable } from '../survey/restorable.ts'
 import { readInventory } from './assessedSets.ts'
 import { openBackups } from './backups.ts'
-import { listTagsAt } from './registryHosts.ts'
+import { pullAllTags } from './registryHosts.ts'
 
 /**
  * Tells whether the users' images are lost, and how they come back. Three things can show a loss: a sample that cannot be
@@ -47,13 +47,16 @@ export async function findLostImages(
   io: Io,
 ): Promise<Restorable | undefined> {
   const { topology, folder, file } = playbook
-  const { isEmpty, broken, sampleSymptom, loss } = readSigns(topology, facts, knownLoss)
+  const { isEmpty, broken, sampleSymptom, loss } = readSignsOfLoss(topology, facts, knownLoss)
   if (!loss && (!topology.backup || (sampleSymptom === undefined && !isEmpty))) return undefined
   const listing = topology.backup ? await listSets(topology.backup.store, folder, connection, io) : []
   if ('unreadable' in listing) {
     const finding = reportUnreadableStore(listing.unreadable, file)
     if (loss)
-      return reportLoss(describeImageLoss(loss), byHand(`${finding.help ?? ''}: ${listing.unreadable}`))
+      return reportLoss(
+        describeImageLoss(loss),
+        adviseManualRepair(`${finding.help ?? ''}: ${listing.unreadable}`),
+      )
     return isEmpty ? { finding, data: { is: 'intact' } } : undefined
   }
   const sets = listSetsOfRegistry(topology, facts, listing)
@@ -66,19 +69,20 @@ export async function findLostImages(
   if (loss && comparison && !isSetUnread && isProvedWhole(topology, comparison, tagsOfSet))
     return reportEndedLoss(loss, source)
 
-  const symptom = sampleSymptom ?? (isEmpty ? describeEmptied(sets) : describeMissing(comparison, source))
+  const symptom =
+    sampleSymptom ?? (isEmpty ? describeEmptiedRegistry(sets) : describeMissingTags(comparison, source))
   const message = [symptom, loss && describeImageLoss(loss)].filter(Boolean).join('; ')
   if (message === '') return undefined
-  const sampled = sampleSymptom === undefined ? undefined : broken
-  const lostTags = comparison ? listRestorableTags(topology, comparison) : sampled
-  if (source?.set && source.name !== loss?.triedSet && mayHaveAny(tagsOfSet, lostTags))
+  const brokenSampleTags = sampleSymptom === undefined ? undefined : broken
+  const lostTags = comparison ? listRestorableTags(topology, comparison) : brokenSampleTags
+  if (source?.set && source.name !== loss?.triedSet && mayHaveLostImages(tagsOfSet, lostTags))
     return { ...reportLoss(message, chooseWayBack(topology, source.set, isEmpty, file)), source }
   // A broken sample has a finding of its own.
-  return loss || isEmpty ? reportLoss(message, byHand(WITHOUT_BACKUP)) : undefined
+  return loss || isEmpty ? reportLoss(message, adviseManualRepair(NO_BACKUP_HELP)) : undefined
 }
 
 /** Reads the signs of a loss that the playbook does not accept. `broken` is undefined if no sample could be taken. */
-function readSigns(topology: Topology, facts: Facts, knownLoss: ImageLoss | undefined) {
+function readSignsOfLoss(topology: Topology, facts: Facts, knownLoss: ImageLoss | undefined) {
   const sample = getSample(topology, facts)
   const isAccepted = acceptsLostImages(topology)
   return {
@@ -89,14 +93,14 @@ function readSigns(topology: Topology, facts: Facts, knownLoss: ImageLoss | unde
   }
 }
 
-const WITHOUT_BACKUP = `check first that the right storage is mounted. No backup can bring the missing images back: push again what you still have, then accept ${IMAGES_LOST} in the playbook and apply it`
+const NO_BACKUP_HELP = `check first that the right storage is mounted. No backup can bring the missing images back: push again what you still have, then accept ${IMAGES_LOST} in the playbook and apply it`
 
 interface WayBack {
   readonly help: string
   readonly wayBack: Extract<DataState, { is: 'lost' }>['wayBack']
 }
 
-function byHand(help: string): WayBack {
+function adviseManualRepair(help: string): WayBack {
   return { help, wayBack: { explain: IMAGES_LOST, help } }
 }
 
@@ -117,13 +121,13 @@ function reportEndedLoss(loss: ImageLoss, source: SetSummary | undefined): Resto
   }
 }
 
-function describeEmptied(sets: readonly SetSummary[]): string | undefined {
+function describeEmptiedRegistry(sets: readonly SetSummary[]): string | undefined {
   const { name = '', assessment } = sets.find(set => set.assessment?.tags !== undefined) ?? {}
   if (!assessment?.tags) return undefined
   return `the registry has no images, but had ${formatCount(assessment.tags)} tags when set ${name} was made: its storage was emptied`
 }
 
-function describeMissing(
+function describeMissingTags(
   comparison: Comparison | undefined,
   set: SetSummary | undefined,
 ): string | undefined {
@@ -140,7 +144,7 @@ async function compareAllTags(
   connection: Connection,
 ): Promise<Comparison | undefined> {
   const [access] = listRegistryAccesses(topology, facts)
-  const tags = access && (await listTagsAt(access, connection))?.tags
+  const tags = access && (await pullAllTags(access, connection))?.tags
   // Without a set's list, a tag that gets no answer must still count as unchecked.
   return tags && compareInventories(tagsOfSet ?? listUncheckedTags({ tags }), tags)
 }
@@ -151,10 +155,10 @@ function listRestorableTags({ dtr }: Topology, { missing, otherBroken }: Compari
 }
 
 /** False if a set is known to have none of the lost images, so that restoring it would be in vain. Either list may be unknown. */
-function mayHaveAny(tagsOfSet?: readonly ListedTag[], lost?: readonly ListedTag[]): boolean {
-  if (!tagsOfSet || !lost) return tagsOfSet?.length !== 0
-  const kept = new Set(tagsOfSet.flatMap(({ tag, digest }) => [tag, digest]))
-  return lost.some(({ tag, digest }) => kept.has(digest === '' ? tag : digest))
+function mayHaveLostImages(tagsOfSet?: readonly ListedTag[], lostTags?: readonly ListedTag[]): boolean {
+  if (!tagsOfSet || !lostTags) return tagsOfSet?.length !== 0
+  const tagsAndDigests = new Set(tagsOfSet.flatMap(({ tag, digest }) => [tag, digest]))
+  return lostTags.some(({ tag, digest }) => tagsAndDigests.has(digest === '' ? tag : digest))
 }
 
 function reportUnreadableStore(reason: string, file: string): Finding {
@@ -206,15 +210,17 @@ function chooseWayBack(
   file: string,
 ): WayBack {
   if (images?.kind === 'elsewhere')
-    return byHand(`set ${set} has no copy of the images. It says where they are kept: ${images.where}`)
+    return adviseManualRepair(
+      `set ${set} has no copy of the images. It says where they are kept: ${images.where}`,
+    )
   // A snapshot replaces the whole storage, and is never restored below a DTR that runs.
   if (images?.kind === 'snapshot' && (dtr || !isEmpty)) {
     const command = substituteSetName(images.restore, set).join(' ')
-    return byHand(
+    return adviseManualRepair(
       `snapshot ${set} has the images, but not those that were pushed since. To restore it, run on ${images.host}: ${command}`,
     )
   }
-  if (!images) return byHand(WITHOUT_BACKUP)
+  if (!images) return adviseManualRepair(NO_BACKUP_HELP)
   const restore = formatCommand({ verb: 'restore', file, flags: { set } })
   return { help: `set ${set} has the images: run \`${restore}\``, wayBack: { set } }
 }

@@ -8,15 +8,15 @@ import type { ValidPlaybook } from '../survey/load.ts'
 
 /**
  * Connects to the hosts again after a run, to look at its result and to note a loss.
- * @param alsoNeeded data with further secret references to load
+ * @param extraSecretRefs data with further secret references to load
  */
 export async function withHostsAfterRun<Result>(
   { topology: { hosts, ssh }, folder, without }: ValidPlaybook,
-  alsoNeeded: unknown,
+  extraSecretRefs: unknown,
   io: Io,
   work: (connection: Connection) => Promise<Result>,
 ): Promise<Result> {
-  const { world, sessions } = await openHostSessions({ hosts, ssh, without }, folder, io, alsoNeeded)
+  const { world, sessions } = await openHostSessions({ hosts, ssh, without }, folder, io, extraSecretRefs)
   try {
     return await work({ world, sessions })
   } finally {
@@ -25,13 +25,13 @@ export async function withHostsAfterRun<Result>(
 }
 
 /** Pulls every tag of the registry at one host. Returns undefined if the host gives no answer. */
-export async function listTagsAt(
+export async function pullAllTags(
   access: RegistryAccess,
   { world, sessions }: Connection,
 ): Promise<Inventory | Unlisted | undefined> {
   const pages: Inventory[] = []
-  for (let after: string | undefined = ''; after !== undefined; after = pages.at(-1)?.more) {
-    const query = inventoryPageQuery(access, after)
+  for (let cursor: string | undefined = ''; cursor !== undefined; cursor = pages.at(-1)?.more) {
+    const query = inventoryPageQuery(access, cursor)
     const page = lookUpAnswer(query, (await readFactsFromHosts([query], world, sessions)).facts)
     if (!page?.tags) return page ?? undefined
     pages.push(page)

@@ -6,7 +6,7 @@ import type { FactRef, Step } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { stackStepDefaults } from '../../../products/stacks/wait.ts'
 import { listTrackedVolumes } from '../../../products/volumes/declared.ts'
-import { copiesQuery, straysQuery, usesQuery } from '../../../products/volumes/facts.ts'
+import { volumeCopiesQuery, strayServicesQuery, usesQuery } from '../../../products/volumes/facts.ts'
 import { buildRecordOp } from '../../../products/volumes/ops.ts'
 import { pickStackManager } from '../stacks/survey.ts'
 import { foreseeVolumes } from './placement.ts'
@@ -20,7 +20,7 @@ export function listVolumeQueries(topology: Topology, facts: Facts = new Map()):
   const nodes = topology.only?.stacks ? [] : [...new Set(known)]
   return [
     usesQuery(topology, pickStackManager(topology, facts)),
-    ...nodes.map(host => copiesQuery(topology, host)),
+    ...nodes.map(host => volumeCopiesQuery(topology, host)),
   ]
 }
 
@@ -46,7 +46,7 @@ export const convergeVolumes: StepPlanner = ({ topology, facts, after }) => {
       },
     ],
   }
-  const atHome = { ...straysQuery(topology, host, Object.fromEntries(homes)), is: [] }
+  const atHome = { ...strayServicesQuery(topology, host, Object.fromEntries(homes)), is: [] }
   const check: Step = {
     ...common,
     id: `volume.check@${host}`,
