@@ -31,7 +31,7 @@ import { createVirtualClock } from '../src/twin/clock.ts'
 import { connectTwin } from '../src/twin/connect.ts'
 import { createSimulatedHosts } from '../src/workflow/plans/rehearsal.ts'
 import { loadValidPlaybook } from '../src/workflow/survey/load.ts'
-import { addAndListRows } from '../src/workflow/sandbox/dataClient.ts'
+import { addRows } from '../src/workflow/sandbox/dataClient.ts'
 import { addMachines, breakPart, type Part } from '../src/workflow/sandbox/machines.ts'
 import { requestImage } from '../src/workflow/sandbox/registryClient.ts'
 import type { SandboxHosts } from '../src/workflow/sandbox/state.ts'
@@ -86,7 +86,7 @@ async function runStep(step: string, hosts: SandboxHosts): Promise<string> {
   } else if (action === 'up') await startSandbox(name, names.includes('--bare'), hosts)
   else if (action === 'break') breakPart(hosts, name as Part, names)
   else if (action === 'push') requestImage('', hosts, action, name)
-  else if (action === 'data') addAndListRows(hosts.simulation, name, names)
+  else if (action === 'data') addRows(hosts.simulation, name, names)
   else throw new Error(`a screen cannot use '${step}'`)
   return ''
 }

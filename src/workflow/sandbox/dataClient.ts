@@ -2,17 +2,21 @@ import { Quit } from '../../adapters/terminal/exit.ts'
 import { openVolumeAsClient } from '../../models/volumeUses.ts'
 import type { Simulation } from '../../twin/simulation.ts'
 
-/** Writes to a volume through its service, and returns all its rows. @throws Quit if no task serves with it */
-export function addAndListRows(
-  simulation: Simulation,
-  volume: string,
-  rows: readonly string[],
-): readonly string[] {
+/** @throws Quit if no task serves with the volume */
+function openVolume(simulation: Simulation, volume: string) {
   const files = openVolumeAsClient(simulation, volume)
   if (!files) throw new Quit('failed', `no service runs with volume ${volume}`, '`runbook status` says why')
-  // A simulated archive holds ASCII only.
+  return files
+}
+
+/** Writes rows to a volume through its service. They are encoded, since a simulated archive holds ASCII only. */
+export function addRows(simulation: Simulation, volume: string, rows: readonly string[]): void {
+  const files = openVolume(simulation, volume)
   for (const row of rows) files[`row-${Object.keys(files).length}`] = encodeURIComponent(row)
-  return Object.entries(files).flatMap(([name, text]) =>
+}
+
+export function listRows(simulation: Simulation, volume: string): readonly string[] {
+  return Object.entries(openVolume(simulation, volume)).flatMap(([name, text]) =>
     name.startsWith('row-') ? decodeURIComponent(text) : [],
   )
 }

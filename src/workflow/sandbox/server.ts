@@ -22,7 +22,7 @@ import { simulateCustomCommands } from '../plans/customCommands.ts'
 import { createSkippingClock, type SkippingClock } from './clock.ts'
 import { type Call, type CommandCalls, connectToServer, exchangeCalls } from './control.ts'
 import { addMachines, breakPart, listOutages, type Part, repairParts } from './machines.ts'
-import { addAndListRows } from './dataClient.ts'
+import { addRows, listRows } from './dataClient.ts'
 import { requestImage } from './registryClient.ts'
 import { getMachineKey, readState, type SandboxHosts, writeState } from './state.ts'
 
@@ -202,7 +202,10 @@ function createHandlers(
     request: ({ verb, image }: { verb: 'push' | 'pull'; image: string }) =>
       change(() => requestImage(folder, hosts, verb, image)),
     data: ({ volume, rows }: { volume: string; rows: readonly string[] }) =>
-      change(() => addAndListRows(simulation, volume, rows)),
+      change(() => {
+        addRows(simulation, volume, rows)
+        return listRows(simulation, volume)
+      }),
     save,
     /** Saves the state and removes the socket, on which the server ends. */
     stop() {

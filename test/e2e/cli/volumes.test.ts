@@ -5,7 +5,7 @@ import * as damage from '../../../src/models/faults/damage.ts'
 import { getSwarms, readEngineState } from '../../../src/models/state/docker.ts'
 import { openVolumeAsClient } from '../../../src/models/volumeUses.ts'
 import { exit } from '../../../src/os/exit.ts'
-import { addAndListRows } from '../../../src/workflow/sandbox/dataClient.ts'
+import { addRows, listRows } from '../../../src/workflow/sandbox/dataClient.ts'
 import type { SimulationOptions } from '../../support/simulatedCluster.ts'
 import { type Operated, operateInstalled } from './operated.ts'
 
@@ -28,15 +28,15 @@ async function succeed(command: string): Promise<string> {
   expect(code, text).toBe(0)
   return text
 }
-const listOrders = (...added: string[]) => addAndListRows(site.simulation, 'shop_orders', added)
+const listOrders = () => listRows(site.simulation, 'shop_orders')
 const getService = (name: string) =>
   Object.values(getSwarms(site.simulation))[0]?.stacks?.['shop']?.services[name]
 const untieDatabase = () => edit(COMPOSE, 'node.hostname == w1', 'node.role == worker')
 
 async function openShop(spoil?: SimulationOptions['spoil']): Promise<void> {
   site = await operateInstalled('volumes', '', spoil)
-  listOrders(...ROWS)
-  addAndListRows(site.simulation, 'shop_uploads', ['photo'])
+  addRows(site.simulation, 'shop_orders', ROWS)
+  addRows(site.simulation, 'shop_uploads', ['photo'])
 }
 
 /** Types the last command that `status` advises. */
@@ -148,12 +148,12 @@ describe('a lost volume', () => {
 
   it('comes back from the newest set, although that is marked for another volume', async () => {
     await openShop()
-    addAndListRows(site.simulation, 'shop_uploads', ROWS)
+    addRows(site.simulation, 'shop_uploads', ROWS)
     await succeed('backup create FILE --yes --set first')
     Object.assign(readEngineState(site.simulation, 'w2').volumes['shop_uploads'] ?? {}, {
       files: { setup: '' },
     })
-    listOrders('late')
+    addRows(site.simulation, 'shop_orders', ['late'])
     expect((await run('backup create FILE --yes --set second')).next).toEqual(['runbook explain RB1443'])
     site.reinstall(['w1'])
     await followStatus()
@@ -233,7 +233,7 @@ describe('a backup', () => {
       15,
       expect.stringMatching(/interrupts: Stop shop_web.*Input\/output error/),
     ])
-    expect(addAndListRows(site.simulation, 'shop_uploads', [])).toEqual(['photo'])
+    expect(listRows(site.simulation, 'shop_uploads')).toEqual(['photo'])
     expect(await succeed('backup list FILE')).toContain(
       'incomplete: swarm.tar was not kept whole; volume-shop_uploads.tar',
     )
@@ -287,7 +287,7 @@ describe('a restore', () => {
       isWatching = true
       const text = await followStatus()
       expect([...seen]).toEqual([ROWS.length + 1])
-      expect(addAndListRows(site.simulation, 'shop_uploads', [])).toEqual(['photo'])
+      expect(listRows(site.simulation, 'shop_uploads')).toEqual(['photo'])
       expect(getService('shop_db')?.spec.TaskTemplate.ContainerSpec.Image).toContain('postgres:17')
       expect(text.includes("comes back with the backup's release")).toBe(hosts !== 'w1')
     },
@@ -296,7 +296,7 @@ describe('a restore', () => {
   it('keeps the newer data of workers that outlive the managers', async () => {
     await openShop()
     await succeed('backup create FILE --yes')
-    listOrders('late')
+    addRows(site.simulation, 'shop_orders', ['late'])
     site.reinstall(['m1'])
     expect(await followStatus()).toContain('stays as it is: volume shop_orders')
     expect(listOrders()).toEqual([...ROWS, 'late'])
@@ -318,7 +318,7 @@ describe('a restore', () => {
     edit(COMPOSE, '  orders:\n', '  orders:\n  log:\n')
     addToPlaybook('      log: { copy: true }\n')
     await succeed('apply FILE --yes')
-    addAndListRows(site.simulation, 'shop_log', ['entry'])
+    addRows(site.simulation, 'shop_log', ['entry'])
     await succeed('backup create FILE --yes')
     const refused = await run('restore FILE --volume orders --to w2')
     expect([refused.code, refused.text]).toEqual([
@@ -328,7 +328,7 @@ describe('a restore', () => {
     expect(await succeed('restore FILE --volume shop_orders,shop_log --to w2')).toContain(
       'is replaced: what w1 has, with all that was written since the backup',
     )
-    expect([listOrders(), addAndListRows(site.simulation, 'shop_log', [])]).toEqual([ROWS, ['entry']])
+    expect([listOrders(), listRows(site.simulation, 'shop_log')]).toEqual([ROWS, ['entry']])
   })
 
   it('of one set works twice, for a volume that two stacks share', async () => {
@@ -342,9 +342,9 @@ describe('a restore', () => {
     await succeed('apply FILE --yes')
     await succeed('backup create FILE --yes')
     for (const file of ['second', 'third']) {
-      addAndListRows(site.simulation, 'shop_uploads', [file])
+      addRows(site.simulation, 'shop_uploads', [file])
       expect(await succeed('restore FILE --volume shop_uploads')).toContain('Stop shop_web, virus_scan')
-      expect(addAndListRows(site.simulation, 'shop_uploads', [])).toEqual(['photo'])
+      expect(listRows(site.simulation, 'shop_uploads')).toEqual(['photo'])
     }
     expect(await succeed('plan FILE')).toContain('no changes')
   })

@@ -6,7 +6,7 @@ import { filterStepsByKind } from '../../../../src/plan/dependencies.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import { faultKinds } from '../../../../src/twin/faults.ts'
 import { simulateRun, type SimulationSetup } from '../../../../src/twin/play.ts'
-import { addAndListRows } from '../../../../src/workflow/sandbox/dataClient.ts'
+import { addRows, listRows } from '../../../../src/workflow/sandbox/dataClient.ts'
 import { checkPlaybook } from '../../../../src/workflow/survey/load.ts'
 import { example, installExample } from '../../../simulation/sweep/examples.ts'
 import { creating, planned, restoring } from './onTwin.ts'
@@ -20,7 +20,7 @@ async function openShop() {
     volumes: { ...stack.volumes, uploads: { copy: true, stop: true } as const },
   }))
   const simulation = structuredClone(await installExample('volumes'))
-  addAndListRows(simulation, 'shop_orders', ['kept'])
+  addRows(simulation, 'shop_orders', ['kept'])
   return {
     topology: { ...written, stacks } as Topology,
     stage: { ...(await example('volumes')).stage, simulation },
@@ -49,9 +49,7 @@ async function listOutcomes(topology: Topology, stage: SimulationSetup, products
       const isServing = openVolumeAsClient(simulation, 'shop_uploads') !== undefined
       const staging = findVolume(simulation, 'w1', 'shop_orders.restoring')
       outcomes.add(
-        [run.outcome, isHeld, isServing, !!staging, ...addAndListRows(simulation, 'shop_orders', [])].join(
-          ' ',
-        ),
+        [run.outcome, isHeld, isServing, !!staging, ...listRows(simulation, 'shop_orders')].join(' '),
       )
     }
   return [...outcomes]
@@ -67,7 +65,7 @@ describe('after a fault at any call and a resume, no service stays stopped and t
     const { topology, stage } = await openShop()
     const { plan } = await planned(topology, stage, creating('volumes'))
     const { simulation } = await simulateRun(plan, stage, {})
-    addAndListRows(simulation, 'shop_orders', ['late'])
+    addRows(simulation, 'shop_orders', ['late'])
     const products = restoring(simulation, { volumes: ['shop_orders'] })
     expect(await listOutcomes(topology, { ...stage, simulation }, products)).toEqual([
       'done false true false kept',
