@@ -17,7 +17,7 @@ import {
   listLogTargets,
   type LogBatch,
   type LogTarget,
-  MOST_LINES,
+  MAX_LOG_LINES,
 } from '../../workflow/logs/readLogs.ts'
 import { openHostSessions, registerReadableSecrets } from '../../workflow/survey/hostSessions.ts'
 import { resolveHostPattern } from '../../workflow/survey/limitFlag.ts'
@@ -42,7 +42,7 @@ const MERGE_MS = 3_000
 /** Prints the logs of a service, stack or product from all its hosts. Exits with 11 if some could not be read. */
 export async function logs(args: LogsArgs, io: Io): Promise<number> {
   const backSeconds = args.since === undefined ? 0 : parseDurationFlag(args.since, '--since')
-  const mostLines = args.tail ?? (args.since === undefined ? DEFAULT_LINES : MOST_LINES)
+  const mostLines = args.tail ?? (args.since === undefined ? DEFAULT_LINES : MAX_LOG_LINES)
   if (!Number.isInteger(mostLines) || mostLines < 1)
     throw new Quit('usage', '--tail takes a whole number of 1 or more')
   requirePlaybookLast(args, io)

@@ -207,9 +207,9 @@ async function buildLivePlan(
   })
   const report = getPlanReport(saved)
   // A script is only warned of an unseen cluster, and gets the steps: each checks its goal again before it acts.
-  const { unseen: _, ...withSteps } = report
+  const { unseen: _, ...reportWithSteps } = report
   const isScripted = !dryRun && (yes === true || !io.interactive)
-  return { saved, report: isScripted ? withSteps : report }
+  return { saved, report: isScripted ? reportWithSteps : report }
 }
 
 /** Returns stderr if stdout is reserved for JSON, and stdout otherwise. */

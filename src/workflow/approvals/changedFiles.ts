@@ -15,10 +15,10 @@ const MAX_NAMED_FILES = 5
 export async function nameChangedPlaybookFiles(
   playbookPath: string,
   { plan, set }: SavedPlan,
-  from: string,
-  to: string,
+  oldCommit: string,
+  newCommit: string,
 ): Promise<string | undefined> {
-  if (from === to) return undefined
+  if (oldCommit === newCommit) return undefined
   const folder = realpathSync(dirname(playbookPath))
   const secretFiles = listSecretReferences(plan).flatMap(
     reference => /^(?:file|age):(.+)$/s.exec(reference)?.[1] ?? [],
@@ -28,14 +28,14 @@ export async function nameChangedPlaybookFiles(
     .flatMap(path => (existsSync(path) ? [path, realpathSync(path)] : path))
   const root = requireGitOutput(folder, ['rev-parse', '--show-toplevel']).trimEnd()
   // A playbook's path may be a folder that is copied whole, and a changed path may be a submodule or a link to a folder.
-  const isOfPlaybook = (changed: string): boolean =>
+  const belongsToPlaybook = (changed: string): boolean =>
     paths.some(path => isWithin(changed, path) || isWithin(path, changed))
-  const names = requireGitOutput(root, ['diff-tree', '-r', '-z', '--name-only', from, to])
+  const names = requireGitOutput(root, ['diff-tree', '-r', '-z', '--name-only', oldCommit, newCommit])
     .split('\0')
-    .filter(name => name !== '' && isOfPlaybook(join(root, name)))
+    .filter(name => name !== '' && belongsToPlaybook(join(root, name)))
   if (names.length === 0) return undefined
-  const rest = names.length > MAX_NAMED_FILES ? ` and ${names.length - MAX_NAMED_FILES} more` : ''
-  return escapeForDisplay(names.slice(0, MAX_NAMED_FILES).join(', ')) + rest
+  const moreSuffix = names.length > MAX_NAMED_FILES ? ` and ${names.length - MAX_NAMED_FILES} more` : ''
+  return escapeForDisplay(names.slice(0, MAX_NAMED_FILES).join(', ')) + moreSuffix
 }
 
 function isWithin(path: string, folder: string): boolean {

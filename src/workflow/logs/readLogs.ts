@@ -16,7 +16,7 @@ export interface LogTarget {
 export function listLogTargets(topology: Topology): ReadonlyMap<string, LogTarget> {
   const { docker, ucp, dtr, registry, loadBalancer } = topology
   const balancer = loadBalancer?.kind === 'external' ? undefined : loadBalancer
-  const products: { readonly [name: string]: readonly [LogSource, readonly HostName[] | undefined] } = {
+  const logsByProduct: { readonly [name: string]: readonly [LogSource, readonly HostName[] | undefined] } = {
     docker: [{ unit: 'docker' }, docker.hosts],
     ucp: [{ filter: 'name=ucp-' }, ucp && docker.hosts],
     dtr: [{ filter: 'name=dtr-' }, dtr?.replicas.map(({ host }) => host)],
@@ -25,7 +25,7 @@ export function listLogTargets(topology: Topology): ReadonlyMap<string, LogTarge
     keepalived: [{ unit: 'keepalived' }, balancer?.address && balancer.hosts],
   }
   return new Map([
-    ...Object.entries(products).flatMap(([name, [source, hosts = []]]) =>
+    ...Object.entries(logsByProduct).flatMap(([name, [source, hosts = []]]) =>
       hosts.length > 0 ? [[name, { source, hosts }] as const] : [],
     ),
     ...[...listStackTerms(topology)].map(([name, { services }]) => {
@@ -40,38 +40,38 @@ export interface LogBatch {
   readonly problems: readonly string[]
 }
 
-export const MOST_LINES = 10_000
+export const MAX_LOG_LINES = 10_000
 const TIMEOUT_MS = 15_000
-/** A line may reach its log a moment after its time, so each read overlaps the one before. */
+/** Overlap of each read with the one before, since a line may reach its log a moment after its timestamp. */
 const OVERLAP_SECONDS = 5
 
 /**
  * Returns a function that reads a host's logs, and at each further call the lines that are new.
- * @param first how far back the first call reads, and how many lines of each source at most
+ * @param firstRead how far back the first call reads, and how many lines of each source at most
  */
 export function createLogReader(
   host: HostName,
   source: LogSource,
-  first: { readonly backSeconds: number; readonly mostLines: number },
+  firstRead: { readonly backSeconds: number; readonly mostLines: number },
   sessions: Sessions,
 ): () => Promise<LogBatch> {
-  let [since, mostLines] = [-first.backSeconds, first.mostLines]
-  const lastTimes = new Map<string, string>()
+  let [sinceSeconds, maxLines] = [-firstRead.backSeconds, firstRead.mostLines]
+  const lastTimeBySource = new Map<string, string>()
   return async () => {
     try {
       const session = await sessions.to(host)
-      const [exit] = await session.probe([buildLogsCommand(source, since, mostLines)], {
+      const [exit] = await session.probe([buildLogsCommand(source, sinceSeconds, maxLines)], {
         timeoutMs: TIMEOUT_MS,
       })
       if (exit?.code !== 0)
         return { lines: [], problems: [exit?.stderr.trim() || 'the logs could not be read in time'] }
       const { nowSeconds, lines, problems } = parseLogs(exit.stdout)
-      const fresh = lines.filter(line => line.at > (lastTimes.get(line.source) ?? ''))
-      for (const line of fresh)
-        if (line.at > (lastTimes.get(line.source) ?? '')) lastTimes.set(line.source, line.at)
-      since = nowSeconds - OVERLAP_SECONDS
-      mostLines = MOST_LINES
-      return { lines: fresh.map(line => ({ ...line, host })), problems }
+      const newLines = lines.filter(line => line.at > (lastTimeBySource.get(line.source) ?? ''))
+      for (const line of newLines)
+        if (line.at > (lastTimeBySource.get(line.source) ?? '')) lastTimeBySource.set(line.source, line.at)
+      sinceSeconds = nowSeconds - OVERLAP_SECONDS
+      maxLines = MAX_LOG_LINES
+      return { lines: newLines.map(line => ({ ...line, host })), problems }
     } catch (error) {
       if (error instanceof Unreachable)
         return { lines: [], problems: [`could not be reached: ${error.message}`] }

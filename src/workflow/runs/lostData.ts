@@ -33,24 +33,24 @@ function reliesOnImages(run: StoredRun, { topology: { registry, backup } }: Vali
 /**
  * Describes a loss of the open-source registry's images that a backup can make good. A resumed run could push test images or
  * back up the empty storage, and the loss would go unnoticed.
- * @param look the caller's survey; without it, the hosts are read if the run relies on the images
+ * @param surveyed the caller's survey; without it, the hosts are read if the run relies on the images
  */
 export async function findLostData(
   run: StoredRun,
   io: Io,
-  look?: SurveyedPlaybook,
+  surveyed?: SurveyedPlaybook,
 ): Promise<string | undefined> {
   const { at, origin } = run
-  const playbook = look?.playbook ?? (await loadPlaybookOfRun(run, io))
+  const playbook = surveyed?.playbook ?? (await loadPlaybookOfRun(run, io))
   if (!playbook || !reliesOnImages(run, playbook)) return undefined
-  const seen = look?.survey ?? (await surveyOnce(playbook, io))
-  const isStorageMoved = seen.findings.some(
+  const survey = surveyed?.survey ?? (await surveyOnce(playbook, io))
+  const isStorageMoved = survey.findings.some(
     finding =>
       means(finding, 'dataElsewhere') && finding.path[0] === 'storage' && finding.severity === 'error',
   )
   if (playbook.digest !== origin.inputs?.playbook && isStorageMoved)
     return `the storage in ${origin.named} was changed after run ${at.id} began, so runbook cannot tell whether the storage of that run still has its images. With the previous 'storage' setting it can`
-  const { data, finding } = seen.restorable ?? {}
+  const { data, finding } = survey.restorable ?? {}
   if (data?.is !== 'lost' || data.part !== 'openRegistry' || finding?.severity !== 'error') return undefined
   return `${finding.code}: ${finding.message}`
 }

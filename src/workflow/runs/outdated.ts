@@ -177,16 +177,18 @@ export function createNextCommandSuggesterForFailedRun(
 }
 
 /** Returns a function that consults the remedies after a failure that has left a quorum in doubt, or nothing but `status` to type. */
-export function createClusterAdviser(startedRun: StartedRun, consult: ConsultRemedies | undefined) {
+export function createClusterAdviser(startedRun: StartedRun, consultRemedies: ConsultRemedies | undefined) {
   return async ({ run, quorums = {}, next }: RunReport): Promise<readonly string[] | undefined> => {
     const { plan } = startedRun
     if (run.outcome !== 'failed' || plan.steps.some(isUndo) || mayHaveStepsStillRunning(startedRun))
       return undefined
-    if (next.startsWith('runbook status ')) return consult?.(startedRun)
+    if (next.startsWith('runbook status ')) return consultRemedies?.(startedRun)
     const isQuorumInDoubt = Object.values(quorums).some(({ spare }) => spare < 0)
-    const steps = plan.steps.filter(({ id }) => run.steps.get(id)?.state !== 'done')
-    const begun = steps.filter(({ id }) => run.steps.get(id)?.touched)
-    const rest = { verb: startedRun.origin.by?.verb ?? 'apply', steps, begun }
-    return isQuorumInDoubt && next.startsWith('runbook resume ') ? consult?.(startedRun, rest) : undefined
+    const unfinishedSteps = plan.steps.filter(({ id }) => run.steps.get(id)?.state !== 'done')
+    const begun = unfinishedSteps.filter(({ id }) => run.steps.get(id)?.touched)
+    const restOfRun = { verb: startedRun.origin.by?.verb ?? 'apply', steps: unfinishedSteps, begun }
+    return isQuorumInDoubt && next.startsWith('runbook resume ')
+      ? consultRemedies?.(startedRun, restOfRun)
+      : undefined
   }
 }

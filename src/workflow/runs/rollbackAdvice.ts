@@ -6,8 +6,7 @@ export function isRollbackAdvised({ plan, origin }: Pick<StoredRun, 'plan' | 'or
   if (origin.by !== undefined || run.outcome !== 'failed') return false
   return plan.steps.some(({ id, undoAdvised, run: ops }) => {
     const failure = undoAdvised && run.steps.get(id)?.failure
-    return (
-      failure?.why === 'goal-not-met' || (failure?.why === 'exit' && 'await' in (ops[failure.op - 1] ?? {}))
-    )
+    const hasFailedAfterWait = failure?.why === 'exit' && 'await' in (ops[failure.op - 1] ?? {})
+    return failure?.why === 'goal-not-met' || hasFailedAfterWait
   })
 }

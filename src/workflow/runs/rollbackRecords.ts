@@ -8,7 +8,7 @@ import type { Event } from '../../run/event.ts'
 import { undoableFact } from '../../steps/kinds/undoRecord.ts'
 
 export interface RecordedRollback {
-  /** The undo steps that have what they need. */
+  /** The undo steps whose records are on their hosts. */
   readonly plan: Plan
   /** The step whose record is gone. It stays in place, with the steps before it. */
   readonly lost?: Step
@@ -26,33 +26,33 @@ export function limitToUndoRecords(
   events: readonly Event[],
   facts: Facts,
 ): RecordedRollback {
-  const lacking = rollback.steps.flatMap((undo, index) => {
-    const check = undo.goal.find(one => one.fact === undoableFact.name && checkHolds(one, facts))
+  const undosWithoutRecord = rollback.steps.flatMap((undo, index) => {
+    const check = undo.goal.find(goal => goal.fact === undoableFact.name && checkHolds(goal, facts))
     const step = check && original.steps.find(({ id }) => `undo:${id}` === undo.id)
     if (!step) return []
-    const { note } = check.args as { readonly note: string }
-    return { undo, index, step, wasWritten: wasRecordWritten(step, note, events) }
+    const { note: recordPath } = check.args as { readonly note: string }
+    return { undo, index, step, wasWritten: wasRecordWritten(step, recordPath, events) }
   })
-  const lost = lacking.find(({ wasWritten }) => wasWritten)
-  const unrecorded = lacking.filter(({ index }) => index < (lost?.index ?? Infinity))
+  const firstLost = undosWithoutRecord.find(({ wasWritten }) => wasWritten)
+  const unrecorded = undosWithoutRecord.filter(({ index }) => index < (firstLost?.index ?? Infinity))
   const steps = filterStepsKeepingDependencies(
-    rollback.steps.slice(0, lost?.index),
+    rollback.steps.slice(0, firstLost?.index),
     step => !unrecorded.some(({ undo }) => undo === step),
   )
   return {
     plan: { ...rollback, steps },
-    ...(lost && { lost: lost.step }),
+    ...(firstLost && { lost: firstLost.step }),
     unrecorded: unrecorded.map(({ step }) => step),
   }
 }
 
 /** True if a command that names the record has succeeded, or if the step has done its work and no such command was seen to fail. */
-function wasRecordWritten({ id, run }: Step, record: string, events: readonly Event[]): boolean {
-  const codes = events.flatMap(event =>
-    event.kind === 'op-ended' && event.step === id && JSON.stringify(run[event.op]).includes(record)
+function wasRecordWritten({ id, run }: Step, recordPath: string, events: readonly Event[]): boolean {
+  const exitCodes = events.flatMap(event =>
+    event.kind === 'op-ended' && event.step === id && JSON.stringify(run[event.op]).includes(recordPath)
       ? event.code
       : [],
   )
   const isDone = events.some(event => event.kind === 'step-done' && event.step === id)
-  return codes.includes(0) || (isDone && codes.length === 0)
+  return exitCodes.includes(0) || (isDone && exitCodes.length === 0)
 }

@@ -312,7 +312,7 @@ export async function lockAndRun(
 /** Age up to which a plan's answer is as good as a new one, if that answer flickers. */
 const FRESH_PLAN_MS = 60_000
 
-/** Otherwise a fresh plan would be refused by chance, again and again, for as long as the hosts retry. */
+/** Keeps a fresh plan's answers for facts that flicker. New ones would refuse the plan by chance for as long as the hosts retry. */
 function keepFlickeringAnswers(current: Facts, { observed, world }: JournaledRun): Facts {
   if (world.clock.now() - (observed.before?.atMs ?? 0) > FRESH_PLAN_MS) return current
   const keys = new Set(observed.refs.filter(ref => world.facts.get(ref.fact)?.flickers).map(factKey))

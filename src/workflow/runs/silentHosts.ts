@@ -16,23 +16,23 @@ export async function leaveOutSilentHosts(
   sessions: Sessions,
   io: Io,
 ): Promise<{ readonly silent: readonly HostName[]; readonly sessions: Sessions }> {
-  const errors = new Map<HostName, Unreachable>()
+  const errorsByHost = new Map<HostName, Unreachable>()
   const hosts = mayHaveStepsStillRunning(run) ? [] : listHostsToLock(run.plan)
   await Promise.all(
     hosts.map(host =>
       sessions.to(host).catch((error: unknown) => {
         if (!(error instanceof Unreachable)) throw error
-        errors.set(host, error)
+        errorsByHost.set(host, error)
       }),
     ),
   )
-  if (errors.size === 0 || rollback.steps.every(({ host }) => errors.has(host)))
+  if (errorsByHost.size === 0 || rollback.steps.every(({ host }) => errorsByHost.has(host)))
     return { silent: [], sessions }
-  const silent = hosts.filter(host => errors.has(host))
+  const silent = hosts.filter(host => errorsByHost.has(host))
   io.err(`no answer from ${silent.join(', ')}: the rollback goes on for the other hosts\n`)
-  const to: Sessions['to'] = host => {
-    const error = errors.get(host)
+  const openSession: Sessions['to'] = host => {
+    const error = errorsByHost.get(host)
     return error ? Promise.reject(error) : sessions.to(host)
   }
-  return { silent, sessions: { ...sessions, to } }
+  return { silent, sessions: { ...sessions, to: openSession } }
 }

@@ -7,12 +7,12 @@ import type { AdvisedCommand } from '../../plan/advisedCommand.ts'
 import { findApplicableRecoveryRecipes, findRecipeByName } from '../../procedures/recover/recipes.ts'
 import type { Advice, ReportedFinding } from '../../views/status.ts'
 import { adviseRollbackOfRelease } from './brokenRelease.ts'
-import { foreseeRepair } from './foresee.ts'
+import { foreseeRepair, type Prospect } from './foresee.ts'
 import type { Look } from './look.ts'
 import { adviseOnStoppedRun } from './unfinishedRun.ts'
 
-export interface Counsel {
-  /** Most urgent first. Empty if there is nothing to do. */
+export interface ClusterAdvice {
+  /** The advice, most urgent first. Empty if there is nothing to do. */
   readonly advice: readonly Advice[]
   /** True if a recipe is among the commands. */
   readonly isRecoveryDue: boolean
@@ -23,71 +23,82 @@ export interface Counsel {
 }
 
 /**
- * Keeps those of the remedies for a look whose commands would be accepted and have something to do.
+ * Advises the remedies whose commands would be accepted and have something to do.
  * @param knownErrors errors about the look's facts, which speak against `apply` too
  */
-export async function advise(look: Look, knownErrors: readonly ReportedFinding[]): Promise<Counsel> {
+export async function adviseOnCluster(
+  look: Look,
+  knownErrors: readonly ReportedFinding[],
+): Promise<ClusterAdvice> {
   const { playbook, facts } = look
-  const ofApply = look.diagnosis.hasDrift ? await foreseeRepair({ verb: 'apply' }, look) : undefined
+  const applyProspect = look.diagnosis.hasDrift ? await foreseeRepair({ verb: 'apply' }, look) : undefined
   const isBackupRequired =
     playbook.topology.backup !== undefined &&
-    ofApply?.errors.length !== 0 &&
-    ofApply?.errors.every(finding => means(finding, 'backupRequired')) === true
+    applyProspect?.errors.length !== 0 &&
+    applyProspect?.errors.every(finding => means(finding, 'backupRequired')) === true
   const diagnosis: Diagnosis = { ...look.diagnosis, ...(isBackupRequired && { backup: 'required' }) }
-  const kept: Remedy[] = []
-  const advised: Repair[] = []
-  const idle: Repair[] = []
-  const refused: { readonly repair: Repair; readonly errors: readonly Finding[] }[] = []
-  const tried = new Set<string>()
-  for (const remedy of listRemedies(diagnosis)) {
-    const repair = remedy.repair?.(diagnosis)
-    if (repair) {
-      if (tried.has(JSON.stringify(repair)) || advised.some(earlier => includesRepair(earlier, repair)))
-        continue
-      tried.add(JSON.stringify(repair))
-      const { errors, hasWork } = (repair.verb === 'apply' && ofApply) || (await foreseeRepair(repair, look))
-      if (errors.length > 0 && advised.length === 0) refused.push({ repair, errors })
-      if (errors.length === 0) (hasWork ? advised : idle).push(repair)
-      if (errors.length > 0 || !hasWork) continue
-    }
-    kept.push(remedy)
-    if (remedy.isLast) break
-  }
-  // Behind a repair that works, no refusal matters yet. Before one, only that of `apply` or `restore` does.
-  const refusals = refused.flatMap(({ repair: { verb }, errors }) =>
-    advised.length === 0 || verb === 'apply' || verb === 'restore' ? errors : [],
-  )
-  // The errors of a cluster that is stopped or emptied say no more than that.
-  const isCauseKnown = advised.length > 0 && (diagnosis.isAsleep || diagnosis.data.is !== 'intact')
+  const { remedies, usefulRepairs, idleRepairs, refusals } = await tryRemedies(diagnosis, applyProspect, look)
+  // The errors of a cluster that is stopped or emptied only repeat that it is.
+  const isCauseKnown = usefulRepairs.length > 0 && (diagnosis.isAsleep || diagnosis.data.is !== 'intact')
   const errors = isCauseKnown ? [] : [...refusals, ...knownErrors]
-  const resume =
-    advised[0]?.verb === 'apply'
+  const resumeAdvice =
+    usefulRepairs[0]?.verb === 'apply'
       ? await adviseOnStoppedRun({ ...look, ...look.connection }, look.io)
       : undefined
   const toAdvice = (remedy: Remedy): Advice =>
-    resume && remedy.repair?.(diagnosis).verb === 'apply' ? resume : describeRemedy(remedy, diagnosis, look)
+    resumeAdvice && remedy.repair?.(diagnosis).verb === 'apply'
+      ? resumeAdvice
+      : describeRemedy(remedy, diagnosis, look)
   const context = { topology: playbook.topology, facts, lost: diagnosis.silent }
-  const fitting = findApplicableRecoveryRecipes(context, diagnosis).map(({ name }) => name)
+  const fittingRecipes = findApplicableRecoveryRecipes(context, diagnosis).map(({ name }) => name)
+  const isKnown = (error: ReportedFinding): boolean =>
+    knownErrors.some(({ message }) => message === error.message)
   return {
     advice: [
-      ...kept.filter(({ isHint }) => !isHint).map(toAdvice),
+      ...remedies.filter(({ isHint }) => !isHint).map(toAdvice),
       ...errors
         .filter(({ code }, i) => errors.findIndex(error => error.code === code) === i)
-        .map(error =>
-          describeError(
-            error,
-            knownErrors.some(({ message }) => message === error.message),
-          ),
-        ),
-      ...kept.filter(({ isHint }) => isHint).map(toAdvice),
+        .map(error => describeError(error, isKnown(error))),
+      ...remedies.filter(({ isHint }) => isHint).map(toAdvice),
     ],
-    isRecoveryDue: advised.some(({ verb }) => verb === 'recover'),
+    isRecoveryDue: usefulRepairs.some(({ verb }) => verb === 'recover'),
     recipes: [
-      ...fitting.filter(name => !idle.some(repair => repair.verb === 'recover' && repair.recipe === name)),
+      ...fittingRecipes.filter(
+        name => !idleRepairs.some(repair => repair.verb === 'recover' && repair.recipe === name),
+      ),
       ...(diagnosis.data.is === 'lost' && diagnosis.data.recipe ? [diagnosis.data.recipe] : []),
     ],
     refusals: [...new Map(refusals.map(error => [error.message, error])).values()],
   }
+}
+
+/** Plans the repair of each remedy, and drops the remedies whose repair would be refused or has nothing to do. */
+async function tryRemedies(diagnosis: Diagnosis, applyProspect: Prospect | undefined, look: Look) {
+  const remedies: Remedy[] = []
+  const usefulRepairs: Repair[] = []
+  const idleRepairs: Repair[] = []
+  const refusedRepairs: { readonly repair: Repair; readonly errors: readonly Finding[] }[] = []
+  const triedKeys = new Set<string>()
+  for (const remedy of listRemedies(diagnosis)) {
+    const repair = remedy.repair?.(diagnosis)
+    if (repair) {
+      const key = JSON.stringify(repair)
+      if (triedKeys.has(key) || usefulRepairs.some(earlier => includesRepair(earlier, repair))) continue
+      triedKeys.add(key)
+      const { errors, hasWork } =
+        (repair.verb === 'apply' && applyProspect) || (await foreseeRepair(repair, look))
+      if (errors.length > 0 && usefulRepairs.length === 0) refusedRepairs.push({ repair, errors })
+      if (errors.length === 0) (hasWork ? usefulRepairs : idleRepairs).push(repair)
+      if (errors.length > 0 || !hasWork) continue
+    }
+    remedies.push(remedy)
+    if (remedy.isLast) break
+  }
+  // A refusal after a useful repair does not matter yet. A refusal before one matters only for `apply` and `restore`.
+  const refusals = refusedRepairs.flatMap(({ repair: { verb }, errors }) =>
+    usefulRepairs.length === 0 || verb === 'apply' || verb === 'restore' ? errors : [],
+  )
+  return { remedies, usefulRepairs, idleRepairs, refusals }
 }
 
 function describeRemedy(remedy: Remedy, diagnosis: Diagnosis, look: Look): Advice {
@@ -101,11 +112,11 @@ function describeRemedy(remedy: Remedy, diagnosis: Diagnosis, look: Look): Advic
       next: [formatCommand({ verb: 'plan', file, flags: { without: diagnosis.silent } })],
     }
   // Hosts that were named with `--without` have been given up already.
-  const doubtful = diagnosis.silent.filter(host => !without.includes(host))
+  const hostsToGiveUp = diagnosis.silent.filter(host => !without.includes(host))
   return {
     say: insertPlaybookPath(remedy.say(diagnosis), file),
     next: repair ? toCommands(repair, diagnosis, file).map(formatCommand) : [],
-    ...(remedy.givesUp && doubtful.length > 0 && { givesUp: doubtful }),
+    ...(remedy.givesUp && hostsToGiveUp.length > 0 && { givesUp: hostsToGiveUp }),
   }
 }
 

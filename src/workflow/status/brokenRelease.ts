@@ -12,8 +12,8 @@ import { isRollbackAdvised } from '../runs/rollbackAdvice.ts'
 import { loadRun, type StoredRun } from '../runs/runFolder.ts'
 import type { Look } from './look.ts'
 
-/** A crash loop that begins later than this after a release is no longer blamed on the release. */
-const BLAME_MS = 3_600_000
+/** Time after a release during which a crash loop is blamed on the release. */
+const RECENT_RELEASE_MS = 3_600_000
 
 /** Advises the rollback of the last run if its release is still broken, and `apply` would only try the same release again, or lacks its `--set`. */
 export function adviseRollbackOfRelease(look: Look): AdvisedCommand | undefined {
@@ -22,9 +22,9 @@ export function adviseRollbackOfRelease(look: Look): AdvisedCommand | undefined 
     return undefined
   try {
     const run = loadRun(resolve(io.cwd, RUNS_DIR), undefined)
-    const isRepeat = run.origin.inputs?.playbook === playbook.digest || run.origin.set !== undefined
+    const isApplyUseless = run.origin.inputs?.playbook === playbook.digest || run.origin.set !== undefined
     const journal = replayJournal(run)
-    return isRepeat && (isRollbackAdvised(run, journal) || hasCrashedSince(run, journal, look))
+    return isApplyUseless && (isRollbackAdvised(run, journal) || isRecentReleaseCrashing(run, journal, look))
       ? { verb: 'rollback', subject: run.at.id }
       : undefined
   } catch (error) {
@@ -34,12 +34,16 @@ export function adviseRollbackOfRelease(look: Look): AdvisedCommand | undefined 
 }
 
 /** True if a release was done a short while ago, and has crashed later than its `monitor` time. */
-function hasCrashedSince({ plan, origin }: StoredRun, journal: Run, { playbook, survey, io }: Look): boolean {
+function isRecentReleaseCrashing(
+  { plan, origin }: StoredRun,
+  journal: Run,
+  { playbook, survey, io }: Look,
+): boolean {
   if (origin.by !== undefined || journal.outcome !== 'done') return false
   return surveyStacks(playbook.topology, survey.facts).some(({ spec, manager, services }) => {
     const step = plan.steps.find(({ id }) => id === nameDeployStep(spec, manager))
     const { how, endedAt = '' } = (step?.undoAdvised && journal.steps.get(step.id)) ?? {}
-    const isRecent = how === 'changed' && io.clock.now() - Date.parse(endedAt) < BLAME_MS
+    const isRecent = how === 'changed' && io.clock.now() - Date.parse(endedAt) < RECENT_RELEASE_MS
     return isRecent && services.some(({ progress }) => progress?.state === 'crash-looping')
   })
 }

@@ -18,15 +18,15 @@ export async function findCauses(
 ): Promise<readonly Cause[]> {
   const { playbook, facts, connection, unreachable } = look
   const { topology } = playbook
-  const wanted = products.filter(product => product.wanted(topology))
-  const ofProducts = wanted.flatMap(product => product.listProblems?.(topology, facts) ?? [])
+  const wantedProducts = products.filter(product => product.wanted(topology))
+  const productProblems = wantedProducts.flatMap(product => product.listProblems?.(topology, facts) ?? [])
   const problems = groupBy(
-    chooseProblems(look, ofProducts, machines, advice),
+    chooseProblems(look, productProblems, machines, advice),
     ({ host, text }) => host ?? text,
   ).map(([first]) => first)
 
   const queries = problems.some(({ host }) => host !== undefined)
-    ? wanted.flatMap(product => product.listDowntimeQueries?.(topology, facts) ?? [])
+    ? wantedProducts.flatMap(product => product.listDowntimeQueries?.(topology, facts) ?? [])
     : []
   const answers: Facts = await readMissingFacts(queries, new Map(), [...unreachable.keys()], connection)
   const downtimes = queries.flatMap(query => Object.entries(lookUpAnswer(query, answers) ?? {}))
@@ -36,16 +36,16 @@ export async function findCauses(
     return {
       problem: sanitizeOutput(group[0].text),
       hosts,
-      ...locate(hosts, topology),
+      ...findAddressOrSite(hosts, topology),
       ...(seconds.length > 0 && { seconds: Math.max(...seconds) }),
     }
   })
 }
 
-/** Most errors only repeat a problem in other words, so they count if they tell of lost data, or the advice is about them. */
+/** Chooses the problems to show. Most errors repeat a problem, so one counts only if it is about lost data, or the advice names it. */
 function chooseProblems(
   look: Look,
-  ofProducts: readonly Problem[],
+  productProblems: readonly Problem[],
   { findings, rows }: MachineReport,
   advice: readonly Advice[],
 ): readonly Problem[] {
@@ -53,32 +53,32 @@ function chooseProblems(
     findings.flatMap(({ severity, code, message }) =>
       severity === 'error' && isWanted(code) ? { text: `${message} (${code})` } : [],
     )
-  const advised = chooseAdvice(advice).flatMap(({ next }) => next)
+  const advisedCommands = chooseAdvice(advice).flatMap(({ next }) => next)
   const causes = [
     ...listErrors(code => code === look.restorable?.finding.code || code === IMAGES_LOST),
-    ...listSilentProblems(look),
-    ...listErrors(code => advised.some(command => command.endsWith(code))),
-    ...ofProducts.filter(
+    ...listUnreachableHostProblems(look),
+    ...listErrors(code => advisedCommands.some(command => command.endsWith(code))),
+    ...productProblems.filter(
       ({ text, isSymptom }) => !isSymptom && !look.restorable?.finding.message.startsWith(text),
     ),
   ]
-  const ofRows = rows.flatMap(({ item, host, state, detail }): Problem | [] =>
+  const rowProblems = rows.flatMap(({ item, host, state, detail }): Problem | [] =>
     state === 'ok' ? [] : { ...(host !== undefined && { host }), text: `${item}: ${detail}` },
   )
   const isExplained = causes.some(({ host }) => host !== undefined) || look.diagnosis.data.is === 'lost'
-  const all = isExplained
+  const problems = isExplained
     ? causes
-    : [...ofProducts.filter(({ isSymptom }) => isSymptom), ...causes, ...listErrors(() => true)]
-  return all.length > 0 ? all : ofRows
+    : [...productProblems.filter(({ isSymptom }) => isSymptom), ...causes, ...listErrors(() => true)]
+  return problems.length > 0 ? problems : rowProblems
 }
 
-function listSilentProblems({ unreachable, diagnosis }: Look): readonly Problem[] {
-  const [first] = unreachable.values()
+function listUnreachableHostProblems({ unreachable, diagnosis }: Look): readonly Problem[] {
+  const [firstError] = unreachable.values()
   return [...unreachable].map(([host, error]) => {
     if (isLoginRefused(error)) return { host, text: `runs, but SSH fails: ${dropHostLabel(error)}` }
     return {
       host,
-      text: diagnosis.areAllSilent && first ? `no answer (${dropHostLabel(first)})` : 'no answer',
+      text: diagnosis.areAllSilent && firstError ? `no answer (${dropHostLabel(firstError)})` : 'no answer',
     }
   })
 }
@@ -89,10 +89,11 @@ function dropHostLabel({ message }: Error): string {
 }
 
 /** Names the address of a single host, or the site whose hosts these all are. */
-function locate(hosts: readonly HostName[], topology: Topology): Pick<Cause, 'address' | 'site'> {
+function findAddressOrSite(hosts: readonly HostName[], topology: Topology): Pick<Cause, 'address' | 'site'> {
   const { address, site } = topology.hosts[hosts[0] ?? ''] ?? {}
   if (hosts.length === 1 && address !== undefined) return { address }
-  const ofSite = Object.values(topology.hosts).filter(host => host.site === site)
-  const isSite = ofSite.length === hosts.length && ofSite.every(({ name }) => hosts.includes(name))
-  return site !== undefined && isSite ? { site } : {}
+  const hostsOfSite = Object.values(topology.hosts).filter(host => host.site === site)
+  const isWholeSite =
+    hostsOfSite.length === hosts.length && hostsOfSite.every(({ name }) => hosts.includes(name))
+  return site !== undefined && isWholeSite ? { site } : {}
 }

@@ -22,7 +22,7 @@ export interface Prospect {
   readonly hasWork: boolean
 }
 
-const IDLE: Prospect = { errors: [], hasWork: false }
+const NOTHING_TO_DO: Prospect = { errors: [], hasWork: false }
 
 /** Plans a repair as its command would, so that none is advised that is then refused or has nothing to do. Changes nothing. */
 export async function foreseeRepair(repair: Repair, look: Look): Promise<Prospect> {
@@ -35,36 +35,37 @@ export async function foreseeRepair(repair: Repair, look: Look): Promise<Prospec
       if (starter) return judgePlan(await planAgain(look, starter.products(silent), 'start', silent))
       const planned = silent.length === 0 ? survey : await planAgain(look, products, 'apply', silent)
       // A step whose goal could not be read may be due, unless a silent host is the reason.
-      const due = listDrift(planned).filter(({ will }) => will === 'run' || silent.length === 0)
-      // No wait brings back what a silent host has taken with it.
-      const isWait = ({ step }: (typeof due)[number]): boolean =>
-        planned.plan.steps.some(one => one.id === step && isWaitOnlyStep(one))
-      const hasWork = due.some(step => silent.length === 0 || !isWait(step))
+      const dueSteps = listDrift(planned).filter(({ will }) => will === 'run' || silent.length === 0)
+      // Waiting does not bring back the tasks of a silent host, so it does not count as work.
+      const isWait = ({ step }: (typeof dueSteps)[number]): boolean =>
+        planned.plan.steps.some(candidate => candidate.id === step && isWaitOnlyStep(candidate))
+      const hasWork = dueSteps.some(step => silent.length === 0 || !isWait(step))
       return { ...judgePlan(planned), hasWork }
     }
     case 'recover': {
       const recipe = findRecipeByName(repair.recipe)
-      if (!recipe || !doesRecipeFit(recipe, { topology, facts: survey.facts, lost: silent })) return IDLE
+      if (!recipe || !doesRecipeFit(recipe, { topology, facts: survey.facts, lost: silent }))
+        return NOTHING_TO_DO
       return judgePlan(await planAgain(look, recipe.products(silent), 'recover', silent))
     }
     case 'restore': {
       const { source } = restorable ?? {}
-      if (!topology.backup || !source?.set) return IDLE
+      if (!topology.backup || !source?.set) return NOTHING_TO_DO
       const only = repair.volumes && { volumes: repair.volumes }
-      const restoring = productsForRestore({
+      const restoreProducts = productsForRestore({
         ...describeRestoreSource(topology.backup, source, source.set),
         ...(only && { only }),
       })
-      const planned = await planAgain(look, restoring, 'restore')
+      const planned = await planAgain(look, restoreProducts, 'restore')
       return judgePlan(only ? excludeUnneededUnreachable(planned) : planned)
     }
     case 'backup create': {
-      const backingUp = productsForBackup(
+      const backupProducts = productsForBackup(
         'foreseen',
         { playbook: { file: playbook.file, sha256: playbook.digest } },
         false,
       )
-      return judgePlan(excludeUnneededUnreachable(await planAgain(look, backingUp, 'backup')))
+      return judgePlan(excludeUnneededUnreachable(await planAgain(look, backupProducts, 'backup')))
     }
     case 'backup list':
     case 'explain':
@@ -75,22 +76,22 @@ export async function foreseeRepair(repair: Repair, look: Look): Promise<Prospec
 /** Makes another plan from the same look. Only the queries that the look lacks are sent. */
 async function planAgain(
   { playbook, survey, connection, io }: Look,
-  involved: readonly Product[],
+  involvedProducts: readonly Product[],
   purpose: Purpose,
-  without: readonly HostName[] = [],
+  excludedHosts: readonly HostName[] = [],
 ): Promise<Survey> {
   const { topology, digest } = playbook
-  const world = { ...connection.world, facts: indexFactDefinitions(involved) }
-  const planned = await surveyHosts(topology, digest, involved, world, connection.sessions, {
-    without,
+  const world = { ...connection.world, facts: indexFactDefinitions(involvedProducts) }
+  const planned = await surveyHosts(topology, digest, involvedProducts, world, connection.sessions, {
+    without: excludedHosts,
     earlier: survey,
   })
-  return guardPlan(planned, { ...playbook, without }, purpose, connection, io)
+  return guardPlan(planned, { ...playbook, without: excludedHosts }, purpose, connection, io)
 }
 
 function judgePlan({ plan, facts, findings, refs, unreachable }: Survey): Prospect {
   const excluded = plan.without?.hosts ?? []
-  if (refs.some(({ host }) => unreachable.has(host) && !excluded.includes(host))) return IDLE
+  if (refs.some(({ host }) => unreachable.has(host) && !excluded.includes(host))) return NOTHING_TO_DO
   return {
     errors: findings.filter(({ severity }) => severity === 'error'),
     hasWork: forecastPlan(plan, facts).some(({ will }) => will !== 'hold'),

@@ -46,9 +46,9 @@ export async function lookAtCluster(
     ? undefined
     : await findLostImages(playbook, facts, survey.knownLoss?.loss, connection, io)
   const restorable = lostImages ?? survey.restorable
-  const lost = [...new Set([...without, ...survey.unreachable.keys()])].sort()
+  const lostHosts = [...new Set([...without, ...survey.unreachable.keys()])].sort()
   const diagnosis = diagnose(
-    { topology, facts, lost },
+    { topology, facts, lost: lostHosts },
     {
       data: restorable?.data ?? { is: 'intact' },
       hasDrift: listDrift(survey).length > 0,
@@ -66,21 +66,21 @@ export function isLoginRefused({ reason }: Unreachable): boolean {
 /** Adds to a survey the facts that only `status` reads. */
 async function readStatusFacts(
   topology: Topology,
-  { facts: planned, unreachable, firstRound }: Survey,
+  { facts: planFacts, unreachable, firstRound }: Survey,
   { world, sessions }: Connection,
 ): Promise<Pick<Survey, 'facts' | 'unreachable'>> {
-  const wanted = products.filter(product => product.wanted(topology))
-  const refs = wanted.flatMap(product => product.listStatusQueries?.(topology, planned) ?? [])
+  const wantedProducts = products.filter(product => product.wanted(topology))
+  const refs = wantedProducts.flatMap(product => product.listStatusQueries?.(topology, planFacts) ?? [])
   const neededKeys = new Set(refs.map(factKey))
   const prefetched = [...(firstRound?.facts ?? [])].filter(([key]) => neededKeys.has(key))
-  const more = await readFactsFromHosts(
+  const observed = await readFactsFromHosts(
     refs.filter(ref => !unreachable.has(ref.host) && !firstRound?.completed.has(factKey(ref))),
     world,
     sessions,
   )
   return {
-    facts: new Map([...planned, ...prefetched, ...more.facts]),
-    unreachable: new Map([...unreachable, ...more.unreachable]),
+    facts: new Map([...planFacts, ...prefetched, ...observed.facts]),
+    unreachable: new Map([...unreachable, ...observed.unreachable]),
   }
 }
 
@@ -90,12 +90,9 @@ export function listDrift({ plan, facts }: Pick<Survey, 'plan' | 'facts'>): Stat
   return forecastPlan(plan, facts).flatMap(({ step: id, will, changedBy, because, after }) => {
     const step = steps.get(id)
     const followsDeployment = step?.kind === 'stack.wait' && after !== undefined
-    const isAsWanted =
-      will === 'hold' ||
-      step?.kind === 'service.wait' ||
-      followsDeployment ||
-      changedBy !== undefined ||
-      because !== undefined
-    return isAsWanted || step === undefined || step.opaque ? [] : [{ step: id, title: step.title, will }]
+    const isAlreadyDone = will === 'hold'
+    const followsOtherStep = followsDeployment || changedBy !== undefined || because !== undefined
+    const isNoDrift = isAlreadyDone || followsOtherStep || step?.kind === 'service.wait'
+    return isNoDrift || step === undefined || step.opaque ? [] : [{ step: id, title: step.title, will }]
   })
 }

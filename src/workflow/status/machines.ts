@@ -21,15 +21,15 @@ export function describeMachines(look: Look): MachineReport {
   const { playbook, survey, facts, unreachable } = look
   const { topology, file } = playbook
   const nowMs = look.connection.world.clock.now()
-  const wanted = products.filter(product => product.wanted(topology))
-  const health = wanted.flatMap(product => product.health?.(topology, facts) ?? [])
+  const wantedProducts = products.filter(product => product.wanted(topology))
+  const health = wantedProducts.flatMap(product => product.health?.(topology, facts) ?? [])
   const support = reportSupportDates(topology, health, nowMs)
   const report: MachineReport = {
     name: topology.name,
     at: new Date(nowMs).toISOString(),
     health,
     rows: [
-      ...wanted
+      ...wantedProducts
         .flatMap(product => product.status(topology, facts))
         .map(row => degradeStatusRowIfExpiringSoon(row, nowMs)),
       ...support.rows,
@@ -37,7 +37,7 @@ export function describeMachines(look: Look): MachineReport {
     quorums: computeQuorumMargins(survey.plan.quorums, facts),
     drift: listDrift(survey),
     findings: downgradeAcceptedFindings(topology, [
-      ...wanted.flatMap(product => product.findings(topology, facts)),
+      ...wantedProducts.flatMap(product => product.findings(topology, facts)),
       ...support.findings,
     ]).map(finding =>
       toReportedFinding({
@@ -49,11 +49,11 @@ export function describeMachines(look: Look): MachineReport {
       [...unreachable].map(([host, error]) => [host, sanitizeOutput(error.message)]),
     ),
   }
-  return [survey.restorable, look.restorable].reduce(showMissingData, report)
+  return [survey.restorable, look.restorable].reduce(addMissingDataToReport, report)
 }
 
-/** Adds the finding about missing data, and takes back what the products say without knowing of the backup. */
-function showMissingData(report: MachineReport, restorable: Restorable | undefined): MachineReport {
+/** Adds the finding about missing data. Lost images also degrade the registry, which the products alone would call healthy. */
+function addMissingDataToReport(report: MachineReport, restorable: Restorable | undefined): MachineReport {
   if (restorable === undefined) return report
   const { finding, data } = restorable
   const findings = prependOrReplaceFinding(report.findings, toReportedFinding(finding))

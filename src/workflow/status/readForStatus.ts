@@ -10,26 +10,26 @@ import type { HostsRead } from '../survey/readHosts.ts'
  * missing on this machine is read without them.
  */
 export async function readForStatus(
-  loaded: ValidPlaybook,
-  read: (playbook: ValidPlaybook) => Promise<HostsRead>,
+  loadedPlaybook: ValidPlaybook,
+  readHosts: (playbook: ValidPlaybook) => Promise<HostsRead>,
 ): Promise<{ readonly playbook: ValidPlaybook; readonly hosts: HostsRead }> {
-  const { topology } = loaded
-  const readWith = async (isLacking: (stack: StackSpec) => boolean) => {
+  const { topology } = loadedPlaybook
+  const readStacks = async (lacksSecrets: (stack: StackSpec) => boolean) => {
     const stacks = topology.stacks?.map((stack): StackSpec => ({
       ...stack,
       keepsReleasedValues: true,
-      ...(isLacking(stack) && { lacksSecrets: true }),
+      ...(lacksSecrets(stack) && { lacksSecrets: true }),
     }))
-    const playbook = stacks ? { ...loaded, topology: { ...topology, stacks } } : loaded
-    return { playbook, hosts: await read(playbook) }
+    const playbook = stacks ? { ...loadedPlaybook, topology: { ...topology, stacks } } : loadedPlaybook
+    return { playbook, hosts: await readHosts(playbook) }
   }
-  return readWith(() => false).catch((error: unknown) => {
-    const missing = error instanceof Quit && error.exit === 'unanswered' ? error.message : ''
-    const isLacking = (stack: StackSpec): boolean =>
+  return readStacks(() => false).catch((error: unknown) => {
+    const missingSecretsMessage = error instanceof Quit && error.exit === 'unanswered' ? error.message : ''
+    const lacksSecrets = (stack: StackSpec): boolean =>
       listSecretReferences([stack, readDeclaredStack(topology, stack).secrets]).some(reference =>
-        missing.includes(`${reference}: `),
+        missingSecretsMessage.includes(`${reference}: `),
       )
-    if (!topology.stacks?.some(isLacking)) throw error
-    return readWith(isLacking)
+    if (!topology.stacks?.some(lacksSecrets)) throw error
+    return readStacks(lacksSecrets)
   })
 }

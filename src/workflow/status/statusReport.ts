@@ -14,7 +14,7 @@ import {
   type StatusReport,
 } from '../../views/status.ts'
 import type { TryNewPlan } from '../runs/outdated.ts'
-import { advise } from './advice.ts'
+import { adviseOnCluster } from './advice.ts'
 import { findCauses } from './causes.ts'
 import type { Look } from './look.ts'
 import { describeMachines, toReportedFinding } from './machines.ts'
@@ -42,23 +42,26 @@ export async function reportStatus(look: Look, options: ReportOptions = {}): Pro
   const machines = describeMachines(look)
   const machineState = getMachineState(machines)
   const services = listOffers(topology).map(offer => judgeOffer(offer, facts))
-  const backedUp = listDataOfNewestBackup(topology, facts)
+  const backedUpNames = listDataOfNewestBackup(topology, facts)
   const data = listHoldings(topology).map(holding => {
-    const isLacking = holding.isDataPart && backedUp?.includes(holding.name) === false
-    return judgeHolding(isLacking ? { ...holding, inBackup: 'no' } : holding, facts, diagnosis.data)
+    const isMissingFromBackup = holding.isDataPart && backedUpNames?.includes(holding.name) === false
+    return judgeHolding(isMissingFromBackup ? { ...holding, inBackup: 'no' } : holding, facts, diagnosis.data)
   })
-  const counsel = await adviseOnRunOrCluster(look, machines, options)
-  const isWell = machineState === 'ok' && counsel.run?.interrupted !== true
-  const hosts = diagnosis.areAllSilent ? 'silent' : isWell ? 'well' : 'unwell'
-  const verdict = reachVerdict(services, data, hosts)
+  const runOrClusterAdvice = await adviseOnRunOrCluster(look, machines, options)
+  const isWell = machineState === 'ok' && runOrClusterAdvice.run?.interrupted !== true
+  const hostsState = diagnosis.areAllSilent ? 'silent' : isWell ? 'well' : 'unwell'
+  const verdict = reachVerdict(services, data, hostsState)
   const backup = topology.backup && rateNewestBackup(topology, facts)
-  const advice = counsel.advice.length === 0 && verdict === 'ok' ? adviseDrill(overdue) : counsel.advice
-  const recipe = chooseAdvice(advice).map(quoteAdvice).join('; ')
+  const advice =
+    runOrClusterAdvice.advice.length === 0 && verdict === 'ok'
+      ? adviseDrill(overdue)
+      : runOrClusterAdvice.advice
+  const adviceText = chooseAdvice(advice).map(quoteAdvice).join('; ')
   return {
     ...machines,
-    ...counsel,
+    ...runOrClusterAdvice,
     health: machines.health.map(product =>
-      product.state === 'healthy' || recipe === '' ? product : { ...product, recipe },
+      product.state === 'healthy' || adviceText === '' ? product : { ...product, recipe: adviceText },
     ),
     state: machineState === 'ok' && verdict !== 'ok' && verdict !== 'at risk' ? 'degraded' : machineState,
     verdict,
@@ -73,7 +76,7 @@ export async function reportStatus(look: Look, options: ReportOptions = {}): Pro
   }
 }
 
-/** A run that holds the hosts comes first, since no other command that changes them is accepted. */
+/** Advises on the run that holds the hosts, or else on the cluster. While a run holds them, no other change is accepted. */
 async function adviseOnRunOrCluster(
   look: Look,
   machines: MachineReport,
@@ -81,20 +84,20 @@ async function adviseOnRunOrCluster(
 ): Promise<Pick<StatusReport, 'advice' | 'run' | 'recipes' | 'refusals'>> {
   const errors = machines.findings.filter(({ severity }) => severity === 'error')
   const isRecoveryDue = async (): Promise<boolean> =>
-    getMachineState(machines) === 'lost' && (await advise(look, errors)).isRecoveryDue
+    getMachineState(machines) === 'lost' && (await adviseOnCluster(look, errors)).isRecoveryDue
   const run = await readRunState({ ...look, ...look.connection, tryNewPlan, isRecoveryDue }, look.io)
   if (run && run.report.id !== ownRun)
     return { run: run.report, advice: [{ say: run.say, next: run.next ? [formatCommand(run.next)] : [] }] }
-  const { advice, recipes, refusals } = await advise(look, errors)
-  const further = refusals.filter(({ code }) => !errors.some(error => error.code === code))
+  const { advice, recipes, refusals } = await adviseOnCluster(look, errors)
+  const furtherRefusals = refusals.filter(({ code }) => !errors.some(error => error.code === code))
   return {
     advice,
     ...(recipes.length > 0 && { recipes }),
-    ...(further.length > 0 && { refusals: further.map(toReportedFinding) }),
+    ...(furtherRefusals.length > 0 && { refusals: furtherRefusals.map(toReportedFinding) }),
   }
 }
 
-/** `drill plan` changes nothing, and names the command that runs the drill. */
+/** Advises `drill plan` for the first overdue drill. That command changes nothing, and shows how to run the drill. */
 function adviseDrill(overdue: readonly OverdueDrill[]): readonly Advice[] {
   return overdue.slice(0, 1).map(({ drill, file }) => ({
     say: `run drill ${drill}, which is overdue`,

@@ -16,13 +16,13 @@ export async function openHostSessions(
   folder: string,
   io: Io,
   extraSecretRefs?: unknown,
-  may: WorldOptions['may'] = 'change',
+  access: WorldOptions['may'] = 'change',
 ): Promise<Connection> {
   const secret = await fetchSecrets(listSecretReferences([hosts, extraSecretRefs]), {
     env: io.env,
     folder,
   })
-  const world = connectWorld({ hosts, without, ssh, folder, products, secret, may, io })
+  const world = connectWorld({ hosts, without, ssh, folder, products, secret, may: access, io })
   return { world, sessions: openSessions(hosts, world.connect) }
 }
 
@@ -33,15 +33,15 @@ export async function registerReadableSecrets(
   folder: string,
   io: Io,
 ): Promise<readonly string[]> {
-  const unread: string[] = []
+  const unreadReferences: string[] = []
   for (const reference of listSecretReferences(holder)) {
     try {
-      if (/^(cmd|prompt):/.test(reference)) unread.push(reference)
+      if (/^(cmd|prompt):/.test(reference)) unreadReferences.push(reference)
       else redact.add((await fetchSecrets([reference], { env: io.env, folder }))(reference))
     } catch (error) {
       if (!(error instanceof Quit)) throw error
-      unread.push(reference)
+      unreadReferences.push(reference)
     }
   }
-  return unread
+  return unreadReferences
 }

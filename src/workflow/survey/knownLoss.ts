@@ -32,30 +32,30 @@ export interface KnownLoss {
   readonly facts: Facts
 }
 
-/** Adds to the facts the answers that they lack, from all hosts but those to skip. */
+/** Sends the queries that have no answer in `facts` yet, and returns all answers. Skipped hosts are not asked. */
 export async function readMissingFacts(
   queries: readonly FactRef[],
   facts: Facts,
-  skipped: readonly HostName[],
+  skippedHosts: readonly HostName[],
   { world, sessions }: Connection,
 ): Promise<Facts> {
-  const missing = queries.filter(
-    query => query.host in world.hosts && !skipped.includes(query.host) && !facts.has(factKey(query)),
+  const missingQueries = queries.filter(
+    query => query.host in world.hosts && !skippedHosts.includes(query.host) && !facts.has(factKey(query)),
   )
-  if (missing.length === 0) return facts
-  return new Map([...facts, ...(await readFactsFromHosts(missing, world, sessions)).facts])
+  if (missingQueries.length === 0) return facts
+  return new Map([...facts, ...(await readFactsFromHosts(missingQueries, world, sessions)).facts])
 }
 
 export async function readKnownLoss(
   topology: Topology,
   knownFacts: Facts,
-  skipped: readonly HostName[],
+  skippedHosts: readonly HostName[],
   connection: Connection,
 ): Promise<KnownLoss> {
   const facts = await readMissingFacts(
     listImageLossQueries(topology, knownFacts),
     knownFacts,
-    skipped,
+    skippedHosts,
     connection,
   )
   const noted = { facts, loss: findNotedLoss(topology, facts) }
@@ -110,14 +110,14 @@ export async function writeLossNote(
   { sessions }: Connection,
   io: Io,
 ): Promise<void> {
-  const newest = findNewestLossNote(topology, facts)
-  if (!newest && !loss) return
-  const isUnchanged = canonicalJson(newest?.loss ?? null) === canonicalJson(loss ?? null)
-  const revision = (newest?.revision ?? 0) + (isUnchanged ? 0 : 1)
+  const newestNote = findNewestLossNote(topology, facts)
+  if (!newestNote && !loss) return
+  const isUnchanged = canonicalJson(newestNote?.loss ?? null) === canonicalJson(loss ?? null)
+  const revision = (newestNote?.revision ?? 0) + (isUnchanged ? 0 : 1)
   const note: LossNote = { format: LOSS_NOTE_FORMAT, revision, ...(loss && { loss }) }
-  const outdated = listLossNoteQueries(topology).filter(query => {
-    const own = lookUpAnswer(query, facts)
-    return own !== undefined && own?.revision !== revision
+  const outdatedQueries = listLossNoteQueries(topology).filter(query => {
+    const noteOfHost = lookUpAnswer(query, facts)
+    return noteOfHost !== undefined && noteOfHost?.revision !== revision
   })
   const path = getLossNotePath(topology.name)
   const write = async (host: HostName): Promise<string | undefined> => {
@@ -131,7 +131,7 @@ export async function writeLossNote(
       throw error
     }
   }
-  for (const failure of await Promise.all(outdated.map(({ host }) => write(host))))
+  for (const failure of await Promise.all(outdatedQueries.map(({ host }) => write(host))))
     if (failure !== undefined)
       io.err(`warning: the note of lost images, ${path}, was not written on ${sanitizeOutput(failure)}\n`)
 }

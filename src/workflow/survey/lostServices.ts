@@ -17,24 +17,27 @@ export async function addLostServiceFinding(
   connection: Connection,
   io: Io,
 ): Promise<Survey> {
-  const { facts, findings, restorable: other } = survey
-  const missing = listBackedUpServices(topology).flatMap(service => {
+  const { facts, findings, restorable: otherLoss } = survey
+  const servicesWithoutData = listBackedUpServices(topology).flatMap(service => {
     const why = findMissingData(service, facts)
     return why === undefined ? [] : { service, why }
   })
   if (
     !topology.backup ||
-    missing.length === 0 ||
+    servicesWithoutData.length === 0 ||
     isAccepted(topology, 'RB1427') ||
-    (other && other.data.is !== 'intact')
+    (otherLoss && otherLoss.data.is !== 'intact')
   )
     return survey
   const sets = await listSets(topology.backup.store, folder, connection, io)
-  const refuse = ({ service, why }: (typeof missing)[number], more: string, help: string) =>
-    createFinding('RB1427', service.path, `${service.name} ${why}, and ${more}`, help)
-  for (const lost of missing) {
+  const reportLoss = (
+    { service, why }: (typeof servicesWithoutData)[number],
+    backupState: string,
+    help: string,
+  ) => createFinding('RB1427', service.path, `${service.name} ${why}, and ${backupState}`, help)
+  for (const lost of servicesWithoutData) {
     if ('unreadable' in sets) {
-      const finding = refuse(
+      const finding = reportLoss(
         lost,
         `the backup store cannot be read: ${sets.unreadable}`,
         'make it readable, since it may have the data',
@@ -46,7 +49,11 @@ export async function addLostServiceFinding(
     )
     if (!source) continue
     const restore = formatCommand({ verb: 'restore', file, flags: { set: source.name } })
-    const finding = refuse(lost, `backup set ${source.name} has its data`, `\`${restore}\` brings it back`)
+    const finding = reportLoss(
+      lost,
+      `backup set ${source.name} has its data`,
+      `\`${restore}\` brings it back`,
+    )
     const data = { is: 'lost', part: 'service', wayBack: { set: source.name } } as const
     return { ...survey, restorable: { finding, data, source }, findings: [finding, ...findings] }
   }

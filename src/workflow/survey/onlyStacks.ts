@@ -20,41 +20,46 @@ export function listStackTerms(topology: Topology): ReadonlyMap<string, StackSel
   ])
 }
 
-/** `stack:` may stand before a name that a host, role or step has too. */
-export function resolveStackTerm(word: string, topology: Topology): StackSelection | undefined {
-  const [, name = '', release] = /^(?:stack:)?(.*?)(?:@([1-9]\d*|previous))?$/.exec(word) ?? []
+/** Resolves a term such as `shop@7`. The prefix `stack:` is for a name that a host, role or step has too. */
+export function resolveStackTerm(term: string, topology: Topology): StackSelection | undefined {
+  const [, name = '', release] = /^(?:stack:)?(.*?)(?:@([1-9]\d*|previous))?$/.exec(term) ?? []
   const selection = listStackTerms(topology).get(name)
   if (selection === undefined || release === undefined) return selection
   if (selection.services)
-    throw new Quit('usage', `${word}: only a whole stack returns to a release`, `name ${selection.name}`)
+    throw new Quit('usage', `${term}: only a whole stack returns to a release`, `name ${selection.name}`)
   return { ...selection, release: release === 'previous' ? release : Number(release) }
 }
 
-/** Selects stacks, and the managers that can deploy them. @param allowed the hosts that the other terms leave */
+/** Selects stacks, and the managers that can deploy them. @param allowedHosts the hosts that the other terms leave */
 export function selectStacks(
   terms: readonly StackSelection[],
-  allowed: readonly HostName[],
+  allowedHosts: readonly HostName[],
   topology: Topology,
 ): Pick<SelectedScope, 'hosts' | 'stacks' | 'products'> {
   const managers = getClusterSpec(topology)?.managers ?? []
-  const hosts = allowed.filter(host => managers.includes(host))
+  const hosts = allowedHosts.filter(host => managers.includes(host))
   if (hosts.length === 0)
     throw new Quit(
       'usage',
       'a stack is deployed on a manager, and none is selected',
       `the managers are ${managers.join(', ')}`,
     )
-  const stacks = [...groupByKey(terms, ({ name }) => name)].map(([name, own]): StackSelection => {
-    if (own.length > 1 && own.some(({ release }) => release))
+  const stacks = [...groupByKey(terms, ({ name }) => name)].map(([name, termsOfStack]): StackSelection => {
+    if (termsOfStack.length > 1 && termsOfStack.some(({ release }) => release))
       throw new Quit(
         'usage',
         `--only names a release of stack ${name}, and more of it`,
         'leave one of them out',
       )
-    const whole = own.find(({ services }) => !services)
-    if (!whole && topology.prune)
+    const wholeStack = termsOfStack.find(({ services }) => !services)
+    if (!wholeStack && topology.prune)
       throw new Quit('usage', '--prune needs a whole stack', `write --only ${name}, or leave --prune out`)
-    return whole ?? { name, services: [...new Set(own.flatMap(({ services = [] }) => services))].sort() }
+    return (
+      wholeStack ?? {
+        name,
+        services: [...new Set(termsOfStack.flatMap(({ services = [] }) => services))].sort(),
+      }
+    )
   })
   return { hosts, stacks, products: ['stacks', 'volumes'] }
 }

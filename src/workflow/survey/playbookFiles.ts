@@ -6,22 +6,28 @@ import { loadWithAllRules } from './load.ts'
 /** Lists a playbook and the files and folders that it reads, except for secrets. Relative names start at its folder. */
 export async function listPlaybookFiles(
   path: string,
-  set: readonly string[] = [],
+  assignments: readonly string[] = [],
 ): Promise<readonly string[]> {
   const names = new Set([basename(path)])
   const text = readText(path)
   const read = recordReads(createLocalFileReader(dirname(path)), names)
-  if (typeof text === 'string') await loadWithAllRules(rules => readPlaybook(text, path, read, rules, set))
+  if (typeof text === 'string')
+    await loadWithAllRules(rules => readPlaybook(text, path, read, rules, assignments))
   return [...names]
 }
 
 function recordReads(read: ReadLocal, names: Set<string>): ReadLocal {
-  const note = (name: string): string => (names.add(name), name)
-  return Object.assign((name: string) => read(note(name)), read, {
-    hash: (name: string) => read.hash?.(note(name)),
+  const recordName = (name: string): string => {
+    names.add(name)
+    return name
+  }
+  return Object.assign((name: string) => read(recordName(name)), read, {
+    hash: (name: string) => read.hash?.(recordName(name)),
     tree(folder: string) {
       const entries = read.tree?.(folder)
-      for (const { name } of entries === undefined ? [] : [{ name: '' }, ...entries]) note(join(folder, name))
+      if (entries === undefined) return undefined
+      names.add(join(folder))
+      for (const { name } of entries) names.add(join(folder, name))
       return entries
     },
   })

@@ -9,12 +9,12 @@ import type { Survey } from './survey.ts'
 export function warnOfUnseenCluster(survey: Survey, { topology, without }: ValidPlaybook): Survey {
   const parts = findUnseenParts(topology, survey, [...without, ...survey.unreachable.keys()])
   const queries = parts.flatMap(part => part.queries)
-  const [first] = queries
-  if (first === undefined) return survey
+  const [firstQuery] = queries
+  if (firstQuery === undefined) return survey
   const hosts = [...new Set(queries.map(({ host }) => host))]
-  const reason = survey.firstRound?.failureReasons.get(factKey(first)) ?? 'its answer was not usable'
+  const reason = survey.firstRound?.failureReasons.get(factKey(firstQuery)) ?? 'its answer was not usable'
   const names = parts.map(({ name }) => name).join(' and ')
-  const message = `the state of ${names} is unknown: ${formatHostRanges(hosts)} gave no usable answer. For ${first.fact} on ${first.host}, ${reason}`
-  const help = `look at the load, Docker and the storage there, then try again${hosts.length === 1 ? `; or plan the rest with --without ${first.host}` : ''}`
+  const message = `the state of ${names} is unknown: ${formatHostRanges(hosts)} gave no usable answer. For ${firstQuery.fact} on ${firstQuery.host}, ${reason}`
+  const help = `look at the load, Docker and the storage there, then try again${hosts.length === 1 ? `; or plan the rest with --without ${firstQuery.host}` : ''}`
   return { ...survey, findings: [createFinding('RB1148', [], message, help), ...survey.findings] }
 }
