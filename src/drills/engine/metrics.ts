@@ -82,7 +82,7 @@ export function computeDrillMetrics(events: readonly Event[], drill: Drill): Dri
     recoveryTimes.length === 0
       ? undefined
       : recoveryTimes.reduce((a, b) => (Date.parse(a) > Date.parse(b) ? a : b))
-  const dataRpoSeconds = secondsBetweenIfOrdered(findTimeOfRestoredData(events), faultAt)
+  const dataRpoSeconds = secondsBetweenIfOrdered(findBackupTimeOfRestoredData(events), faultAt)
   const hasBroken = services.some(metrics => metrics.firstFailedAt !== undefined)
   return {
     ...(faultAt !== undefined && { faultAt }),
@@ -120,16 +120,15 @@ function findFaultStartTime(
 }
 
 /** Returns when the drill began to back up applications' data, if it has restored such data since. Steps' ids are KIND@HOST. */
-function findTimeOfRestoredData(events: readonly Event[]): string | undefined {
+function findBackupTimeOfRestoredData(events: readonly Event[]): string | undefined {
   const isRestored = events.some(
     event =>
       event.kind === 'step-done' &&
       event.how === 'changed' &&
       /(volume\.restore|service\.load)@/.test(event.step),
   )
-  return events.find(
-    event => isRestored && event.kind === 'step-started' && event.step.includes('backup.data@'),
-  )?.at
+  if (!isRestored) return undefined
+  return events.find(event => event.kind === 'step-started' && event.step.includes('backup.data@'))?.at
 }
 
 interface CanaryAttempt {
@@ -331,7 +330,8 @@ export function getRtoSeconds({ services }: DrillMetrics, service: string): numb
 
 export function getRpoSeconds({ losses, dataRpoSeconds }: DrillMetrics, dataKind: string): number | null {
   const measured = losses.find(loss => loss.of === dataKind)
-  return measured ? measured.rpoSeconds : dataKind === 'data' ? (dataRpoSeconds ?? null) : null
+  if (measured) return measured.rpoSeconds
+  return dataKind === 'data' ? (dataRpoSeconds ?? null) : null
 }
 
 export function countLostWrites({ losses }: DrillMetrics): number {

@@ -13,13 +13,13 @@ export async function verifyCanaryWrites(
   const queue = unchecked.values()
   const checkQueued = async (): Promise<void> => {
     for (const { service, tag, digest } of queue) {
-      const inRegistry = service === 'push' ? canaries?.find(tag, digest) : canaries?.findMetadata(tag)
-      const line = service === 'write' ? clientCanary?.('find', tag) : inRegistry
-      if (!line) continue
-      let result = await runCanaryOnce(line, context)
+      const registryRequest = service === 'push' ? canaries?.find(tag, digest) : canaries?.findMetadata(tag)
+      const request = service === 'write' ? clientCanary?.('find', tag) : registryRequest
+      if (!request) continue
+      let result = await runCanaryOnce(request, context)
       // Retry twice after an error, but not after a definite "absent" from the registry.
       for (let retry = 0; retry < 2 && result?.ok !== true && result?.detail !== 'absent'; retry += 1)
-        result = await runCanaryOnce(line, context)
+        result = await runCanaryOnce(request, context)
       const there = result?.ok === true ? true : result?.detail === 'absent' ? false : null
       record({ kind: 'found', service, tag, there })
     }

@@ -13,61 +13,55 @@ interface Client {
   readonly findings: readonly Finding[]
 }
 
+function listFaultsWithPaths(phases: readonly Phase[]) {
+  return phases.flatMap((phase, i) =>
+    phase.kind === 'fault'
+      ? phase.faults.map((fault, k) => ({ ...fault, path: ['phases', i, 'fault', 'faults', k] }))
+      : [],
+  )
+}
+
+/** Reports each `lose-service` fault on a host that has no data folder of that service. */
+export function checkServiceFaults(topology: Topology, phases: readonly Phase[]): readonly Finding[] {
+  const services = listOwnServices(topology)
+  return listFaultsWithPaths(phases).flatMap(({ do: kind, service = '', hosts, path }) => {
+    const { members = [] } = services.find(({ name }) => name === service) ?? {}
+    const hostWithoutData = hosts.find(
+      host => !members.some(member => member.host === host && getDataFolder(member)),
+    )
+    if (kind !== 'lose-service' || hostWithoutData === undefined) return []
+    const message = `${hostWithoutData} has no data folder of a service '${service}'`
+    const help = "'service' names one of the playbook's services, whose 'data' has 'copy' or 'folder'"
+    return createFinding('RB1420', path, message, help)
+  })
+}
+
 /** Chooses the member whose client the drill uses: that of `canaries.from`, or else one that no fault strikes, if there is one. */
 export function resolveServiceClient(
   { canaries = {} }: DrillFile,
   topology: Topology,
   phases: readonly Phase[],
 ): Client {
-  const faults = phases.flatMap((phase, i) =>
-    phase.kind === 'fault'
-      ? phase.faults.map((fault, k) => ({ ...fault, path: ['phases', i, 'fault', 'faults', k] }))
-      : [],
+  if (canaries.service === undefined) return { findings: [] }
+  const servicesWithClient = listOwnServices(topology).filter(
+    ({ members }) => members[0]?.commands['client.read'] !== undefined,
   )
-  const services = listOwnServices(topology)
-  const findings = faults.flatMap(({ do: kind, service, hosts, path }) => {
-    const { members = [] } = services.find(({ name }) => name === service) ?? {}
-    const stranger = hosts.find(
-      host => !members.some(member => member.host === host && getDataFolder(member)),
-    )
-    if (kind !== 'lose-service' || stranger === undefined) return []
-    const help = "'service' names one of the playbook's services, whose 'data' has 'copy' or 'folder'"
-    return createFinding(
-      'RB1420',
-      path,
-      `${stranger} has no data folder of a service '${service ?? ''}'`,
-      help,
-    )
-  })
-  if (canaries.service === undefined) return { findings }
-  const usable = services.filter(({ members }) => members[0]?.commands['client.read'] !== undefined)
-  const { name, members = [] } = usable.find(({ name }) => name === canaries.service) ?? {}
+  const { name, members = [] } = servicesWithClient.find(({ name }) => name === canaries.service) ?? {}
+  const struckHosts = listFaultsWithPaths(phases).flatMap(({ hosts }) => hosts)
   const member =
     members.find(({ host }) => host === canaries.from) ??
-    members.find(({ host }) => !faults.some(({ hosts }) => hosts.includes(host))) ??
+    members.find(({ host }) => !struckHosts.includes(host)) ??
     members[0]
   if (name === undefined || !member) {
-    const help = suggestName(
-      canaries.service,
-      usable.map(({ name }) => name),
-      "services with 'client'",
-    )
-    return {
-      findings: [
-        ...findings,
-        createFinding(
-          'RB1420',
-          ['canaries', 'service'],
-          `${topology.name} has no service '${canaries.service}' with a client`,
-          help,
-        ),
-      ],
-    }
+    const knownNames = servicesWithClient.map(service => service.name)
+    const message = `${topology.name} has no service '${canaries.service}' with a client`
+    const help = suggestName(canaries.service, knownNames, "services with 'client'")
+    return { findings: [createFinding('RB1420', ['canaries', 'service'], message, help)] }
   }
-  const every = canaries.serviceEvery ?? '1s'
+  const interval = canaries.serviceEvery ?? '1s'
   return {
     service: { name, host: member.host },
-    every: { read: every, ...(member.commands['client.write'] && { write: every }) },
-    findings,
+    every: { read: interval, ...(member.commands['client.write'] && { write: interval }) },
+    findings: [],
   }
 }

@@ -13,7 +13,7 @@ import { suggestName } from '../../plan/nearest.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { DrillFile, Fault, Hosts } from '../../playbook/generated/drill.gen.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { resolveServiceClient } from './ownServices.ts'
+import { checkServiceFaults, resolveServiceClient } from './ownServices.ts'
 import { listQuorumsToMonitor, matchQuorumNames } from './quorums.ts'
 import { listOffers } from '../../procedures/catalog/offers.ts'
 
@@ -44,7 +44,7 @@ export function resolveDrill(
   const findings: Finding[] = []
   const report: ReportFinding = (code, path, message, help) =>
     void findings.push(createFinding(code, path, message, help))
-  const hostsOf: SelectHosts = (selector, path) => {
+  const selectHosts: SelectHosts = (selector, path) => {
     if (selector === undefined) return []
     checkSelectorNames(selector, path, topology, report)
     const selected = selectMatchingHosts(selector, topology)
@@ -57,34 +57,36 @@ export function resolveDrill(
       )
     return selected
   }
-  const phases = resolvePhases(file, hostsOf, recipes, report)
+  const phases = resolvePhases(file, selectHosts, recipes, report)
   const { canaries = {}, objectives = {}, guards = {}, roles = {} } = file
   const client = resolveServiceClient(file, topology, phases)
-  findings.push(...client.findings)
+  findings.push(...checkServiceFaults(topology, phases), ...client.findings)
   const hasRegistry = listOffers(topology).some(({ testClients }) => testClients?.includes('pull'))
-  const hasOutsideClients = hasRegistry || canaries.url !== undefined
-  const from =
+  const hasHttpClients = hasRegistry || canaries.url !== undefined
+  const clientHost =
     canaries.from ??
-    (hasOutsideClients ? undefined : client.service?.host) ??
+    (hasHttpClients ? undefined : client.service?.host) ??
     chooseTestClientHost(topology, phases)
-  if (!Object.hasOwn(topology.hosts, from))
+  if (!Object.hasOwn(topology.hosts, clientHost))
     report(
       'RB0950',
       ['canaries', 'from'],
-      `'${from}' is not a host of ${topology.name}`,
-      suggestName(from, Object.keys(topology.hosts), 'hosts'),
+      `'${clientHost}' is not a host of ${topology.name}`,
+      suggestName(clientHost, Object.keys(topology.hosts), 'hosts'),
     )
   if (
-    (hasOutsideClients || !client.service) &&
-    phases.some(phase => phase.kind === 'fault' && phase.faults.some(fault => fault.hosts.includes(from)))
+    (hasHttpClients || !client.service) &&
+    phases.some(
+      phase => phase.kind === 'fault' && phase.faults.some(fault => fault.hosts.includes(clientHost)),
+    )
   )
     report(
       'RB0956',
       ['canaries'],
-      `the drill's test clients run on host ${from}, but the drill breaks that host, so they may report an outage while the registry still works`,
+      `the drill's test clients run on host ${clientHost}, but the drill breaks that host, so they may report an outage while the registry still works`,
       "set 'canaries.from' to a host that the drill does not break",
     )
-  if (!hasOutsideClients && canaries.service === undefined)
+  if (!hasHttpClients && canaries.service === undefined)
     report(
       'RB0957',
       ['cluster'],
@@ -100,7 +102,7 @@ export function resolveDrill(
     ...(canaries.url !== undefined && { url: canaries.urlEvery ?? '2s' }),
     ...client.every,
   })
-  if (hasOutsideClients || client.service) checkServicesAreTested(file, everySeconds, hasRegistry, report)
+  if (hasHttpClients || client.service) checkServicesAreTested(file, everySeconds, hasRegistry, report)
   const { excluded = [], ...people } = roles
   const { redundancy, ...rto } = objectives.rto ?? {}
   const drill: Drill = {
@@ -123,7 +125,7 @@ export function resolveDrill(
     abortWhen: resolveAbortRules(guards, topology, report),
     maxDurationSeconds: parseDurationSeconds(guards.maxDuration ?? '8h'),
     canaries: {
-      from,
+      from: clientHost,
       goodRun: canaries.goodRun ?? 3,
       everySeconds,
       ...(canaries.url !== undefined && { url: canaries.url }),
