@@ -262,7 +262,11 @@ function defineGroups(scope: Scope): string {
 }
 
 /** Returns the expression for a group's hosts: those of the inventory in Ansible's order, then those added to the playbook. */
-function buildGroupMembers(name: string, imported: readonly string[], { fields: { store } }: Scope): string {
+function buildGroupMembers(
+  name: string,
+  importedHosts: readonly string[],
+  { fields: { store } }: Scope,
+): string {
   const members =
     name === 'all'
       ? 'hosts.map(h, h.name)'
@@ -270,10 +274,11 @@ function buildGroupMembers(name: string, imported: readonly string[], { fields: 
         ? 'hosts.filter(h, size(h.roles) == 0).map(h, h.name)'
         : `dyn(roles)[?"${toRoleName(name)}"].orValue([])`
   // Hosts that the import has left out, such as those without SSH, stay in their groups.
-  const leftOut = imported.filter(host => !store.inventory.has(host))
-  if (leftOut.length === 0 && imported.join() === imported.toSorted().join()) return members
-  const isLeftOut = leftOut.length === 0 ? 'false' : `one in ${createLiteral(leftOut).cel}`
-  return `unique(${createLiteral(imported).cel}.filter(one, ${anyOf([`one in ${members}`, isLeftOut])}) + ${members})`
+  const leftOutHosts = importedHosts.filter(host => !store.inventory.has(host))
+  const hasPlaybookOrder = importedHosts.join() === importedHosts.toSorted().join()
+  if (leftOutHosts.length === 0 && hasPlaybookOrder) return members
+  const isLeftOut = leftOutHosts.length === 0 ? 'false' : `one in ${createLiteral(leftOutHosts).cel}`
+  return `unique(${createLiteral(importedHosts).cel}.filter(one, ${anyOf([`one in ${members}`, isLeftOut])}) + ${members})`
 }
 
 function translateHostsOfGroup(groupName: CelValue, scope: Scope): CelValue {

@@ -98,11 +98,11 @@ function translateEnvLookup(name: string, scope: Scope): CelValue {
   if (isSecretName(name)) return createSecret(name)
   const variable = `env_${name.replaceAll(/\W/g, '_')}`
   const { store } = scope.fields
-  const isNeededElsewhere = store.undefined.get(variable) === 'needed'
+  const hasUseWithoutFallback = store.undefined.get(variable) === 'needed'
   store.undefined.set(variable, 'needed')
   scope.warn(`${name} is not read from the environment: its value is the variable '${variable}'`)
   const onUse: CelValue['onUse'] = use => {
-    if (use !== 'test' || isNeededElsewhere) return
+    if (use !== 'test' || hasUseWithoutFallback) return
     store.undefined.delete(variable)
     // Ansible gives an empty text for a variable that is not in the environment.
     store.all[variable] = ''

@@ -14,20 +14,21 @@ interface PathGuard {
   readonly isGoal: boolean
 }
 
-/** Stands for the path in a command line, so that its blanks do not split it. */
+/** Placeholder for the path in a command line, so that its blanks do not split it. */
 const PATH_WORD = '\0'
 const REMOVING_PROGRAM = /^(\S*\/)?(mv|rm|rmdir|unlink)$/
 
 /**
- * For Ansible, `creates` and `removes` only skip a command. A step also demands that its command makes or removes the path.
- * So a guard becomes a condition if a later step is about the same path, and so does `removes` of a command that visibly removes
- * nothing. Any other guard stays a goal, which a plan can foresee, with a remark unless the command visibly reaches it.
+ * Turns `creates` and `removes` into conditions where a step's goal would be too strict. Ansible only skips the command, while a
+ * step also demands that its command makes or removes the path.
+ * - A guard becomes a condition if a later step is about the same path, or if it is `removes` and the command visibly removes nothing.
+ * - Any other guard stays a goal, which a plan can foresee. It gets a remark unless the command visibly reaches it.
  */
 export function convertPathGuards(steps: readonly OwnStep[], scope: Scope, report: ImportReport): void {
-  const all = listAllSteps(steps)
-  const leaves = all.filter(step => step.steps === undefined)
-  const inLoops = new Set(listAllSteps(all.filter(step => step.forEach !== undefined)))
-  for (const [i, step] of leaves.entries()) {
+  const allSteps = listAllSteps(steps)
+  const leafSteps = allSteps.filter(step => step.steps === undefined)
+  const stepsInLoops = new Set(listAllSteps(allSteps.filter(step => step.forEach !== undefined)))
+  for (const [i, step] of leafSteps.entries()) {
     const guard = findPathGuard(step)
     const location = report.origins.get(step.name ?? '')
     if (guard === undefined || location === undefined || typeof step.command !== 'object') continue
@@ -35,15 +36,15 @@ export function convertPathGuards(steps: readonly OwnStep[], scope: Scope, repor
     const paths = scope.listTextsOf(path)
     const isSamePath = (other: string | undefined): boolean =>
       other !== undefined && (other === path || scope.listTextsOf(other).some(text => paths.includes(text)))
-    const isShared = leaves.slice(i + 1).some(later => isSamePath(findWrittenPath(later)))
-    if (isGoal && !isShared && (!inLoops.has(step) || usesLoopItem(path))) continue
+    const isWrittenLater = leafSteps.slice(i + 1).some(later => isSamePath(findWrittenPath(later)))
+    if (isGoal && !isWrittenLater && (!stepsInLoops.has(step) || usesLoopItem(path))) continue
     const remark = (text: string): void => report.addDifference(location, step.name ?? '', text)
-    const context = { name: 'path', scope, when: 'true', after: leaves[i - 1]?.name, remark }
-    const exists =
-      (isShared || key === 'removes') && !inLoops.has(step)
+    const context = { name: 'path', scope, when: 'true', after: leafSteps[i - 1]?.name, remark }
+    const existsCondition =
+      (isWrittenLater || key === 'removes') && !stepsInLoops.has(step)
         ? fallBackIfUnsupported(undefined, () => definePathExistsFact(context, path, true))
         : undefined
-    if (exists === undefined) {
+    if (existsCondition === undefined) {
       const verb = key === 'creates' ? 'make' : 'remove'
       remark(
         `the step fails if its command does not ${verb} the path under '${key}': if that is a mere guard, make it a 'when' on a fact`,
@@ -51,7 +52,7 @@ export function convertPathGuards(steps: readonly OwnStep[], scope: Scope, repor
       continue
     }
     const { creates, unless, ...command } = step.command
-    const when = allOf([step.when ?? 'true', key === 'creates' ? negate(exists) : exists])
+    const when = allOf([step.when ?? 'true', key === 'creates' ? negate(existsCondition) : existsCondition])
     Object.assign(step, { when, command })
   }
 }
@@ -65,12 +66,16 @@ function findPathGuard({ command }: OwnStep): PathGuard | undefined {
   if (path === undefined) return undefined
   const folder = /^--chdir=(.*)/.exec(String(argv[1]))?.[1]
   const line = argv.map(String).join(' ').replaceAll(path, PATH_WORD)
-  const naming = splitIntoCommands(line).filter(words =>
+  const commandsWithPath = splitIntoCommands(line).filter(words =>
     words.some(word => word === PATH_WORD || (folder !== undefined && `${folder}/${word}` === path)),
   )
   return creates === undefined
-    ? { key: 'removes', path, isGoal: naming.some(words => words.some(word => REMOVING_PROGRAM.test(word))) }
-    : { key: 'creates', path, isGoal: naming.length > 0 }
+    ? {
+        key: 'removes',
+        path,
+        isGoal: commandsWithPath.some(words => words.some(word => REMOVING_PROGRAM.test(word))),
+      }
+    : { key: 'creates', path, isGoal: commandsWithPath.length > 0 }
 }
 
 function splitIntoCommands(line: string): readonly (readonly string[])[] {

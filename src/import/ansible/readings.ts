@@ -127,13 +127,13 @@ const readGetent: Reader = (args, context) => {
   const command = ['getent', database, ...(key === undefined ? [] : [key])]
   const mayLackKey = args.flag('fail_key') === false && key !== undefined
   const argv = mayLackKey ? shellScript('"$@" || echo "$3"', ...command) : command
-  const named = { ...context, name: `getent_${database}` }
-  const lookup = key === undefined || mayLackKey ? undefined : defineLookup(named, command)
-  const rows = `lines(${lookup?.defineAnswer('', argv, 'text').cel ?? defineFact(named, '', argv, 'text')})`
+  const factContext = { ...context, name: `getent_${database}` }
+  const lookup = key === undefined || mayLackKey ? undefined : defineLookup(factContext, command)
+  const rows = `lines(${lookup?.defineAnswer('', argv, 'text').cel ?? defineFact(factContext, '', argv, 'text')})`
   const entry = '[dyn(row.split(":")[0]), row.contains(":") ? dyn(slice(row.split(":"), 1, null)) : null]'
   if (context.afterFailure !== 'next task')
     context.scope.warn('a missing entry stops the run only where a later step uses it')
-  return storeGatheredAnsibleFact(named.name, `toMap(${rows}.map(row, ${entry}))`, context, lookup)
+  return storeGatheredAnsibleFact(factContext.name, `toMap(${rows}.map(row, ${entry}))`, context, lookup)
 }
 
 const DPKG_FORMAT = '${db:Status-Status} ${Package} ${Version}'
@@ -163,7 +163,7 @@ const readServices: Reader = (_, context) => {
   return storeGatheredAnsibleFact('services', fact, context)
 }
 
-const ANSWERS_200 = `[ "$1" != true ] || [ "$(curl -sL --max-time 20 -o /dev/null -w '%{http_code}' -- "$2")" = 200 ]`
+const TEST_HTTP_200_SCRIPT = `[ "$1" != true ] || [ "$(curl -sL --max-time 20 -o /dev/null -w '%{http_code}' -- "$2")" = 200 ]`
 
 const readUri: Reader = (args, context) => {
   args.ignore('return_content', 'body_format', 'timeout')
@@ -178,7 +178,10 @@ const readUri: Reader = (args, context) => {
   const runs = isKnown && context.when !== 'true' ? `\${{ string(${context.when}) }}` : 'true'
   const url = args.requireText('url')
   const argv = shellScript(script, runs, url)
-  const { failed, isAnswered, defineAnswer } = defineLookup(context, shellScript(ANSWERS_200, runs, url))
+  const { failed, isAnswered, defineAnswer } = defineLookup(
+    context,
+    shellScript(TEST_HTTP_200_SCRIPT, runs, url),
+  )
   const [json, text] = [defineAnswer('', argv, 'json'), defineAnswer('_content', argv, 'text')]
   context.scope.warn(
     'each host asks the address when the plan is made, if a step uses the answer, and white space around the answer is dropped',

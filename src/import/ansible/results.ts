@@ -109,10 +109,10 @@ export interface Lookup {
   readonly defineAnswer: (suffix: string, argv: readonly string[], format: Reading['format']) => CelValue
 }
 
-/** @param probe a command that fails where the task does */
-export function defineLookup(context: ResultContext, probe: readonly string[]): Lookup {
+/** Defines the facts of a task that only reads. @param testCommand a command that fails where the task does */
+export function defineLookup(context: ResultContext, testCommand: readonly string[]): Lookup {
   const { name, scope, afterFailure } = context
-  const hasFailed = `${defineFact(context, '_rc', shellScript(PRINT_EXIT_CODE, ...probe), 'json')} != 0`
+  const hasFailed = `${defineFact(context, '_rc', shellScript(PRINT_EXIT_CODE, ...testCommand), 'json')} != 0`
   const isAnswered = afterFailure === 'next task' ? negate(hasFailed) : 'true'
   if (afterFailure === 'rescue')
     scope.warn("the task only reads and became a fact, so its failure does not lead to 'rescue'", 'differs')

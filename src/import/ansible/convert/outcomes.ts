@@ -16,7 +16,7 @@ import { convertVariants } from '../variants.ts'
 /** The highest exit code that a step can treat as success. Higher codes mean a timeout, a missing program or a signal. */
 const MAX_EXIT_CODE = 123
 
-/** The module `command` reports the error number ENOENT for a missing program, where a shell ends with 127. */
+/** Exit code that the module `command` reports for a missing program: ENOENT, where a shell ends with 127. */
 const MISSING_PROGRAM_CODE = 2
 
 const FALSE = /^(false|no)$/i
@@ -59,16 +59,16 @@ export function readCommandOutput(
     context.scope.warn(
       'the command only reads and became a fact, so its failure does not stop the run by itself',
     )
-  const line = mayFail ? reportMissingProgram(call, argv) : argv
-  return applyFailedWhen(defineCommandFacts(result, runAs(user, line), mayFail), task, result)
+  const commandLine = mayFail ? mimicMissingProgramCode(call, argv) : argv
+  return applyFailedWhen(defineCommandFacts(result, runAs(user, commandLine), mayFail), task, result)
 }
 
 /** Makes a command end with the exit code that the module `command` reports for a missing program. */
-function reportMissingProgram({ module }: ModuleCall, argv: readonly string[]): readonly string[] {
+function mimicMissingProgramCode({ module }: ModuleCall, argv: readonly string[]): readonly string[] {
   if (module !== 'command') return argv
-  const start = argv[0] === 'env' && argv[1]?.startsWith('--chdir=') ? 2 : 0
+  const programIndex = argv[0] === 'env' && argv[1]?.startsWith('--chdir=') ? 2 : 0
   const script = `command -v "$1" >/dev/null || exit ${MISSING_PROGRAM_CODE}; "$@"`
-  return [...argv.slice(0, start), ...shellScript(script, ...argv.slice(start))]
+  return [...argv.slice(0, programIndex), ...shellScript(script, ...argv.slice(programIndex))]
 }
 
 function runAs(user: string | undefined, argv: readonly string[]): readonly string[] {
@@ -92,9 +92,9 @@ export function keepCommandOutput(
   const { shell = '', argv = shellScript(shell), user, ...rest } = converted.command
   if ((rest.creates ?? rest.unless) !== undefined || result.scope.fields.loopVars.size > 0) return undefined
   const mayFail = result.afterFailure !== undefined || task['failed_when'] !== undefined
-  const line = mayFail ? reportMissingProgram(call, argv) : argv
+  const commandLine = mayFail ? mimicMissingProgramCode(call, argv) : argv
   const wrap = (folder: string): void => {
-    const { command } = finish({ command: { argv: keepResult(runAs(user, line), folder), ...rest } })
+    const { command } = finish({ command: { argv: keepResult(runAs(user, commandLine), folder), ...rest } })
     Object.assign(step, { command })
   }
   return applyFailedWhen(defineKeptResultFacts(result, step.name ?? '', wrap), task, result)

@@ -67,11 +67,13 @@ export function refuseTask(
 /** True if a condition fails with today's values, for example because only another placeholder would set its variable. */
 function failsToEvaluate(condition: string, scope: Scope): boolean {
   const names = [...condition.matchAll(/\bvars\.(\w+)/g)].map(([, name = '']) => name)
-  const readsUnset = names.some(name => scope.fields.store.undefined.has(name))
-  // A sample that has a system may only lack what the real host will tell.
+  const readsUnsetVariable = names.some(name => scope.fields.store.undefined.has(name))
+  // A sample for an assumed system may fail only for lack of a fact that the real host will have.
   return scope
     .sample(condition)
-    .some(({ situation, value }) => value === undefined && (situation.system === undefined || readsUnset))
+    .some(
+      ({ situation, value }) => value === undefined && (situation.system === undefined || readsUnsetVariable),
+    )
 }
 
 /** Names what concerns a task whether or not it can be converted: a section that does its work, and connection variables. */
