@@ -19,7 +19,7 @@ import {
 } from './resolveProducts.ts'
 import { resolveRegistry } from './resolveRegistry.ts'
 import { resolveStacks } from './resolveStacks.ts'
-import { resolveStepsAndServices } from './resolveSteps.ts'
+import { createStepContext, resolveAllServices, resolveSteps } from './resolveSteps.ts'
 import { resolveSupport } from './resolveSupport.ts'
 import { Sources } from './sources.ts'
 import type { FactSpec } from './steps.ts'
@@ -72,13 +72,9 @@ export function resolvePlaybook(
   const { steps, absent, facts, bundleStore, stacks } = playbook
   const { vars, hostVars, placeOf } = resolveValues(playbook, { roles, sources, given, report })
   const pinText = (file: string, path: Path): LocalFile => pin(file, 'text', path)
-  const { steps: ownSteps, services } = resolveStepsAndServices(
-    playbook,
-    roles,
-    { read, sources, given },
-    pinText,
-    report,
-  )
+  const stepContext = createStepContext(playbook, roles, { read, sources, given }, pinText, report)
+  const ownSteps = resolveSteps(playbook, stepContext)
+  const services = resolveAllServices(playbook, stepContext)
   const topology: Topology = {
     name: playbook.name,
     hosts: Object.fromEntries(

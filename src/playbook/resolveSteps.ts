@@ -35,14 +35,13 @@ interface StepContext extends LocalFileAccess {
   readonly services: OwnServiceSpec[]
 }
 
-export function resolveStepsAndServices(
+export function createStepContext(
   playbook: Playbook,
   roles: StepContext['roles'],
   { read, sources, given }: ResolveContext,
   pin: (file: string, path: Path) => LocalFile,
   report: ReportFinding,
-): { readonly steps: readonly StepSpec[]; readonly services: readonly OwnServiceSpec[] } {
-  const { steps = [], hosts } = playbook
+): StepContext {
   const text = (file: string, path: Path): { pinned: LocalFile; text: string } => {
     const pinned = pin(file, path)
     const content = read(file)
@@ -85,10 +84,9 @@ export function resolveStepsAndServices(
     return [...new Set([...matching, ...named])]
   }
   const tree: StepContext['tree'] = folder => (folder.includes('${{') ? undefined : read.tree?.(folder))
-  const hostNames = Object.keys(hosts).sort()
-  const context: StepContext = {
+  return {
     sources,
-    hostNames,
+    hostNames: Object.keys(playbook.hosts).sort(),
     roles,
     report,
     text,
@@ -100,7 +98,12 @@ export function resolveStepsAndServices(
     resolved: { count: 0 },
     services: [],
   }
-  const specs = steps.flatMap((step, i) => {
+}
+
+/** Resolves the playbook's steps, and adds the services of their step files to the context. */
+export function resolveSteps({ steps = [] }: Playbook, context: StepContext): readonly StepSpec[] {
+  const { hostNames, report } = context
+  return steps.flatMap((step, i) => {
     if (context.resolved.count > MAX_STEPS) return []
     const spec = resolveStep(step, ['steps', i], { hosts: hostNames, within: [] }, context)
     if (context.resolved.count <= MAX_STEPS) return [spec]
@@ -108,8 +111,11 @@ export function resolveStepsAndServices(
     report('RB0932', ['steps', i], message, 'include them less often')
     return []
   })
-  const services = resolveServices(playbook.services, [], hostNames, context)
-  return { steps: specs, services: mergeOwnServices(services, context.services) }
+}
+
+/** Resolves the playbook's services, and merges them with those that `resolveSteps` has added to the context. */
+export function resolveAllServices({ services }: Playbook, context: StepContext): readonly OwnServiceSpec[] {
+  return mergeOwnServices(resolveServices(services, [], context.hostNames, context), context.services)
 }
 
 /** @param hosts the hosts on which the steps beside these services may run */
