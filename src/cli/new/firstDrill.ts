@@ -1,6 +1,7 @@
 import { Quit } from '../../adapters/terminal/exit.ts'
 import { formatInlineYaml } from '../../playbook/inlineYaml.ts'
 import type { Topology } from '../../playbook/topology.ts'
+import { writeDeclarePhase, writeDrillHead, writeFaultAndDetectPhases } from './drillParts.ts'
 import { type Ask, askChoice, buildKeyQuestion } from './questions.ts'
 import { describeServiceLoss, findServiceToLose, writeServiceDrill } from './serviceDrill.ts'
 import { findVolumeToLose, writeVolumeDrill } from './volumeDrill.ts'
@@ -78,19 +79,11 @@ export async function askDrill(topology: Topology, cluster: string, ask: Ask): P
   if (service && chosen === 'service-loss') return writeServiceDrill(service, name, cluster)
   const { title, hosts, fault, givesUp } = scenarios.find(({ name }) => name === chosen) as Scenario
   const recovery = givesUp
-    ? `  - declare:
-      prompt: ${formatInlineYaml(`Give up ${hosts.join(' and ')} for good?`)}
-      approve: [lead]
-      pointOfNoReturn: true
+    ? `${writeDeclarePhase(formatInlineYaml(`Give up ${hosts.join(' and ')} for good?`))}
   - recover: ${formatInlineYaml({ recipe: chosen, on: { hosts } })}
   - failback: { recipe: site-rejoin }`
     : `  - recover: { recipe: ${chosen} }`
-  return `drill: 1
-name: ${formatInlineYaml(name)}
-title: ${title}
-cluster: ${formatInlineYaml(cluster)}
-
-# TODO set your own limits for downtime (rto) and lost data (rpo)
+  return `${writeDrillHead(name, title, cluster)}
 objectives:
   rto: { pull: 40m, push: 40m }
   rpo: { images: 5m }
@@ -101,10 +94,7 @@ guards:
 
 phases:
   # The hosts undo the fault by themselves after \`undoAfter\`, even if this machine is gone.
-  - fault:
-      faults:
-        - ${formatInlineYaml({ ...fault, on: { hosts }, undoAfter: '3h' })}
-  - detect: { by: monitor, timeout: 5m }
+${writeFaultAndDetectPhases({ ...fault, on: { hosts } })}
 ${recovery}
   - verify: { within: 20m, soak: 1m }
 `

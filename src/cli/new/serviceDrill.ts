@@ -3,6 +3,7 @@ import { formatInlineYaml } from '../../playbook/inlineYaml.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { getDataFolder, listBackedUpServices } from '../../products/ownServices/data.ts'
 import type { OwnService } from '../../products/ownServices/declared.ts'
+import { writeDeclarePhase, writeDrillHead, writeFaultAndDetectPhases } from './drillParts.ts'
 
 /** Finds a backed-up service that has a folder to lose, and a client that notices. */
 export function findServiceToLose(topology: Topology): OwnService | undefined {
@@ -15,12 +16,8 @@ export const describeServiceLoss = ({ name }: OwnService): string => `${name} lo
 
 export function writeServiceDrill(service: OwnService, name: string, cluster: string): string {
   const hosts = service.members.map(({ host }) => host)
-  return `drill: 1
-name: ${formatInlineYaml(name)}
-title: ${formatInlineYaml(describeServiceLoss(service))}
-cluster: ${formatInlineYaml(cluster)}
-
-# TODO set your own limits for downtime (rto) and lost data (rpo)
+  const fault = { do: 'lose-service', service: service.name, on: { hosts } }
+  return `${writeDrillHead(name, formatInlineYaml(describeServiceLoss(service)), cluster)}
 objectives:
   rto: { read: 15m }
   rpo: { data: 1h }
@@ -30,14 +27,8 @@ canaries: ${formatInlineYaml({ service: service.name })}
 phases:
   - backup: {}
   # The data is moved aside on each disk. What is written from the backup until now is only there.
-  - fault:
-      faults:
-        - ${formatInlineYaml({ do: 'lose-service', service: service.name, on: { hosts }, undoAfter: '3h' })}
-  - detect: { by: monitor, timeout: 5m }
-  - declare:
-      prompt: May the service go back to its backup?
-      approve: [lead]
-      pointOfNoReturn: true
+${writeFaultAndDetectPhases(fault)}
+${writeDeclarePhase('May the service go back to its backup?')}
   - recover: { recipe: service-loss }
   - verify: { within: 10m, soak: 10s }
 `

@@ -6,6 +6,7 @@ import { fitsNode } from '../../procedures/apply/volumes/placement.ts'
 import { listPublishedPorts } from '../../products/stacks/allServices.ts'
 import { readDeclaredStack } from '../../products/stacks/declared.ts'
 import { isBackedUp, listVolumes } from '../../products/volumes/declared.ts'
+import { writeDeclarePhase, writeDrillHead, writeFaultAndDetectPhases } from './drillParts.ts'
 
 /** Finds a backed-up volume that the playbook ties to one worker, a dumped one first, and guesses its application's address. */
 export function findVolumeToLose(topology: Topology) {
@@ -37,12 +38,7 @@ export function writeVolumeDrill(
   name: string,
   cluster: string,
 ): string {
-  return `drill: 1
-name: ${formatInlineYaml(name)}
-title: ${formatInlineYaml(title)}
-cluster: ${formatInlineYaml(cluster)}
-
-# TODO set your own limits for downtime (rto) and lost data (rpo)
+  return `${writeDrillHead(name, formatInlineYaml(title), cluster)}
 objectives:
   rto: { url: 30m }
   rpo: { data: 1h }
@@ -57,14 +53,8 @@ canaries: ${formatInlineYaml({ from: manager, url })}
 phases:
   - backup: {}
   # The node's containers and volumes are moved aside on its disk. What is written from the backup until now is only there.
-  - fault:
-      faults:
-        - ${formatInlineYaml({ do: 'lose-data', on: { host }, undoAfter: '3h' })}
-  - detect: { by: monitor, timeout: 5m }
-  - declare:
-      prompt: May the application go back to its backup?
-      approve: [lead]
-      pointOfNoReturn: true
+${writeFaultAndDetectPhases({ do: 'lose-data', on: { host } })}
+${writeDeclarePhase('May the application go back to its backup?')}
   - recover: { recipe: volume-loss }
   - verify: { within: 20m, soak: 1m }
 `

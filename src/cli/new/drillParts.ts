@@ -1,0 +1,26 @@
+// The YAML that all generated drills share.
+import { formatInlineYaml } from '../../playbook/inlineYaml.ts'
+
+/** Writes the lines above a drill's `objectives`. */
+export function writeDrillHead(name: string, titleYaml: string, cluster: string): string {
+  return `drill: 1
+name: ${formatInlineYaml(name)}
+title: ${titleYaml}
+cluster: ${formatInlineYaml(cluster)}
+
+# TODO set your own limits for downtime (rto) and lost data (rpo)`
+}
+
+export function writeFaultAndDetectPhases(fault: object): string {
+  return `  - fault:
+      faults:
+        - ${formatInlineYaml({ ...fault, undoAfter: '3h' })}
+  - detect: { by: monitor, timeout: 5m }`
+}
+
+export function writeDeclarePhase(promptYaml: string): string {
+  return `  - declare:
+      prompt: ${promptYaml}
+      approve: [lead]
+      pointOfNoReturn: true`
+}
