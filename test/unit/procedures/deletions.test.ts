@@ -166,8 +166,8 @@ const restores: readonly (readonly [RecipeName, string, readonly string[]])[] = 
 describe('a step that loses data says so', () => {
   it('has a case for every recipe', () => {
     const covered = new Set([...cases.map(({ recipe }) => recipe), ...restores.map(([recipe]) => recipe)])
-    // These two set aside what they replace, and their restores have tests of their own.
-    covered.add('volume-loss').add('service-loss')
+    // This recipe sets aside what it replaces, and its restore has tests of its own.
+    covered.add('service-loss')
     expect(recipes.map(({ name }) => name).filter(name => !covered.has(name))).toEqual([])
   })
 
