@@ -110,8 +110,10 @@ const replaceManager: Omit<Remedy, 'when'> = {
 }
 
 const replaceMachine: Omit<Remedy, 'when'> = {
-  say: () =>
-    'put a new machine in its place, or name another in the playbook. What lay only on its disk is lost then',
+  say: d =>
+    isVolumeUnseen(d)
+      ? 'replace the machine, or change the constraints of its services. Status then names the backup to restore'
+      : 'put a new machine in its place, or name another in the playbook. What lay only on its disk is lost then',
   givesUp: true,
 }
 

@@ -362,6 +362,16 @@ describe('a restore', () => {
     expect(listOrders()).toEqual(ROWS)
   })
 
+  it('is announced while the constraint names a silent node, and advised once it names another', async () => {
+    await openShop()
+    await succeed('backup create FILE --yes')
+    damage.powerOff(site.simulation, 'w1')
+    expect((await run('status FILE')).text).toMatch(/gone for good.*change the constraint.*backup to restore/)
+    edit(COMPOSE, 'node.hostname == w1', 'node.hostname == w2')
+    await followStatus()
+    expect(listOrders()).toEqual(ROWS)
+  })
+
   it('moves a database as the refusal of its new constraint says', async () => {
     await openShop()
     edit(COMPOSE, 'node.hostname == w1', 'node.hostname == w2')
