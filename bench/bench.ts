@@ -18,8 +18,8 @@ import { benchSteps } from './steps.ts'
 import { benchVolumes } from './volumes.ts'
 
 const USAGE = `usage: npm run bench -- quick|full [--only W1,W4,alone] [--tools runbook,ssh-batch] [--builds MAIN.cjs,…] [--profile]
-       npm run bench -- cluster [--only there,pulled] [--tools runbook,script]
-       npm run bench -- look [--only lab,fleet] [--keep-lab]
+       npm run bench -- cluster [--only there,outage,pulled] [--tools runbook,script] [--builds MAIN.cjs,…]
+       npm run bench -- look [--only lab,fleet] [--keep-lab] [--builds MAIN.cjs,…]
        npm run bench -- stack|volumes
        npm run bench -- migrate [--only small,large,distant,cutover] [--tools crane,runbook,skopeo] [--scale 0.1] [--profile]
 All take --rounds N and --out FILE.`
@@ -39,13 +39,14 @@ const { values, positionals } = parseArgs({
 })
 const [kind = ''] = positionals
 const [only, tools] = [values.only?.split(','), values.tools?.split(',')]
+const builds = values.builds?.split(',') ?? []
 const rounds = Number(values.rounds ?? (['cluster', 'migrate'].includes(kind) ? 1 : 5))
 const usesLab =
   ['cluster', 'stack', 'volumes'].includes(kind) || (kind === 'look' && only?.includes('lab') !== false)
 
 function measure(directory: string, save: (section: Section) => void): Promise<Section> {
-  if (kind === 'cluster') return benchCluster(directory, { rounds, only, sides: tools })
-  if (kind === 'look') return benchLook(directory, { rounds, only, keepLab: values['keep-lab'] })
+  if (kind === 'cluster') return benchCluster(directory, { rounds, only, sides: tools, builds })
+  if (kind === 'look') return benchLook(directory, { rounds, only, builds, keepLab: values['keep-lab'] })
   if (kind === 'stack') return benchStack(directory, rounds)
   if (kind === 'volumes') return benchVolumes(directory, rounds)
   if (kind === 'migrate')
@@ -60,7 +61,6 @@ function measure(directory: string, save: (section: Section) => void): Promise<S
   const isFull = kind === 'full'
   // The limits leave time to take the hosts down. Rounds that are asked for have none.
   const limitSeconds = values.rounds === undefined ? (isFull ? 1200 : 165) : Infinity
-  const builds = values.builds?.split(',') ?? []
   return benchSteps(directory, { isFull, rounds, limitSeconds, only, tools, builds, profile: values.profile })
 }
 

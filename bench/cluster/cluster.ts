@@ -13,9 +13,11 @@ import {
 } from '../../test/lab/playbook.ts'
 import { rootFileSystem } from '../../test/lab/root.ts'
 import { clusterStatus, get, healthy } from '../../test/lab/vendor.ts'
-import { bundle, say } from '../machine.ts'
+import { say } from '../machine.ts'
 import { listRatios, type Section, type Timed } from '../results.ts'
 import { benchEnv } from '../runs.ts'
+import { listBuilds, OWN_BUILD, printBuildRatios } from './builds.ts'
+import { timeLostMajority } from './outage.ts'
 import { type Part, criticalPathParts } from './parts.ts'
 import { pushProductImages, type Registry, startRegistry, useRegistry } from './registry.ts'
 
@@ -38,11 +40,15 @@ const situations = [
   { id: 'pulled', title: 'the hosts pull the images', most: 0.6 },
 ]
 
+const OUTAGE_TITLE = 'a lost majority of managers'
+
 export interface ClusterOptions {
   readonly rounds: number
-  /** The ids of the situations and tools to measure. Undefined means all. */
+  /** The ids of the situations and tools to measure. Undefined means all. `outage` follows each cluster of `there`. */
   readonly only: readonly string[] | undefined
   readonly sides: readonly string[] | undefined
+  /** The main.cjs of other builds, which take turns with this one. */
+  readonly builds: readonly string[]
 }
 
 export async function whyNoCluster(): Promise<string | undefined> {
@@ -56,9 +62,13 @@ export async function whyNoCluster(): Promise<string | undefined> {
 /** Builds clusters from bare hosts, alternating between runbook and a script. Prints what the time of each was for. */
 export async function benchCluster(
   directory: string,
-  { rounds, only, sides }: ClusterOptions,
+  { rounds, only, sides, builds: programs }: ClusterOptions,
 ): Promise<Section> {
-  const runs: (Timed & { readonly id: string; readonly side: Side })[] = []
+  const runs: (Timed & { readonly id: string; readonly side: string })[] = []
+  const builds = listBuilds(programs)
+  const chosen = [{ id: 'script', program: undefined }, ...builds].filter(
+    ({ id }) => id.startsWith('build-') || sides?.includes(id) !== false,
+  )
   const wanted = situations.filter(({ id }) => only?.includes(id) !== false)
   let registry: Registry | undefined
   try {
@@ -66,20 +76,30 @@ export async function benchCluster(
     if (wanted.some(({ id }) => id === 'pulled')) registry = await startFilledRegistry(directory)
     for (let round = 0; round < rounds; round++)
       for (const { id, title } of wanted)
-        for (const side of ['script', 'runbook'] as const) {
-          if (sides?.includes(side) === false) continue
+        for (const { id: side, program } of chosen) {
           const folder = join(directory, `${id}-${side}-${round}`)
-          const run = await buildCluster(side, folder, id === 'pulled' ? registry : undefined)
+          const hasOutage = id === 'there' && only?.includes('outage') !== false
+          const { outage, ...run } = await buildCluster(
+            program,
+            folder,
+            id === 'pulled' ? registry : undefined,
+            hasOutage,
+          )
           runs.push({ id, round, side, ...run })
           say(`${title}, ${side}: ${run.wrong ?? `${run.seconds.toFixed(1)} s`}`)
           for (const { what, commands, waits } of run.parts)
             say(`  ${what}: commands ${commands.toFixed(1)} s, waits ${waits.toFixed(1)} s`)
+          if (!outage) continue
+          runs.push({ id: 'outage', round, side, ...outage })
+          say(`${OUTAGE_TITLE}, ${side}: ${outage.wrong ?? `${outage.seconds.toFixed(1)} s`}`)
         }
   } finally {
     registry?.stop()
     await labDown()
   }
-  const select = (id: string, side: Side) => runs.filter(run => run.id === id && run.side === side)
+  const select = (id: string, side: string) => runs.filter(run => run.id === id && run.side === side)
+  for (const { id, title } of [...wanted, { id: 'outage', title: OUTAGE_TITLE }])
+    if (runs.some(run => run.id === id)) printBuildRatios(`${title}, time`, builds, side => select(id, side))
   return {
     heading: 'A whole cluster',
     about:
@@ -87,7 +107,7 @@ export async function benchCluster(
     rows: wanted.map(({ id, title, most }) => ({
       title,
       most,
-      values: listRatios(select(id, 'runbook'), select(id, 'script')),
+      values: listRatios(select(id, OWN_BUILD), select(id, 'script')),
     })),
     invalid: runs.flatMap(({ id, side, wrong }) => (wrong === undefined ? [] : [`${id}, ${side}: ${wrong}`])),
   }
@@ -112,11 +132,22 @@ async function startFilledRegistry(directory: string): Promise<Registry> {
   }
 }
 
-type Side = 'script' | 'runbook'
-type Result = Omit<Timed, 'round'> & { readonly parts: readonly Part[] }
+type Result = Omit<Timed, 'round'> & {
+  readonly parts: readonly Part[]
+  readonly outage?: Omit<Timed, 'round'>
+}
 
-/** @param registry the registry to pull images from, or undefined if the hosts already have the images */
-async function buildCluster(side: Side, directory: string, registry: Registry | undefined): Promise<Result> {
+/**
+ * @param program the main.cjs of a build, or undefined for the script
+ * @param registry the registry to pull images from, or undefined if the hosts already have the images
+ * @param hasOutage true to let the build recover its cluster afterwards
+ */
+async function buildCluster(
+  program: string | undefined,
+  directory: string,
+  registry: Registry | undefined,
+  hasOutage: boolean,
+): Promise<Result> {
   mkdirSync(directory, { recursive: true })
   const lab = await labUp({
     hosts,
@@ -128,12 +159,15 @@ async function buildCluster(side: Side, directory: string, registry: Registry | 
   try {
     if (registry) await Promise.all(lab.hosts.map(host => useRegistry(lab, host)))
     writePlaybook(lab, directory, { managers, replicas, workers: [], balancer })
-    const beganMs = Date.now()
-    const { code, out, err } = await command(side === 'script' ? ['sh', script] : apply, {
+    const options = {
       cwd: directory,
       env: { ...benchEnv, ...environment(lab, directory) },
       timeoutMs: 900_000,
-    })
+    }
+    const run = (...words: readonly string[]) =>
+      command(program === undefined ? ['sh', script] : [process.execPath, program, ...words], options)
+    const beganMs = Date.now()
+    const { code, out, err } = await run('apply', 'lab.yml', '--yes', '--runs-dir', 'runs')
     const endedMs = Date.now()
     const seconds = (endedMs - beganMs) / 1000
     writeFileSync(join(directory, 'output'), out + err)
@@ -144,18 +178,18 @@ async function buildCluster(side: Side, directory: string, registry: Registry | 
         wrong: `ended with ${code}: ${err.trim().split('\n').slice(-5).join(' | ')}`,
       }
     const parts =
-      side === 'script'
+      program === undefined
         ? readScriptStages(join(directory, 'stages'))
         : criticalPathParts(join(directory, 'runs'), beganMs, endedMs)
     const wrong = await verifyCluster(lab)
-    return { seconds, parts, ...(wrong !== undefined && { wrong }) }
+    if (wrong !== undefined) return { seconds, parts, wrong }
+    if (program === undefined || !hasOutage) return { seconds, parts }
+    return { seconds, parts, outage: await timeLostMajority(lab, directory, run) }
   } finally {
     shut?.()
     await labDown()
   }
 }
-
-const apply = [process.execPath, bundle, 'apply', 'lab.yml', '--yes', '--runs-dir', 'runs']
 
 function environment(lab: Lab, directory: string): NodeJS.ProcessEnv {
   const config = join(directory, 'ssh_config')

@@ -4,6 +4,7 @@ import { must } from '../../test/lab/command.ts'
 import { type Lab, labDown, labUp } from '../../test/lab/harness.ts'
 import { switchName } from '../../test/lab/layout.ts'
 import { adminPassword, passwordVariable, writePlaybook } from '../../test/lab/playbook.ts'
+import { listBuilds, OWN_BUILD, printBuildRatios } from '../cluster/builds.ts'
 import { startHosts } from '../hosts.ts'
 import { bundle, say } from '../machine.ts'
 import { listRatios, type Row, type Section, type Timed } from '../results.ts'
@@ -31,9 +32,15 @@ interface LookOptions {
   readonly only: readonly string[] | undefined
   /** Uses the lab that is up, if any, and leaves the lab up. */
   readonly keepLab: boolean
+  /** The main.cjs of other builds, which take turns with this one on the lab. */
+  readonly builds: readonly string[]
 }
 
-type TimeCommand = (title: string, round: number, argv: readonly string[]) => Promise<Timed>
+interface Run extends Timed {
+  readonly cpuSeconds: number
+}
+
+type TimeCommand = (title: string, round: number, argv: readonly string[]) => Promise<Run>
 
 /** Times `status`, `plan` and `apply` where nothing is to be done. */
 export async function benchLook(directory: string, options: LookOptions): Promise<Section> {
@@ -42,10 +49,10 @@ export async function benchLook(directory: string, options: LookOptions): Promis
     const output = join(directory, 'output')
     const { code, seconds, cpuSeconds } = await measureCommand(argv, output)
     say(`${title}: ${seconds.toFixed(2)} s, CPU ${cpuSeconds.toFixed(2)} s`)
-    if (code === 0) return { round, seconds }
+    if (code === 0) return { round, seconds, cpuSeconds }
     const wrong = `${title} ended with ${code}: ${readFileSync(output, 'utf8').trimEnd().split('\n').slice(-5).join(' | ')}`
     invalid.push(wrong)
-    return { round, seconds, wrong }
+    return { round, seconds, cpuSeconds, wrong }
   }
   const rows = [
     ...(options.only?.includes('lab') === false ? [] : await measureLab(directory, options, time)),
@@ -55,54 +62,58 @@ export async function benchLook(directory: string, options: LookOptions): Promis
   return { heading: 'A cluster with nothing to do', about, rows, invalid }
 }
 
-function buildCommand(directory: string, ...words: readonly string[]): readonly string[] {
-  return ['env', '-C', directory, `${passwordVariable}=${adminPassword}`, process.execPath, bundle, ...words]
+function buildCommand(directory: string, program: string, ...words: readonly string[]): readonly string[] {
+  return ['env', '-C', directory, `${passwordVariable}=${adminPassword}`, process.execPath, program, ...words]
 }
 
 async function measureLab(
   directory: string,
-  { rounds, keepLab }: LookOptions,
+  { rounds, keepLab, builds: programs }: LookOptions,
   time: TimeCommand,
 ): Promise<readonly Row[]> {
   if (!keepLab) await labDown()
   const lab = await labUp({ hosts: [...managers, ...replicas, balancer], say })
   const wire = layWire(switchName(lab.layout), 'up0')
+  const builds = listBuilds(programs)
+  // Other builds are compared by processor time, which the delay does not change.
   const measured = [0, DELAY_MS].flatMap(ms =>
-    COMMANDS.map(command => ({ ...command, ms, values: [] as number[] })),
+    COMMANDS.flatMap(command =>
+      (ms === 0 ? builds : builds.slice(0, 1)).map(build => ({ ...command, ms, build, runs: [] as Run[] })),
+    ),
   )
   try {
     const playbook = writePlaybook(lab, directory, { managers, replicas, workers: [], balancer })
     say('installing the cluster')
-    await must(buildCommand(directory, 'apply', playbook, '--yes'), { timeoutMs: 900_000 })
+    await must(buildCommand(directory, bundle, 'apply', playbook, '--yes'), { timeoutMs: 900_000 })
     // Round 0 fills the cache of compiled code.
     for (let round = 0; round <= rounds; round++)
-      for (const { verb, flags, ms, values } of measured) {
+      for (const { verb, flags, ms, build, runs } of measured) {
         await wire.set(ms)
         const before = readHostCpuSeconds(lab)
-        const { seconds, wrong } = await time(
-          `${verb}, ${ms} ms`,
-          round,
-          buildCommand(directory, verb, playbook, ...flags),
-        )
-        const used = readHostCpuSeconds(lab).map(
-          (cpu, i) => `${lab.hosts[i]?.name} ${(cpu - (before[i] ?? 0)).toFixed(2)}`,
-        )
-        say(`  CPU on hosts: ${used.join(', ')}`)
-        if (round > 0 && wrong === undefined) values.push(seconds)
+        const argv = buildCommand(directory, build.program, verb, playbook, ...flags)
+        const run = await time(`${verb}, ${ms} ms, ${build.id}`, round, argv)
+        const used = readHostCpuSeconds(lab).map((cpu, i) => cpu - (before[i] ?? 0))
+        say(`  CPU on hosts: ${used.map((cpu, i) => `${lab.hosts[i]?.name} ${cpu.toFixed(2)}`).join(', ')}`)
+        const cpuSeconds = used.reduce((sum, cpu) => sum + cpu, run.cpuSeconds)
+        if (round > 0 && run.wrong === undefined) runs.push({ ...run, cpuSeconds })
       }
   } finally {
     await wire.set(0)
     if (!keepLab) await labDown()
   }
-  return measured.map(({ verb, ms, values, most }) =>
-    ms === 0
-      ? { title: `\`${verb}\`, in seconds`, values, most }
-      : {
-          title: `\`${verb}\` with ${ms} ms to each host, in seconds`,
-          values,
-          most: most + MAX_DELAY_SECONDS,
-        },
-  )
+  for (const { verb } of COMMANDS)
+    printBuildRatios(`${verb}, processor time of controller and hosts`, builds, id =>
+      measured
+        .filter(one => one.verb === verb && one.ms === 0 && one.build.id === id)
+        .flatMap(({ runs }) => runs.map(({ round, cpuSeconds }) => ({ round, seconds: cpuSeconds }))),
+    )
+  return measured
+    .filter(({ build }) => build.id === OWN_BUILD)
+    .map(({ verb, ms, runs, most }) => ({
+      title: `\`${verb}\`${ms === 0 ? '' : ` with ${ms} ms to each host`}, in seconds`,
+      values: runs.map(({ seconds }) => seconds),
+      most: ms === 0 ? most : most + MAX_DELAY_SECONDS,
+    }))
 }
 
 /** Returns the processor seconds of each host's control group, which includes the engine and the containers. */
@@ -128,7 +139,9 @@ async function measureFleet(directory: string, { rounds }: LookOptions, time: Ti
     const { playbook, close } = await serveFleet(fleet, directory)
     try {
       for (let round = 0; round < rounds; round++) {
-        statuses.push(await time('status of the fleet', round, buildCommand(directory, 'status', playbook)))
+        statuses.push(
+          await time('status of the fleet', round, buildCommand(directory, bundle, 'status', playbook)),
+        )
         logins.push(
           await time('bare logins', round, [...logIn, ...fleet.hosts.map(({ address }) => address)]),
         )

@@ -19,7 +19,7 @@ const nameByDigest = ({ tag, digest }: PushedImage): string =>
 
 /** Creates the repositories `admin/app` and `admin/web`, and has Docker on `host` push other content under each tag of each. */
 export async function pushImages(
-  { lab }: Site,
+  { lab }: Pick<Site, 'lab'>,
   host: string,
   tags: readonly string[],
 ): Promise<readonly PushedImage[]> {

@@ -1,0 +1,31 @@
+import { loadavg } from 'node:os'
+import { resolve } from 'node:path'
+import { bundle, say } from '../machine.ts'
+import { listRatios, type Timed } from '../results.ts'
+import { computeSpread, formatSpread } from '../statistics.ts'
+
+export interface Build {
+  readonly id: string
+  /** The path of its main.cjs. */
+  readonly program: string
+}
+
+export const OWN_BUILD = 'runbook'
+
+/** Returns this build, followed by those of `--builds`. */
+export function listBuilds(programs: readonly string[]): readonly Build[] {
+  const others = programs.map((program, i) => ({ id: `build-${i + 1}`, program: resolve(program) }))
+  return [{ id: OWN_BUILD, program: bundle }, ...others]
+}
+
+/** Prints the ratio of this build's figure to that of each other build. */
+export function printBuildRatios(
+  title: string,
+  builds: readonly Build[],
+  selectRuns: (buildId: string) => readonly Timed[],
+): void {
+  for (const { id } of builds.filter(build => build.id !== OWN_BUILD)) {
+    const ratio = formatSpread(computeSpread(listRatios(selectRuns(OWN_BUILD), selectRuns(id))))
+    say(`${title}: ${ratio} times that of ${id}, load ${loadavg()[0]?.toFixed(1)}`)
+  }
+}
