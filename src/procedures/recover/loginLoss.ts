@@ -4,6 +4,7 @@ import { getSwarmHealth, assessDtr } from '../../diagnosis/lostMembers.ts'
 import { withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
 import type { HostName } from '../../plan/step.ts'
 import { asDtrTopology } from '../../products/dtr/queries.ts'
+import { buildAdminSchedulingCheck } from '../../products/ucp/cluster.ts'
 import { createDtrContext } from '../apply/dtr/converge.ts'
 import { planLoginRepair } from '../apply/dtr/login.ts'
 import { reuseApplySteps } from './applySteps.ts'
@@ -17,7 +18,12 @@ export function buildDtrLoginRecoveryPart(lostHosts: readonly HostName[]): Recip
   const { listQueries } = buildDtrRepairPart(lostHosts)
   return {
     productName: 'dtr',
-    ...(listQueries && { listQueries }),
+    listQueries: topology => {
+      const ucp = asDtrTopology(withoutLostHosts(topology, lostHosts))?.ucp
+      // The step requires this setting. In the first round, it shares its login with the query of DTR's registration.
+      const settings = ucp?.managers.slice(0, 1).map(manager => buildAdminSchedulingCheck(ucp, manager))
+      return [...(listQueries?.(topology) ?? []), ...(settings ?? [])]
+    },
     play: ({ topology, facts, after }) => {
       const dtrTopology = asDtrTopology(withoutLostHosts(topology, lostHosts))
       const dtrContext = dtrTopology && createDtrContext(dtrTopology, facts)

@@ -2,24 +2,32 @@
 
 export const LOGIN_REFUSED = 'UCP refused the login of its administrator'
 
-/** Shell code that logs in to UCP with the credentials in $body. Leaves $token empty if UCP refuses them, and exits on other errors. */
-const FETCH_TOKEN = `url=https://127.0.0.1:$1
+export const LOGIN_ERROR = 'UCP answered the login with HTTP'
+
+/**
+ * Returns shell code that logs in to UCP with the credentials in $body. Leaves $token empty if UCP refuses them.
+ * @param onError follows the `echo` that reports any other answer, and must exit
+ */
+const fetchToken = (onError: string): string => `url=https://127.0.0.1:$1
 said=$(printf '%s' "$body" | curl -sSk --max-time 20 -w '\\n%{http_code}' -H 'Content-Type: application/json' --data-binary @- "$url/auth/login") || exit
 token=$(printf '%s' "$said" | sed -n 's/.*"auth_token": *"\\([^"]*\\)".*/\\1/p')
 status=\${said##*[!0-9]}
 case $token,$status in
   ,401|,403) ;;
-  ,*) echo "UCP answered the login with HTTP $status and no session token" >&2; exit 22 ;;
+  ,*) echo "${LOGIN_ERROR} $status and no session token" ${onError} ;;
 esac`
 
 /** Shell code that logs in to UCP and defines `as_admin`, which runs curl with the session token. */
-export const UCP_LOGIN_SCRIPT = `${FETCH_TOKEN}
+export const UCP_LOGIN_SCRIPT = `${fetchToken('>&2; exit 22')}
 [ -n "$token" ] || { echo '${LOGIN_REFUSED}' >&2; exit 22; }
 as_admin() { printf 'header = "Authorization: Bearer %s"\\n' "$token" | curl -sSk --fail --max-time 60 --config - "$@"; }`
 
-/** Logs in to UCP with the credentials on stdin, then runs curl with the token. Arguments: PORT CURL-ARGUMENTS… */
+/**
+ * Logs in to UCP with the credentials on stdin, then runs curl with the token. Arguments: PORT CURL-ARGUMENTS…
+ * Without a token, it prints the reason and exits with 0, so that no fallback tries the login again.
+ */
 export const CURL_AS_ADMIN_SCRIPT = `body=$(cat)
-${FETCH_TOKEN}
+${fetchToken('; exit 0')}
 [ -n "$token" ] || { echo '${LOGIN_REFUSED}'; exit 0; }
 shift
 printf 'header = "Authorization: Bearer %s"\\n' "$token" | curl -k --config - "$@"`

@@ -13,7 +13,7 @@ import {
   requireStringField,
 } from '../docker/engineApi.ts'
 import { configsPath } from '../docker/shortcuts.ts'
-import { CURL_AS_ADMIN_SCRIPT, LOGIN_REFUSED } from './scripts.ts'
+import { CURL_AS_ADMIN_SCRIPT, LOGIN_ERROR, LOGIN_REFUSED } from './scripts.ts'
 import { extractSignedLicense } from './license.ts'
 
 /** Faster HTTP replacements for UCP's query scripts. Each prints the same output as the script that it replaces. */
@@ -72,10 +72,11 @@ export function readUcpConfigSectionViaApi(port: string, section: string): Short
       response?.status === 200
         ? { code: 0, stdout: extractSectionAndPodCidr(response.body, section), stderr: '' }
         : undefined,
-    // If UCP refused the login, fail all the configuration queries at once, because repeated failed logins could lock the
-    // account.
+    // A failed login fails all queries at once. Repeating it could lock the account, and a UCP without quorum is slow to answer.
     toExitWithoutResponses: stdout =>
-      stdout === `${LOGIN_REFUSED}\n` ? { code: 22, stdout: '', stderr: stdout } : undefined,
+      stdout === `${LOGIN_REFUSED}\n` || stdout.startsWith(LOGIN_ERROR)
+        ? { code: 22, stdout: '', stderr: stdout }
+        : undefined,
   }
 }
 

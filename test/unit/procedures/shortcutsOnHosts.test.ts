@@ -158,9 +158,10 @@ describe.concurrent('UCP and DTR', () => {
   }
 
   /** Asks with shortcuts, checks that the commands alone get the same answers, and returns what the shortcuts cost. */
-  async function compare(isAdmitted: boolean, stdin: string, queries: readonly (readonly [Fact, object])[]) {
+  async function compare(status: number, stdin: string, queries: readonly (readonly [Fact, object])[]) {
     const { seen, port } = await serve(({ url = '', headers }, response) => {
-      if (!isAdmitted || (url !== '/auth/login' && !headers.authorization)) response.writeHead(401).end('{}')
+      if (status !== 200) response.writeHead(status).end('{}')
+      else if (url !== '/auth/login' && !headers.authorization) response.writeHead(401).end('{}')
       else response.end(bodies[url] ?? '{"auth_token":"t"}')
     })
     const args = queries.map(([, own]) => ({ port, username: 'admin', password: { secret: 's' }, ...own }))
@@ -181,14 +182,20 @@ describe.concurrent('UCP and DTR', () => {
   const sections = ['a', 'b', 'none'].map(section => [ucpConfigFact, { section }] as const)
 
   it("reads all sections of UCP's configuration with one login", async () => {
-    const { answers, requests } = await compare(true, '{}', sections)
+    const { answers, requests } = await compare(200, '{}', sections)
     expect(answers[1]).toEqual({ login: 'ok', settings: { y: 'z' }, podCidr: '10.1.0.0/16' })
     expect(requests).toEqual(['/auth/login', '/api/ucp/config-toml'])
   })
 
   it('tries a refused login once', async () => {
-    const { answers, requests } = await compare(false, '{}', sections)
+    const { answers, requests } = await compare(401, '{}', sections)
     expect(answers).toEqual(sections.map(() => ({ login: 'refused' })))
+    expect(requests).toEqual(['/auth/login'])
+  })
+
+  it('tries a login once while UCP is broken, and blames no password', async () => {
+    const { answers, requests } = await compare(500, '{}', sections)
+    expect(answers).toEqual(sections.map(() => undefined))
     expect(requests).toEqual(['/auth/login'])
   })
 
@@ -198,7 +205,7 @@ describe.concurrent('UCP and DTR', () => {
   ])('asks a replica over one connection (admitted: %s)', async (isAdmitted, expected) => {
     const facts = [clusterFact, settingsFact, loginManagerFact]
     const queries = facts.map(fact => [fact, { managers: { m1: 'm1' } }] as const)
-    const { answers, connections } = await compare(isAdmitted, 'user = "admin:a\\"b"\n', queries)
+    const { answers, connections } = await compare(isAdmitted ? 200 : 401, 'user = "admin:a\\"b"\n', queries)
     expect(answers).toMatchObject(expected)
     expect(connections).toBe(1)
   })

@@ -260,6 +260,13 @@ describe('while the balancer is down', () => {
   })
 })
 
+it("a recovery asks for all of UCP's settings in its first round, since each round costs a login", async () => {
+  const lost = ['m2', 'm3']
+  const { refs, firstRound } = await cluster.look(copyCluster(M1, lost), quorumLoss.products(lost), lost)
+  const logins = refs.filter(({ fact }) => ['ucp.config', 'dtr.registration'].includes(fact))
+  expect(logins.map(ref => firstRound?.completed.has(factKey(ref)))).toEqual([true, true])
+})
+
 describe('a recovery leaves DTR at the balanced name', () => {
   it.each([
     [loginLoss, M1, ['m1']],

@@ -186,12 +186,10 @@ describe.skipIf(!isReady)('the named scripts, run by real shells with real curl'
   it('does not blame the password for an error of UCP', async () => {
     await withUcp(async fake => {
       fake.isBroken = true
-      for (const script of [CONFIG_GET, CURL_AS_ADMIN_SCRIPT])
-        expect(await run(['sh'], script, [String(fake.port), '--version'], LOGIN)).toEqual({
-          code: 22,
-          stdout: '',
-          stderr: 'UCP answered the login with HTTP 500 and no session token\n',
-        })
+      const ask = (script: string) => run(['sh'], script, [String(fake.port), '--version'], LOGIN)
+      const message = 'UCP answered the login with HTTP 500 and no session token\n'
+      expect(await ask(CONFIG_GET)).toEqual({ code: 22, stdout: '', stderr: message })
+      expect(await ask(CURL_AS_ADMIN_SCRIPT)).toEqual({ code: 0, stdout: message, stderr: '' })
     })
   })
 
