@@ -52,13 +52,27 @@ docker swarm update --snapshot-interval "$old" >/dev/null || exit
 const SNAPSHOT_MARKER = 'raft-snapshot'
 
 /**
+ * Defines the shell function `is_alone`, which succeeds if this manager knows of others and none accepts a connection.
+ * curl also exits with 28 if a manager accepts and stays silent, but only after the 15 s that an election gets.
+ */
+const IS_ALONE_FUNCTION = `is_alone() {
+  peers=$(docker info --format '{{$own := .Swarm.NodeID}}{{range .Swarm.RemoteManagers}}{{if ne .NodeID $own}}{{.Addr}} {{end}}{{end}}') &&
+    [ -n "$peers" ] && [ -z "$(set -f; for peer in $peers; do
+      { curl -q -sg --noproxy '*' --connect-timeout 2 --max-time 15 -o /dev/null "http://$peer"
+        case $? in (7 | 28) ;; (*) echo "$peer" ;; esac; } &
+    done)" ]
+}`
+
+/**
  * Runs `docker swarm init --force-new-cluster`, unless the swarm gets a leader within 15 s. Arguments: ADDRESS RUN-ID.
+ * A manager that reaches no other does not wait, because no election can be under way.
  * The output is discarded, because it contains the join token.
  */
 export const FORCE_NEW_CLUSTER_SCRIPT = `set -u
 leads() { docker node ls >/dev/null 2>&1; }
+${IS_ALONE_FUNCTION}
 i=0
-until leads; do i=$((i+1)); [ "$i" -lt 4 ] || break; sleep 5; done
+leads || is_alone || until leads; do i=$((i+1)); [ "$i" -lt 4 ] || break; sleep 5; done
 ${SET_MARKER_FOLDER}
 pending=$runbook_owed/${SNAPSHOT_MARKER}
 if ! leads; then

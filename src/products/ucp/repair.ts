@@ -40,6 +40,7 @@ export const retryableErrors = {
 /**
  * Rebuilds UCP's etcd as a single-member cluster.
  * etcd and UCP's agent are stopped during the rebuild. Both are started again even if the rebuild fails.
+ * A member without a leader waits in vain for its open requests when it is stopped, so Docker may kill it after 2 s.
  * Arguments: IMAGE, then a pattern that matches the errors worth a retry.
  * Stdin: the swarm's unlock key, or an empty line.
  */
@@ -55,7 +56,7 @@ leave() {
 }
 trap leave EXIT
 docker rm --force runbook-etcd >/dev/null 2>&1
-docker stop ucp-kv >/dev/null || exit
+docker stop -t 2 ucp-kv >/dev/null || exit
 folder=$(docker volume inspect --format '{{.Mountpoint}}' ucp-kv) || exit
 args=$folder/datav3/extra.args
 [ ! -f "$args" ] || mv "$args" "$folder/extra.args.before-recovery" || exit
@@ -99,18 +100,17 @@ ${CLEANUP_SCRIPT}`
 
 /**
  * Checks the health of UCP's etcd with the etcdctl v2 syntax, then with v3, which is the default from etcd 3.4.
- * Without a leader, v3's health check fails only after five seconds, so the member's own status is asked first.
+ * Without a leader, both fail only after their timeouts, so the member's own status is asked first.
  */
 const ETCD_HEALTH = `at=https://127.0.0.1:2379 tls=/etc/docker/ssl
+ask() { docker exec --env ETCDCTL_API=3 ucp-kv etcdctl --endpoints $at --cacert $tls/ca.pem --cert $tls/cert.pem --key $tls/key.pem endpoint "$@" 2>&1; }
+case $(ask status --write-out fields --dial-timeout 1s --command-timeout 1s) in
+*'"Leader" : 0'*) echo "$at is unhealthy: no leader"; exit 1 ;;
+esac
 said=$(docker exec ucp-kv etcdctl --endpoint $at --ca-file $tls/ca.pem --cert-file $tls/cert.pem --key-file $tls/key.pem cluster-health 2>&1)
 code=$?
 case $said in
-*'unknown flag'* | *'unknown command'* | *'flag provided but not defined'*)
-  ask() { docker exec --env ETCDCTL_API=3 ucp-kv etcdctl --endpoints $at --cacert $tls/ca.pem --cert $tls/cert.pem --key $tls/key.pem endpoint "$@" 2>&1; }
-  case $(ask status --write-out fields --command-timeout 1s) in
-  *'"Leader" : 0'*) echo "$at is unhealthy: no leader"; exit 1 ;;
-  esac
-  ask health; exit ;;
+*'unknown flag'* | *'unknown command'* | *'flag provided but not defined'*) ask health; exit ;;
 esac
 printf '%s\\n' "$said"
 exit $code`

@@ -11,6 +11,7 @@ import {
   REPAIR_AUTH_STORE_SCRIPT,
   retryableErrors,
   CLEAR_MANAGER_SCRIPT,
+  etcdHealthFact,
   REBUILD_ETCD_SCRIPT,
   repairCommands,
 } from '../../../../src/products/ucp/repair.ts'
@@ -25,11 +26,12 @@ afterEach(() => {
 })
 
 /** @param answers lines of a shell `case` over docker's words, before the default that answers nothing and succeeds */
-function host(answers: string) {
+function host(answers: string, programs: { readonly [name: string]: string } = {}) {
   const one = bench({
     docker: `echo "docker $*" >> $BENCH/calls\ncase "$*" in\n${answers}\nesac\nexit 0`,
     systemctl: 'echo "systemctl $*" >> $BENCH/calls',
     sleep: 'echo "sleep $*" >> $BENCH/calls',
+    ...programs,
   })
   open.push(one)
   const sh = async (text: string): Promise<string> => (await one.run(text, [one.dir])).stdout
@@ -48,7 +50,7 @@ describe('founding the swarm anew', () => {
   const answers = `
   "node ls") [ -e $BENCH/leader ] || exit 1 ;;
   "swarm init"*) touch $BENCH/leader; echo "docker swarm join --token SWMTKN-1-canary" ;;
-  "info --format"*) echo 5000 ;;
+  "info --format"*SnapshotInterval*) echo 5000 ;;
   "network create"*) [ ! -e $BENCH/full ] || exit 1 ;;`
   const refound = (one: ReturnType<typeof host>) =>
     one.runWithMarkers(FORCE_NEW_CLUSTER_SCRIPT, ['198.51.100.13', 'run-1'])
@@ -66,6 +68,21 @@ describe('founding the swarm anew', () => {
       'docker network rm runbook-temporary',
       'docker swarm update --snapshot-interval 5000',
     ])
+  })
+
+  it.each([
+    ['refuses or ignores connections', 'a:7 b:28', 0],
+    ['but one refuses connections', 'a:7 b:52', 3],
+    ['cannot be asked', 'a:127 b:127', 3],
+    ['is unknown', '', 3],
+  ])('waits for an election only if one can be held: every other manager %s', async (_, peers, sleeps) => {
+    // The port of a pretend manager is the code with which curl ends there.
+    const one = host(`  *RemoteManagers*) echo ${peers} ;;${answers}`, {
+      curl: 'for url do :; done; exit ${url##*:}',
+    })
+    expect((await refound(one)).code).toBe(0)
+    expect(await one.calls(/sleep 5/)).toHaveLength(sleeps)
+    expect(await one.calls(/swarm init/)).toHaveLength(1)
   })
 
   it('founds nothing where there is a leader', async () => {
@@ -132,7 +149,7 @@ describe("UCP's databases alone", () => {
     expect(calls).toEqual([
       'node update --label-add com.docker.ucp.agent-pause=true n1',
       'rm --force runbook-etcd',
-      'stop ucp-kv',
+      'stop -t 2 ucp-kv',
       'volume inspect --format {{.Mountpoint}} ucp-kv',
       'run --detach --name runbook-etcd --entrypoint /bin/etcd --volume ucp-kv:/data --volume ucp-kv-certs:/etc/docker/ssl docker/ucp-etcd:3.2.6 --data-dir /data/datav3 --force-new-cluster',
       'logs runbook-etcd',
@@ -172,6 +189,22 @@ describe("UCP's databases alone", () => {
       'docker node update --label-rm com.docker.ucp.agent-pause n1',
     ])
   })
+
+  it.each([
+    [0, false, 0],
+    [7, true, 1],
+  ])(
+    'etcd: the members are asked for their health only under a leader (%d)',
+    async (leader, healthy, count) => {
+      const one = host(`
+  *"endpoint status"*) echo '"Leader" : ${leader}' ;;
+  *cluster-health) echo 'cluster is healthy' ;;`)
+      const [, , script = ''] = etcdHealthFact.probe(undefined).argv.map(String)
+      const { code, ...output } = await one.run(script, [])
+      expect(etcdHealthFact.parse({ code: code ?? 1, ...output }, undefined)).toEqual({ healthy })
+      expect(await one.calls(/cluster-health/)).toHaveLength(count)
+    },
+  )
 
   it('auth store: restarted and asked again for what is known to happen, given up for anything else', async () => {
     const words = ['docker/ucp-auth:3.2.6', '198.51.100.13', '1', retryableErrors.authStore]
