@@ -1,11 +1,11 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { stringify } from 'yaml'
+import { listBuilds, nameCacheFolder, OWN_BUILD, printBuildRatios } from './builds.ts'
 import { bundle, root, say } from './machine.ts'
 import { describeProfile, profilerFlags } from './profile.ts'
 import type { Row } from './results.ts'
-import { measureCommand } from './runs.ts'
-import { computeSpread, formatSpread } from './statistics.ts'
+import { type Cost, measureCommand } from './runs.ts'
 
 interface Options {
   readonly rounds: number
@@ -13,50 +13,46 @@ interface Options {
   readonly profile: boolean
 }
 
-/** Times the start and `plan --offline`. Also prints how the other builds compare in processor time. */
+/** Times the start and `plan --offline`. Also prints how the other builds compare. */
 export async function measureWithoutHosts(
   directory: string,
-  { rounds, builds, profile }: Options,
+  { rounds, builds: programs, profile }: Options,
 ): Promise<readonly Row[]> {
   const output = join(directory, 'output')
-  const time = async (build: number, ...words: readonly string[]) => {
-    const cache = `XDG_CACHE_HOME=${join(directory, `cache ${build}`)}`
+  const builds = listBuilds(programs)
+  const time = async (program: string, ...words: readonly string[]) => {
+    const cache = `XDG_CACHE_HOME=${nameCacheFolder(directory, program)}`
     const cost = await measureCommand(['env', cache, process.execPath, ...words], output)
     if (cost.code !== 0)
       throw new Error(`${words.join(' ')} ended with ${cost.code}: ${readFileSync(output, 'utf8')}`)
     return cost
   }
-  const measure = async (
-    title: string,
-    most: number,
-    words: readonly string[],
-    isRatio = true,
-  ): Promise<Row> => {
+  const measure = async (title: string, words: readonly string[], isRatio = true): Promise<Row> => {
     const values: number[] = []
-    const cpuRatios = builds.map((): number[] => [])
-    for (let round = 0; round < rounds; round++) {
-      const own = await time(0, bundle, ...words)
-      values.push(own.seconds / (isRatio ? (await time(0, '-e', '0')).seconds : 1))
-      for (const [i, program] of builds.entries())
-        cpuRatios[i]?.push((await time(i + 1, program, ...words)).cpuSeconds / own.cpuSeconds)
-    }
-    for (const [i, ratios] of cpuRatios.entries())
-      say(`${title}: build-${i + 1} takes ${formatSpread(computeSpread(ratios))} times the processor time`)
+    const runs: (Cost & { readonly id: string; readonly round: number })[] = []
+    for (let round = 0; round < rounds; round++)
+      for (const { id, program } of builds) {
+        const cost = await time(program, program, ...words)
+        runs.push({ ...cost, id, round })
+        if (id === OWN_BUILD)
+          values.push(cost.seconds / (isRatio ? (await time(bundle, '-e', '0')).seconds : 1))
+      }
+    const select = (id: string) => runs.filter(run => run.id === id)
+    printBuildRatios(`${title}; time`, builds, select)
+    printBuildRatios(`${title}; processor time`, builds, id =>
+      select(id).map(run => ({ ...run, seconds: run.cpuSeconds })),
+    )
     if (profile) {
-      await time(0, ...profilerFlags(directory), bundle, ...words)
+      await time(bundle, ...profilerFlags(directory), bundle, ...words)
       say(`${title}\n${describeProfile(directory)}`)
     }
-    return { title, values, most }
+    return { title, values }
   }
   return [
-    await measure('`--help`, as a ratio to `node -e 0`', 2.5, ['--help']),
-    await measure('`validate`, as a ratio to `node -e 0`', 2.5, [
-      'validate',
-      join(root, 'playbooks/dtr-ha.yml'),
-    ]),
+    await measure('`--help`, as a ratio to `node -e 0`', ['--help']),
+    await measure('`validate`, as a ratio to `node -e 0`', ['validate', join(root, 'playbooks/dtr-ha.yml')]),
     await measure(
       'planning 10,000 steps, in seconds',
-      1.5,
       ['plan', writeLargePlaybook(directory), '--offline'],
       false,
     ),

@@ -21,7 +21,7 @@ const USAGE = `usage: npm run bench -- quick|full [--only W1,W4,alone] [--tools 
        npm run bench -- cluster [--only there,outage,pulled] [--tools runbook,script] [--builds MAIN.cjs,…]
        npm run bench -- look [--only lab,fleet] [--keep-lab] [--builds MAIN.cjs,…]
        npm run bench -- stack|volumes
-       npm run bench -- migrate [--only small,large,distant,cutover] [--tools crane,runbook,skopeo] [--scale 0.1] [--profile]
+       npm run bench -- migrate [--only small,large,distant,cutover] [--tools crane,runbook,skopeo] [--scale 0.1] [--builds MAIN.cjs,…] [--profile]
 All take --rounds N and --out FILE.`
 
 const { values, positionals } = parseArgs({
@@ -54,6 +54,7 @@ function measure(directory: string, save: (section: Section) => void): Promise<S
       rounds,
       only,
       tools,
+      builds,
       scale: Number(values.scale),
       profile: values.profile,
       save,

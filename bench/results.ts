@@ -5,8 +5,6 @@ import { computeSpread, formatSpread, markdownRow } from './statistics.ts'
 export interface Row {
   readonly title: string
   readonly values: readonly number[]
-  /** The goal for the median. */
-  readonly most: number
   /** The same figure for other tools. */
   readonly beside?: readonly (readonly [tool: string, values: readonly number[]])[]
 }
@@ -48,18 +46,16 @@ export function listRatios(runs: readonly Timed[], references: readonly Timed[])
 
 /** @param origin the command, date, commit and machine */
 export function renderSection({ heading, about, rows, invalid }: Section, origin: string): string {
-  const lines = rows.flatMap(({ title, values, most, beside = [] }) => {
+  const lines = rows.flatMap(({ title, values, beside = [] }) => {
     const spread = computeSpread(values)
     if (spread === undefined) return []
     const others = beside.flatMap(([tool, theirs]) => {
       const median = computeSpread(theirs)?.median
       return median === undefined ? [] : [`${tool} ${median.toFixed(2)}`]
     })
-    return [
-      [title, formatSpread(spread), `${most}`, spread.median <= most ? 'met' : 'short', others.join(', ')],
-    ]
+    return [[title, formatSpread(spread), others.join(', ')]]
   })
-  const head = ['', 'measured', 'at most', '', 'beside it']
+  const head = ['', 'runbook', 'beside it']
   const table = [head, head.map(() => '---'), ...lines].map(markdownRow).join('\n')
   const notes = invalid.map(reason => `Does not count: ${reason}`)
   return `${[`## ${heading}`, about, table, ...notes, origin].join('\n\n')}\n`

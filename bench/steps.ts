@@ -1,13 +1,13 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { measureWithoutHosts } from './alone.ts'
+import { type Build, listBuilds, printBuildRatios } from './builds.ts'
 import { type BenchHosts, startHosts } from './hosts.ts'
 import { say } from './machine.ts'
 import { describePhases } from './phases.ts'
 import { describeProfile, profilerFlags } from './profile.ts'
 import { listRatios, type Row, type Section } from './results.ts'
 import { type Run, runOnce } from './runs.ts'
-import { computeSpread, formatSpread } from './statistics.ts'
 import { createRunbookTool, reference, type Tool, tools } from './tools.ts'
 import { type Workload, workloads } from './workloads.ts'
 
@@ -26,9 +26,10 @@ export interface StepsOptions {
 
 /** Times the workloads with runbook and other tools, in turns. */
 export async function benchSteps(directory: string, options: StepsOptions): Promise<Section> {
-  const { isFull, only, builds } = options
+  const { isFull, only } = options
+  const builds = listBuilds(options.builds)
   const wanted = workloads.filter(({ id, isLong }) => only?.includes(id) ?? (isFull || !isLong))
-  const others = builds.map((program, i) => createRunbookTool(`build-${i + 1}`, program))
+  const others = builds.slice(1).map(({ id, program }) => createRunbookTool(id, program))
   const chosen = [...tools.filter(tool => isChosen(tool, options)), ...others]
   const alone = only?.includes('alone') === false ? [] : await measureWithoutHosts(directory, options)
   const at = await startHosts(Math.max(1, ...wanted.map(({ hosts }) => hosts)), join(directory, 'hosts'))
@@ -38,7 +39,7 @@ export async function benchSteps(directory: string, options: StepsOptions): Prom
     return {
       heading: 'Steps',
       about: 'W1 to W6 are the time of `runbook apply` as a ratio to one OpenSSH script per host.',
-      rows: [...wanted.flatMap(workload => buildRows(workload, runs, chosen, others)), ...alone],
+      rows: [...wanted.flatMap(workload => buildRows(workload, runs, chosen, builds)), ...alone],
       invalid: runs.flatMap(run =>
         run.wrong === undefined ? [] : [`${run.workload}, ${run.tool}: ${run.wrong}`],
       ),
@@ -84,29 +85,23 @@ async function runRounds(
   return runs
 }
 
-/** Returns a row for each round-trip time. Also prints how the other builds compare in processor time. */
+/** Returns a row for each round-trip time. Also prints how the other builds compare. */
 function buildRows(
-  { id, title, most }: Workload,
+  { id, title }: Workload,
   runs: readonly Run[],
   chosen: readonly Tool[],
-  builds: readonly Tool[],
+  builds: readonly Build[],
 ): readonly Row[] {
   return ROUND_TRIPS_MS.map(ms => {
     const select = (tool: string) =>
       runs.filter(run => run.workload === id && run.tool === tool && run.roundTripMs === ms)
-    const selectCpu = (tool: string) =>
-      select(tool).map(run => ({ ...run, seconds: run.cpuSeconds + run.hostCpuSeconds }))
-    for (const build of builds) {
-      const ratios = listRatios(selectCpu(build.id), selectCpu('runbook'))
-      say(
-        `${id}, ${ms} ms: ${build.id} takes ${formatSpread(computeSpread(ratios))} times the processor time`,
-      )
-    }
+    const selectOwnCpu = (tool: string) => select(tool).map(run => ({ ...run, seconds: run.cpuSeconds }))
+    printBuildRatios(`${id}, ${ms} ms, time`, builds, select)
+    printBuildRatios(`${id}, ${ms} ms, processor time of the controller`, builds, selectOwnCpu)
     const ratiosOf = (tool: string) => listRatios(select(tool), select(reference))
     return {
       title: ms === 0 ? `${id} ${title}` : `${id} with ${ms} ms to each host`,
       values: ratiosOf('runbook'),
-      most,
       beside: chosen
         .filter(tool => !['runbook', reference].includes(tool.id))
         .map(tool => [tool.id, ratiosOf(tool.id)]),

@@ -2,6 +2,7 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { createHash } from 'node:crypto'
 import { dirname, join } from 'node:path'
 import { stringify } from 'yaml'
+import { nameCacheFolder } from './builds.ts'
 import type { BenchHost, BenchHosts } from './hosts.ts'
 import { bundle } from './machine.ts'
 import { largeFile, type Task, type Workload } from './workloads.ts'
@@ -102,8 +103,7 @@ export function createRunbookTool(id: string, program = bundle, nodeFlags: reado
         }),
       )
       return [
-        // Give each build its own cache folder, or the builds would overwrite each other's compiled code.
-        ...['env', `XDG_CACHE_HOME=${join(dirname(directory), `cache of ${id}`)}`],
+        ...['env', `XDG_CACHE_HOME=${nameCacheFolder(dirname(directory), program)}`],
         process.execPath,
         ...nodeFlags,
         program,

@@ -47,7 +47,6 @@ export async function benchVolumes(directory: string, rounds: number): Promise<S
     const compare = (title: string, results: typeof large): Row => ({
       title: `${title} ÷ \`ssh HOST tar \\| age\``,
       values: results.map(({ copySeconds, peerSeconds }) => copySeconds / peerSeconds),
-      most: 1.5,
       beside: [
         ['reading it back', results.map(({ checkSeconds, peerSeconds }) => checkSeconds / peerSeconds)],
       ],
@@ -61,11 +60,10 @@ export async function benchVolumes(directory: string, rounds: number): Promise<S
       rows: [
         compare('2 GB', large),
         compare('200,000 files of 1 kB', small),
-        { title: '2 GB ÷ 200 MB, time', values: listGrowth('copySeconds'), most: 11 },
+        { title: '2 GB ÷ 200 MB, time', values: listGrowth('copySeconds') },
         {
           title: '2 GB ÷ 200 MB, memory',
           values: listGrowth('peakMb'),
-          most: 1.1,
           beside: [['MB', large.map(one => one.peakMb)]],
         },
       ],

@@ -20,8 +20,6 @@ export interface Workload {
   readonly tasks: readonly Task[]
   /** The state of the hosts before each run. */
   readonly from: 'nothing' | 'done'
-  /** The goal for runbook's time, as a ratio to one OpenSSH script per host. */
-  readonly most: number
   /** Long workloads are no part of `quick`. */
   readonly isLong?: true
 }
@@ -57,7 +55,6 @@ const fleet: readonly Task[] = [
 export const workloads: readonly Workload[] = [
   {
     id: 'W1',
-    most: 0.65,
     title: 'no-op: 7 hosts × 30 satisfied ordered steps',
     hosts: 7,
     tasks: mixedTasks,
@@ -65,7 +62,6 @@ export const workloads: readonly Workload[] = [
   },
   {
     id: 'W2',
-    most: 1.15,
     title: 'converge: the same 30 steps from nothing',
     hosts: 7,
     tasks: mixedTasks,
@@ -73,7 +69,6 @@ export const workloads: readonly Workload[] = [
   },
   {
     id: 'W3',
-    most: 0.5,
     isLong: true,
     title: 'fleet: `true` and hostname on 50 hosts',
     hosts: 50,
@@ -82,7 +77,6 @@ export const workloads: readonly Workload[] = [
   },
   {
     id: 'W3-200',
-    most: 0.4,
     isLong: true,
     title: 'fleet: the same on 200 hosts',
     hosts: 200,
@@ -91,7 +85,6 @@ export const workloads: readonly Workload[] = [
   },
   {
     id: 'W4',
-    most: 0.8,
     title: 'one command on one host',
     hosts: 1,
     tasks: [{ kind: 'command', shell: `hostname > ${top}/w4` }],
@@ -99,7 +92,6 @@ export const workloads: readonly Workload[] = [
   },
   {
     id: 'W5',
-    most: 1.8,
     title: '200 commands on one host, each needing the one before',
     hosts: 1,
     // Each command starts a process, as in the measurement from which the goals were derived.
@@ -112,7 +104,6 @@ export const workloads: readonly Workload[] = [
   },
   {
     id: 'W6',
-    most: 1,
     isLong: true,
     title: 'a file of 50 MB to 7 hosts, with its digest checked there',
     hosts: 7,

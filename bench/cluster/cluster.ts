@@ -13,10 +13,10 @@ import {
 } from '../../test/lab/playbook.ts'
 import { rootFileSystem } from '../../test/lab/root.ts'
 import { clusterStatus, get, healthy } from '../../test/lab/vendor.ts'
+import { listBuilds, nameCacheFolder, OWN_BUILD, printBuildRatios } from '../builds.ts'
 import { say } from '../machine.ts'
 import { listRatios, type Section, type Timed } from '../results.ts'
 import { benchEnv } from '../runs.ts'
-import { listBuilds, OWN_BUILD, printBuildRatios } from './builds.ts'
 import { timeLostMajority } from './outage.ts'
 import { type Part, criticalPathParts } from './parts.ts'
 import { pushProductImages, type Registry, startRegistry, useRegistry } from './registry.ts'
@@ -36,8 +36,8 @@ const BYTES_PER_SECOND = 3_000_000
 const DTR_BYTES = 40_000_000
 
 const situations = [
-  { id: 'there', title: 'the hosts have the images', most: 1.15 },
-  { id: 'pulled', title: 'the hosts pull the images', most: 0.6 },
+  { id: 'there', title: 'the hosts have the images' },
+  { id: 'pulled', title: 'the hosts pull the images' },
 ]
 
 const OUTAGE_TITLE = 'a lost majority of managers'
@@ -104,9 +104,8 @@ export async function benchCluster(
     heading: 'A whole cluster',
     about:
       "From bare hosts to three managers, three replicas and a balancer, as a ratio to a script of the vendor's commands.",
-    rows: wanted.map(({ id, title, most }) => ({
+    rows: wanted.map(({ id, title }) => ({
       title,
-      most,
       values: listRatios(select(id, OWN_BUILD), select(id, 'script')),
     })),
     invalid: runs.flatMap(({ id, side, wrong }) => (wrong === undefined ? [] : [`${id}, ${side}: ${wrong}`])),
@@ -161,7 +160,11 @@ async function buildCluster(
     writePlaybook(lab, directory, { managers, replicas, workers: [], balancer })
     const options = {
       cwd: directory,
-      env: { ...benchEnv, ...environment(lab, directory) },
+      env: {
+        ...benchEnv,
+        ...environment(lab, directory),
+        XDG_CACHE_HOME: nameCacheFolder(directory, program ?? ''),
+      },
       timeoutMs: 900_000,
     }
     const run = (...words: readonly string[]) =>

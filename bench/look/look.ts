@@ -4,7 +4,7 @@ import { must } from '../../test/lab/command.ts'
 import { type Lab, labDown, labUp } from '../../test/lab/harness.ts'
 import { switchName } from '../../test/lab/layout.ts'
 import { adminPassword, passwordVariable, writePlaybook } from '../../test/lab/playbook.ts'
-import { listBuilds, OWN_BUILD, printBuildRatios } from '../cluster/builds.ts'
+import { listBuilds, nameCacheFolder, OWN_BUILD, printBuildRatios } from '../builds.ts'
 import { startHosts } from '../hosts.ts'
 import { bundle, say } from '../machine.ts'
 import { listRatios, type Row, type Section, type Timed } from '../results.ts'
@@ -17,14 +17,11 @@ const replicas = ['d1', 'd2', 'd3']
 const balancer = 'lb1'
 const FLEET_SIZE = 200
 const DELAY_MS = 50
-/** The commands with their flags and their goals in seconds. */
 const COMMANDS = [
-  { verb: 'status', flags: [], most: 1.5 },
-  { verb: 'plan', flags: ['--detailed-exitcode'], most: 1.2 },
-  { verb: 'apply', flags: ['--yes'], most: 2.5 },
+  { verb: 'status', flags: [] },
+  { verb: 'plan', flags: ['--detailed-exitcode'] },
+  { verb: 'apply', flags: ['--yes'] },
 ]
-/** The seconds that the delay may add to a command. */
-const MAX_DELAY_SECONDS = 0.5
 
 interface LookOptions {
   readonly rounds: number
@@ -63,7 +60,11 @@ export async function benchLook(directory: string, options: LookOptions): Promis
 }
 
 function buildCommand(directory: string, program: string, ...words: readonly string[]): readonly string[] {
-  return ['env', '-C', directory, `${passwordVariable}=${adminPassword}`, process.execPath, program, ...words]
+  const env = [
+    `${passwordVariable}=${adminPassword}`,
+    `XDG_CACHE_HOME=${nameCacheFolder(directory, program)}`,
+  ]
+  return ['env', '-C', directory, ...env, process.execPath, program, ...words]
 }
 
 async function measureLab(
@@ -109,10 +110,9 @@ async function measureLab(
     )
   return measured
     .filter(({ build }) => build.id === OWN_BUILD)
-    .map(({ verb, ms, runs, most }) => ({
+    .map(({ verb, ms, runs }) => ({
       title: `\`${verb}\`${ms === 0 ? '' : ` with ${ms} ms to each host`}, in seconds`,
       values: runs.map(({ seconds }) => seconds),
-      most: ms === 0 ? most : most + MAX_DELAY_SECONDS,
     }))
 }
 
@@ -153,5 +153,5 @@ async function measureFleet(directory: string, { rounds }: LookOptions, time: Ti
     await fleet.down()
   }
   const title = `\`status\` of ${FLEET_SIZE} hosts with simulated engines, as a ratio to their bare logins`
-  return { title, values: listRatios(statuses, logins), most: 1.5 }
+  return { title, values: listRatios(statuses, logins) }
 }

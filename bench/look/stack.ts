@@ -11,7 +11,6 @@ import { measureCommand } from '../runs.ts'
 import { readHostCpuSeconds } from './look.ts'
 
 const SERVICES = 50
-const MOST_SECONDS = 2.5
 const secrets = { PULL_TOKEN: 'only-for-the-bench', SHOP_API_TOKEN: 'also-for-the-bench' }
 
 const describeService = (n: number) => ({
@@ -81,7 +80,6 @@ export async function benchStack(directory: string, rounds: number): Promise<Sec
     rows: plans.map(({ title, values }) => ({
       title: `\`plan\`, ${title}, in seconds`,
       values,
-      most: MOST_SECONDS,
     })),
     invalid,
   }

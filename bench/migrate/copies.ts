@@ -24,6 +24,7 @@ export interface Cost {
 export interface Copies {
   /** Gives the target hard links to the source's files. */
   readonly linkFiles: () => Promise<unknown>
+  /** @param tool a tool's name, or the main.cjs of another build */
   readonly run: (tool: string, flags?: readonly string[], nodeFlags?: readonly string[]) => Promise<Cost>
   /** The command needs a cluster to copy from DTR, so this is one pass in this process, over a mock of DTR's lists. */
   readonly runFromDtr: (ledger: Omit<NonNullable<CopyOptions['ledger']>, 'runsDir'>) => Promise<Cost>
@@ -57,12 +58,14 @@ export async function withEmptyTarget(
     return { ...cost, requests: countRequests() - before, load: loadavg()[0] ?? 0 }
   }
   const run: Copies['run'] = (tool, flags = [], nodeFlags = []) => {
+    const migrateWith = (program: string): string =>
+      `exec '${process.execPath}' ${nodeFlags.join(' ')} '${program}' migrate own.yml --from http://${from.host} --yes ${flags.join(' ')}`
     const lines: Record<string, string> = {
-      runbook: `exec '${process.execPath}' ${nodeFlags.join(' ')} '${bundle}' migrate own.yml --from http://${from.host} --yes ${flags.join(' ')}`,
+      runbook: migrateWith(bundle),
       crane: `for name in ${names.join(' ')}; do crane copy --all-tags ${from.host}/$name ${to.host}/$name || exit; done`,
       skopeo: `skopeo --insecure-policy sync --all --preserve-digests --src yaml --dest docker --dest-tls-verify=false sync.yml ${to.host}/team`,
     }
-    return measure(() => runShellLine(lines[tool] ?? '', cwd))
+    return measure(() => runShellLine(lines[tool] ?? migrateWith(tool), cwd))
   }
   const runFromDtr: Copies['runFromDtr'] = ledger =>
     measure(async () => {

@@ -1,4 +1,5 @@
 /** Measures `runbook migrate` beside crane and skopeo, between two real registries on loopback. */
+import { listBuilds, printBuildRatios } from '../builds.ts'
 import { say } from '../machine.ts'
 import { describeProfile, profilerFlags } from '../profile.ts'
 import type { Row, Section } from '../results.ts'
@@ -13,6 +14,8 @@ interface Options {
   /** The share of each workload's repositories that is used. */
   readonly scale: number
   readonly profile: boolean
+  /** The main.cjs of other builds, which make the first copy of each workload too. */
+  readonly builds: readonly string[]
   /** Gets the results so far after each workload, because a busy machine takes hours for all. */
   readonly save: (section: Section) => void
 }
@@ -35,15 +38,20 @@ const WORKLOADS = [
 
 export async function benchMigrate(directory: string, options: Options): Promise<Section> {
   const measurements: Measurement[] = []
+  const builds = listBuilds(options.builds)
   for (const workload of WORKLOADS.filter(({ name }) => options.only?.includes(name) ?? true)) {
     const { name, layerBytes, delayMs } = workload
     const names = listNames('team/r', Math.ceil(workload.repositories * options.scale))
     const source = new RealRegistry()
+    const tools = [
+      ...workload.tools.filter(tool => options.tools?.includes(tool) ?? true),
+      ...builds.slice(1).map(({ id }) => id),
+    ]
     try {
       writeImages(source, names, listNames('t', workload.tags), layerBytes)
       await source.start()
       for (let round = 0; round < options.rounds; round++)
-        for (const tool of workload.tools.filter(tool => options.tools?.includes(tool) ?? true))
+        for (const tool of tools)
           await withEmptyTarget(source, names, delayMs, async copies => {
             const record = (work: string, cost: Cost): void => {
               measurements.push({ work, tool, round, ...cost })
@@ -51,7 +59,9 @@ export async function benchMigrate(directory: string, options: Options): Promise
             }
             // A first copy of so many images would take longer than all else together.
             if (name === 'cutover') await copies.linkFiles()
-            record(name, await copies.run(tool))
+            const other = builds.slice(1).find(({ id }) => id === tool)
+            record(name, await copies.run(other?.program ?? tool))
+            if (other) return
             if (name === 'small') await measureIdlePasses(tool, copies, record)
             if (name !== 'cutover') return
             const verified = new Map<string, string>()
@@ -59,6 +69,11 @@ export async function benchMigrate(directory: string, options: Options): Promise
             writeImages(source, names, [`new${round}`], layerBytes)
             record('last pass', await copies.runFromDtr({ verified }))
           })
+      printBuildRatios(`${name}, processor time`, builds, id =>
+        measurements.flatMap(({ work, tool, round, cpuSeconds: seconds = 0 }) =>
+          work === name && tool === id ? { round, seconds } : [],
+        ),
+      )
       if (options.profile) {
         await withEmptyTarget(source, names, delayMs, ({ run }) =>
           run('runbook', [], profilerFlags(directory)),
@@ -106,13 +121,7 @@ function buildRows(measurements: readonly Measurement[]): readonly Row[] {
   const find = (work: string, tool: string) =>
     measurements.filter(one => one.work === work && one.tool === tool)
   /** @param cranesWork the work of crane that the figure is divided by; null for the figure itself */
-  const row = (
-    title: string,
-    most: number,
-    figure: keyof Cost,
-    work: string,
-    cranesWork: string | null = work,
-  ): Row => {
+  const row = (title: string, figure: keyof Cost, work: string, cranesWork: string | null = work): Row => {
     const listValues = (tool: string): readonly number[] =>
       find(work, tool).flatMap(one => {
         const base = cranesWork === null ? 1 : find(cranesWork, 'crane')[one.round]?.[figure]
@@ -121,23 +130,22 @@ function buildRows(measurements: readonly Measurement[]): readonly Row[] {
       })
     const loads = figure === 'seconds' ? find(work, 'runbook').map(({ load }) => load) : []
     const beside = [['skopeo', listValues('skopeo')] as const, ['load', loads] as const]
-    return { title, most, values: listValues('runbook'), beside }
+    return { title, values: listValues('runbook'), beside }
   }
   return [
-    row('processor time: 2,000 small tags', 1, 'cpuSeconds', 'small'),
-    row('processor time: 10 × 200 MB', 1.2, 'cpuSeconds', 'large'),
-    row('time: 2,000 small tags, 50 ms to each registry', 0.5, 'seconds', 'distant'),
-    row('requests with nothing to do', 0.6, 'requests', 'idle'),
-    row('the same with `--quick`', 0.6, 'requests', 'idle, --quick', 'idle'),
-    row('requests with nothing to do, from DTR', 0.1, 'requests', 'idle from DTR', 'idle'),
-    row('the same with `--quick`', 0.1, 'requests', 'idle from DTR, --quick', 'idle'),
+    row('processor time: 2,000 small tags', 'cpuSeconds', 'small'),
+    row('processor time: 10 × 200 MB', 'cpuSeconds', 'large'),
+    row('time: 2,000 small tags, 50 ms to each registry', 'seconds', 'distant'),
+    row('requests with nothing to do', 'requests', 'idle'),
+    row('the same with `--quick`', 'requests', 'idle, --quick', 'idle'),
+    row('requests with nothing to do, from DTR', 'requests', 'idle from DTR', 'idle'),
+    row('the same with `--quick`', 'requests', 'idle from DTR, --quick', 'idle'),
     row(
       'last pass of a cutover from DTR: 100 new tags beside 20,000, in seconds',
-      15,
       'seconds',
       'last pass',
       null,
     ),
-    row('memory: 20,000 tags that both registries have, in MB', 200, 'largestMB', 'cutover', null),
+    row('memory: 20,000 tags that both registries have, in MB', 'largestMB', 'cutover', null),
   ]
 }

@@ -5,10 +5,7 @@ import { expect, it, onTestFinished } from 'vitest'
 import { listRatios, renderSection, type Section, writeSection } from '../../bench/results.ts'
 
 const render = (heading: Section['heading'], ...values: number[]): string =>
-  renderSection(
-    { heading, about: 'About.', rows: [{ title: 'W1', values, most: 1.15 }], invalid: [] },
-    'Today.',
-  )
+  renderSection({ heading, about: 'About.', rows: [{ title: 'W1', values }], invalid: [] }, 'Today.')
 
 it('compares runs of the same round, without those that do not count', () => {
   const runs = [55, 60, 1, 70].map((seconds, round) => ({
@@ -24,9 +21,9 @@ it('compares runs of the same round, without those that do not count', () => {
   expect(listRatios(runs, references)).toEqual([1.1, 1.5])
 })
 
-it('holds the median against the goal, and has no row for what was not measured', () => {
-  expect(render('Steps', 1, 1.1, 9)).toContain('| W1 | 1.10 (1.00-9.00) | 1.15 | met |')
-  expect(render('Steps', 1.2)).toContain('| W1 | 1.20 (1) | 1.15 | short |')
+it('gives the median with its spread, and has no row for what was not measured', () => {
+  expect(render('Steps', 1, 1.1, 9)).toContain('| W1 | 1.10 (1.00-9.00) |')
+  expect(render('Steps', 1.2)).toContain('| W1 | 1.20 (1) |')
   expect(render('Steps')).not.toContain('W1')
 })
 

@@ -1,8 +1,8 @@
 import { loadavg } from 'node:os'
-import { resolve } from 'node:path'
-import { bundle, say } from '../machine.ts'
-import { listRatios, type Timed } from '../results.ts'
-import { computeSpread, formatSpread } from '../statistics.ts'
+import { join, resolve } from 'node:path'
+import { bundle, say } from './machine.ts'
+import { listRatios, type Timed } from './results.ts'
+import { computeSpread, formatSpread } from './statistics.ts'
 
 export interface Build {
   readonly id: string
@@ -16,6 +16,11 @@ export const OWN_BUILD = 'runbook'
 export function listBuilds(programs: readonly string[]): readonly Build[] {
   const others = programs.map((program, i) => ({ id: `build-${i + 1}`, program: resolve(program) }))
   return [{ id: OWN_BUILD, program: bundle }, ...others]
+}
+
+/** Each build needs a cache folder of its own, or the builds would overwrite each other's compiled code. */
+export function nameCacheFolder(directory: string, program: string): string {
+  return join(directory, `cache${program.replaceAll('/', '-')}`)
 }
 
 /** Prints the ratio of this build's figure to that of each other build. */
