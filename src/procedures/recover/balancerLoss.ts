@@ -1,10 +1,24 @@
 import { diagnoseBalancers } from '../../diagnosis/balancer.ts'
 import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { listServersLeftInCharge } from '../../products/balancer/facts.ts'
+import { listServersInBalancers, listServersLeftInCharge } from '../../products/balancer/facts.ts'
 import { listPools } from '../../products/balancer/pools.ts'
-import { registryMemberQuery } from '../../products/registry/facts.ts'
+import {
+  getBalancedAddress,
+  isBalancedNameDown,
+  listRouteOpenChecks,
+} from '../../products/balancer/ucpRoute.ts'
+import {
+  findDangerToLoginAddress,
+  listManagerCas,
+  listManagerCaQueries,
+  loginAddressQuery,
+  readLoginAddress,
+} from '../../products/dtr/loginAddress.ts'
+import { asDtrTopology } from '../../products/dtr/queries.ts'
+import { getUrlScheme, registryMemberQuery } from '../../products/registry/facts.ts'
 import { listEarlierMembers } from '../../products/registry/newMembers.ts'
+import { endpointQuery, runningQuery } from '../../products/registry/running.ts'
 import { reuseApplySteps } from './applySteps.ts'
 import { defineRecoveryRecipe } from './defineRecipe.ts'
 import type { Recipe } from './recipe.ts'
@@ -24,7 +38,7 @@ export const balancerLoss: Recipe = defineRecoveryRecipe({
   applies: ({ topology, facts, lost }) => {
     const state = diagnoseBalancers({ topology, facts, lost })
     if (state === 'unused') return refuseRecovery('lb-loss', 'the playbook has no balancer', ['loadBalancer'])
-    const cutOff = findWhyClientsWouldBeCutOff(topology, facts)
+    const cutOff = findWhyClientsWouldBeCutOff(topology, facts) ?? findWhyLoginsWouldFail(topology, facts)
     if (cutOff !== undefined) return refuseRecovery('lb-loss', cutOff, ['loadBalancer'])
     if (state === 'broken') return []
     const reason =
@@ -47,12 +61,16 @@ export const balancerLoss: Recipe = defineRecoveryRecipe({
       lostHosts,
     ).map(part => ({
       ...part,
-      listQueries: topology => [...(part.listQueries?.(topology) ?? []), ...listMemberQueries(topology)],
+      listQueries: (topology, facts = new Map()) => [
+        ...(part.listQueries?.(topology) ?? []),
+        ...listMemberQueries(topology),
+        ...listLoginQueries(topology, facts),
+      ],
     })),
 })
 
 function listMemberQueries({ registry }: Topology) {
-  return registry?.hosts.map(host => registryMemberQuery(registry, host)) ?? []
+  return registry?.hosts.flatMap(host => [registryMemberQuery(registry, host), endpointQuery(host)]) ?? []
 }
 
 /** The recipe loads the playbook's servers. After an edit that no `apply` has carried out, none of them may serve. */
@@ -66,8 +84,43 @@ function findWhyClientsWouldBeCutOff(topology: Topology, facts: Facts): string |
   ])
   if (former.size > 0)
     return `no member in the playbook serves clients, and they would be cut off from ${[...former].join(', ')}`
-  const members = listMemberQueries(topology).flatMap(query => lookUpAnswer(query, facts) ?? [])
-  return registry && members.some(({ loaded }) => loaded) && members.every(({ code }) => code === 0)
-    ? `no member answers on port ${registry.port}, to which the balancers would send clients`
+  if (!registry) return undefined
+  const [port, scheme] = [registry.port, getUrlScheme(registry)]
+  // `status` has only the answers to the queries of `apply`.
+  const running = registry.hosts.flatMap(
+    host =>
+      lookUpAnswer(runningQuery(registry, host), facts) ?? lookUpAnswer(endpointQuery(host), facts) ?? [],
+  )
+  return running.length > 0 && !running.some(member => member.port === port && member.scheme === scheme)
+    ? `no member answers ${scheme} on port ${port}, to which the balancers would send clients`
+    : undefined
+}
+
+/** Asks where DTR checks logins only if they may be at stake, since that needs the administrator's password. */
+function listLoginQueries(topology: Topology, facts: Facts) {
+  const dtrTopology = asDtrTopology(topology)
+  if (!dtrTopology || listServersInBalancers(topology, facts, 'ucp_https').length === 0) return []
+  const isAtStake = isBalancedNameDown(topology, facts) || listManagerCas(dtrTopology, facts).length > 1
+  return [
+    ...listRouteOpenChecks(topology),
+    ...listManagerCaQueries(dtrTopology),
+    ...(isAtStake ? dtrTopology.dtr.replicas.map(replica => loginAddressQuery(dtrTopology, replica)) : []),
+  ]
+}
+
+/** `apply` moves DTR's logins off the balancers before such a change, and this recipe does not. */
+function findWhyLoginsWouldFail(topology: Topology, facts: Facts): string | undefined {
+  const dtrTopology = asDtrTopology(topology)
+  const current = dtrTopology && readLoginAddress(dtrTopology, facts)
+  if (!dtrTopology || !current || current.manager !== undefined) return undefined
+  if (
+    current.at !== getBalancedAddress(topology) &&
+    findDangerToLoginAddress(dtrTopology, facts) === 'closes'
+  )
+    return `DTR checks logins at ${current.at}, and the balancers would close that port`
+  const balanced = listServersInBalancers(topology, facts, 'ucp_https')
+  const added = dtrTopology.ucp.managers.filter(host => !balanced.includes(host))
+  return balanced.length > 0 && added.length > 0 && listManagerCas(dtrTopology, facts).length > 1
+    ? `the balancers would send DTR's logins to ${added.join(', ')} too, but the managers have different CAs, and DTR trusts only one`
     : undefined
 }

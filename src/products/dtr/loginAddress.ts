@@ -71,16 +71,24 @@ export function readLoginAddress(dtrTopology: DtrTopology, facts: Facts): LoginA
   return { at, manager: hosts.find(hasAddress) }
 }
 
+export function listManagerCaQueries({ ucp }: DtrTopology) {
+  return ucp.managers.map(host => factQuery(ucpCaFact, host, { port: ucp.controllerPort }))
+}
+
+/** Lists the different CAs that the playbook's managers serve. */
+export function listManagerCas(dtrTopology: DtrTopology, facts: Facts): readonly string[] {
+  const answers = listManagerCaQueries(dtrTopology).map(query => lookUpAnswer(query, facts))
+  return [...new Set(answers.flatMap(answer => answer?.pem.trim() ?? []))]
+}
+
 /**
  * True if the managers have, or are about to have, different CAs that the playbook does not replace. DTR trusts only one.
  * A manager that joins gets UCP's own CA, whatever certificates the others were given.
  */
-export function willCasDiffer({ ucp }: DtrTopology, facts: Facts): boolean {
+export function willCasDiffer(dtrTopology: DtrTopology, facts: Facts): boolean {
+  const { ucp } = dtrTopology
   if (ucp.certificates) return false
-  const answers = ucp.managers.map(host =>
-    lookUpAnswer(factQuery(ucpCaFact, host, { port: ucp.controllerPort }), facts),
-  )
-  const cas = [...new Set(answers.flatMap(answer => answer?.pem.trim() ?? []))]
+  const cas = listManagerCas(dtrTopology, facts)
   const isJoining = ucp.managers.some(host => lookUpAnswer(ucpNodeQuery(host), facts) === null)
   return cas.some(isForeignCa) && (isJoining || cas.length > 1)
 }

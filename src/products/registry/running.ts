@@ -31,7 +31,7 @@ export const runningFact: Fact<RunningSettings> = {
   scope: 'host',
   probe: args => ({
     argv: ['sh', '-c', runningScript, 'runbook-registry-running'],
-    stdin: renderAcceptedHttpSecretLines(getProperty(args, 'secret') as RegistrySpec['secret']),
+    stdin: renderAcceptedHttpSecretLines((getProperty(args, 'secret') ?? '') as Value),
   }),
   parse({ code, stdout }) {
     if (code === 3) return null
@@ -47,7 +47,7 @@ export const runningFact: Fact<RunningSettings> = {
 }
 
 /** Returns each form in which a host may store the registry's secret: an environment variable (two quoting styles) or a config.yml line. */
-function renderAcceptedHttpSecretLines(secret: RegistrySpec['secret']): Value {
+function renderAcceptedHttpSecretLines(secret: Value): Value {
   const quoted = { json: secret }
   const quotedTwice = { json: quoted }
   return {
@@ -67,4 +67,9 @@ export function parseStorageLocation(config: string): string {
 
 export function runningQuery({ secret }: RegistrySpec, host: HostName): TypedQuery<RunningSettings> {
   return factQuery(runningFact, host, { secret: { ...secret } })
+}
+
+/** Asks for the port and the scheme without needing the registry's secret, so `sameSecret` means nothing in its answer. */
+export function endpointQuery(host: HostName): TypedQuery<RunningSettings> {
+  return factQuery(runningFact, host)
 }

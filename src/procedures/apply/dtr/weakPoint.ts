@@ -13,17 +13,18 @@ import {
 } from '../../../products/balancer/ucpRoute.ts'
 import {
   findDangerToLoginAddress,
+  listManagerCaQueries,
   readLoginAddress,
   willCasDiffer,
 } from '../../../products/dtr/loginAddress.ts'
 import type { DtrTopology } from '../../../products/dtr/queries.ts'
-import { ucpCaFact, ucpWebCertificateQuery } from '../../../products/ucp/facts.ts'
+import { ucpWebCertificateQuery } from '../../../products/ucp/facts.ts'
 import { buildCertificateServedCheck } from '../../../products/ucp/ownCertificate.ts'
 
-function listCaQueries({ ucp, dtr }: DtrTopology, address: string) {
+function listCaQueries(dtrTopology: DtrTopology, address: string) {
   return {
-    own: ucp.managers.map(host => factQuery(ucpCaFact, host, { port: ucp.controllerPort })),
-    balanced: dtr.replicas.map(({ host }) => factQuery(routeCaFact, host, { address })),
+    own: listManagerCaQueries(dtrTopology),
+    balanced: dtrTopology.dtr.replicas.map(({ host }) => factQuery(routeCaFact, host, { address })),
   }
 }
 
