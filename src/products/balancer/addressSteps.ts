@@ -132,7 +132,7 @@ export function addSharedAddressSteps(
       if (step.kind !== 'loadBalancer.configure') return step
       const before = order.hosts[order.hosts.indexOf(step.host) - 1]
       const needs = before === undefined ? removals.slice(-1).map(({ id }) => id) : [addressStepId(before)]
-      return adaptConfigureStep(context, spec, { ...step, needs: [...step.needs, ...needs] })
+      return adaptConfigureStep(context, spec, { ...step, needs: [...step.needs, ...needs] }, order)
     }),
     ...order.hosts.map(host => buildConfigureKeepalivedStep(context, spec, host, order)),
   ]
@@ -167,8 +167,14 @@ function startOrStopKeepalivedOp(verb: 'start' | 'stop'): Op {
  * Extends the step that configures a load balancer, for hosts that share an IP address:
  * - Sets `ip_nonlocal_bind`, so that a standby host can listen on the shared address without holding it.
  * - Stops keepalived during a switch between HAProxy and NGINX, so that another host takes over the address and its clients.
+ *   A holder that is updated first keeps the address, since no other host is known to be ready for it.
  */
-function adaptConfigureStep({ facts }: Context, spec: SharedAddressSpec, step: Step): Step {
+function adaptConfigureStep(
+  { facts }: Context,
+  spec: SharedAddressSpec,
+  step: Step,
+  order: UpdateOrder,
+): Step {
   const { host } = step
   const isBound = listFrontends(spec).some(({ bind }) => isSameIp(bind, spec.address.ip))
   const family = spec.address.ip.includes(':') ? 'ipv6' : 'ipv4'
@@ -183,8 +189,9 @@ function adaptConfigureStep({ facts }: Context, spec: SharedAddressSpec, step: S
   const goal = isBound
     ? [...step.goal, fileDigestCheck(host, keepalivedPaths.bind, sha256Hex(text), '0644')]
     : step.goal
+  const lacksStandby = host === order.holder && host === order.hosts[0]
   const mustReleaseAddress =
-    step.risk === 'interrupts' && lookUpAnswer(keepalivedQuery(host), facts)?.ours === true
+    step.risk === 'interrupts' && !lacksStandby && lookUpAnswer(keepalivedQuery(host), facts)?.ours === true
   return {
     ...step,
     goal,

@@ -594,3 +594,6 @@ no balancer is recovered for a manager whose CA DTR does not trust:
 no balancer is recovered for another port than that of DTR's logins:
   - 'dtr-ha: set loadBalancer.ucp.port 9443; set dtr.replicas [{"host":"d1"},{"host":"d2"},{"host":"d4"}]; drain-by-hand d2'
   - status RB0855; apply --prune 0 dtr.reconfigure; never recover lb-loss
+a balancer without a standby keeps the address while its program is replaced:
+  - 'registry-ha: set loadBalancer.kind "nginx"; replace-disk lb1'
+  - apply 0 loadBalancer.configure@lb2
