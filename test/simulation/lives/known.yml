@@ -597,3 +597,6 @@ no balancer is recovered for another port than that of DTR's logins:
 a balancer without a standby keeps the address while its program is replaced:
   - 'registry-ha: set loadBalancer.kind "nginx"; replace-disk lb1'
   - apply 0 loadBalancer.configure@lb2
+an install after a reset announces the move of the logins behind a new balancer too:
+  - 'dtr-ha: reset; replace-disk lb1'
+  - apply 0 dtr.install dtr.balanceLogins

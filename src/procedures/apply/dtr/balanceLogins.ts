@@ -3,6 +3,7 @@ import { usedHosts } from '../../../compile/usedHosts.ts'
 import { isEngineStopped } from '../../../diagnosis/hosts.ts'
 import { type Facts, lookUpAnswer } from '../../../plan/fact.ts'
 import type { Check, Step } from '../../../plan/step.ts'
+import type { ReplicaSpec } from '../../../playbook/topology.ts'
 import { listServersInBalancers } from '../../../products/balancer/facts.ts'
 import {
   findBlockedReplicas,
@@ -17,6 +18,8 @@ import {
   type DtrTopology,
   queryUcpManagerUsedForDtrLogins,
 } from '../../../products/dtr/queries.ts'
+import { storageMarkersQuery } from '../../../products/storage/facts.ts'
+import { toDirectlyAccessibleStorage } from '../../../products/storage/target.ts'
 import { createDtrContext, withTargetVersion } from './converge.ts'
 import { buildPullInstallerImageOp } from './preconditions.ts'
 import { buildSteeredReconfigureOps, reconfigureStepDefaults } from './reconfigure.ts'
@@ -51,10 +54,8 @@ export const planBalancedLogins: StepPlanner = ({ topology, facts, after }) => {
   // DTR tells its address only while it runs and logins work.
   const isAddressHidden =
     lookUpAnswer(query, facts)?.works === false || isEngineStopped(facts, contactReplica.host)
-  // After a reset, the balancers still know DTR, and clients come back before this step.
-  const isFirstInstall =
-    changes.membership.installed.length === 0 &&
-    listServersInBalancers(topology, facts, 'dtr_https').length === 0
+  // After a reset or a loss, clients are waiting, and come back before this step.
+  const isFirstInstall = changes.membership.installed.length === 0 && !showsEarlierDtr(dtrTopology, facts)
   const step: Step = {
     ...defaults,
     id: `dtr.balanceLogins@${contactReplica.host}`,
@@ -77,6 +78,16 @@ export const planBalancedLogins: StepPlanner = ({ topology, facts, after }) => {
     ...(isAddressHidden && { mayFollow: { checks: goal, hosts: usedHosts(topology).sort() } }),
   }
   return [step]
+}
+
+/** True if the balancers still know DTR's replicas, or the storage has their markers. */
+function showsEarlierDtr({ topology, dtr }: DtrTopology, facts: Facts): boolean {
+  const storage = toDirectlyAccessibleStorage(topology.storage)
+  const seesMarkers = ({ host }: ReplicaSpec): boolean => {
+    const answer = storage && lookUpAnswer(storageMarkersQuery(topology, storage, host), facts)
+    return !!answer && 'marks' in answer && Object.keys(answer.marks ?? {}).length > 0
+  }
+  return listServersInBalancers(topology, facts, 'dtr_https').length > 0 || dtr.replicas.some(seesMarkers)
 }
 
 /** Returns the checks under which the step is skipped: the replicas cannot use the balanced name when its turn comes. */
