@@ -21,7 +21,7 @@ import { type DisplayFlags, renderPlanBeforeRun } from './display.ts'
 import { releaseRun } from './lock.ts'
 import { mayHaveStepsStillRunning, replayJournal } from './openCommands.ts'
 import { connectToContinueRun } from './reconnect.ts'
-import { requireQuorumsOutlastRollback } from './rollbackGuard.ts'
+import { requireNoWaitForRebuiltHost, requireQuorumsOutlastRollback } from './rollbackGuard.ts'
 import { limitToUndoRecords } from './rollbackRecords.ts'
 import { type StoredRun, loadRun, createRunFolder, readRunJournal, formatRunArgument } from './runFolder.ts'
 import { runLocked, listHostsToLock } from './runLocked.ts'
@@ -115,6 +115,7 @@ export async function undoRun(
     await requireNoRunningCommands(storedRun, sessions)
     const observed = await readFactsFromHosts(refs, world, sessions)
     requireReachable(observed, silent)
+    await requireNoWaitForRebuiltHost(storedRun, wholePlan, observed.facts, { world, sessions })
     const limit = (facts: Facts) => limitToUndoRecords(wholePlan, originalPlan, past.events, facts)
     const { plan, lost, unrecorded } = limit(observed.facts)
     for (const { title, id, host } of unrecorded)

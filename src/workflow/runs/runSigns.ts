@@ -5,6 +5,7 @@ import type { RunSigns } from '../../diagnosis/run.ts'
 import { errorMessage } from '../../hosts/errors.ts'
 import { checkHolds } from '../../plan/check.ts'
 import { listInvolvedHosts } from '../../plan/namedHosts.ts'
+import type { Step } from '../../plan/step.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'
 import { type HostLease, readLeases } from '../../run/leaseState.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
@@ -185,21 +186,28 @@ function isAuditEntryStartOfConflictingRun(entry: AuditEntry, laterEntries: read
 async function findRebuiltHost(
   run: StoredRun,
   leases: readonly HostLease[],
-  { world, sessions }: RunConnection,
+  connection: RunConnection,
 ): Promise<string | undefined> {
   const { at, plan } = run
   const remaining = listUnfinishedSteps(run)
   const neededHosts = listInvolvedHosts({ hosts: plan.hosts, steps: remaining, quorums: [] })
-  // The run has locked each of its hosts, so a host that was never locked has a new disk.
-  const rebuilt = leases
-    .filter(({ host, epoch }) => epoch === 0 && neededHosts.includes(host))
-    .map(({ host }) => host)
-  const suspects = plan.steps.filter(step => rebuilt.includes(step.host) && !remaining.includes(step))
-  const goals = suspects.flatMap(({ goal }) => goal)
-  const { facts } = await readFactsFromHosts(goals, world, sessions)
-  const undone = suspects.find(({ goal }) => !goal.every(check => checkHolds(check, facts)))
+  const finished = plan.steps.filter(step => neededHosts.includes(step.host) && !remaining.includes(step))
+  const [undone] = await listStepsLostWithDisk(finished, leases, connection)
   return (
     undone &&
     `${undone.host} has no record of run ${at.id} and seems to be reinstalled: there is no sign of the finished step ${undone.id}`
   )
+}
+
+/** Lists those of a run's steps whose host was reinstalled since, and shows no sign of them. */
+export async function listStepsLostWithDisk(
+  steps: readonly Step[],
+  leases: readonly HostLease[],
+  { world, sessions }: Pick<RunConnection, 'world' | 'sessions'>,
+): Promise<readonly Step[]> {
+  // The run has locked each of its hosts, so a host that was never locked has a new disk.
+  const suspects = steps.filter(step => leases.some(({ host, epoch }) => host === step.host && epoch === 0))
+  const goals = suspects.flatMap(({ goal }) => goal)
+  const { facts } = await readFactsFromHosts(goals, world, sessions)
+  return suspects.filter(({ goal }) => !goal.every(check => checkHolds(check, facts)))
 }

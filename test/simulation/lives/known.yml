@@ -600,3 +600,6 @@ a balancer without a standby keeps the address while its program is replaced:
 an install after a reset announces the move of the logins behind a new balancer too:
   - 'dtr-ha: reset; replace-disk lb1'
   - apply 0 dtr.install dtr.balanceLogins
+a rollback does not wait for hosts that were reinstalled:
+  - 'dtr-ha: set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}; apply; lose-all-hosts; rollback'
+  - rollback 12; restore 0
