@@ -18,7 +18,7 @@ import { countNeededMembers } from '../../plan/quorum.ts'
 import type { Check, Op, Step, StepId } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { ExpandedEntry } from './expand.ts'
-import { findOutages, type Outage, type Surroundings } from './outages.ts'
+import { findOutages, listStartsOfStoppedPeers, type Outage, type Surroundings } from './outages.ts'
 import { listPendingSteps } from './pendingSteps.ts'
 import { findReachable, type Placement } from './place.ts'
 import { holdCausesUntilTheirTurn, type ListAncestors, sortOutages } from './turns.ts'
@@ -49,36 +49,38 @@ export function takeMembersDownOneAtATime(
   let pendingIds: ReadonlySet<StepId> | undefined
   const mayRun = ({ id }: Step): boolean =>
     (pendingIds ??= new Set(listPendingSteps(sorted, topology, facts).map(step => step.id))).has(id)
-  const outages = findOutages(
-    sorted.flatMap(step => {
-      const entry = entries.get(step.id)
-      if (entry === undefined) return []
-      const surroundings = (): Surroundings =>
-        getOrCompute(surroundingsByPlace, `${entry.spec.after} ${entry.spec.before}`, () => {
-          const ancestors = listAncestors(step.id)
-          return predictSurroundings(
-            sorted.filter(({ id }) => ancestors.has(id)),
-            topology,
-            facts,
-            products,
-          )
-        })
-      return [
-        {
-          step,
-          disruptions: entry.disruptions?.get(step.id) ?? [],
-          surroundings,
-          mayRun: () => mayRun(step),
-        },
-      ]
-    }),
-  )
+  const disrupting = sorted.flatMap(step => {
+    const entry = entries.get(step.id)
+    if (entry === undefined) return []
+    const surroundings = (): Surroundings =>
+      getOrCompute(surroundingsByPlace, `${entry.spec.after} ${entry.spec.before}`, () => {
+        const ancestors = listAncestors(step.id)
+        return predictSurroundings(
+          sorted.filter(({ id }) => ancestors.has(id)),
+          topology,
+          facts,
+          products,
+        )
+      })
+    return [
+      {
+        step,
+        disruptions: entry.disruptions?.get(step.id) ?? [],
+        surroundings,
+        mayRun: () => mayRun(step),
+      },
+    ]
+  })
+  const outages = findOutages(disrupting)
   const ofGroups = sortOutages(
     outages.filter(({ members }) => [...members].some(({ group }) => group !== undefined)),
     listAncestors,
   )
   const addNeed = (id: StepId, need: StepId): void => update(id, ({ needs }) => ({ needs: [...needs, need] }))
   const overlaps = chainOutages(ofGroups, listAncestors, addNeed)
+  for (const outage of ofGroups)
+    for (const { id } of listStartsOfStoppedPeers(outage, disrupting))
+      if (outage.mayRun() && !listAncestors(id).has(outage.first.id)) addNeed(outage.first.id, id)
   holdCausesUntilTheirTurn(ofGroups, sorted, listAncestors, addNeed)
   for (const outage of outages) {
     const members = [...outage.members]

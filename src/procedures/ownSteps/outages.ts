@@ -103,6 +103,29 @@ function findEffectOnMember(
     : 'restart'
 }
 
+/**
+ * Lists the steps that start the stopped members of an outage's group, if that has no quorum. They come before the outage,
+ * which would otherwise take away the majority that the first of them makes.
+ */
+export function listStartsOfStoppedPeers(
+  { first, members, surroundings: { expected, membersByHost } }: Outage,
+  steps: readonly DisruptingStep[],
+): readonly Step[] {
+  const groups = [...members].flatMap(({ group }) => (group?.isSetUpByOwnSteps ? group.name : []))
+  const isStoppedPeer = ({ host, group, running, isMissed }: Member): boolean =>
+    host !== first.host &&
+    groups.includes(group?.name ?? '') &&
+    !isMissed &&
+    contradictsExpectedJson(running.is, expected.get(factKey(running)))
+  return steps.flatMap(({ step, disruptions, mayRun }) => {
+    const effects = (membersByHost.get(step.host) ?? [])
+      .filter(isStoppedPeer)
+      .flatMap(({ livesOn }) => disruptions.map(disruption => findEffect(disruption, livesOn, expected)))
+    const isStart = effects.includes('start') || effects.includes('restart')
+    return isStart && !step.cleanup && mayRun() ? step : []
+  })
+}
+
 /** True if the last of the steps that start or stop a member's unit stops it. */
 export function isLeftStopped(entries: readonly ExpandedEntry[], { host, livesOn }: Member): boolean {
   const last = entries

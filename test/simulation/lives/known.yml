@@ -603,3 +603,6 @@ an install after a reset announces the move of the logins behind a new balancer 
 a rollback does not wait for hosts that were reinstalled:
   - 'dtr-ha: set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}; apply; lose-all-hosts; rollback'
   - rollback 12; restore 0
+a service without a quorum starts its stopped members first:
+  - 'service: set vars.server "2.pool.example.org"; stop w1 chrony; replace-disk w3; apply'
+  - apply 0 step.package@w3 step.service@w2
