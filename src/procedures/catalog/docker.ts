@@ -24,7 +24,11 @@ import { checkEngines } from '../apply/docker/findings.ts'
 import { listEngineMembers } from '../apply/docker/members.ts'
 import { checkGivenUpHostsAtRest, checkStoppedEngines } from '../apply/stoppedEngines.ts'
 import { checkFormerManagers, listQueriesToDetectFormerManagers } from '../apply/swarm/formerManagers.ts'
-import { checkGivenUpSpareHosts, checkOnlyGivenUpManagersRun } from '../apply/swarm/givenUp.ts'
+import {
+  buildGivenUpSpareHostRows,
+  checkGivenUpSpareHosts,
+  checkOnlyGivenUpManagersRun,
+} from '../apply/swarm/givenUp.ts'
 import { listNodeDowntimeQueries, listNodeProblems } from '../status/swarmOffer.ts'
 import { checkUpgradeKeepsQuorum } from '../upgrade/engineQuorum.ts'
 
@@ -52,7 +56,10 @@ export const docker: Product = {
   listProblems: listNodeProblems,
   listDowntimeQueries: listNodeDowntimeQueries,
   healthy: topology => topology.docker.hosts.map(host => engineRunningCheck(topology.docker, host)),
-  status: (topology, facts) => topology.docker.hosts.map(host => buildEngineStatusRow(topology, facts, host)),
+  status: (topology, facts) => [
+    ...topology.docker.hosts.map(host => buildEngineStatusRow(topology, facts, host)),
+    ...buildGivenUpSpareHostRows(topology, facts),
+  ],
   health: assessDockerHealth,
   listStatusQueries: listDataRootQueries,
   listExpectedStatusQueries: listDataRootQueries,

@@ -1,4 +1,6 @@
+import { isAccepted } from '../../../compile/accept.ts'
 import { getClusterSectionName } from '../../../compile/clusterSpec.ts'
+import type { StatusRow } from '../../../compile/product.ts'
 import { listSpareHosts } from '../../../compile/usedHosts.ts'
 import { listPeers } from '../../../diagnosis/orphans.ts'
 import { findOutlivedManagers } from '../../../diagnosis/outdatedManagers.ts'
@@ -8,15 +10,26 @@ import type { Facts } from '../../../plan/fact.ts'
 import type { HostName } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 
-/** Warns of hosts without a role that still run as managers which this swarm has given up. */
-export function checkGivenUpSpareHosts(topology: Topology, facts: Facts): readonly Finding[] {
+/** Lists the hosts without a role that still run as managers which this swarm has given up. */
+function listGivenUpSpareHosts(topology: Topology, facts: Facts): readonly HostName[] {
   const { quorum, voters, givenUp } = diagnoseSwarm(topology, facts)
   if (quorum !== 'held') return []
   const wasInThisSwarm = (host: HostName) =>
     listPeers(topology, facts, host).some(peer => voters.includes(peer))
-  const hosts = listSpareHosts(topology)
-    .filter(host => !voters.includes(host) && givenUp.includes(host) && wasInThisSwarm(host))
-    .join(', ')
+  return listSpareHosts(topology).filter(
+    host => !voters.includes(host) && givenUp.includes(host) && wasInThisSwarm(host),
+  )
+}
+
+/** Keeps `status` from calling all well, since clients may have written to these hosts what the swarm lacks. */
+export function buildGivenUpSpareHostRows(topology: Topology, facts: Facts): readonly StatusRow[] {
+  const detail = 'still runs. If its state may be discarded, run docker swarm leave --force there'
+  const hosts = isAccepted(topology, 'RB0544') ? [] : listGivenUpSpareHosts(topology, facts)
+  return hosts.map(host => ({ item: 'given-up manager', host, state: 'degraded', detail }))
+}
+
+export function checkGivenUpSpareHosts(topology: Topology, facts: Facts): readonly Finding[] {
+  const hosts = listGivenUpSpareHosts(topology, facts).join(', ')
   if (hosts === '') return []
   const message = `the old state of this swarm still runs on ${hosts}. Anything that clients write there is missing in this swarm`
   const help = `if that state may be discarded, run docker swarm leave --force on ${hosts}`
