@@ -65,9 +65,12 @@ export function findDroppedReplicasAtRest(topology: Topology, facts: Facts): rea
   return isHarmless ? [] : dropped
 }
 
-/** DTR's database writes only with a majority. If it has written without half of all replicas, it has dropped them. */
+/**
+ * DTR's database writes only with a majority. If it has written without half of all replicas, it has dropped them.
+ * Fewer outdated replicas count as dropped if the swarm has removed their hosts, since a recovery does both.
+ */
 function inferDroppedReplicas(
-  { dtr }: DtrTopology,
+  { topology, dtr }: DtrTopology,
   facts: Facts,
   { installed }: DtrMembership,
   atRest: readonly LeftoverReplica[],
@@ -80,10 +83,20 @@ function inferDroppedReplicas(
     if (installed.some(({ id, running }) => id === replica.id && running)) return 0
     return lookUpAnswer(lastWriteQuery(replica), facts)?.writtenSeconds ?? writtenAtRest(replica) ?? 0
   })
-  const newest = Math.max(...writes)
-  const outdated = atRest.filter(
-    replica => (writtenAtRest(replica) ?? Infinity) + LAST_WRITE_PRECISION_SECONDS < newest,
-  )
+  const listOlder = (times: readonly number[]) =>
+    atRest.filter(
+      replica => (writtenAtRest(replica) ?? Infinity) + LAST_WRITE_PRECISION_SECONDS < Math.max(...times),
+    )
+  const outdated = listOlder(writes)
   const all = new Set([...dtr.replicas, ...installed, ...atRest].map(({ id }) => id))
-  return outdated.length >= all.size / 2 ? outdated : []
+  if (outdated.length >= all.size / 2) return outdated
+  const { nodes } = diagnoseSwarm(topology, facts)
+  const wasRemoved = ({ id, host }: LeftoverReplica): boolean =>
+    dtr.replicas.some(replica => replica.id === id) &&
+    nodes.length > 0 &&
+    !nodes.some(({ hostname }) => hostname === host)
+  const onDisks = dtr.replicas.map(
+    replica => lookUpAnswer(lastWriteQuery(replica), facts)?.writtenSeconds ?? 0,
+  )
+  return listOlder(onDisks).filter(wasRemoved)
 }
