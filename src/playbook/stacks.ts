@@ -25,6 +25,8 @@ export interface StackSpec {
   readonly volumes?: ByName<VolumeDecision>
   /** The services to deploy, if `--only` names some. */
   readonly selected?: readonly string[]
+  /** Set by a restore: the services to create without tasks, each with labels to add. The deployment then waits for no service. */
+  readonly stopped?: ByName<ByName<string>>
   /** The version of Docker's client on the manager that deploys, once that is known. */
   readonly client?: string
   /** Set by `status`: a value that came by `--set` or by a return to a release is no drift. */

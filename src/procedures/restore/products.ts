@@ -9,7 +9,6 @@ import { withRunningUcpVersion } from '../../diagnosis/remainingTopology.ts'
 import { createFinding, type Finding, selectFindingsFor, means } from '../../findings/finding.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import { checkHolds } from '../../plan/check.ts'
-import { filterStepsKeepingDependencies } from '../../plan/dependencies.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { KindName } from '../../plan/names.gen.ts'
 import type { HostName, Step, StepId } from '../../plan/step.ts'
@@ -59,7 +58,7 @@ import {
   buildLoginStep,
 } from './steps.ts'
 import { checkRestoreStorage } from './storage.ts'
-import { adaptVolumesToRestore, listStacksKeepingRelease, stopServicesFirst } from './volumes.ts'
+import { adaptVolumesToRestore, planStacksOfRestore, stopServicesFirst } from './volumes.ts'
 
 /** How a restore changes the products of `apply`. The others stay as they are. */
 const ADAPTERS = new Map<string, (product: Product, source: RestoreSource) => Product>([
@@ -360,9 +359,7 @@ function adaptStacksToRestore(product: Product, source: RestoreSource): Product 
     const { topology, facts } = context
     if (mustPostponeDtr(topology, facts, set) || mustPostponeBalancers(context)) return []
     const isSwarmLost = set.parts.includes('swarm') && surveyStacks(topology, facts).some(({ live }) => !live)
-    const kept = listStacksKeepingRelease(topology, facts, source)
-    const isDeployed = ({ id }: Step): boolean => !kept.some(({ name }) => id.endsWith(`:${name}`))
-    return filterStepsKeepingDependencies(product.plays.converge(context), isDeployed).map(step =>
+    return planStacksOfRestore(context, source).deployments.map(step =>
       isSwarmLost ? { ...step, notes, mayFollow: { checks: step.goal, hosts: [set.swarm.host] } } : step,
     )
   })

@@ -65,7 +65,7 @@ export function buildVolumeRestoreSteps(
 }
 
 /** Until its volume is replaced, a service starts again where the old data lies. */
-function listStoppedServices(targets: readonly VolumeTarget[]): readonly Held[] {
+export function listStoppedServices(targets: readonly VolumeTarget[]): readonly Held[] {
   return listServicesToHold(
     targets.map(({ located, volume, host }) => ({
       volume,

@@ -4,7 +4,7 @@ import type { Context, Product } from '../../compile/product.ts'
 import { listHostsWithData, locateVolumes, readVolumeUses } from '../../diagnosis/volumes.ts'
 import { createFinding, type Finding } from '../../findings/finding.ts'
 import { getOwn } from '../../plan/collections.ts'
-import { chainSteps } from '../../plan/dependencies.ts'
+import { chainSteps, filterStepsKeepingDependencies } from '../../plan/dependencies.ts'
 import { type Facts, isBeforeFirstQuery, lookUpAnswer } from '../../plan/fact.ts'
 import type { Step } from '../../plan/step.ts'
 import type { StackSpec } from '../../playbook/stacks.ts'
@@ -14,15 +14,16 @@ import { allServicesQuery } from '../../products/stacks/allServices.ts'
 import { nodesQuery } from '../../products/stacks/nodes.ts'
 import { tasksQuery } from '../../products/stacks/tasks.ts'
 import { buildWaitStep } from '../../products/stacks/wait.ts'
-import { volumeScriptOp } from '../../products/volumes/ops.ts'
+import { buildHeldLabel, volumeScriptOp } from '../../products/volumes/ops.ts'
 import { barScript } from '../../products/volumes/scripts.ts'
+import { convergeStacks } from '../apply/stacks/converge.ts'
 import { listPlannedNodes } from '../apply/stacks/placement.ts'
 import { pickStackManager, surveyStacks } from '../apply/stacks/survey.ts'
-import { listVolumeQueries } from '../apply/volumes/converge.ts'
+import { listVolumeQueries, withRecordOfVolumes } from '../apply/volumes/converge.ts'
 import { fitsNode } from '../apply/volumes/placement.ts'
 import { listRestoreQueries } from './findings.ts'
 import type { RestoreSource } from './steps.ts'
-import { buildVolumeRestoreSteps, pickRestoreManager } from './volumeSteps.ts'
+import { buildVolumeRestoreSteps, listStoppedServices, pickRestoreManager } from './volumeSteps.ts'
 import { chooseVolumeTargets } from './volumeTargets.ts'
 
 const isStop = ({ kind }: Step): boolean => kind === 'volume.stop'
@@ -41,7 +42,8 @@ export function adaptVolumesToRestore(product: Product, source: RestoreSource): 
       ]
     },
     plays: {
-      converge({ topology, facts, after }) {
+      converge(context) {
+        const { topology, facts, after } = context
         const steps = buildVolumeRestoreSteps(topology, facts, source).filter(
           step => source.only ?? !isStop(step),
         )
@@ -49,7 +51,8 @@ export function adaptVolumesToRestore(product: Product, source: RestoreSource): 
         const waits = (source.only ? [] : listStacksKeepingRelease(topology, facts, source)).map(stack =>
           buildWaitStep(stack, tasksQuery(stack.name, manager)),
         )
-        return chainSteps(after, [...steps, ...waits])
+        const finishes = source.only ? [] : planStacksOfRestore(context, source).finishes
+        return chainSteps(after, [...steps, ...waits, ...finishes])
       },
     },
     findings: (topology, facts) => [
@@ -103,8 +106,31 @@ function listPartedUsers(topology: Topology, facts: Facts) {
   })
 }
 
+/**
+ * Plans the stacks that a restore deploys. The services of lost volumes are created stopped, so the steps that finish their
+ * releases have to follow the volumes.
+ */
+export function planStacksOfRestore(context: Context, source: RestoreSource) {
+  const { topology, facts } = context
+  const kept = listStacksKeepingRelease(topology, facts, source)
+  const targets = isBeforeFirstQuery(facts) ? [] : chooseVolumeTargets(topology, facts, source).targets
+  const stacks = (topology.stacks ?? []).map((stack): StackSpec => {
+    const held = listStoppedServices(targets).filter(service => service.stack.name === stack.name)
+    if (held.length === 0 || kept.includes(stack)) return stack
+    return { ...stack, stopped: Object.fromEntries(held.map(one => [one.key, buildHeldLabel(one)])) }
+  })
+  const steps = withRecordOfVolumes(convergeStacks)({ ...context, topology: { ...topology, stacks } })
+  const belongsTo = ({ id }: Step, { name }: StackSpec): boolean => id.endsWith(`:${name}`)
+  const finishes = steps.filter(
+    step => step.kind === 'stack.wait' && stacks.some(stack => stack.stopped && belongsTo(step, stack)),
+  )
+  const isDeployment = (step: Step): boolean =>
+    !finishes.includes(step) && !kept.some(stack => belongsTo(step, stack))
+  return { deployments: filterStepsKeepingDependencies(steps, isDeployment), finishes }
+}
+
 /** Lists the stacks that a restore does not deploy, since that would start them before their data is back, or on a node without it. */
-export function listStacksKeepingRelease(
+function listStacksKeepingRelease(
   topology: Topology,
   facts: Facts,
   source: RestoreSource,

@@ -1,14 +1,14 @@
 import { join } from 'node:path'
 import { isPair, isScalar, parseDocument, visit } from 'yaml'
 import { scriptCommand } from '../../os/scriptCall.ts'
-import { mapValues } from '../../plan/collections.ts'
+import { getOwn, mapValues } from '../../plan/collections.ts'
 import { EXACT_FILE } from '../../plan/exactFile.ts'
 import type { Command, Op, Value } from '../../plan/step.ts'
 import type { StackSpec } from '../../playbook/stacks.ts'
 import { parseComposeYaml } from './compose/parseYaml.ts'
 import type { StackService } from './compose/readStack.ts'
 import { isMapping } from './compose/refusal.ts'
-import { STACK_LABEL } from './compose/spec.ts'
+import { STACK_LABEL, type Texts } from './compose/spec.ts'
 import {
   type DeclaredStack,
   findNamedFile,
@@ -66,6 +66,7 @@ export function buildDeployOps(
           ),
           declared,
           Object.keys(replicas),
+          spec.stopped,
         ),
       ),
     ),
@@ -167,11 +168,17 @@ function pinImages(text: string, pins: readonly Pin[]): string {
 const nameReplicasVariable = (index: number): string => `RUNBOOK_REPLICAS_${index}`
 
 /**
- * Leaves the unselected services out of a Compose file, and lets the `scaled` ones take their replicas from variables.
+ * Leaves the unselected services out of a Compose file, lets the `scaled` ones take their replicas from variables, and gives the
+ * `stopped` ones none.
  * An edited file is JSON, since a service that is left out may have an anchor that others use.
  */
-function editServices(text: string, { omitted, client }: DeclaredStack, scaled: readonly string[]): string {
-  if (Object.keys(omitted).length + scaled.length === 0) return text
+function editServices(
+  text: string,
+  { omitted, client }: DeclaredStack,
+  scaled: readonly string[],
+  stopped: StackSpec['stopped'] = {},
+): string {
+  if (Object.keys({ ...omitted, ...stopped }).length + scaled.length === 0) return text
   const sections = Object.entries(parseComposeYaml(text, client).value).filter(
     ([key]) => !key.startsWith('x-'),
   )
@@ -181,11 +188,22 @@ function editServices(text: string, { omitted, client }: DeclaredStack, scaled: 
       : section,
   )
   const services = mapValues(isMapping(file['services']) ? file['services'] : {}, (service, name) => {
-    if (!scaled.includes(name) || !isMapping(service)) return service
-    const replicas = `$${nameReplicasVariable(scaled.indexOf(name))}`
-    return { ...service, deploy: { ...(isMapping(service['deploy']) && service['deploy']), replicas } }
+    const added = getOwn(stopped, name)
+    if (!(added || scaled.includes(name)) || !isMapping(service)) return service
+    const deploy = isMapping(service['deploy']) ? service['deploy'] : {}
+    const edits = added
+      ? { replicas: 0, labels: addLabels(deploy['labels'], added) }
+      : { replicas: `$${nameReplicasVariable(scaled.indexOf(name))}` }
+    return { ...service, deploy: { ...deploy, ...edits } }
   })
   return `${JSON.stringify({ ...file, services }, null, 2)}\n`
+}
+
+/** Adds labels to those of a Compose file, which has them as a list or as a mapping. */
+function addLabels(labels: unknown, added: Texts): unknown {
+  return Array.isArray(labels)
+    ? [...(labels as unknown[]), ...Object.entries(added).map(label => label.join('='))]
+    : { ...(labels as object | undefined), ...added }
 }
 
 /** Renders the Compose file that leads to runbook's configs and secrets. The manager appends the secrets, whose names it chooses. */

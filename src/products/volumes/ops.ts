@@ -4,11 +4,12 @@ import { NO_UNDO, stepDefaults } from '../../os/steps.ts'
 import { groupByKey } from '../../plan/collections.ts'
 import type { Check, Command, HostName, Op, Step, Value } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
+import type { Texts } from '../stacks/compose/spec.ts'
 import { mayFinish } from '../stacks/judge.ts'
 import { tasksQuery } from '../stacks/tasks.ts'
 import type { Volume, VolumeUser } from './declared.ts'
 import { heldQuery } from './facts.ts'
-import { holdScript, recordScript, rehomeScript, releaseScript, startScript } from './scripts.ts'
+import { HELD_LABEL, holdScript, recordScript, rehomeScript, releaseScript, startScript } from './scripts.ts'
 
 export function volumeScriptOp(
   on: HostName,
@@ -33,6 +34,11 @@ export function listServicesToHold(
 ): readonly Held[] {
   const all = volumes.flatMap(({ volume, host }) => volume.users.map(user => ({ ...user, host })))
   return [...new Map(all.filter(({ spec }) => !mayFinish(spec)).map(one => [one.spec.Name, one])).values()]
+}
+
+/** Returns the label with which a service that is created without tasks counts as stopped by runbook. */
+export function buildHeldLabel({ spec, host }: Held): Texts {
+  return { [HELD_LABEL]: `${spec.Mode.Replicated?.Replicas ?? 1} ${host}` }
 }
 
 export function buildHoldOp(manager: HostName, services: readonly Held[]): Op {

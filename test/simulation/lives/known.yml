@@ -606,3 +606,6 @@ a rollback does not wait for hosts that were reinstalled:
 a service without a quorum starts its stopped members first:
   - 'service: set vars.server "2.pool.example.org"; stop w1 chrony; replace-disk w3; apply'
   - apply 0 step.package@w3 step.service@w2
+a stack that was removed by hand comes back stopped until its dump is loaded:
+  - 'volumes: remove-stack; delete-volume w1 store_orders'
+  - restore 0 stack.deploy volume.restore@w1 volume.start

@@ -1,5 +1,6 @@
 import type { StepPlanner } from '../../../compile/product.ts'
 import { matchesSubset } from '../../../plan/check.ts'
+import { mapValues } from '../../../plan/collections.ts'
 import { chainSteps } from '../../../plan/dependencies.ts'
 import { type Facts, factQuery, lookUpAnswer } from '../../../plan/fact.ts'
 import type { Check, Step } from '../../../plan/step.ts'
@@ -36,7 +37,8 @@ export const convergeStacks: StepPlanner = ({ topology, facts, after }) =>
 function planDeployment(topology: Topology, stack: StackSurvey): Rollout {
   const { spec, manager, declared, queries, live, tasks, images, releases, present, services } = stack
   const isPruning = topology.prune === true
-  const asWanted = { services: identifySpecs(services), missing: [], ...(isPruning && { extra: [] }) }
+  const specs = { ...identifySpecs(services), ...mapValues(spec.stopped ?? {}, () => ({})) }
+  const asWanted = { services: specs, missing: [], ...(isPruning && { extra: [] }) }
   const isAsWanted = matchesSubset(asWanted, live)
   // A service that keeps its tasks and its digest needs no registry, so it can be scaled while that is down.
   const untold = services.filter(({ isUntold }) => isUntold)

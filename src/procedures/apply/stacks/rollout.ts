@@ -125,8 +125,7 @@ export function buildRolloutSteps(rollout: Rollout): readonly Step[] {
       stackScriptOp(revertScript, 'revert', [], { env: { REVERTS: pick('reverts'), BUSY: pick('busy') } }),
       ...rollout.ops,
       stackScriptOp(reviveScript, 'revive', [], { env: { REVIVALS: pick('revivals') } }),
-      ...(mayJam ? buildUnjamOps(spec, query) : []),
-      ...finishOps,
+      ...(spec.stopped ? [] : [...(mayJam ? buildUnjamOps(spec, query) : []), ...finishOps]),
     ],
     goal: [
       ...rollout.goal,
