@@ -63,7 +63,12 @@ function findReplicaIdThatServesClients(simulation: Simulation, dtr: SimulatedDt
     )?.[0]
   for (const balancer of balancers.filter(host => findRunningBalancer(simulation, host))) {
     const upHosts = listUpServers(simulation, balancer, 'dtr_https')
-    const [replicaId] = replicas.find(([, { host }]) => upHosts?.includes(host) ?? true) ?? []
+    // NGINX has no health checks, but tries the next server if one refuses the connection (`proxy_next_upstream`).
+    const [replicaId] =
+      replicas.find(
+        ([, { host, httpsPort }]) =>
+          upHosts?.includes(host) ?? simulateDtrHealthCheck(simulation, host, httpsPort) !== undefined,
+      ) ?? []
     if (replicaId !== undefined) return replicaId
   }
   return undefined

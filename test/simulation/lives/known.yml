@@ -609,3 +609,6 @@ a service without a quorum starts its stopped members first:
 a stack that was removed by hand comes back stopped until its dump is loaded:
   - 'volumes: remove-stack; delete-volume w1 store_orders'
   - restore 0 stack.deploy volume.restore@w1 volume.start
+NGINX passes over a replica that is gone:
+  - 'dtr-ha: set loadBalancer.kind "nginx"; follow-advice; wipe-replica d1'
+  - apply 0 dtr.join@d1
