@@ -612,3 +612,6 @@ a stack that was removed by hand comes back stopped until its dump is loaded:
 NGINX passes over a replica that is gone:
   - 'dtr-ha: set loadBalancer.kind "nginx"; follow-advice; wipe-replica d1'
   - apply 0 dtr.join@d1
+apply warns of a name that the playbook's own certificate lacks:
+  - 'dtr-ha: set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}; set ucp.sans ["one.example.com"]; apply'
+  - apply 0 RB0216; person does without a name

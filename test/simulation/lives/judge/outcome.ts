@@ -76,7 +76,7 @@ export function watchCommandLine(
     witness.judge(afterCommandLine, {
       ...{ verb, code, hasOutage, ending: describeEnding(screen), wasInterleaved },
       undoneWork:
-        code === exits.ok && !hasOutage && !isUndoneByOther ? listUndoneWork(site, command, before) : [],
+        code === exits.ok && !hasOutage && !isUndoneByOther ? listUndoneWork(site, screen, before) : [],
       leftRefused: isOwnWork && !isTakenBack ? interruptions : [],
       leavesDroppedReplica: isOwnWork && listDroppedReplicas(site).some(id => !droppedReplicas.includes(id)),
       isRoutine: isRoutine && !wasDamaged && !hadMishap,

@@ -3,7 +3,9 @@ import { getFilesLoadedByRegistry } from '../../../../src/models/state/registry.
 import { listRefusedRequests } from './client.ts'
 import { listCompleteSets, listDataHosts } from './data.ts'
 import { listDifferences, listLeftovers } from './declared.ts'
+import { lacksName } from './refusals.ts'
 import { listNodes, type Site } from '../site.ts'
+import type { Screen } from '../terminal.ts'
 
 /** The state of a site just before a command line. */
 export interface Before {
@@ -13,13 +15,16 @@ export interface Before {
 }
 
 /** Lists what the disks lack of the work that a command stands for when it ends with 0. */
-export function listUndoneWork(site: Site, command: string, before: Before): readonly string[] {
+export function listUndoneWork(site: Site, { command, codes }: Screen, before: Before): readonly string[] {
   const { simulation, playbook } = site
   const [, verb] = command.split(' ')
   if (/ --(dry-run|without|only)\b/.test(command)) return []
+  // No state of the hosts satisfies a playbook whose certificate lacks one of its names. Released versions apply it with 0.
+  const isNameWarnedOf =
+    codes.includes('RB0216') && lacksName(playbook.ucp?.certificates, playbook.ucp?.sans ?? [])
   if (verb === 'apply')
     return [
-      ...listDifferences(site),
+      ...listDifferences(site).filter(words => !(isNameWarnedOf && words.startsWith('ucp.sans '))),
       // An image that an event has destroyed is the work of `restore`. A push needs all else that a pull needs.
       ...listRefusedRequests(site)
         .filter(request => request !== 'pull')

@@ -43,7 +43,7 @@ const isOlder = (version = '', other = ''): boolean =>
   version.localeCompare(other, 'en', { numeric: true }) < 0
 const minorOf = (version = ''): string => version.split('.').slice(0, 2).join('.')
 
-function lacksName(certificates: Certificates | undefined, names: readonly string[]): boolean {
+export function lacksName(certificates: Certificates | undefined, names: readonly string[]): boolean {
   const certificate = certificates && new X509Certificate(readFileSync(join(folder, certificates.cert)))
   const covered = certificate?.subjectAltName?.split(', ').map(name => name.replace(/.*:/, ''))
   return covered !== undefined && names.some(name => !covered.includes(name))
