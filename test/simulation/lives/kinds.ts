@@ -49,6 +49,7 @@ export const stackSets: readonly object[] = [
       files: ['files/shop/compose.yml'],
       variables: { TAG },
       secrets: { api_token: 'env:SHOP_API_TOKEN' },
+      volumes: { cache: { disposable: true } },
     },
   })),
   {},
