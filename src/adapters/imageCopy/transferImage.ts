@@ -17,7 +17,7 @@ const PARALLEL_LAYERS = 3
 const MAX_UPLOAD_ATTEMPTS = 4
 /** Maximum number of uploaded layers to remember. A remembered layer is linked into other repositories, not sent again. */
 const MAX_CACHED_LAYERS = 50_000
-/** A repository without tags hardly ever has a blob. One of up to this size is sent there without asking first. */
+/** A repository without tags hardly ever has a blob. A new one of up to this size is sent there without asking first. */
 const MAX_UNASKED_BYTES = 32 * 1024
 const MAX_MANIFEST_DEPTH = 4
 const EMPTY_LAYER_ADVICE =
@@ -66,11 +66,12 @@ export function createImageTransfer(
   const copyBlob = async (names: RepositoryPair, part: Part): Promise<void> => {
     const repository = names.target
     const { digest, bytes = Infinity } = part
-    const isWorthAsking = bytes > MAX_UNASKED_BYTES || !wasEmpty(names)
     const earlierTransfer = layerLocations.get(digest)
     const transfer = (async () => {
       // Another image may be uploading the same layer. Wait for that upload; `holder` is the repository that received it.
       const holder = await earlierTransfer
+      // Distribution rewrites a link in place, so linking a layer again can fail a manifest that is being pushed with it.
+      const isWorthAsking = holder !== undefined || bytes > MAX_UNASKED_BYTES || !wasEmpty(names)
       if (holder === repository || (isWorthAsking && (await target.hasBlob(repository, digest))))
         return repository
       if (holder !== undefined && (await target.mount(repository, digest, holder))) return repository

@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { createImageCopier } from '../../../../src/adapters/imageCopy/copyImages.ts'
 import { createSteadyClock } from '../../../../src/adapters/terminal/steadyClock.ts'
@@ -180,6 +181,18 @@ describe.skipIf(missing !== undefined)('between real registries', () => {
       'HEAD /v2/d/new/manifests/1',
     ])
     expect(await young.isWhole('d/new', '1')).toBe(true)
+  })
+
+  it('a small layer of several repositories is linked into each only once', async () => {
+    const shared = randomBytes(3000)
+    for (const name of ['e/a', 'e/b'])
+      for (const tag of ['1', '2', '3']) await old.push(name, tag, { layers: [shared] })
+    // The later tags come late, when the other repository has the layer too.
+    const from = await open(old, async ({ reference }) => void (await sleep(200 * (Number(reference) || 0))))
+    const to = await open(young)
+    expect(await copy(from, to, 'e/*')).toMatchObject({ copied: 6 })
+    // Six configurations, the layer's upload, and one link.
+    expect(to.seen.filter(line => /^POST .*\/blobs\/uploads\//.test(line))).toHaveLength(8)
   })
 
   it('a later pass asks for no tag that lists and ledger vouch for, and finds the one that has moved', async () => {
