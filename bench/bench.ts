@@ -71,7 +71,7 @@ async function run(): Promise<number> {
   const typed = process.argv
     .slice(2)
     .join(' ')
-    .replace(/ ?--out[ =]\S+/, '')
+    .replace(/ ?--(out|builds)[ =]\S+/g, '')
   const origin = `\`npm run bench -- ${typed}\` on ${new Date().toISOString().slice(0, 10)}: ${await describeMachine()}.`
   const directory = mkdtempSync(join(tmpdir(), 'runbook-bench-'))
   process.once('exit', () => rmSync(directory, { recursive: true, force: true }))
