@@ -188,7 +188,7 @@ describe.skipIf(missing !== undefined)('between real registries', () => {
     for (const name of ['e/a', 'e/b'])
       for (const tag of ['1', '2', '3']) await old.push(name, tag, { layers: [shared] })
     // The later tags come late, when the other repository has the layer too.
-    const from = await open(old, async ({ reference }) => void (await sleep(200 * (Number(reference) || 0))))
+    const from = await open(old, ({ reference }) => sleep(200 * (Number(reference) || 0), undefined))
     const to = await open(young)
     expect(await copy(from, to, 'e/*')).toMatchObject({ copied: 6 })
     // Six configurations, the layer's upload, and one link.
