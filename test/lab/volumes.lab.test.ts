@@ -148,6 +148,10 @@ describe.skipIf(reason !== undefined)("an application's data on a real swarm", (
   test("the database's node is lost", async () => {
     await backUp()
     await replaceMachines('w1')
+    // Until the swarm misses the old machine, `status` advises to try again in a minute.
+    await until('a node that is down', 90_000, async () =>
+      (await site.lab.host('m1').must('docker node ls')).includes('Down') ? true : undefined,
+    )
     expect(await followStatus()).toMatch(/volume shop_orders: \d+ rows; the backup had \d+/)
   })
 
