@@ -8,7 +8,7 @@ export type Influence = 'none' | 'may' | 'makes' | 'breaks'
 
 /**
  * Returns a function that predicts whether a step's changes alter the result of a check that a later step makes on the same host.
- * What depends on the check alone is worked out once, as a check is compared with every earlier step.
+ * The check is examined only once, because it is compared with every earlier step.
  */
 export function createEffectPredictor(check: Check, laterStep: Step): (effects: Effects) => Influence {
   // Ignore a check for a pending `onChange` step, because other code predicts its result.

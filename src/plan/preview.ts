@@ -26,7 +26,7 @@ export interface StepForecast {
   readonly margins: { readonly [quorum: string]: Margin }
 }
 
-/** One command asks for the same forecast for its guards, its file diffs and its summary. */
+/** Caches forecasts, because one command needs the same one for its guards, its file diffs and its summary. */
 const forecastCache = new WeakMap<Plan, WeakMap<Facts, readonly StepForecast[]>>()
 
 /** Predicts which steps will run, by applying each step's expected result to a copy of the hosts' state, in order. */
