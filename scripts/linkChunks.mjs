@@ -1,5 +1,5 @@
 // Links the bundle's chunks by plain values. esbuild's own CommonJS output defines two getters for each export, and calls one at each
-// use, to keep bindings live. runbook has no export that changes, and those getters cost every command a tenth of its start.
+// use, to keep bindings live. runbook has no export that changes, and those getters cost a short command about 5 % of its time.
 
 /** The name under which a rewritten chunk calls `require`. It is short, because a rewritten import must fit into its old place. */
 const LINK = '__r'
