@@ -66,7 +66,7 @@ async function measureSuite(suite: Suite, commit: string, folder: string): Promi
 
 /** Runs suites one after another, and keeps each result as soon as it is known. */
 async function runLane(
-  suites: readonly Suite[],
+  suites: Iterable<Suite>,
   { folder, readCommit, again, print }: Round,
 ): Promise<readonly SuiteResult[] | undefined> {
   const results: SuiteResult[] = []
@@ -90,7 +90,15 @@ async function runLane(
   return results
 }
 
-/** The lab's suites often wait for their hosts, so the others run beside them, after those that must run alone. */
+/** A lab beside those of vitest.lab.config.ts. */
+const secondLab = { RUNBOOK_LAB_PREFIX: 'labu', RUNBOOK_LAB_NETWORK: '80' }
+
+function* joinLabQueue(first: readonly Suite[], labQueue: Iterable<Suite>): Iterable<Suite> {
+  yield* first
+  for (const suite of labQueue) yield { ...suite, env: { ...suite.env, ...secondLab } }
+}
+
+/** After the suites that must run alone, one lane takes the lab's suites. The other takes the rest, and then shares the lab's. */
 export async function runAllSuites(
   suites: readonly Suite[],
   round: Round,
@@ -103,12 +111,11 @@ export async function runAllSuites(
   )
   if (alone === undefined) return 'interrupted'
   const rest = suites.filter(suite => !suite.runsAlone)
-  const [others, lab] = await Promise.all([
-    runLane(
-      rest.filter(suite => !isLab(suite)),
-      round,
-    ),
-    runLane(rest.filter(isLab), round),
+  const withoutLab = rest.filter(suite => !isLab(suite))
+  const labQueue = rest.filter(isLab).values()
+  const [lab, others] = await Promise.all([
+    runLane(labQueue, round),
+    runLane(joinLabQueue(withoutLab, labQueue), round),
   ])
   if (others === undefined || lab === undefined) return 'interrupted'
   const red = [...alone, ...others, ...lab].filter(result => !isGreen(result)).map(({ suite }) => suite)

@@ -87,6 +87,15 @@ describe('test:all', () => {
     expect(lines.join('\n')).not.toContain('all is well')
   })
 
+  it("shares the lab's suites between two labs once the others are done", async () => {
+    const waitForOther = `until [ -e ${folder}/other ]; do sleep 0.05; done`
+    const notePrefix = `echo $RUNBOOK_LAB_PREFIX >${folder}/other`
+    const chosen = [fakeSuite('a'), fakeSuite('lab/b', waitForOther), fakeSuite('lab/c', notePrefix)]
+    expect(await run(chosen)).toBe('green')
+    expect(readCalls().toSorted()).toEqual(['a', 'lab/b', 'lab/c'])
+    expect(readFileSync(join(folder, 'other'), 'utf8')).toBe('labu\n')
+  })
+
   it('starts no lab while a suite runs that must be alone', async () => {
     const alone = { ...fakeSuite('a', `sleep 0.3; echo a ended >>${folder}/calls`), runsAlone: true as const }
     await run([fakeSuite('lab/b'), alone])
