@@ -6,7 +6,7 @@ import { getOwn } from '../../plan/collections.ts'
 import type { Facts } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { mayFinish } from '../../products/stacks/judge.ts'
-import { describeProgress } from '../../products/stacks/tasks.ts'
+import { countServingTasks, describeProgress } from '../../products/stacks/tasks.ts'
 import { type ServiceSurvey, surveyStack, surveyStacks } from '../apply/stacks/survey.ts'
 
 /** Returns a row for each service. One whose tasks run is healthy, even if it differs from the playbook. */
@@ -30,7 +30,7 @@ function isDown({ wanted, progress, difference }: ServiceSurvey): boolean {
   // A service that was scaled to 0 differs from the playbook, unless an autoscaler may do that.
   const isWanted =
     !!progress?.wanted || (!!wanted.spec.Mode.Replicated?.Replicas && !!difference?.changes.length)
-  return !difference || (!!progress && isWanted && progress.running + (progress.older ?? 0) === 0)
+  return !difference || (!!progress && isWanted && countServingTasks(progress) === 0)
 }
 
 export function listStackOffers(topology: Topology): readonly Offer[] {

@@ -55,6 +55,8 @@ export interface Verdict {
   readonly running: readonly Task[]
   /** The healthy tasks that an update has not replaced yet. */
   readonly older: readonly Task[]
+  /** Number of tasks that are up, but have not yet outlived a crashed predecessor. Those in a crash loop do not count. */
+  readonly restarted: number
   /** The tasks that run, or are about to. */
   readonly live: readonly Task[]
   /** The ended tasks that leave the service short, because the swarm does not restart them. */
@@ -202,6 +204,9 @@ export function judgeService(
     finished: finished.length,
     running: updatedTasks,
     older,
+    restarted: unhealthySlots.filter(
+      slot => slot.task && isUp(slot.task) && !isCrashLoop(slot, circumstances),
+    ).length,
     live,
     abandoned: isDone ? [] : abandoned,
     error: isDone ? undefined : taskWithError && describeEnd(spec, taskWithError),

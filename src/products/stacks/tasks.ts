@@ -33,6 +33,8 @@ export type Progress = {
   readonly finished?: number
   /** Number of healthy tasks that an update has not replaced yet. */
   readonly older?: number
+  /** Number of tasks that are up after a crash, but too briefly to count as `running`. */
+  readonly restarted?: number
   /** The error of the newest task that has one, while the service is not ready. */
   readonly error?: string
   /** True if the swarm does not restart a task that has ended. */
@@ -137,7 +139,7 @@ export const releaseFact: Fact<ReleaseState> = {
 }
 
 const MISSING_SERVICE_VERDICT: Verdict = {
-  ...{ state: 'failing', failure: { reason: 'is not there' }, wanted: 1, finished: 0 },
+  ...{ state: 'failing', failure: { reason: 'is not there' }, wanted: 1, finished: 0, restarted: 0 },
   ...{ running: [], older: [], live: [], abandoned: [], isSteady: false, isTroubled: true },
   ...{ isStalled: false, isMoving: false, isJammed: false, mayJam: false },
 }
@@ -235,7 +237,7 @@ const isStalledByNewTasks = ({ isStalled, isMoving, isJammed }: Verdict): boolea
   isStalled && !isMoving && !isJammed
 
 function toProgress({ spec, ...verdict }: JudgedService): Progress {
-  const { state, wanted, running, finished, older, error, live, abandoned, isMoving } = verdict
+  const { state, wanted, running, finished, older, restarted, error, live, abandoned, isMoving } = verdict
   const mayNotRestart = spec !== undefined && !isJob(spec) && !isAlwaysRestarted(spec)
   const tasks = live.map(task => ({
     node: task.NodeID ?? '',
@@ -243,6 +245,7 @@ function toProgress({ spec, ...verdict }: JudgedService): Progress {
   }))
   return {
     ...{ state, ready: isReady(verdict), wanted, running: running.length, finished, older: older.length },
+    ...(restarted > 0 && { restarted }),
     ...(error !== undefined && { error }),
     ...(abandoned.length > 0 && { isAbandoned: true }),
     ...(isStalledByNewTasks(verdict) && { isStalled: true }),
@@ -261,13 +264,18 @@ export function buildReleaseCheck(query: TypedQuery<StackTasks>, is: Partial<Rel
   return { ...query, fact: releaseFact.name, is }
 }
 
+/** Counts the tasks that get requests, also those that a deployment does not accept yet. */
+export const countServingTasks = ({ running, older = 0, restarted = 0 }: Progress): number =>
+  running + older + restarted
+
 export function describeProgress(progress: Progress): string {
-  const { state, running, finished = 0, older = 0, wanted, ready, error } = progress
+  const { state, running, finished = 0, older = 0, restarted = 0, wanted, ready, error } = progress
   if (state === 'finished') return `${finished} of ${wanted} tasks have finished`
   const counts = [
     `${running} of ${wanted} tasks run`,
     ...(finished > 0 ? [`${finished} have finished`] : []),
     ...(older > 0 ? [`${older} still run an earlier release`] : []),
+    ...(restarted > 0 ? [`${restarted} restarted and not yet stable`] : []),
   ]
   const note = error ?? (!ready && running >= wanted ? 'the update is not finished' : undefined)
   const label = state === 'crash-looping' ? 'in a crash loop: ' : ''

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
-import { tasksFact } from '../../../../src/products/stacks/tasks.ts'
+import { countServingTasks, describeProgress, tasksFact } from '../../../../src/products/stacks/tasks.ts'
 
 interface Recorded {
   services: {
@@ -99,4 +99,24 @@ it('a manager without a leader tells nothing, and a worker has no stacks', () =>
     )
   expect(parse('rpc error: The swarm does not have a leader.')).toBeUndefined()
   expect(parse('This node is not a swarm manager. Worker nodes can not be used')).toBeNull()
+})
+
+it.each([
+  [1, 1, '0 of 1 tasks run, 1 restarted and not yet stable'],
+  [3, 0, '0 of 1 tasks run (in a crash loop: No such container)'],
+])('of a task that is up again after %i crashes, %i serves', (crashes, serving, text) => {
+  const answer = judge(['dns'], recorded => {
+    const nowSeconds = Number.parseFloat(recorded.times)
+    const ago = (seconds: number): string => new Date((nowSeconds - seconds) * 1000).toISOString()
+    const up = changeDnsTask(recorded, { State: 'running' }) as Recorded['tasks'][number]
+    const ended = { DesiredState: 'shutdown', Status: { State: 'failed', Err: 'No such container' } }
+    const crash = { ...up, ...ended, CreatedAt: ago(40), UpdatedAt: ago(10) }
+    recorded.times = String(nowSeconds)
+    recorded.tasks = [Object.assign(up, { CreatedAt: ago(10), UpdatedAt: ago(5) })]
+    recorded.tasks.push(...Array<typeof crash>(crashes).fill(crash))
+  })
+  const { dns } = answer?.services ?? {}
+  expect(answer?.ready).toBe(false)
+  expect(dns && countServingTasks(dns)).toBe(serving)
+  expect(dns && describeProgress(dns)).toContain(text)
 })
