@@ -1,6 +1,5 @@
 import { createHash } from 'node:crypto'
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
-import { get } from 'node:http'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { until } from './command.ts'
@@ -9,33 +8,22 @@ import { whyNoLab } from './machine.ts'
 import { stopAtFirstFailure } from './ordered.ts'
 import { hardSecrets } from './secrets.ts'
 import { raiseExample, type Site } from './shipped.ts'
-import { serveShopImages, type ShopImages } from './shopImages.ts'
+import {
+  askShop,
+  COMPOSE,
+  editFile,
+  listRestarted,
+  listTasks,
+  prepareShop,
+  runInWeb,
+  withClient,
+} from './shop.ts'
+import type { ShopImages } from './shopImages.ts'
 
 const reason = await whyNoLab()
 if (reason !== undefined) console.warn(`skipped: this machine cannot carry a lab: ${reason}`)
 
-const COMPOSE = 'files/shop/compose.yml'
 const FAILED = 15
-
-/**
- * The lab's kernel may lack IPVS, and so the routing mesh. This proxy stands in for it: it finds the tasks in the swarm's DNS, and
- * tries each request once.
- */
-const FRONT = {
-  'files/shop/front.yml': `version: '3.8'
-services:
-  front:
-    image: \${REGISTRY}/nginx:front
-    ports: [{ target: 80, published: 8001, mode: host }]
-    configs: [{ source: front, target: /etc/nginx/conf.d/front.conf }]
-    deploy: { placement: { constraints: [node.role == manager] } }
-configs:
-  front: { file: front.conf }
-`,
-  'files/shop/front.conf': `resolver 127.0.0.11 valid=1s ipv6=off;
-server { listen 80; location / { set $web tasks.web; proxy_pass http://$web; proxy_next_upstream off; } }
-`,
-}
 
 const describeDrill = (url: string): string => `drill: 1
 name: worker
@@ -57,54 +45,14 @@ describe.skipIf(reason !== undefined)('stack.yml on a real swarm, with private i
   beforeAll(async () => {
     site = await raiseExample('stack.yml')
     m1 = site.lab.host('m1')
-    Object.assign(site.env, { PULL_TOKEN: hardSecrets[0], SHOP_API_TOKEN: hardSecrets[1] })
-    images = await serveShopImages(site.lab, hardSecrets[0])
-    for (const tag of ['1.27-alpine', '1.28-alpine', 'front']) await images.push(`nginx:${tag}`, tag)
+    images = await prepareShop(site)
     await images.push('nginx:broken', 'broken', ['sh', '-c', 'echo cannot read my settings; exit 3'])
-    await images.push('redis:7-alpine', '7', ['sh', '-c', 'trap exit QUIT; sleep 99999 & wait'])
-    for (const [name, text] of Object.entries(FRONT)) writeFileSync(join(site.directory, name), text)
-    site.set('stacks.shop.files', [COMPOSE, 'files/shop/front.yml'])
-    site.set('stacks.shop.variables.REGISTRY', images.registry)
-    site.set('stacks.shop.logins', { [images.registry]: { username: 'deploy', password: 'env:PULL_TOKEN' } })
   })
   afterAll(async () => {
     await labDown()
     site.discard()
   })
 
-  const edit = (name: string, from: string | RegExp, to: string): void => {
-    const path = join(site.directory, name)
-    writeFileSync(
-      path,
-      readFileSync(path, 'utf8').replace(from, () => to),
-    )
-  }
-  const ask = (): Promise<string> =>
-    new Promise(resolve => {
-      get({ host: m1.address, port: 8001, agent: false, signal: AbortSignal.timeout(20_000) }, response => {
-        response
-          .setEncoding('utf8')
-          .once('data', (text: string) => resolve(`${response.statusCode ?? 0} ${text}`))
-      }).on('error', error => resolve(error.message))
-    })
-  /** Asks 20 times a second during the work, and expects no request to fail. */
-  async function withClient(what: string, work: () => Promise<unknown>): Promise<void> {
-    const requests: Promise<string>[] = []
-    const timer = setInterval(() => requests.push(ask()), 50)
-    await work().finally(() => clearInterval(timer))
-    const failed = (await Promise.all(requests)).filter(answer => !answer.startsWith('200 '))
-    console.info(`${what}: ${failed.length} of ${requests.length} requests failed`)
-    expect(failed).toEqual([])
-  }
-  /** Lists the tasks that should run, as `SERVICE ID`. */
-  async function listTasks(): Promise<readonly string[]> {
-    const { out } = await m1.exec(
-      `docker stack ps shop -f desired-state=running --format '{{.Name}} {{.ID}}'`,
-    )
-    return [...out.matchAll(/^shop_(\w+)\.\S+ (\S+)$/gm)].map(
-      ([, service, id]) => `${service ?? ''} ${id ?? ''}`,
-    )
-  }
   const plan = async (...flags: string[]): Promise<string> =>
     (await site.done('plan', site.file, ...flags)).replaceAll(/\s+/g, ' ')
   const applyAgain = async (...flags: string[]): Promise<void> => {
@@ -112,10 +60,9 @@ describe.skipIf(reason !== undefined)('stack.yml on a real swarm, with private i
   }
   /** Plans and applies. Exactly the services for which the plan says so must get new tasks. Answers the plan. */
   async function change(restarting: readonly string[], ...flags: string[]): Promise<string> {
-    const [shown, before] = [await plan(...flags), await listTasks()]
-    await site.done('apply', site.file, '--yes', ...flags)
-    const started = (await listTasks()).filter(task => !before.includes(task)).map(task => task.split(' ')[0])
-    expect([...new Set(started)].sort(), shown).toEqual(restarting)
+    const shown = await plan(...flags)
+    const restarted = await listRestarted(site, () => site.done('apply', site.file, '--yes', ...flags))
+    expect(restarted, shown).toEqual(restarting)
     expect([...shown.matchAll(/(\w+): (?:new,|tasks restart)/g)].map(([, name]) => name)).toEqual(restarting)
     await applyAgain(...flags)
     return shown
@@ -128,56 +75,50 @@ describe.skipIf(reason !== undefined)('stack.yml on a real swarm, with private i
   }
   const inspectWeb = (path: string): Promise<string> =>
     m1.must(`docker service inspect shop_web --format '{{.Spec.TaskTemplate.ContainerSpec.${path}}}'`)
-  async function runInWeb(line: string): Promise<string> {
-    const node = await m1.must(
-      `docker service ps shop_web -f desired-state=running --format '{{.Node}}' | head -n 1`,
-    )
-    return site.lab.host(node).must(`docker exec $(docker ps -q -f name=shop_web | head -n 1) ${line}`)
-  }
   const listSecrets = (): Promise<string> =>
     m1.must(`docker secret ls -f name=api_token --format '{{.Name}}' | xargs`)
 
   test('it is deployed', async () => {
     await change(['cache', 'front', 'web'])
-    expect(await ask()).toBe('200 shop\n')
-    expect(await runInWeb('cat /run/secrets/api_token')).toBe(hardSecrets[1])
+    expect(await askShop(site)).toBe('200 shop\n')
+    expect(await runInWeb(site, 'cat /run/secrets/api_token')).toBe(hardSecrets[1])
     await site.done('status', site.file, '--verbose')
   })
 
   test('a new image, and a moved tag', async () => {
     site.set('vars.tag', '1.28-alpine')
-    await withClient('new image', () => change(['web']))
+    await withClient(site, 'new image', () => change(['web']))
     const digest = await images.push('nginx:1.28-alpine', 'again')
-    await withClient('moved tag', async () => expect(await change(['web'])).toContain(digest))
+    await withClient(site, 'moved tag', async () => expect(await change(['web'])).toContain(digest))
     expect(await inspectWeb('Image')).toContain(digest)
   })
 
   test('a new secret and a new config', async () => {
     site.env['SHOP_API_TOKEN'] = hardSecrets[2]
-    await withClient('new secret', () => change(['web']))
-    expect(await runInWeb('cat /run/secrets/api_token')).toBe(hardSecrets[2])
-    edit('files/shop/site.conf', 'shop', 'sale')
-    await withClient('new config', () => change(['web']))
-    expect(await ask()).toBe('200 sale\n')
+    await withClient(site, 'new secret', () => change(['web']))
+    expect(await runInWeb(site, 'cat /run/secrets/api_token')).toBe(hardSecrets[2])
+    editFile(site, 'files/shop/site.conf', 'shop', 'sale')
+    await withClient(site, 'new config', () => change(['web']))
+    expect(await askShop(site)).toBe('200 sale\n')
     expect(await listSecrets()).toBe('api_token_v1 api_token_v2')
   })
 
   test('a rollback returns to the secret before', async () => {
     site.env['SHOP_API_TOKEN'] = `${hardSecrets[3]}.`
-    await withClient('rollback', async () => {
+    await withClient(site, 'rollback', async () => {
       await site.done('apply', site.file, '--yes')
-      const others = (await listTasks()).filter(task => !task.startsWith('web'))
+      const others = (await listTasks(site)).filter(task => !task.startsWith('web'))
       site.env['SHOP_API_TOKEN'] = hardSecrets[2]
       await site.done('rollback', '--yes')
-      expect(await listTasks()).toEqual(expect.arrayContaining(others))
+      expect(await listTasks(site)).toEqual(expect.arrayContaining(others))
     })
-    expect(await runInWeb('cat /run/secrets/api_token')).toBe(hardSecrets[2])
+    expect(await runInWeb(site, 'cat /run/secrets/api_token')).toBe(hardSecrets[2])
     await applyAgain()
   })
 
   test('a broken image fails with its last lines', async () => {
     site.set('vars.tag', 'broken')
-    await withClient('broken image', async () => {
+    await withClient(site, 'broken image', async () => {
       expect(await fail()).toMatch(
         /web is rolled back by the swarm: task: non-zero exit \(3\)[^]*cannot read my settings/,
       )
@@ -196,18 +137,19 @@ describe.skipIf(reason !== undefined)('stack.yml on a real swarm, with private i
       ],
       [`image: "${missing}"`, 'cannot get its image: No such image'],
     ] as const) {
-      edit(COMPOSE, 'services:\n', `services:\n  extra: { ${keys} }\n`)
+      editFile(site, COMPOSE, 'services:\n', `services:\n  extra: { ${keys} }\n`)
       expect(await fail()).toContain(`service extra ${said}`)
       await site.done('rollback', '--yes')
-      edit(COMPOSE, / {2}extra.*\n/, '')
+      editFile(site, COMPOSE, / {2}extra.*\n/, '')
       expect(await plan()).not.toMatch(/extra|Deploy/)
     }
   })
 
   test('the plan names what is declared as external, until it is there', async () => {
     const before = readFileSync(join(site.directory, COMPOSE), 'utf8')
-    edit(COMPOSE, '[api_token]', '[api_token, key]\n    networks: [proxy]')
-    edit(
+    editFile(site, COMPOSE, '[api_token]', '[api_token, key]\n    networks: [proxy]')
+    editFile(
+      site,
       COMPOSE,
       /^secrets:/m,
       'networks: { proxy: { external: true } }\nsecrets:\n  key: { external: true }',
@@ -219,7 +161,7 @@ describe.skipIf(reason !== undefined)('stack.yml on a real swarm, with private i
   })
 
   test('a change by hand is drift', async () => {
-    await withClient('by hand', async () => {
+    await withClient(site, 'by hand', async () => {
       await m1.must(
         `docker service update -q --env-add DEBUG=1 --image ${images.registry}/nginx:front shop_web`,
       )
@@ -231,16 +173,21 @@ describe.skipIf(reason !== undefined)('stack.yml on a real swarm, with private i
   test('a secret variable reaches the environment, and a new update_config restarts nothing', async () => {
     site.env['PASSWORD'] = hardSecrets[0]
     site.set('stacks.shop.secretVariables', { PASSWORD: 'env:PASSWORD' })
-    edit(COMPOSE, '    secrets:', '    environment: ["URL=db://app:${PASSWORD}@db", HOME]\n    secrets:')
+    editFile(
+      site,
+      COMPOSE,
+      '    secrets:',
+      '    environment: ["URL=db://app:${PASSWORD}@db", HOME]\n    secrets:',
+    )
     await change(['web'])
     expect(await inspectWeb('Env')).toBe(`[HOME URL=db://app:${hardSecrets[0]}@db]`)
-    edit(COMPOSE, 'order: start-first', 'order: start-first, delay: 1s')
+    editFile(site, COMPOSE, 'order: start-first', 'order: start-first, delay: 1s')
     expect(await change([])).toContain('web: no task restarts')
   })
 
   test('a run that is killed in the middle is resumed', async () => {
     site.set('vars.tag', '1.27-alpine')
-    await withClient('kill -9', async () => {
+    await withClient(site, 'kill -9', async () => {
       const killed = await site.run(['apply', site.file, '--yes'], { killAt: /runbook-stack-deploy/ })
       expect(killed.code).toBeUndefined()
       await site.done('resume')
@@ -253,11 +200,16 @@ describe.skipIf(reason !== undefined)('stack.yml on a real swarm, with private i
     await m1.must('docker stack rm shop')
     expect((await site.run(['status', site.file, '--verbose'])).out).toMatch(/absent +service shop_web/)
     await change(['cache', 'front', 'web'])
-    await until('the shop', 30_000, async () => ((await ask()) === '200 sale\n' ? true : undefined))
+    await until('the shop', 30_000, async () => ((await askShop(site)) === '200 sale\n' ? true : undefined))
   })
 
   test('a drain names the service that only this node can run, and a drill measures its loss', async () => {
-    edit(COMPOSE, 'replicas: 2', 'replicas: 2\n      placement: { constraints: [node.role == worker] }')
+    editFile(
+      site,
+      COMPOSE,
+      'replicas: 2',
+      'replicas: 2\n      placement: { constraints: [node.role == worker] }',
+    )
     await site.done('apply', site.file, '--yes')
     site.set('swarm.nodes', { w1: { availability: 'drain' } })
     expect((await plan()).match(/service \w+ of stack shop has no place: \w+ is drained/g)).toEqual([
@@ -274,10 +226,10 @@ describe.skipIf(reason !== undefined)('stack.yml on a real swarm, with private i
   })
 
   test('a service that has left the file stays until --prune, and its volume always', async () => {
-    edit(COMPOSE, / {2}cache:\n {4}image.*\n.*\n/, '')
+    editFile(site, COMPOSE, / {2}cache:\n {4}image.*\n.*\n/, '')
     await applyAgain()
     expect(await change([], '--prune')).toContain('cache: is removed')
-    expect((await listTasks()).join()).not.toContain('cache')
+    expect((await listTasks(site)).join()).not.toContain('cache')
     const volumes = await Promise.all(site.lab.hosts.map(host => host.must('docker volume ls -q')))
     expect(volumes.join()).toContain('shop_cache')
   })
