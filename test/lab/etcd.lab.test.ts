@@ -38,11 +38,12 @@ describe.skipIf(reason !== undefined)('a declared service on real hosts', () => 
 
   const onAll = (line: string): Promise<string[]> => Promise.all(lab.hosts.map(host => host.must(line)))
   const type = async (verb: string, ...flags: string[]) => {
-    const { code, out, err } = await site.run([
-      ...verb.split(' '),
-      ...(verb === 'resume' ? [] : [site.file]),
-      ...flags,
-    ])
+    const words = [...verb.split(' '), ...(verb === 'resume' ? [] : [site.file]), ...flags]
+    const first = await site.run(words)
+    // A member may come up, or the leader change, after the plan. The refusal asks for the same command again.
+    const isOutdated = first.err.includes('changed between the plan and the lock')
+    if (isOutdated) console.info(first.err)
+    const { code, out, err } = isOutdated ? await site.run(words) : first
     console.info(`runbook ${[verb, ...flags].join(' ')}: exit ${String(code)}\n${out}${err}`)
     return { code, text: `${out}${err}`.replaceAll(/\s+/g, ' ') }
   }
