@@ -46,7 +46,7 @@ export function listStackOffers(topology: Topology): readonly Offer[] {
         }
         return topology.docker.hosts.some(mayRun)
           ? { state: 'unknown', detail: 'could not tell' }
-          : { state: 'down', detail: 'no engine runs' }
+          : { state: 'down', detail: 'no swarm node runs' }
       }
       const down = services.filter(isDown).map(({ name }) => name)
       const tags = services.flatMap(({ name }) => {
