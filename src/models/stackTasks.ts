@@ -1,6 +1,6 @@
 // The updates and tasks of simulated services. Tasks start after a few seconds on the nodes that fit; resources do not count.
 import { canonicalJson } from '../plan/canonical.ts'
-import { meetsConstraints } from '../products/stacks/compose/placement.ts'
+import { meetsConstraints, parseConstraint } from '../products/stacks/compose/placement.ts'
 import type { ServiceSpec } from '../products/stacks/compose/spec.ts'
 import type { Task } from '../products/stacks/judge.ts'
 import type { Simulation } from '../twin/simulation.ts'
@@ -64,6 +64,11 @@ export function updateService(
   return { ...fresh, update: 'paused', ...(count > 0 && { kept: { ...had, count } }) }
 }
 
+function namesSimulatedHost(constraint: string, { hosts }: Simulation): boolean {
+  const { key, value } = parseConstraint(constraint)
+  return key === 'node.hostname' && Object.hasOwn(hosts, value)
+}
+
 export function listTasks(
   { spec, changedMs = 0, kept, undone, endedOn = [], firstOn }: SimulatedService,
   swarm: SimulatedSwarm,
@@ -74,6 +79,7 @@ export function listTasks(
   const constraints = Constraints?.filter(
     one =>
       simulation.shared['hasUnknownLabels'] !== true ||
+      namesSimulatedHost(one, simulation) ||
       Object.entries(swarm.nodes).some(([id, node]) => meetsConstraints({ ...node, id }, [one]) !== false),
   )
   const nodes = Object.entries(swarm.nodes).flatMap(([id, node]) => {
