@@ -46,6 +46,10 @@ const fail = (text: string): Exit => exit(3, '', `runbook: ${text}\n`)
 const isInUse = ({ simulation, host }: Call, name: string): boolean =>
   listVolumeUses(simulation).some(use => use.host === host && use.name === name)
 
+/** Counts the files of a copy, or the rows of a dump. The file with which a service sets a volume up is no row. */
+const countIn = (files: object, unit: string): number =>
+  Object.keys(files).filter(name => unit === 'files' || name !== 'setup').length
+
 /** Puts the files of a fetched archive into the staging volume. */
 function fillVolume({ simulation, host, args }: Call, unpack: (text: string) => unknown, unit: string): Exit {
   const [staging = '', archive = '', , name] = args
@@ -55,7 +59,7 @@ function fillVolume({ simulation, host, args }: Call, unpack: (text: string) => 
   const files = unpack(content) as { [path: string]: string }
   ensureEngineState(simulation, host).volumes[staging] = { ...newVolume(simulation.clockMs), files }
   Reflect.deleteProperty(hostFiles, archive)
-  return exit(0, `${name ?? ''}: ${Object.keys(files).length} ${unit}, as in the backup\n`)
+  return exit(0, `${name ?? ''}: ${countIn(files, unit)} ${unit}, as in the backup\n`)
 }
 
 const nodeScripts: { readonly [name: string]: (call: Call) => Exit } = {
@@ -79,7 +83,7 @@ const nodeScripts: { readonly [name: string]: (call: Call) => Exit } = {
     const [name = '', service, , count] = call.args
     const { files } = (isInUse(call, name) && findVolume(call.simulation, call.host, name)) || {}
     if (!files) return fail(`no task of service ${service ?? ''} runs with volume ${name} on this host`)
-    return exit(0, `${JSON.stringify(files)}\n`, count ? `count ${Object.keys(files).length}\n` : '')
+    return exit(0, `${JSON.stringify(files)}\n`, count ? `count ${countIn(files, 'rows')}\n` : '')
   },
   bar: () => exit(0),
   prepare: ({ simulation, host, args: [staging = ''] }) => {

@@ -203,7 +203,7 @@ describe('a backup', () => {
     await openShop()
     edit('volumes.yml', '      uploads: { copy: true }\n', '')
     expect(await succeed('backup create FILE --yes')).toContain(
-      'in the backup: volume shop_orders (21 rows) not in the backup: volume shop_uploads',
+      'in the backup: volume shop_orders (20 rows) not in the backup: volume shop_uploads',
     )
     addToPlaybook('      uploads: { copy: true }\n')
     expect(await succeed('backup verify FILE')).toContain('not in the backup: volume shop_uploads')
@@ -252,7 +252,7 @@ describe('a backup', () => {
     })
     const marked = await succeed('backup create FILE --yes --set bad')
     expect(marked).toContain(
-      'set bad is marked, because volume shop_orders has 1 rows, and had 21 in set good',
+      'set bad is marked, because volume shop_orders has 0 rows, and had 20 in set good',
     )
     expect(marked).not.toContain('removed')
     expect(await succeed('restore FILE --volume orders')).toMatch(
