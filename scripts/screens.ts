@@ -59,7 +59,7 @@ async function runCommand(line: string, hosts: SandboxHosts): Promise<{ code: nu
     ...captureIo(process.cwd(), { out: print, err: print, clock, set }).io,
     env: Object.fromEntries(SECRETS.split(' ').map(name => [name, makeUpSecret('', `env:${name}`)])),
     simulation: {
-      connect: connectTwin(hosts.simulation, models, clock),
+      connect: connectTwin(hosts.simulation, models, clock, { datesFiles: true }),
       onPlaybook: ({ topology }) => addMachines(hosts, topology),
       onPlan: () => undefined,
     },

@@ -28,6 +28,8 @@ export interface TwinOptions {
   readonly guardProbes?: boolean
   /** If true, hosts forget finished jobs, as if their disk had been wiped. */
   readonly forgetJobs?: boolean
+  /** If true, written files note the time, so that backups age. Simulations that are compared do without. */
+  readonly datesFiles?: boolean
   /** Returns a host's uptime, which determines the age of leases. Defaults to the virtual time. */
   readonly uptimeSeconds?: (host: HostName) => number
 }
@@ -138,7 +140,8 @@ export function connectTwin(
         const host = hostOf(name)
         await Promise.resolve()
         assertLeaseCurrent(host, fence)
-        host.files[path] = { content: new TextDecoder().decode(content), mode }
+        const date = options.datesFiles && { writtenMs: clock.now() }
+        host.files[path] = { content: new TextDecoder().decode(content), mode, ...date }
         return { code: 0, stdout: '', stderr: '' }
       },
       async read(path, from, blocks) {

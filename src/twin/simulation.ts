@@ -31,7 +31,7 @@ export type MutableJson = null | boolean | number | string | MutableJson[] | { [
 export interface SimulatedHost {
   up: boolean
   /** Files by path. Directory paths end with a slash. The content of a large file is 'sha256:' plus its digest. */
-  files: { [path: string]: { content: string; mode: string } }
+  files: { [path: string]: { content: string; mode: string; writtenMs?: number } }
   jobs: { [name: string]: MutableJson }
   /** The host's leases, audit log and stored run records. */
   custody?: HostLeaseState

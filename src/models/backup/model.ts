@@ -178,9 +178,14 @@ function markDtrImagesRestored(
 
 function simulateListBackupSets(folder: string, simulation: Simulation, host: string): Exit {
   const now = hostUnixTime(simulation, host)
-  const lines = Object.entries(simulation.hosts[host]?.files ?? {})
+  const files = simulation.hosts[host]?.files ?? {}
+  const getStartTime = (record: string): number => {
+    const { writtenMs = simulation.clockMs } = files[record.replace(/json$/, 'begun')] ?? files[record] ?? {}
+    return now - Math.floor((simulation.clockMs - writtenMs) / 1000)
+  }
+  const lines = Object.entries(files)
     .filter(([path]) => path.startsWith(`${folder}/`) && path.endsWith('.json'))
-    .map(([, { content }]) => `set=${String(now)} ${content.replaceAll('\n', '')}\n`)
+    .map(([path, { content }]) => `set=${getStartTime(path)} ${content.replaceAll('\n', '')}\n`)
   return exit(0, `now=${String(now)}\n${lines.join('')}end=1\n`)
 }
 

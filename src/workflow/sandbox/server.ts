@@ -163,7 +163,10 @@ function createHandlers(
   }
   // Leases age in real time, because their heartbeats come in real time.
   const connect = spoil(
-    connectTwin(simulation, [model], clock, { uptimeSeconds: () => Math.floor(Date.now() / 1000) }),
+    connectTwin(simulation, [model], clock, {
+      datesFiles: true,
+      uptimeSeconds: () => Math.floor(Date.now() / 1000),
+    }),
   )
 
   const change = <T>(action: () => T, thenMs = 0): T => {

@@ -95,6 +95,13 @@ describe('a sandbox', () => {
     expect(readdirSync(join(sandbox, 'stores/sets'))).toHaveLength(1)
   })
 
+  it('lets its backup grow older', async () => {
+    // A repair lets a minute pass.
+    await expectExit('sandbox repair', 0)
+    const { text } = await runbook('status site.yml --json')
+    expect(Number(/"ageSeconds":(\d+)/.exec(text)?.[1])).toBeGreaterThanOrEqual(60)
+  })
+
   it('loses images, and gets them back from the backup', async () => {
     await expectExit('sandbox break images', 0)
     await expectExit('sandbox pull team/app:1', 15, 'the registry does not have it')
