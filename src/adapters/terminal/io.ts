@@ -18,7 +18,11 @@ export interface Detour {
 interface SimulationHooks {
   readonly connect: Connect
   /** Called with each playbook that is loaded. */
-  readonly onPlaybook?: (playbook: { readonly topology: Topology; readonly digest: string }) => void
+  readonly onPlaybook?: (playbook: {
+    readonly topology: Topology
+    readonly digest: string
+    readonly path: string
+  }) => void
   /** Called with each plan that is shown before a run. */
   readonly onPlan: (report: PlanReport) => void
 }

@@ -1,5 +1,6 @@
 import { once } from 'node:events'
 import { Socket } from 'node:net'
+import { relative } from 'node:path'
 import { isSea } from 'node:sea'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { loadChildProcess } from '../../adapters/terminal/nodeModules.ts'
@@ -23,7 +24,7 @@ import {
 import type { ServerCalls } from '../../workflow/sandbox/server.ts'
 import { readState } from '../../workflow/sandbox/state.ts'
 
-type Playbook = Pick<ValidPlaybook, 'topology' | 'digest'>
+type Playbook = Pick<ValidPlaybook, 'topology' | 'digest' | 'path'>
 
 interface Server {
   readonly socket: Socket
@@ -72,8 +73,8 @@ export function enterSandbox(folder: string, io: Io): SandboxIo {
   }
   const playbooks: Playbook[] = []
   let added = Promise.resolve()
-  const addPlaybook = async ({ topology, digest }: Playbook): Promise<void> => {
-    await callServer('addMachines', topology)
+  const addPlaybook = async ({ topology, digest, path }: Playbook): Promise<void> => {
+    await callServer('addMachines', { topology, playbook: relative(folder, path) })
     if (topology.steps === undefined) return
     const { compilePlanOffline } = await import('../../workflow/survey/survey.ts')
     const { products } = await import('../../procedures/catalog/products.ts')

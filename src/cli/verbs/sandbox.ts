@@ -26,9 +26,10 @@ function openSandbox(io: Io) {
   if (folder === undefined || settings === undefined)
     throw new Quit('usage', 'there is no sandbox with hosts here', 'runbook sandbox up [PLAYBOOK]')
   const isInside = findSandbox(io.cwd) === folder
-  const file = relative(isInside ? io.cwd : folder, join(folder, settings.playbook))
-  const advise = (verb: string): string =>
-    `next: ${isInside ? '' : `cd ${FOLDER} && `}${formatCommand({ verb, file })}\n`
+  const advise = (verb: string, playbook = settings.playbook): string => {
+    const file = relative(isInside ? io.cwd : folder, join(folder, playbook))
+    return `next: ${isInside ? '' : `cd ${FOLDER} && `}${formatCommand({ verb, file })}\n`
+  }
   return { folder, settings, advise, callServer: enterSandbox(folder, io).callServer }
 }
 
@@ -100,7 +101,8 @@ export async function sandboxBreak(
   io: Io,
 ): Promise<number> {
   const { callServer, advise } = openSandbox(io)
-  io.out(`${await callServer('break', { part, names: splitNames(names) })}\n${advise('status')}`)
+  io.out(`${await callServer('break', { part, names: splitNames(names) })}\n`)
+  io.out(advise('status', await callServer('findPlaybook', splitNames(names))))
   return exits.ok
 }
 
@@ -111,7 +113,7 @@ export async function sandboxRepair(
   const { callServer, advise } = openSandbox(io)
   const repaired = await callServer('repair', splitNames(names))
   io.out(repaired.length === 0 ? 'nothing to switch on\n' : `${repaired.join(', ')}: running again\n`)
-  io.out(advise('status'))
+  io.out(advise('status', await callServer('findPlaybook', repaired)))
   return exits.ok
 }
 

@@ -7,7 +7,7 @@ import type { Simulation } from '../../twin/simulation.ts'
 import { getMachineKey, type Machine, type SandboxHosts } from './state.ts'
 
 /** Adds a bare machine for each new address of a playbook. */
-export function addMachines(hosts: SandboxHosts, topology: Topology): void {
+export function addMachines(hosts: SandboxHosts, topology: Topology, playbook?: string): void {
   const { simulation, machines } = hosts
   const bare = createBareSimulation(topology)
   for (const host of Object.values(topology.hosts)) {
@@ -18,11 +18,18 @@ export function addMachines(hosts: SandboxHosts, topology: Topology): void {
     const id = known?.id ?? (isNameTaken ? `${name}-${Object.keys(machines).length}` : name)
     getOsState(bare, name).hostname = id
     Reflect.deleteProperty(machines, getMachineKey(host))
-    machines[getMachineKey(host)] = { id, name, site, fresh }
+    machines[getMachineKey(host)] = { id, name, site, playbook, fresh }
     simulation.hosts[id] ??= structuredClone(fresh)
   }
   const { ucp } = topology
   if (ucp) hosts.login = { username: ucp.adminUsername, secret: ucp.adminPassword.secret }
+}
+
+/** Returns the playbook that was used last with one of these hosts or sites. */
+export function findPlaybook({ machines }: SandboxHosts, names: readonly string[]): string | undefined {
+  return Object.values(machines).findLast(
+    ({ name, site = '' }) => names.includes(name) || names.includes(site),
+  )?.playbook
 }
 
 /** Finds machines by the names of hosts or sites. Of two machines that have had a name, the later one counts. */
@@ -46,7 +53,7 @@ const hostDamage = {
   site: ['switched off', (simulation, { id }) => damage.powerOff(simulation, id)],
   engine: ['Docker Engine stopped', (simulation, { id }) => damage.stopService(simulation, id, 'docker')],
   disk: [
-    'disk wiped',
+    'disk wiped, and switched on as a bare machine',
     (simulation, { id, fresh }) => damage.replaceDisk(simulation, id, structuredClone(fresh)),
   ],
 } satisfies { [part: string]: [string, (simulation: Simulation, machine: Machine) => void] }

@@ -21,7 +21,7 @@ import type { CommandModel } from '../../twin/simulation.ts'
 import { simulateCustomCommands } from '../plans/customCommands.ts'
 import { createSkippingClock, type SkippingClock } from './clock.ts'
 import { type Call, type CommandCalls, connectToServer, exchangeCalls } from './control.ts'
-import { addMachines, breakPart, listOutages, type Part, repairParts } from './machines.ts'
+import { addMachines, breakPart, findPlaybook, listOutages, type Part, repairParts } from './machines.ts'
 import { addRows, listRows } from './dataClient.ts'
 import { requestImage } from './registryClient.ts'
 import { getMachineKey, readState, type SandboxHosts, writeState } from './state.ts'
@@ -185,7 +185,9 @@ function createHandlers(
 
   const calls = {
     hello: () => ({ version: describeVersion(), aheadMs: clock.aheadMs() }),
-    addMachines: (topology: Topology) => addMachines(hosts, topology),
+    addMachines: ({ topology, playbook }: { topology: Topology; playbook: string }) =>
+      addMachines(hosts, topology, playbook),
+    findPlaybook: (names: readonly string[]) => findPlaybook(hosts, names),
     addCommands(steps: readonly Step[]) {
       for (const step of steps) hosts.commands[step.id] = step
       commandModel = simulateCommands()

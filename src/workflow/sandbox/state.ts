@@ -12,6 +12,8 @@ export interface Machine {
   /** Its name and site in the playbook that was used last. */
   readonly name: string
   readonly site: string | undefined
+  /** The path of that playbook in the sandbox. */
+  readonly playbook?: string | undefined
   /** Its state with a new disk. */
   readonly fresh: SimulatedHost
 }

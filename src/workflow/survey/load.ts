@@ -85,7 +85,7 @@ export async function loadValidPlaybook(
         : { finding, place: `${displayName(position.file)}:${position.line}:${position.column}` }
     })
   io.admit?.({ path, digest })
-  io.simulation?.onPlaybook?.({ topology, digest })
+  io.simulation?.onPlaybook?.({ topology, digest, path })
   const excluded = parseWithoutFlag(without, topology)
   const common = { file, path, folder: dirname(path), digest, set, place, findings: loaded.findings ?? [] }
   if (only === undefined) return { ...common, topology, without: excluded }

@@ -157,6 +157,16 @@ describe('a sandbox', () => {
     await expectExit('exec new -f site.yml -- hostname', 0, 'new | new')
   })
 
+  it('advises the playbook of the host that it breaks', async () => {
+    const steps = 'steps: [{ name: Greeting, file: { path: /etc/motd, content: hi } }]'
+    writeFileSync(join(sandbox, 'app.yml'), `runbook: 1\nname: app\nhosts: { a1: 127.0.0.3 }\n${steps}\n`)
+    await expectExit('plan app.yml', 0)
+    await expectExit('sandbox break host a1', 0, 'next: runbook status app.yml')
+    await expectExit('sandbox repair', 0, 'next: runbook status app.yml')
+    await expectExit('sandbox break host r1', 0, 'next: runbook status site.yml')
+    await expectExit('sandbox repair', 0)
+  })
+
   it('refuses what would leave it, and playbooks from the other side', async () => {
     await expectExit('plan site.yml --offline -o plan.json', 0)
     await expectExit('ci comment plan.json', 12, 'would connect to 127.0.0.1')
