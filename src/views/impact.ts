@@ -106,9 +106,10 @@ function listInterruptedServices(
     const [{ entry, service }] = group
     const steps = group.flatMap(member => member.entry.steps)
     const members = [...new Set(steps.flatMap(({ interrupts = [] }) => interrupts))].join('; ')
+    const addition = members === '' || entry.title.endsWith(`: ${members}`) ? '' : `: ${members}`
     const text =
       service === undefined
-        ? formatStepGroupWithHosts(report, entry) + (members && `: ${members}`)
+        ? formatStepGroupWithHosts(report, entry) + addition
         : `${service} (${formatStepRefs(report, steps)})`
     return { severity: 'warning', label: 'interrupts', text }
   })

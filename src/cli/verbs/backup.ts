@@ -153,6 +153,7 @@ async function listBackupSets(args: BackupArgs, io: Io): Promise<number> {
     const { name } = opened.playbook.topology
     for (const backupSet of backupSets)
       io.out(formatBackupSet(backupSet, name, opened.spec.maxAgeSeconds, io))
+    if (backupSets.length > 0) io.err("papers: the playbook, with the cluster's certificates and keys\n")
     return exits.ok
   } finally {
     await opened.sessions.closeAll()

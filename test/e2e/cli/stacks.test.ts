@@ -92,7 +92,7 @@ describe('the life of a stack', () => {
     edit(COMPOSE, / {2}extra.*\n/, '')
     const { code, text } = await site.type('runbook rollback --yes')
     expect(code, text).toBe(0)
-    expect(text).toMatch(/interrupts: Undo: Deploy stack shop: extra \(step 1\): extra /)
+    expect(text).toMatch(/interrupts: Undo: Deploy stack shop: extra \(step 1\) /)
   })
 
   it('the plan names an external network or secret that the swarm lacks', async () => {
