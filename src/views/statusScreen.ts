@@ -18,7 +18,6 @@ const MAX_LINES_IF_OK = 15
 const MAX_LINES = 25
 const MAX_CAUSE_LINES = 6
 const MIN_ROW_LINES = 4
-const MAX_ADVICE_LINES = 4
 const MAX_NAME_WIDTH = 32
 
 export function renderStatusScreen(
@@ -53,7 +52,8 @@ const capitalize = (text: string): string => text.replace(/^(?!runbook)./, lette
 
 function clipLines(lines: readonly string[], limit: number, columns: number): readonly string[] {
   if (lines.length <= limit) return lines
-  return [...lines.slice(0, limit - 1), truncate(lines.slice(limit - 1, limit + 1).join(' '), columns)]
+  const [last = '', next = ''] = lines.slice(limit - 1)
+  return [...lines.slice(0, limit - 1), truncate(`${last} ${next.trimStart()}`, columns)]
 }
 
 /** Words the verdict, such as 'shop: DOWN. Nobody can push to registry.example.com.' */
@@ -233,7 +233,7 @@ export function renderShortStatus(
   return [...head.flatMap(text => wrapText(text, columns, '  ')), ...renderAdvice(report, options, columns)]
 }
 
-/** Renders what to do, and its commands. `--verbose` adds the commands of all later advice. */
+/** Renders what to do, and its commands, and cuts neither. `--verbose` adds the commands of all later advice. */
 function renderAdvice(report: StatusReport, options: ScreenOptions, columns: number): readonly string[] {
   const { verdict, unreachable, advice } = report
   const { command, verbose, mayWatch } = options
@@ -245,7 +245,7 @@ function renderAdvice(report: StatusReport, options: ScreenOptions, columns: num
     // Whoever types the first command without reading must give up no host.
     const watch = mayWatch && chosen[i + 1]?.givesUp ? [`${command} --watch`] : []
     const next = [...watch, ...one.next].map(line => `next: ${line}`)
-    return [...clipLines(text, verbose ? Infinity : i === 0 ? MAX_ADVICE_LINES : 2, columns), ...next]
+    return [...text, ...next]
   })
   const later = verbose ? advice.filter(one => !chosen.includes(one)).flatMap(({ next }) => next) : []
   if (lines.length === 0 && verdict !== 'ok')

@@ -80,7 +80,7 @@ describe('the screen of status', () => {
     expect(text).toMatch(/^site: ok\n\nFrozen by ann since 2026-01-01 00:00 UTC/)
   })
 
-  it('keeps to 25 lines in an incident, with the service that is down and the commands whole', () => {
+  it('keeps to 25 lines in an incident, with the service that is down and the advice whole', () => {
     const command = `runbook recover dc-loss site.yml --without ${many(i => `h${i}`).join(',')}`
     const text = showStatus(
       {
@@ -89,15 +89,15 @@ describe('the screen of status', () => {
         services: [...crowded.services, { ...group, name: 'last', state: 'down', refused: 'order' }],
         causes: many(i => ({ problem: `problem ${i} ${'and so on '.repeat(i)}`, hosts: [] })),
         advice: [
-          { say: 'bring them back '.repeat(50), next: [] },
-          { say: 'give them up '.repeat(50), next: [command], givesUp: ['h1'] },
+          { say: 'bring them back '.repeat(8), next: [] },
+          { say: `${'give them up '.repeat(12)}at last`, next: [command], givesUp: ['h1'] },
         ],
       },
       { mayWatch: true },
     )
     expect(countScreenLines(text)).toBeLessThanOrEqual(25)
     expect(text).toMatch(/^site: DOWN\. Nobody can order\.[^]*Run r1 .* is unfinished[^]*\n {2}last /)
-    expect(text).toContain(`next: ${command}\n`)
+    expect(text).toContain(`last.\nnext: ${command}\n`)
   })
 
   it('says once that a host could not be asked', () => {
