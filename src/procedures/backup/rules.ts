@@ -3,6 +3,12 @@ import { type Finding, createFinding } from '../../findings/finding.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'
 import type { Topology } from '../../playbook/topology.ts'
 
+export function warnOfQuorumLoss(managerCount: number): readonly Finding[] {
+  if (managerCount === 0 || managerCount >= 3) return []
+  const message = `with ${managerCount} manager${managerCount === 1 ? '' : 's'} the swarm has no quorum while a manager is backed up`
+  return [createFinding('RB0524', ['backup'], message, 'choose a quiet hour')]
+}
+
 export function checkBackupSpec(topology: Topology): readonly Finding[] {
   const { backup, ucp, dtr, storage } = topology
   if (!backup) return []
@@ -28,10 +34,7 @@ export function checkBackupSpec(topology: Topology): readonly Finding[] {
     const message = `the backups will contain unencrypted ${(managers ?? topology.registry) ? 'private keys' : 'data'}`
     findings.push(createFinding('RB0523', ['backup'], message, "add 'encrypt: {recipients, identity}'"))
   }
-  if (managers && managers.length < 3) {
-    const message = `with ${String(managers.length)} manager${managers.length === 1 ? '' : 's'} the swarm has no quorum while a manager is backed up`
-    findings.push(createFinding('RB0524', ['backup'], message, 'choose a quiet hour'))
-  }
+  findings.push(...warnOfQuorumLoss(managers?.length ?? 0))
   if (swarmHost !== undefined && managers?.includes(swarmHost) !== true) {
     const message = `'${swarmHost}' is no manager`
     const help = `name one of ${getClusterSectionName(topology)}.managers`

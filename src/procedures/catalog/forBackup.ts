@@ -2,6 +2,7 @@ import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import { disableProduct } from '../../compile/idle.ts'
 import type { Product } from '../../compile/product.ts'
 import { reportsNoSwarm, isEngineStopped, diagnoseHost } from '../../diagnosis/hosts.ts'
+import { listSwarmNodes } from '../../diagnosis/swarmNodes.ts'
 import { type Finding, createFinding } from '../../findings/finding.ts'
 import { machineQuery } from '../../os/facts.ts'
 import { checkHolds } from '../../plan/check.ts'
@@ -20,6 +21,7 @@ import { listEngineStopQueries, planEngineStop } from '../backup/stackServices.t
 import { type CreateBackupArgs, buildBackupSteps } from '../backup/create.ts'
 import { checkRegistryBackup, planRegistryBackup } from '../backup/openRegistry.ts'
 import { createBackupContext } from '../backup/plan.ts'
+import { warnOfQuorumLoss } from '../backup/rules.ts'
 import { products } from './products.ts'
 
 /** The products whose quorum is checked before a backup, because the backup briefly stops one of their members. */
@@ -71,6 +73,7 @@ export function productsForBackup(
       findings: (topology, facts) => [
         ...checkRegistryBackup(topology, facts),
         ...checkSwarmExists(topology, facts),
+        ...checkManagerCount(topology, facts),
         ...(createBackupContext(topology, facts, backupName)?.data ?? []).flatMap(data => data.findings),
         ...checkManagersCanBeBackedUp(topology, facts, backupName),
         ...checkDtrReplicaCanBeBackedUp(topology, facts, backupName),
@@ -101,6 +104,13 @@ function checkSwarmExists(topology: Topology, facts: Facts): readonly Finding[] 
   const message = `${managers.join(', ')} ${managers.length === 1 ? 'belongs' : 'belong'} to no swarm`
   const help = 'run `runbook apply` to create the cluster, or `runbook restore` to recover a lost cluster'
   return [createFinding('RB0537', ['backup'], message, help)]
+}
+
+/** Warns if the swarm has too few managers at present. The playbook's rules have warned if it declares too few. */
+function checkManagerCount(topology: Topology, facts: Facts): readonly Finding[] {
+  const cluster = getClusterSpec(topology)
+  if (!cluster || warnOfQuorumLoss(cluster.managers.length).length > 0) return []
+  return warnOfQuorumLoss(listSwarmNodes(cluster, facts).filter(({ role }) => role === 'manager').length)
 }
 
 function describeManagerProblem(topology: Topology, facts: Facts, host: HostName): string | undefined {
