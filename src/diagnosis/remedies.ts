@@ -112,7 +112,7 @@ const replaceManager: Omit<Remedy, 'when'> = {
 const replaceMachine: Omit<Remedy, 'when'> = {
   say: d =>
     isVolumeUnseen(d)
-      ? 'replace the machine, or change the constraints of its services. Status then names the backup to restore'
+      ? 'replace the machine, or go on with the other nodes'
       : 'put a new machine in its place, or name another in the playbook. What lay only on its disk is lost then',
   givesUp: true,
 }
@@ -141,7 +141,7 @@ const remedies: readonly Remedy[] = [
   {
     when: d => d.unlisted.length > 0,
     say: d =>
-      `replace ${d.unlisted.join(', ')}, which the swarm does not list. If an old machine returns, keep Docker stopped there, and ask again`,
+      `replace ${d.unlisted.join(', ')}, which the swarm does not list: put a new machine at the same address, or list another host in the playbook instead. If an old machine returns, keep Docker stopped there. Then run \`runbook status FILE\` again`,
   },
 
   // Any other command would build on empty hosts, or hide the loss.

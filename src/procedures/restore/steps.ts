@@ -61,7 +61,10 @@ export interface RestoreSource {
 /** The words by which a step's note tells of data that it replaces, and keeps. The summary of a restore repeats that note. */
 export const SET_ASIDE = 'is set aside as'
 
-/** The same for data that is not kept. */
+/** The start of a note on data that stays on a host where it is no longer used. */
+export const LEFT_BEHIND = 'is left behind:'
+
+/** The words for replaced data that is not kept. */
 export const OVERWRITTEN = 'is overwritten'
 
 export function restoreFolderOf({ spool, set }: RestoreSource): string {

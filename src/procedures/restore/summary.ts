@@ -5,7 +5,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import { describeDataPart } from '../../products/backupSets/assessment.ts'
 import type { PartName } from '../../products/backupSets/set.ts'
 import { listDataOutsideBackups } from '../catalog/offers.ts'
-import { OVERWRITTEN, type RestoreSource, SET_ASIDE } from './steps.ts'
+import { LEFT_BEHIND, OVERWRITTEN, type RestoreSource, SET_ASIDE } from './steps.ts'
 
 /** The parts of a set that users know, each with the steps that restore it. */
 const PARTS: readonly {
@@ -19,7 +19,7 @@ const PARTS: readonly {
   { part: 'images', data: 'the images', kinds: ['restore.images', 'restore.snapshot'] },
 ]
 
-/** Says what the pending steps of a restore do to the users' data, in at most four lines. */
+/** Says what the pending steps of a restore do to the users' data. */
 export function summarizeRestore(
   topology: Topology,
   { set, data = [], only }: RestoreSource,
@@ -52,6 +52,7 @@ export function summarizeRestore(
   return [
     `comes back: ${list(true) || 'nothing'}`,
     `is replaced: ${[...deletions, ...setAside].join('; ') || 'no data that the hosts still have'}`,
+    ...pending.flatMap(({ notes = [] }) => notes.filter(note => note.startsWith(LEFT_BEHIND))),
     ...(list(false) === '' ? [] : [`stays as it is: ${list(false)}`]),
     ...(missing.length === 0 || only ? [] : [`is not in the set: ${missing.join('; ')}`]),
   ]

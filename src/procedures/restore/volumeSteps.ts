@@ -28,7 +28,7 @@ import {
   unpackScript,
 } from '../../products/volumes/scripts.ts'
 import { pickStackManager } from '../apply/stacks/survey.ts'
-import { restoreFolderOf, type RestoreSource, SET_ASIDE } from './steps.ts'
+import { LEFT_BEHIND, restoreFolderOf, type RestoreSource, SET_ASIDE } from './steps.ts'
 import { chooseVolumeTargets, type VolumeTarget } from './volumeTargets.ts'
 
 /** Returns the manager through which the volumes are restored. A restored swarm has only one at first. */
@@ -100,7 +100,7 @@ function buildRestoreStep(
       ...(isReplacing ? [`what ${host} has now ${SET_ASIDE} volume ${name}.before-TIME`] : []),
       ...('copy' in located && located.host !== host
         ? [
-            `what ${located.host} has, with all that was written since the backup, ${SET_ASIDE} an unused volume`,
+            `${LEFT_BEHIND} the old volume ${name} on ${located.host}, with all that was written since the backup`,
           ]
         : []),
     ],

@@ -10,6 +10,7 @@ import { nodesQuery } from '../../products/stacks/nodes.ts'
 import { findDumpingUser, getVolumePath, nameVolumeData } from '../../products/volumes/declared.ts'
 import { listPlannedNodes } from '../apply/stacks/placement.ts'
 import { pickStackManager } from '../apply/stacks/survey.ts'
+import { adviseOtherNode } from '../apply/volumes/otherNode.ts'
 import { fitsNode } from '../apply/volumes/placement.ts'
 import type { RestoreSource } from './steps.ts'
 
@@ -75,7 +76,8 @@ export function chooseVolumeTargets(topology: Topology, facts: Facts, source: Re
         `${only?.to ? `${only.to} is not an` : 'there is no'} active node that answers and meets the constraints of its services`,
         places.length > 0
           ? `choose one of ${places.join(', ')}, or change the constraints in the Compose file`
-          : 'change the constraints in the Compose file, or bring a node that meets them',
+          : (adviseOtherNode(topology, facts, volume) ??
+              'change the constraints in the Compose file, or bring a node that meets them'),
       )
     else if (left)
       refuse(

@@ -4,6 +4,8 @@ import type { RecipeName } from '../../diagnosis/recipeName.ts'
 import { listRemedies, type Remedy, type Repair } from '../../diagnosis/remedies.ts'
 import { type Finding, means } from '../../findings/finding.ts'
 import type { AdvisedCommand } from '../../plan/advisedCommand.ts'
+import type { HostName } from '../../plan/step.ts'
+import { adviseOtherNode, listVolumesOnHosts } from '../../procedures/apply/volumes/otherNode.ts'
 import { findApplicableRecoveryRecipes, findRecipeByName } from '../../procedures/recover/recipes.ts'
 import type { Advice, ReportedFinding } from '../../views/status.ts'
 import { adviseRollbackOfRelease } from './brokenRelease.ts'
@@ -113,18 +115,32 @@ function describeRemedy(remedy: Remedy, diagnosis: Diagnosis, look: Look): Advic
     }
   // Hosts that were named with `--without` have been given up already.
   const hostsToGiveUp = diagnosis.silent.filter(host => !without.includes(host))
+  const ofVolumes = remedy.givesUp && repair?.verb !== 'restore' ? describeVolumesOn(hostsToGiveUp, look) : []
   return {
-    say: insertPlaybookPath(remedy.say(diagnosis), file),
+    say: insertPlaybookPath([remedy.say(diagnosis), ...ofVolumes].join('. '), file),
     next: repair ? toCommands(repair, diagnosis, file).map(formatCommand) : [],
     ...(remedy.givesUp && hostsToGiveUp.length > 0 && { givesUp: hostsToGiveUp }),
   }
+}
+
+/** Returns sentences on the volumes that go with these hosts, and on the way back to the data of the first. */
+function describeVolumesOn(hosts: readonly HostName[], look: Look): readonly string[] {
+  const { playbook, facts, diagnosis } = look
+  const [first, ...others] = listVolumesOnHosts(playbook.topology, facts, hosts)
+  if (!first) return []
+  const place = `Volume ${first.volume.name} lies on ${first.host}${others.length > 0 ? ` (and ${others.length} more)` : ''}`
+  const { data } = diagnosis
+  const restorable = data.is === 'lost' && 'set' in data.wayBack ? data.wayBack.volumes : undefined
+  if (!restorable?.includes(first.volume.name)) return [`${place}, so keep that disk`]
+  const edit = adviseOtherNode(playbook.topology, facts, first.volume)
+  return [place, ...(edit ? [`To get it back, ${edit}`] : []), 'Status then names the backup to restore']
 }
 
 /** @param isCause true if the error is among the causes, so that its message need not be repeated */
 function describeError({ code, message, help }: ReportedFinding, isCause: boolean): Advice {
   const say = isCause
     ? (help ?? `read what ${code} means`)
-    : [`runbook cannot repair it yet: ${message}`, help].filter(Boolean).join('; ')
+    : [`clear what blocks the repair: ${message}`, help].filter(Boolean).join('; ')
   return { say, next: [formatCommand({ verb: 'explain', subject: code })] }
 }
 

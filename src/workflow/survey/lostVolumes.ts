@@ -7,6 +7,7 @@ import { listMissingVolumes, locateVolumes } from '../../diagnosis/volumes.ts'
 import { createFinding } from '../../findings/finding.ts'
 import { DATA_LOST } from '../../findings/volumes.ts'
 import type { Topology } from '../../playbook/topology.ts'
+import { adviseOtherNode } from '../../procedures/apply/volumes/otherNode.ts'
 import { explainDataLoss } from '../../products/backupSets/assessment.ts'
 import { getVolumePath, isBackedUp, nameVolumeData } from '../../products/volumes/declared.ts'
 import type { Connection } from './hostSessions.ts'
@@ -67,11 +68,12 @@ export async function addLostVolumeFinding(
     ? undefined
     : listMissingVolumesInSet(source).map(({ volume }) => volume.name)
   const restore = formatCommand({ verb: 'restore', file, flags: { set: source.name, volume: volumes } })
+  const edit = lostVolumes.length === 0 && adviseOtherNode(topology, facts, first.volume)
   const finding = createFinding(
     DATA_LOST,
     getVolumePath(first.volume),
     `volume ${first.volume.name} ${first.why}, and backup set ${source.name} has it`,
-    `\`${restore}\` brings it back`,
+    `${edit ? `${edit}; then ` : ''}\`${restore}\` brings it back`,
   )
   return addFinding({
     finding: silentHosts.length > 0 ? { ...finding, severity: 'warning' } : finding,

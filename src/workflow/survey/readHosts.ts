@@ -12,6 +12,7 @@ import { prefixWithHost } from '../../views/layout.ts'
 import { groupBy } from '../../views/lists.ts'
 import { connectWorld, indexFactDefinitions } from './connect.ts'
 import { excludeHosts } from './excludeHosts.ts'
+import { warnOfGivenUpVolumes } from './givenUpVolumes.ts'
 import type { Connection } from './hostSessions.ts'
 import { readKnownLoss } from './knownLoss.ts'
 import { addLostServiceFinding } from './lostServices.ts'
@@ -132,8 +133,12 @@ export async function guardPlan(
           io,
         )
       : withLoss
+  const givenUpVolumes =
+    purpose === 'apply' || purpose === 'recover'
+      ? await warnOfGivenUpVolumes(playbook, checked, purpose === 'recover', connection)
+      : []
   // Insert the playbook's path into the commands that the help texts suggest, so that they can be copied and run.
-  const findings = checked.findings.map(finding =>
+  const findings = [...checked.findings, ...givenUpVolumes].map(finding =>
     finding.help === undefined
       ? finding
       : { ...finding, help: insertPlaybookPath(finding.help, playbook.file) },

@@ -53,7 +53,7 @@ it('does not wait for hosts that the swarm has given up', async () => {
   await site.type('runbook recover swarm-quorum-loss swarm-ha.yml --without m2,m3 --yes')
   const { text } = await site.type('runbook status swarm-ha.yml')
   expect(text).toContain(
-    'Replace m2, m3, which the swarm does not list. If an old machine returns, keep Docker stopped',
+    'Replace m2, m3, which the swarm does not list: put a new machine at the same address',
   )
 })
 

@@ -326,7 +326,7 @@ describe('a restore', () => {
       expect.stringContaining('--volume shop_orders,shop_log'),
     ])
     expect(await succeed('restore FILE --volume shop_orders,shop_log --to w2')).toContain(
-      'is replaced: what w1 has, with all that was written since the backup',
+      'is left behind: the old volume shop_orders on w1, with all that was written since the backup',
     )
     expect([listOrders(), listRows(site.simulation, 'shop_log')]).toEqual([ROWS, ['entry']])
   })

@@ -32,6 +32,10 @@ export function fitsNode({ spec }: VolumeUser, node: PlacementNode & { readonly 
   )
 }
 
+/** Puts workers before managers, which are better kept free of data. */
+export const sortWorkersFirst = (nodes: readonly PlannedNode[]): readonly PlannedNode[] =>
+  nodes.toSorted((a, b) => Number(a.role === 'manager') - Number(b.role === 'manager'))
+
 export function foreseeVolumes(topology: Topology, facts: Facts): readonly VolumeOutlook[] {
   const volumes = locateVolumes(topology, facts)
   if (volumes.length === 0) return []
@@ -42,7 +46,8 @@ export function foreseeVolumes(topology: Topology, facts: Facts): readonly Volum
   return volumes.map(located => {
     const { volume } = located
     const home = 'copy' in located ? located.host : undefined
-    const listPlaces = (user: VolumeUser) => nodes.filter(node => !node.closed && fitsNode(user, node))
+    const listPlaces = (user: VolumeUser) =>
+      sortWorkersFirst(nodes).filter(node => !node.closed && fitsNode(user, node))
     const roamer = volume.users.find(
       user => listPlaces(user).filter(({ name }) => name !== home).length > (home ? 0 : 1),
     )
@@ -182,6 +187,6 @@ function warnOfMove(
     'RB1441',
     getVolumePath(volume),
     `volume ${volume.name} ${place}, and any restart may put service ${key} on a node without its data`,
-    `${adviseConstraint(home ?? places[0] ?? '')}, or declare the volume \`disposable\``,
+    `${adviseConstraint(home ?? places[0] ?? '')}${home ? ', since its data lies there' : ''}; or declare the volume \`disposable\``,
   )
 }

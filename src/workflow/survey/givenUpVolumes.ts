@@ -1,0 +1,44 @@
+import { downgradeAcceptedFindings } from '../../compile/accept.ts'
+import { getClusterSpec } from '../../compile/clusterSpec.ts'
+import { diagnoseHost } from '../../diagnosis/hosts.ts'
+import { findNodesToRemove } from '../../diagnosis/nodesToRemove.ts'
+import { createFinding, type Finding } from '../../findings/finding.ts'
+import { listVolumesOnHosts } from '../../procedures/apply/volumes/otherNode.ts'
+import { isRemoval } from '../../procedures/removals.ts'
+import { getVolumePath, isBackedUp, listTrackedVolumes } from '../../products/volumes/declared.ts'
+import { usesQuery } from '../../products/volumes/facts.ts'
+import type { Connection } from './hostSessions.ts'
+import { readMissingFacts } from './knownLoss.ts'
+import type { ValidPlaybook } from './load.ts'
+import type { Survey } from './survey.ts'
+
+/** Warns of the volumes on the dead nodes that a plan gives up, unless the plan reports them already. */
+export async function warnOfGivenUpVolumes(
+  { topology, without }: ValidPlaybook,
+  { plan, facts, findings }: Survey,
+  isRecovery: boolean,
+  connection: Connection,
+): Promise<readonly Finding[]> {
+  if (listTrackedVolumes(topology).length === 0 || !plan.steps.some(isRemoval)) return []
+  const hosts = isRecovery
+    ? without
+    : findNodesToRemove(topology, facts).flatMap(({ name, alive }) => (alive ? [] : name))
+  if (hosts.length === 0) return []
+  // A recovery's plan does not ask where the volumes lie, and only a manager with a leader can tell.
+  const manager = getClusterSpec(topology)?.managers.find(host => diagnoseHost(facts, host).seesLeader)
+  const queries = isRecovery && manager !== undefined ? [usesQuery(topology, manager)] : []
+  const answers = await readMissingFacts(queries, facts, without, connection)
+  const warnings = listVolumesOnHosts(topology, answers, hosts).map(({ volume, host }): Finding => {
+    const message = `the only live copy of volume ${volume.name} lies on ${host}, which this plan gives up`
+    const help = isBackedUp(volume.decision)
+      ? `do not wipe ${host} until the data is back. \`runbook status FILE\` says how to restore it on another node`
+      : `the volume is in no backup of runbook; copy it from the disk of ${host} before you wipe that`
+    return { ...createFinding('RB1442', getVolumePath(volume), message, help), severity: 'warning' }
+  })
+  const isReported = ({ code, path }: Finding): boolean =>
+    findings.some(other => other.code === code && other.path.join() === path.join())
+  return downgradeAcceptedFindings(
+    topology,
+    warnings.filter(warning => !isReported(warning)),
+  )
+}

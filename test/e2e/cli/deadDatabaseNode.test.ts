@@ -1,0 +1,97 @@
+// A database is pinned to one of three managers, and that manager dies.
+import { appendFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, it, onTestFinished } from 'vitest'
+import { powerOff } from '../../../src/models/faults/damage.ts'
+import { addRows, listRows } from '../../../src/workflow/sandbox/dataClient.ts'
+import { operate } from './operated.ts'
+
+const PLAYBOOK = `runbook: 1
+name: wiki
+hosts: { m1: 192.0.2.1, m2: 192.0.2.2, m3: 192.0.2.3, w1: 192.0.2.4, w2: 192.0.2.5 }
+docker: { version: '26.1', install: { manager: apt, packages: [docker.io] } }
+swarm: { managers: [m1, m2, m3], workers: [w1, w2] }
+backup: { to: { directory: backups } }
+`
+const STACKS = 'stacks: { blog: { files: [blog.yml], volumes: { data: { dump: dump, load: load } } } }\n'
+const GIVE_UP = 'recover swarm-manager-loss wiki.yml --without m1'
+
+async function openWiki() {
+  const site = await operate('wiki', PLAYBOOK)
+  onTestFinished(site.close)
+  // As in a sandbox.
+  site.simulation.shared['hasUnknownLabels'] = true
+  appendFileSync(join(site.folder, 'wiki.yml'), STACKS)
+  const place = (constraints: string) =>
+    writeFileSync(
+      join(site.folder, 'blog.yml'),
+      `version: '3.8'
+services:
+  db: { image: mariadb, volumes: ['data:/data'], deploy: { placement: { constraints: [${constraints}] } } }
+volumes: { data: {} }
+`,
+    )
+  const run = (command: string) => site.type(`runbook ${command}`)
+  const succeed = async (command: string): Promise<string> => {
+    const { code, text } = await run(command)
+    expect(code, text).toBe(0)
+    return text
+  }
+  return { site, place, run, succeed }
+}
+
+async function loseDatabaseNode() {
+  const wiki = await openWiki()
+  wiki.place('node.hostname == m1')
+  await wiki.succeed('apply wiki.yml --yes')
+  addRows(wiki.site.simulation, 'blog_data', ['tea', 'milk'])
+  expect(await wiki.succeed('backup create wiki.yml --yes --backup good')).not.toContain('RB0524')
+  powerOff(wiki.site.simulation, 'm1')
+  return wiki
+}
+
+it('a volume without data is advised onto a worker', async () => {
+  const { place, succeed } = await openWiki()
+  place('')
+  expect(await succeed('plan wiki.yml')).toMatch(/RB1441.*`node\.hostname == w1`/)
+})
+
+it('the way back to the data is on every screen, whole', async () => {
+  const { site, place, run, succeed } = await loseDatabaseNode()
+  const change =
+    'change the constraint `node.hostname == m1` of service db in blog.yml to `node.hostname == w1`'
+  const first = await run('status wiki.yml')
+  expect(first.text).toContain(`Volume blog_data lies on m1. To get it back, ${change}`)
+  expect(await succeed(`${GIVE_UP} --yes`)).toMatch(/warning\[RB1442\].* volume blog_data lies on m1/)
+  const second = await run('status wiki.yml')
+  expect(second.text).toContain(`${change}. next:`)
+  expect(second.text).toMatch(/^wiki: DOWN/)
+  expect((await run('status wiki.yml --verbose')).text).toContain(`${change}; then \`runbook restore`)
+
+  place('node.hostname == w1')
+  const restore = 'restore wiki.yml --set good --volume blog_data'
+  expect((await run('status wiki.yml')).next.at(-1)).toBe(`runbook ${restore}`)
+  expect(await succeed(restore)).toMatch(/is left behind: the old volume blog_data on m1.* 2 rows, as in/)
+  expect(listRows(site.simulation, 'blog_data')).toEqual(['tea', 'milk'])
+})
+
+it('a plan that prunes the dead node warns of its volume', async () => {
+  const { site, place, succeed } = await loseDatabaseNode()
+  place('')
+  writeFileSync(
+    join(site.folder, 'wiki.yml'),
+    PLAYBOOK.replace('[m1, m2, m3], workers: [w1, w2]', '[m2, m3, w2], workers: [w1]') +
+      STACKS.replace('dump: dump, load: load', 'elsewhere: snapshots'),
+  )
+  expect(await succeed('plan wiki.yml --prune --without m1')).toMatch(
+    /warning\[RB1442\].* volume blog_data lies on m1/,
+  )
+})
+
+it('a backup warns that the two managers that are left lose their quorum', async () => {
+  const { place, succeed } = await loseDatabaseNode()
+  await succeed(`${GIVE_UP} --yes`)
+  place('node.hostname == w1')
+  await succeed('restore wiki.yml --volume data')
+  expect(await succeed('backup create wiki.yml --yes')).toMatch(/warning\[RB0524\] with 2 managers/)
+})
