@@ -55,7 +55,8 @@ function listRegistryHostsReachableByClients(simulation: Simulation, url: string
   if (nginxConfigs.length > 0) return hosts.filter(host => words.has(getOsState(simulation, host).address))
   // An external balancer is reached by its name, and runbook's own by an address.
   if (balancersWithHealthChecks.length === 0) return /\/\/[\d[]/.test(url) ? [] : hosts
-  return balancersWithHealthChecks
-    .filter(balancer => simulation.hosts[balancer]?.up === true)
+  const isAddressOfHost = hosts.some(host => url.includes(`//${getOsState(simulation, host).address}:`))
+  return (isAddressOfHost ? balancers : listBalancersReachableByClients(simulation, balancers))
+    .filter(balancer => findRunningBalancer(simulation, balancer))
     .flatMap(balancer => listUpServers(simulation, balancer, 'registry') ?? [])
 }

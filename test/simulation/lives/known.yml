@@ -33,6 +33,9 @@ the newest backup is restored, whatever port it was made at:
 a restore that is no longer needed is wound up:
   - 'registry-ha: lose-all-hosts; next-run host-dies 20 0; set registry.hosts ["r3","r4"]; follow-advice; replace-disk r4'
   - restore 17; resume --replan 0
+status sees that no pull works while one balancer is stopped and the other is empty:
+  - 'registry-ha: stop lb2 haproxy; replace-disk lb1'
+  - apply 0 loadBalancer.configure@lb2
 a rebuilt member does not serve an empty storage while the others are off:
   - 'registry-ha: power-off r1; power-off r2; replace-disk r3; set storage.url "nfs://198.51.100.41/export/registry"; follow-advice'
   - status RB1057; never RB1057 registry.member
