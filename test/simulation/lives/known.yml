@@ -216,6 +216,9 @@ a dropped manager that is still listed is not promoted:
 stopped managers that have left the playbook are started, not given up:
   - 'swarm-ha: set swarm.managers ["m1"]; stop-engines'
   - apply 0 docker.engine@m2 docker.engine@m3; never docker.refound
+a stack whose first release had only begun leaves nothing running:
+  - 'swarm-ha: next-run controller-lost 1 3; set stacks {"shop":{"files":["files/shop/compose.yml"],"variables":{"TAG":"1.27"},"secrets":{"api_token":"env:SHOP_API_TOKEN"},"volumes":{"cache":{"disposable":true}}}}; apply; set stacks {}; set swarm.dataPathPort 7789; replace-disk m2; follow-advice; apply --prune'
+  - apply 137 stack.deploy; abandon 0; apply --prune 0
 a locked manager that has left the playbook is unlocked:
   - 'swarm-ha: set swarm.managers ["m1","m2","m4"]; set swarm.autolock true; apply; days-pass 40; power-cut'
   - recover swarm-locked 0 docker.unlock@m3

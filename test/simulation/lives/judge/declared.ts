@@ -269,6 +269,8 @@ export function listLeftovers(site: Site): readonly string[] {
   const nodes = Object.values(findWorkingSwarm(site)?.nodes ?? {})
   const replicas = Object.values(getSimulatedDtr(simulation)?.members ?? {})
   const sharing = loadBalancer?.address === undefined ? [] : loadBalancer.hosts
+  // The twin also has an entry for a stack of which there is only runbook's record that a first release has begun.
+  const shop = findWorkingSwarm(site)?.stacks?.['shop']
   const leftovers = {
     'a removed manager still votes':
       nodes.filter(({ role }) => role === 'manager').length > listManagers(playbook).length,
@@ -276,7 +278,7 @@ export function listLeftovers(site: Site): readonly string[] {
     'a removed stack still runs':
       playbook.stacks !== undefined &&
       !playbook.stacks.shop &&
-      findWorkingSwarm(site)?.stacks?.['shop'] !== undefined,
+      Object.keys({ ...shop?.services, ...shop?.networks, ...shop?.objects }).length > 0,
     'a removed replica is still in DTR': replicas.length > (dtr?.replicas.length ?? 0),
     'a removed member still runs the registry': hosts.some(
       host => !registry?.hosts.includes(host) && getFilesLoadedByRegistry(simulation, host),
