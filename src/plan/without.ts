@@ -49,8 +49,13 @@ export function planWithoutHosts(plan: Plan, excluded: readonly HostName[], fact
     (only !== undefined &&
       !comesFromPlaybook(step) &&
       (excludedForProducts.includes(step.host) || step.during.length > 0))
+  /** True if an outage waits for an excluded peer. Its goal may hold only because an earlier step has yet to make it due. */
+  const awaitsExcludedPeer = (step: Step): boolean =>
+    comesFromPlaybook(step) &&
+    step.during.length > 0 &&
+    listAwaitedChecks(step).some(({ host }) => host !== step.host && excluded.includes(host))
   const isMet = (step: Step): boolean =>
-    step.goal.length > 0 && step.goal.every(check => checkHolds(check, facts))
+    step.goal.length > 0 && step.goal.every(check => checkHolds(check, facts)) && !awaitsExcludedPeer(step)
   const reasons = new Map(plan.steps.map(step => [step.id, isMet(step) ? undefined : findSkipReason(step)]))
   const runnableSteps = plan.steps.filter(step => reasons.get(step.id) === undefined)
   const runnableByPrefix = groupByKey(runnableSteps, stepIdPrefix)

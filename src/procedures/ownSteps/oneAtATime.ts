@@ -11,7 +11,7 @@ import { getOrCompute } from '../../plan/cached.ts'
 import { canonicalJson } from '../../plan/canonical.ts'
 import { checkHolds } from '../../plan/check.ts'
 import { groupByKey } from '../../plan/collections.ts'
-import type { Facts } from '../../plan/fact.ts'
+import { factKey, type Facts } from '../../plan/fact.ts'
 import { comesFromPlaybook } from '../../plan/only.ts'
 import { sortByDependencies } from '../../plan/order.ts'
 import { countNeededMembers } from '../../plan/quorum.ts'
@@ -78,9 +78,14 @@ export function takeMembersDownOneAtATime(
   )
   const addNeed = (id: StepId, need: StepId): void => update(id, ({ needs }) => ({ needs: [...needs, need] }))
   const overlaps = chainOutages(ofGroups, listAncestors, addNeed)
-  for (const outage of ofGroups)
-    for (const { id } of listStartsOfStoppedPeers(outage, disrupting))
-      if (outage.mayRun() && !listAncestors(id).has(outage.first.id)) addNeed(outage.first.id, id)
+  for (const outage of ofGroups) {
+    const { first } = outage
+    const starts = listStartsOfStoppedPeers(outage, disrupting).filter(
+      ({ id }) => outage.mayRun() && !listAncestors(id).has(first.id),
+    )
+    for (const { id } of starts) addNeed(first.id, id)
+    if (starts.length > 0) update(first.id, ({ run }) => ({ run: [...awaitSilentPeers(outage), ...run] }))
+  }
   holdCausesUntilTheirTurn(ofGroups, sorted, listAncestors, addNeed)
   for (const outage of outages) {
     const members = [...outage.members]
@@ -250,6 +255,24 @@ function listPeers({ first, members, surroundings }: Outage, others: readonly Ou
 
 const countHosts = (members: readonly Member[]): number => new Set(members.map(({ host }) => host)).size
 
+/** True if a group has no quorum with this number of its hosts up. */
+function lacksQuorum({ needs = 0 }: NonNullable<Member['group']>, up: number, hosts: number): boolean {
+  return up < (needs === 'majority' ? countNeededMembers({}, hosts) : needs)
+}
+
+/**
+ * Waits for the peers that have not answered, if the others alone cannot keep the quorum that their starts bring back.
+ * A plan `--without` these peers then leaves the outage undone.
+ */
+function awaitSilentPeers(outage: Outage): readonly Op[] {
+  const checks = listPeers(outage, []).flatMap(({ group, all }) => {
+    const silent = all.filter(({ running }) => !outage.surroundings.expected.has(factKey(running)))
+    const areNeeded = lacksQuorum(group, countHosts(all) - countHosts(silent), countHosts(all) + 1)
+    return areNeeded ? silent.map(({ running }) => running) : []
+  })
+  return checks.length === 0 ? [] : [{ await: dropDuplicates(checks), withinSeconds: PEERS_SECONDS }]
+}
+
 /**
  * Plans the waits around an outage. The one before it also covers a member that failed since planning, or whose return a killed
  * run did not see. Only what passed before is waited for, and the missed members that the plan brings back. Nothing is
@@ -263,9 +286,8 @@ function planWaits(
   sendsClients: (inService: Check) => boolean,
 ): { readonly before: readonly Op[]; readonly after: readonly Op[] } {
   const peers = listPeers(outage, others)
-  const isQuorumLost = peers.some(
-    ({ group: { needs = 0 }, all, staying }) =>
-      countHosts(staying) + 1 < (needs === 'majority' ? countNeededMembers({}, countHosts(all) + 1) : needs),
+  const isQuorumLost = peers.some(({ group, all, staying }) =>
+    lacksQuorum(group, countHosts(staying) + 1, countHosts(all) + 1),
   )
   if (isQuorumLost) return { before: [], after: [] }
   const comingBack = [

@@ -609,6 +609,9 @@ an install after a reset announces the move of the logins behind a new balancer 
 a rollback does not wait for hosts that were reinstalled:
   - 'dtr-ha: set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}; apply; lose-all-hosts; rollback'
   - rollback 12; restore 0
+no restart costs the quorum that a plan without a silent member brings back:
+  - 'service: power-off w1; replace-disk w2; set vars.server "2.pool.example.org"; follow-advice'
+  - apply --without 0 step.service@w2; apply 0 step.service@w3 step.service@w1
 a service without a quorum starts its stopped members first:
   - 'service: set vars.server "2.pool.example.org"; stop w1 chrony; replace-disk w3; apply'
   - apply 0 step.package@w3 step.service@w2
