@@ -66,6 +66,26 @@ export function findDroppedReplicasAtRest(topology: Topology, facts: Facts): rea
 }
 
 /**
+ * Finds the stopped hosts whose replicas have missed writes of a majority that is stopped too. Only that majority can tell,
+ * once it runs, whether DTR has dropped them.
+ */
+export function findLaggingReplicaHosts(topology: Topology, facts: Facts): readonly HostName[] {
+  const { replicas = [] } = topology.dtr ?? {}
+  const { asleep, quorum } = diagnoseSwarm(topology, facts)
+  // A leader's list of nodes tells which replicas were dropped.
+  if (quorum === 'held') return []
+  const writes = asleep.flatMap(({ host, manager, containers }) => {
+    const seconds = lookUpAnswer(stoppedEngineQuery(host), facts)?.writtenSeconds
+    const isReplica = replicas.some(({ id }) => listReplicaIds(containers).includes(id))
+    return isReplica && typeof seconds === 'number' ? { host, manager, seconds } : []
+  })
+  const newest = Math.max(...writes.map(({ seconds }) => seconds))
+  const lagging = writes.filter(({ seconds }) => seconds + LAST_WRITE_PRECISION_SECONDS < newest)
+  const isMajorityCurrent = writes.length - lagging.length > replicas.length / 2
+  return isMajorityCurrent ? lagging.flatMap(({ host, manager }) => (manager ? [] : host)) : []
+}
+
+/**
  * DTR's database writes only with a majority. If it has written without half of all replicas, it has dropped them.
  * Fewer outdated replicas count as dropped if the swarm has removed their hosts, since a recovery does both.
  */

@@ -2,6 +2,7 @@ import { exits } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import type { Product } from '../../compile/product.ts'
 import { findBalancersToStart } from '../../diagnosis/balancer.ts'
+import { findLaggingReplicaHosts } from '../../diagnosis/givenUpAtRest.ts'
 import type { RecoveryContext } from '../../diagnosis/recoveryContext.ts'
 import { findEnginesToStart } from '../../diagnosis/sleepingCluster.ts'
 import { filterStepsKeepingDependencies } from '../../plan/dependencies.ts'
@@ -55,7 +56,14 @@ export function chooseStarter(look: RecoveryContext): Recipe | undefined {
     ...(findBalancersToStart(look.topology, look.facts).length > 0 ? [loginLoss] : []),
   ]
   const starter = starters.find(recipe => recipe.applies(look).length === 0)
-  return starter && { ...starter, products: lost => starter.products(lost).map(addStepsBeforeEngines) }
+  // The next plan starts these hosts, unless DTR turns out to have dropped their replicas.
+  const postponed = findLaggingReplicaHosts(look.topology, look.facts)
+  return (
+    starter && {
+      ...starter,
+      products: lost => starter.products([...lost, ...postponed]).map(addStepsBeforeEngines),
+    }
+  )
 }
 
 /** Plans and runs a request, and returns the exit code. If the cluster is stopped, first runs a separate plan to start it. */

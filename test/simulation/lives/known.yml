@@ -54,6 +54,9 @@ a broken-off backup does not wait for ever for a manager that was rebuilt:
 no backup is restored beside managers that have left the playbook:
   - 'swarm-ha: set swarm.managers ["m3","m4","m5"]; replace-disk m3'
   - status RB1210; never next:restore; never restore.swarm
+a dropped replica is not started with a stopped cluster:
+  - 'dtr-ha: power-off d2; follow-advice; power-on d2; stop-engines; apply'
+  - recover site-rejoin 0 docker.engine@d2 dtr.join@d2
 the managers get their quorum back before DTR is repaired:
   - 'dtr-ha: set ucp.managers ["m1"]; stop-engines; replace-disk d2'
   - apply docker.engine@m2 dtr.join@d2
