@@ -37,6 +37,7 @@ import { swarm as swarmProduct } from '../catalog/swarm.ts'
 import { ucp as ucpProduct } from '../catalog/ucp.ts'
 import { volumes } from '../catalog/volumes.ts'
 import { buildRestoreImageSteps } from './dtrImages.ts'
+import { noteEndOfVote } from './endOfVote.ts'
 import { checkSwarmRestore, listRestoreQueries } from './findings.ts'
 import { buildLeaveLostSwarmStep, findNodesToClear, isWorkerOfBackedUpManager } from './leaveLostSwarm.ts'
 import { putManagersFirst, findStoppedWorkers } from './managersFirst.ts'
@@ -152,7 +153,7 @@ function adaptClusterToRestore(product: Product, source: RestoreSource): Product
         source,
         hasClusterSurvived(context.topology, context.facts, source.set)
           ? converge({ ...context, topology: withRunningUcpVersion(context.topology, context.facts) })
-          : putManagersFirst(context, restore),
+          : putManagersFirst(context, restore).map(step => noteEndOfVote(context, step)),
       ),
     ),
     findings(topology, facts) {

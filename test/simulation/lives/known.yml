@@ -60,6 +60,9 @@ a dropped replica is not started with a stopped cluster:
 the managers get their quorum back before DTR is repaired:
   - 'dtr-ha: set ucp.managers ["m1"]; stop-engines; replace-disk d2'
   - apply docker.engine@m2 dtr.join@d2
+a restore is not refused for the vote of a manager that it demotes:
+  - 'dtr-ha: own-steps 1; apply; replace-disk m2; next-run ctrl-c 5 6; reset'
+  - restore ucp.demote; restore 0 restore.dtr
 a backup reaches a replica on the port that it has now:
   - 'dtr-ha: set dtr.replicas.1.httpsPort 4443; next-run killed 6 6; stop-replica d1; backup create'
   - resume 0 backup.dtr@d2; dtr.reconfigure@d2:ports
