@@ -4,8 +4,9 @@ import { describeVersion, packageVersion } from '../../adapters/terminal/package
 import type { RunSigns } from '../../diagnosis/run.ts'
 import { errorMessage } from '../../hosts/errors.ts'
 import { checkHolds } from '../../plan/check.ts'
+import { factKey } from '../../plan/fact.ts'
 import { listInvolvedHosts } from '../../plan/namedHosts.ts'
-import type { Step } from '../../plan/step.ts'
+import type { HostName, Step } from '../../plan/step.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'
 import { type HostLease, readLeases } from '../../run/leaseState.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
@@ -13,7 +14,7 @@ import { chooseJournalCopyHosts, downloadRunFile } from '../../run/replicate.ts'
 import type { Sessions, World } from '../../run/world.ts'
 import { listEditedUnfinishedSteps } from './editedSteps.ts'
 import { isExecId } from './lock.ts'
-import { listUnfinishedSteps, mayHaveStepsStillRunning } from './openCommands.ts'
+import { listUnfinishedSteps, mayHaveStepsStillRunning, replayJournal } from './openCommands.ts'
 import { describeEdit } from './outdated.ts'
 import type { RunConnection } from './reconnect.ts'
 import { findReplacingRun, type StoredRun } from './runFolder.ts'
@@ -93,7 +94,8 @@ export async function readHostSigns(run: StoredRun, connection: RunConnection): 
     ...copySigns,
     silentHosts: hosts.filter(host => !leases.some(lease => lease.host === host)),
     overtaken: await findLaterRun(run, leases, sessions),
-    rebuilt: await findRebuiltHost(run, leases, connection),
+    rebuilt:
+      (await findRebuiltHost(run, leases, connection)) ?? (await findRebuiltPeer(run, leases, connection)),
   }
 }
 
@@ -199,14 +201,44 @@ async function findRebuiltHost(
   )
 }
 
+/** Describes a reinstalled host that a half-done step on another host would ask in vain, such as a manager that it waits for. */
+async function findRebuiltPeer(
+  run: StoredRun,
+  leases: readonly HostLease[],
+  { world, sessions }: RunConnection,
+): Promise<string | undefined> {
+  const { steps } = replayJournal(run)
+  const questions = listUnfinishedSteps(run)
+    .filter(({ id }) => steps.get(id)?.touched)
+    .flatMap(step =>
+      [...step.run.flatMap(op => ('await' in op ? op.await : [])), ...step.goal]
+        .filter(({ host, is }) => host !== step.host && is !== null && hasNewDisk(host, leases))
+        .map(check => ({ step, check })),
+    )
+  const { facts } = await readFactsFromHosts(
+    questions.map(({ check }) => check),
+    world,
+    sessions,
+  )
+  const futile = questions.find(({ check }) => facts.get(factKey(check)) === null)
+  return (
+    futile &&
+    `${futile.check.host} has no record of run ${run.at.id} and seems to be reinstalled: step ${futile.step.id} would wait for it in vain`
+  )
+}
+
+/** True if one of a run's hosts was never locked, although the run has locked them all. */
+function hasNewDisk(host: HostName, leases: readonly HostLease[]): boolean {
+  return leases.some(lease => lease.host === host && lease.epoch === 0)
+}
+
 /** Lists those of a run's steps whose host was reinstalled since, and shows no sign of them. */
 export async function listStepsLostWithDisk(
   steps: readonly Step[],
   leases: readonly HostLease[],
   { world, sessions }: Pick<RunConnection, 'world' | 'sessions'>,
 ): Promise<readonly Step[]> {
-  // The run has locked each of its hosts, so a host that was never locked has a new disk.
-  const suspects = steps.filter(step => leases.some(({ host, epoch }) => host === step.host && epoch === 0))
+  const suspects = steps.filter(({ host }) => hasNewDisk(host, leases))
   const goals = suspects.flatMap(({ goal }) => goal)
   const { facts } = await readFactsFromHosts(goals, world, sessions)
   return suspects.filter(({ goal }) => !goal.every(check => checkHolds(check, facts)))

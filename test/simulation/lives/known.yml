@@ -84,6 +84,9 @@ a stopped manager that has left the playbook is started for the backup before an
 a restore with the password of another day is not advised again:
   - 'dtr-ha: rotate UCP_ADMIN_PASSWORD; lose-all-hosts'
   - restore 15 restore.ucp; person password; restore 0 restore.dtr; never restore 12
+a half-done upgrade does not wait for a manager that was reinstalled:
+  - 'swarm-ha: set docker {"version":"24.0","install":{"manager":"apt","packages":["docker.io=24.0.6"]}}; next-run killed 2 0; apply; replace-disk m2; set swarm.dataPathPort 7789'
+  - abandon 0; never resume 15
 nobody waits for a manager that is locked:
   - 'swarm-ha: set swarm.autolock true; apply; next-run host-dies 5 4; power-cut; stop-engines; follow-advice'
   - docker.unlock
