@@ -145,6 +145,9 @@ export function findRepeatedEnding(
       return { why: `${step.id} would only check the same file again`, isPlanAtFault: true }
     if (failure?.why === 'goal-not-met' && isStart && isWaitOnlyStep(step) && !isPlaybookAction(step))
       return { why: `${step.id} has waited in vain`, isPlanAtFault: false }
+    // The manager has taken its key. Only the other managers can tell why it is not back: they may have gone on without it.
+    if (failure?.why === 'goal-not-met' && step.kind === 'docker.unlock')
+      return { why: `${step.id} has not brought its manager back`, isPlanAtFault: false }
     if (failure?.why === 'diverged' && winds && !hasChanged)
       return { why: `${step.id} could not begin, even in a new plan`, isPlanAtFault: false }
   }

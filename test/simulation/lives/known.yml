@@ -231,6 +231,9 @@ a stack whose first release had only begun leaves nothing running:
 a locked manager that has left the playbook is unlocked:
   - 'swarm-ha: set swarm.managers ["m1","m2","m4"]; set swarm.autolock true; apply; days-pass 40; power-cut'
   - recover swarm-locked 0 docker.unlock@m3
+a manager that was given up is unlocked only once:
+  - 'swarm-ha: set swarm.autolock true; apply; power-off m2; follow-advice; power-cut'
+  - recover swarm-locked 15; recover site-rejoin 0 swarm.rejoin@m2; never resume
 a manager is unlocked although another cannot join yet:
   - 'swarm-ha: set swarm.managers ["m1","m2","m4"]; set swarm.autolock true; apply; set swarm.managers ["m1","m2","m5"]; reboot m2; stop m3 docker'
   - recover swarm-locked 0 docker.unlock@m2; swarm.join@m5
