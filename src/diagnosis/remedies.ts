@@ -1,6 +1,6 @@
 /** The one table from a diagnosis to what a person should do. */
 import { DATA_LOST } from '../findings/volumes.ts'
-import type { Step } from '../plan/step.ts'
+import type { Check, Step } from '../plan/step.ts'
 import type { Diagnosis } from './diagnosis.ts'
 import type { RecipeName } from './recipeName.ts'
 
@@ -17,6 +17,8 @@ export interface RestOfRun {
   readonly steps: readonly Pick<Step, 'kind' | 'host'>[]
   /** The steps that were started. */
   readonly begun: readonly Pick<Step, 'kind'>[]
+  /** The checks for which started steps have yet to wait before their main command. */
+  readonly awaited?: readonly Pick<Check, 'fact'>[]
 }
 
 export interface Remedy {
@@ -267,6 +269,11 @@ const remedies: readonly Remedy[] = [
     repair: recover('dtr-replica-loss'),
     say: () => 'start the replica, or replace it',
     givesUp: true,
+    blocks: (d, run) =>
+      d.silent.length === 0 &&
+      run.begun.some(({ kind }) => kind === 'dtr.reconfigure') &&
+      run.awaited?.some(({ fact }) => fact === 'dtr.cluster') === true &&
+      'a replica of DTR is down, and the run would only wait for it',
   },
   {
     when: d => d.nodes.isReplicaHostLost,

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { planDigest } from '../../plan/canonical.ts'
 import { showOp } from '../../plan/show.ts'
-import type { HostName, Step } from '../../plan/step.ts'
+import type { Check, HostName, Step } from '../../plan/step.ts'
 import { applyEvents, createRunState, type Run } from '../../run/fold.ts'
 import { readJournal } from '../../run/journal.ts'
 import { jobName } from '../../run/runOp.ts'
@@ -22,6 +22,15 @@ export function replayJournal({ at, plan, past }: Pick<StoredRun, 'at' | 'plan' 
 export function listUnfinishedSteps(run: Pick<StoredRun, 'at' | 'plan' | 'past'>): readonly Step[] {
   const { steps } = replayJournal(run)
   return run.plan.steps.filter(({ id }) => steps.get(id)?.state !== 'done')
+}
+
+/** Lists the checks that a started step has yet to wait for before its main command, which has the longest time limit. */
+export function listChecksAhead({ id, run }: Step, { steps }: Run): readonly Check[] {
+  const { open = 0, ended = [] } = steps.get(id) ?? {}
+  const limits = run.map(op => ('exec' in op ? op.timeoutSeconds : 0))
+  return run
+    .slice(Math.max(open, ...ended.map(op => op + 1)), limits.indexOf(Math.max(...limits)))
+    .flatMap(op => ('await' in op ? op.await : []))
 }
 
 /** Lists the commands that the journal records as started but not as ended. */

@@ -18,17 +18,19 @@ import {
 } from '../../diagnosis/run.ts'
 import { Unreachable } from '../../hosts/session.ts'
 import type { AdvisedCommand } from '../../plan/advisedCommand.ts'
-import { isObject } from '../../plan/check.ts'
+import { checkHolds, isObject } from '../../plan/check.ts'
 import { isUndo } from '../../plan/reversible.ts'
+import type { Step } from '../../plan/step.ts'
 import { drillFaultsFact } from '../../procedures/faults/facts.ts'
 import { deriveLeaseStateFromStatus, type HostLease } from '../../run/leaseState.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
+import { isWaitOnlyStep } from '../../run/waitFor.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import type { Advice, StatusReport } from '../../views/status.ts'
 import { fetchRun } from '../runs/fetchRun.ts'
 import { hasHolderExited, isExecId } from '../runs/lock.ts'
 import { findLostData, type SurveyedPlaybook } from '../runs/lostData.ts'
-import { replayJournal, listUnfinishedSteps } from '../runs/openCommands.ts'
+import { replayJournal, listChecksAhead, listUnfinishedSteps } from '../runs/openCommands.ts'
 import {
   findRepeatedEnding,
   findRepeatedFailure,
@@ -101,13 +103,17 @@ export async function readRunState(look: RunLook, io: Io): Promise<UnfinishedRun
   return { say: sanitizeOutput(say), next: adviseOnRun(state, address), report }
 }
 
-/** Advises to resume the playbook's last `apply` if it was stopped on request. Such a run has released its hosts, so only its folder shows it. */
+/** Advises to resume the playbook's last `apply` if it was stopped on request with work left. Such a run has released its hosts, so only its folder shows it. */
 export async function adviseOnStoppedRun(look: StoppedRunLook, io: Io): Promise<Advice | undefined> {
   try {
     const run = loadRun(resolve(io.cwd, RUNS_DIR), undefined)
     const { playbook, by, inputs } = run.origin
     const isApply = playbook === look.playbook.path && by === undefined && inputs !== undefined
     if (!isApply || replayJournal(run).outcome !== 'stopped') return undefined
+    const hasWork = (step: Step): boolean =>
+      !isWaitOnlyStep(step) &&
+      (step.goal.length === 0 || !step.goal.every(check => checkHolds(check, look.survey.facts)))
+    if (!listUnfinishedSteps(run).some(hasWork)) return undefined
     if (await hasPlaybookChanged(run, { ...io, err: () => undefined })) return undefined
     const state = judgeRun(await readSignsOfRun(run, look, io))
     const next = state.is === 'resumable' && adviseOnRun(state, { id: run.at.id, file: look.playbook.file })
@@ -189,10 +195,15 @@ async function readSignsOfRun(run: StoredRun, look: StoppedRunLook, io: Io): Pro
   const { survey, diagnosis } = look
   const unfinished = listUnfinishedSteps(run)
   const begun = unfinished.filter(({ id }) => journal.steps.get(id)?.touched)
+  const awaited = begun.flatMap(step => listChecksAhead(step, journal))
   const signs: RunSigns = {
     blocked:
-      findBlockOfRun(diagnosis, { verb: run.origin.by?.verb ?? 'apply', steps: unfinished, begun }) ??
-      (isComparable(run, survey) ? findMissingWork(survey, unfinished, begun) : undefined),
+      findBlockOfRun(diagnosis, {
+        verb: run.origin.by?.verb ?? 'apply',
+        steps: unfinished,
+        begun,
+        awaited,
+      }) ?? (isComparable(run, survey) ? findMissingWork(survey, unfinished, begun) : undefined),
     ...hostSigns,
     ...readFolderSigns(run),
     givenUp: isAbandoned(run.at)

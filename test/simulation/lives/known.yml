@@ -66,6 +66,9 @@ a restore is not refused for the vote of a manager that it demotes:
 a backup reaches a replica on the port that it has now:
   - 'dtr-ha: set dtr.replicas.1.httpsPort 4443; next-run killed 6 6; stop-replica d1; backup create'
   - resume 0 backup.dtr@d2; dtr.reconfigure@d2:ports
+a change of ports is not resumed while its replica is stopped:
+  - 'dtr-ha: next-run hangs 0 0; set dtr.replicas.1.httpsPort 4443; apply; stop-replica d2'
+  - resume --replan 0 dtr.start@d2 dtr.reconfigure@d2
 no backup is planned through a stopped replica:
   - 'dtr-ha: next-run killed 6 6; backup create; stop-replica d1; stop-replica d3'
   - backup create 137; 12 RB0538
@@ -75,6 +78,9 @@ no manager joins while UCP's certificate lacks its address:
 a manager that is restarted after autolock was turned on is unlocked:
   - 'swarm-ha: own-steps 1; set swarm.autolock true'
   - apply 0 swarm.autolock step.service@m3; never recover
+a stopped run without work is not resumed:
+  - 'swarm-ha: stop-engines; set swarm.nodes.w1.labels.disk "hdd"; next-run ctrl-c 6 0; apply'
+  - apply 130; apply 0 swarm.node@w1; never resume
 nobody waits for a manager that was given up while its engine was off:
   - 'swarm-ha: power-off m2; power-off m3; follow-advice; power-on m3; stop-engines; follow-advice'
   - swarm.rejoin@m3; never docker.engine@m3
