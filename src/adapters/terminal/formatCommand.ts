@@ -7,10 +7,10 @@ export const formatFlagName = (option: string): string =>
   `${option.length === 1 ? '-' : '--'}${option.replaceAll(/[A-Z]/g, '-$&').toLowerCase()}`
 
 /** Prints an advised command. A playbook is followed by the `--set` values with which it was loaded. */
-export function formatCommand({ verb, subject, file, flags = {} }: AdvisedCommand): string {
+export function formatCommand({ verb, subject, file, omitsSet = false, flags = {} }: AdvisedCommand): string {
   const operands = [subject, file].flatMap(operand => (operand === undefined ? [] : quote(operand)))
   const takesSet = COMMANDS_WITH_SET.some(name => `${verb} `.startsWith(`${name} `))
-  const set = takesSet && file !== undefined ? getSetValues(file) : []
+  const set = takesSet && !omitsSet && file !== undefined ? getSetValues(file) : []
   const options = Object.entries(flags).flatMap(([name, value]) => {
     if (typeof value === 'boolean' || value === undefined) return value === true ? formatFlagName(name) : []
     return String(value) === '' ? [] : `${formatFlagName(name)} ${quote(String(value))}`

@@ -113,7 +113,10 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
       verbose: args.verbose === true,
       parallel: args.parallel,
       next: {
-        done: changes.length > 0 && origin.by === undefined ? adviseOnEdit : suggestCommandInSummary(origin),
+        done:
+          changes.length > 0 && origin.by === undefined
+            ? adviseOnEdit
+            : suggestCommandInSummary(origin, plan),
         resume: `runbook resume ${formatRunArgument(at, io.cwd)}`,
         failed: createNextCommandSuggesterForFailedRun(storedRun, io.cwd, {
           isOutdated: changes.length > 0,
@@ -157,7 +160,8 @@ async function concludeFinishedRun(run: StoredRun, { output }: ResumeArgs, io: I
   print(`${at.id} is done already${freed === 0 ? '' : `; hosts that it still held are free: ${freed}`}\n`)
   for (const failure of unreachable) io.err(`could not reach ${failure.host} to release its lock\n`)
   await concludeRun(origin, plan, io)
-  if (suggestCommandInSummary(origin) !== '') io.err(`next: ${suggestCommandInSummary(origin)}\n`)
+  const next = suggestCommandInSummary(origin, plan)
+  if (next !== '') io.err(`next: ${next}\n`)
   return exits.ok
 }
 

@@ -380,7 +380,7 @@ async function runPlan(
     parallel: args.parallel,
     ...(args.oneByOne && { oneByOne: true }),
     next: {
-      done: suggestCommandInSummary(origin),
+      done: suggestCommandInSummary(origin, plan),
       resume: `runbook resume ${formatRunArgument(at, io.cwd)}`,
       failed: createNextCommandSuggesterForFailedRun({ at, plan, origin }, io.cwd),
       remedy: createClusterAdviser({ at, plan, origin }, request.consultRemedies),

@@ -1,12 +1,13 @@
 import { resolve } from 'node:path'
 import { Quit } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
+import { isUndo } from '../../plan/reversible.ts'
 import type { Plan } from '../../plan/step.ts'
 import { findRecipeByName } from '../../procedures/recover/recipes.ts'
 import { listRegistryAccesses } from '../../products/inventory/facts.ts'
 import { loadValidPlaybook } from '../survey/load.ts'
 import { getWithoutAndOnlyFlagValues } from '../survey/onlyFlag.ts'
-import { type RunOrigin, suggestCommandAfterRun } from './runFolder.ts'
+import { type RunOrigin, suggestCommandAfterRollback, suggestCommandAfterRun } from './runFolder.ts'
 
 function mayLoseImages({ by }: RunOrigin): boolean {
   return (
@@ -16,7 +17,8 @@ function mayLoseImages({ by }: RunOrigin): boolean {
 }
 
 /** Returns the command that a run's summary suggests on success; '' if `concludeRun` has the last word. */
-export function suggestCommandInSummary(origin: RunOrigin): string {
+export function suggestCommandInSummary(origin: RunOrigin, plan: Plan): string {
+  if (origin.by === undefined && plan.steps.some(isUndo)) return suggestCommandAfterRollback(origin)
   return origin.by?.verb === 'backup' || mayLoseImages(origin) ? '' : suggestCommandAfterRun(origin)
 }
 

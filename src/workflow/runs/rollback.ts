@@ -1,7 +1,6 @@
 import { resolve } from 'node:path'
 import { requireTypedPlanConfirmation } from '../../adapters/terminal/consent.ts'
 import { exits, Quit } from '../../adapters/terminal/exit.ts'
-import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import type { OnFailure } from '../../adapters/terminal/options.ts'
 import { rememberSetValues } from '../../adapters/terminal/setValues.ts'
@@ -23,7 +22,14 @@ import { mayHaveStepsStillRunning, replayJournal } from './openCommands.ts'
 import { connectToContinueRun } from './reconnect.ts'
 import { requireNoWaitForRebuiltHost, requireQuorumsOutlastRollback } from './rollbackGuard.ts'
 import { limitToUndoRecords } from './rollbackRecords.ts'
-import { type StoredRun, loadRun, createRunFolder, readRunJournal, formatRunArgument } from './runFolder.ts'
+import {
+  type StoredRun,
+  loadRun,
+  createRunFolder,
+  readRunJournal,
+  formatRunArgument,
+  suggestCommandAfterRollback,
+} from './runFolder.ts'
 import { runLocked, listHostsToLock } from './runLocked.ts'
 import { createRunRefusal } from './runRefusal.ts'
 import { readFolderSigns, readCopySigns } from './runSigns.ts'
@@ -139,7 +145,7 @@ export async function undoRun(
       verbose: args.verbose === true,
       parallel: args.parallel,
       next: {
-        done: formatCommand({ verb: 'status', file: origin.named }),
+        done: suggestCommandAfterRollback(origin),
         resume: `runbook resume ${formatRunArgument(at, io.cwd)}`,
       },
       io,

@@ -78,6 +78,11 @@ export function suggestCommandAfterRun(origin: Pick<RunOrigin, 'by' | 'named'>):
   return formatCommand({ verb: origin.by?.verb === 'reset' ? 'apply' : 'status', file: origin.named })
 }
 
+/** The `--set` values of the run are left out, because the hosts no longer have them. */
+export function suggestCommandAfterRollback({ named }: Pick<RunOrigin, 'named'>): string {
+  return formatCommand({ verb: 'status', file: named, omitsSet: true })
+}
+
 /** Folder of one run, with plan.json, run.json and journal.jsonl. The folder contains no secrets. */
 export interface RunFolder {
   readonly id: string

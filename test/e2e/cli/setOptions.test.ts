@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { extractSetOptions } from '../../../src/cli/setOptions.ts'
 import { drillVerb } from '../../../src/cli/drillVerb.ts'
 import { getCommandName, verbTable } from '../../../src/cli/verbTable.ts'
@@ -10,6 +10,7 @@ import { formatCommand, insertPlaybookPath } from '../../../src/adapters/termina
 import type { SavedPlan } from '../../../src/plan/saved.ts'
 import { COMMANDS_WITH_SET, rememberSetValues } from '../../../src/adapters/terminal/setValues.ts'
 import { shipped } from '../../support/shipped.ts'
+import { operate } from './operated.ts'
 
 describe('--set', () => {
   it('may stand often and anywhere; without = it names a set of backups', () => {
@@ -57,6 +58,23 @@ describe('--set', () => {
     expect(formatCommand({ verb: 'resume', file })).toBe("runbook resume 'my site.yml'")
     rememberSetValues('/srv/quoted.yml', 'quoted.yml', ['a="'])
     expect(formatCommand({ verb: 'apply', file: 'quoted.yml' })).toBe(`runbook apply quoted.yml --set 'a="'`)
+  })
+
+  it('is no longer repeated once its run is rolled back', async () => {
+    const site = await operate(
+      'site',
+      `runbook: 1
+name: site
+hosts: { a: 198.51.100.1 }
+vars: { level: 10 }
+steps: [{ name: x, line: { path: /etc/level, line: 'level \${{ vars.level }}', create: true } }]
+`,
+    )
+    onTestFinished(site.close)
+    const { next } = await site.type('runbook apply site.yml --yes --set level=20')
+    expect(next).toEqual(['runbook status site.yml --set level=20'])
+    expect((await site.type('runbook rollback --yes')).next).toEqual(['runbook status site.yml'])
+    expect((await site.type('runbook resume')).next).toEqual(['runbook status site.yml'])
   })
 
   it('is repeated in the commands of a help text, where other files keep their placeholder', () => {
