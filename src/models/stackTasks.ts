@@ -22,11 +22,15 @@ const getBehaviour = (spec: ServiceSpec, simulation: Simulation): string =>
   getImages(simulation)[spec.TaskTemplate.ContainerSpec.Image] ?? ''
 const isSame = (a: object, b: object): boolean => canonicalJson(a) === canonicalJson(b)
 
-/** True if only the placement changes, and the tasks' nodes still fit. A swarm then restarts none (swarmkit's `IsTaskDirty`). */
+/**
+ * True if only the service's own labels or its placement change, and the tasks' nodes still fit. A swarm then restarts none
+ * (swarmkit's `IsTaskDirty`).
+ */
 function keepsTasks(old: SimulatedService, spec: ServiceSpec, simulation: Simulation): boolean {
   const Placement = spec.TaskTemplate.Placement ?? {}
   const placed = { ...old.spec, TaskTemplate: { ...old.spec.TaskTemplate, Placement } }
-  if (old.kept || old.endedOn || old.update || !isSame(placed, spec)) return false
+  if (old.kept || old.endedOn || old.update || !isSame({ ...placed, Labels: {} }, { ...spec, Labels: {} }))
+    return false
   return Object.values(getSwarms(simulation)).every(swarm => {
     const listNodes = (one: ServiceSpec) =>
       listTasks({ ...old, spec: one }, swarm, simulation).map(task => task.NodeID)
