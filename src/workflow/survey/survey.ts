@@ -30,8 +30,11 @@ export interface Survey {
   readonly knownLoss?: KnownLoss
 }
 
-/** Limit on the rounds of querying hosts and recompiling the plan. A plan that needs more rounds indicates a bug. */
-const MAX_ROUNDS = 4
+/**
+ * Limit on the rounds of querying hosts and recompiling the plan. A plan that needs more rounds indicates a bug. A long chain is:
+ * which manager answers, where a volume lies, what that host has, and the goals of the steps.
+ */
+const MAX_ROUNDS = 6
 
 interface SurveyOptions {
   /** Hosts that are not asked. */

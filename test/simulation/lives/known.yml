@@ -636,6 +636,9 @@ a service without a quorum starts its stopped members first:
 a stack that was removed by hand comes back stopped until its dump is loaded:
   - 'volumes: remove-stack; delete-volume w1 store_orders'
   - restore 0 stack.deploy volume.restore@w1 volume.start
+a backup is planned although the first manager is wiped, and a volume lies on an unlisted node:
+  - 'volumes: set swarm.workers ["w2","w3"]; apply; replace-disk m1; backup create'
+  - backup create 12 RB0868
 NGINX passes over a replica that is gone:
   - 'dtr-ha: set loadBalancer.kind "nginx"; follow-advice; wipe-replica d1'
   - apply 0 dtr.join@d1
