@@ -97,16 +97,17 @@ export function pauseServices(topology: Topology, pause: Pause): readonly Step[]
     takes: { p50Seconds: 10, p90Seconds: 60 },
   }
   const afterwards = [{ ...query, is: { isReleased: false } }]
+  const stopped = [{ ...query, is: { isStopped: true } }]
   const stop: Step = {
     ...common,
     id: `volume.stop@${manager}:${name}`,
     kind: 'volume.stop',
     title: `Stop ${names.join(', ')}`,
-    run: [buildHoldOp(manager, services)],
-    goal: [{ ...query, is: { isStopped: true } }],
+    run: [buildHoldOp(manager, services), { await: stopped, withinSeconds: 600 }],
+    goal: stopped,
     afterwards,
     onlyFor: steps.flatMap(({ goal }) => goal),
-    withinSeconds: 600,
+    withinSeconds: 10,
     risk: 'interrupts',
     undo: NO_UNDO,
   }

@@ -639,6 +639,9 @@ a stack that was removed by hand comes back stopped until its dump is loaded:
 a backup is planned although the first manager is wiped, and a volume lies on an unlisted node:
   - 'volumes: set swarm.workers ["w2","w3"]; apply; replace-disk m1; backup create'
   - backup create 12 RB0868
+a stop in doubt is repeated without a long wait:
+  - 'volumes: next-run hangs 0 0; restore --volume store_uploads; stop w2 docker'
+  - restore 17 volume.stop; resume volume.stop
 NGINX passes over a replica that is gone:
   - 'dtr-ha: set loadBalancer.kind "nginx"; follow-advice; wipe-replica d1'
   - apply 0 dtr.join@d1
