@@ -362,7 +362,9 @@ export function simulateUrlCanary(simulation: Simulation, url: string): Exit {
         .filter(
           ({ spec }) =>
             !mayFinish(spec) &&
-            spec.TaskTemplate.ContainerSpec.Mounts?.some(({ Source = '' }) => stack.homes?.[Source]),
+            spec.TaskTemplate.ContainerSpec.Mounts?.some(
+              ({ Source = '' }) => stack.homes?.[Source] ?? swarm.homes?.[Source],
+            ),
         )
         .every(runs)
       return Object.values(stack.services).map(service => ({

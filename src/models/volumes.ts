@@ -5,7 +5,7 @@ import { parseScriptCall } from '../os/scriptCall.ts'
 import type { Exit } from '../plan/fact.ts'
 import { changeReplicas } from '../products/stacks/comparable.ts'
 import type { ServiceSpec } from '../products/stacks/compose/spec.ts'
-import { HELD_LABEL, HOME_LABEL } from '../products/volumes/scripts.ts'
+import { HELD_LABEL, HOME_LABEL, NO_STACK } from '../products/volumes/scripts.ts'
 import type { CommandModel, Simulation } from '../twin/simulation.ts'
 import { daemonUnreachable } from './docker/errors.ts'
 import { commandNotFound } from './docker/model.ts'
@@ -137,7 +137,7 @@ const managerScripts: { readonly [name: string]: (call: Call, swarm: SimulatedSw
       Status: { State: isNodeUp(simulation, node) ? 'ready' : 'down' },
       Description: { Hostname: node.hostname },
     }))
-    const configs = Object.values(swarm.stacks ?? {}).flatMap(({ homes = {} }) =>
+    const configs = [swarm, ...Object.values(swarm.stacks ?? {})].flatMap(({ homes = {} }) =>
       Object.entries(homes).map(([name, { host, bornMs, rest, createdMs }]) => ({
         Version: { Index: 1 },
         CreatedAt: new Date(createdMs ?? simulation.clockMs).toISOString(),
@@ -162,15 +162,16 @@ const managerScripts: { readonly [name: string]: (call: Call, swarm: SimulatedSw
     for (const [name = '', stackName = '', host = '', born, ...rest] of stdin
       .split('\n')
       .map(line => line.split(' '))) {
-      for (const { homes = {} } of Object.values(stacks)) Reflect.deleteProperty(homes, name)
-      const stack = stackName && (stacks[stackName] ??= { services: {}, objects: {} })
+      for (const { homes = {} } of [swarm, ...Object.values(stacks)]) Reflect.deleteProperty(homes, name)
+      const owner =
+        stackName === NO_STACK ? swarm : stackName && (stacks[stackName] ??= { services: {}, objects: {} })
       const home = {
         host,
         rest: rest.join(' '),
         createdMs: simulation.clockMs,
         ...(born && { bornMs: Number(born) * 1000 }),
       }
-      if (stack) (stack.homes ??= {})[name] = home
+      if (owner) (owner.homes ??= {})[name] = home
     }
     return exit(0)
   },

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 import { getOsState } from '../../os/bareHost.ts'
 import { cacheByText, getOrCompute } from '../../plan/cached.ts'
 import type { Simulation } from '../../twin/simulation.ts'
-import { endTasksOnNode, type SimulatedStack } from './stacks.ts'
+import { endTasksOnNode, type SimulatedHomes, type SimulatedStack } from './stacks.ts'
 
 export interface SimulatedContainer {
   image: string
@@ -85,6 +85,8 @@ export interface SimulatedSwarm {
   /** Names of the swarm's services, apart from those of UCP. */
   services?: string[]
   stacks?: { [name: string]: SimulatedStack }
+  /** The records of volumes that belong to no stack. */
+  homes?: SimulatedHomes
   /** Ids of the nodes that were removed from the swarm, kept so that no id is reused. */
   struck?: string[]
 }

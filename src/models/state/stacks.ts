@@ -16,12 +16,16 @@ export interface SimulatedService {
   firstOn?: string
 }
 
+/** The records of where volumes lie. `rest` is what follows the birth time. */
+export interface SimulatedHomes {
+  [volume: string]: { host: string; bornMs?: number; rest: string; createdMs?: number }
+}
+
 export interface SimulatedStack {
   services: { [name: string]: SimulatedService }
   networks?: { [name: string]: ApiNetwork }
   deployedMs?: number
-  /** The records of where its volumes lie. `rest` is what follows the birth time. */
-  homes?: { [volume: string]: { host: string; bornMs?: number; rest: string; createdMs?: number } }
+  homes?: SimulatedHomes
   /** The records of releases, by the number and the outcome that end their names, such as `7` and `7_done`. */
   records?: { [suffix: string]: { text: string; run: string; createdMs?: number } }
   /** The secrets and configs that runbook has created, by `secret NAME` or `config NAME`. */

@@ -10,6 +10,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import type { DataPart } from '../../products/backupSets/set.ts'
 import {
   findDumpingUser,
+  getRecordOwner,
   getVolumePath,
   isBackedUp,
   nameVolumeData,
@@ -112,7 +113,7 @@ function describePart({ volume, host, copy: { born }, doubt }: Source): DataPart
 
 function buildVolumeStep(target: SetTarget, source: Source): Step {
   const { volume, host, copy, record, doubt } = source
-  const { name, stack, decision: { dump, count = '', stop } = {} } = volume
+  const { name, decision: { dump, count = '', stop } = {} } = volume
   const service = findDumpingUser(volume)?.spec.Name ?? ''
   const command =
     dump === undefined
@@ -120,7 +121,7 @@ function buildVolumeStep(target: SetTarget, source: Source): Step {
       : scriptCommand(dumpScript, 'runbook-volume-dump', [name, service, dump, count])
   const step = buildCaptureStep(target, describePart(source), command)
   const isRecorded = record?.host === host && record.born === copy.born && record.wasFilled === copy.isFilled
-  const home = `${name} ${stack.name} ${host} ${copy.born} ${copy.isFilled ? 'filled' : 'empty'}\n`
+  const home = `${name} ${getRecordOwner(volume)} ${host} ${copy.born} ${copy.isFilled ? 'filled' : 'empty'}\n`
   return {
     ...step,
     ...(dump !== undefined && { notes: [`in ${service}: ${dump}`] }),

@@ -10,7 +10,7 @@ import { describeDataPart } from '../../products/backupSets/assessment.ts'
 import { ARCHIVE_TIMEOUT_SECONDS } from '../../products/backupSets/limits.ts'
 import { buildJsonBody } from '../../products/docker/api.ts'
 import { getRegistryName } from '../../products/stacks/images.ts'
-import { findDumpingUser } from '../../products/volumes/declared.ts'
+import { findDumpingUser, getRecordOwner } from '../../products/volumes/declared.ts'
 import { copiesFact, usesQuery } from '../../products/volumes/facts.ts'
 import {
   buildHoldOp,
@@ -127,7 +127,7 @@ function buildRestoreStep(
       hold,
       volumeScriptOp(host, swapScript, 'swap', [name, staging, stack.name], { timeoutSeconds: 3600 }),
       buildRehomeOp(manager, listServicesToHold([target]), {
-        join: [`${name} ${stack.name} ${host} `, born, ` ${state} ${restore}\n`],
+        join: [`${name} ${getRecordOwner(volume)} ${host} `, born, ` ${state} ${restore}\n`],
       }),
     ],
     goal: [{ ...usesQuery(topology, manager), is: { volumes: { [name]: { home: { restore } } } } }],

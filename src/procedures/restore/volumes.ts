@@ -14,6 +14,7 @@ import { allServicesQuery } from '../../products/stacks/allServices.ts'
 import { nodesQuery } from '../../products/stacks/nodes.ts'
 import { tasksQuery } from '../../products/stacks/tasks.ts'
 import { buildWaitStep } from '../../products/stacks/wait.ts'
+import { getVolumePath } from '../../products/volumes/declared.ts'
 import { buildHeldLabel, volumeScriptOp } from '../../products/volumes/ops.ts'
 import { barScript } from '../../products/volumes/scripts.ts'
 import { convergeStacks } from '../apply/stacks/converge.ts'
@@ -67,6 +68,7 @@ export function adaptVolumesToRestore(product: Product, source: RestoreSource): 
             )
           : [],
       ),
+      ...(source.only ? [] : checkRemovedStacks(topology, facts)),
       ...warnOfOtherRelease(topology, facts, source),
     ],
   }
@@ -97,12 +99,27 @@ export function stopServicesFirst(
 }
 
 /** Lists the services whose constraints in the playbook lead away from the nodes that still have their data. */
-function listPartedUsers(topology: Topology, facts: Facts) {
+function listPartedUsers(topology: Topology, facts: Facts, volumes = locateVolumes(topology, facts)) {
   const nodes = listPlannedNodes(topology, facts, pickStackManager(topology, facts)) ?? []
-  return locateVolumes(topology, facts).flatMap(located => {
+  return volumes.flatMap(located => {
     const hosts = 'host' in located ? [located.host] : listHostsWithData(topology, facts, located.volume)
     const homes = nodes.filter(({ name }) => hosts.includes(name))
     return located.volume.users.filter(user => homes.length > 0 && !homes.some(node => fitsNode(user, node)))
+  })
+}
+
+/** Refuses to deploy a service away from its intact volume, if its stack was removed and so has no release to keep. */
+function checkRemovedStacks(topology: Topology, facts: Facts): readonly Finding[] {
+  const deployed = readVolumeUses(topology, facts)?.services ?? {}
+  return locateVolumes(topology, facts).flatMap(located => {
+    const user = listPartedUsers(topology, facts, [located]).find(({ spec }) => !deployed[spec.Name])
+    if (!user || located.is !== 'home') return []
+    return createFinding(
+      'RB1446',
+      getVolumePath(located.volume),
+      `the restore would start service ${user.key} without volume ${located.volume.name}, which lies on ${located.host}`,
+      `give the service the constraint \`node.hostname == ${located.host}\` until the restore is done`,
+    )
   })
 }
 

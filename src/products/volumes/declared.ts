@@ -5,6 +5,7 @@ import type { StackSpec, VolumeDecision } from '../../playbook/stacks.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { ServiceSpec } from '../stacks/compose/spec.ts'
 import { readComposeFiles } from '../stacks/declared.ts'
+import { NO_STACK } from './scripts.ts'
 
 /** A service that mounts a volume. */
 export interface VolumeUser {
@@ -81,6 +82,10 @@ function listMounts(topology: Topology, stack: StackSpec) {
 
 export const isBackedUp = (decision: VolumeDecision | undefined): boolean =>
   decision?.copy === true || decision?.dump !== undefined
+
+/** Returns the stack whose removal takes a volume's record along. The record of data that is backed up stays, as the data does. */
+export const getRecordOwner = ({ decision, stack }: Volume): string =>
+  isBackedUp(decision) ? NO_STACK : stack.name
 
 /** Lists the tracked volumes of the services that the plan is for. */
 export function listTrackedVolumes(topology: Topology): readonly Volume[] {

@@ -7,7 +7,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import type { ServiceSpec, Texts } from '../stacks/compose/spec.ts'
 import type { Service, Task } from '../stacks/judge.ts'
 import { parseApiLines } from '../stacks/liveStack.ts'
-import { listTrackedVolumes } from './declared.ts'
+import { getRecordOwner, listTrackedVolumes } from './declared.ts'
 import { copiesScript, HELD_LABEL, HOME_LABEL, usesScript } from './scripts.ts'
 
 /** A volume on one node. `born`: when it was created or replaced there, in Unix seconds. */
@@ -62,7 +62,7 @@ type VolumeUses = {
 }
 
 type UsesArgs = {
-  /** The stack that keeps its record, by volume. */
+  /** The owner of its record, by volume. */
   readonly volumes: Texts
   readonly stacks: readonly string[]
 }
@@ -150,7 +150,7 @@ export const usesFact: Fact<VolumeUses> = {
 function buildUsesArgs(topology: Topology): UsesArgs {
   const volumes = listTrackedVolumes(topology)
   return {
-    volumes: Object.fromEntries(volumes.map(({ name, stack }) => [name, stack.name])),
+    volumes: Object.fromEntries(volumes.map(volume => [volume.name, getRecordOwner(volume)])),
     stacks: [...new Set(volumes.flatMap(({ users }) => users.map(({ stack }) => stack.name)))],
   }
 }

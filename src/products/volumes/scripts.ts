@@ -7,6 +7,8 @@ import { API, SPECS } from '../stacks/scripts.ts'
 export const HOME_LABEL = 'runbook.volume'
 /** The label of a service that runbook has stopped. Its value is `REPLICAS HOST`: how it starts again. */
 export const HELD_LABEL = 'runbook.held'
+/** Stands for the stack in a record that `docker stack rm` shall leave. */
+export const NO_STACK = '-'
 
 /**
  * - `find_volume NAME` sets `$data` to the volume's folder, or returns 1 if there is none.
@@ -59,13 +61,15 @@ api http://localhost/nodes "http://localhost/configs?$(filter ${HOME_LABEL})" "$
 
 /**
  * Standard input: a line `VOLUME STACK HOST [BORN filled|empty [RESTORE]]` for each volume whose home to record, or `VOLUME` alone to
- * forget it. A config cannot change, so the newest counts. One that was barred on this host is opened again.
+ * forget it. A config cannot change, so the newest counts. A volume that was barred on this host is opened again.
  */
 export const recordScript = `${VOLUMES}
 while read -r name stack home; do
   [ -n "$name" ] || continue
   older=$(docker config ls --quiet --filter "label=${HOME_LABEL}=$name") || exit
-  [ -z "$stack" ] || echo "$home" | docker config create --label "${HOME_LABEL}=$name" --label "${STACK_LABEL}=$stack" \\
+  set -- --label "${HOME_LABEL}=$name"
+  [ "$stack" = ${NO_STACK} ] || set -- "$@" --label "${STACK_LABEL}=$stack"
+  [ -z "$stack" ] || echo "$home" | docker config create "$@" \\
     "runbook_volume_$(date +%s%N)" - >/dev/null || exit
   echo "$older" | xargs -r docker config rm >/dev/null || exit
   ! find_volume "$name" || mkdir -p "$data" || exit

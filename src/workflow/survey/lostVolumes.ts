@@ -3,7 +3,7 @@ import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { isAccepted } from '../../compile/accept.ts'
 import { isActiveNode } from '../../diagnosis/hosts.ts'
-import { listMissingVolumes, locateVolumes } from '../../diagnosis/volumes.ts'
+import { listMissingVolumes, locateVolumes, readVolumeUses } from '../../diagnosis/volumes.ts'
 import { createFinding } from '../../findings/finding.ts'
 import { DATA_LOST } from '../../findings/volumes.ts'
 import type { Topology } from '../../playbook/topology.ts'
@@ -62,8 +62,13 @@ export async function addLostVolumeFinding(
   const [first] = source ? listMissingVolumesInSet(source) : []
   if (!source || !first) return survey
   // A whole restore also brings a wiped node or a removed stack back, but needs every host.
+  const deployed = readVolumeUses(topology, facts)?.services ?? {}
   const needsWholeRestore =
-    silentHosts.length === 0 && missingVolumes.some(({ host }) => !host || !isActiveNode(facts, host))
+    silentHosts.length === 0 &&
+    missingVolumes.some(
+      ({ volume, host }) =>
+        !host || !isActiveNode(facts, host) || volume.users.some(({ spec }) => !deployed[spec.Name]),
+    )
   const volumes = needsWholeRestore
     ? undefined
     : listMissingVolumesInSet(source).map(({ volume }) => volume.name)

@@ -642,6 +642,18 @@ a backup is planned although the first manager is wiped, and a volume lies on an
 a stop in doubt is repeated without a long wait:
   - 'volumes: next-run hangs 0 0; restore --volume store_uploads; stop w2 docker'
   - restore 17 volume.stop; resume volume.stop
+the record of a volume outlives its stack, and a stopped node that has left the playbook:
+  - 'volumes: remove-stack; set swarm.workers ["w2","w3"]; stop w1 docker; set stacks.store.variables.ORDERS_ON "node.hostname == w2"'
+  - status RB1442; apply 0 stack.deploy; never volume.restore
+a volume that was recreated before its stack was removed is restored:
+  - 'volumes: delete-volume w1 store_orders; remove-stack'
+  - restore 0 stack.deploy volume.restore@w1
+no apply ends well while a service has left its stopped, unlisted node:
+  - 'volumes: set stacks.store.variables.ORDERS_ON "node.role == worker"; apply; set swarm.workers ["w2","w3"]; stop w1 docker; apply'
+  - apply 12 RB1442
+a restore deploys no removed service away from its intact volume:
+  - 'volumes: remove-stack; delete-volume w2 store_uploads; set stacks.store.variables.ORDERS_ON "node.hostname == w2"'
+  - status RB1446; restore 0 volume.restore@w2; never volume.restore@w1
 NGINX passes over a replica that is gone:
   - 'dtr-ha: set loadBalancer.kind "nginx"; follow-advice; wipe-replica d1'
   - apply 0 dtr.join@d1

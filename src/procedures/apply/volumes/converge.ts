@@ -5,7 +5,7 @@ import type { Facts } from '../../../plan/fact.ts'
 import type { FactRef, Step } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { stackStepDefaults } from '../../../products/stacks/wait.ts'
-import { listTrackedVolumes } from '../../../products/volumes/declared.ts'
+import { getRecordOwner, isBackedUp, listTrackedVolumes } from '../../../products/volumes/declared.ts'
 import { volumeCopiesQuery, strayServicesQuery, usesQuery } from '../../../products/volumes/facts.ts'
 import { buildRecordOp } from '../../../products/volumes/ops.ts'
 import { pickStackManager } from '../stacks/survey.ts'
@@ -14,8 +14,12 @@ import { foreseeVolumes } from './placement.ts'
 /** A plan for stacks alone asks no worker, and goes by the tasks. */
 export function listVolumeQueries(topology: Topology, facts: Facts = new Map()): readonly FactRef[] {
   if (listTrackedVolumes(topology).length === 0) return []
-  // A node that has left the playbook's lists goes on running its tasks until it is pruned.
-  const inUse = Object.values(readVolumeUses(topology, facts)?.volumes ?? {}).flatMap(({ runsOn }) => runsOn)
+  const uses = readVolumeUses(topology, facts)
+  // A node that has left the playbook's lists keeps its tasks and its data until it is pruned.
+  const inUse = listTrackedVolumes(topology).flatMap(({ name, decision }) => {
+    const { home, runsOn = [] } = uses?.volumes[name] ?? {}
+    return home && isBackedUp(decision) ? [home.host, ...runsOn] : runsOn
+  })
   const known = [...listNodeHosts(topology), ...inUse.filter(host => Object.hasOwn(topology.hosts, host))]
   const nodes = topology.only?.stacks ? [] : [...new Set(known)]
   return [
@@ -65,9 +69,11 @@ export function withRecordOfVolumes(planStacks: StepPlanner): StepPlanner {
     const outlooks = foreseeVolumes(topology, facts)
     const isDue =
       outlooks.some(({ located }) => !located.record) && !outlooks.some(({ isGivenUp }) => isGivenUp)
-    // `docker stack rm` takes the records along, and leaves the volumes.
+    // `docker stack rm` may have taken the record along, and leaves the volume.
     const unused = outlooks.flatMap(({ located: { volume, record, runsOn }, staysOn }) =>
-      staysOn && !record && runsOn.length === 0 ? `${volume.name} ${volume.stack.name} ${staysOn}\n` : [],
+      staysOn && !record && runsOn.length === 0
+        ? `${volume.name} ${getRecordOwner(volume)} ${staysOn}\n`
+        : [],
     )
     return planStacks(context).map(step => {
       // A resumed deployment is finished by the wait that follows it, which then has the deployment's undo.

@@ -1,7 +1,12 @@
 // Tells whether a plan may part, or surely parts, a service from the data in its volume.
 import { isAccepted } from '../../../compile/accept.ts'
 import { findOutdatedEngineHosts } from '../../../diagnosis/outdatedEngines.ts'
-import { listHostsWithData, locateVolumes, readVolumeUses } from '../../../diagnosis/volumes.ts'
+import {
+  listHostsWithData,
+  listNodeHosts,
+  locateVolumes,
+  readVolumeUses,
+} from '../../../diagnosis/volumes.ts'
 import { createFinding, type Finding } from '../../../findings/finding.ts'
 import { DATA_LOST } from '../../../findings/volumes.ts'
 import type { Facts } from '../../../plan/fact.ts'
@@ -53,7 +58,9 @@ export function foreseeVolumes(topology: Topology, facts: Facts): readonly Volum
     )
     const places = roamer ? listPlaces(roamer).map(({ name }) => name) : []
     const loss =
-      reportTrouble(located, roamer !== undefined) ?? reportParting(located, roamer, nodes, upgraded, uses)
+      reportUnseenHome(topology, located) ??
+      reportTrouble(located, roamer !== undefined) ??
+      reportParting(located, roamer, nodes, upgraded, uses)
     const finding =
       loss ??
       reportRenaming(located, uses) ??
@@ -67,6 +74,20 @@ export function foreseeVolumes(topology: Topology, facts: Facts): readonly Volum
 
 const adviseConstraint = (host: HostName): string =>
   `add \`node.hostname == ${host}\` to its deploy.placement.constraints`
+
+/** Reports data on a node that has left the playbook's lists and does not show it. No step of the plan brings that node back. */
+function reportUnseenHome(topology: Topology, located: Located): Finding | undefined {
+  const { volume } = located
+  if (!('copy' in located) || located.copy || !isBackedUp(volume.decision)) return undefined
+  const { host } = located
+  if (topology.only?.stacks || listNodeHosts(topology).includes(host)) return undefined
+  return createFinding(
+    'RB1442',
+    getVolumePath(volume),
+    `volume ${volume.name} lies on ${host}, which is no longer a manager or worker in the playbook, and whose engine does not answer`,
+    `list ${host} as a worker again. If it is gone for good, delete it under 'hosts'; \`runbook status FILE\` then names the backup`,
+  )
+}
 
 /** Reports data that is lost, or that its service has left behind and that the plan does not lead it back to. */
 function reportTrouble(located: Located, mayRoam: boolean): Finding | undefined {
