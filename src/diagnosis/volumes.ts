@@ -67,10 +67,16 @@ export function locateVolume(topology: Topology, facts: Facts, volume: Volume): 
   return { is, host, copy: copy ?? undefined, runsOn, record }
 }
 
+/** True if a copy is the one that was born at this time, or a later restore has put it in that one's place. */
+export function continuesCopy(copy: Copy, born: number): boolean {
+  return copy.born === born || (copy.isRestored === true && copy.born > born)
+}
+
 function describeLoss({ decision }: Volume, record: Home, copy: Copy | null | undefined): string | undefined {
   const { host, born, since, wasFilled } = record
   if (!copy) return copy === null ? `is gone from ${host}` : undefined
-  if (born === undefined ? copy.born > since + CLOCK_SKEW_SECONDS : copy.born !== born)
+  const isNewerThanRecord = !copy.isRestored && copy.born > since + CLOCK_SKEW_SECONDS
+  if (born === undefined ? isNewerThanRecord : !continuesCopy(copy, born))
     return `was created anew on ${host}`
   return isBackedUp(decision) && wasFilled && !copy.isFilled ? `has become empty on ${host}` : undefined
 }

@@ -66,9 +66,9 @@ const nodeScripts: { readonly [name: string]: (call: Call) => Exit } = {
   copies: ({ simulation, host, args }) =>
     exitWithLines(
       args.flatMap(name => {
-        const { files, bornMs = 0 } = findVolume(simulation, host, name) ?? {}
+        const { files, bornMs = 0, isRestored } = findVolume(simulation, host, name) ?? {}
         return files
-          ? `${name} ${Math.floor(bornMs / 1000)} ${Object.keys(files).length > 0 ? 'filled' : 'empty'}`
+          ? `${name} ${Math.floor(bornMs / 1000)} ${Object.keys(files).length > 0 ? 'filled' : 'empty'}${isRestored ? ' restored' : ''}`
           : []
       }),
     ),
@@ -101,7 +101,7 @@ const nodeScripts: { readonly [name: string]: (call: Call) => Exit } = {
     if (!staged) return fail(`volume ${staging} is gone`)
     const aside = `${name}.before-${Object.keys(volumes).filter(one => one.startsWith(`${name}.before-`)).length + 1}`
     if (live) volumes[aside] = live
-    volumes[name] = { ...staged, bornMs: simulation.clockMs }
+    volumes[name] = { ...staged, bornMs: simulation.clockMs, isRestored: true }
     Reflect.deleteProperty(volumes, staging)
     return exit(0, live ? `what it replaces is now volume ${aside}\n` : '')
   },

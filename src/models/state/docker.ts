@@ -34,6 +34,7 @@ export interface EngineState {
       options: { [name: string]: string }
       files: { [path: string]: string }
       bornMs?: number
+      isRestored?: true
     }
   }
 }

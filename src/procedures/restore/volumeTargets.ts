@@ -1,6 +1,6 @@
 // Decides which volumes a restore brings back, and onto which nodes.
 import { isActiveNode } from '../../diagnosis/hosts.ts'
-import { findCopy, locateVolumes, readVolumeUses } from '../../diagnosis/volumes.ts'
+import { continuesCopy, findCopy, locateVolumes, readVolumeUses } from '../../diagnosis/volumes.ts'
 import { createFinding, type Finding } from '../../findings/finding.ts'
 import { type Facts, isBeforeFirstQuery, lookUpAnswer } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
@@ -98,7 +98,7 @@ function isMissing(
   if (located.is !== 'none') return located.is === 'lost' || isBeforeFirstQuery(facts)
   // A worker may outlive its managers, and its data is newer than the backup's.
   const copy = readVolumeUses(topology, facts) === null && findCopy(topology, facts, located.volume, host)
-  return !copy || !copy.isFilled || copy.born !== born
+  return !copy || !copy.isFilled || born === undefined || !continuesCopy(copy, born)
 }
 
 /** Lists the hosts that can take the volume. A restore of volumes alone changes no node, so there the present ones count. */

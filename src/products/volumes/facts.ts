@@ -11,21 +11,28 @@ import { getRecordOwner, listTrackedVolumes } from './declared.ts'
 import { copiesScript, HELD_LABEL, HOME_LABEL, usesScript } from './scripts.ts'
 
 /** A volume on one node. `born`: when it was created or replaced there, in Unix seconds. */
-export type Copy = { readonly name: string; readonly born: number; readonly isFilled: boolean }
+export type Copy = {
+  readonly name: string
+  readonly born: number
+  readonly isFilled: boolean
+  readonly isRestored?: true
+}
 
 export const copiesFact: Fact<readonly Copy[]> = {
   name: 'volume.copies',
   about:
-    'Those of the named volumes that a host has, args [names]: null without Docker, or [{name, born, isFilled}].',
+    'Those of the named volumes that a host has, args [names]: null without Docker, or [{name, born, isFilled, isRestored}].',
   scope: 'cluster',
   probe: args => scriptCommand(copiesScript, 'runbook-volume-copies', args as readonly string[]),
   parse(exit) {
     if (isProgramMissing(exit, 'docker')) return null
     if (exit.code !== 0) return undefined
-    return [...exit.stdout.matchAll(/^(\S+) (\d+) (filled|empty)$/gm)].map(([, name = '', born, state]) => ({
+    const lines = [...exit.stdout.matchAll(/^(\S+) (\d+) (filled|empty)( restored)?$/gm)]
+    return lines.map(([, name = '', born, state, restored]) => ({
       name,
       born: Number(born),
       isFilled: state === 'filled',
+      ...(restored !== undefined && { isRestored: true as const }),
     }))
   },
 }

@@ -10,6 +10,9 @@ export const HELD_LABEL = 'runbook.held'
 /** Stands for the stack in a record that `docker stack rm` shall leave. */
 export const NO_STACK = '-'
 
+/** The file beside a volume's data that tells a restored copy from one that a task has created. It goes with the volume. */
+const RESTORED_MARK = 'runbook-restored'
+
 /**
  * - `find_volume NAME` sets `$data` to the volume's folder, or returns 1 if there is none.
  * - `await_unused NAME` waits until no container runs with the volume.
@@ -41,14 +44,16 @@ remove_volume() {
 }`
 
 /**
- * Arguments: the volumes. Prints `NAME BORN filled|empty` for each that this host has. The folder around the data changes only when
- * the volume is created or replaced, so its time tells one copy from another.
+ * Arguments: the volumes. Prints `NAME BORN filled|empty [restored]` for each that this host has. The folder around the data changes
+ * only when the volume is created or replaced, so its time tells one copy from another.
  */
 export const copiesScript = `${VOLUMES}
 for name; do
   find_volume "$name" && [ -d "$data" ] || continue
   born=$(stat -c %Y "\${data%/*}") || exit
-  if is_filled; then echo "$name $born filled"; else echo "$name $born empty"; fi
+  if is_filled; then state=filled; else state=empty; fi
+  [ ! -e "\${data%/*}/${RESTORED_MARK}" ] || state="$state restored"
+  echo "$name $born $state"
 done`
 
 /** Arguments: the stacks. Prints one line each: the nodes, the records of the volumes, and the services and tasks of each stack. */
@@ -275,5 +280,5 @@ if is_filled; then
   docker volume create "$aside" >/dev/null && find_volume "$aside" && mv -T "$live" "$data" || exit
   echo "what it replaces is now volume $aside"
 fi
-mv -T "$staged" "$live" && sync -f "$live" || exit
+mv -T "$staged" "$live" && touch "\${live%/*}/${RESTORED_MARK}" && sync -f "$live" || exit
 remove_volume "$2"`

@@ -654,6 +654,9 @@ no apply ends well while a service has left its stopped, unlisted node:
 a restore deploys no removed service away from its intact volume:
   - 'volumes: remove-stack; delete-volume w2 store_uploads; set stacks.store.variables.ORDERS_ON "node.hostname == w2"'
   - status RB1446; restore 0 volume.restore@w2; never volume.restore@w1
+a volume that was restored after the backup outlives the managers:
+  - 'volumes: restore --volume store_orders; days-pass 1; replace-disk m1; replace-disk m2; replace-disk m3'
+  - restore 0 restore.swarm; never restore.swarm@m3 volume.restore@w1
 NGINX passes over a replica that is gone:
   - 'dtr-ha: set loadBalancer.kind "nginx"; follow-advice; wipe-replica d1'
   - apply 0 dtr.join@d1
