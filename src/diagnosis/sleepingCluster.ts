@@ -16,6 +16,7 @@ import { withoutLostHosts } from './remainingTopology.ts'
 import { type SleepingHost, diagnoseSwarm } from './swarm.ts'
 import { listSwarmNodes } from './swarmNodes.ts'
 import { getUcpVersion } from './ucpNodes.ts'
+import { listHomesOfBackedUpVolumes } from './volumes.ts'
 
 /** A DTR replica that has containers on a host, whether or not the playbook lists it. */
 export interface FoundReplica {
@@ -80,7 +81,9 @@ export function findEnginesToStart(topology: Topology, facts: Facts): readonly S
   const mayHoldReplica = stoppedSwarmHosts.some(
     engine => !engine.readable || findReplicasOnStoppedHost(engine).length > 0 || mayHoldVolumes(engine.host),
   )
-  return databaseState !== undefined && databaseState !== 'listed' && mayHoldReplica ? stoppedSwarmHosts : []
+  if (databaseState !== undefined && databaseState !== 'listed' && mayHoldReplica) return stoppedSwarmHosts
+  // Only a running engine shows whether a node still has an application's data.
+  return stoppedSwarmHosts.filter(({ host }) => listHomesOfBackedUpVolumes(topology, facts).includes(host))
 }
 
 /** Lists all DTR replicas on reachable hosts, including those found on the disk of a host whose Docker Engine is stopped. */

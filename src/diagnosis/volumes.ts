@@ -85,6 +85,12 @@ export function locateVolumes(topology: Topology, facts: Facts) {
   return listTrackedVolumes(topology).map(volume => ({ volume, ...locateVolume(topology, facts, volume) }))
 }
 
+export function listHomesOfBackedUpVolumes(topology: Topology, facts: Facts): readonly HostName[] {
+  return locateVolumes(topology, facts).flatMap(located =>
+    'copy' in located && isBackedUp(located.volume.decision) ? located.host : [],
+  )
+}
+
 interface MissingVolume {
   readonly volume: Volume
   /** The host on which it lay, if the swarm has a record. */

@@ -21,6 +21,7 @@ import { buildUcpHealthyCheck } from '../../products/ucp/cluster.ts'
 import { ensureEnginesRunning } from '../apply/docker/converge.ts'
 import { listDtrQueries } from '../apply/dtr/findings.ts'
 import { buildStartContainersStep } from '../apply/dtr/start.ts'
+import { listVolumeQueries } from '../apply/volumes/converge.ts'
 import { reuseApplySteps } from './applySteps.ts'
 import { defineRecoveryRecipe } from './defineRecipe.ts'
 import type { Recipe } from './recipe.ts'
@@ -184,6 +185,11 @@ export const powerCut: Recipe = defineRecoveryRecipe({
       productName: 'dtr',
       play: startReplicas(lostHosts),
       listQueries: (topology, facts) => listDtrQueries(withoutLostHosts(topology, lostHosts), facts),
+    },
+    {
+      productName: 'volumes',
+      play: () => [],
+      listQueries: (topology, facts) => listVolumeQueries(withoutLostHosts(topology, lostHosts), facts),
     },
   ],
 })

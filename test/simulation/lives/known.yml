@@ -657,6 +657,9 @@ a restore deploys no removed service away from its intact volume:
 a volume that was restored after the backup outlives the managers:
   - 'volumes: restore --volume store_orders; days-pass 1; replace-disk m1; replace-disk m2; replace-disk m3'
   - restore 0 restore.swarm; never restore.swarm@m3 volume.restore@w1
+the engine of a node with a volume is started before the plan is made:
+  - 'volumes: stop w1 docker; delete-volume w1 store_orders; apply'
+  - apply 12 RB1443 docker.engine@w1
 NGINX passes over a replica that is gone:
   - 'dtr-ha: set loadBalancer.kind "nginx"; follow-advice; wipe-replica d1'
   - apply 0 dtr.join@d1
