@@ -36,6 +36,8 @@ export type Meaning =
   | 'nodeOfOtherCluster'
   /** A stack runs with a value that a plain `apply` would take back. */
   | 'releasedValue'
+  /** No node can take a service, so waiting for its tasks is in vain. */
+  | 'noPlace'
   /** The host did not answer a query. */
   | 'unanswered'
   /** The plan's steps rest on queries that got no answer, so no view offers them. */

@@ -92,6 +92,7 @@ export const stackPages = {
   },
   RB1320: {
     severity: 'warning',
+    means: 'noPlace',
     acceptable: true,
     title: 'A service is left without a place',
     why: 'After this plan, too few active nodes meet its `constraints`, `max_replicas_per_node` and host ports, so tasks stay pending and its stack does not become ready. A global service just has no task, which fails nothing. Reserved memory and CPUs are not counted.',

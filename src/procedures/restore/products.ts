@@ -59,7 +59,12 @@ import {
   buildLoginStep,
 } from './steps.ts'
 import { checkRestoreStorage } from './storage.ts'
-import { adaptVolumesToRestore, planStacksOfRestore, stopServicesFirst } from './volumes.ts'
+import {
+  adaptVolumesToRestore,
+  planStacksOfRestore,
+  spareNodesWithData,
+  stopServicesFirst,
+} from './volumes.ts'
 
 /** How a restore changes the products of `apply`. The others stay as they are. */
 const ADAPTERS = new Map<string, (product: Product, source: RestoreSource) => Product>([
@@ -86,6 +91,9 @@ export function productsForRestore(source: RestoreSource): readonly Product[] {
     )
   return withServiceRestore(products, source)
     .map(keepFindingsForRestore)
+    .map(product =>
+      withPlanner(product, context => spareNodesWithData(context, product.plays.converge(context))),
+    )
     .map(product => ADAPTERS.get(product.name)?.(product, source) ?? product)
     .map(product => leaveOutOutdatedManagers(product, source.set))
 }

@@ -1,6 +1,6 @@
 import type { Product } from '../../compile/product.ts'
 import type { Repair } from '../../diagnosis/remedies.ts'
-import type { Finding } from '../../findings/finding.ts'
+import { type Finding, means } from '../../findings/finding.ts'
 import { forecastPlan } from '../../plan/preview.ts'
 import type { HostName } from '../../plan/step.ts'
 import { productsForBackup } from '../../procedures/catalog/forBackup.ts'
@@ -40,7 +40,10 @@ export async function foreseeRepair(repair: Repair, look: Look): Promise<Prospec
       const isWait = ({ step }: (typeof dueSteps)[number]): boolean =>
         planned.plan.steps.some(candidate => candidate.id === step && isWaitOnlyStep(candidate))
       const hasWork = dueSteps.some(step => silent.length === 0 || !isWait(step))
-      return { ...judgePlan(planned), hasWork }
+      const { errors } = judgePlan(planned)
+      const onlyAwaitsTasks = hasWork && dueSteps.every(({ step }) => step.startsWith('stack.wait@'))
+      const obstacles = onlyAwaitsTasks ? planned.findings.filter(one => means(one, 'noPlace')) : []
+      return { errors: errors.length > 0 ? errors : obstacles, hasWork }
     }
     case 'recover': {
       const recipe = findRecipeByName(repair.recipe)

@@ -94,12 +94,14 @@ describe('a plan', () => {
     expect((await run(`plan FILE${flags}`)).text).not.toMatch(/RB144\d/)
   })
 
-  it('lets a service wait for its drained node, and forgets data whose loss is accepted', async () => {
+  it('lets a service wait for its drained node only if that is accepted, and forgets data whose loss is accepted', async () => {
     await openShop()
     edit('volumes.yml', 'swarm:\n', 'swarm:\n  nodes: { w1: { availability: drain } }\n')
-    expect(await succeed('plan FILE')).not.toContain('RB1442')
-    untieDatabase()
+    const refused = await run('apply FILE --yes')
+    expect([refused.code, refused.text]).toEqual([12, expect.stringContaining('keep w1 active')])
     addToPlaybook('accept: [{ code: RB1442, reason: test data }]\n')
+    expect(await succeed('plan FILE')).not.toContain('Go on without the data')
+    untieDatabase()
     await succeed('apply FILE --yes')
     expect((await run('status FILE')).text).not.toContain('LOST')
   })

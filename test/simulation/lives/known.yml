@@ -660,6 +660,15 @@ a volume that was restored after the backup outlives the managers:
 the engine of a node with a volume is started before the plan is made:
   - 'volumes: stop w1 docker; delete-volume w1 store_orders; apply'
   - apply 12 RB1443 docker.engine@w1
+a drain that would keep a pinned database down is refused:
+  - 'volumes: set swarm.nodes.w1.availability "drain"; apply'
+  - apply 12 RB1442
+a restore drains no node with an intact volume:
+  - 'volumes: replace-disk w2; set swarm.nodes.w1.availability "drain"'
+  - restore 0 volume.restore@w2; never restore 15
+status advises no apply that would only wait for a service without a node:
+  - 'volumes: reset; lose-backups; set swarm.workers ["w2","w3"]; apply'
+  - status next:explain:RB1320
 NGINX passes over a replica that is gone:
   - 'dtr-ha: set loadBalancer.kind "nginx"; follow-advice; wipe-replica d1'
   - apply 0 dtr.join@d1

@@ -63,6 +63,7 @@ export function foreseeVolumes(topology: Topology, facts: Facts): readonly Volum
       reportParting(located, roamer, nodes, upgraded, uses)
     const finding =
       loss ??
+      reportDrainedHome(topology, located) ??
       reportRenaming(located, uses) ??
       reportBlindStart(located, uses) ??
       (roamer && warnOfMove(located, roamer, places, listHostsWithData(topology, facts, volume)))
@@ -108,6 +109,20 @@ function reportTrouble(located: Located, mayRoam: boolean): Finding | undefined 
   const message = `the data of volume ${volume.name} lies on ${located.host}, but its service runs on ${runsOn.join(', ')}`
   const finding = createFinding('RB1444', path, message, adviseConstraint(located.host))
   return isBackedUp(volume.decision) && located.copy ? finding : { ...finding, severity: 'warning' }
+}
+
+/** Reports a drain that keeps a pinned service down. Accepting it gives no data up. */
+function reportDrainedHome(topology: Topology, located: Located): Finding | undefined {
+  const { volume } = located
+  if (located.is !== 'home' || !isBackedUp(volume.decision) || topology.only?.stacks) return undefined
+  const { host } = located
+  if (topology.swarm?.nodes?.[host]?.availability !== 'drain') return undefined
+  return createFinding(
+    'RB1442',
+    getVolumePath(volume),
+    `volume ${volume.name} lies on ${host}, and its service is down for as long as that node is drained`,
+    `keep ${host} active, or move the data to another node first. To drain ${host} all the same, accept RB1442`,
+  )
 }
 
 /** Reports a new volume that takes the place of another in a service. */
