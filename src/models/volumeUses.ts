@@ -30,7 +30,8 @@ export function listVolumeUses(simulation: Simulation) {
           const host =
             node && ['starting', 'running'].includes(State) && findHostByHostname(simulation, node.hostname)
           if (!host) return []
-          const bornMs = Math.max(service.createdMs ?? 0, node.joinedMs)
+          const { volumeRemovedMs = 0 } = readEngineState(simulation, host)
+          const bornMs = Math.max(service.createdMs ?? 0, node.joinedMs, volumeRemovedMs)
           return (Spec.ContainerSpec.Mounts ?? []).flatMap(({ Type, Source: name }) =>
             Type === 'volume' && name ? { name, host, bornMs, service, isServing: State === 'running' } : [],
           )

@@ -37,6 +37,8 @@ export interface EngineState {
       isRestored?: true
     }
   }
+  /** The time at which a volume was last removed by hand. One that a task creates later is not older. */
+  volumeRemovedMs?: number
 }
 
 /** A simulated swarm node. Node ids derive from cluster id and hostname, so simulations are deterministic. */

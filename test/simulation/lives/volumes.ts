@@ -64,10 +64,14 @@ export function listVolumeChoices(
 
 /** Removes a volume with its containers. A task that starts there again gets a new one. */
 export function deleteVolume({ simulation }: Site, host: string, name: string): void {
-  const { volumes } = readEngineState(simulation, host)
+  const engine = readEngineState(simulation, host)
+  const { volumes } = engine
   if (listVolumeUses(simulation).some(use => use.host === host && use.name === name))
     volumes[name] = newVolume(simulation.clockMs)
-  else Reflect.deleteProperty(volumes, name)
+  else if (name in volumes) {
+    Reflect.deleteProperty(volumes, name)
+    Object.assign(engine, { volumeRemovedMs: simulation.clockMs })
+  }
 }
 
 /** Lets the task with a volume crash. The swarm starts it on the host, if that fits its constraints. */
