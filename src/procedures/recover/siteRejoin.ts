@@ -130,8 +130,10 @@ function withLeaveOldSwarmFirst(joinStep: Step, topology: Topology, facts: Facts
   const otherChecks = joinStep.requires.filter(
     ({ fact, host }) => fact !== isNoWorker.fact || host !== joinStep.host,
   )
+  // Leaving again would not bring the old swarm back, and would stop the tasks that the node has got since.
+  const { undo: _, ...finalJoin } = joinStep
   return {
-    ...joinStep,
+    ...finalJoin,
     title: `Remove the old swarm from ${joinStep.host}, and join it again`,
     requires: wasInThisSwarm ? otherChecks : [...otherChecks, isNoWorker],
     run: [buildLeaveStaleSwarmOp(topology), ...joinStep.run],

@@ -669,6 +669,9 @@ a restore drains no node with an intact volume:
 status advises no apply that would only wait for a service without a node:
   - 'volumes: reset; lose-backups; set swarm.workers ["w2","w3"]; apply'
   - status next:explain:RB1320
+a rollback takes no worker out that a recovery has joined again:
+  - 'volumes: replace-disk m1; power-off w1; follow-advice; power-off w2; power-on w1; follow-advice; power-on w2; rollback'
+  - recover site-rejoin 0 swarm.join@w1; never undo:swarm.join@w1
 NGINX passes over a replica that is gone:
   - 'dtr-ha: set loadBalancer.kind "nginx"; follow-advice; wipe-replica d1'
   - apply 0 dtr.join@d1
