@@ -81,7 +81,7 @@ export async function addLostVolumeFinding(
     `${edit ? `${edit}; then ` : ''}\`${restore}\` brings it back`,
   )
   return addFinding({
-    finding: silentHosts.length > 0 ? { ...finding, severity: 'warning' } : finding,
+    finding: lostVolumes.length === 0 ? { ...finding, severity: 'warning' } : finding,
     data: {
       is: 'lost',
       part: 'volume',

@@ -672,6 +672,9 @@ status advises no apply that would only wait for a service without a node:
 a rollback takes no worker out that a recovery has joined again:
   - 'volumes: replace-disk m1; power-off w1; follow-advice; power-off w2; power-on w1; follow-advice; power-on w2; rollback'
   - recover site-rejoin 0 swarm.join@w1; never undo:swarm.join@w1
+a volume that is seen to be lost refuses apply although another host is away:
+  - 'volumes: replace-disk w2; stop m1 docker; stop m2 docker; power-off w1; follow-advice'
+  - apply --without w1 12 RB1443; never apply swarm.join@w2
 NGINX passes over a replica that is gone:
   - 'dtr-ha: set loadBalancer.kind "nginx"; follow-advice; wipe-replica d1'
   - apply 0 dtr.join@d1
