@@ -49,6 +49,7 @@ import {
   leaveOutOutdatedManagers,
 } from './replaceOutdated.ts'
 import { describeCommandsAfterRestore, hasUcpSurvived, hasClusterSurvived, mustPostponeDtr } from './scope.ts'
+import { spareNodesWithData } from './spareNodes.ts'
 import {
   type RestoreSource,
   buildAttachNfsExportSteps,
@@ -59,12 +60,7 @@ import {
   buildLoginStep,
 } from './steps.ts'
 import { checkRestoreStorage } from './storage.ts'
-import {
-  adaptVolumesToRestore,
-  planStacksOfRestore,
-  spareNodesWithData,
-  stopServicesFirst,
-} from './volumes.ts'
+import { adaptVolumesToRestore, planStacksOfRestore, stopServicesFirst } from './volumes.ts'
 
 /** How a restore changes the products of `apply`. The others stay as they are. */
 const ADAPTERS = new Map<string, (product: Product, source: RestoreSource) => Product>([
@@ -91,9 +87,7 @@ export function productsForRestore(source: RestoreSource): readonly Product[] {
     )
   return withServiceRestore(products, source)
     .map(keepFindingsForRestore)
-    .map(product =>
-      withPlanner(product, context => spareNodesWithData(context, product.plays.converge(context))),
-    )
+    .map(spareNodesWithData)
     .map(product => ADAPTERS.get(product.name)?.(product, source) ?? product)
     .map(product => leaveOutOutdatedManagers(product, source.set))
 }

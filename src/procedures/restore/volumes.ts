@@ -1,7 +1,6 @@
 // How volumes change the products of a restore.
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import type { Context, Product } from '../../compile/product.ts'
-import { isActiveNode } from '../../diagnosis/hosts.ts'
 import { listHostsWithData, locateVolumes, readVolumeUses } from '../../diagnosis/volumes.ts'
 import { createFinding, type Finding } from '../../findings/finding.ts'
 import { getOwn } from '../../plan/collections.ts'
@@ -97,19 +96,6 @@ export function stopServicesFirst(
     return mustWait(step) ? { ...step, needs: [...step.needs, stop.id] } : step
   })
   return [{ ...stop, needs: swarm ? [swarm.id] : after }, ...rest]
-}
-
-/** Leaves it to `apply`, which has the guards for that, to drain or upgrade a node that still has a service's data. */
-export function spareNodesWithData({ topology, facts }: Context, steps: readonly Step[]): readonly Step[] {
-  const hosts = locateVolumes(topology, facts).flatMap(located => {
-    if (located.is === 'none') return listHostsWithData(topology, facts, located.volume)
-    return 'copy' in located ? located.host : []
-  })
-  const drainsData = ({ kind, risk, host }: Step): boolean =>
-    (kind === 'docker.upgrade' || (kind === 'swarm.node' && risk === 'interrupts')) &&
-    hosts.includes(host) &&
-    isActiveNode(facts, host)
-  return steps.some(drainsData) ? filterStepsKeepingDependencies(steps, step => !drainsData(step)) : steps
 }
 
 /** Lists the services whose constraints in the playbook lead away from the nodes that still have their data. */
