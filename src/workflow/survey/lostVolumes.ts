@@ -15,6 +15,8 @@ import type { ValidPlaybook } from './load.ts'
 import { listSets, prependOrReplaceFinding, type Restorable } from './restorable.ts'
 import type { Survey } from './survey.ts'
 
+type Missing = ReturnType<typeof listMissingVolumes>[number]
+
 /** Looks for a backup of the volumes that are lost, or that lie on a silent host. Only a loss that was seen refuses the plan. */
 export async function addLostVolumeFinding(
   { topology, without, folder, file }: ValidPlaybook,
@@ -50,25 +52,27 @@ export async function addLostVolumeFinding(
       data: { is: 'unknown' },
     })
   }
+  const deployed = readVolumeUses(topology, facts)?.services ?? {}
+  const canComeAlone = ({ volume, host }: Missing): boolean =>
+    !!host && isActiveNode(facts, host) && volume.users.every(({ spec }) => deployed[spec.Name])
+  const chooseOwnSet = ({ volume }: Missing) => chooseSet(topology, sets, [nameVolumeData(volume)])
+  // One restore reads one set, so volumes whose newest data lies in different sets come back one by one.
+  const haveSeveralSets = new Set(missingVolumes.flatMap(one => chooseOwnSet(one) ?? [])).size > 1
+  const single = haveSeveralSets && missingVolumes.find(one => canComeAlone(one) && chooseOwnSet(one))
+  const dueVolumes: readonly Missing[] = single ? [single] : missingVolumes
   const listMissingVolumesInSet = ({ data }: SetSummary) =>
-    missingVolumes.filter(({ volume }) =>
+    dueVolumes.filter(({ volume }) =>
       data.some(({ name, doubt }) => name === nameVolumeData(volume) && !doubt),
     )
   const source = chooseSet(
     topology,
     sets,
-    missingVolumes.map(({ volume }) => nameVolumeData(volume)),
+    dueVolumes.map(({ volume }) => nameVolumeData(volume)),
   )
   const [first] = source ? listMissingVolumesInSet(source) : []
   if (!source || !first) return survey
   // A whole restore also brings a wiped node or a removed stack back, but needs every host.
-  const deployed = readVolumeUses(topology, facts)?.services ?? {}
-  const needsWholeRestore =
-    silentHosts.length === 0 &&
-    missingVolumes.some(
-      ({ volume, host }) =>
-        !host || !isActiveNode(facts, host) || volume.users.some(({ spec }) => !deployed[spec.Name]),
-    )
+  const needsWholeRestore = silentHosts.length === 0 && !dueVolumes.every(canComeAlone)
   const volumes = needsWholeRestore
     ? undefined
     : listMissingVolumesInSet(source).map(({ volume }) => volume.name)

@@ -675,6 +675,9 @@ a rollback takes no worker out that a recovery has joined again:
 a volume that is seen to be lost refuses apply although another host is away:
   - 'volumes: replace-disk w2; stop m1 docker; stop m2 docker; power-off w1; follow-advice'
   - apply --without w1 12 RB1443; never apply swarm.join@w2
+two lost volumes each come back from the newest set that has their data:
+  - 'volumes: delete-volume w1 store_orders; days-pass 1; backup create; delete-volume w2 store_uploads; replace-disk w1'
+  - restore --volume store_uploads 0; restore 0 volume.restore@w1
 NGINX passes over a replica that is gone:
   - 'dtr-ha: set loadBalancer.kind "nginx"; follow-advice; wipe-replica d1'
   - apply 0 dtr.join@d1
