@@ -7,7 +7,7 @@ import { listRequiredContainers } from '../products/dtr/containers.ts'
 import { asDtrTopology } from '../products/dtr/queries.ts'
 import { readDtrMembership } from './dtrMembers.ts'
 import { findGivenUpHostsAtRest } from './givenUpAtRest.ts'
-import { findManagersWithQuorum, getHalt, isEngineStopped } from './hosts.ts'
+import { findManagersWithQuorum, getHalt, isEngineStopped, isStoppedAndEmpty } from './hosts.ts'
 import { assessDtr, countPossibleDtrMembers } from './lostMembers.ts'
 import { holdsNoSwarmState } from './orphans.ts'
 import { findOutdatedEngineHosts } from './outdatedEngines.ts'
@@ -37,6 +37,13 @@ export function isClusterAsleep(context: RecoveryContext): boolean {
 
 /** Returns the stopped Docker Engines that must start before the swarm and DTR can list their members. */
 export function findEnginesToStart(topology: Topology, facts: Facts): readonly SleepingHost[] {
+  // Only a running engine shows whether a node still has an application's data, also if it is in no swarm.
+  const homes = listHomesOfBackedUpVolumes(topology, facts)
+  const emptyHomes = topology.docker.hosts.filter(
+    host => homes.includes(host) && isStoppedAndEmpty(facts, host),
+  )
+  if (emptyHomes.length > 0)
+    return emptyHomes.map(host => ({ host, manager: false, readable: true, containers: {} }))
   const spec = getClusterSpec(topology)
   const givenUp = findGivenUpHostsAtRest(topology, facts)
   const asleep = diagnoseSwarm(topology, facts).asleep.filter(({ host }) => !givenUp.includes(host))
@@ -82,8 +89,7 @@ export function findEnginesToStart(topology: Topology, facts: Facts): readonly S
     engine => !engine.readable || findReplicasOnStoppedHost(engine).length > 0 || mayHoldVolumes(engine.host),
   )
   if (databaseState !== undefined && databaseState !== 'listed' && mayHoldReplica) return stoppedSwarmHosts
-  // Only a running engine shows whether a node still has an application's data.
-  return stoppedSwarmHosts.filter(({ host }) => listHomesOfBackedUpVolumes(topology, facts).includes(host))
+  return stoppedSwarmHosts.filter(({ host }) => homes.includes(host))
 }
 
 /** Lists all DTR replicas on reachable hosts, including those found on the disk of a host whose Docker Engine is stopped. */

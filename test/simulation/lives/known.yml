@@ -678,6 +678,9 @@ a volume that is seen to be lost refuses apply although another host is away:
 two lost volumes each come back from the newest set that has their data:
   - 'volumes: delete-volume w1 store_orders; days-pass 1; backup create; delete-volume w2 store_uploads; replace-disk w1'
   - restore --volume store_uploads 0; restore 0 volume.restore@w1
+the engine of a wiped node is started to see whether its volume is lost:
+  - 'volumes: replace-disk w1; power-off m3; follow-advice; stop w1 docker; power-on m3'
+  - apply 12 RB1443 docker.engine@w1; restore 0 volume.restore@w1
 NGINX passes over a replica that is gone:
   - 'dtr-ha: set loadBalancer.kind "nginx"; follow-advice; wipe-replica d1'
   - apply 0 dtr.join@d1
