@@ -681,6 +681,9 @@ two lost volumes each come back from the newest set that has their data:
 the engine of a wiped node is started to see whether its volume is lost:
   - 'volumes: replace-disk w1; power-off m3; follow-advice; stop w1 docker; power-on m3'
   - apply 12 RB1443 docker.engine@w1; restore 0 volume.restore@w1
+status answers although the engines are stopped and the only listed manager is away:
+  - 'volumes: set swarm.managers ["m1"]; stop-engines; power-off m1; follow-advice'
+  - status
 NGINX passes over a replica that is gone:
   - 'dtr-ha: set loadBalancer.kind "nginx"; follow-advice; wipe-replica d1'
   - apply 0 dtr.join@d1

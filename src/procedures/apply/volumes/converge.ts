@@ -13,7 +13,9 @@ import { foreseeVolumes } from './placement.ts'
 
 /** A plan for stacks alone asks no worker, and goes by the tasks. */
 export function listVolumeQueries(topology: Topology, facts: Facts = new Map()): readonly FactRef[] {
-  if (listTrackedVolumes(topology).length === 0) return []
+  const manager = pickStackManager(topology, facts)
+  // A recovery may leave out every manager.
+  if (listTrackedVolumes(topology).length === 0 || manager === '') return []
   const uses = readVolumeUses(topology, facts)
   // A node that has left the playbook's lists keeps its tasks and its data until it is pruned.
   const inUse = listTrackedVolumes(topology).flatMap(({ name, decision }) => {
@@ -22,10 +24,7 @@ export function listVolumeQueries(topology: Topology, facts: Facts = new Map()):
   })
   const known = [...listNodeHosts(topology), ...inUse.filter(host => Object.hasOwn(topology.hosts, host))]
   const nodes = topology.only?.stacks ? [] : [...new Set(known)]
-  return [
-    usesQuery(topology, pickStackManager(topology, facts)),
-    ...nodes.map(host => volumeCopiesQuery(topology, host)),
-  ]
+  return [usesQuery(topology, manager), ...nodes.map(host => volumeCopiesQuery(topology, host))]
 }
 
 /** Plans the end of a run: no service has left its data behind, unless the playbook accepts that. */
