@@ -77,6 +77,13 @@ describe('the data of a declared service, without Docker', () => {
     expect(keys).toEqual(['old', 'new'])
   })
 
+  it('stays as it is while a bare majority of stopped members has it', async () => {
+    const { type, simulation, empty } = await openBackedUp()
+    for (const host of ['e1', 'e2', 'e3']) stopService(simulation, host, 'kv')
+    empty('e3')
+    expect((await type('restore --dry-run')).text).toContain('stays as it is: service kv')
+  })
+
   it('goes back with --service, as often as asked', async () => {
     const { type, keys } = await openBackedUp()
     for (const key of ['a', 'b']) {

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { afterEach, describe, expect, it } from 'vitest'
 import * as damage from '../../../src/models/faults/damage.ts'
 import { getSwarms, readEngineState } from '../../../src/models/state/docker.ts'
-import { openVolumeAsClient } from '../../../src/models/volumeUses.ts'
+import { newVolume, openVolumeAsClient } from '../../../src/models/volumeUses.ts'
 import { exit } from '../../../src/os/exit.ts'
 import { addRows, listRows } from '../../../src/workflow/sandbox/dataClient.ts'
 import type { SimulationOptions } from '../../support/simulatedCluster.ts'
@@ -146,6 +146,16 @@ describe('a lost volume', () => {
     renameSync(`${store}.away`, store)
     await followStatus()
     expect(listOrders()).toEqual(ROWS)
+  })
+
+  it('still counts as lost after a backup of the copy that its service has created anew', async () => {
+    await openShop()
+    await succeed('backup create FILE --yes')
+    site.simulation.clockMs += 3_600_000
+    readEngineState(site.simulation, 'w1').volumes['shop_orders'] = newVolume(site.simulation.clockMs)
+    addRows(site.simulation, 'shop_orders', ROWS)
+    expect((await run('backup create FILE --yes')).text).toContain('shop_orders was created anew on w1')
+    expect((await run('status FILE')).text).toContain('DATA LOST')
   })
 
   it('comes back from the newest set, although that is marked for another volume', async () => {

@@ -139,6 +139,12 @@ describe('the list of ansible-inventory', () => {
     expect(load(ANSIBLE, `groups: [${name}]`).said).toEqual([`3 RB0133 in 'hosts.json', ${message}`])
   })
 
+  it('gives the hosts of grandchildren, also if the groups form a circle', () => {
+    const groups = { a: { children: ['b'] }, b: { children: ['c'] }, c: { hosts: ['w1'], children: ['a'] } }
+    const { topology } = load(JSON.stringify({ _meta: { hostvars: {} }, ...groups }), 'groups: [a]')
+    expect(Object.keys(topology?.hosts ?? {})).toEqual(['w1'])
+  })
+
   it('refuses the form of --export, in which hosts lack the variables of their groups', () => {
     const exported = { _meta: { hostvars: {} }, a: { hosts: ['w1'], vars: { ansible_user: 'ops' } } }
     expect(load(JSON.stringify(exported), 'groups: [a]').said).toEqual([expect.stringContaining('RB0132')])

@@ -687,7 +687,7 @@ describe('a resume on a host that nobody else held meanwhile', () => {
   const plan = { ...planOf(step), hosts: planOf(step, join('b', [])).hosts }
 
   /** The controller died between the intent and the message; then `b` is as is said. */
-  const resumed = async (isUp: boolean) => {
+  const resumed = async (isUp: boolean, hosts = continued) => {
     const b = scripted({ show: () => ({ joined: true, up: true }) })
     const a = scripted()
     const stage = setting({ a, b })
@@ -697,13 +697,19 @@ describe('a resume on a host that nobody else held meanwhile', () => {
     a.show = () => (a.calls.some(call => call.startsWith('exec')) ? { joined: true, up: true } : null)
     a.exec = (_, { attachOnly }) => (attachOnly ? bad(undefined, 'no such job') : ok())
     b.show = () => ({ joined: true, up: isUp })
-    return { played: await go(plan, stage, { past, continued }), a }
+    return { played: await go(plan, stage, { past, continued: hosts }), a }
   }
 
   it('begins what the host does not know, under its old name', async () => {
     const { played, a } = await resumed(true)
     expect(effects(a)).toEqual([`exec R.${step.id}.1.0`])
     expect(played.run.outcome).toBe('done')
+  })
+
+  it('begins nothing on a host that may have forgotten the job, although another host has not', async () => {
+    const { played, a } = await resumed(true, new Set(['b']))
+    expect(effects(a)).toEqual([`attach R.${step.id}.1.0`])
+    expect(played.run.outcome).toBe('in-doubt')
   })
 
   it('only attaches to the job, and stays in doubt, when the step’s requirements no longer hold', async () => {

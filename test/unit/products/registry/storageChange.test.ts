@@ -70,6 +70,14 @@ describe('a storage that was copied by hand', () => {
     ])
   })
 
+  it('is refused if the old one shows no files, as when it is unmounted, and the new one no markers', async () => {
+    const simulation = structuredClone(filled)
+    setSimulatedStore(simulation, old, { files: {} })
+    expect(await listRefusals(onNewExport, simulation)).toEqual([
+      expect.stringMatching(/^RB1057 .* the old storage shows no files to compare/),
+    ])
+  })
+
   it('is taken if it is complete', async () => {
     expect(await listRefusals(onNewExport, copyByHand())).toEqual([])
     expect((await apply(onNewExport, copyByHand())).failures).toEqual([])

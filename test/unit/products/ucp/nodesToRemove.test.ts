@@ -40,6 +40,15 @@ function seen(LocalNodeState: string, NodeID = '', down = 'm2'): Map<string, Jso
   ])
 }
 
+it('does not take an unwanted node for dead while its state is unknown, as after an election', () => {
+  const facts = seen('active', 'a2')
+  const key = factKey({ fact: 'docker.nodes', host: 'm1' })
+  const w9 = { id: 'a9', hostname: 'w9', role: 'worker', state: 'unknown', availability: 'active' }
+  facts.set(key, [...(facts.get(key) as Json[]), w9])
+  const absent = { nodes: ['w9'], replicas: [] }
+  expect(findNodesToRemove({ ...topology, absent }, facts)).toMatchObject([{ id: 'a9', alive: true }])
+})
+
 describe('a manager that is down for the others, on a host that answers', () => {
   it.each([
     ['inactive', ''],

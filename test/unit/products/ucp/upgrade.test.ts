@@ -178,6 +178,8 @@ describe('an upgrade of UCP', () => {
         .map(({ step }) => step)
         .filter(step => !step.startsWith('images.')),
     ).toEqual(['ucp.upgrade@m1:3.2.8', 'ucp.upgradeWorker@w2:3.2.8', 'ucp.upgradeWorker@w1:3.2.8'])
+    const lastWave = plan.steps.find(({ id }) => id === 'ucp.upgradeWorker@w1:3.2.8')
+    expect(lastWave?.needs).toContain('ucp.upgradeWorker@w2:3.2.8')
     const first = { ...plan, steps: plan.steps.filter(({ kind }) => kind !== 'ucp.upgradeWorker') }
     const images = first.steps.filter(({ section }) => section === 'Images')
     const managers = await simulateRun(
