@@ -11,12 +11,12 @@ export type Repair =
   | { readonly verb: 'restore'; readonly set: string; readonly volumes?: readonly string[] }
   | { readonly verb: 'explain'; readonly code: string }
 
-/** A run of `apply` or `recover`, with its unfinished steps. */
+/** A run, with its unfinished steps. */
 export interface RestOfRun {
   readonly verb: string
   readonly steps: readonly Pick<Step, 'kind' | 'host'>[]
   /** The steps that were started. */
-  readonly begun: readonly Pick<Step, 'kind'>[]
+  readonly begun: readonly Pick<Step, 'kind' | 'host'>[]
   /** The checks for which started steps have yet to wait before their main command. */
   readonly awaited?: readonly Pick<Check, 'fact'>[]
 }
@@ -79,6 +79,8 @@ const bringDataBack: Omit<Remedy, 'when'> = {
   },
 }
 
+const STAYS_STOPPED = 'the cluster is stopped, and the run would not start it'
+
 const startCluster: Omit<Remedy, 'repair'> = {
   when: d => d.isAsleep && !isDtrGone(d),
   say: () => 'start what is stopped',
@@ -87,7 +89,7 @@ const startCluster: Omit<Remedy, 'repair'> = {
       d.enginesToStart.some(
         engine => !run.steps.some(({ kind, host }) => kind === 'docker.start' && host === engine),
       )) &&
-    'the cluster is stopped, and the run would not start it',
+    STAYS_STOPPED,
 }
 
 const applyPlaybook: Remedy = {
@@ -340,8 +342,15 @@ export function listRemedies(diagnosis: Diagnosis): readonly Remedy[] {
   return last < 0 ? due : due.slice(0, last + 1)
 }
 
-/** Says why the rest of a run would wait in vain. Other commands than these two stop or remove parts of the cluster on their way. */
+/** A backup starts only the engine that it has stopped. */
+function findBlockOfBackup({ enginesToStart }: Diagnosis, { begun }: RestOfRun): string | undefined {
+  const stoppedByRun = begun.flatMap(({ kind, host }) => (kind === 'backup.swarm' ? host : []))
+  return enginesToStart.some(host => !stoppedByRun.includes(host)) ? STAYS_STOPPED : undefined
+}
+
+/** Says why the rest of a run would wait in vain. Other commands than these stop or remove parts of the cluster on their way. */
 export function findBlockOfRun(diagnosis: Diagnosis, run: RestOfRun): string | undefined {
+  if (run.verb === 'backup') return findBlockOfBackup(diagnosis, run)
   if (run.verb !== 'apply' && run.verb !== 'recover') return undefined
   return remedies.flatMap(remedy => (remedy.when(diagnosis) && remedy.blocks?.(diagnosis, run)) || [])[0]
 }

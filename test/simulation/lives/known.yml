@@ -684,6 +684,9 @@ the engine of a wiped node is started to see whether its volume is lost:
 status answers although the engines are stopped and the only listed manager is away:
   - 'volumes: set swarm.managers ["m1"]; stop-engines; power-off m1; follow-advice'
   - status
+a killed backup is not resumed on stopped engines:
+  - 'swarm-ha: next-run killed 4 1; backup create; stop-engines; follow-advice'
+  - apply 0 docker.engine@m1; never resume 15
 NGINX passes over a replica that is gone:
   - 'dtr-ha: set loadBalancer.kind "nginx"; follow-advice; wipe-replica d1'
   - apply 0 dtr.join@d1
