@@ -5,7 +5,6 @@ import type { StackSpec, VolumeDecision } from '../../playbook/stacks.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { ServiceSpec } from '../stacks/compose/spec.ts'
 import { readComposeFiles } from '../stacks/declared.ts'
-import { NO_STACK } from './scripts.ts'
 
 /** A service that mounts a volume. */
 export interface VolumeUser {
@@ -82,6 +81,9 @@ function listMounts(topology: Topology, stack: StackSpec) {
 
 export const isBackedUp = (decision: VolumeDecision | undefined): boolean =>
   decision?.copy === true || decision?.dump !== undefined
+
+/** Stands for the stack in a record that `docker stack rm` shall leave. */
+export const NO_STACK = '-'
 
 /** Returns the stack whose removal takes a volume's record along. The record of data that is backed up stays, as the data does. */
 export const getRecordOwner = ({ decision, stack }: Volume): string =>

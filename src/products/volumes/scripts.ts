@@ -2,13 +2,12 @@
 import { SPARE_MB } from '../backupSets/scripts.ts'
 import { STACK_LABEL } from '../stacks/compose/spec.ts'
 import { API, SPECS } from '../stacks/scripts.ts'
+import { NO_STACK } from './declared.ts'
 
 /** The label of the configs in which a swarm records where a volume lies. Its value is the volume's name. */
 export const HOME_LABEL = 'runbook.volume'
 /** The label of a service that runbook has stopped. Its value is `REPLICAS HOST`: how it starts again. */
 export const HELD_LABEL = 'runbook.held'
-/** Stands for the stack in a record that `docker stack rm` shall leave. */
-export const NO_STACK = '-'
 
 /** The file beside a volume's data that tells a restored copy from one that a task has created. It goes with the volume. */
 const RESTORED_MARK = 'runbook-restored'
