@@ -9,6 +9,9 @@ import { serveSimulatedClusterOverSsh, type SimulationOptions } from '../../../s
 import { apply } from '../../../../src/cli/verbs/apply.ts'
 import { resume } from '../../../../src/cli/verbs/resume.ts'
 import { captureIo } from '../../../e2e/cli/captureIo.ts'
+import { hideEarlierSigintListeners } from '../../../support/ownSignals.ts'
+
+hideEarlierSigintListeners()
 
 async function site(
   env: NodeJS.ProcessEnv,
