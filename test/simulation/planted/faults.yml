@@ -395,3 +395,51 @@
   wrong: '!pins.some('
   test: deletedFolders.test.ts
   title: only checkouts that no pin names
+
+- name: an interrupted command is sent again although its host has rebooted
+  area: locks
+  blind: true
+  right: position.mayResend === true && context.continued.has(op.on ?? step.host)
+  wrong: position.mayResend === true && context.continued.size > 0
+  test: unit/run/runStep.test.ts
+  title: begins nothing on a host that may have forgotten the job
+
+- name: a node whose state is unknown is removed as a dead one
+  area: deletions
+  blind: true
+  right: const alive = classifyNodeState(node) !== 'down'
+  wrong: const alive = classifyNodeState(node) === 'up'
+  test: nodesToRemove.test.ts
+  title: does not take an unwanted node for dead
+
+- name: an old storage that shows no files counts as fully copied
+  area: guards
+  blind: true
+  right: '(!isOldEmpty || checkHolds(buildHostSeesMarkerFilesCheck(topology, target, host, [host]), facts))'
+  wrong: '(isOldEmpty || checkHolds(buildHostSeesMarkerFilesCheck(topology, target, host, [host]), facts))'
+  test: storageChange.test.ts
+  title: is refused if the old one shows no files
+
+- name: a backup overwrites the record of a lost volume
+  area: restore
+  blind: true
+  right: '...(isRecorded || doubt ? [] : [buildRecordOp(target.manager, home)])'
+  wrong: '...(isRecorded ? [] : [buildRecordOp(target.manager, home)])'
+  test: cli/volumes.test.ts
+  title: still counts as lost after a backup
+
+- name: a stopped service that still has a quorum's data counts as having lost it
+  area: restore
+  blind: true
+  right: return members.length - bare.length < needed
+  wrong: return members.length - bare.length <= needed
+  test: serviceData.test.ts
+  title: stays as it is while a bare majority
+
+- name: hosts in nested child groups of an Ansible inventory are left out
+  area: deletions
+  blind: true
+  right: for (const group of family) for (const child of list(group, 'children')) family.add(child)
+  wrong: for (const group of [...family]) for (const child of list(group, 'children')) family.add(child)
+  test: playbook/hostsFrom.test.ts
+  title: gives the hosts of grandchildren
