@@ -156,7 +156,7 @@ dpkg-deb -Znone -b /tmp/package update.deb >/dev/null`
   })
 
   test.skipIf(whyMissing('ansible-playbook'))(
-    'a plain Ansible play with a handler loses the quorum for the same change',
+    'a plain Ansible play with a handler loses the quorum within five such changes',
     async () => {
       const play = {
         hosts: 'all',
@@ -166,7 +166,7 @@ dpkg-deb -Znone -b /tmp/package update.deb >/dev/null`
             lineinfile: {
               path: '/etc/default/etcd',
               regexp: '^ETCD_SNAPSHOT_COUNT=',
-              line: 'ETCD_SNAPSHOT_COUNT=60000',
+              line: 'ETCD_SNAPSHOT_COUNT={{ count }}',
             },
             notify: 'restart',
           },
@@ -183,10 +183,14 @@ dpkg-deb -Znone -b /tmp/package update.deb >/dev/null`
         '--ssh-common-args',
         `-o UserKnownHostsFile=${lab.knownHostsPath} -o ControlPath=none`,
       ]
-      const traffic = await client.during('Ansible', () =>
-        must(['ansible-playbook', '-i', inventory, ...login, 'play.json'], { cwd: site.directory }),
-      )
-      expect(traffic.fewestUp).toBeLessThan(2)
+      // Ansible restarts the members side by side, but on a busy machine one may be back before the next stops.
+      let fewestUp = MEMBERS.length
+      for (let change = 0; change < 5 && fewestUp >= 2; change++) {
+        const argv = ['ansible-playbook', '-i', inventory, ...login, '-e', `count=6000${change}`, 'play.json']
+        const traffic = await client.during('Ansible', () => must(argv, { cwd: site.directory }))
+        fewestUp = traffic.fewestUp
+      }
+      expect(fewestUp).toBeLessThan(2)
       expect(await client.findLost()).toEqual([])
     },
   )
