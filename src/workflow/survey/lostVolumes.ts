@@ -56,7 +56,7 @@ export async function addLostVolumeFinding(
   const canComeAlone = ({ volume, host }: Missing): boolean =>
     !!host && isActiveNode(facts, host) && volume.users.every(({ spec }) => deployed[spec.Name])
   const chooseOwnSet = ({ volume }: Missing) => chooseSet(topology, sets, [nameVolumeData(volume)])
-  // One restore reads one set, so volumes whose newest data lies in different sets come back one by one.
+  // A restore reads a single set, so volumes whose newest data lies in different sets come back one by one.
   const haveSeveralSets = new Set(missingVolumes.flatMap(one => chooseOwnSet(one) ?? [])).size > 1
   const single = haveSeveralSets && missingVolumes.find(one => canComeAlone(one) && chooseOwnSet(one))
   const dueVolumes: readonly Missing[] = single ? [single] : missingVolumes
