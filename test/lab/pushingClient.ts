@@ -18,8 +18,6 @@ interface Image {
   readonly digest: string
 }
 
-/** A busy machine needs a lower rate: the test takes long where images are pushed faster than they are copied. */
-const PUSHES_PER_SECOND = Number(process.env['RUNBOOK_LAB_PUSHES'] ?? 20)
 /** A push is left out while so many are open. On a busy machine the rate falls, and the copy can still catch up. */
 const MAX_OPEN = 12
 const TOKEN_MS = 120_000
@@ -27,20 +25,23 @@ const MANIFEST_TYPE = 'application/vnd.docker.distribution.manifest.v2+json'
 
 const digestOf = (data: string): string => `sha256:${createHash('sha256').update(data).digest('hex')}`
 
-/** A client in this process that pushes 20 small images a second, each with one try, over connections that stay open. */
+/** A client in this process that pushes small images at a steady rate, each with one try, over connections that stay open. */
 export class PushingClient {
   /** Assign at any time. A push that has begun stays on its route. */
   route: Route
   readonly acknowledged: Image[] = []
   readonly repositories: readonly string[]
+  private readonly pushesPerSecond: number
   private begun = 0
   private readonly tokens = new Map<string, Promise<string>>()
   // DTR is reached by address, and made its own certificate.
   private readonly dispatcher = new Agent({ connect: { rejectUnauthorized: false }, headersTimeout: 60_000 })
 
-  constructor(route: Route, repositories: readonly string[]) {
+  /** `RUNBOOK_LAB_PUSHES` overrides the rate. A test takes long where images are pushed faster than they are copied. */
+  constructor(route: Route, repositories: readonly string[], pushesPerSecond = 20) {
     this.route = route
     this.repositories = repositories
+    this.pushesPerSecond = Number(process.env['RUNBOOK_LAB_PUSHES'] ?? pushesPerSecond)
   }
 
   /** Pushes while `work` runs and for two seconds more, and prints the rate that it reached. */
@@ -50,7 +51,7 @@ export class PushingClient {
     const failures = new Map<string, number>()
     let [turns, tried] = [0, 0]
     const timer = setInterval(() => {
-      for (; turns < ((Date.now() - startMs) * PUSHES_PER_SECOND) / 1000; turns++) {
+      for (; turns < ((Date.now() - startMs) * this.pushesPerSecond) / 1000; turns++) {
         if (open.size >= MAX_OPEN) continue
         tried++
         const push: Promise<unknown> = this.push(this.route)
@@ -58,7 +59,7 @@ export class PushingClient {
           .finally(() => open.delete(push))
         open.add(push)
       }
-    }, 1000 / PUSHES_PER_SECOND)
+    }, 1000 / this.pushesPerSecond)
     try {
       await work()
       await sleep(2000)

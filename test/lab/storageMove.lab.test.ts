@@ -17,6 +17,8 @@ import { get } from './vendor.ts'
 const reason = (await whyNoLab()) ?? whyMissing('minio', 'mc')
 if (reason !== undefined) console.warn(`skipped: this machine cannot carry a lab: ${reason}`)
 
+/** Each image adds some 15 files and folders, which every comparison reads through the lab's slow stand-in for NFS. */
+const PUSHES_PER_SECOND = 2
 const LAST_COPY = /\] Copy the rest/
 const SWITCH = /\] Move the registry to/
 
@@ -38,9 +40,8 @@ describe.skipIf(reason !== undefined)("DTR's images move to another storage whil
     outputOf(await runbook(directory, ['apply', 'lab.yml', '--yes']))
     const url = `https://${lab.host('lb1').address}`
     await get(lab, `${url}/api/v0/repositories/admin`, `-u 'admin:${adminPassword}' -d '{"name":"app"}'`)
-    client = new PushingClient({ url, prefix: '', password: adminPassword, tokenQuery: 'service=dtr' }, [
-      'admin/app',
-    ])
+    const route = { url, prefix: '', password: adminPassword, tokenQuery: 'service=dtr' }
+    client = new PushingClient(route, ['admin/app'], PUSHES_PER_SECOND)
     await client.during('before', () => Promise.resolve())
   })
   afterAll(async () => {
