@@ -3,7 +3,7 @@ import { getSimulatedUcp } from '../../../../src/models/state/ucp.ts'
 import { forceLeave, hasTwoSwarms } from './copies.ts'
 import { activateNode, renewCertificates, restoreSnapshot } from '../damage.ts'
 import { fitPlaybookToBackup, isOutsideWorkingSwarm } from './data.ts'
-import { findEditsToReachRows } from './rows.ts'
+import { findEditsToReachOldRows, findEditsToReachRows } from './rows.ts'
 import { savePlaybook, type Site, withKey } from '../site.ts'
 
 /** Something that the program asks a person to do. `act` returns false unless the disks show that it is needed. */
@@ -21,9 +21,9 @@ const requests: readonly Request[] = [
   },
   {
     answer: 'ties a service to an active node with its rows',
-    pattern: /node\.hostname == \w+/g,
-    act(site) {
-      const edits = Object.entries(findEditsToReachRows(site) || {})
+    pattern: /node\.hostname == (\w+)/g,
+    act(site, host) {
+      const edits = Object.entries(findEditsToReachRows(site) || findEditsToReachOldRows(site, host))
       for (const [key, value] of edits) savePlaybook(site, withKey(site.playbook, key, value))
       return edits.length > 0
     },

@@ -165,3 +165,15 @@ export function findEditsToReachRows(site: Site): { readonly [key: string]: unkn
   }
   return false
 }
+
+/** After a `reset` no row is owed. A person still leads a service back to the host that has rows which the service lacks. */
+export function findEditsToReachOldRows(site: Site, host: string): { readonly [key: string]: unknown } {
+  const { simulation, playbook } = site
+  const volume = listVolumes(site).find(name => {
+    const served = openVolumeAsClient(simulation, name)
+    const rows = listRows(readEngineState(simulation, host).volumes[name]?.files)
+    const isUntied = playbook.stacks?.store?.variables[PLACES[name]] === UNTIED
+    return site.rows[name] === undefined && isUntied && served && rows.some(row => !(row in served))
+  })
+  return volume ? { [`stacks.store.variables.${PLACES[volume]}`]: tieTo(host) } : {}
+}
