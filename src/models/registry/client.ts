@@ -26,9 +26,9 @@ export function simulateClient(
   })
   const [first] = members
   if (first === undefined) return exit(0, 'pull=000 curl: (52) Empty reply from server\n')
-  if (manifest === '') return exit(0, 'pull=ok\n')
   const store = getSimulatedStore(simulation, first.store)
   if (store.down === true) return exit(0, 'pull=503 UNAVAILABLE\n')
+  if (manifest === '') return exit(0, 'pull=ok\n')
   if (store.files[manifest] === undefined) return exit(0, 'pull=404 MANIFEST_UNKNOWN\n')
   if (push === 'no') return exit(0, 'pull=ok\n')
   const refusals: readonly (readonly [boolean, string])[] = [

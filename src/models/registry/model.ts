@@ -68,7 +68,7 @@ function simulateRegistryPackageInstall(simulation: Simulation, host: string, ve
   os.packages[REGISTRY_UNIT] = availableVersion
   os.packages['curl'] ??= '7.88.1-10'
   os.curl = true
-  os.services[REGISTRY_UNIT] ??= { active: false, enabled: true }
+  os.services[REGISTRY_UNIT] ??= { active: false, enabled: false }
   if (isVersionChange && os.services[REGISTRY_UNIT].active) simulateRegistryLoadingFiles(simulation, host)
   return exit(0, `Setting up ${REGISTRY_UNIT} (${availableVersion}) ...\n`)
 }

@@ -4,6 +4,7 @@ import { lookUpAnswer, factQuery, type Fact, type Facts, type TypedQuery } from 
 import type { HostName } from '../../plan/step.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
 import { isWildcardBind } from '../balancer/bindAddress.ts'
+import { balancerQuery } from '../balancer/facts.ts'
 import { formatEndpoint } from '../balancer/pools.ts'
 import {
   registryMemberQuery,
@@ -28,6 +29,7 @@ const TEST_LAYER = 'runbook status'
 export const clientScript = `set -u
 url=$1 name=$2 base=/v2/runbook/check
 login=$(cat)
+command -v curl >/dev/null || exit 127
 newline='
 '
 call() { # WANTED-STATUS CURL-ARGUMENT…
@@ -68,7 +70,7 @@ type ClientResult = { readonly pull: string; readonly push?: string }
 export const clientFact: Fact<ClientResult> = {
   name: 'registry.client',
   about:
-    "What a client gets at args {url}, asked by `status` alone: {pull, push}, each 'ok' or why it fails. It pulls the test image and pushes a layer of 14 bytes, always the same, to runbook/check.",
+    "What a client gets at args {url}, asked by `status` alone: {pull, push}, each 'ok' or why it fails. It pulls the test image and pushes a layer of 14 bytes, always the same, to runbook/check. With {anonymous}, it only asks whether the registry answers.",
   scope: 'cluster',
   volatile: true,
   probe: args => ({
@@ -81,10 +83,11 @@ export const clientFact: Fact<ClientResult> = {
     ],
     stdin: buildCurlLoginFromArgs(args),
   }),
-  parse({ code, stdout }, _, masked = noMasking) {
+  parse({ code, stdout }, args, masked = noMasking) {
     const fields = parseKeyValueLines(masked(stdout))
     const [pull, push] = [fields.get('pull'), fields.get('push')]
     if (code !== 0 || pull === undefined) return undefined
+    if (getProperty(args, 'anonymous') && /^(ok|401)/.test(pull)) return { pull: ONLY_ANSWERS }
     return {
       pull: explainRegistryResponse(pull),
       ...(push !== undefined && { push: explainRegistryResponse(push) }),
@@ -94,6 +97,7 @@ export const clientFact: Fact<ClientResult> = {
 
 const STORAGE_FULL = 'the storage is full'
 const NO_TEST_IMAGE = 'the test image is not in the storage'
+const ONLY_ANSWERS = 'answers; no member could be asked to try a pull'
 const LOGIN_REFUSED = "the playbook's login is refused"
 
 /** Explanations for the registry's error responses. File system errors appear as errno numbers. */
@@ -154,8 +158,9 @@ export function listPushPullTestQueries(
   facts: Facts,
 ): readonly TypedQuery<ClientResult>[] {
   const { registry: spec } = topology
-  const host = spec && chooseClientHost(spec, facts)
-  if (!spec || host === undefined) return []
+  if (!spec) return []
+  const host = chooseClientHost(spec, facts)
+  if (host === undefined) return listQueriesFromBalancer(topology, spec, facts)
   const { digest, configDigest } = testImage(topology.name, host)
   return listClientUrls(topology, spec, facts, host).map(url =>
     factQuery(clientFact, host, {
@@ -170,6 +175,17 @@ export function listPushPullTestQueries(
   )
 }
 
+/** Members that do not answer by SSH may still serve. A balancer can tell, and gets no password for that. */
+function listQueriesFromBalancer(topology: Topology, spec: RegistrySpec, facts: Facts) {
+  const { loadBalancer: balancers } = topology
+  if (!balancers?.registry || balancers.kind === 'external') return []
+  if (spec.hosts.every(host => lookUpAnswer(registryMemberQuery(spec, host), facts) === null)) return []
+  const from = balancers.hosts.find(host => lookUpAnswer(balancerQuery(balancers.kind, host), facts))
+  if (from === undefined) return []
+  const args = { name: new URL(spec.externalUrl).host, manifest: '', config: '', push: 'no', anonymous: true }
+  return listClientUrls(topology, spec, facts, from).map(url => factQuery(clientFact, from, { url, ...args }))
+}
+
 export function buildPushPullStatusRows(topology: Topology, facts: Facts): readonly StatusRow[] {
   return listPushPullTestQueries(topology, facts).map(query => {
     const row = { item: 'push and pull', host: query.host }
@@ -177,6 +193,7 @@ export function buildPushPullStatusRows(topology: Topology, facts: Facts): reado
     const result = lookUpAnswer(query, facts)
     if (!result) return { ...row, state: 'unknown', detail: `${url}: could not tell` }
     const { pull, push } = result
+    if (pull === ONLY_ANSWERS) return { ...row, state: 'unknown', detail: `${url}: ${pull}` }
     if (pull !== 'ok') return { ...row, state: 'degraded', detail: `${url}: pull fails: ${pull}` }
     if (push === undefined) return { ...row, state: 'ok', detail: `${url}: answers; no push was tried` }
     if (push === 'ok') return { ...row, state: 'ok', detail: `${url}: both work` }
@@ -190,7 +207,7 @@ export function listClientResults(topology: Topology, facts: Facts): readonly Cl
 
 /** True if the registry has answered, and the pull has failed for a reason that concerns only the test. */
 export function saysNothingOfClients({ pull }: ClientResult): boolean {
-  return pull.startsWith(NO_TEST_IMAGE) || pull.startsWith(LOGIN_REFUSED)
+  return [NO_TEST_IMAGE, LOGIN_REFUSED, ONLY_ANSWERS].some(reason => pull.startsWith(reason))
 }
 
 export function isStorageFull(topology: Topology, facts: Facts): boolean {

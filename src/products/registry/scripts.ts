@@ -20,7 +20,7 @@ export function registryScriptOp(
 
 /**
  * Installs the newest registry package whose version starts with VERSION. Masks the service during a first installation, since the package
- * would otherwise start it with the default configuration.
+ * would otherwise start it with the default configuration. Disables it afterwards, so that no boot does that either.
  */
 export const installScript = `set -u
 version=$1
@@ -36,7 +36,8 @@ install() {
 }
 if [ "$(dpkg-query -W -f '\${db:Status-Status}' ${REGISTRY_UNIT} 2>/dev/null)" != installed ]; then
   systemctl mask --runtime --quiet ${REGISTRY_UNIT}.service
-  trap 'systemctl unmask --runtime --quiet ${REGISTRY_UNIT}.service' EXIT
+  trap 'systemctl unmask --runtime --quiet ${REGISTRY_UNIT}.service
+    [ -e ${registryPaths.unit} ] || systemctl disable --quiet ${REGISTRY_UNIT}.service 2>/dev/null' EXIT
 fi
 install && exit
 apt -q update && install && exit

@@ -693,3 +693,9 @@ NGINX passes over a replica that is gone:
 apply warns of a name that the playbook's own certificate lacks:
   - 'dtr-ha: set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}; set ucp.sans ["one.example.com"]; apply'
   - apply 0 RB0216; person does without a name
+status asks from the balancer when no member of the registry answers:
+  - 'registry-ha: set loadBalancer.kind "nginx"; follow-advice; power-off r1; power-off r2; power-off r3; follow-advice'
+  - status 11
+a host that got no further than the package starts no registry at boot:
+  - 'registry-ha: storage-full; set registry.hosts ["r1","r2","r3","r4"]; apply; reboot r4; set registry.hosts ["r1","r2","r3"]'
+  - apply 15 registry.install@r4
