@@ -417,6 +417,8 @@ export type LoadBalancerSpec =
       readonly hosts: readonly HostName[]
       /** Virtual IP shared by the load balancers, if any. */
       readonly address?: AddressSpec
+      /** The order of the servers in the configuration, if a plan has reordered the playbook's lists. */
+      readonly serverOrder?: readonly HostName[]
       readonly ucp?: Frontend
       readonly dtr?: Frontend
       readonly registry?: Frontend

@@ -98,7 +98,7 @@ export const backupStepKinds: readonly KindPage[] = [
     title: 'Restore a swarm',
     when: '`runbook restore`, if no swarm of that set runs.',
     does: 'Restores the swarm state on the host where it was backed up, and starts Docker. Then re-creates the swarm with this host as its only manager. A locked swarm is unlocked first.',
-    care: 'The host must have the same address, no older engine, and be in no swarm.',
+    care: 'The host must have the same address, no older engine, and be in no swarm. Workers that have survived stop the tasks that the set does not have.',
     sources: ['https://github.com/docker/docs/commits/main/ee/admin/restore/restore-swarm.md'],
   },
   {
@@ -122,7 +122,7 @@ export const backupStepKinds: readonly KindPage[] = [
     title: 'Connect the restored registry to its NFS export',
     when: 'The playbook mounts the export with options, which `restore` does not take.',
     does: "Connects the restored DTR to its NFS export by running the DTR installer's `reconfigure` command. The flag --storage-migrated keeps the image tags. Replicas that join later inherit these settings.",
-    care: 'Clients are not affected: the load balancer is configured later.',
+    care: 'The load balancer sends the replica no clients until this is done.',
     sources: ['https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/reconfigure.md'],
   },
   {

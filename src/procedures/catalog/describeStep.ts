@@ -19,7 +19,10 @@ const SNAPSHOT_KINDS: readonly KindName[] = ['backup.snapshot', 'restore.snapsho
 const KINDS_WITH_VISIBLE_GOAL: readonly KindName[] = ['registry.mount']
 
 export const stepDescriber: StepDescriber = {
-  interruption({ kind, risk }) {
+  interruption(step) {
+    const { kind, risk, interrupts, inferredRisk } = step
+    if (risk === 'irreversible' && interrupts && !inferredRisk && !comesFromPlaybook(step))
+      return interrupts.join('; ')
     const page = pagesByKind.get(kind)
     return page?.interrupts ?? (risk === 'none' ? undefined : page?.mayInterrupt)
   },

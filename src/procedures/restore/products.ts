@@ -52,12 +52,12 @@ import { describeCommandsAfterRestore, hasUcpSurvived, hasClusterSurvived, mustP
 import { spareNodesWithData } from './spareNodes.ts'
 import {
   type RestoreSource,
-  buildAttachNfsExportSteps,
   buildRestoreDtrStep,
   buildRestoreSwarmStep,
   buildRestoreUcpStep,
   buildSnapshotPendingCheck,
   buildLoginStep,
+  withNfsExport,
 } from './steps.ts'
 import { checkRestoreStorage } from './storage.ts'
 import { adaptVolumesToRestore, planStacksOfRestore, stopServicesFirst } from './volumes.ts'
@@ -418,18 +418,19 @@ const replaceDtrInstall: StepReplacer = (context, source, step) => {
   if (step.kind !== 'dtr.install' || source.set.dtr === undefined) return undefined
   const restored = buildRestoreDtrStep(context, source, step)
   const replica = context.topology.dtr?.replicas.find(spec => spec.host === step.host)
-  const mounted = buildAttachNfsExportSteps(context, restored)
-  const needs = [(mounted.at(-1) ?? restored).id]
+  const steps = withNfsExport(context, restored)
+  const needs = steps.slice(-1).map(({ id }) => id)
   const images =
     replica && !mustSkipImageSnapshotRestore(context.topology, context.facts, source)
       ? buildRestoreImageSteps(context, source, replica, needs)
       : []
-  return [restored, ...mounted, ...images]
+  return [...steps, ...images]
 }
 
 /** Moves the backed-up manager and replica to the front of their lists, because the other hosts join the first one. */
 function putBackedUpManagerAndReplicaFirst(topology: Topology, { set }: RestoreSource): Topology {
-  const { ucp, swarm, dtr } = topology
+  const { ucp, swarm, dtr, loadBalancer: balancers } = topology
+  const serverOrder = [...(ucp?.managers ?? []), ...(dtr?.replicas ?? []).map(({ host }) => host)]
   const isBackupHost = (host: HostName): boolean => host === set.swarm.host
   const replicas = moveToFront(dtr?.replicas ?? [], ({ id }) => id === set.dtr?.replicaId)
   return {
@@ -437,6 +438,7 @@ function putBackedUpManagerAndReplicaFirst(topology: Topology, { set }: RestoreS
     ...(ucp && { ucp: { ...ucp, managers: moveToFront(ucp.managers, isBackupHost) } }),
     ...(swarm && { swarm: { ...swarm, managers: moveToFront(swarm.managers, isBackupHost) } }),
     ...(dtr && { dtr: { ...dtr, replicas } }),
+    ...(balancers && balancers.kind !== 'external' && { loadBalancer: { serverOrder, ...balancers } }),
   }
 }
 

@@ -23,6 +23,7 @@ import {
   type StoredDataPart,
   substituteSetName,
 } from '../../products/backupSets/set.ts'
+import { putBackIntoBalancers, takeOutOfBalancers } from '../../products/balancer/drain.ts'
 import { FATAL_LINE } from '../../products/docker/api.ts'
 import { engineRunningCheck } from '../../products/docker/engine.ts'
 import {
@@ -142,6 +143,11 @@ export function buildRestoreSwarmStep(
     ],
     withinSeconds: 120,
     risk: 'irreversible',
+    ...(survivingWorkers.length > 0 && {
+      interrupts: [
+        `the tasks on ${survivingWorkers.join(', ')} that the set lacks, or has in another release`,
+      ],
+    }),
     takes: { p50Seconds: 60, p90Seconds: 300 },
   }
 }
@@ -327,16 +333,20 @@ function buildDtrRestoreStorageFlags({ storage, dtr }: Topology): readonly strin
   return dtr && isVersionAtLeast(dtr.version, '2.6.0') ? ['--dtr-use-default-storage'] : []
 }
 
-/** Attaches the restored DTR to an NFS export with mount options, which only `reconfigure` accepts. */
-export function buildAttachNfsExportSteps({ topology, facts }: Context, restored: Step): readonly Step[] {
+/**
+ * Adds the step that attaches the restored DTR to an NFS export with mount options, which only `reconfigure` accepts.
+ * Until then the replica gets no clients: it has no images, and what they pushed would stay on its local disk.
+ */
+export function withNfsExport({ topology, facts }: Context, restored: Step): readonly Step[] {
   const dtrTopology = asDtrTopology(topology)
   const replica = dtrTopology?.dtr.replicas.find(spec => spec.host === restored.host)
   const { storage } = topology
-  if (!dtrTopology || !replica || storage.kind !== 'nfs' || storage.options === undefined) return []
+  if (!dtrTopology || !replica || storage.kind !== 'nfs' || storage.options === undefined) return [restored]
   const run = { ...dtrTopology, manager: chooseHealthyManager(dtrTopology, facts) }
   const { host } = replica
   const mounted = buildMountOptionsCheck(storage, replica)
   return [
+    { ...restored, run: [...takeOutOfBalancers(topology, facts, host), ...restored.run] },
     {
       ...restored,
       id: `restore.export@${host}`,
@@ -349,6 +359,8 @@ export function buildAttachNfsExportSteps({ topology, facts }: Context, restored
           timeoutSeconds: 2 * BOOTSTRAPPER_TIMEOUT_SECONDS,
           failsOn: FATAL_LINE,
         },
+        { await: restored.goal, withinSeconds: restored.withinSeconds },
+        ...putBackIntoBalancers(topology, facts, host),
       ],
       goal: [
         ...restored.goal,

@@ -76,7 +76,12 @@ export function listPools(topology: Topology): readonly Pool[] {
     const isPort80Taken = pools.some(entry => entry.port === 80 && bindsOverlap(entry.bind, frontend.bind))
     if (!isPort80Taken) pools.push(buildBalancerPool('dtr_http', 'dtr', frontend, 80, http))
   }
-  return [...pools, ...registryPools(topology)]
+  const order = loadBalancer.kind === 'external' ? undefined : loadBalancer.serverOrder
+  return [...(order ? pools.map(pool => sortServers(pool, order)) : pools), ...registryPools(topology)]
+}
+
+function sortServers(pool: Pool, order: readonly HostName[]): Pool {
+  return { ...pool, servers: pool.servers.toSorted((a, b) => order.indexOf(a.host) - order.indexOf(b.host)) }
 }
 
 /**

@@ -699,3 +699,12 @@ status asks from the balancer when no member of the registry answers:
 a host that got no further than the package starts no registry at boot:
   - 'registry-ha: storage-full; set registry.hosts ["r1","r2","r3","r4"]; apply; reboot r4; set registry.hosts ["r1","r2","r3"]'
   - apply 15 registry.install@r4
+a restored replica gets no clients before it has its export:
+  - 'dtr-ha: set storage.options "rw,nfsvers=4.1,lookupcache=positive"; follow-advice; wipe-replica d1; wipe-replica d2; wipe-replica d3'
+  - restore 0 restore.dtr restore.export
+a restore leaves NGINX's servers in the playbook's order:
+  - 'dtr-ha: set dtr.replicas [{"host":"d1"}]; set loadBalancer.kind "nginx"; apply --prune; wipe-replica d1; set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}'
+  - restore 0 restore.dtr ucp.recertify
+a restore announces that surviving workers lose the tasks that the set lacks:
+  - 'swarm-ha: set stacks {"shop":{"files":["files/shop/compose.yml"],"variables":{"TAG":"1.27"},"secrets":{"api_token":"env:SHOP_API_TOKEN"},"volumes":{"cache":{"disposable":true}}}}; apply; replace-disk m1; replace-disk m2; replace-disk m3'
+  - restore 0 restore.swarm stack.deploy
