@@ -14,7 +14,7 @@ import type { RuntimeApi } from './program.ts'
 import { balancerPrograms, programNames } from './programs.ts'
 import { configLoadedChecks, type RenderedConfig, renderBalancerConfig } from './renderConfig.ts'
 import { replaceServiceScript } from './scripts.ts'
-import { isBalancedNameDown } from './ucpRoute.ts'
+import { isBalancedNameDown, listRouteOpenChecks } from './ucpRoute.ts'
 
 const section = 'Load balancer'
 
@@ -58,9 +58,10 @@ export function planBalancerStart(context: Context, hosts: readonly HostName[]):
     const title = `Start ${spec.kind} on ${host}, through which the registry checks logins`
     return [installBalancerStep(context, spec, host), { ...configure, title, run, goal }]
   })
+  const leaves = listRouteOpenChecks(topology)
   return chainSteps(
     after,
-    steps.map(step => ({ ...step, id: `${step.id}:start` })),
+    steps.map(step => ({ ...step, id: `${step.id}:start`, leaves })),
   )
 }
 

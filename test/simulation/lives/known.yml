@@ -708,3 +708,6 @@ a restore leaves NGINX's servers in the playbook's order:
 a restore announces that surviving workers lose the tasks that the set lacks:
   - 'swarm-ha: set stacks {"shop":{"files":["files/shop/compose.yml"],"variables":{"TAG":"1.27"},"secrets":{"api_token":"env:SHOP_API_TOKEN"},"volumes":{"cache":{"disposable":true}}}}; apply; replace-disk m1; replace-disk m2; replace-disk m3'
   - restore 0 restore.swarm stack.deploy
+a plan that starts the balancer early shows the move of the logins behind it:
+  - 'dtr-ha: set loadBalancer.kind "nginx"; apply; replace-disk lb1; stop-engines; set dtr.externalUrl "https://registry.example.com"'
+  - apply 0 loadBalancer.configure@lb1:start dtr.balanceLogins
