@@ -43,6 +43,17 @@ export function findGivenUpManagersAtRest(topology: Topology, facts: Facts): rea
   )
 }
 
+/** Returns the managers that a stopped manager knows, if it has gone on without all those that run. */
+export function findLaterVotersAtRest(topology: Topology, facts: Facts): readonly HostName[] | undefined {
+  const { asleep, voters } = diagnoseSwarm(topology, facts)
+  const running = voters.filter(host => diagnoseHost(facts, host).runsAsManager)
+  return asleep
+    .filter(({ host, manager }) => manager && voters.includes(host) && running.length > 0)
+    .map(({ host }) => lookUpAnswer(stoppedEngineQuery(host), facts)?.peers ?? [])
+    .map(peers => peers.map(peer => namePeer(topology, peer)))
+    .find(peers => peers.length > 0 && !running.some(host => peers.includes(host)))
+}
+
 export function findDroppedReplicasAtRest(topology: Topology, facts: Facts): readonly LeftoverReplica[] {
   const dtrTopology = asDtrTopology(topology)
   const atRest = diagnoseSwarm(topology, facts).asleep.flatMap(({ host, containers }) =>

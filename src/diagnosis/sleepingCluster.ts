@@ -6,7 +6,7 @@ import { listReplicaIds } from '../products/docker/stoppedEngine.ts'
 import { listRequiredContainers } from '../products/dtr/containers.ts'
 import { asDtrTopology } from '../products/dtr/queries.ts'
 import { readDtrMembership } from './dtrMembers.ts'
-import { findGivenUpHostsAtRest } from './givenUpAtRest.ts'
+import { findGivenUpHostsAtRest, findLaterVotersAtRest } from './givenUpAtRest.ts'
 import { findManagersWithQuorum, getHalt, isEngineStopped, isStoppedAndEmpty } from './hosts.ts'
 import { assessDtr, countPossibleDtrMembers } from './lostMembers.ts'
 import { holdsNoSwarmState } from './orphans.ts'
@@ -141,7 +141,7 @@ export function canElectLeader({ topology, facts, lost }: RecoveryContext): bool
   const listed = getClusterSpec(topology)?.managers ?? []
   const remaining = listed.filter(host => !lost.includes(host))
   if (findManagersWithQuorum(remaining, facts).length > 0) return remaining.length > listed.length / 2
-  const known = diagnoseSwarm(topology, facts).voters
+  const known = findLaterVotersAtRest(topology, facts) ?? diagnoseSwarm(topology, facts).voters
   const stopped = diagnoseSwarm(topology, facts).asleep.flatMap(({ host, manager }) => (manager ? host : []))
   const managers = known.length > 0 ? known : [...new Set([...listed, ...stopped])]
   const voters = managers.filter(

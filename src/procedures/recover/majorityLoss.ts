@@ -25,12 +25,14 @@ import { buildRemoveHelperStep } from '../apply/dtr/clear.ts'
 import { createDtrContext } from '../apply/dtr/converge.ts'
 import { listDtrQueries, listDtrFindings } from '../apply/dtr/findings.ts'
 import { buildJoinReplicaStep } from '../apply/dtr/join.ts'
+import { withCurrentPort } from '../apply/dtr/login.ts'
 import { checkReplicaPorts } from '../apply/dtr/placementFindings.ts'
 import {
   buildDatabaseRepairStep,
   buildEmergencyRepairStep,
   buildRepairAndLoginSteps,
 } from '../apply/dtr/repair.ts'
+import { findOtherMountedExport } from '../apply/dtr/storageFindings.ts'
 import { buildVerifyClusterStep } from '../apply/dtr/verify.ts'
 import { dtr } from '../catalog/dtr.ts'
 import { reuseApplySteps } from './applySteps.ts'
@@ -57,18 +59,18 @@ export function planDtrRepair(lostHosts: readonly HostName[]): StepPlanner {
         replica === survivor ||
         (!reportsNoSwarm(facts, replica.host) && !isEngineStopped(facts, replica.host)),
     )
-    const context = createDtrContext(
-      { ...dtrTopology, dtr: { ...dtrTopology.dtr, replicas } },
-      facts,
-      survivor,
-    )
+    // The survivor keeps its port, which the playbook may have changed. The others join with the playbook's.
+    const kept = withCurrentPort(createDtrContext(dtrTopology, facts), survivor)
+    const dtrSpec = { ...dtrTopology.dtr, replicas: replicas.map(one => (one === survivor ? kept : one)) }
+    const context = createDtrContext({ ...dtrTopology, dtr: dtrSpec }, facts, kept)
     const hostsWithHelper = usedHosts(dtrTopology.topology)
       .sort()
       .filter(host => lookUpAnswer(dtrHelperContainerQuery({ host }), facts)?.left)
     const hasLostManager = (topology.ucp?.managers ?? []).some(host => lostHosts.includes(host))
     const clearing = hostsWithHelper.map(host => buildRemoveHelperStep(context, { host }, []))
     // No replica becomes healthy without its storage, and `storage-loss` needs the database. `status` names what is left to do.
-    if (lacksSharedFiles(topology, facts, survivor.host))
+    // Nothing is known of a storage that the playbook no longer names.
+    if (lacksSharedFiles(topology, facts, survivor.host) || findOtherMountedExport(dtrTopology, facts))
       return chainSteps(after, [...clearing, buildDatabaseRepairStep(context, [])])
     return chainSteps(after, [
       ...clearing,

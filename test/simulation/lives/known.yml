@@ -711,3 +711,12 @@ a restore announces that surviving workers lose the tasks that the set lacks:
 a plan that starts the balancer early shows the move of the logins behind it:
   - 'dtr-ha: set loadBalancer.kind "nginx"; apply; replace-disk lb1; stop-engines; set dtr.externalUrl "https://registry.example.com"'
   - apply 0 loadBalancer.configure@lb1:start dtr.balanceLogins
+no start waits for a leader with a manager that the stopped one has dropped:
+  - 'swarm-ha: power-off m1; replace-disk m3; follow-advice; stop-engines; replace-disk m3; power-on m1'
+  - apply docker.engine@m2; recover swarm-quorum-loss 0; never apply 15
+a repair asks the survivor on the port that it has:
+  - 'dtr-ha: set dtr.replicas [{"host":"d1"},{"host":"d2"},{"host":"d3"},{"host":"d4"},{"host":"d5"}]; apply; set dtr.replicas.0.httpsPort 4443; power-off d3; power-off d4; power-off d5; follow-advice'
+  - recover 0 dtr.repair@d1
+a repair does not wait for a storage that the playbook no longer names:
+  - 'dtr-ha: storage-down; set storage.url "nfs://198.51.100.41/export/dtr"; power-off d2; power-off d3; follow-advice'
+  - recover dtr.repair@d1; never abandon

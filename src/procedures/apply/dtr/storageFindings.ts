@@ -39,8 +39,10 @@ export function checkStorageSettings(
   const contactReplica = changes.membership.reportingReplica ?? chooseContactReplica(dtrTopology, facts)
   const target = dtrTopology.topology.storage
   const settings = lookUpAnswer(dtrSettingsQuery(dtrTopology, contactReplica), facts)
-  if (!settings?.storage && !isImageCopyConfirmed(dtrTopology.topology))
-    return checkMountedExports(dtrTopology, facts)
+  if (!settings?.storage && !isImageCopyConfirmed(dtrTopology.topology)) {
+    const other = findOtherMountedExport(dtrTopology, facts)
+    return other ? [reportOtherStorage(other.storage, target, other.host)] : []
+  }
   if (!settings?.storage || !needsStorageMigration(target, settings))
     return [
       ...checkStorageConnection(target, settings, contactReplica.host),
@@ -92,10 +94,10 @@ function checkMove(dtrTopology: DtrTopology, target: DirectStorage, facts: Facts
   })
 }
 
-/** Compares the playbook with the replicas' NFS volumes, for a DTR that cannot report its settings. */
-function checkMountedExports({ topology, dtr }: DtrTopology, facts: Facts): readonly Finding[] {
+/** Finds the export in the replicas' NFS volumes, if none has the playbook's. This works while DTR cannot report its settings. */
+export function findOtherMountedExport({ topology, dtr }: DtrTopology, facts: Facts) {
   const target = topology.storage
-  if (target.kind !== 'nfs') return []
+  if (target.kind !== 'nfs') return undefined
   const { server = '' } = parseNfsUrl(target.url) ?? {}
   const mounts = dtr.replicas.flatMap(replica => {
     const url = lookUpAnswer(mountQuery(replica), facts)?.url
@@ -106,9 +108,7 @@ function checkMountedExports({ topology, dtr }: DtrTopology, facts: Facts): read
     return [{ host: replica.host, storage }]
   })
   // A replica that was removed before a move of the storage still has the old export, so one match is enough.
-  const [first] = mounts
-  if (!first || mounts.some(({ storage }) => isSameStorageLocation(target, storage))) return []
-  return [reportOtherStorage(first.storage, target, first.host)]
+  return mounts.some(({ storage }) => isSameStorageLocation(target, storage)) ? undefined : mounts[0]
 }
 
 /** Reports DTR replicas whose removal would delete images that exist only on their local disk. */
