@@ -11,7 +11,7 @@ import {
   listUnassignedHostsToSearchForDtr,
 } from '../products/docker/stoppedEngine.ts'
 import { swarmNodesQuery } from '../products/docker/swarmFacts.ts'
-import { diagnoseHost, getHalt, findManagersWithQuorum, reportsNoSwarm } from './hosts.ts'
+import { diagnoseHost, getHalt, findManagersWithQuorum, hasManagerState, reportsNoSwarm } from './hosts.ts'
 import { holdsNoSwarmState, isOrphanedNode, listPeers } from './orphans.ts'
 import { pickPrimaryManager } from './primaryManager.ts'
 import { listSwarmNodes } from './swarmNodes.ts'
@@ -56,6 +56,17 @@ const statesByFacts = new WeakMap<Facts, WeakMap<Topology, SwarmState>>()
 export function diagnoseSwarm(topology: Topology, facts: Facts): SwarmState {
   const states = getOrCompute(statesByFacts, facts, () => new WeakMap())
   return getOrCompute(states, topology, () => buildSwarmState(topology, facts))
+}
+
+/** True if no manager is in a swarm. Of a stopped engine, its disk tells. */
+export function areManagersEmpty(topology: Topology, facts: Facts): boolean {
+  const { managers = [] } = getClusterSpec(topology) ?? {}
+  return managers.length > 0 && managers.every(host => diagnoseHost(facts, host).is === 'empty')
+}
+
+/** True if any host is seen to hold a manager's state, whatever its role in the playbook. */
+export function isSwarmStateOnAnyHost(topology: Topology, facts: Facts): boolean {
+  return Object.keys(topology.hosts).some(host => hasManagerState(facts, host))
 }
 
 function buildSwarmState(topology: Topology, facts: Facts): SwarmState {

@@ -5,6 +5,7 @@ import type { HostName } from '../plan/step.ts'
 import type { Topology } from '../playbook/topology.ts'
 import { isBackedUp, listTrackedVolumes, type Volume } from '../products/volumes/declared.ts'
 import { volumeCopiesQuery, type Copy, type Home, usesQuery } from '../products/volumes/facts.ts'
+import { areManagersEmpty } from './swarm.ts'
 
 export type Whereabouts = {
   /** The hosts on which a task has the volume. */
@@ -40,12 +41,14 @@ export function listHostsWithData(topology: Topology, facts: Facts, volume: Volu
   return listNodeHosts(topology).filter(host => findCopy(topology, facts, volume, host)?.isFilled)
 }
 
-/** Returns the answer of whichever manager was asked. */
+/** Returns the answer of whichever manager was asked; null if there is no swarm. */
 export function readVolumeUses(topology: Topology, facts: Facts) {
   const answers = (getClusterSpec(topology)?.managers ?? []).map(host =>
     lookUpAnswer(usesQuery(topology, host), facts),
   )
-  return answers.find(Boolean) ?? (answers.includes(null) ? null : undefined)
+  return (
+    answers.find(Boolean) ?? (answers.includes(null) || areManagersEmpty(topology, facts) ? null : undefined)
+  )
 }
 
 export function locateVolume(topology: Topology, facts: Facts, volume: Volume): Whereabouts {

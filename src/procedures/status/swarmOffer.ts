@@ -3,7 +3,7 @@ import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import type { DowntimeQuery, Holding, Members, Offer, Problem, Service } from '../../compile/offer.ts'
 import { diagnoseHost, getHalt, hasManagerState } from '../../diagnosis/hosts.ts'
 import { getSwarmQuorums, getUcpQuorums } from '../../diagnosis/quorums.ts'
-import { diagnoseSwarm } from '../../diagnosis/swarm.ts'
+import { diagnoseSwarm, isSwarmStateOnAnyHost } from '../../diagnosis/swarm.ts'
 import { hasEvenManagerCount } from '../../diagnosis/swarmHealth.ts'
 import { listStoppedUcpContainers } from '../../diagnosis/ucpNodes.ts'
 import { factQuery, type Facts, lookUpAnswer } from '../../plan/fact.ts'
@@ -93,7 +93,8 @@ export function listSwarmHoldings(topology: Topology): readonly Holding[] {
   const judge: Holding['judge'] = facts => {
     const { quorum, orphans } = diagnoseSwarm(topology, facts)
     if (getClusterSpec(topology)?.managers.some(host => hasManagerState(facts, host))) return 'there'
-    if (quorum !== 'absent') return 'unknown'
+    // A host that the playbook does not list as a manager may have the swarm, or one that it once left.
+    if (quorum !== 'absent' || isSwarmStateOnAnyHost(topology, facts)) return 'unknown'
     return orphans.length > 0 ? 'lost' : 'absent'
   }
   const name = topology.ucp ? "UCP's state" : "the swarm's state"

@@ -1,5 +1,6 @@
 import type { Holding, Problem } from '../../compile/offer.ts'
-import { listHostsWithData, locateVolume, locateVolumes } from '../../diagnosis/volumes.ts'
+import { isSwarmStateOnAnyHost } from '../../diagnosis/swarm.ts'
+import { listHostsWithData, locateVolume, locateVolumes, readVolumeUses } from '../../diagnosis/volumes.ts'
 import type { Facts } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { isBackedUp, listVolumes, nameVolumeData, type Volume } from '../../products/volumes/declared.ts'
@@ -26,7 +27,8 @@ function judgeVolume(topology: Topology, facts: Facts, volume: Volume): ReturnTy
   const located = locateVolume(topology, facts, volume)
   const copies = listHostsWithData(topology, facts, volume).length
   if (located.is === 'lost' || located.is === 'stranded') return 'lost'
-  if (located.is === 'none' && copies === 0) return 'absent'
+  const isManagedElsewhere = !readVolumeUses(topology, facts) && isSwarmStateOnAnyHost(topology, facts)
+  if (located.is === 'none' && copies === 0 && !isManagedElsewhere) return 'absent'
   // Without a record, nothing tells which of two copies is the real one.
   return located.is === 'home' && located.copy && (located.record ?? copies <= 1) ? 'there' : 'unknown'
 }

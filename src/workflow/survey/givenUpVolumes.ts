@@ -22,7 +22,9 @@ export async function warnOfGivenUpVolumes(
   if (listTrackedVolumes(topology).length === 0 || !plan.steps.some(isRemoval)) return []
   const hosts = isRecovery
     ? without
-    : findNodesToRemove(topology, facts).flatMap(({ name, alive }) => (alive ? [] : name))
+    : findNodesToRemove(topology, facts).flatMap(({ name, alive, why }) =>
+        alive || why === 'rebuilt' ? [] : name,
+      )
   if (hosts.length === 0) return []
   // A recovery's plan does not ask where the volumes lie, and only a manager with a leader can tell.
   const manager = getClusterSpec(topology)?.managers.find(host => diagnoseHost(facts, host).seesLeader)

@@ -720,3 +720,12 @@ a repair asks the survivor on the port that it has:
 a repair does not wait for a storage that the playbook no longer names:
   - 'dtr-ha: storage-down; set storage.url "nfs://198.51.100.41/export/dtr"; power-off d2; power-off d3; follow-advice'
   - recover dtr.repair@d1; never abandon
+managers that have left the playbook still count as holding the swarm's state:
+  - 'volumes: set swarm.managers ["m1"]; follow-advice; replace-disk m1'
+  - status RB1210; apply 0 swarm.join@m1
+a restore goes ahead although the engines of the empty managers are stopped:
+  - 'volumes: lose-all-hosts; next-run fails 16 0; restore; stop-engines'
+  - restore 0 restore.swarm volume.restore
+a stranded service is tied to its node before that is drained:
+  - 'volumes: set stacks.store.variables.ORDERS_ON "node.role == worker"; restore --volume store_orders --to w2; apply; reschedule w1 store_orders; set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}'
+  - status RB1442; apply 0 docker.upgrade@w2

@@ -2,6 +2,7 @@
 import { getClusterSpec } from '../../../compile/clusterSpec.ts'
 import { findNodesToRemove } from '../../../diagnosis/nodesToRemove.ts'
 import { findOutdatedEngineHosts } from '../../../diagnosis/outdatedEngines.ts'
+import { areManagersEmpty } from '../../../diagnosis/swarm.ts'
 import { listSwarmNodes } from '../../../diagnosis/swarmNodes.ts'
 import { classifyNodeState } from '../../../products/docker/nodeState.ts'
 import { createFinding, type Finding } from '../../../findings/finding.ts'
@@ -34,7 +35,7 @@ export function listPlannedNodes(
   manager: HostName,
 ): PlannedNode[] | undefined {
   const [cluster, live] = [getClusterSpec(topology), lookUpAnswer(nodesQuery(manager), facts)]
-  if (!cluster || live === undefined) return undefined
+  if (!cluster || (live === undefined && !areManagersEmpty(topology, facts))) return undefined
   // A plan for stacks alone changes no node.
   const changesNodes = topology.only?.stacks === undefined
   const leaving = new Set(changesNodes ? findNodesToRemove(topology, facts).map(({ id }) => id) : [])

@@ -1,5 +1,5 @@
 import { type ClusterSpec, getClusterSectionName, getClusterSpec } from '../../../compile/clusterSpec.ts'
-import { reportsNoSwarm, getHalt, diagnoseHost } from '../../../diagnosis/hosts.ts'
+import { reportsNoSwarm, getHalt, diagnoseHost, hasManagerState } from '../../../diagnosis/hosts.ts'
 import { isInKeepNodes, findNodesToRemove } from '../../../diagnosis/nodesToRemove.ts'
 import { holdsNoSwarmState, listPeers } from '../../../diagnosis/orphans.ts'
 import { diagnoseSwarm, findForeignNodes } from '../../../diagnosis/swarm.ts'
@@ -80,7 +80,8 @@ function createForeignSwarmFinding(
       help: `find out who uses the other swarm on host ${host}. If it is no longer needed, run there: docker swarm leave --force`,
     }
   const managerList = managers.length > 0 ? ` (managers: ${managers.join(', ')})` : ''
-  if (wasInOwnSwarm && diagnoseSwarm(topology, facts).quorum === 'absent')
+  const isManagedStill = listPeers(topology, facts, host).some(peer => hasManagerState(facts, peer))
+  if (wasInOwnSwarm && diagnoseSwarm(topology, facts).quorum === 'absent' && !isManagedStill)
     return {
       ...common,
       message: `host ${host} is still in a swarm${managerList} that none of the playbook's managers has any more`,

@@ -159,7 +159,7 @@ function reportParting(
   upgraded: readonly HostName[],
   uses: Uses,
 ): Finding | undefined {
-  if (located.is !== 'home' || located.copy?.isFilled === false) return undefined
+  if (!('copy' in located) || located.copy?.isFilled === false) return undefined
   const { volume, host, runsOn, copy } = located
   const node = nodes.find(({ name }) => name === host)
   const user = roamer ?? volume.users[0]
@@ -182,7 +182,7 @@ function reportParting(
     )
   const untied =
     fitsNode(user, node) &&
-    runsOn.includes(host) &&
+    runsOn.length > 0 &&
     volume.users.find(one => uses?.services?.[one.spec.Name] && mayMoveNow(one))
   if (!isLeaving && !roamer && cause && untied)
     return createFinding(
@@ -191,7 +191,7 @@ function reportParting(
       `service ${untied.key} would leave volume ${volume.name} behind: ${host} ${cause} before the new constraint is deployed`,
       `deploy the constraint first: \`runbook apply FILE --only ${untied.stack.name}\``,
     )
-  if (!isLeaving && !(roamer && cause)) return undefined
+  if (located.is === 'stranded' || (!isLeaving && !(roamer && cause))) return undefined
   const target = nodes.find(other => other !== node && !other.closed && fitsNode(user, other))?.name ?? 'HOST'
   const move = isBackedUp(volume.decision)
     ? `move the data first, while no client writes: \`runbook backup create FILE\`, then \`runbook restore FILE --volume ${volume.name} --to ${target}\``
