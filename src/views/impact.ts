@@ -1,7 +1,7 @@
 import { isPlaybookAction } from '../plan/effects.ts'
 import { computeQuorumMargins, type Margin } from '../plan/quorum.ts'
 import { isRehearsalClean, summarizeRehearsal } from '../plan/rehearsed.ts'
-import { cannotBeUndone, listDeletions, stopsRollback } from '../plan/reversible.ts'
+import { cannotBeUndone, isUndo, listDeletions, stopsRollback } from '../plan/reversible.ts'
 import type { Step } from '../plan/step.ts'
 import { escapeToOneLine } from '../plan/visible.ts'
 import { formatStepNumbers } from './groupSteps.ts'
@@ -79,7 +79,7 @@ export function listPlanImpacts(report: PlanReport): readonly ImpactLine[] {
     ...listIrreversible(report, irreversible),
     ...(mayInterrupt ? [note("the playbook's irreversible steps may also interrupt a service")] : []),
     ...(harmless === '' ? [] : [note(harmless + caveat)]),
-    ...(withoutUndo.length === 0 ? [] : [note(describeRollbackLimit(report, withoutUndo))]),
+    ...(withoutUndo.every(isUndo) ? [] : [note(describeRollbackLimit(report, withoutUndo))]),
     ...listQuorumChanges(report),
     ...listRehearsalResultLines(report),
   ]
