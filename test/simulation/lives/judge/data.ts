@@ -12,6 +12,7 @@ import {
 } from '../../../../src/models/state/docker.ts'
 import { getSimulatedDtr } from '../../../../src/models/state/dtr.ts'
 import { getSimulatedUcp } from '../../../../src/models/state/ucp.ts'
+import { compareVersions } from '../../../../src/plan/version.ts'
 import { backupsFolder, listManagers, savePlaybook, type Site } from '../site.ts'
 
 export const REPOSITORY = 'team/app'
@@ -119,7 +120,8 @@ export function fitPlaybookToBackup(site: Site, name: string): boolean {
   const set = readSet(name)
   const including = (hosts: readonly string[], host: string) =>
     hosts.includes(host) ? hosts : hosts.with(-1, host)
-  const { ucp, swarm, dtr } = site.playbook
+  const { ucp, swarm, dtr, docker } = site.playbook
+  const minor = set.versions.engine.split('.').slice(0, 2).join('.')
   const managers = including(listManagers(site.playbook), set.swarm.host)
   const replicaHosts = including(dtr?.replicas.map(({ host }) => host) ?? [''], set.dtr?.host ?? '')
   const replicas = replicaHosts.map(host => dtr?.replicas.find(replica => replica.host === host) ?? { host })
@@ -128,6 +130,13 @@ export function fitPlaybookToBackup(site: Site, name: string): boolean {
     ...(swarm && {
       swarm: { ...swarm, managers, workers: swarm.workers.filter(host => host !== set.swarm.host) },
     }),
+    ...(swarm &&
+      compareVersions(docker?.version ?? '0', minor) < 0 && {
+        docker: {
+          version: minor,
+          install: { manager: 'apt', packages: [`docker.io=${set.versions.engine}`] },
+        },
+      }),
     ...(ucp && { ucp: { ...ucp, managers, version: set.versions.ucp } }),
     ...(dtr && { dtr: { ...dtr, replicas, version: set.versions.dtr } }),
     ...(set.dtr?.storage && { storage: { ...site.playbook.storage, url: set.dtr.storage['url'] as string } }),

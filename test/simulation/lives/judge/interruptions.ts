@@ -23,6 +23,7 @@ export const interruptible: { readonly [kind: string]: readonly Request[] } = {
   'registry.close': ['push'],
   'registry.member': ['pull', 'push'],
   'registry.remove': ['pull', 'push'],
+  'restore.leave': ALL,
   'restore.swarm': OF_STACKS,
   'stack.deploy': OF_STACKS,
   'stack.wait': OF_STACKS,
@@ -32,6 +33,7 @@ export const interruptible: { readonly [kind: string]: readonly Request[] } = {
   'swarm.node': OF_STACKS,
   'swarm.rejoin': OF_STACKS,
   'ucp.drain': OF_STACKS,
+  'ucp.joinWorker': ALL,
   'ucp.rejoin': ALL,
   'ucp.upgrade': ['pull', 'push'],
   'volume.stop': ['query', 'download'],
@@ -39,6 +41,7 @@ export const interruptible: { readonly [kind: string]: readonly Request[] } = {
 
 /** Lists the requests that a step may interrupt. They are none unless the plan lists the step under "interrupts". */
 export function listAnnouncedRequests(step: Step): readonly Request[] {
-  const isAnnounced = step.risk === 'interrupts' || stepDescriber.interruption(step) !== undefined
+  const isRated = step.risk === 'interrupts' || (step.inferredRisk && step.interrupts !== undefined)
+  const isAnnounced = isRated || stepDescriber.interruption(step) !== undefined
   return (isAnnounced && interruptible[step.kind]) || []
 }

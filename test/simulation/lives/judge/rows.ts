@@ -40,8 +40,9 @@ export function askVolumeServices(site: Site) {
 }
 
 /** True if a step leaves it to the swarm where a service starts: engines come back, or a service that is not tied to a node is deployed. */
-export function mayMisplaceService({ playbook }: Site, step: string): boolean {
+export function mayMisplaceService({ playbook }: Site, step: string, notes: readonly string[] = []): boolean {
   const places = Object.values(playbook.stacks?.store?.variables ?? {})
+  if (notes.some(note => note.endsWith('may start on a node without its volume'))) return true
   return step === 'docker.start' || (step === 'stack.deploy' && places.includes(UNTIED))
 }
 

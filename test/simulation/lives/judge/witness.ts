@@ -165,7 +165,7 @@ export class Witness {
     const orderedBy = isReset ? 'reset' : script === 'runbook-drill-strike' ? 'drill' : undefined
     // A drill shows no plans.
     const announced = step && !isDrill ? listAnnouncedRequests(step) : []
-    const risked = mayMisplaceService(this.site, kind) ? (['lookup'] as const) : []
+    const risked = mayMisplaceService(this.site, kind, step?.notes) ? (['lookup'] as const) : []
     return {
       run,
       step,
