@@ -47,7 +47,9 @@ function listRegistryHostsReachableByClients(simulation: Simulation, url: string
   const balancers = hosts.filter(host => getSimulatedBalancer(simulation, host))
   // NGINX has no health checks, so a client that reaches NGINX may be sent to any server in its configuration.
   // Count only the load balancers that clients reach, since a former one may still be running HAProxy.
-  const nginxConfigs = listBalancersReachableByClients(simulation, balancers).flatMap(host => {
+  const addressed = hosts.filter(host => url.includes(`//${getOsState(simulation, host).address}:`))
+  const reached = addressed.length > 0 ? addressed : listBalancersReachableByClients(simulation, balancers)
+  const nginxConfigs = reached.flatMap(host => {
     const balancer = findRunningBalancer(simulation, host)
     return balancer?.kind === 'nginx' ? balancer.config : []
   })
@@ -55,8 +57,7 @@ function listRegistryHostsReachableByClients(simulation: Simulation, url: string
   if (nginxConfigs.length > 0) return hosts.filter(host => words.has(getOsState(simulation, host).address))
   // An external balancer is reached by its name, and runbook's own by an address.
   if (balancersWithHealthChecks.length === 0) return /\/\/[\d[]/.test(url) ? [] : hosts
-  const isAddressOfHost = hosts.some(host => url.includes(`//${getOsState(simulation, host).address}:`))
-  return (isAddressOfHost ? balancers : listBalancersReachableByClients(simulation, balancers))
+  return (addressed.length > 0 ? balancers : reached)
     .filter(balancer => findRunningBalancer(simulation, balancer))
     .flatMap(balancer => listUpServers(simulation, balancer, 'registry') ?? [])
 }
