@@ -1,12 +1,13 @@
 import { requireClusterName } from '../../adapters/terminal/consent.ts'
 import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { suggestName } from '../../plan/nearest.ts'
 import { productsForRestore } from '../../procedures/restore/products.ts'
 import type { RestoreSource } from '../../procedures/restore/steps.ts'
 import { summarizeRestore } from '../../procedures/restore/summary.ts'
 import { listBackedUpServices } from '../../products/ownServices/data.ts'
-import { listTrackedVolumes } from '../../products/volumes/declared.ts'
+import { listTrackedVolumes, nameVolumeData } from '../../products/volumes/declared.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { formatUtcTime, wrapText } from '../../views/layout.ts'
 import { listPendingSteps } from '../../views/overview.ts'
@@ -17,7 +18,7 @@ import {
   type RunArgs,
   type PlanRequest,
 } from '../../workflow/apply/planAndRun.ts'
-import { openBackups, verifyBackupForRestore } from '../../workflow/backups/backups.ts'
+import { findLaterMarkedSet, openBackups, verifyBackupForRestore } from '../../workflow/backups/backups.ts'
 import type { ValidPlaybook } from '../../workflow/survey/load.ts'
 
 export interface RestoreArgs extends RunArgs {
@@ -36,7 +37,7 @@ export interface RestoreArgs extends RunArgs {
 /** Rebuilds a cluster from a backup set. Verifies the whole set before it shows the plan and asks for confirmation. */
 export async function restore(args: RestoreArgs, io: Io): Promise<number> {
   requireRunnable(args, io)
-  const { playbook, restoreSource } = await openVerifiedBackupSet(args, io)
+  const { playbook, restoreSource, laterSet } = await openVerifiedBackupSet(args, io)
   const { set } = restoreSource.set
   const { only } = restoreSource
   const brief = !args.dryRun && args.commands !== true && args.verbose !== true
@@ -52,7 +53,13 @@ export async function restore(args: RestoreArgs, io: Io): Promise<number> {
       requireClusterName(report, `This restores set ${set}${hint}`, { ...args, brief }, io),
   }
   const { code, steps } = await planAndRun(request, args, io)
-  if (code === exits.ok && steps > 0 && !args.dryRun)
+  if (code !== exits.ok || steps === 0 || args.dryRun) return code
+  if (laterSet !== undefined) {
+    const next = formatCommand({ verb: 'restore', file: playbook.file, flags: { set: laterSet } })
+    io.err(
+      `Set ${laterSet} was made after a loss, and may have images that were pushed since. Add them too.\nnext: ${next}\n`,
+    )
+  } else
     io.err(
       playbook.topology.ucp && !only
         ? 'If UCP was restored, every user must download a new client bundle. If DTR was restored, download its vulnerability database again. Watch the cluster for 15 minutes, then make a new backup.\n'
@@ -75,15 +82,20 @@ function describeRestore(
   return `${lines.flatMap(line => wrapText(sanitizeOutput(line), io.outPaint.columns, '    ')).join('\n')}\n\n`
 }
 
-async function openVerifiedBackupSet(
-  args: RestoreArgs,
-  io: Io,
-): Promise<{ readonly playbook: ValidPlaybook; readonly restoreSource: RestoreSource }> {
+async function openVerifiedBackupSet(args: RestoreArgs, io: Io) {
   const backups = await openBackups(args.file, io)
   try {
     const only = parseServiceFlag(args, backups.playbook) ?? parseVolumeFlags(args, backups.playbook)
-    const source = await verifyBackupForRestore(backups, args.set, line => io.err(`${line}\n`), args)
-    return { playbook: backups.playbook, restoreSource: { ...source, ...(only && { only }) } }
+    const parts = listTrackedVolumes(backups.playbook.topology).flatMap(volume =>
+      only?.volumes.includes(volume.name) ? nameVolumeData(volume) : [],
+    )
+    const source = await verifyBackupForRestore(backups, args.set, line => io.err(`${line}\n`), {
+      ...args,
+      parts,
+    })
+    const restoreSource: RestoreSource = { ...source, ...(only && { only }) }
+    const laterSet = only ? undefined : await findLaterMarkedSet(backups, source.set)
+    return { playbook: backups.playbook, restoreSource, laterSet }
   } finally {
     await backups.sessions.closeAll()
   }

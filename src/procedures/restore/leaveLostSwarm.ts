@@ -3,7 +3,7 @@ import { diagnoseHost } from '../../diagnosis/hosts.ts'
 import { holdsNoSwarmState } from '../../diagnosis/orphans.ts'
 import { diagnoseSwarm } from '../../diagnosis/swarm.ts'
 import { stepDefaults } from '../../os/steps.ts'
-import type { Facts } from '../../plan/fact.ts'
+import { type Facts, isFact } from '../../plan/fact.ts'
 import type { HostName, Step, StepId } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { BackupSet } from '../../products/backupSets/set.ts'
@@ -45,5 +45,18 @@ export function buildLeaveLostSwarmStep({ ucp }: Topology, host: HostName, needs
     withinSeconds: 60,
     risk: 'irreversible',
     takes: { p50Seconds: 10, p90Seconds: 60 },
+  }
+}
+
+/** A surviving worker finds its place by itself. Its join has work only if it came after the backup, and then it must leave first. */
+export function withLeaveOfUnknownWorker(topology: Topology, { undo: _, ...join }: Step): Step {
+  const leave = buildLeaveLostSwarmStep(topology, join.host, [])
+  const others = join.requires.filter(({ fact, host }) => !isFact(fact, 'docker.swarm') || host !== join.host)
+  return {
+    ...join,
+    title: `Join ${join.host} again, if it is newer than the set`,
+    requires: [...others, ...leave.requires],
+    run: [...leave.run, ...join.run],
+    risk: 'interrupts',
   }
 }

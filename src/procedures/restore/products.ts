@@ -1,17 +1,13 @@
 import { isRefusal } from '../../compile/accept.ts'
-import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import { disableProduct } from '../../compile/idle.ts'
 import type { Context, StepPlanner, Product } from '../../compile/product.ts'
-import { readDtrMembership } from '../../diagnosis/dtrMembers.ts'
-import { diagnoseRegistry } from '../../diagnosis/dtrVerdict.ts'
 import { findReplicasOlderThanBackup, listReplicaAgeQueries } from '../../diagnosis/outdatedReplicas.ts'
 import { withRunningUcpVersion } from '../../diagnosis/remainingTopology.ts'
 import { createFinding, type Finding, selectFindingsFor, means } from '../../findings/finding.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import { checkHolds } from '../../plan/check.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
-import type { KindName } from '../../plan/names.gen.ts'
-import type { HostName, Step, StepId } from '../../plan/step.ts'
+import type { Step } from '../../plan/step.ts'
 import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
 import { substituteSetName } from '../../products/backupSets/set.ts'
 import { asDtrTopology, chooseContactReplica, getReplicaRunState } from '../../products/dtr/queries.ts'
@@ -39,8 +35,8 @@ import { volumes } from '../catalog/volumes.ts'
 import { buildRestoreImageSteps } from './dtrImages.ts'
 import { noteEndOfVote } from './endOfVote.ts'
 import { checkSwarmRestore, listRestoreQueries } from './findings.ts'
-import { buildLeaveLostSwarmStep, findNodesToClear, isWorkerOfBackedUpManager } from './leaveLostSwarm.ts'
-import { putManagersFirst, findStoppedWorkers } from './managersFirst.ts'
+import { findNodesToClear, isWorkerOfBackedUpManager } from './leaveLostSwarm.ts'
+import { putManagersFirst } from './managersFirst.ts'
 import { listImageRestoreQueries, checkRegistryRestore, withImageRestoreStep } from './openImages.ts'
 import { withServiceRestore } from './ownServices.ts'
 import {
@@ -50,17 +46,16 @@ import {
 } from './replaceOutdated.ts'
 import { describeCommandsAfterRestore, hasUcpSurvived, hasClusterSurvived, mustPostponeDtr } from './scope.ts'
 import { spareNodesWithData } from './spareNodes.ts'
-import {
-  type RestoreSource,
-  buildRestoreDtrStep,
-  buildRestoreSwarmStep,
-  buildRestoreUcpStep,
-  buildSnapshotPendingCheck,
-  buildLoginStep,
-  withNfsExport,
-} from './steps.ts'
+import { type RestoreSource, buildSnapshotPendingCheck } from './steps.ts'
 import { checkRestoreStorage } from './storage.ts'
 import { adaptVolumesToRestore, planStacksOfRestore, stopServicesFirst } from './volumes.ts'
+import {
+  mustSkipImageSnapshotRestore,
+  putBackedUpManagerAndReplicaFirst,
+  replaceClusterInstall,
+  replaceDtrInstall,
+  replaceSteps,
+} from './replaceInstalls.ts'
 
 /** How a restore changes the products of `apply`. The others stay as they are. */
 const ADAPTERS = new Map<string, (product: Product, source: RestoreSource) => Product>([
@@ -307,20 +302,6 @@ function isDtrFindingResolvedByRestore(finding: Finding, { set }: RestoreSource,
   return isUcpMissing && means(finding, 'followsFromLostUcp')
 }
 
-/**
- * True if the snapshot of DTR's images must not be restored: DTR is running, and images pushed since the backup would be lost.
- * The exception is an interrupted restore, which may have started DTR and still needs the snapshot.
- */
-function mustSkipImageSnapshotRestore(topology: Topology, facts: Facts, source: RestoreSource): boolean {
-  const dtrTopology = asDtrTopology(topology)
-  const { dtr, images } = source.set
-  if (!dtrTopology || !dtr || images?.kind !== 'snapshot') return false
-  const isResumedRestore = checkHolds(buildSnapshotPendingCheck(dtr.host, source), facts)
-  const { verdict } = diagnoseRegistry(readDtrMembership(dtrTopology, facts))
-  const isDtrRunning = ['healthy', 'degraded', 'unwell', 'ghost'].includes(verdict)
-  return isDtrRunning && !isResumedRestore
-}
-
 function warnOfSkippedSnapshot(topology: Topology, facts: Facts, source: RestoreSource): readonly Finding[] {
   const { images, set } = source.set
   if (images?.kind !== 'snapshot' || !mustSkipImageSnapshotRestore(topology, facts, source)) return []
@@ -328,19 +309,6 @@ function warnOfSkippedSnapshot(topology: Topology, facts: Facts, source: Restore
   const help = `restoring the snapshot would delete the images pushed since; to do it anyway, run on ${images.host}: ${substituteSetName(images.restore, set).join(' ')}`
   return [createFinding('RB0535', ['dtr'], message, help)]
 }
-
-/** The kinds of steps that configure settings which a restored backup already contains. */
-const RESTORED_SETTING_KINDS: readonly KindName[] = [
-  'ucp.license',
-  'ucp.scheduling',
-  'ucp.config',
-  'ucp.sans',
-  'swarm.node',
-  'swarm.nodesBack',
-  'swarm.autolock',
-  'dtr.storage',
-  'dtr.reconfigure',
-]
 
 /** Marks the steps that push a test image as possibly unnecessary, because the restored backup may already contain that image. */
 function adaptAcceptanceToRestore(product: Product, { set }: RestoreSource): Product {
@@ -362,86 +330,17 @@ function adaptStacksToRestore(product: Product, source: RestoreSource): Product 
     const { topology, facts } = context
     if (mustPostponeDtr(topology, facts, set) || mustPostponeBalancers(context)) return []
     const isSwarmLost = set.parts.includes('swarm') && surveyStacks(topology, facts).some(({ live }) => !live)
-    return planStacksOfRestore(context, source).deployments.map(step =>
-      isSwarmLost ? { ...step, notes, mayFollow: { checks: step.goal, hosts: [set.swarm.host] } } : step,
-    )
-  })
-}
-
-type StepReplacer = (context: Context, source: RestoreSource, step: Step) => readonly Step[] | undefined
-
-/** Wraps a step planner so that installation steps are replaced by restore steps, and updates the dependencies between the steps. */
-function replaceSteps(source: RestoreSource, play: StepPlanner, replace: StepReplacer): StepPlanner {
-  return original => {
-    const context = { ...original, topology: putBackedUpManagerAndReplicaFirst(original.topology, source) }
-    const replacementIds = new Map<StepId, StepId>()
-    const steps = play(context).flatMap(step => {
-      const replacements = replace(context, source, step)
-      const last = replacements?.at(-1)
-      if (replacements === undefined || last === undefined) return [step]
-      replacementIds.set(step.id, last.id)
-      return replacements
+    return planStacksOfRestore(context, source).deployments.map((step): Step => {
+      if (!isSwarmLost) return step
+      const mayFollow = { checks: step.goal, hosts: [set.swarm.host] }
+      if (step.kind !== 'stack.deploy') return { ...step, notes, mayFollow }
+      return {
+        ...step,
+        notes,
+        mayFollow,
+        risk: 'interrupts',
+        interrupts: ['the services that differ from the set'],
+      }
     })
-    const restored = [...replacementIds.values()]
-    return steps.map(step => ({
-      ...step,
-      needs: step.needs.map(id => replacementIds.get(id) ?? id),
-      // Mark a step that changes a setting as possibly unnecessary, since the restored backup may already contain that setting.
-      ...(restored.length > 0 &&
-        !restored.includes(step.id) &&
-        RESTORED_SETTING_KINDS.includes(step.kind) && {
-          mayFollow: { checks: step.goal, hosts: [source.set.swarm.host, step.host] },
-        }),
-    }))
-  }
-}
-
-const replaceClusterInstall: StepReplacer = ({ topology, facts }, source, step) => {
-  const { ucp } = topology
-  if ((step.kind !== 'ucp.install' && step.kind !== 'swarm.init') || !source.set.parts.includes('swarm'))
-    return undefined
-  const stoppedWorkers = findStoppedWorkers(topology, facts)
-  const survivingWorkers = (getClusterSpec(topology)?.workers ?? []).filter(
-    host => stoppedWorkers.includes(host) || isWorkerOfBackedUpManager(host, source.set, facts),
-  )
-  const leaves = findNodesToClear(topology, source.set, facts).map(host =>
-    buildLeaveLostSwarmStep(topology, host, step.needs),
-  )
-  const needs = [...step.needs, ...leaves.map(({ id }) => id)]
-  const swarm = buildRestoreSwarmStep(topology, source, needs, survivingWorkers)
-  if (!ucp) return [...leaves, swarm]
-  const restored = buildRestoreUcpStep(topology, ucp, source, [swarm.id], survivingWorkers)
-  return [...leaves, swarm, restored, ...(topology.dtr ? [buildLoginStep(ucp, restored)] : [])]
-}
-
-const replaceDtrInstall: StepReplacer = (context, source, step) => {
-  if (step.kind !== 'dtr.install' || source.set.dtr === undefined) return undefined
-  const restored = buildRestoreDtrStep(context, source, step)
-  const replica = context.topology.dtr?.replicas.find(spec => spec.host === step.host)
-  const steps = withNfsExport(context, restored)
-  const needs = steps.slice(-1).map(({ id }) => id)
-  const images =
-    replica && !mustSkipImageSnapshotRestore(context.topology, context.facts, source)
-      ? buildRestoreImageSteps(context, source, replica, needs)
-      : []
-  return [...steps, ...images]
-}
-
-/** Moves the backed-up manager and replica to the front of their lists, because the other hosts join the first one. */
-function putBackedUpManagerAndReplicaFirst(topology: Topology, { set }: RestoreSource): Topology {
-  const { ucp, swarm, dtr, loadBalancer: balancers } = topology
-  const serverOrder = [...(ucp?.managers ?? []), ...(dtr?.replicas ?? []).map(({ host }) => host)]
-  const isBackupHost = (host: HostName): boolean => host === set.swarm.host
-  const replicas = moveToFront(dtr?.replicas ?? [], ({ id }) => id === set.dtr?.replicaId)
-  return {
-    ...topology,
-    ...(ucp && { ucp: { ...ucp, managers: moveToFront(ucp.managers, isBackupHost) } }),
-    ...(swarm && { swarm: { ...swarm, managers: moveToFront(swarm.managers, isBackupHost) } }),
-    ...(dtr && { dtr: { ...dtr, replicas } }),
-    ...(balancers && balancers.kind !== 'external' && { loadBalancer: { serverOrder, ...balancers } }),
-  }
-}
-
-function moveToFront<Item>(items: readonly Item[], isFirst: (item: Item) => boolean): readonly Item[] {
-  return [...items.filter(isFirst), ...items.filter(item => !isFirst(item))]
+  })
 }

@@ -4,6 +4,7 @@ import type { Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { describeDataPart } from '../../products/backupSets/assessment.ts'
 import type { PartName } from '../../products/backupSets/set.ts'
+import { isJoinStep } from '../apply/swarm/join.ts'
 import { listDataOutsideBackups } from '../catalog/offers.ts'
 import { LEFT_BEHIND, OVERWRITTEN, type RestoreSource, SET_ASIDE } from './steps.ts'
 
@@ -41,7 +42,10 @@ export function summarizeRestore(
   ]
   const list = (isListed: boolean) =>
     inSet.flatMap(({ name, isRestored }) => (isRestored === isListed ? name : [])).join('; ')
-  const deletions = pending.flatMap(step => listDeletions(step).map(data => `${data} (${step.host})`))
+  // A surviving worker leaves its swarm only if the set does not know it, which the plan's own lines say.
+  const deletions = pending.flatMap(step =>
+    isJoinStep(step) ? [] : listDeletions(step).map(data => `${data} (${step.host})`),
+  )
   const setAside = pending.flatMap(({ notes = [] }) =>
     notes.filter(note => note.includes(SET_ASIDE) || note.endsWith(OVERWRITTEN)),
   )

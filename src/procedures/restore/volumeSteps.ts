@@ -89,8 +89,12 @@ function buildRestoreStep(
   const restore = digest([source.set.set, host, located.record?.restore ?? '']).slice(0, 12)
   const born = { fact: factQuery(copiesFact, host, [name]), pick: '0.born' }
   const state = part.how === 'copy' && part.count === 0 ? 'empty' : 'filled'
-  const isReplacing = findCopy(topology, facts, volume, host)?.isFilled === true
-  return {
+  const copy = findCopy(topology, facts, volume, host)
+  const isReplacing = copy?.isFilled === true
+  const rehome = buildRehomeOp(manager, listServicesToHold([target]), {
+    join: [`${name} ${getRecordOwner(volume)} ${host} `, born, ` ${state} ${restore}\n`],
+  })
+  const step: Step = {
     ...stepDefaults,
     id: `volume.restore@${host}:${name}`,
     kind: 'volume.restore',
@@ -126,13 +130,20 @@ function buildRestoreStep(
       // Holding the services again removes the copy of the service that has loaded a dump.
       hold,
       volumeScriptOp(host, swapScript, 'swap', [name, staging, stack.name], { timeoutSeconds: 3600 }),
-      buildRehomeOp(manager, listServicesToHold([target]), {
-        join: [`${name} ${getRecordOwner(volume)} ${host} `, born, ` ${state} ${restore}\n`],
-      }),
+      rehome,
     ],
     goal: [{ ...usesQuery(topology, manager), is: { volumes: { [name]: { home: { restore } } } } }],
     withinSeconds: 10,
     takes: { p50Seconds: 60, p90Seconds: 1800 },
+  }
+  // The volume was moved after the backup and then lost. The copy that was backed up is still here, and is newer than the set.
+  if (located.is !== 'lost' || !isReplacing || part.host !== host || part.born !== copy.born) return step
+  return {
+    ...step,
+    title: `Use the copy of volume ${name} on ${host} again, of which the set was made`,
+    notes: ['it also has what was written there after the backup; a second restore replaces it by the set'],
+    run: [hold, rehome],
+    takes: { p50Seconds: 5, p90Seconds: 60 },
   }
 }
 

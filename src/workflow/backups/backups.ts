@@ -25,6 +25,7 @@ import { openSessions, type Sessions } from '../../run/world.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { connectWorld } from '../survey/connect.ts'
 import { loadValidPlaybook, hashPlaybookFile, type ValidPlaybook } from '../survey/load.ts'
+import { chooseSetWithParts } from '../survey/lostVolumes.ts'
 import { listAssessedSets } from './assessedSets.ts'
 
 export interface OpenBackups {
@@ -139,11 +140,16 @@ export async function verifyBackupForRestore(
   {
     trustsArchives = false,
     verbose = false,
-  }: { readonly trustsArchives?: boolean; readonly verbose?: boolean } = {},
+    parts = [],
+  }: {
+    readonly trustsArchives?: boolean
+    readonly verbose?: boolean
+    readonly parts?: readonly string[]
+  } = {},
 ): Promise<RestoreSource> {
   const { spec } = opened
   const { file } = opened.playbook
-  const summary = await quitOnStoreError(findNamedOrNewestBackupSet(opened, name, log))
+  const summary = await quitOnStoreError(findNamedOrNewestBackupSet(opened, name, log, parts))
   if (!trustsArchives && summary.bytes >= LARGE_SET_BYTES)
     log?.(`reading set ${summary.name} (${formatBytes(summary.bytes)}) to verify it`)
   const problems = trustsArchives
@@ -159,6 +165,17 @@ export async function verifyBackupForRestore(
       `${formatCommand({ verb: 'backup list', file })} lists the other sets; choose one with --set NAME`,
     )
   return describeRestoreSource(spec, summary, set)
+}
+
+/** Names the open registry's newest set, if that is marked and is not `restored`. A restore only adds tags, so it can follow. */
+export async function findLaterMarkedSet(
+  { store, playbook: { topology } }: OpenBackups,
+  restored: BackupSet,
+): Promise<string | undefined> {
+  if (!topology.registry || restored.images?.kind !== 'copy') return undefined
+  const sets = await quitOnStoreError(listAssessedSets(store, topology))
+  const newest = sets.find(({ set, missing }) => set?.cluster === restored.cluster && missing.length === 0)
+  return newest?.assessment?.marked !== undefined && newest.name !== restored.set ? newest.name : undefined
 }
 
 export function describeRestoreSource(spec: BackupSpec, summary: SetSummary, set: BackupSet): RestoreSource {
@@ -178,11 +195,15 @@ export function describeRestoreSource(spec: BackupSpec, summary: SetSummary, set
   }
 }
 
-/** Returns the backup with the given name. The default is this cluster's best complete backup, or else the newest backup. */
+/**
+ * Returns the backup with the given name. The default is this cluster's best complete backup, or else the newest backup.
+ * @param parts the only data parts that are wanted. A mark for other data does not count then.
+ */
 export async function findNamedOrNewestBackupSet(
   { store, playbook: { file, topology } }: Pick<OpenBackups, 'store' | 'playbook'>,
   name: string | undefined,
   log: (line: string) => void = () => undefined,
+  parts: readonly string[] = [],
 ): Promise<SetSummary> {
   const listCommand = formatCommand({ verb: 'backup list', file })
   if (name !== undefined) {
@@ -192,7 +213,10 @@ export async function findNamedOrNewestBackupSet(
     throw new Quit('usage', `there is no backup set ${name}`, `${listCommand} shows the existing sets`)
   }
   const allSets = await listAssessedSets(store, topology)
-  const best = listCompleteSetsBestFirst(topology, allSets)[0] ?? allSets[0]
+  const best =
+    chooseSetWithParts(topology, allSets, parts) ??
+    listCompleteSetsBestFirst(topology, allSets)[0] ??
+    allSets[0]
   for (const { name: newer, assessment } of allSets.slice(0, best ? allSets.indexOf(best) : 0))
     if (assessment?.marked !== undefined)
       log(`the newer set ${newer} is taken only with --set, because ${sanitizeOutput(assessment.marked)}`)

@@ -55,7 +55,7 @@ export async function addLostVolumeFinding(
   const deployed = readVolumeUses(topology, facts)?.services ?? {}
   const canComeAlone = ({ volume, host }: Missing): boolean =>
     !!host && isActiveNode(facts, host) && volume.users.every(({ spec }) => deployed[spec.Name])
-  const chooseOwnSet = ({ volume }: Missing) => chooseSet(topology, sets, [nameVolumeData(volume)])
+  const chooseOwnSet = ({ volume }: Missing) => chooseSetWithParts(topology, sets, [nameVolumeData(volume)])
   // A restore reads a single set, so volumes whose newest data lies in different sets come back one by one.
   const haveSeveralSets = new Set(missingVolumes.flatMap(one => chooseOwnSet(one) ?? [])).size > 1
   const single = haveSeveralSets && missingVolumes.find(one => canComeAlone(one) && chooseOwnSet(one))
@@ -64,7 +64,7 @@ export async function addLostVolumeFinding(
     dueVolumes.filter(({ volume }) =>
       data.some(({ name, doubt }) => name === nameVolumeData(volume) && !doubt),
     )
-  const source = chooseSet(
+  const source = chooseSetWithParts(
     topology,
     sets,
     dueVolumes.map(({ volume }) => nameVolumeData(volume)),
@@ -97,7 +97,11 @@ export async function addLostVolumeFinding(
 }
 
 /** Returns the newest set that has these parts. A marked set is passed over only if its mark may be about them. */
-function chooseSet(topology: Topology, sets: readonly SetSummary[], partNames: readonly string[]) {
+export function chooseSetWithParts(
+  topology: Topology,
+  sets: readonly SetSummary[],
+  partNames: readonly string[],
+) {
   const listSoundParts = ({ data }: SetSummary) =>
     data.filter(({ name, doubt }) => partNames.includes(name) && !doubt)
   const completeSets = listCompleteSetsBestFirst(topology, sets)

@@ -1,0 +1,139 @@
+// Puts the steps that restore the swarm, UCP and DTR in the place of those that install them.
+import { getClusterSpec } from '../../compile/clusterSpec.ts'
+import type { Context, StepPlanner } from '../../compile/product.ts'
+import { readDtrMembership } from '../../diagnosis/dtrMembers.ts'
+import { diagnoseRegistry } from '../../diagnosis/dtrVerdict.ts'
+import { checkHolds } from '../../plan/check.ts'
+import type { Facts } from '../../plan/fact.ts'
+import type { KindName } from '../../plan/names.gen.ts'
+import type { HostName, Step, StepId } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { asDtrTopology } from '../../products/dtr/queries.ts'
+import { buildRestoreImageSteps } from './dtrImages.ts'
+import {
+  buildLeaveLostSwarmStep,
+  findNodesToClear,
+  isWorkerOfBackedUpManager,
+  withLeaveOfUnknownWorker,
+} from './leaveLostSwarm.ts'
+import { findStoppedWorkers } from './managersFirst.ts'
+import {
+  type RestoreSource,
+  buildRestoreDtrStep,
+  buildRestoreSwarmStep,
+  buildRestoreUcpStep,
+  buildSnapshotPendingCheck,
+  buildLoginStep,
+  withNfsExport,
+} from './steps.ts'
+
+/** The kinds of steps that configure settings which a restored backup already contains. */
+const RESTORED_SETTING_KINDS: readonly KindName[] = [
+  'ucp.license',
+  'ucp.scheduling',
+  'ucp.config',
+  'ucp.sans',
+  'swarm.node',
+  'swarm.nodesBack',
+  'swarm.autolock',
+  'dtr.storage',
+  'dtr.reconfigure',
+]
+
+type StepReplacer = (context: Context, source: RestoreSource, step: Step) => readonly Step[] | undefined
+
+/** Wraps a step planner so that installation steps are replaced by restore steps, and updates the dependencies between the steps. */
+export function replaceSteps(source: RestoreSource, play: StepPlanner, replace: StepReplacer): StepPlanner {
+  return original => {
+    const context = { ...original, topology: putBackedUpManagerAndReplicaFirst(original.topology, source) }
+    const replacementIds = new Map<StepId, StepId>()
+    const steps = play(context).flatMap(step => {
+      const replacements = replace(context, source, step)
+      const last = replacements?.at(-1)
+      if (replacements === undefined || last === undefined) return [step]
+      replacementIds.set(step.id, last.id)
+      return replacements
+    })
+    const restored = [...replacementIds.values()]
+    return steps.map(step => ({
+      ...step,
+      needs: step.needs.map(id => replacementIds.get(id) ?? id),
+      // Mark a step that changes a setting as possibly unnecessary, since the restored backup may already contain that setting.
+      ...(restored.length > 0 &&
+        !restored.includes(step.id) &&
+        RESTORED_SETTING_KINDS.includes(step.kind) && {
+          mayFollow: { checks: step.goal, hosts: [source.set.swarm.host, step.host] },
+        }),
+    }))
+  }
+}
+
+export const replaceClusterInstall: StepReplacer = ({ topology, facts }, source, step) => {
+  const { ucp } = topology
+  if (step.kind.endsWith('.joinWorker') && isWorkerOfBackedUpManager(step.host, source.set, facts))
+    return [withLeaveOfUnknownWorker(topology, step)]
+  if ((step.kind !== 'ucp.install' && step.kind !== 'swarm.init') || !source.set.parts.includes('swarm'))
+    return undefined
+  const stoppedWorkers = findStoppedWorkers(topology, facts)
+  const survivingWorkers = (getClusterSpec(topology)?.workers ?? []).filter(
+    host => stoppedWorkers.includes(host) || isWorkerOfBackedUpManager(host, source.set, facts),
+  )
+  const leaves = findNodesToClear(topology, source.set, facts).map(host =>
+    buildLeaveLostSwarmStep(topology, host, step.needs),
+  )
+  const needs = [...step.needs, ...leaves.map(({ id }) => id)]
+  const swarm = buildRestoreSwarmStep(topology, source, needs, survivingWorkers)
+  if (!ucp) return [...leaves, swarm]
+  const restored = buildRestoreUcpStep(topology, ucp, source, [swarm.id], survivingWorkers)
+  return [...leaves, swarm, restored, ...(topology.dtr ? [buildLoginStep(ucp, restored)] : [])]
+}
+
+export const replaceDtrInstall: StepReplacer = (context, source, step) => {
+  if (step.kind !== 'dtr.install' || source.set.dtr === undefined) return undefined
+  const restored = buildRestoreDtrStep(context, source, step)
+  const replica = context.topology.dtr?.replicas.find(spec => spec.host === step.host)
+  const steps = withNfsExport(context, restored)
+  const needs = steps.slice(-1).map(({ id }) => id)
+  const images =
+    replica && !mustSkipImageSnapshotRestore(context.topology, context.facts, source)
+      ? buildRestoreImageSteps(context, source, replica, needs)
+      : []
+  return [...steps, ...images]
+}
+
+/** Moves the backed-up manager and replica to the front of their lists, because the other hosts join the first one. */
+export function putBackedUpManagerAndReplicaFirst(topology: Topology, { set }: RestoreSource): Topology {
+  const { ucp, swarm, dtr, loadBalancer: balancers } = topology
+  const serverOrder = [...(ucp?.managers ?? []), ...(dtr?.replicas ?? []).map(({ host }) => host)]
+  const isBackupHost = (host: HostName): boolean => host === set.swarm.host
+  const replicas = moveToFront(dtr?.replicas ?? [], ({ id }) => id === set.dtr?.replicaId)
+  return {
+    ...topology,
+    ...(ucp && { ucp: { ...ucp, managers: moveToFront(ucp.managers, isBackupHost) } }),
+    ...(swarm && { swarm: { ...swarm, managers: moveToFront(swarm.managers, isBackupHost) } }),
+    ...(dtr && { dtr: { ...dtr, replicas } }),
+    ...(balancers && balancers.kind !== 'external' && { loadBalancer: { serverOrder, ...balancers } }),
+  }
+}
+
+function moveToFront<Item>(items: readonly Item[], isFirst: (item: Item) => boolean): readonly Item[] {
+  return [...items.filter(isFirst), ...items.filter(item => !isFirst(item))]
+}
+
+/**
+ * True if the snapshot of DTR's images must not be restored: DTR is running, and images pushed since the backup would be lost.
+ * The exception is an interrupted restore, which may have started DTR and still needs the snapshot.
+ */
+export function mustSkipImageSnapshotRestore(
+  topology: Topology,
+  facts: Facts,
+  source: RestoreSource,
+): boolean {
+  const dtrTopology = asDtrTopology(topology)
+  const { dtr, images } = source.set
+  if (!dtrTopology || !dtr || images?.kind !== 'snapshot') return false
+  const isResumedRestore = checkHolds(buildSnapshotPendingCheck(dtr.host, source), facts)
+  const { verdict } = diagnoseRegistry(readDtrMembership(dtrTopology, facts))
+  const isDtrRunning = ['healthy', 'degraded', 'unwell', 'ghost'].includes(verdict)
+  return isDtrRunning && !isResumedRestore
+}
