@@ -160,7 +160,17 @@ const remedies: readonly Remedy[] = [
   { ...startCluster, repair: recover('power-cut'), isLast: 'always' },
 
   // The swarm first: DTR needs a working UCP, and hosts that are its nodes.
-  { when: d => d.nodes.areLocked, repair: recoverSwarm('locked'), say: () => 'unlock the managers' },
+  {
+    when: d => d.nodes.areLocked,
+    repair: recoverSwarm('locked'),
+    say: () => 'unlock the managers',
+    // Other steps that are half done may have restarted the engine, and unlock it.
+    blocks: (_, run) =>
+      run.verb === 'apply' &&
+      run.begun.length > 0 &&
+      run.begun.every(({ kind }) => /^(swarm|stack)\./.test(kind)) &&
+      'a manager is locked, and the run would not unlock it',
+  },
   {
     when: d => d.nodes.inError.length > 0,
     say: d => `read \`journalctl -u docker\` on ${d.nodes.inError.join(', ')}, and remove no node`,
@@ -342,15 +352,31 @@ export function listRemedies(diagnosis: Diagnosis): readonly Remedy[] {
   return last < 0 ? due : due.slice(0, last + 1)
 }
 
-/** A backup starts only the engine that it has stopped. */
-function findBlockOfBackup({ enginesToStart }: Diagnosis, { begun }: RestOfRun): string | undefined {
-  const stoppedByRun = begun.flatMap(({ kind, host }) => (kind === 'backup.swarm' ? host : []))
-  return enginesToStart.some(host => !stoppedByRun.includes(host)) ? STAYS_STOPPED : undefined
+/** A backup or restore starts only the engine that it has stopped, and those for which it has a step. */
+function findStoppedEngineBlock({ enginesToStart }: Diagnosis, run: RestOfRun): string | undefined {
+  const started = [
+    ...run.begun.filter(({ kind }) => kind === 'backup.swarm' || kind === 'restore.swarm'),
+    ...run.steps.filter(({ kind }) => kind === 'docker.start'),
+  ]
+  return enginesToStart.every(engine => started.some(({ host }) => host === engine))
+    ? undefined
+    : STAYS_STOPPED
+}
+
+function findBlockOfBackup(d: Diagnosis, run: RestOfRun): string | undefined {
+  const mustStopManager =
+    hasKind(run, 'backup.swarm') && !run.begun.some(({ kind }) => kind === 'backup.swarm')
+  if (mustStopManager && d.nodes.isManagerLost) return 'a manager is lost, and the backup needs all of them'
+  if (hasKind(run, 'backup.data') && d.isVolumeLost) return 'a volume is lost, and the backup may not say so'
+  if (hasKind(run, 'backup.dtr') && d.mayDtrLackQuorum) return 'DTR has no quorum, and cannot be backed up'
+  return findStoppedEngineBlock(d, run)
 }
 
 /** Says why the rest of a run would wait in vain. Other commands than these stop or remove parts of the cluster on their way. */
 export function findBlockOfRun(diagnosis: Diagnosis, run: RestOfRun): string | undefined {
   if (run.verb === 'backup') return findBlockOfBackup(diagnosis, run)
+  const hasLeader = diagnosis.swarm === 'healthy' || diagnosis.swarm === 'degraded'
+  if (run.verb === 'restore' && !hasLeader) return findStoppedEngineBlock(diagnosis, run)
   if (run.verb !== 'apply' && run.verb !== 'recover') return undefined
   return remedies.flatMap(remedy => (remedy.when(diagnosis) && remedy.blocks?.(diagnosis, run)) || [])[0]
 }

@@ -5,12 +5,14 @@ import { countPossibleDtrMembers } from '../../diagnosis/lostMembers.ts'
 import { withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
 import {
   findEnginesToStart,
+  type FoundReplica,
   canElectLeader,
   listUsableReplicas,
   isClusterAsleep,
 } from '../../diagnosis/sleepingCluster.ts'
 import { diagnoseSwarm } from '../../diagnosis/swarm.ts'
 import { stepDefaults } from '../../os/steps.ts'
+import { lookUpAnswer } from '../../plan/fact.ts'
 import type { Check, HostName, Step, StepId } from '../../plan/step.ts'
 import type { ReplicaSpec } from '../../playbook/topology.ts'
 import { isBalancedNameDown } from '../../products/balancer/ucpRoute.ts'
@@ -75,7 +77,18 @@ function startReplicas(lostHosts: readonly HostName[]): StepPlanner {
     const dtrTopology = asDtrTopology(withoutLostHosts(fullTopology, lostHosts))
     if (!dtrTopology) return []
     const context = { topology: fullTopology, facts, lost: lostHosts }
-    const completeReplicas = listUsableReplicas(context)
+    const pingOf = ({ id }: FoundReplica) =>
+      dtrTopology.dtr.replicas.flatMap(
+        one => (one.id === id && lookUpAnswer(dtrPingQuery(one), facts)) || [],
+      )[0]
+    const usable = listUsableReplicas(context)
+    // A majority that runs will tell whether it has dropped a stopped replica, once the engines are back and logins work.
+    const canWait =
+      usable.some(replica => pingOf(replica)?.database) &&
+      findEnginesToStart(dtrTopology.topology, facts).length > 0
+    const completeReplicas = usable.filter(
+      ({ running, host }) => running || !canWait || isEngineStopped(facts, host),
+    )
     const starts = completeReplicas
       .filter(replica => !replica.running)
       .map(replica => buildStartContainersStep(replica, after))
@@ -112,7 +125,15 @@ function startReplicas(lostHosts: readonly HostName[]): StepPlanner {
         ),
       ]
     }
-    const members = Object.fromEntries(completeReplicas.map(({ id }) => [id, { fresh: true, present: true }]))
+    // A replica that runs and does not even answer may have been dropped, and then never will.
+    const mute = completeReplicas
+      .filter(one => one.running && !pingOf(one) && starts.length > 0)
+      .map(({ id }) => id)
+    const answering = planned.filter(({ id }) => !mute.includes(id))
+    const awaited = answering.length > 0 ? answering : planned
+    const members = Object.fromEntries(
+      completeReplicas.flatMap(({ id }) => (mute.includes(id) ? [] : [[id, { fresh: true, present: true }]])),
+    )
     // Listing DTR's replicas needs a login, which fails if the balancer or the UCP manager that verifies it is down.
     // So find out whether all of them will be running. If not, the list of replicas is not checked.
     const enginesToStart = findEnginesToStart(dtrTopology.topology, facts)
@@ -124,9 +145,9 @@ function startReplicas(lostHosts: readonly HostName[]): StepPlanner {
       !(fullTopology.ucp?.managers ?? []).every(willManage) ||
       diagnoseSwarm(fullTopology, facts).asleep.some(engine => engine.manager && !willManage(engine.host))
     // Any replica may turn out to have been dropped, which only the list of another one shows.
-    const reporters = mayLoginFail ? [] : planned
+    const reporters = mayLoginFail ? [] : awaited
     const goal: readonly Check[] = [
-      ...planned.map(replica => ({ ...dtrPingQuery(replica), is: { database: true } })),
+      ...awaited.map(replica => ({ ...dtrPingQuery(replica), is: { database: true } })),
       ...reporters.map(replica => ({ ...dtrClusterQuery(dtrTopology, replica), is: { members } })),
     ]
     return [

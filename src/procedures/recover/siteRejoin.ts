@@ -31,6 +31,7 @@ import { buildRemoveDeadNodeSteps } from '../apply/swarm/depart.ts'
 import { buildLeaveStaleSwarmOp, buildRejoinManagerStep } from '../apply/swarm/forceNewCluster.ts'
 import { convergeUcp } from '../apply/ucp/converge.ts'
 import { listVolumeQueries } from '../apply/volumes/converge.ts'
+import { buildLeaveLostSwarmStep } from '../restore/leaveLostSwarm.ts'
 import { reuseApplySteps, hostSetupKinds, dtrMembershipKinds } from './applySteps.ts'
 import { defineRecoveryRecipe, type RecipePart } from './defineRecipe.ts'
 import { buildDtrRepairPart } from './majorityLoss.ts'
@@ -106,15 +107,19 @@ function planNodeRejoin(lost: readonly HostName[]): StepPlanner {
       wasGivenUp(facts, hostname) ? [] : hostname,
     )
     const joinKinds: readonly KindName[] = [`${section}.joinManager`, `${section}.joinWorker`]
-    const waiting = [
-      ...findHostsThatWaitForDtr(topology, facts),
-      ...listWorkersWithLostVolume(topology, facts),
-    ]
+    const awaitingRestore = listWorkersWithLostVolume(topology, facts)
+    const waiting = [...findHostsThatWaitForDtr(topology, facts), ...awaitingRestore]
+    const leaveSteps = findRemovedWorkersStillConnected({ topology: context.topology, facts, lost })
+      .filter(host => awaitingRestore.includes(host))
+      .map(host => ({
+        ...buildLeaveLostSwarmStep(topology, host, after),
+        title: `Remove the old swarm from ${host}, which joins with the restore of its volume`,
+      }))
     const joinSteps = filterStepsKeepingDependencies(
       clusterSteps,
       ({ kind, host }) => joinKinds.includes(kind) && !waiting.includes(host),
     ).map(step => (listedHosts.includes(step.host) ? step : withLeaveOldSwarmFirst(step, topology, facts)))
-    return [...managerSteps, ...joinSteps]
+    return [...leaveSteps, ...managerSteps, ...joinSteps]
   }
 }
 
