@@ -2,6 +2,7 @@ import { isRefusal } from '../../compile/accept.ts'
 import { disableProduct } from '../../compile/idle.ts'
 import type { Context, Product } from '../../compile/product.ts'
 import {
+  belongsQuery,
   listStorageMarkerFileQueries,
   reportHostsBlockingGarbageCollection,
 } from '../../products/registry/formerMembers.ts'
@@ -18,6 +19,7 @@ export const collectProducts: readonly Product[] = products.map(product => {
         ...product.listPlanningQueries(topology),
         ...listStorageMarkerFileQueries(topology),
         ...listGarbageQueries(topology),
+        ...(topology.registry?.hosts ?? []).map(host => belongsQuery(topology, host)),
       ],
       plays: { converge: planGarbageCollection },
       findings: (topology, facts) => [

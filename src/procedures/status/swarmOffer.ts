@@ -1,7 +1,7 @@
 /** The swarm and UCP as their clients meet them, and what is wrong with their nodes. */
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import type { DowntimeQuery, Holding, Members, Offer, Problem, Service } from '../../compile/offer.ts'
-import { diagnoseHost, getHalt, hasManagerState } from '../../diagnosis/hosts.ts'
+import { diagnoseHost, findManagersWithQuorum, getHalt, hasManagerState } from '../../diagnosis/hosts.ts'
 import { getSwarmQuorums, getUcpQuorums } from '../../diagnosis/quorums.ts'
 import { diagnoseSwarm, isSwarmStateOnAnyHost } from '../../diagnosis/swarm.ts'
 import { hasEvenManagerCount } from '../../diagnosis/swarmHealth.ts'
@@ -39,6 +39,8 @@ export function hasLeader(topology: Topology, facts: Facts): boolean | undefined
   )
     return undefined
   if (quorum !== 'unknown') return quorum === 'held'
+  // Managers that have left the playbook may still lead the swarm.
+  if (findManagersWithQuorum(Object.keys(topology.hosts), facts).length > 0) return undefined
   const unseen = managers.filter(host => {
     const { is, engine } = diagnoseHost(facts, host)
     return is === 'unknown' && engine !== 'stopped' && engine !== 'none'

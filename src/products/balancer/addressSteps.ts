@@ -121,8 +121,10 @@ export function addSharedAddressSteps(
     topology.prune && topology.hosts[host] ? host : [],
   )
   if (!hasSharedAddress(spec)) {
-    const current = topology.prune ? listKeepalivedHostsWithIpHolderLast(spec.hosts, facts) : []
-    return [...steps, ...buildRemoveAddressSteps([...former, ...current], after, facts)]
+    const current = topology.prune
+      ? listKeepalivedHostsWithIpHolderLast([...former, ...spec.hosts], facts)
+      : []
+    return [...steps, ...buildRemoveAddressSteps([...new Set([...former, ...current])], after, facts)]
   }
   const removals = buildRemoveAddressSteps(former, after, facts)
   const order = planKeepalivedUpdateOrder(spec, facts)

@@ -160,7 +160,7 @@ export function listPushPullTestQueries(
   const { registry: spec } = topology
   if (!spec) return []
   const host = chooseClientHost(spec, facts)
-  if (host === undefined) return listQueriesFromBalancer(topology, spec, facts)
+  if (host === undefined) return listAnonymousQueries(topology, spec, facts)
   const { digest, configDigest } = testImage(topology.name, host)
   return listClientUrls(topology, spec, facts, host).map(url =>
     factQuery(clientFact, host, {
@@ -175,12 +175,14 @@ export function listPushPullTestQueries(
   )
 }
 
-/** Members that do not answer by SSH may still serve. A balancer can tell, and gets no password for that. */
-function listQueriesFromBalancer(topology: Topology, spec: RegistrySpec, facts: Facts) {
+/** Members that do not answer by SSH may still serve. A balancer or a wiped member can tell, and gets no password for that. */
+function listAnonymousQueries(topology: Topology, spec: RegistrySpec, facts: Facts) {
   const { loadBalancer: balancers } = topology
   if (!balancers?.registry || balancers.kind === 'external') return []
   if (spec.hosts.every(host => lookUpAnswer(registryMemberQuery(spec, host), facts) === null)) return []
-  const from = balancers.hosts.find(host => lookUpAnswer(balancerQuery(balancers.kind, host), facts))
+  const from =
+    balancers.hosts.find(host => lookUpAnswer(balancerQuery(balancers.kind, host), facts)) ??
+    spec.hosts.find(host => lookUpAnswer(registryMemberQuery(spec, host), facts) === null)
   if (from === undefined) return []
   const args = { name: new URL(spec.externalUrl).host, manifest: '', config: '', push: 'no', anonymous: true }
   return listClientUrls(topology, spec, facts, from).map(url => factQuery(clientFact, from, { url, ...args }))

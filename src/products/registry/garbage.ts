@@ -2,6 +2,7 @@ import type { Finding } from '../../findings/finding.ts'
 import { getProperty, requireStringArg } from '../../os/text.ts'
 import { factQuery, type Fact, type Facts, lookUpAnswer } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
+import { belongsQuery } from './formerMembers.ts'
 import { loadedCopyPath, registryPaths, REGISTRY_UNIT } from './paths.ts'
 
 /** Time limit of the collector's dry run. It ends before the limit of a query, so that nothing goes on running on the host. */
@@ -89,6 +90,17 @@ export function reportGarbage(topology: Topology, facts: Facts): readonly Findin
   return listGarbageQueries(topology).map((query): Finding => {
     const place = { path: ['registry'], host: query.host }
     const garbage = lookUpAnswer(query, facts)
+    // The collection would start the registry, and so take a reset back.
+    if (topology.registry?.hosts.every(host => lookUpAnswer(belongsQuery(topology, host), facts) === false)) {
+      const message = 'no member has the registry, so nothing can be collected'
+      return {
+        ...place,
+        code: 'RB1064',
+        severity: 'error',
+        message,
+        help: '`runbook status FILE` says what to do',
+      }
+    }
     if (!garbage) {
       const message = `runbook cannot tell what will be deleted: the collector's dry run failed, or took more than ${DRY_RUN_SECONDS} s`
       return {

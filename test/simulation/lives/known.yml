@@ -71,7 +71,7 @@ a change of ports is not resumed while its replica is stopped:
   - resume --replan 0 dtr.start@d2 dtr.reconfigure@d2
 no backup is planned through a stopped replica:
   - 'dtr-ha: next-run killed 6 6; backup create; stop-replica d1; stop-replica d3'
-  - backup create 137; 12 RB0538
+  - backup create 137; status next:abandon; never resume
 no manager joins while UCP's certificate lacks its address:
   - 'dtr-ha: set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}; apply; set ucp.managers ["m1","m2","m3","m4","m5"]; apply'
   - 12 RB0216; ucp.join@m4; never RB0216 ucp.join
@@ -467,7 +467,7 @@ a lost replica is removed although logins work again by themselves:
   - recover dc-loss 0 docker.refound dtr.remove; never dc-loss 15
 nobody waits for a replica that DTR has dropped:
   - 'dtr-ha: power-off d3; follow-advice; stop-engines'
-  - apply 15 docker.engine@m1; recover site-rejoin 0 dtr.join@d3
+  - apply 12 docker.engine@m1; recover site-rejoin 0 dtr.join@d3
 nobody waits for a replica whose containers are gone:
   - 'dtr-ha: next-run host-dies 18 0; set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}; apply --prune; wipe-replica d2'
   - resume --replan 0 dtr.join@d2; never resume 15
@@ -729,3 +729,48 @@ a restore goes ahead although the engines of the empty managers are stopped:
 a stranded service is tied to its node before that is drained:
   - 'volumes: set stacks.store.variables.ORDERS_ON "node.role == worker"; restore --volume store_orders --to w2; apply; reschedule w1 store_orders; set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}'
   - status RB1442; apply 0 docker.upgrade@w2
+the copy that a move has left behind is used again when the moved volume is lost:
+  - 'volumes: set stacks.store.variables.UPLOADS_ON "node.role == worker"; restore --volume store_uploads --to w1; follow-advice; replace-disk w1; power-cut; set stacks.store.variables.UPLOADS_ON "node.hostname == w2"'
+  - restore 0 volume.restore@w2
+a volume comes back from a set that is marked only for another one:
+  - 'volumes: days-pass 1; delete-volume w2 store_uploads; backup create; restore --volume store_orders'
+  - restore --volume store_orders 0
+a backup that began before a volume was lost is planned anew:
+  - 'volumes: days-pass 1; next-run killed 1 0; backup create; delete-volume w2 store_uploads'
+  - resume --replan; restore 0 volume.restore@w2
+the images that were pushed after a loss come back from the marked set:
+  - 'registry-ha: lose-storage; days-pass 1; backup create; lose-storage'
+  - restore 0 restore.images; restore 0 restore.images
+a rollback says that a service may start without its volume:
+  - 'volumes: set stacks.store.variables.UPLOADS_ON "node.role == worker"; apply; set stacks.store.variables.UPLOADS_ON "node.hostname == w2"; apply; power-off w2; rollback'
+  - rollback 0 undo:stack.deploy
+a restore announces the release that it deploys over the set's:
+  - 'volumes: replace-disk m1; replace-disk m2; replace-disk m3; set stacks.store.variables.TAG "17"'
+  - restore 0 restore.swarm stack.deploy
+a worker that is newer than the set joins the restored swarm:
+  - 'volumes: set swarm.workers ["w1","w2","w3"]; apply; replace-disk m1; replace-disk m2; replace-disk m3'
+  - restore 0 restore.swarm swarm.join@w3; never restore 15
+a restore announces that workers leave the lost swarm:
+  - 'volumes: set swarm.managers ["m1"]; apply --prune; replace-disk m1'
+  - restore 0 restore.leave@w1
+a removed worker whose volume is lost leaves its old swarm, and joins with the restore:
+  - 'volumes: replace-disk m1; power-off w1; follow-advice; delete-volume w1 store_orders; power-on w1'
+  - recover site-rejoin 0 restore.leave@w1; restore 0 volume.restore@w1
+status does not call a swarm down that unlisted managers lead:
+  - 'volumes: set swarm.managers ["m1"]; follow-advice; stop m1 docker'
+  - apply 0 docker.engine@m1
+status asks from a wiped member when the balancers are silent too:
+  - 'registry-ha: replace-disk r1; power-off r2; power-off r3; power-off lb1; power-off lb2; follow-advice'
+  - status 11
+a former balancer names the current one whose keepalived has lost its configuration:
+  - 'registry-ha: delete-file lb1 /etc/keepalived/keepalived.conf; set loadBalancer.address null; set loadBalancer.hosts ["lb1"]'
+  - apply --prune 0 loadBalancer.addressGone@lb1
+collect starts no registry that was reset:
+  - 'registry-ha: reset; collect'
+  - collect 12 RB1064
+the mount options change in the run that mends DTR's logins:
+  - 'dtr-ha: set storage.options "rw,nfsvers=4.1,lookupcache=positive"; stop lb1 haproxy; stop-replica d1; stop d2 docker; apply'
+  - apply 0 dtr.reconfigure@d1:mount
+a backup is not resumed while DTR has no quorum:
+  - 'dtr-ha: next-run killed 1 0; backup create; stop-replica d1; stop-replica d2'
+  - never resume 15

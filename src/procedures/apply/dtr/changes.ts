@@ -12,7 +12,7 @@ import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
 import type { Json } from '../../../plan/step.ts'
 import { isVersionAtLeast } from '../../../plan/version.ts'
 import type { StorageSpec, ReplicaSpec, Topology } from '../../../playbook/topology.ts'
-import { buildMountOptionsCheck } from '../../../products/dtr/mount.ts'
+import { buildMountOptionsCheck, mountQuery } from '../../../products/dtr/mount.ts'
 import { dtrSettingsQuery, chooseContactReplica, type DtrTopology } from '../../../products/dtr/queries.ts'
 import {
   normalizeHostName,
@@ -159,14 +159,14 @@ export function computeDtrChanges(dtrTopology: DtrTopology, facts: Facts): DtrCh
         ? findReplicasWithStorageErrors(topology, facts).map(({ id }) => id)
         : [],
     changesMountOptions:
-      settings?.storage !== undefined &&
       !switchesStorage &&
       dtr.replicas.some(replica => {
         const mountCheck = buildMountOptionsCheck(topology.storage, replica)
-        const observed = mountCheck && lookUpAnswer(mountCheck, facts)
-        return (
-          mountCheck !== undefined && observed !== null && contradictsExpectedJson(mountCheck.is, observed)
-        )
+        const observed = mountCheck && lookUpAnswer(mountQuery(replica), facts)
+        if (!mountCheck || !observed || !contradictsExpectedJson(mountCheck.is, observed)) return false
+        // While DTR tells no settings, only the volume shows that the export stays the same.
+        const mounted = { kind: 'nfs', url: observed.url ?? '' }
+        return settings?.storage !== undefined || isSameStorageLocation(topology.storage, mounted)
       }),
     caRotation: planCaRotation(dtrTopology, viaReplica, facts),
     isLoginManagerLeaving: willRemoveUcpManagerUsedForDtrLogins(dtrTopology, viaReplica, facts),

@@ -81,6 +81,10 @@ export function buildMemberStep(context: Context, spec: RegistrySpec, turn: Memb
       hasIncompatibleSettings(spec, current) ||
       Boolean(remount) ||
       losesClients)
+  // A member that counts as out of service, say after an interrupted restart, may be the only one that clients still reach.
+  const serves = (name: HostName) => lookUpAnswer(registryMemberQuery(spec, name), facts)?.serves === true
+  const servesAlone =
+    current?.state === 'out' && previous === undefined && spec.hosts.filter(serves).join() === host
   const takesOverClients = previous === undefined && listFormerMembersInCharge(topology, facts).length > 0
   return {
     ...stepDefaults,
@@ -122,7 +126,7 @@ export function buildMemberStep(context: Context, spec: RegistrySpec, turn: Memb
         : balancers.inService),
     ],
     ...(current?.state !== 'done' && balancers.leaves.length > 0 && { leaves: balancers.leaves }),
-    ...((interruptsClients || takesOverClients) && { risk: 'interrupts' }),
+    ...((interruptsClients || servesAlone || takesOverClients) && { risk: 'interrupts' }),
     withinSeconds: 30,
     takes: { p50Seconds: RESTART_SECONDS, p90Seconds: 90 },
   }

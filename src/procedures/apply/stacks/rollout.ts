@@ -18,6 +18,7 @@ import {
   buildWaitStep,
   stackStepDefaults,
 } from '../../../products/stacks/wait.ts'
+import { describeService } from '../../../products/volumes/facts.ts'
 import { nameUndoRecord, undoableFact } from '../../../steps/kinds/undoRecord.ts'
 import { describeUnfinishedRelease } from './notes.ts'
 import type { ServiceSurvey, StackSurvey } from './survey.ts'
@@ -88,6 +89,12 @@ export function buildRolloutSteps(rollout: Rollout): readonly Step[] {
   ]
   const restartsInUndo =
     followsBrokenRelease || services.some(({ difference }) => difference && difference.restarts !== false)
+  const undoNotes = [
+    ...(restartsInUndo ? ['healthy tasks: fewer while those of the release are replaced'] : []),
+    ...services
+      .filter(mayLeaveVolumeInUndo)
+      .map(({ name }) => `${name}: gets its earlier placement, and may start on a node without its volume`),
+  ]
   const images = services.map(
     ({ name, wanted }) => [name, withDigest(wanted).TaskTemplate.ContainerSpec.Image] as const,
   )
@@ -101,7 +108,7 @@ export function buildRolloutSteps(rollout: Rollout): readonly Step[] {
   const common = {
     requires: [{ ...query, is: {} }],
     undo: buildUndo(rollout, undoRecord),
-    ...(restartsInUndo && { undoNotes: ['healthy tasks: fewer while those of the release are replaced'] }),
+    ...(undoNotes.length > 0 && { undoNotes }),
     ...(Object.keys(before).length > 0 && { undoAdvised: true as const }),
     ...(awayInUndo.length > 0 && { undoInterrupts: [awayInUndo.join(', ')] }),
   }
@@ -150,6 +157,15 @@ export function buildRolloutSteps(rollout: Rollout): readonly Step[] {
     goal: [finished],
   }
   return [deployStep, finishStep]
+}
+
+/** True if the release gives a service with a volume a constraint that a rollback takes away again. */
+function mayLeaveVolumeInUndo({ before, wanted }: ServiceSurvey): boolean {
+  if (!before) return false
+  const [earlier, next] = [describeService(before.spec), describeService(wanted.spec)]
+  return (
+    Object.keys(earlier.mounts).length > 0 && next.constraints.some(one => !earlier.constraints.includes(one))
+  )
 }
 
 function listInTitle(names: readonly string[]): string {
