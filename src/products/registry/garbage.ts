@@ -2,6 +2,7 @@ import type { Finding } from '../../findings/finding.ts'
 import { getProperty, requireStringArg } from '../../os/text.ts'
 import { factQuery, type Fact, type Facts, lookUpAnswer } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
+import { registryMemberQuery } from './facts.ts'
 import { belongsQuery } from './formerMembers.ts'
 import { loadedCopyPath, registryPaths, REGISTRY_UNIT } from './paths.ts'
 
@@ -85,13 +86,23 @@ export function listGarbageQueries({ registry }: Topology) {
   ]
 }
 
+/** True if no member has this playbook's registry, and no other registry serves there. */
+function isRegistryRemoved(topology: Topology, facts: Facts): boolean {
+  const { registry } = topology
+  return !!registry?.hosts.every(
+    host =>
+      lookUpAnswer(belongsQuery(topology, host), facts) === false &&
+      lookUpAnswer(registryMemberQuery(registry, host), facts)?.serves !== true,
+  )
+}
+
 /** Says what a garbage collection would delete now, or that this is unknown. */
 export function reportGarbage(topology: Topology, facts: Facts): readonly Finding[] {
   return listGarbageQueries(topology).map((query): Finding => {
     const place = { path: ['registry'], host: query.host }
     const garbage = lookUpAnswer(query, facts)
     // The collection would start the registry, and so take a reset back.
-    if (topology.registry?.hosts.every(host => lookUpAnswer(belongsQuery(topology, host), facts) === false)) {
+    if (isRegistryRemoved(topology, facts)) {
       const message = 'no member has the registry, so nothing can be collected'
       return {
         ...place,

@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import type { Connect } from '../../../src/hosts/session.ts'
+import { registryPaths } from '../../../src/products/registry/paths.ts'
 import { operate, type Operated } from './operated.ts'
 
 let site: Operated
@@ -39,4 +40,14 @@ it('runs with --yes although the dry run could not tell, and says what went', as
   expect(code).toBe(0)
   expect(text).toContain('RB1064')
   expect(text).toContain('deleted 0 of 9 blobs')
+})
+
+it('is not refused for a serving registry that another playbook has set up', async () => {
+  for (const { files } of Object.values(site.simulation.hosts)) {
+    const unit = files[registryPaths.unit]
+    if (unit)
+      files[registryPaths.unit] = { ...unit, content: unit.content.replace('for registry-ha.', 'for old.') }
+  }
+  const { code, text } = await site.type('runbook collect registry-ha.yml --dry-run')
+  expect(code, text).toBe(0)
 })
