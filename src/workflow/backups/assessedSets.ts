@@ -96,7 +96,7 @@ function markLostData(
   }
 }
 
-function ignoreStoreError(error: unknown): undefined {
+export function ignoreStoreError(error: unknown): undefined {
   if (error instanceof StoreError) return undefined
   throw error
 }

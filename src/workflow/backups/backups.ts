@@ -26,7 +26,7 @@ import { sanitizeOutput } from '../../views/clean.ts'
 import { connectWorld } from '../survey/connect.ts'
 import { loadValidPlaybook, hashPlaybookFile, type ValidPlaybook } from '../survey/load.ts'
 import { chooseSetWithParts } from '../survey/lostVolumes.ts'
-import { listAssessedSets } from './assessedSets.ts'
+import { ignoreStoreError, listAssessedSets } from './assessedSets.ts'
 
 export interface OpenBackups {
   readonly playbook: ValidPlaybook
@@ -173,8 +173,9 @@ export async function findLaterMarkedSet(
   restored: BackupSet,
 ): Promise<string | undefined> {
   if (!topology.registry || restored.images?.kind !== 'copy') return undefined
-  const sets = await quitOnStoreError(listAssessedSets(store, topology))
-  const newest = sets.find(({ set, missing }) => set?.cluster === restored.cluster && missing.length === 0)
+  // This is only advice, so a store that cannot be listed must not stop the restore of a named set.
+  const sets = await listAssessedSets(store, topology).catch(ignoreStoreError)
+  const newest = sets?.find(({ set, missing }) => set?.cluster === restored.cluster && missing.length === 0)
   return newest?.assessment?.marked !== undefined && newest.name !== restored.set ? newest.name : undefined
 }
 
