@@ -259,7 +259,7 @@ export interface Step extends Change {
   /** Checks that the forecast assumes to pass after this step, besides its goal: for example, that a member is down. */
   readonly afterwards?: readonly Check[]
   readonly risk: Risk
-  /** What the step takes down, where its kind does not say so: for example 'the web servers, one at a time'. */
+  /** The services or groups that the step takes down, unless its kind names them: for example 'the web servers, one at a time'. */
   readonly interrupts?: readonly string[]
   /** The groups or services that the step's undo takes down, such as a service that the step creates. */
   readonly undoInterrupts?: readonly string[]
