@@ -18,7 +18,8 @@ import {
   type RunArgs,
   type PlanRequest,
 } from '../../workflow/apply/planAndRun.ts'
-import { findLaterMarkedSet, openBackups, verifyBackupForRestore } from '../../workflow/backups/backups.ts'
+import { openBackups, verifyBackupForRestore } from '../../workflow/backups/backups.ts'
+import { addDataOfLaterSets } from '../../workflow/backups/laterSets.ts'
 import type { ValidPlaybook } from '../../workflow/survey/load.ts'
 
 export interface RestoreArgs extends RunArgs {
@@ -93,9 +94,10 @@ async function openVerifiedBackupSet(args: RestoreArgs, io: Io) {
       ...args,
       parts,
     })
-    const restoreSource: RestoreSource = { ...source, ...(only && { only }) }
-    const laterSet = only ? undefined : await findLaterMarkedSet(backups, source.set)
-    return { playbook: backups.playbook, restoreSource, laterSet }
+    const { restoreSource, laterImageSet } = only
+      ? { restoreSource: { ...source, only }, laterImageSet: undefined }
+      : await addDataOfLaterSets(backups, source, args)
+    return { playbook: backups.playbook, restoreSource, laterSet: laterImageSet }
   } finally {
     await backups.sessions.closeAll()
   }

@@ -22,7 +22,7 @@ import {
 import type { OwnService, ServiceMember } from '../../products/ownServices/declared.ts'
 import { buildHealthyCheck, healthQuery } from '../../products/ownServices/facts.ts'
 import { ownServices } from '../catalog/ownServices.ts'
-import { OVERWRITTEN, restoreFolderOf, type RestoreSource, SET_ASIDE } from './steps.ts'
+import { locateDataPart, OVERWRITTEN, restoreFolderOf, type RestoreSource, SET_ASIDE } from './steps.ts'
 
 /** Adds two products in front of that of the services: one before the playbook's own steps, and one after them. */
 export function withServiceRestore(products: readonly Product[], source: RestoreSource): readonly Product[] {
@@ -140,7 +140,7 @@ function buildSteps(service: OwnService, part: StoredDataPart, facts: Facts, sou
       run: [
         ...(isStopped ? [] : [awaitHealth]),
         {
-          fetch: `${source.set.set}/${part.file}`,
+          fetch: locateDataPart(source, part),
           to: file,
           mode: '0600',
           sha256: part.sha256,

@@ -68,6 +68,11 @@ export const LEFT_BEHIND = 'is left behind:'
 /** The words for replaced data that is not kept. */
 export const OVERWRITTEN = 'is overwritten'
 
+/** Returns the path of a part's file in the backup store. */
+export function locateDataPart({ set }: RestoreSource, { laterSet, file }: StoredDataPart): string {
+  return `${laterSet ?? set.set}/${file}`
+}
+
 export function restoreFolderOf({ spool, set }: RestoreSource): string {
   return `${spool}/restore-${set.set}`
 }

@@ -6,7 +6,7 @@ import { describeDataPart } from '../../products/backupSets/assessment.ts'
 import type { PartName } from '../../products/backupSets/set.ts'
 import { isJoinStep } from '../apply/swarm/join.ts'
 import { listDataOutsideBackups } from '../catalog/offers.ts'
-import { LEFT_BEHIND, OVERWRITTEN, type RestoreSource, SET_ASIDE } from './steps.ts'
+import { LEFT_BEHIND, locateDataPart, OVERWRITTEN, type RestoreSource, SET_ASIDE } from './steps.ts'
 
 /** The parts of a set that users know, each with the steps that restore it. */
 const PARTS: readonly {
@@ -23,9 +23,10 @@ const PARTS: readonly {
 /** Says what the pending steps of a restore do to the users' data. */
 export function summarizeRestore(
   topology: Topology,
-  { set, data = [], only }: RestoreSource,
+  source: RestoreSource,
   pending: readonly Step[],
 ): readonly string[] {
+  const { set, data = [], only } = source
   const { parts, images } = set
   const fetched = pending.flatMap(({ run }) => run.flatMap(op => ('fetch' in op ? op.fetch : [])))
   const inSet = [
@@ -36,7 +37,7 @@ export function summarizeRestore(
       isRestored: pending.some(({ kind }) => kinds.includes(kind)),
     })),
     ...data.map(part => {
-      const isRestored = fetched.includes(`${set.set}/${part.file}`)
+      const isRestored = fetched.includes(locateDataPart(source, part))
       return { name: isRestored ? describeDataPart(part) : part.name, isRestored }
     }),
   ]

@@ -28,7 +28,7 @@ import {
   unpackScript,
 } from '../../products/volumes/scripts.ts'
 import { pickStackManager } from '../apply/stacks/survey.ts'
-import { LEFT_BEHIND, restoreFolderOf, type RestoreSource, SET_ASIDE } from './steps.ts'
+import { LEFT_BEHIND, locateDataPart, restoreFolderOf, type RestoreSource, SET_ASIDE } from './steps.ts'
 import { chooseVolumeTargets, type VolumeTarget } from './volumeTargets.ts'
 
 /** Returns the manager through which the volumes are restored. A restored swarm has only one at first. */
@@ -119,7 +119,7 @@ function buildRestoreStep(
         String(Math.ceil(part.bytes / 1024 ** 2)),
       ]),
       {
-        fetch: `${source.set.set}/${part.file}`,
+        fetch: locateDataPart(source, part),
         to: archive,
         mode: '0600',
         sha256: part.sha256,

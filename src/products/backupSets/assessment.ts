@@ -62,9 +62,10 @@ export function assessInventory(
   return { assessment: { ...counts, marked }, examples }
 }
 
-export function describeDataPart({ name, count, unit }: StoredDataPart): string {
+export function describeDataPart({ name, count, unit, laterSet }: StoredDataPart): string {
   const singularUnit = unit.slice(0, -1)
-  return `${name} (${formatCount(count)} ${count === 1 ? singularUnit : unit})`
+  const origin = laterSet === undefined ? '' : `, from the later set ${laterSet}`
+  return `${name} (${formatCount(count)} ${count === 1 ? singularUnit : unit}${origin})`
 }
 
 /**

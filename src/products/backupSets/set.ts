@@ -72,6 +72,8 @@ export interface StoredDataPart extends DataPart {
   readonly sha256: string
   readonly bytes: number
   readonly count: number
+  /** The set that has the file, if a restore takes it from a later one than the rest. */
+  readonly laterSet?: string
 }
 
 /** Returns an id of the cluster that was backed up, or '' if the backup has none. Two clusters may have the same name. */

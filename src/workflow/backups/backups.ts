@@ -26,7 +26,7 @@ import { sanitizeOutput } from '../../views/clean.ts'
 import { connectWorld } from '../survey/connect.ts'
 import { loadValidPlaybook, hashPlaybookFile, type ValidPlaybook } from '../survey/load.ts'
 import { chooseSetWithParts } from '../survey/lostVolumes.ts'
-import { ignoreStoreError, listAssessedSets } from './assessedSets.ts'
+import { listAssessedSets } from './assessedSets.ts'
 
 export interface OpenBackups {
   readonly playbook: ValidPlaybook
@@ -165,18 +165,6 @@ export async function verifyBackupForRestore(
       `${formatCommand({ verb: 'backup list', file })} lists the other sets; choose one with --set NAME`,
     )
   return describeRestoreSource(spec, summary, set)
-}
-
-/** Names the open registry's newest set, if that is marked and is not `restored`. A restore only adds tags, so it can follow. */
-export async function findLaterMarkedSet(
-  { store, playbook: { topology } }: OpenBackups,
-  restored: BackupSet,
-): Promise<string | undefined> {
-  if (!topology.registry || restored.images?.kind !== 'copy') return undefined
-  // This is only advice, so a store that cannot be listed must not stop the restore of a named set.
-  const sets = await listAssessedSets(store, topology).catch(ignoreStoreError)
-  const newest = sets?.find(({ set, missing }) => set?.cluster === restored.cluster && missing.length === 0)
-  return newest?.assessment?.marked !== undefined && newest.name !== restored.set ? newest.name : undefined
 }
 
 export function describeRestoreSource(spec: BackupSpec, summary: SetSummary, set: BackupSet): RestoreSource {

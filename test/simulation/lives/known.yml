@@ -774,3 +774,6 @@ the mount options change in the run that mends DTR's logins:
 a backup is not resumed while DTR has no quorum:
   - 'dtr-ha: next-run killed 1 0; backup create; stop-replica d1; stop-replica d2'
   - never resume 15
+a whole restore takes a volume from a later set that is marked for another:
+  - 'volumes: delete-volume w1 store_orders; days-pass 1; backup create; remove-stack; replace-disk w2'
+  - restore 0 volume.restore@w1 volume.restore@w2
