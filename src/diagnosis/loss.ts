@@ -14,7 +14,7 @@ import { registryMemberQuery, buildSeesTestImageCheck } from '../products/regist
 import { registryStepKinds } from '../products/registry/kinds.ts'
 import { planNfsMount, findOutdatedNfsExport } from '../products/registry/mount.ts'
 import { listEarlierMembers } from '../products/registry/newMembers.ts'
-import { storageMarkersQuery } from '../products/storage/facts.ts'
+import { exportRemainsQuery, storageMarkersQuery } from '../products/storage/facts.ts'
 import { toDirectlyAccessibleStorage } from '../products/storage/target.ts'
 import { ucpNodeQuery } from '../products/ucp/facts.ts'
 import { listSwarmIds } from './backupFreshness.ts'
@@ -61,7 +61,11 @@ export function findLosses({ topology, facts, lost }: RecoveryContext): readonly
 /** Returns the extra host queries needed to detect that the registry's data was lost. Empty if the registry is healthy. */
 export function listLossQueries(topology: Topology, facts: Facts): readonly FactRef[] {
   const registry = findPossiblyWipedRegistry(topology, facts)
+  const remains = exportRemainsQuery(topology)
+  const isNewHost =
+    registry && remains && lookUpAnswer(registryMemberQuery(registry, remains.host), facts) === null
   return [
+    ...(isNewHost ? [remains] : []),
     ...(registry?.hosts.flatMap(host =>
       [storedImagesQuery(topology, '', host) ?? [], anyStoredImagesQuery(topology, host) ?? []].flat(),
     ) ?? []),
@@ -253,6 +257,9 @@ function classifyStorage(
   // If the registry hosts cannot reach the storage, report no loss: the images may be intact.
   if (!isUninstalled && markerCounts.length === 0 && views.some(view => view !== undefined)) return undefined
   if (folders.some(folder => folder.isMounted && folder.images === null)) return 'empty'
+  // A run that broke off may have left its markers in a storage without images.
+  const remains = exportRemainsQuery(topology)
+  if (remains && lookUpAnswer(remains, facts)?.isEmpty) return 'empty'
   // Every apply leaves marker files in the registry's storage, so a storage without any has been wiped.
   if (markerCounts.length > 0) return markerCounts.every(count => count === 0) ? 'empty' : undefined
   if (!isUninstalled || listEarlierMembers(topology, registry, facts).length > 0) return undefined

@@ -31,6 +31,7 @@ export const storageModel: CommandModel = (line, host, simulation) => {
   }
   if (scriptName === 'runbook-storage-path') return simulateMarkerFileScriptOnPath(args, host, simulation)
   if (scriptName === 'runbook-storage-nfs') return simulateMarkerFileScriptOnNfs(args, host, simulation)
+  if (scriptName === 'runbook-storage-remains') return simulateRemainsScript(args, host, simulation)
   if (scriptName === 'runbook-storage-s3') return simulateS3Script(args, line.stdin ?? '', host, simulation)
   return undefined
 }
@@ -59,6 +60,14 @@ function simulateMarkerFileScriptOnNfs(
   if (mode !== 'write') return simulateListMarkerFiles(getSimulatedStore(simulation, storeName), cluster)
   const result = simulateWriteMarkerFile(simulation, storeName, cluster, writerHost, content)
   return { ...result, stdout: `Export list for ${server}:\n${path} *\n` }
+}
+
+function simulateRemainsScript(args: readonly string[], host: string, simulation: Simulation): Exit {
+  const [server = '', path = ''] = args
+  const listing = simulateMarkerFileScriptOnNfs(['read', ...args], host, simulation)
+  if (listing.code !== 0) return listing
+  const hasImages = listSimulatedImages(getSimulatedStore(simulation, `nfs://${server}${path}`)).length > 0
+  return exit(0, `${listing.stdout.startsWith('mark ') ? 'markers\n' : ''}${hasImages ? 'images\n' : ''}`)
 }
 
 function simulateS3Script(

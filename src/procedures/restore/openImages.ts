@@ -16,7 +16,7 @@ import { getStorageFolder } from '../../products/registry/config.ts'
 import { registryMemberQuery } from '../../products/registry/facts.ts'
 import { findOutdatedNfsExport, planNfsMount } from '../../products/registry/mount.ts'
 import { folderScript, registryScriptOp, unmountScript } from '../../products/registry/scripts.ts'
-import { earlierExportQuery } from '../../products/storage/facts.ts'
+import { exportRemainsQuery } from '../../products/storage/facts.ts'
 import { ARCHIVE_TIMEOUT_SECONDS } from '../../products/backupSets/limits.ts'
 import { buildSnapshotSteps, inspectSnapshotTarget, listSnapshotTargetQueries } from './openSnapshot.ts'
 import {
@@ -38,15 +38,15 @@ export function listImageRestoreQueries(topology: Topology, source: RestoreSourc
   ]
 }
 
-/** A set must not take the place of the export that it was made of while that still exists: it has the newer images. */
+/** A set must not take the place of the export that it was made of while that still has images: they may be newer. */
 function listEarlierExportGoneChecks(
   topology: Topology,
   { set: { registry } }: RestoreSource,
 ): readonly Check[] {
   const isGivenUp = isAccepted(topology, 'RB1057')
   if (!registry || registry.storage === nameStorage(topology.storage) || isGivenUp) return []
-  const query = earlierExportQuery(topology, registry.storage)
-  return query ? [{ ...query, is: { showsMarkers: false } }] : []
+  const query = exportRemainsQuery(topology, registry.storage)
+  return query ? [{ ...query, is: { hasImages: false } }] : []
 }
 
 /** Reports anything that keeps a backup's images from being restored into the open-source registry. */
@@ -91,7 +91,7 @@ export function checkRegistryRestore(
   if (registry.storage !== nameStorage(topology.storage)) {
     const message = `set ${set} was made of ${registry.storage}, but the playbook names ${nameStorage(topology.storage)}`
     const hasSurvived = listEarlierExportGoneChecks(topology, source).some(check =>
-      checkHolds({ ...check, is: { showsMarkers: true } }, facts),
+      checkHolds({ ...check, is: { hasImages: true } }, facts),
     )
     const help = `${hasSurvived ? `${registry.storage} still exists, and` : `if ${registry.storage} still exists, it`} may have newer images: name it in the playbook instead of restoring`
     return [createFinding(hasSurvived ? 'RB1057' : 'RB0552', ['storage'], message, help)]
@@ -117,13 +117,14 @@ export function withImageRestoreStep(source: RestoreSource, planSteps: StepPlann
       images?.kind === 'snapshot'
         ? buildSnapshotSteps(context.topology, context.facts, source, images, needs)
         : [buildImageRestoreStep(context, source, needs) ?? []].flat()
-    // New hosts can look into an export only once they have an NFS client.
+    // New hosts can look into an export only once they have an NFS client. Once they mount the new one, going back is a move.
     const isGone = listEarlierExportGoneChecks(context.topology, source)
-    const guarded = restoreSteps.map(step => ({ ...step, requires: [...step.requires, ...isGone] }))
+    const guard = (step: Step): Step => ({ ...step, requires: [...step.requires, ...isGone] })
+    const preparations = earlierSteps.map(step => (step.kind === 'registry.mount' ? guard(step) : step))
     const last = restoreSteps.at(-1)
     if (!last) return steps
     const afterRestore = (step: Step): Step => ({ ...step, needs: [...step.needs, last.id] })
-    return [...earlierSteps, ...guarded, ...steps.filter(isRegistryStart).map(afterRestore)]
+    return [...preparations, ...restoreSteps.map(guard), ...steps.filter(isRegistryStart).map(afterRestore)]
   }
 }
 

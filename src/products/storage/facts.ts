@@ -3,6 +3,7 @@ import { factQuery, type Fact } from '../../plan/fact.ts'
 import type { Check, HostName, Json } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { parseOtherClusters, parseMarkerFileListing, markerText } from './markers.ts'
+import { nfsRemainsScript } from './scripts.ts'
 import {
   findBucketImagesCommand,
   listMarkerFilesCommand,
@@ -93,15 +94,22 @@ const bucketImagesFact: Fact<'some'> = {
   },
 }
 
-const earlierExportFact: Fact<{ readonly showsMarkers: boolean }> = {
+const exportRemainsFact: Fact<{ readonly [sign in 'hasImages' | 'isEmpty' | 'showsMarkers']: boolean }> = {
   name: 'storage.earlier',
-  subject: (_, host) => `the NFS export that the backup was made of, seen from ${host}`,
+  subject: (_, host) => `an NFS export that is not mounted, seen from ${host}`,
   about:
-    "Whether an export that the playbook no longer names shows the cluster's markers: {showsMarkers}. One that cannot be mounted shows none.",
+    'What is left in an NFS export: {hasImages}, {isEmpty} if it has none, and {showsMarkers} of this cluster. All are false if it cannot be mounted.',
   scope: 'cluster',
-  probe: args => markersFact.probe(args),
+  probe(args) {
+    const { target, cluster } = args as unknown as MarksArgs & { readonly target: { readonly kind: 'nfs' } }
+    const mount = [target.server, target.export, target.options]
+    return { argv: ['sh', '-c', nfsRemainsScript, 'runbook-storage-remains', ...mount, cluster] }
+  },
   parse: ({ code, stdout }) => ({
-    showsMarkers: code === 0 && Object.keys(parseMarkerFileListing(stdout) ?? {}).length > 0,
+    hasImages: code === 0 && stdout.includes('images'),
+    isEmpty: code === 0 && !stdout.includes('images'),
+    // Runs of version 0.2 check this.
+    showsMarkers: code === 0 && stdout.includes('markers'),
   }),
 }
 
@@ -109,18 +117,19 @@ export const storageFacts: readonly Fact[] = [
   markersFact,
   storageToolsFact,
   bucketImagesFact,
-  earlierExportFact,
+  exportRemainsFact,
 ]
 
-/** Returns the query for the markers in an earlier NFS export of the registry. Undefined if the URL is none. */
-export function earlierExportQuery({ name, registry }: Topology, url: string) {
-  const [host, place] = [registry?.hosts[0], parseNfsUrl(url)]
-  if (host === undefined || place === undefined) return undefined
-  return factQuery(earlierExportFact, host, {
-    cluster: name,
-    hosts: [],
-    target: { kind: 'nfs', ...place, options: '' },
-  })
+/** Returns the query for what is left in an NFS export of the registry, by default the playbook's. Undefined if the storage is none. */
+export function exportRemainsQuery({ name, registry, storage }: Topology, earlierUrl?: string) {
+  const place = earlierUrl === undefined ? undefined : parseNfsUrl(earlierUrl)
+  const target =
+    earlierUrl === undefined
+      ? toDirectlyAccessibleStorage(storage)
+      : place && { kind: 'nfs', ...place, options: '' }
+  const host = registry?.hosts[0]
+  if (host === undefined || target?.kind !== 'nfs') return undefined
+  return factQuery(exportRemainsFact, host, { cluster: name, hosts: [], target: { ...target } })
 }
 
 /** Returns the query for images in the open registry's bucket. Undefined if hosts cannot look into such a storage. */

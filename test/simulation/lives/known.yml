@@ -777,3 +777,6 @@ a backup is not resumed while DTR has no quorum:
 a whole restore takes a volume from a later set that is marked for another:
   - 'volumes: delete-volume w1 store_orders; days-pass 1; backup create; remove-stack; replace-disk w2'
   - restore 0 volume.restore@w1 volume.restore@w2
+a backup does not take the place of a wiped export that got new images:
+  - 'registry-ha: set storage.url "nfs://198.51.100.41/export/registry"; lose-storage; days-pass 1; lose-all-hosts'
+  - status RB1057; person edits; never RB0552 registry.member

@@ -6,6 +6,7 @@ import { markersFact } from '../../../../src/products/storage/facts.ts'
 import { parseOtherClusters, parseMarkerFileListing } from '../../../../src/products/storage/markers.ts'
 import {
   boundedPathScript,
+  nfsRemainsScript,
   nfsScript,
   pathScript,
   s3Script,
@@ -179,6 +180,19 @@ describe('the NFS trial mount', () => {
       'umount /mnt',
       '',
     ])
+    one.done()
+  })
+
+  it('tells markers of this cluster and images apart, and an unreadable export from an empty one', async () => {
+    const one = bench({
+      ...programs,
+      ls: 'printf "%s\\n" .runbook-other.r1 .runbook-site.r1 docker docker.old',
+    })
+    const look = (server: string, cluster: string) =>
+      one.run(nfsRemainsScript, [server, '/export', '', cluster])
+    expect(await look('10.0.0.9', 'site')).toMatchObject({ code: 0, stdout: 'markers\nimages\n' })
+    expect(await look('10.0.0.9', 'new')).toMatchObject({ code: 0, stdout: 'images\n' })
+    expect(await look('refused', 'site')).toMatchObject({ code: 32, stdout: '' })
     one.done()
   })
 
