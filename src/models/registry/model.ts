@@ -21,7 +21,7 @@ import {
 } from '../state/registry.ts'
 import { setSimulatedStore, getSimulatedHostStorage, getSimulatedStore } from '../state/storage.ts'
 import { simulateClient } from './client.ts'
-import { hasAccount, simulateHostScript } from './host.ts'
+import { hasAccount, readOwnFile, simulateHostScript } from './host.ts'
 import { simulateStorageComparison, simulateStorageCopy } from './storageChange.ts'
 
 /** Exit code with which the registry's query scripts report that the thing queried does not exist. */
@@ -124,7 +124,7 @@ function simulateRegistryServiceStart(simulation: Simulation, host: string): Exi
 
 function simulateRegistryRemoval(simulation: Simulation, host: string, clusterName: string): Exit {
   const simulatedHost = simulation.hosts[host]
-  const unit = simulatedHost?.files[registryPaths.unit]?.content
+  const unit = readOwnFile(simulation, host)
   if (!simulatedHost || unit === undefined) return exit(0)
   if (!unit.startsWith(`# Written by runbook for ${clusterName}. `)) {
     const stderr = `runbook: the registry on this host is not that of ${clusterName}, and stays as it is\n`

@@ -184,9 +184,14 @@ for my $name (@names) {
 close($out) && rename("$file.new", $file) or die "$file: $!\\n";
 ' "$@"`
 
+/** Sets `$own` to the file whose first line names the registry's playbook. A registry keeps running after its unit was deleted. */
+const FIND_OWN_FILE = `own=${registryPaths.unit}
+[ -e "$own" ] || [ ! -e ${registryPaths.running} ] || own=${registryPaths.config}`
+
 /** Script that prints 'yes' if this host's registry was set up by the playbook named $1, otherwise 'no'. */
-export const belongsScript = `[ -e ${registryPaths.unit} ] || { echo no; exit; }
-read -r first <${registryPaths.unit} || exit
+export const belongsScript = `${FIND_OWN_FILE}
+[ -e "$own" ] || { echo no; exit; }
+read -r first <"$own" || exit
 case $first in "# Written by runbook for $1. "*) echo yes ;; *) echo no ;; esac`
 
 const BASIC_AUTH_PRELUDE = `set -u
@@ -266,10 +271,12 @@ export const pushByTokenScript = buildPushScript(
  * Script that disables the registry and deletes its files, but only if it was set up by the playbook named $1.
  * The systemd unit is deleted last: as long as it exists, a later run knows that the removal is unfinished.
  */
-export const removeScript = `[ -e ${registryPaths.unit} ] || exit 0
-read -r first <${registryPaths.unit}
+export const removeScript = `${FIND_OWN_FILE}
+[ -e "$own" ] || exit 0
+read -r first <"$own"
 case $first in
   "# Written by runbook for $1. "*) ;;
-  *) echo "runbook: the registry on this host is not that of $1, and stays as it is: see ${registryPaths.unit}" >&2; exit 3 ;;
+  *) echo "runbook: the registry on this host is not that of $1, and stays as it is: see $own" >&2; exit 3 ;;
 esac
-systemctl stop ${REGISTRY_UNIT} && systemctl disable ${REGISTRY_UNIT} && rm -f ${managedFiles.join(' ')} && systemctl daemon-reload`
+systemctl stop ${REGISTRY_UNIT} && { [ ! -e ${registryPaths.unit} ] || systemctl disable ${REGISTRY_UNIT}; } &&
+  rm -f ${managedFiles.join(' ')} && systemctl daemon-reload`

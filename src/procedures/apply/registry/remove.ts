@@ -30,7 +30,10 @@ export const pruneMembers: StepPlanner = context => {
     const step = buildRemoveStep(context, host)
     const marker = `${folder ?? ''}/.runbook-${topology.name}.${host}`
     const stop = belongs
-      ? { run: [...takeOutOfBalancers(topology, facts, host, ['registry']), ...step.run], goal: step.goal }
+      ? {
+          run: [...takeOutOfBalancers(topology, facts, host, ['registry']), ...step.run],
+          goal: [...step.goal, { ...belongsQuery(topology, host), is: false }],
+        }
       : { run: [], goal: [] }
     if (!hasMarker) return [{ ...step, ...stop }]
     return [
