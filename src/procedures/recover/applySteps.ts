@@ -87,6 +87,12 @@ export const hostSetupKinds = {
   docker: ['docker.install', 'docker.start'],
   images: ['images.pull', 'images.load'],
 } as const
+export const balancerKinds = [
+  'loadBalancer.install',
+  'loadBalancer.configure',
+  'loadBalancer.address',
+  'loadBalancer.add',
+] as const
 export const dtrMembershipKinds = [
   'dtr.clear',
   'dtr.start',

@@ -19,7 +19,7 @@ import { asDtrTopology } from '../../products/dtr/queries.ts'
 import { getUrlScheme, registryMemberQuery } from '../../products/registry/facts.ts'
 import { listEarlierMembers } from '../../products/registry/newMembers.ts'
 import { endpointQuery, runningQuery } from '../../products/registry/running.ts'
-import { reuseApplySteps } from './applySteps.ts'
+import { balancerKinds, reuseApplySteps } from './applySteps.ts'
 import { defineRecoveryRecipe } from './defineRecipe.ts'
 import type { Recipe } from './recipe.ts'
 import { refuseRecovery } from './refusals.ts'
@@ -51,12 +51,7 @@ export const balancerLoss: Recipe = defineRecoveryRecipe({
     reuseApplySteps(
       {
         os: [],
-        loadBalancer: [
-          'loadBalancer.install',
-          'loadBalancer.configure',
-          'loadBalancer.address',
-          'loadBalancer.add',
-        ],
+        loadBalancer: balancerKinds,
       },
       lostHosts,
     ).map(part => ({

@@ -11,8 +11,12 @@ import { type Facts, isBeforeFirstQuery } from '../../plan/fact.ts'
 import type { KindName } from '../../plan/names.gen.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { hasIncompatibleSettings, listRegistryHostsInRestartOrder } from '../../products/registry/rollout.ts'
-import { reuseApplySteps, hostSetupKinds } from './applySteps.ts'
+import {
+  hasIncompatibleSettings,
+  hasOldScheme,
+  listRegistryHostsInRestartOrder,
+} from '../../products/registry/rollout.ts'
+import { balancerKinds, reuseApplySteps, hostSetupKinds } from './applySteps.ts'
 import { type RecipePart, defineRecoveryRecipe } from './defineRecipe.ts'
 import type { Recipe } from './recipe.ts'
 import { formatHostList, refuseRecovery } from './refusals.ts'
@@ -33,7 +37,7 @@ function repairUnhealthyMembers(
   lost: readonly HostName[],
 ): readonly RecipePart[] {
   // Include the host setup steps, because a registry in containers needs Docker Engine.
-  return reuseApplySteps({ ...hostSetupKinds, ...kinds, loadBalancer: [] }, lost).map(part => ({
+  return reuseApplySteps({ ...hostSetupKinds, ...kinds, loadBalancer: balancerKinds }, lost).map(part => ({
     ...part,
     listQueries: topology => [
       ...(part.listQueries?.(topology) ?? []),
@@ -43,6 +47,8 @@ function repairUnhealthyMembers(
       const { topology, facts } = context
       const members = groupRegistryHostsByState({ topology, facts, lost })
       const steps = part.play(context)
+      if (part.productName === 'loadBalancer')
+        return mustBalancersFollow(withoutLostHosts(topology, lost), facts) ? steps : []
       if (part.productName !== 'registry' || !members || isBeforeFirstQuery(facts)) return steps
       const unhealthy = [...members.uninstalled, ...members.unresponsive, ...members.withoutStorage]
       const needed = [
@@ -52,6 +58,18 @@ function repairUnhealthyMembers(
       return filterStepsKeepingDependencies(steps, ({ host }) => needed.includes(host))
     },
   }))
+}
+
+/** True if the members get another scheme than they have, and balancers are left that have to follow. */
+function mustBalancersFollow(topology: Topology, facts: Facts): boolean {
+  const { registry, loadBalancer } = topology
+  const hasBalancerHosts =
+    loadBalancer !== undefined && 'hosts' in loadBalancer && loadBalancer.hosts.length > 0
+  return (
+    registry !== undefined &&
+    hasBalancerHosts &&
+    listRegistryHostsInRestartOrder(topology, registry, facts).some(member => hasOldScheme(registry, member))
+  )
 }
 
 function findDrainedOrIncompatibleHosts(topology: Topology, facts: Facts): readonly HostName[] {

@@ -79,9 +79,11 @@ export function getDesiredStorageLocation(topology: Topology, spec: RegistrySpec
 
 /** True if a registry host cannot serve clients next to an updated host, because its secret, storage or URL scheme differs. */
 export function hasIncompatibleSettings(spec: RegistrySpec, member: MemberState): boolean {
-  const { hasOldSecret, oldStorage, oldEndpoint } = member
-  const hasOldScheme = oldEndpoint !== undefined && oldEndpoint.scheme !== getUrlScheme(spec)
-  return hasOldSecret || oldStorage !== undefined || hasOldScheme
+  return member.hasOldSecret || member.oldStorage !== undefined || hasOldScheme(spec, member)
+}
+
+export function hasOldScheme(spec: RegistrySpec, { oldEndpoint }: MemberState): boolean {
+  return oldEndpoint !== undefined && oldEndpoint.scheme !== getUrlScheme(spec)
 }
 
 /** True if a registry host is out of service because its configuration is outdated or its restart was interrupted. */

@@ -783,3 +783,6 @@ a backup does not take the place of a wiped export that got new images:
 a former member is pruned although its unit was deleted:
   - 'registry-ha: delete-file r2 /etc/systemd/system/docker-registry.service; set registry.hosts ["r1","r3"]; apply; apply --prune'
   - apply --prune 0 registry.remove@r2
+a recovery that gives the members a new scheme also sets the balancers up:
+  - 'registry-ha: set registry.certificates null; set loadBalancer.kind "nginx"; lose-storage; days-pass 1; stop r2 docker-registry'
+  - recover registry-member-loss 0 loadBalancer.configure; never recover lb-loss

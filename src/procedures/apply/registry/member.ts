@@ -1,5 +1,6 @@
 import type { Context } from '../../../compile/product.ts'
 import { stepDefaults } from '../../../os/steps.ts'
+import { checkHolds } from '../../../plan/check.ts'
 import { lookUpAnswer } from '../../../plan/fact.ts'
 import type { Check, HostName, Op, Step } from '../../../plan/step.ts'
 import type { RegistrySpec, Topology } from '../../../playbook/topology.ts'
@@ -83,8 +84,13 @@ export function buildMemberStep(context: Context, spec: RegistrySpec, turn: Memb
       losesClients)
   // A member that counts as out of service, say after an interrupted restart, may be the only one that clients still reach.
   const serves = (name: HostName) => lookUpAnswer(registryMemberQuery(spec, name), facts)?.serves === true
+  const getsClients = (name: HostName) =>
+    serves(name) &&
+    buildInServiceChecks(topology, facts, name, ['registry']).every(check => checkHolds(check, facts))
   const servesAlone =
-    current?.state === 'out' && previous === undefined && spec.hosts.filter(serves).join() === host
+    current?.state === 'out' &&
+    previous === undefined &&
+    [serves, getsClients].some(test => spec.hosts.filter(test).join() === host)
   const takesOverClients = previous === undefined && listFormerMembersInCharge(topology, facts).length > 0
   return {
     ...stepDefaults,
