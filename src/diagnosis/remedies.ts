@@ -240,7 +240,14 @@ const remedies: readonly Remedy[] = [
   },
 
   // `apply` would let a service go on without its data.
-  { ...bringDataBack, when: d => getLostPart(d) === 'volume' && !isVolumeUnseen(d), isLast: 'ifAdvised' },
+  {
+    ...bringDataBack,
+    when: d => getLostPart(d) === 'volume' && !isVolumeUnseen(d),
+    isLast: 'ifAdvised',
+    blocks: (_, run) =>
+      hasKind(run, 'stack.deploy', 'stack.wait') &&
+      'a volume is lost, and the run would start its service without it',
+  },
   { ...bringDataBack, when: d => getLostPart(d) === 'service' },
   {
     when: d => d.isVolumeLost && d.data.is === 'intact',

@@ -41,7 +41,13 @@ import { connectToContinueRun, type RunConnection } from '../runs/reconnect.ts'
 import { isAbandoned, loadRun, type StoredRun } from '../runs/runFolder.ts'
 import { getWithoutAndOnlyFlagValues } from '../survey/onlyFlag.ts'
 import type { Survey } from '../survey/survey.ts'
-import { findEditedSteps, readFolderSigns, readHostSigns, findChangedFile } from '../runs/runSigns.ts'
+import {
+  findEditedSteps,
+  findHostWithoutRecord,
+  readFolderSigns,
+  readHostSigns,
+  findChangedFile,
+} from '../runs/runSigns.ts'
 
 interface StoppedRunLook extends SurveyedPlaybook, RunConnection {
   readonly diagnosis: Diagnosis
@@ -187,7 +193,10 @@ async function readSignsOfRun(run: StoredRun, look: StoppedRunLook, io: Io): Pro
   const wasResumed = run.past.events.filter(({ kind }) => kind === 'run-started').length > 1
   const silentHosts = [...look.survey.unreachable.keys()]
   const connection = await connectToContinueRun(run.origin, run.plan, quiet, { silentHosts })
-  const hostSigns = await readHostSigns(run, connection).finally(() => connection.sessions.closeAll())
+  const [hostSigns, newDisk] = await Promise.all([
+    readHostSigns(run, connection),
+    findHostWithoutRecord(run, connection.sessions),
+  ]).finally(() => connection.sessions.closeAll())
   const gone = hostSigns.silentHosts?.find(host => !lockableHosts(look.playbook.topology).includes(host))
   const journal = replayJournal(run)
   // A file can change without changing the playbook's meaning, which a step has then found.
@@ -203,7 +212,9 @@ async function readSignsOfRun(run: StoredRun, look: StoppedRunLook, io: Io): Pro
         steps: unfinished,
         begun,
         awaited,
-      }) ?? (isComparable(run, survey) ? findMissingWork(survey, unfinished, begun) : undefined),
+      }) ??
+      newDisk ??
+      (isComparable(run, survey) ? findMissingWork(survey, unfinished, begun) : undefined),
     ...hostSigns,
     ...readFolderSigns(run),
     givenUp: isAbandoned(run.at)

@@ -786,3 +786,9 @@ a former member is pruned although its unit was deleted:
 a recovery that gives the members a new scheme also sets the balancers up:
   - 'registry-ha: set registry.certificates null; set loadBalancer.kind "nginx"; lose-storage; days-pass 1; stop r2 docker-registry'
   - recover registry-member-loss 0 loadBalancer.configure; never recover lb-loss
+no apply is resumed that would start a service without its lost volume:
+  - 'volumes: set stacks.store.variables.TAG "17"; next-run killed 1 0; apply; replace-disk w2'
+  - restore 0 volume.restore@w2; never resume 15; never resume 17
+a host with a new disk gets a new plan, although none of its steps had begun:
+  - 'swarm-ha: set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}; next-run killed 6 3; apply; replace-disk w1; reset'
+  - resume --replan 0 swarm.join@w1
