@@ -792,3 +792,6 @@ no apply is resumed that would start a service without its lost volume:
 a host with a new disk gets a new plan, although none of its steps had begun:
   - 'swarm-ha: set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}; next-run killed 6 3; apply; replace-disk w1; reset'
   - resume --replan 0 swarm.join@w1
+no upgrade drains a service off its volume while the playbook gives it no node:
+  - 'volumes: set stacks.store.variables.ORDERS_ON "node.role == worker"; apply; set stacks.store.variables.ORDERS_ON "node.hostname == w4"; set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}; backup create; apply'
+  - apply 12 RB1442

@@ -181,17 +181,16 @@ function reportParting(
           false,
     )
   const untied =
-    fitsNode(user, node) &&
-    runsOn.length > 0 &&
-    volume.users.find(one => uses?.services?.[one.spec.Name] && mayMoveNow(one))
-  if (!isLeaving && !roamer && cause && untied)
+    runsOn.length > 0 && volume.users.find(one => uses?.services?.[one.spec.Name] && mayMoveNow(one))
+  if (!isLeaving && !roamer && cause && untied && fitsNode(user, node))
     return createFinding(
       'RB1442',
       getVolumePath(volume),
       `service ${untied.key} would leave volume ${volume.name} behind: ${host} ${cause} before the new constraint is deployed`,
       `deploy the constraint first: \`runbook apply FILE --only ${untied.stack.name}\``,
     )
-  if (located.is === 'stranded' || (!isLeaving && !(roamer && cause))) return undefined
+  const mayMove = roamer ?? (untied && upgraded.includes(host))
+  if (located.is === 'stranded' || (!isLeaving && !(mayMove && cause))) return undefined
   const target = nodes.find(other => other !== node && !other.closed && fitsNode(user, other))?.name ?? 'HOST'
   const move = isBackedUp(volume.decision)
     ? `move the data first, while no client writes: \`runbook backup create FILE\`, then \`runbook restore FILE --volume ${volume.name} --to ${target}\``
