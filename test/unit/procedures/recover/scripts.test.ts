@@ -70,6 +70,14 @@ describe('founding the swarm anew', () => {
     ])
   })
 
+  it('repeats a command that the engine refuses while it restarts its swarm node', async () => {
+    const one = host(`  "swarm update"*" 1") mkdir $BENCH/restarted 2>/dev/null &&
+      { echo 'Error response from daemon: This node is not a swarm manager.' >&2; exit 1; } ;;${answers}`)
+    const { code, stderr } = await refound(one)
+    expect({ code, stderr }).toEqual({ code: 0, stderr: '' })
+    expect(await one.calls(/snapshot-interval/)).toHaveLength(3)
+  })
+
   it.each([
     ['refuses or ignores connections', 'a:7 b:28', 0],
     ['but one refuses connections', 'a:7 b:52', 3],
