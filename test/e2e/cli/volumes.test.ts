@@ -172,18 +172,32 @@ describe('a lost volume', () => {
     expect(listOrders()).toEqual([...ROWS, 'late'])
   })
 
-  it('whose restore has failed is started by no other command, and a new plan brings it back', async () => {
-    let isFailing = true
-    await openShop(connect => async host => {
+  const failToLoad =
+    (isFailing: () => boolean): SimulationOptions['spoil'] =>
+    connect =>
+    async host => {
       const session = await connect(host)
       return {
         ...session,
         exec: (line, options) =>
-          isFailing && line.argv[3] === 'runbook-volume-load'
+          isFailing() && line.argv[3] === 'runbook-volume-load'
             ? Promise.resolve(exit(3, '', 'psql: out of memory\n'))
             : session.exec(line, options),
       }
-    })
+    }
+
+  it('whose restore fails beside that of an intact volume keeps its service stopped', async () => {
+    await openShop(failToLoad(() => true))
+    await succeed('backup create FILE --yes')
+    site.simulation.clockMs += 3_600_000
+    readEngineState(site.simulation, 'w1').volumes['shop_orders'] = newVolume(site.simulation.clockMs)
+    expect((await run('restore FILE --volume orders,uploads')).code).toBe(15)
+    expect(openVolumeAsClient(site.simulation, 'shop_orders')).toBeUndefined()
+  })
+
+  it('whose restore has failed is started by no other command, and a new plan brings it back', async () => {
+    let isFailing = true
+    await openShop(failToLoad(() => isFailing))
     await succeed('backup create FILE --yes')
     site.reinstall(['w1'])
     expect((await run('restore FILE')).code).toBe(15)

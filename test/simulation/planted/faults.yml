@@ -443,3 +443,27 @@
   wrong: for (const group of [...family]) for (const child of list(group, 'children')) family.add(child)
   test: playbook/hostsFrom.test.ts
   title: gives the hosts of grandchildren
+
+- name: a failed restore starts a service without its volume, if another volume was intact
+  area: restore
+  blind: true
+  right: "targets.every(({ located }) => located.is === 'home')"
+  wrong: "targets.some(({ located }) => located.is === 'home')"
+  test: cli/volumes.test.ts
+  title: whose restore fails beside
+
+- name: DTR is repaired from a running replica although a stopped one has newer data
+  area: restore
+  blind: true
+  right: '(b.writtenSeconds ?? 0) - (a.writtenSeconds ?? 0) || Number(b.running) - Number(a.running)'
+  wrong: 'Number(b.running) - Number(a.running) || (b.writtenSeconds ?? 0) - (a.writtenSeconds ?? 0)'
+  test: recover/survivor.test.ts
+  title: ranks a stopped replica
+
+- name: status says ok while an interrupted run holds the hosts
+  area: status
+  blind: true
+  right: "const isWell = machineState === 'ok' && runOrClusterAdvice.run?.interrupted !== true"
+  wrong: "const isWell = machineState === 'ok'"
+  test: status/unfinishedRun.test.ts
+  title: does not call hosts ok

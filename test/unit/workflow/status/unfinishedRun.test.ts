@@ -56,6 +56,12 @@ it('names a run that broke off, and advises only to resume it, from a host if it
   expect((await status()).run).toBeUndefined()
 })
 
+it('does not call hosts ok that an interrupted run holds, although they match the playbook', async () => {
+  const { status, edit } = await interrupt()
+  edit('site.yml', / {2}- \{ name: Once[^]*/, '')
+  expect(await status()).toMatchObject({ drift: [], verdict: 'at risk' })
+})
+
 it('advises to fetch a run from the first host, even if another answers sooner', async () => {
   const { status, loseFolder } = await interrupt('h1')
   loseFolder()
