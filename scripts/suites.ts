@@ -7,7 +7,7 @@ export interface Suite {
   readonly command: string
   readonly env?: { readonly [name: string]: string }
   readonly needsBuild?: true
-  /** True if it fills the processors by itself, and its tests have time limits that a lab beside it would break. */
+  /** True if a suite beside it would break its time limits. */
   readonly runsAlone?: true
   /** Why `test:all` leaves it out. */
   readonly leftOut?: string
@@ -126,6 +126,8 @@ export const suites: readonly Suite[] = [
     id: `lab/${name}`,
     command: `${labTests} ${files.map(toLabPath).join(' ')}`,
     env: longLab,
+    // No request may fail in a rolling update. On a busy machine, about one in 600 gets a 502.
+    ...(name === 'stacks' && { runsAlone: true as const }),
   })),
   { id: 'lab/drills', command: 'tsx test/lab/drills/drills.ts lab', env: longLab, needsBuild: true },
   { id: 'lab/faults', command: 'tsx test/lab/faults/faults.ts', needsBuild: true },

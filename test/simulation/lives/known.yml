@@ -789,9 +789,9 @@ a recovery that gives the members a new scheme also sets the balancers up:
 no apply is resumed that would start a service without its lost volume:
   - 'volumes: set stacks.store.variables.TAG "17"; next-run killed 1 0; apply; replace-disk w2'
   - restore 0 volume.restore@w2; never resume 15; never resume 17
-a host with a new disk gets a new plan, although none of its steps had begun:
-  - 'swarm-ha: set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}; next-run killed 6 3; apply; replace-disk w1; reset'
-  - resume --replan 0 swarm.join@w1
+no backup is resumed that would wait for a manager with a new disk:
+  - 'volumes: next-run host-dies 12 0; backup create; power-on m1; next-run controller-lost 0 0; replace-disk m3; follow-advice'
+  - apply 0 swarm.join@m3; never resume 15
 no upgrade drains a service off its volume while the playbook gives it no node:
   - 'volumes: set stacks.store.variables.ORDERS_ON "node.role == worker"; apply; set stacks.store.variables.ORDERS_ON "node.hostname == w4"; set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}; backup create; apply'
   - apply 12 RB1442
