@@ -5,6 +5,8 @@ import { simulateReplicaCrash, getBlobStoreId, getSimulatedDtr } from '../../../
 import { FILLER } from '../../../src/models/state/registry.ts'
 import { getSimulatedStore, setSimulatedStore } from '../../../src/models/state/storage.ts'
 import { getSimulatedUcp } from '../../../src/models/state/ucp.ts'
+import { simulateContainerRestart } from '../../../src/models/faults/model.ts'
+import { getOsState } from '../../../src/os/bareHost.ts'
 import { listBackedUpData, REPOSITORY } from './judge/data.ts'
 import { backupsFolder, type Site } from './site.ts'
 import { deleteVolume, rescheduleTask } from './volumes.ts'
@@ -169,4 +171,13 @@ export function activateNode({ simulation }: Site, id: string): boolean {
     .find(member => member?.id === id && member.node.availability === 'drain')
   if (found) found.node.availability = 'active'
   return found !== undefined
+}
+
+/** Does what `systemctl start docker` does. Returns false unless the host is on and its engine is stopped. */
+export function startEngine({ simulation }: Site, host: string): boolean {
+  const engine = getOsState(simulation, host).services['docker']
+  if (simulation.hosts[host]?.up === false || engine?.active !== false) return false
+  engine.active = true
+  simulateContainerRestart(simulation, host)
+  return true
 }

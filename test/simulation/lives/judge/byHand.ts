@@ -1,8 +1,8 @@
 import { sha256 } from '../../../../src/models/ucp/bootstrapper.ts'
 import { getSimulatedUcp } from '../../../../src/models/state/ucp.ts'
 import { forceLeave, hasTwoSwarms } from './copies.ts'
-import { activateNode, renewCertificates, restoreSnapshot } from '../damage.ts'
-import { fitPlaybookToBackup, isOutsideWorkingSwarm } from './data.ts'
+import { activateNode, renewCertificates, restoreSnapshot, startEngine } from '../damage.ts'
+import { fitPlaybookToBackup, isOutsideWorkingSwarm, listDataHosts } from './data.ts'
 import { findEditsToReachOldRows, findEditsToReachRows } from './rows.ts'
 import { savePlaybook, type Site, withKey } from '../site.ts'
 
@@ -27,6 +27,11 @@ const requests: readonly Request[] = [
       for (const [key, value] of edits) savePlaybook(site, withKey(site.playbook, key, value))
       return edits.length > 0
     },
+  },
+  {
+    answer: 'starts the engine of a worker that has outlived its managers',
+    pattern: /run `systemctl start docker` on (\w+), then run the restore again/g,
+    act: (site, host) => listDataHosts(site).swarm.length === 0 && startEngine(site, host),
   },
   {
     answer: 'renews a certificate',
