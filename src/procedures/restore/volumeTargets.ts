@@ -1,5 +1,5 @@
 // Decides which volumes a restore brings back, and onto which nodes.
-import { isActiveNode } from '../../diagnosis/hosts.ts'
+import { isActiveNode, isEngineStopped } from '../../diagnosis/hosts.ts'
 import { continuesCopy, findCopy, locateVolumes, readVolumeUses } from '../../diagnosis/volumes.ts'
 import { createFinding, type Finding } from '../../findings/finding.ts'
 import { type Facts, isBeforeFirstQuery, lookUpAnswer } from '../../plan/fact.ts'
@@ -61,6 +61,11 @@ export function chooseVolumeTargets(topology: Topology, facts: Facts, source: Re
     const deployed = readVolumeUses(topology, facts)?.services
     const dumper = findDumpingUser(volume)?.spec.Name ?? ''
     if (!part) refuse(`set ${set.set} does not have it`, '`runbook backup list FILE` shows the sets that do')
+    else if (!only && located.is === 'none' && isEngineStopped(facts, part.host))
+      refuse(
+        `${part.host} may still have newer data, which its stopped engine does not show`,
+        `run \`systemctl start docker\` on ${part.host}, then run the restore again`,
+      )
     else if (part.how === 'dump' && (!volume.decision?.load || !findDumpingUser(volume)))
       refuse(
         'the set has a dump of it',

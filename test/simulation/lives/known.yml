@@ -795,3 +795,6 @@ no backup is resumed that would wait for a manager with a new disk:
 no upgrade drains a service off its volume while the playbook gives it no node:
   - 'volumes: set stacks.store.variables.ORDERS_ON "node.role == worker"; apply; set stacks.store.variables.ORDERS_ON "node.hostname == w4"; set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}; backup create; apply'
   - apply 12 RB1442
+a restore does not replace a volume that a stopped engine hides:
+  - 'volumes: set swarm.managers ["m1"]; apply --prune; backup create; days-pass 1; replace-disk m1; stop w2 docker'
+  - person starts; restore 0 restore.swarm; never volume.restore@w2
