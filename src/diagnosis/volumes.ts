@@ -5,6 +5,7 @@ import type { HostName } from '../plan/step.ts'
 import type { Topology } from '../playbook/topology.ts'
 import { isBackedUp, listTrackedVolumes, type Volume } from '../products/volumes/declared.ts'
 import { volumeCopiesQuery, type Copy, type Home, usesQuery } from '../products/volumes/facts.ts'
+import { wasGivenUp } from './hosts.ts'
 import { areManagersEmpty } from './swarm.ts'
 
 export type Whereabouts = {
@@ -41,11 +42,10 @@ export function listHostsWithData(topology: Topology, facts: Facts, volume: Volu
   return listNodeHosts(topology).filter(host => findCopy(topology, facts, volume, host)?.isFilled)
 }
 
-/** Returns the answer of whichever manager was asked; null if there is no swarm. */
+/** Returns the answer of whichever manager was asked, unless the swarm has gone on without it; null if there is no swarm. */
 export function readVolumeUses(topology: Topology, facts: Facts) {
-  const answers = (getClusterSpec(topology)?.managers ?? []).map(host =>
-    lookUpAnswer(usesQuery(topology, host), facts),
-  )
+  const managers = (getClusterSpec(topology)?.managers ?? []).filter(host => !wasGivenUp(facts, host))
+  const answers = managers.map(host => lookUpAnswer(usesQuery(topology, host), facts))
   return (
     answers.find(Boolean) ?? (answers.includes(null) || areManagersEmpty(topology, facts) ? null : undefined)
   )

@@ -798,3 +798,6 @@ no upgrade drains a service off its volume while the playbook gives it no node:
 a restore does not replace a volume that a stopped engine hides:
   - 'volumes: set swarm.managers ["m1"]; apply --prune; backup create; days-pass 1; replace-disk m1; stop w2 docker'
   - person starts; restore 0 restore.swarm; never volume.restore@w2
+managers that were given up do not say where a volume lies:
+  - 'volumes: power-off m1; power-off m2; follow-advice; set stacks.store.variables.UPLOADS_ON "node.hostname == w1"; restore --volume store_uploads --to w1; delete-volume w2 store_uploads; power-on m1; power-on m2'
+  - restore 0 volume.restore@w1; never status RB1443
