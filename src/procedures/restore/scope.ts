@@ -24,15 +24,17 @@ export function hasUcpSurvived({ ucp }: Topology, facts: Facts, set: BackupSet):
   )
 }
 
-/** True if the restore is for a volume, in a swarm that works without the manager or the UCP of the backup. */
+/** True if the restore is for a volume, in a swarm that works without the manager or the UCP of the backup, or was made anew. */
 export function isSwarmKeptForVolumes(topology: Topology, facts: Facts, set: BackupSet): boolean {
-  const survivors = (getClusterSpec(topology)?.managers ?? []).filter(
-    host =>
-      getSwarmField(facts, host, 'clusterId') === set.swarm.clusterId && diagnoseHost(facts, host).seesLeader,
+  const working = (getClusterSpec(topology)?.managers ?? []).filter(
+    host => diagnoseHost(facts, host).seesLeader,
   )
+  const hasBackedUpManager =
+    working.includes(set.swarm.host) &&
+    getSwarmField(facts, set.swarm.host, 'clusterId') === set.swarm.clusterId
   const isKept = topology.ucp
     ? hasUcpSurvived(topology, facts, set)
-    : survivors.length > 0 && !survivors.includes(set.swarm.host)
+    : working.length > 0 && !hasBackedUpManager
   return (
     isKept &&
     listMissingVolumes(topology, facts).some(({ volume }) =>

@@ -801,3 +801,6 @@ a restore does not replace a volume that a stopped engine hides:
 managers that were given up do not say where a volume lies:
   - 'volumes: power-off m1; power-off m2; follow-advice; set stacks.store.variables.UPLOADS_ON "node.hostname == w1"; restore --volume store_uploads --to w1; delete-volume w2 store_uploads; power-on m1; power-on m2'
   - restore 0 volume.restore@w1; never status RB1443
+a lost volume comes back into a swarm that was made anew:
+  - 'volumes: reset; apply; replace-disk w2'
+  - restore 0 volume.restore@w2; never RB0534
