@@ -1,6 +1,5 @@
 import { requireClusterName } from '../../adapters/terminal/consent.ts'
 import { exits, Quit } from '../../adapters/terminal/exit.ts'
-import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { suggestName } from '../../plan/nearest.ts'
 import { productsForRestore } from '../../procedures/restore/products.ts'
@@ -19,7 +18,7 @@ import {
   type PlanRequest,
 } from '../../workflow/apply/planAndRun.ts'
 import { openBackups, verifyBackupForRestore } from '../../workflow/backups/backups.ts'
-import { addDataOfLaterSets } from '../../workflow/backups/laterSets.ts'
+import { withDataOfLaterSets } from '../../workflow/backups/laterSets.ts'
 import type { ValidPlaybook } from '../../workflow/survey/load.ts'
 
 export interface RestoreArgs extends RunArgs {
@@ -38,7 +37,7 @@ export interface RestoreArgs extends RunArgs {
 /** Rebuilds a cluster from a backup set. Verifies the whole set before it shows the plan and asks for confirmation. */
 export async function restore(args: RestoreArgs, io: Io): Promise<number> {
   requireRunnable(args, io)
-  const { playbook, restoreSource, laterSet } = await openVerifiedBackupSet(args, io)
+  const { playbook, restoreSource } = await openVerifiedBackupSet(args, io)
   const { set } = restoreSource.set
   const { only } = restoreSource
   const brief = !args.dryRun && args.commands !== true && args.verbose !== true
@@ -55,17 +54,11 @@ export async function restore(args: RestoreArgs, io: Io): Promise<number> {
   }
   const { code, steps } = await planAndRun(request, args, io)
   if (code !== exits.ok || steps === 0 || args.dryRun) return code
-  if (laterSet !== undefined) {
-    const next = formatCommand({ verb: 'restore', file: playbook.file, flags: { set: laterSet } })
-    io.err(
-      `Set ${laterSet} was made after a loss, and may have images that were pushed since. Add them too.\nnext: ${next}\n`,
-    )
-  } else
-    io.err(
-      playbook.topology.ucp && !only
-        ? 'If UCP was restored, every user must download a new client bundle. If DTR was restored, download its vulnerability database again. Watch the cluster for 15 minutes, then make a new backup.\n'
-        : 'Now make a new backup.\n',
-    )
+  io.err(
+    playbook.topology.ucp && !only
+      ? 'If UCP was restored, every user must download a new client bundle. If DTR was restored, download its vulnerability database again. Watch the cluster for 15 minutes, then make a new backup.\n'
+      : 'Now make a new backup.\n',
+  )
   return code
 }
 
@@ -94,10 +87,8 @@ async function openVerifiedBackupSet(args: RestoreArgs, io: Io) {
       ...args,
       parts,
     })
-    const { restoreSource, laterImageSet } = only
-      ? { restoreSource: { ...source, only }, laterImageSet: undefined }
-      : await addDataOfLaterSets(backups, source, args)
-    return { playbook: backups.playbook, restoreSource, laterSet: laterImageSet }
+    const restoreSource = only ? { ...source, only } : await withDataOfLaterSets(backups, source, args)
+    return { playbook: backups.playbook, restoreSource }
   } finally {
     await backups.sessions.closeAll()
   }

@@ -1,45 +1,60 @@
 // A set that is marked for one loss may still have the newest copy of other data.
 import type { SetSummary } from '../../adapters/stores/sets.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
 import type { RestoreSource } from '../../procedures/restore/steps.ts'
 import type { StoredDataPart } from '../../products/backupSets/set.ts'
 import { chooseSetWithParts } from '../survey/lostVolumes.ts'
 import { ignoreStoreError, listAssessedSets } from './assessedSets.ts'
-import { findBackupProblems, type OpenBackups } from './backups.ts'
+import { findBackupProblems, type OpenBackups, openBackups } from './backups.ts'
 
-/**
- * Takes each volume and service from its newest sound copy, if only marked sets follow the restored one.
- * Also names the open registry's newest marked set: a restore only adds tags, so one of that set can follow.
- */
-export async function addDataOfLaterSets(
+const isMarked = ({ assessment }: SetSummary): boolean => assessment?.marked !== undefined
+
+/** Lists all sets, and the cluster's complete ones after the restored set. A store that cannot be listed stops no restore. */
+async function listSetsAround({ store, playbook }: OpenBackups, restoredName: string) {
+  const sets = (await listAssessedSets(store, playbook.topology).catch(ignoreStoreError)) ?? []
+  const position = sets.findIndex(({ name }) => name === restoredName)
+  const restored = sets[position]?.set
+  const laterSets = (restored ? sets.slice(0, position) : []).filter(
+    ({ set, missing }) => set?.cluster === restored?.cluster && missing.length === 0,
+  )
+  return { sets, restored, laterSets }
+}
+
+/** Takes each volume and service from its newest sound copy, if only marked sets follow the restored one. */
+export async function withDataOfLaterSets(
   backups: OpenBackups,
   source: RestoreSource,
   { trustsArchives = false },
-): Promise<{ readonly restoreSource: RestoreSource; readonly laterImageSet?: string | undefined }> {
-  const { topology } = backups.playbook
-  const { set: restored, data = [] } = source
-  const hasImages = topology.registry !== undefined && restored.images?.kind === 'copy'
-  if (!hasImages && data.length === 0) return { restoreSource: source }
-  // A store that cannot be listed must not stop the restore of a named set.
-  const sets = (await listAssessedSets(backups.store, topology).catch(ignoreStoreError)) ?? []
-  const position = sets.findIndex(({ name }) => name === restored.set)
-  const laterSets = sets
-    .slice(0, Math.max(position, 0))
-    .filter(({ set, missing }) => set?.cluster === restored.cluster && missing.length === 0)
-  const isMarked = (summary?: SetSummary): boolean => summary?.assessment?.marked !== undefined
-  const soundSets: SetSummary[] = []
-  for (const later of data.length > 0 && laterSets.every(isMarked) ? laterSets : []) {
-    const isNeeded = data.some(({ name }) => chooseSetWithParts(topology, sets, [name]) === later)
-    if (!isNeeded) continue
-    const problems = trustsArchives ? [] : await findBackupProblems(backups, later).catch(ignoreStoreError)
-    if (problems?.length === 0) soundSets.push(later)
+): Promise<RestoreSource> {
+  if (!source.data?.length) return source
+  const { sets, laterSets } = await listSetsAround(backups, source.set.set)
+  if (!laterSets.every(isMarked)) return source
+  const data: StoredDataPart[] = []
+  const verified = new Map<SetSummary, boolean>()
+  for (const part of source.data) {
+    const newest = chooseSetWithParts(backups.playbook.topology, sets, [part.name])
+    const later = laterSets.find(set => set === newest)
+    if (later && !verified.has(later))
+      verified.set(
+        later,
+        trustsArchives || (await findBackupProblems(backups, later).catch(ignoreStoreError))?.length === 0,
+      )
+    const copy = later && verified.get(later) && later.data.find(({ name }) => name === part.name)
+    data.push(copy ? { ...copy, laterSet: later.name } : part)
   }
-  const pickNewest = (part: StoredDataPart): StoredDataPart => {
-    const later = chooseSetWithParts(topology, sets, [part.name])
-    const copy = later?.data.find(({ name }) => name === part.name)
-    return later && copy && soundSets.includes(later) ? { ...copy, laterSet: later.name } : part
-  }
-  return {
-    restoreSource: { ...source, data: data.map(pickNewest) },
-    laterImageSet: hasImages && isMarked(laterSets[0]) ? laterSets[0]?.name : undefined,
-  }
+  return { ...source, data }
+}
+
+/** Names the open registry's newest set, if that is marked and not the restored one. A restore only adds tags, so it can follow. */
+export async function findLaterImageSet(
+  file: string,
+  restoredName: string,
+  io: Io,
+): Promise<string | undefined> {
+  const backups = await openBackups(file, { ...io, err: () => undefined })
+  const { restored, laterSets } = await listSetsAround(backups, restoredName).finally(() =>
+    backups.sessions.closeAll(),
+  )
+  const [newest] = laterSets
+  return restored?.images?.kind === 'copy' && newest && isMarked(newest) ? newest.name : undefined
 }

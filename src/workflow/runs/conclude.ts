@@ -1,6 +1,8 @@
 import { resolve } from 'node:path'
 import { Quit } from '../../adapters/terminal/exit.ts'
+import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
+import { Unreachable } from '../../hosts/session.ts'
 import { isUndo } from '../../plan/reversible.ts'
 import type { Plan } from '../../plan/step.ts'
 import { findRecipeByName } from '../../procedures/recover/recipes.ts'
@@ -41,6 +43,7 @@ export async function concludeRun(origin: RunOrigin, plan: Plan, io: Io): Promis
       // A resumed run needs no playbook, so it has not failed if that is gone.
       if (!(error instanceof Quit) || error.exit !== 'invalid') throw error
       io.err(`the images were not checked, because the playbook ${file} is now missing or invalid\n`)
+      return undefined
     },
   )
   if (playbook && listRegistryAccesses(playbook.topology, new Map()).length > 0) {
@@ -52,5 +55,23 @@ export async function concludeRun(origin: RunOrigin, plan: Plan, io: Io): Promis
       !plan.steps.some(({ kind }) => kind.startsWith('dtr.'))
     io.err(`${await compareRegistryWithBackup(playbook, restoredSet, io, isDtrPostponed)}\n`)
   }
-  io.err(`next: ${suggestCommandAfterRun(origin)}\n`)
+  const laterSet =
+    by?.verb === 'restore' && playbook?.topology.registry && (await findLaterSet(file, by.set, io))
+  if (laterSet)
+    io.err(
+      `Set ${laterSet} was made after a loss, and may have images that were pushed since. Add them too.\n`,
+    )
+  const next = laterSet
+    ? formatCommand({ verb: 'restore', file, flags: { set: laterSet } })
+    : suggestCommandAfterRun(origin)
+  io.err(`next: ${next}\n`)
+}
+
+/** This is only advice, so a store that cannot be opened here does not fail the run. */
+async function findLaterSet(file: string, restoredSet: string, io: Io): Promise<string | undefined> {
+  const { findLaterImageSet } = await import('../backups/laterSets.ts')
+  return findLaterImageSet(file, restoredSet, io).catch((error: unknown) => {
+    if (error instanceof Quit || error instanceof Unreachable) return undefined
+    throw error
+  })
 }

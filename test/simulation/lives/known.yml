@@ -804,3 +804,6 @@ managers that were given up do not say where a volume lies:
 a lost volume comes back into a swarm that was made anew:
   - 'volumes: reset; apply; replace-disk w2'
   - restore 0 volume.restore@w2; never RB0534
+a resumed restore advises the images of a later marked set:
+  - 'registry-ha: lose-storage; days-pass 1; backup create; lose-storage; next-run killed 9 0; follow-advice'
+  - restore 137; resume 0; never resume --replan; restore 0 restore.images
