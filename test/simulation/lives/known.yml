@@ -807,3 +807,6 @@ a lost volume comes back into a swarm that was made anew:
 a resumed restore advises the images of a later marked set:
   - 'registry-ha: lose-storage; days-pass 1; backup create; lose-storage; next-run killed 9 0; follow-advice'
   - restore 137; resume 0; never resume --replan; restore 0 restore.images
+no constraint is deployed that takes a database off its volume and gives it no node:
+  - 'volumes: set stacks.store.variables.ORDERS_ON "node.hostname == w4"; apply'
+  - apply 12 RB1442

@@ -189,7 +189,9 @@ function reportParting(
       `service ${untied.key} would leave volume ${volume.name} behind: ${host} ${cause} before the new constraint is deployed`,
       `deploy the constraint first: \`runbook apply FILE --only ${untied.stack.name}\``,
     )
-  const mayMove = roamer ?? (untied && upgraded.includes(host))
+  // A service without any place starts on the first node that gets to meet its constraints.
+  const mayMove =
+    roamer ?? (isBackedUp(volume.decision) ? !fitsNode(user, node) : untied && upgraded.includes(host))
   if (located.is === 'stranded' || (!isLeaving && !(mayMove && cause))) return undefined
   const target = nodes.find(other => other !== node && !other.closed && fitsNode(user, other))?.name ?? 'HOST'
   const move = isBackedUp(volume.decision)
