@@ -46,7 +46,7 @@ import {
 import { lockAndRun, listHostsToLock } from '../runs/runLocked.ts'
 import { requireNoRunningCommands } from '../runs/runningCommands.ts'
 import { excludeUnneededUnreachable } from '../survey/excludeHosts.ts'
-import { noteLossBeforeRun } from '../survey/knownLoss.ts'
+import { noteLossUnlessOutdated } from '../survey/knownLoss.ts'
 import type { ValidPlaybook } from '../survey/load.ts'
 import { excludeTolerableUnreachable, listSkippedUnreachable } from '../survey/mayFail.ts'
 import { formatOnlyFlagValueForHosts } from '../survey/onlyFlag.ts'
@@ -365,7 +365,6 @@ async function runPlan(
 ): Promise<number> {
   const { playbook, products, rollsBackIfInterrupted } = request
   const { seen, world, sessions } = hosts
-  if (seen.knownLoss) await noteLossBeforeRun(playbook.topology, seen.knownLoss, hosts, io)
   await releaseHostsLeftBehind(report, args, io)
   const { at, plan, origin } = createRun(request, hosts, report, args, io)
   const job = {
@@ -385,6 +384,8 @@ async function runPlan(
       failed: createNextCommandSuggesterForFailedRun({ at, plan, origin }, io.cwd),
       remedy: createClusterAdviser({ at, plan, origin }, request.consultRemedies),
     },
+    beforeSteps: async () =>
+      seen.knownLoss && noteLossUnlessOutdated(playbook.topology, seen.knownLoss, hosts, io),
     io,
   }
   const code = await lockAndRun(playbook, report, { ...args, products }, job)

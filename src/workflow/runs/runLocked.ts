@@ -48,6 +48,8 @@ export interface LockedRun extends Omit<JournaledRun, 'guard'> {
   readonly despiteFreeze?: string | undefined
   /** Called with the hosts' state as read after locking. Throws if the plan no longer matches that state. */
   readonly requireStillFits?: (facts: Facts) => Promise<void> | void
+  /** Called under the lock, once it is certain that the plan runs. */
+  readonly beforeSteps?: (() => Promise<void>) | undefined
 }
 
 export function listHostsToLock(plan: Plan): readonly HostName[] {
@@ -82,6 +84,7 @@ export async function runLocked(job: LockedRun): Promise<number> {
     const facts = await reportSlowHostsDuring(sessions, io.err, watched =>
       readFactsUnderLock(refs, held, { ...job, sessions: watched }),
     )
+    await job.beforeSteps?.()
     const replica = startJournalReplication(job, past)
     code = await runPlanWithJournal({
       ...job,
@@ -270,11 +273,14 @@ export async function lockAndRun(
   { topology, digest: playbook }: Pick<ValidPlaybook, 'topology' | 'digest'>,
   { plan, outlooks }: Pick<PlanReport, 'plan' | 'outlooks'>,
   { lockTimeout, despiteFreeze, continues, onFailure, products: planProducts }: LockAndRunOptions,
-  job: JournaledRun,
+  job: JournaledRun & Pick<LockedRun, 'beforeSteps'>,
 ): Promise<number> {
   // A plan without changes needs no host locks. The exception is a plan that replaces an interrupted run (`continues`): it
   // must take over that run's locks in order to release them.
-  if (countPendingSteps({ outlooks }) === 0 && continues === undefined) return runPlanWithJournal(job)
+  if (countPendingSteps({ outlooks }) === 0 && continues === undefined) {
+    await job.beforeSteps?.()
+    return runPlanWithJournal(job)
+  }
   return runLocked({
     ...job,
     lockedHosts: listHostsToLock(plan),

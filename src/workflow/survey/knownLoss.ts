@@ -102,6 +102,23 @@ export async function noteLossBeforeRun(
     )
 }
 
+/** Notes a loss like `noteLossBeforeRun`, unless another run has changed the notes while this one waited for the lock. */
+export async function noteLossUnlessOutdated(
+  topology: Topology,
+  known: KnownLoss,
+  connection: Connection,
+  io: Io,
+): Promise<void> {
+  if (!known.loss) return
+  const answered = listLossNoteQueries(topology).filter(
+    query => lookUpAnswer(query, known.facts) !== undefined,
+  )
+  const getRevision = (facts: Facts): number => findNewestLossNote(topology, facts)?.revision ?? 0
+  const current = await readMissingFacts(answered, new Map(), [], connection)
+  if (getRevision(current) <= getRevision(known.facts))
+    await noteLossBeforeRun(topology, known, connection, io)
+}
+
 /** Writes a loss, or its end, to those of the registry's hosts that have answered and lack it. */
 export async function writeLossNote(
   topology: Topology,
