@@ -72,7 +72,8 @@ export function trackStepsInDoubt(steps: Iterable<Step>, waiting: ReadonlyMap<St
     const stepPosition = position.get(step)
     if (unresolved.has(step) && stepPosition !== undefined)
       return other =>
-        other === step || (other.host === step.host && (position.get(other) ?? 0) > stepPosition)
+        other === step ||
+        (other.host === step.host ? (position.get(other) ?? 0) > stepPosition : comesAfter(other, step))
     const [first] = onHost.get(step.host) ?? []
     const areBehind = first !== undefined && comesAfter(first, step)
     return other => (other.host === step.host ? areBehind : comesAfter(other, step))

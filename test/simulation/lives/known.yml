@@ -810,3 +810,6 @@ a resumed restore advises the images of a later marked set:
 no constraint is deployed that takes a database off its volume and gives it no node:
   - 'volumes: set stacks.store.variables.ORDERS_ON "node.hostname == w4"; apply'
   - apply 12 RB1442
+two steps in doubt do not wait for each other:
+  - 'volumes: next-run link-lost 2 5; restore --volume store_orders; next-run hangs 0 7; follow-advice'
+  - resume 0; never resume 130
