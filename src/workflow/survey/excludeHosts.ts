@@ -8,6 +8,9 @@ import { planWithoutHosts } from '../../plan/without.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { Survey } from './survey.ts'
 
+/** Number of left-out steps that a warning names. The plan's `without.left` has them all. */
+const MOST_NAMED_STEPS = 6
+
 /** Resolves `--without` (hosts or sites, separated by commas) to host names. @throws Quit for an unknown name */
 export function parseWithoutFlag(text: string | undefined, { hosts }: Topology): readonly HostName[] {
   if (text === undefined) return []
@@ -54,7 +57,9 @@ export function excludeHosts<
   const help =
     surveyed.excludedHostsHelp ??
     (isBySelection ? `run it without ${flags}` : 'run it again without --without when they are back')
-  const droppedText = dropped.map(({ step, why }) => (isBySelection ? step : `${step} (${why})`)).join(', ')
+  const reasons = dropped.slice(0, MOST_NAMED_STEPS).map(({ step, why }) => `${step} (${why})`)
+  const rest = dropped.length > reasons.length ? ` and ${dropped.length - reasons.length} more` : ''
+  const droppedText = isBySelection ? dropped.map(({ step }) => step).join(', ') : reasons.join(', ') + rest
   const summary: Finding = {
     code: 'RB0860',
     severity: 'warning',
