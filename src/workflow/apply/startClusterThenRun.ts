@@ -16,8 +16,11 @@ import { listStepEntries } from '../../steps/entries.ts'
 import type { Survey } from '../survey/survey.ts'
 import { planAndRun, type PlanRequest, type RunArgs } from './planAndRun.ts'
 
-/** Most plans that only start. Just running managers can tell whether the swarm counts on a stopped one that has left the playbook. */
-const MOST_STARTS = 2
+/**
+ * Most plans that only start. Just running managers can tell whether the swarm counts on a stopped one that has left the
+ * playbook, and just a swarm with a leader tells on which nodes its volumes lie.
+ */
+const MOST_STARTS = 3
 
 /**
  * Brings back those of the playbook's own steps that come before the start of an engine on their host, since it may not start

@@ -813,3 +813,6 @@ no constraint is deployed that takes a database off its volume and gives it no n
 two steps in doubt do not wait for each other:
   - 'volumes: next-run link-lost 2 5; restore --volume store_orders; next-run hangs 0 7; follow-advice'
   - resume 0; never resume 130
+a third plan starts the node of a volume before its service is deployed:
+  - 'volumes: set stacks.store.variables.ORDERS_ON "node.hostname == w2"; backup create; reschedule w1 store_uploads; replace-disk w2; apply; next-run host-dies 0 0; rollback; follow-advice; restore --volume store_orders --to w2; follow-advice; remove-stack; stop-engines; next-run controller-lost 13 8; stop m1 apt-daily-upgrade.timer; set swarm.managers ["m1"]; apply'
+  - apply 12 RB1443 docker.engine@w2
