@@ -37,7 +37,10 @@ function repairUnhealthyMembers(
   lost: readonly HostName[],
 ): readonly RecipePart[] {
   // Include the host setup steps, because a registry in containers needs Docker Engine.
-  return reuseApplySteps({ ...hostSetupKinds, ...kinds, loadBalancer: balancerKinds }, lost).map(part => ({
+  const parts = reuseApplySteps({ ...hostSetupKinds, ...kinds, loadBalancer: [] }, lost).map(part =>
+    part.productName === 'loadBalancer' ? letBalancersFollow(part, lost) : part,
+  )
+  return parts.map(part => ({
     ...part,
     listQueries: topology => [
       ...(part.listQueries?.(topology) ?? []),
@@ -47,8 +50,6 @@ function repairUnhealthyMembers(
       const { topology, facts } = context
       const members = groupRegistryHostsByState({ topology, facts, lost })
       const steps = part.play(context)
-      if (part.productName === 'loadBalancer')
-        return mustBalancersFollow(withoutLostHosts(topology, lost), facts) ? steps : []
       if (part.productName !== 'registry' || !members || isBeforeFirstQuery(facts)) return steps
       const unhealthy = [...members.uninstalled, ...members.unresponsive, ...members.withoutStorage]
       const needed = [
@@ -58,6 +59,18 @@ function repairUnhealthyMembers(
       return filterStepsKeepingDependencies(steps, ({ host }) => needed.includes(host))
     },
   }))
+}
+
+/** Sets the balancers up if the members get another scheme. Otherwise their steps stay out, and so do the guards of those steps. */
+function letBalancersFollow(idle: RecipePart, lost: readonly HostName[]): RecipePart {
+  const [following = idle] = reuseApplySteps({ loadBalancer: balancerKinds }, lost)
+  const choose = (topology: Topology, facts: Facts): RecipePart =>
+    mustBalancersFollow(withoutLostHosts(topology, lost), facts) ? following : idle
+  return {
+    ...idle,
+    play: context => choose(context.topology, context.facts).play(context),
+    findings: (topology, facts) => choose(topology, facts).findings?.(topology, facts) ?? [],
+  }
 }
 
 /** True if the members get another scheme than they have, and balancers are left that have to follow. */

@@ -816,3 +816,6 @@ two steps in doubt do not wait for each other:
 a third plan starts the node of a volume before its service is deployed:
   - 'volumes: set stacks.store.variables.ORDERS_ON "node.hostname == w2"; backup create; reschedule w1 store_uploads; replace-disk w2; apply; next-run host-dies 0 0; rollback; follow-advice; restore --volume store_orders --to w2; follow-advice; remove-stack; stop-engines; next-run controller-lost 13 8; stop m1 apt-daily-upgrade.timer; set swarm.managers ["m1"]; apply'
   - apply 12 RB1443 docker.engine@w2
+a former balancer does not keep a member from being recovered:
+  - 'registry-ha: set loadBalancer.hosts ["lb1","lb3"]; replace-disk r2'
+  - recover registry-member-loss 0 registry.member@r2
