@@ -819,3 +819,6 @@ a third plan starts the node of a volume before its service is deployed:
 a former balancer does not keep a member from being recovered:
   - 'registry-ha: set loadBalancer.hosts ["lb1","lb3"]; replace-disk r2'
   - recover registry-member-loss 0 registry.member@r2
+a prune deletes a former member's marker although the first member is a new machine:
+  - 'registry-ha: set registry.hosts ["r2","r3"]; replace-disk r2; apply --prune; collect'
+  - collect 0

@@ -8,6 +8,7 @@ import {
   belongsQuery,
   listHostsToRemoveRegistryFrom,
   findFormerRegistryHosts,
+  listStorageMarkerFileQueries,
 } from '../../../products/registry/formerMembers.ts'
 import { loadedCopyPath, registryPaths } from '../../../products/registry/paths.ts'
 import { removeScript, registryScriptOp } from '../../../products/registry/scripts.ts'
@@ -22,9 +23,14 @@ export const pruneMembers: StepPlanner = context => {
   const folder = getStorageFolder(topology.storage)
   const marked = findFormerRegistryHosts(topology, facts)
   const member = topology.registry?.hosts[0]
+  // A member that is a new machine cannot read the storage before this plan has set it up.
+  const areMarkersUnread = listStorageMarkerFileQueries(topology).some(
+    query => lookUpAnswer(query, facts)?.unreadable !== undefined,
+  )
   return listHostsToRemoveRegistryFrom(topology).flatMap(host => {
     const belongs = lookUpAnswer(belongsQuery(topology, host), facts)
-    const hasMarker = folder !== undefined && member !== undefined && marked.includes(host)
+    const mayHaveMarker = marked.includes(host) || (belongs === true && areMarkersUnread)
+    const hasMarker = folder !== undefined && member !== undefined && mayHaveMarker
     // Leave the storage marker file of an unreachable host in place, since its registry may still be running.
     if (belongs === undefined || (belongs !== true && !hasMarker)) return []
     const step = buildRemoveStep(context, host)
