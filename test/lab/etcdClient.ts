@@ -34,7 +34,7 @@ export class EtcdClient {
     const times = [Date.now()]
     const timer = setInterval(() => {
       writes.push(this.#write())
-      if (writes.length % 4 === 0) counts.push(this.#countUp())
+      counts.push(this.#countUp())
     }, WRITE_EVERY_MS)
     await work()
       .then(() => sleep(1000))
