@@ -83,11 +83,12 @@ async function openVerifiedBackupSet(args: RestoreArgs, io: Io) {
     const parts = listTrackedVolumes(backups.playbook.topology).flatMap(volume =>
       only?.volumes.includes(volume.name) ? nameVolumeData(volume) : [],
     )
-    const source = await verifyBackupForRestore(backups, args.set, line => io.err(`${line}\n`), {
+    const log = (line: string): void => io.err(`${line}\n`)
+    const source = await verifyBackupForRestore(backups, args.set, log, {
       ...args,
       parts,
     })
-    const restoreSource = only ? { ...source, only } : await withDataOfLaterSets(backups, source, args)
+    const restoreSource = only ? { ...source, only } : await withDataOfLaterSets(backups, source, log, args)
     return { playbook: backups.playbook, restoreSource }
   } finally {
     await backups.sessions.closeAll()

@@ -24,6 +24,7 @@ async function listSetsAround({ store, playbook }: OpenBackups, restoredName: st
 export async function withDataOfLaterSets(
   backups: OpenBackups,
   source: RestoreSource,
+  log: (line: string) => void,
   { trustsArchives = false },
 ): Promise<RestoreSource> {
   if (!source.data?.length) return source
@@ -38,6 +39,10 @@ export async function withDataOfLaterSets(
       verified.set(
         later,
         trustsArchives || (await findBackupProblems(backups, later).catch(ignoreStoreError))?.length === 0,
+      )
+    if (later && !verified.get(later))
+      log(
+        `the later set ${later.name} has a newer copy of ${part.name}, but cannot be used; \`runbook backup verify\` with --set ${later.name} says why`,
       )
     const copy = later && verified.get(later) && later.data.find(({ name }) => name === part.name)
     data.push(copy ? { ...copy, laterSet: later.name } : part)

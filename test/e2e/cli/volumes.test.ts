@@ -172,6 +172,21 @@ describe('a lost volume', () => {
     expect(listOrders()).toEqual([...ROWS, 'late'])
   })
 
+  it('comes from the older set if its later copy is damaged, and the restore says so', async () => {
+    await openShop()
+    await succeed('backup create FILE --yes --set first')
+    site.simulation.clockMs += 3_600_000
+    readEngineState(site.simulation, 'w1').volumes['shop_orders'] = newVolume(site.simulation.clockMs)
+    addRows(site.simulation, 'shop_uploads', ['late'])
+    await run('backup create FILE --yes --set second')
+    site.reinstall(['w2'])
+    expect(await succeed('restore FILE --dry-run')).toContain('from the later set second')
+    appendFileSync(join(site.folder, 'backups/second/volume-shop_uploads.tar'), 'damage')
+    const text = await succeed('restore FILE --dry-run')
+    expect(text).not.toContain('from the later set')
+    expect(text).toContain('the later set second has a newer copy of volume shop_uploads, but cannot be used')
+  })
+
   const failToLoad =
     (isFailing: () => boolean): SimulationOptions['spoil'] =>
     connect =>
