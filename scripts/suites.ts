@@ -7,7 +7,7 @@ export interface Suite {
   readonly command: string
   readonly env?: { readonly [name: string]: string }
   readonly needsBuild?: true
-  /** True if a suite beside it would break its time limits. */
+  /** True if the load of a suite beside it would make it fail. */
   readonly runsAlone?: true
   /** Why `test:all` leaves it out. */
   readonly leftOut?: string
