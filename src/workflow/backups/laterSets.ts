@@ -1,5 +1,6 @@
 // A set that is marked for one loss may still have the newest copy of other data.
 import type { SetSummary } from '../../adapters/stores/sets.ts'
+import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import type { RestoreSource } from '../../procedures/restore/steps.ts'
 import type { StoredDataPart } from '../../products/backupSets/set.ts'
@@ -40,10 +41,13 @@ export async function withDataOfLaterSets(
         later,
         trustsArchives || (await findBackupProblems(backups, later).catch(ignoreStoreError))?.length === 0,
       )
-    if (later && !verified.get(later))
+    if (later && !verified.get(later)) {
+      const { file } = backups.playbook
+      const verify = formatCommand({ verb: 'backup verify', file, flags: { set: later.name } })
       log(
-        `the later set ${later.name} has a newer copy of ${part.name}, but cannot be used; \`runbook backup verify\` with --set ${later.name} says why`,
+        `the later set ${later.name} has a newer copy of ${part.name}, but cannot be used; \`${verify}\` says why`,
       )
+    }
     const copy = later && verified.get(later) && later.data.find(({ name }) => name === part.name)
     data.push(copy ? { ...copy, laterSet: later.name } : part)
   }
