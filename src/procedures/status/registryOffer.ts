@@ -33,8 +33,10 @@ export function listRegistryOffers(topology: Topology): readonly Offer[] {
     if (pulled.some(({ push }) => push === undefined))
       return { state: 'served', detail: 'pulls work', members }
     if (pulled.length > 0) return { ...describeRefusedPushes(name), members }
-    if (results.some(saysNothingOfClients))
+    const answered = results.filter(saysNothingOfClients)
+    if (answered.some(({ push = 'ok' }) => push === 'ok'))
       return { state: 'served', detail: 'answers; no pull tried', members }
+    if (answered.length > 0) return { ...describeRefusedPushes(name), detail: 'pushes fail', members }
     const isDown = results.length > 0 || isFrontOpen(topology, facts, 'registry') === false
     return { ...(isDown ? NO_REQUEST_WORKS : { state: 'unknown', detail: 'could not tell' }), members }
   }

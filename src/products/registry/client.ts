@@ -23,7 +23,8 @@ const TEST_LAYER = 'runbook status'
 
 /**
  * Script that tests a pull from the registry and a push to it. It prints `pull=` and `push=`, each with `ok` or the HTTP error.
- * If the pull fails, the storage may have been wiped. The push is then skipped, because a snapshot is restored only into an empty storage.
+ * If the pull fails, the storage may have been wiped. It then pushes only if the catalog lists a repository, because a snapshot is
+ * restored only into an empty storage.
  * Arguments: URL HOST-HEADER MANIFEST-DIGEST CONFIG-DIGEST PUSH [REALM SERVICE]. Stdin: curl configuration with the login.
  */
 export const clientScript = `set -u
@@ -57,7 +58,11 @@ if [ -z "$3" ]; then
 fi
 if registry 200 -H 'Accept: application/vnd.docker.distribution.manifest.v2+json' "$url$base/manifests/$3" &&
   registry 200 -L "$url$base/blobs/$4"
-then echo pull=ok; else echo "pull=$(failure)"; exit; fi
+then echo pull=ok; else
+  echo "pull=$(failure)"
+  [ "$status" = 404 ] && registry 200 "$url/v2/_catalog?n=1" || exit 0
+  case $body in *'["'*) ;; *) exit 0 ;; esac
+fi
 [ "$5" = yes ] || exit 0
 if registry 202 -D - -X POST "$url$base/blobs/uploads/" && follow &&
   registry 202 -D - -X PATCH -H 'Content-Type: application/octet-stream' --data-binary '${TEST_LAYER}' "$url$upload" && follow &&
@@ -196,10 +201,12 @@ export function buildPushPullStatusRows(topology: Topology, facts: Facts): reado
     if (!result) return { ...row, state: 'unknown', detail: `${url}: could not tell` }
     const { pull, push } = result
     if (pull === ONLY_ANSWERS) return { ...row, state: 'unknown', detail: `${url}: ${pull}` }
-    if (pull !== 'ok') return { ...row, state: 'degraded', detail: `${url}: pull fails: ${pull}` }
+    const pushFailure = push === undefined || push === 'ok' ? '' : `; push fails: ${push}`
+    if (pull !== 'ok')
+      return { ...row, state: 'degraded', detail: `${url}: pull fails: ${pull}${pushFailure}` }
     if (push === undefined) return { ...row, state: 'ok', detail: `${url}: answers; no push was tried` }
     if (push === 'ok') return { ...row, state: 'ok', detail: `${url}: both work` }
-    return { ...row, state: 'degraded', detail: `${url}: pull works; push fails: ${push}` }
+    return { ...row, state: 'degraded', detail: `${url}: pull works${pushFailure}` }
   })
 }
 

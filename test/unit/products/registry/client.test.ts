@@ -1,5 +1,5 @@
 import { once } from 'node:events'
-import { readdirSync } from 'node:fs'
+import { existsSync, readdirSync } from 'node:fs'
 import { type AddressInfo, connect, createServer } from 'node:net'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
@@ -19,6 +19,7 @@ describe.skipIf(missing !== undefined)('the client of status, before real regist
   const image = testImage('registry-ha', 'r1')
   let pool: readonly string[] = []
   let connections = 0
+  let onEmptyStorage: unknown
   const balancer = createServer(socket => {
     connections += 1
     const port = members.ports.get(pool[connections % pool.length] ?? '')
@@ -27,10 +28,10 @@ describe.skipIf(missing !== undefined)('the client of status, before real regist
     else socket.pipe(connect(port, '127.0.0.1').on('error', () => undefined)).pipe(socket)
   })
 
-  async function tryThrough(hosts: readonly string[], stdin = login) {
+  async function tryThrough(hosts: readonly string[], stdin = login, { digest, configDigest } = image) {
     pool = hosts
     const url = `https://127.0.0.1:${String((balancer.address() as AddressInfo).port)}`
-    const args = [url, 'registry.example.com', image.digest, image.configDigest, 'yes']
+    const args = [url, 'registry.example.com', digest, configDigest, 'yes']
     const exit = await sh.run(clientScript, args, stdin)
     return clientFact.parse({ ...exit, code: exit.code ?? undefined }, {})
   }
@@ -41,6 +42,10 @@ describe.skipIf(missing !== undefined)('the client of status, before real regist
     await members.write('r2')
     await members.write('odd', { secret: 'another secret' })
     await Promise.all(['r1', 'r2', 'odd'].map(host => members.start(host)))
+    onEmptyStorage = {
+      result: await tryThrough(['r1']),
+      hasWritten: existsSync(join(members.images, 'docker')),
+    }
     const { tag, config, configDigest, manifest } = image
     await sh.run(
       pushScript,
@@ -59,6 +64,12 @@ describe.skipIf(missing !== undefined)('the client of status, before real regist
     expect(
       readdirSync(join(members.images, 'docker/registry/v2/repositories/runbook/check/_uploads')),
     ).toEqual([])
+  })
+
+  it('pushes without its test image only into a storage that has images', async () => {
+    const pull = 'the test image is not in the storage (HTTP 404)'
+    expect(onEmptyStorage).toEqual({ result: { pull }, hasWritten: false })
+    expect(await tryThrough(['r1'], login, testImage('registry-ha', 'r9'))).toEqual({ pull, push: 'ok' })
   })
 
   it('tells members that disagree on the secret', async () => {
