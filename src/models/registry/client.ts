@@ -7,7 +7,7 @@ import { listUpServers } from '../balancer/model.ts'
 import { findRunningBalancer, getSimulatedBalancer } from '../state/balancer.ts'
 import { isStoreFull, NO_SPACE, getFilesLoadedByRegistry, resolveStorageName } from '../state/registry.ts'
 import { listBalancersReachableByClients } from '../state/sharedAddress.ts'
-import { getSimulatedStore } from '../state/storage.ts'
+import { getSimulatedStore, listSimulatedImages } from '../state/storage.ts'
 
 /** Simulates the test push and pull of `runbook status`, against the registry hosts that the load balancer would pick. */
 export function simulateClient(
@@ -29,14 +29,15 @@ export function simulateClient(
   const store = getSimulatedStore(simulation, first.store)
   if (store.down === true) return exit(0, 'pull=503 UNAVAILABLE\n')
   if (manifest === '') return exit(0, 'pull=ok\n')
-  if (store.files[manifest] === undefined) return exit(0, 'pull=404 MANIFEST_UNKNOWN\n')
-  if (push === 'no') return exit(0, 'pull=ok\n')
+  const hasTestImage = store.files[manifest] !== undefined
+  const pull = `pull=${hasTestImage ? 'ok' : '404 MANIFEST_UNKNOWN'}\n`
+  if (push === 'no' || !(hasTestImage || listSimulatedImages(store).length > 0)) return exit(0, pull)
   const refusals: readonly (readonly [boolean, string])[] = [
     [members.some(({ config }) => config.includes('readonly: { enabled: true }')), '405 Method not allowed'],
     [isStoreFull(simulation, first.store), `500 ${NO_SPACE}`],
     [members.some(({ secret }) => secret !== first.secret), '404 BLOB_UPLOAD_INVALID'],
   ]
-  return exit(0, `pull=ok\npush=${refusals.find(([applies]) => applies)?.[1] ?? 'ok'}\n`)
+  return exit(0, `${pull}push=${refusals.find(([applies]) => applies)?.[1] ?? 'ok'}\n`)
 }
 
 function listRegistryHostsReachableByClients(simulation: Simulation, url: string): readonly string[] {

@@ -822,3 +822,6 @@ a former balancer does not keep a member from being recovered:
 a prune deletes a former member's marker although the first member is a new machine:
   - 'registry-ha: set registry.hosts ["r2","r3"]; replace-disk r2; apply --prune; collect'
   - collect 0
+status reports refused pushes although its test image is gone:
+  - 'registry-ha: lose-storage; storage-full; follow-advice'
+  - restore 15; status 18
