@@ -164,17 +164,21 @@ export function newNonce(): string {
   return randomBytes(16).toString('hex')
 }
 
-/** Releases the hosts and writes a line to each host's audit log. Warns about hosts that did not confirm. */
+/**
+ * Releases the hosts and writes a line to each host's audit log. Warns about hosts that did not confirm.
+ * @param isUnstarted true if the run ends before its first step, and cannot be resumed
+ */
 export async function unlockHosts(
   { lease, holder }: Pick<LockedHosts, 'lease' | 'holder'>,
   how: LeaseEnding['how'],
   result: string,
   io: Pick<Io, 'err'>,
+  isUnstarted = false,
 ): Promise<LeaseEndResult> {
   const at = new Date(Date.now()).toISOString()
   const ended = await lease.end(
     { how, at, who: holder.who },
-    { at, ...pickAuditFields(holder), did: 'ended', result },
+    { at, ...pickAuditFields(holder), did: 'ended', result, ...(isUnstarted && { unstarted: true }) },
   )
   const { unreleasedHosts } = ended
   if (unreleasedHosts.length > 0)

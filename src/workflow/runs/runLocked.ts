@@ -229,6 +229,7 @@ async function releaseHosts(held: LockedHosts, code: number, job: LockedRun): Pr
     staysBlocked || runToReplace !== undefined ? 'left' : 'released',
     result,
     io,
+    !existsSync(job.at.journal),
   )
   if (runToReplace === undefined || ended.lost.length > 0) return ended
   const lockOptions = { run: runToReplace.at.id, continues: [job.at.id], lockTimeoutSeconds: 0, io }

@@ -162,6 +162,7 @@ interface AuditEntry {
   readonly from?: string
   readonly backup?: boolean
   readonly result?: string
+  readonly unstarted?: boolean
 }
 
 function parseAuditLine(line: string): readonly AuditEntry[] {
@@ -175,10 +176,12 @@ function parseAuditLine(line: string): readonly AuditEntry[] {
 function isAuditEntryStartOfConflictingRun(entry: AuditEntry, laterEntries: readonly AuditEntry[]): boolean {
   const { did: action, run: runId = '', backup: isBackup } = entry
   if (action !== 'began' || isExecId(runId)) return false
-  const ending = laterEntries.findLast(later => later.run === runId && later.did !== 'began')
+  const endings = laterEntries.filter(later => later.run === runId && later.did !== 'began')
+  const ending = endings.at(-1)
   const neverGotAllLocks = ending?.did === 'stepped back'
+  const neverBegan = endings.some(({ unstarted }) => unstarted)
   const wasCompletedBackup = isBackup === true && ending?.result === 'ok'
-  return !neverGotAllLocks && !wasCompletedBackup
+  return !neverGotAllLocks && !neverBegan && !wasCompletedBackup
 }
 
 /**

@@ -825,3 +825,6 @@ a prune deletes a former member's marker although the first member is a new mach
 status reports refused pushes although its test image is gone:
   - 'registry-ha: lose-storage; storage-full; follow-advice'
   - restore 15; status 18
+a run that never began does not keep an earlier one from being resumed:
+  - 'registry-ha: drain-by-hand r3; stop lb2 haproxy; next-run fails 11 2; set registry.hosts ["r2","r3","r4"]; storage-full; next-run host-dies 10 0; next-run second-operator 0 6; reboot r2; follow-advice'
+  - apply 15; apply 13; never resume 13

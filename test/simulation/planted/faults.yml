@@ -47,8 +47,8 @@
 - name: resume is refused as stale because of another run that never got its locks and changed nothing
   area: guards
   blind: true
-  right: return !neverGotAllLocks && !wasCompletedBackup
-  wrong: return !wasCompletedBackup
+  right: return !neverGotAllLocks && !neverBegan && !wasCompletedBackup
+  wrong: return !neverBegan && !wasCompletedBackup
   test: runSigns.test.ts
   title: allows a resume after a run that never got all its locks
 
