@@ -156,8 +156,14 @@ function buildImageRestoreStep(
     : imagesQuery
   const folder = restoreFolderOf(source)
   const uid = String(registry.uid)
-  const mount = planNfsMount(topology, host)?.change
-  const remount = findOutdatedNfsExport(topology, facts, host) === undefined ? undefined : mount
+  const { source: wantedExport = '', change: mount } = planNfsMount(topology, host) ?? {}
+  const outdatedExport = findOutdatedNfsExport(topology, facts, host)
+  // Other mount options are left to the member's own step, which takes it out of the balancer first.
+  const lacksOnlyOptions = outdatedExport === wantedExport
+  const remount = outdatedExport === undefined || lacksOnlyOptions ? undefined : mount
+  const isMounted = (mount?.goal ?? []).map(check =>
+    lacksOnlyOptions ? { ...check, is: { now: { source: wantedExport } } } : check,
+  )
   return {
     ...imageRestoreDefaults,
     needs,
@@ -171,7 +177,7 @@ function buildImageRestoreStep(
     }),
     host,
     // Without the playbook's export in that place, the images would land on the host's own disk or in a former export.
-    requires: remount ? [] : (mount?.goal ?? []),
+    requires: remount ? [] : isMounted,
     run: [
       buildRequireDiskSpaceOp(source),
       ...(remount
@@ -190,7 +196,7 @@ function buildImageRestoreStep(
     goal:
       stored === 'restored' && isTopUp
         ? []
-        : [...(mount?.goal ?? []), { ...(isTopUp ? imagesQuery : progressQuery), is: 'restored' }],
+        : [...isMounted, { ...(isTopUp ? imagesQuery : progressQuery), is: 'restored' }],
     withinSeconds: 10,
   }
 }

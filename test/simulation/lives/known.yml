@@ -828,3 +828,6 @@ status reports refused pushes although its test image is gone:
 a run that never began does not keep an earlier one from being resumed:
   - 'registry-ha: drain-by-hand r3; stop lb2 haproxy; next-run fails 11 2; set registry.hosts ["r2","r3","r4"]; storage-full; next-run host-dies 10 0; next-run second-operator 0 6; reboot r2; follow-advice'
   - apply 15; apply 13; never resume 13
+a restore leaves new mount options to the member's own step:
+  - 'registry-ha: lose-storage; apply; set storage.options "nfsvers=4.1,hard,lookupcache=none"'
+  - restore 0 restore.images@r1
