@@ -42,7 +42,7 @@ export const operationsPages = {
   RB1064: {
     severity: 'warning',
     title: 'runbook cannot tell what garbage collection will delete',
-    why: `The dry run of the registry's collector failed, or took longer than 25 seconds, as it does in a large storage. The collection itself may take hours, and says what it has deleted. It is an error if no member has the registry.`,
+    why: `The dry run of the registry's collector failed, or took longer than 25 seconds, as it does in a large storage. The collection itself may take hours, and says what it has deleted. Nothing is collected while a member has no registry; it is an error if none has.`,
     fix: `For the list, run \`garbage-collect --dry-run /run/docker-registry/config.yml\` with the registry's program on its first host.`,
   },
   RB1101: {

@@ -112,6 +112,15 @@ export function reportGarbage(topology: Topology, facts: Facts): readonly Findin
         help: '`runbook status FILE` says what to do',
       }
     }
+    const { registry } = topology
+    const wiped = registry?.hosts.find(
+      host => lookUpAnswer(registryMemberQuery(registry, host), facts) === null,
+    )
+    if (wiped !== undefined) {
+      const message = `${wiped} has no registry, so the run will fail before it changes anything`
+      const help = `set ${wiped} up with \`runbook apply FILE\` first`
+      return { ...place, host: wiped, code: 'RB1064', severity: 'warning', message, help }
+    }
     if (!garbage) {
       const message = `runbook cannot tell what will be deleted: the collector's dry run failed, or took more than ${DRY_RUN_SECONDS} s`
       return {

@@ -831,3 +831,6 @@ a run that never began does not keep an earlier one from being resumed:
 a restore leaves new mount options to the member's own step:
   - 'registry-ha: lose-storage; apply; set storage.options "nfsvers=4.1,hard,lookupcache=none"'
   - restore 0 restore.images@r1
+collect restarts no member while another one is wiped:
+  - 'registry-ha: replace-disk r2; replace-disk r3; collect'
+  - collect 15 RB1064; never registry.close@r1

@@ -37,8 +37,13 @@ export const planGarbageCollection: StepPlanner = context => {
   const [first] = registry?.hosts ?? []
   if (!registry || first === undefined) return []
   const members = listRegistryHostsInRestartOrder(context.topology, registry, context.facts)
+  // The collection cannot get past a member without a registry, so none is restarted for it.
+  const areInstalled = registry.hosts.map(host => ({ ...registryMemberQuery(registry, host), is: {} }))
   return chainSteps(context.after, [
-    ...members.map(({ host }) => refusePushesStep(context, registry, host, [])),
+    ...members.map(({ host }) => {
+      const step = refusePushesStep(context, registry, host, [])
+      return { ...step, requires: [...areInstalled, ...step.requires] }
+    }),
     collectGarbageStep(context, registry, first),
     ...buildReenablePushesSteps(context, registry, []),
   ])
