@@ -44,6 +44,11 @@ export function parseFactKey(key: string): { readonly host: HostName; readonly q
   return { host, question: args === '' ? fact : `${fact} ${args}` }
 }
 
+/** Returns the hosts that have answered at least one query. */
+export function listAnsweringHosts(facts: Facts): ReadonlySet<HostName> {
+  return new Set([...facts.keys()].map(key => parseFactKey(key).host))
+}
+
 function diffValues(
   memberPath: string,
   before: Json | undefined,

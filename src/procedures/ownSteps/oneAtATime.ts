@@ -12,6 +12,7 @@ import { canonicalJson } from '../../plan/canonical.ts'
 import { checkHolds } from '../../plan/check.ts'
 import { groupByKey } from '../../plan/collections.ts'
 import { factKey, type Facts } from '../../plan/fact.ts'
+import { listAnsweringHosts } from '../../plan/factChanges.ts'
 import { comesFromPlaybook } from '../../plan/only.ts'
 import { sortByDependencies } from '../../plan/order.ts'
 import { countNeededMembers } from '../../plan/quorum.ts'
@@ -199,7 +200,7 @@ function predictSurroundings(
   facts: Facts,
   products: readonly Product[],
 ): Surroundings {
-  const answering = new Set([...facts.keys()].map(key => /@(\S+)/.exec(key)?.[1]))
+  const answering = listAnsweringHosts(facts)
   const builtIn = topology.only === undefined ? earlier.filter(step => !comesFromPlaybook(step)) : []
   const expected = new Map(facts)
   updateFactsAsIfChecksPass(

@@ -2,7 +2,7 @@ import type { Context, StepPlanner } from '../../compile/product.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import { checkHolds } from '../../plan/check.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
-import { parseFactKey } from '../../plan/factChanges.ts'
+import { listAnsweringHosts } from '../../plan/factChanges.ts'
 import type { Check, FactRef, HostName, Step, StepId } from '../../plan/step.ts'
 import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
 import { curlLoginConfig } from '../curlLogin.ts'
@@ -55,7 +55,7 @@ export const planAcceptanceTest: StepPlanner = ({ topology, facts, after }) => {
 
 /** True if a DTR replica seems down: its host answered other queries, but the query for the test image failed. */
 function isReplicaDown(dtrTopology: DtrTopology, replica: ReplicaSpec, facts: Facts): boolean {
-  const hostAnswered = [...facts.keys()].some(key => parseFactKey(key).host === replica.host)
+  const hostAnswered = listAnsweringHosts(facts).has(replica.host)
   return hostAnswered && lookUpAnswer(queryTestImage(dtrTopology, replica), facts) === undefined
 }
 

@@ -2,7 +2,7 @@
 import { type Finding, createFinding } from '../../findings/finding.ts'
 import { visitNestedObjects } from '../../plan/collections.ts'
 import { factKey, type Facts } from '../../plan/fact.ts'
-import { parseFactKey } from '../../plan/factChanges.ts'
+import { listAnsweringHosts, parseFactKey } from '../../plan/factChanges.ts'
 import type { StepDescriber } from '../../plan/kind.ts'
 import { comesFromPlaybook } from '../../plan/only.ts'
 import { showCommand } from '../../plan/show.ts'
@@ -37,7 +37,7 @@ export function listFactCommands(plan: Plan, facts: Facts): ReturnType<StepDescr
 /** Reports each command under the playbook's `facts:` that gave no result, although its host was reachable. */
 export function reportFactCommandsWithoutResult(topology: Topology, facts: Facts): readonly Finding[] {
   if (topology.facts === undefined) return []
-  const answeringHosts = new Set([...facts.keys()].map(key => parseFactKey(key).host))
+  const answeringHosts = listAnsweringHosts(facts)
   const stepHosts = new Set(topology.steps?.flatMap(({ hosts }) => hosts))
   return [...listFactQueries(topology)].flatMap(([name, queryByHost]) => {
     const unanswered = new Map<string, FactRef>()
