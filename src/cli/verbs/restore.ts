@@ -1,7 +1,9 @@
 import { requireClusterName } from '../../adapters/terminal/consent.ts'
 import { exits, Quit } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
+import { listSwarmIds } from '../../diagnosis/backupFreshness.ts'
 import { suggestName } from '../../plan/nearest.ts'
+import { products } from '../../procedures/catalog/products.ts'
 import { productsForRestore } from '../../procedures/restore/products.ts'
 import type { RestoreSource } from '../../procedures/restore/steps.ts'
 import { summarizeRestore } from '../../procedures/restore/summary.ts'
@@ -20,6 +22,7 @@ import {
 import { openBackups, verifyBackupForRestore } from '../../workflow/backups/backups.ts'
 import { withDataOfLaterSets } from '../../workflow/backups/laterSets.ts'
 import type { ValidPlaybook } from '../../workflow/survey/load.ts'
+import { readHosts } from '../../workflow/survey/readHosts.ts'
 
 export interface RestoreArgs extends RunArgs {
   readonly file: string
@@ -57,7 +60,7 @@ export async function restore(args: RestoreArgs, io: Io): Promise<number> {
   io.err(
     playbook.topology.ucp && !only
       ? 'If UCP was restored, every user must download a new client bundle. If DTR was restored, download its vulnerability database again. Watch the cluster for 15 minutes, then make a new backup.\n'
-      : 'Now make a new backup.\n',
+      : 'Once all data is back, make a new backup.\n',
   )
   return code
 }
@@ -84,15 +87,22 @@ async function openVerifiedBackupSet(args: RestoreArgs, io: Io) {
       only?.volumes.includes(volume.name) ? nameVolumeData(volume) : [],
     )
     const log = (line: string): void => io.err(`${line}\n`)
+    const readSwarmIds = () => readRunningSwarmIds(backups.playbook, io)
     const source = await verifyBackupForRestore(backups, args.set, log, {
       ...args,
-      parts,
+      ...(parts.length > 0 && { wanted: { parts, readSwarmIds } }),
     })
     const restoreSource = only ? { ...source, only } : await withDataOfLaterSets(backups, source, log, args)
     return { playbook: backups.playbook, restoreSource }
   } finally {
     await backups.sessions.closeAll()
   }
+}
+
+async function readRunningSwarmIds(playbook: ValidPlaybook, io: Io): Promise<readonly string[]> {
+  const { seen, sessions } = await readHosts(playbook, products, 'look', io)
+  await sessions.closeAll()
+  return listSwarmIds(playbook.topology, seen.facts)
 }
 
 function parseServiceFlag(

@@ -3,6 +3,7 @@ import { isActiveNode, isEngineStopped } from '../../diagnosis/hosts.ts'
 import { continuesCopy, findCopy, locateVolumes, readVolumeUses } from '../../diagnosis/volumes.ts'
 import { createFinding, type Finding } from '../../findings/finding.ts'
 import { type Facts, isBeforeFirstQuery, lookUpAnswer } from '../../plan/fact.ts'
+import { listAnsweringHosts } from '../../plan/factChanges.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { StoredDataPart } from '../../products/backupSets/set.ts'
@@ -66,6 +67,11 @@ export function chooseVolumeTargets(topology: Topology, facts: Facts, source: Re
         `${part.host} may still have newer data, which its stopped engine does not show`,
         `run \`systemctl start docker\` on ${part.host}, then run the restore again`,
       )
+    else if (!only && located.is === 'none' && isCopyUnread(topology, facts, volume, part.host))
+      refuse(
+        `${part.host} may still have newer data, but its engine does not list its volumes`,
+        `make \`docker volume inspect ${volume.name}\` answer on ${part.host}, then run the restore again`,
+      )
     else if (part.how === 'dump' && (!volume.decision?.load || !findDumpingUser(volume)))
       refuse(
         'the set has a dump of it',
@@ -92,6 +98,12 @@ export function chooseVolumeTargets(topology: Topology, facts: Facts, source: Re
     else targets.push({ located, volume, part, host })
   }
   return { targets, findings }
+}
+
+/** True if the host answers, but not about the volume, as when its engine hangs. */
+function isCopyUnread(topology: Topology, facts: Facts, volume: Located['volume'], host: HostName): boolean {
+  const isAsked = topology.docker.hosts.includes(host) && listAnsweringHosts(facts).has(host)
+  return isAsked && findCopy(topology, facts, volume, host) === undefined
 }
 
 function isMissing(

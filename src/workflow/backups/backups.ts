@@ -132,6 +132,13 @@ export async function findBackupProblems(
 /** Size from which reading a set takes long enough to be announced. */
 const LARGE_SET_BYTES = 100 * 1024 ** 2
 
+/** The only data parts that a restore is after. A set's mark for other data does not count then. */
+interface WantedParts {
+  readonly parts: readonly string[]
+  /** Asks the hosts, so it is called only if the sets are of several swarms. */
+  readonly readSwarmIds: () => Promise<readonly string[]>
+}
+
 /** Verifies the named backup set, or else the newest complete one. Throws with the set's problems if it is unusable. */
 export async function verifyBackupForRestore(
   opened: Pick<OpenBackups, 'store' | 'spec' | 'secret' | 'playbook'>,
@@ -140,16 +147,16 @@ export async function verifyBackupForRestore(
   {
     trustsArchives = false,
     verbose = false,
-    parts = [],
+    wanted,
   }: {
     readonly trustsArchives?: boolean
     readonly verbose?: boolean
-    readonly parts?: readonly string[]
+    readonly wanted?: WantedParts
   } = {},
 ): Promise<RestoreSource> {
   const { spec } = opened
   const { file } = opened.playbook
-  const summary = await quitOnStoreError(findNamedOrNewestBackupSet(opened, name, log, parts))
+  const summary = await quitOnStoreError(findNamedOrNewestBackupSet(opened, name, log, wanted))
   if (!trustsArchives && summary.bytes >= LARGE_SET_BYTES)
     log?.(`reading set ${summary.name} (${formatBytes(summary.bytes)}) to verify it`)
   const problems = trustsArchives
@@ -184,15 +191,12 @@ export function describeRestoreSource(spec: BackupSpec, summary: SetSummary, set
   }
 }
 
-/**
- * Returns the backup with the given name. The default is this cluster's best complete backup, or else the newest backup.
- * @param parts the only data parts that are wanted. A mark for other data does not count then.
- */
+/** Returns the backup with the given name. The default is this cluster's best complete backup, or else the newest backup. */
 export async function findNamedOrNewestBackupSet(
   { store, playbook: { file, topology } }: Pick<OpenBackups, 'store' | 'playbook'>,
   name: string | undefined,
   log: (line: string) => void = () => undefined,
-  parts: readonly string[] = [],
+  wanted?: WantedParts,
 ): Promise<SetSummary> {
   const listCommand = formatCommand({ verb: 'backup list', file })
   if (name !== undefined) {
@@ -202,10 +206,11 @@ export async function findNamedOrNewestBackupSet(
     throw new Quit('usage', `there is no backup set ${name}`, `${listCommand} shows the existing sets`)
   }
   const allSets = await listAssessedSets(store, topology)
+  const completeSets = listCompleteSetsBestFirst(topology, allSets)
+  const areOfSeveralSwarms = new Set(completeSets.map(({ set }) => set?.swarm.clusterId)).size > 1
+  const swarmIds = areOfSeveralSwarms ? await wanted?.readSwarmIds() : []
   const best =
-    chooseSetWithParts(topology, allSets, parts) ??
-    listCompleteSetsBestFirst(topology, allSets)[0] ??
-    allSets[0]
+    chooseSetWithParts(topology, allSets, wanted?.parts ?? [], swarmIds) ?? completeSets[0] ?? allSets[0]
   for (const { name: newer, assessment } of allSets.slice(0, best ? allSets.indexOf(best) : 0))
     if (assessment?.marked !== undefined)
       log(`the newer set ${newer} is taken only with --set, because ${sanitizeOutput(assessment.marked)}`)

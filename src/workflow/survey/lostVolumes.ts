@@ -2,6 +2,7 @@ import { listCompleteSetsBestFirst, type SetSummary } from '../../adapters/store
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { isAccepted } from '../../compile/accept.ts'
+import { listSwarmIds } from '../../diagnosis/backupFreshness.ts'
 import { isActiveNode } from '../../diagnosis/hosts.ts'
 import { listMissingVolumes, locateVolumes, readVolumeUses } from '../../diagnosis/volumes.ts'
 import { createFinding } from '../../findings/finding.ts'
@@ -55,7 +56,9 @@ export async function addLostVolumeFinding(
   const deployed = readVolumeUses(topology, facts)?.services ?? {}
   const canComeAlone = ({ volume, host }: Missing): boolean =>
     !!host && isActiveNode(facts, host) && volume.users.every(({ spec }) => deployed[spec.Name])
-  const chooseOwnSet = ({ volume }: Missing) => chooseSetWithParts(topology, sets, [nameVolumeData(volume)])
+  const swarmIds = listSwarmIds(topology, facts)
+  const chooseOwnSet = ({ volume }: Missing) =>
+    chooseSetWithParts(topology, sets, [nameVolumeData(volume)], swarmIds)
   // A restore reads a single set, so volumes whose newest data lies in different sets come back one by one.
   const haveSeveralSets = new Set(missingVolumes.flatMap(one => chooseOwnSet(one) ?? [])).size > 1
   const single = haveSeveralSets && missingVolumes.find(one => canComeAlone(one) && chooseOwnSet(one))
@@ -68,6 +71,7 @@ export async function addLostVolumeFinding(
     topology,
     sets,
     dueVolumes.map(({ volume }) => nameVolumeData(volume)),
+    swarmIds,
   )
   const [first] = source ? listMissingVolumesInSet(source) : []
   if (!source || !first) return survey
@@ -96,11 +100,15 @@ export async function addLostVolumeFinding(
   })
 }
 
-/** Returns the newest set that has these parts. A marked set is passed over only if its mark may be about them. */
+/**
+ * Returns the newest set that has these parts. A marked set is passed over only if its mark may be about them, or if it is of
+ * a swarm that neither runs now nor is that of the best set.
+ */
 export function chooseSetWithParts(
   topology: Topology,
   sets: readonly SetSummary[],
   partNames: readonly string[],
+  runningSwarmIds: readonly string[] = [],
 ) {
   const listSoundParts = ({ data }: SetSummary) =>
     data.filter(({ name, doubt }) => partNames.includes(name) && !doubt)
@@ -111,7 +119,7 @@ export function chooseSetWithParts(
     set =>
       set === best ||
       (completeSets.includes(set) &&
-        set.set?.swarm.clusterId === best.set?.swarm.clusterId &&
+        [best.set?.swarm.clusterId, ...runningSwarmIds].includes(set.set?.swarm.clusterId) &&
         listSoundParts(set).length === partNames.length &&
         explainDataLoss(listSoundParts(set), [best]) === undefined),
   )

@@ -187,6 +187,41 @@ describe('a lost volume', () => {
     expect(text).toContain('the later set second has a newer copy of volume shop_uploads, but cannot be used')
   })
 
+  it('comes from the set of the swarm that runs, if a reset lies between the sets', async () => {
+    await openShop()
+    await succeed('backup create FILE --yes --set before')
+    await succeed('reset FILE')
+    site.reinstall(['w1'])
+    await succeed('apply FILE --yes')
+    site.simulation.clockMs += 3_600_000
+    addRows(site.simulation, 'shop_uploads', ['new photo'])
+    expect((await run('backup create FILE --yes --set after')).text).toContain('marked')
+    expect(await succeed('restore FILE --volume uploads --dry-run')).toContain('Restore of set after')
+    await succeed('reset FILE')
+    await succeed('restore FILE --set before')
+    expect(await succeed('restore FILE --volume uploads --dry-run')).toContain('Restore of set before')
+  })
+
+  it('on a worker that outlived the managers is not replaced while its engine hangs', async () => {
+    let isHanging = false
+    await openShop(connect => async host => {
+      const session = await connect(host)
+      return {
+        ...session,
+        probe: async (lines, options) =>
+          (await session.probe(lines, options)).map((answer, i) =>
+            isHanging && host.name === 'w1' && lines[i]?.argv.join().includes('docker') ? exit(124) : answer,
+          ),
+      }
+    })
+    await succeed('backup create FILE --yes')
+    site.reinstall(['m1'])
+    isHanging = true
+    const { code, text } = await run('restore FILE')
+    expect(code, text).toBe(12)
+    expect(text).toMatch(/RB1446.*w1 may still have newer data/)
+  })
+
   const failToLoad =
     (isFailing: () => boolean): SimulationOptions['spoil'] =>
     connect =>
