@@ -86,11 +86,15 @@ function hasLostTestLayers(topology: DtrTopology, facts: Facts): boolean {
 
 function hasLostTestImages(topology: Topology, registry: RegistrySpec, facts: Facts): boolean {
   const getUsedStorage = (host: HostName) => lookUpAnswer(usedStorageQuery(topology, host), facts)
-  const hasExport = (host: HostName, when: 'now' | 'boot'): boolean => {
-    const mount = planNfsMount(topology, host)
-    const [check] = mount?.change.goal ?? []
-    return !check || getProperty(getProperty(lookUpAnswer(check, facts), when), 'source') === mount?.source
+  const getExport = (host: HostName, when: 'now' | 'boot') => {
+    const [check] = planNfsMount(topology, host)?.change.goal ?? []
+    return check && getProperty(getProperty(lookUpAnswer(check, facts), when), 'source')
   }
+  // While all members use one export, that one is watched, even if the playbook names another.
+  const usedExports = registry.hosts.flatMap(host => (getUsedStorage(host) ? [getExport(host, 'boot')] : []))
+  const wantedExport = planNfsMount(topology, registry.hosts[0] ?? '')?.source
+  const watchedExport = (new Set(usedExports).size === 1 ? usedExports[0] : undefined) ?? wantedExport
+  const hasExport = (host: HostName, when: 'now' | 'boot'): boolean => getExport(host, when) === watchedExport
   // A member that is new, or that has used another storage, knows nothing about this one.
   const witnesses = registry.hosts.filter(
     host =>
@@ -104,6 +108,7 @@ function hasLostTestImages(topology: Topology, registry: RegistrySpec, facts: Fa
   const isAbsentAt = (host: HostName): boolean =>
     checkHolds({ ...buildSeesTestImageCheck(topology, registry, host, host), is: 'absent' }, facts)
   if (getStorageFolder(topology.storage) === undefined && witnesses.some(isAbsentAt)) return true
+  if (watchedExport !== wantedExport) return false
   // No member runs or has the export mounted. The markers can be read without either.
   const markerCounts = listStorageMarkerQueries(topology).flatMap(query => {
     const view = witnesses.includes(query.host) ? lookUpAnswer(query, facts) : undefined

@@ -53,7 +53,7 @@ export async function runDrillWithLocks(
       )
     // Refuse to start a drill if the registry has lost its images. The drill pushes test images, so the registry would no
     // longer look empty and `runbook status` would stop reporting the loss.
-    // While the playbook names another storage, no loss is looked for. Then the lack of test images has to do as a sign.
+    // While the playbook names another storage, a loss may go unseen. Then the lack of test images has to do as a sign.
     const mayBeWiped = findPossiblyWipedRegistry(playbook.topology, seen.facts) !== undefined
     const losses = seen.findings.filter(finding => mayBeWiped && means(finding, 'dataElsewhere'))
     if (job.past.length === 0)

@@ -834,3 +834,6 @@ a restore leaves new mount options to the member's own step:
 collect restarts no member while another one is wiped:
   - 'registry-ha: replace-disk r2; replace-disk r3; collect'
   - collect 15 RB1064; never registry.close@r1
+collect notes the loss of a wiped export although the playbook names another:
+  - 'registry-ha: lose-storage; days-pass 1; set storage.url "nfs://198.51.100.41/export/registry"; collect'
+  - collect 0 RB1122
