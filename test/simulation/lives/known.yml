@@ -448,7 +448,7 @@ a rebuilt DTR host gets its NFS client when it rejoins with a manager:
   - 'dtr-ha: power-off m3; follow-advice; replace-disk d1; set dtr.replicas.1.httpsPort 4443'
   - recover site-rejoin 0 storage.client@d1; never recover storage-loss
 a run that is rolled back after a failure is not offered for a resume:
-  - 'registry-ha: next-run host-dies 18 4; follow-advice; collect; replace-disk lb1; power-on r2; replace-disk r3; own-steps 1'
+  - 'registry-ha: next-run host-dies 18 4; follow-advice; collect; replace-disk lb1; power-on r2; delete-file r3 /etc/systemd/system/docker-registry.service; own-steps 1'
   - resume 15 undo:registry.close; never resume 13
 an upgrade is not resumed on a swarm whose engines were stopped since:
   - 'swarm-ha: set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}; next-run host-dies 21 0; apply; stop-engines'
@@ -559,13 +559,13 @@ a site that was given up stays off when the rest is started:
   - 'dtr-ha: power-off m1; power-off m2; power-off d1; power-off d2; follow-advice; power-on m1; power-on m2; power-on d1; power-on d2; stop-engines'
   - apply 12 RB1127; recover site-rejoin 0 docker.engine@d1 ucp.rejoin@m1; never apply docker.engine@d1
 a resumed collect that fails is undone on the other members:
-  - 'registry-ha: next-run killed 3 0; replace-disk r3; collect'
+  - 'registry-ha: next-run killed 3 0; delete-file r3 /etc/systemd/system/docker-registry.service; collect'
   - resume 15 registry.close@r3 undo:registry.close@r1
 an undo that keeps failing is given up:
-  - 'registry-ha: set registry.users.bob "env:BOB_PASSWORD"; set registry.uid 5000; follow-advice; next-run host-dies 8 6; set registry.version "2.8"; set registry.users.bob null; stop r3 docker-registry; replace-disk r2; collect'
+  - 'registry-ha: set registry.users.bob "env:BOB_PASSWORD"; set registry.uid 5000; follow-advice; next-run host-dies 8 6; set registry.version "2.8"; set registry.users.bob null; stop r3 docker-registry; delete-file r2 /etc/systemd/system/docker-registry.service; collect'
   - status next:abandon; apply 0 registry.member@r2
 a collect that fails on one member leaves the others taking pushes:
-  - 'registry-ha: replace-disk r2; collect'
+  - 'registry-ha: delete-file r2 /etc/systemd/system/docker-registry.service; collect'
   - collect 15 undo:registry.close@r1
 the failback of a drill starts no majority of dropped replicas:
   - 'dtr-ha: drill dtr-majority-loss'
