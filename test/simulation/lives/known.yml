@@ -559,8 +559,8 @@ a site that was given up stays off when the rest is started:
   - 'dtr-ha: power-off m1; power-off m2; power-off d1; power-off d2; follow-advice; power-on m1; power-on m2; power-on d1; power-on d2; stop-engines'
   - apply 12 RB1127; recover site-rejoin 0 docker.engine@d1 ucp.rejoin@m1; never apply docker.engine@d1
 a resumed collect that fails is undone on the other members:
-  - 'registry-ha: next-run killed 3 0; delete-file r3 /etc/systemd/system/docker-registry.service; collect'
-  - resume 15 registry.close@r3 undo:registry.close@r1
+  - 'registry-ha: next-run killed 3 0; collect; next-run fails 20 0; follow-advice'
+  - resume 16 registry.close@r3 undo:registry.close@r1
 an undo that keeps failing is given up:
   - 'registry-ha: set registry.users.bob "env:BOB_PASSWORD"; set registry.uid 5000; follow-advice; next-run host-dies 8 6; set registry.version "2.8"; set registry.users.bob null; stop r3 docker-registry; delete-file r2 /etc/systemd/system/docker-registry.service; collect'
   - status next:abandon; apply 0 registry.member@r2
