@@ -1,3 +1,4 @@
+import { FREE_MB } from '../../os/diskSpace.ts'
 import { programNames } from '../../products/balancer/programs.ts'
 
 /**
@@ -119,14 +120,14 @@ END
     set -- "$2" ;;
   fill-disk)
     file=$1/.runbook-fault-$id leave=$2
-    left() { df -Pm "$1" | awk 'NR == 2 { print $4 }'; }
-    free=$(left "$1")
+    ${FREE_MB}
+    free=$(free_mb "$1") || refuse "the free space on $1 cannot be read"
     [ "$free" -gt "$leave" ] || refuse "only $free MB are free on $1"
     echo "rm -f '$file'" >"$dir/undo"
-    # df rounds up, so the last megabyte may be none.
+    # The free space is rounded, so the last megabyte may be none.
     strike() {
       fallocate -l "$((free - leave))M" "$file" 2>/dev/null || head -c "$((free - leave))M" /dev/zero >"$file" ||
-        [ "$(left "$1")" -le $((leave + 1)) ]
+        [ "$(free_mb "$1")" -le $((leave + 1)) ]
     } ;;
   expire-certificate)
     [ -f "$1/cert.pem" ] && [ -f "$1/key.pem" ] || refuse "there is no cert.pem and key.pem in $1"

@@ -1,3 +1,4 @@
+import { FREE_MB } from '../../os/diskSpace.ts'
 import { SPARE_MB } from './scripts.ts'
 
 /** Path of the images relative to the registry's storage folder. */
@@ -69,7 +70,8 @@ folder=$1 at=$2 seconds=$3
 for old in "\${folder%/*}"/*/images.tar.begun; do rm -f "\${old%.begun}" "$old"; done
 mkdir -p "$folder" && : >"$folder/images.tar.begun" || exit
 need=$(du -sm "$at/${IMAGES_ROOT}" 2>/dev/null | cut -f 1)
-free=$(df -Pm "$folder" | awk 'NR == 2 { print $4 }')
+${FREE_MB}
+free=$(free_mb "$folder") || exit
 [ "$free" -gt "$((need + need / 50 + ${String(SPARE_MB)}))" ] ||
   { echo "runbook: the images take $need MB, and $free MB are free in $folder: name a larger disk as backup.spool" >&2; exit 3; }
 tmp=$folder/.images.tar.tmp tags=$folder/tags

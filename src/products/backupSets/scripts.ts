@@ -1,3 +1,4 @@
+import { FREE_MB } from '../../os/diskSpace.ts'
 import { FORCE_RAFT_SNAPSHOT } from '../docker/forceNewCluster.ts'
 import { UCP_LOGIN_SCRIPT } from '../ucp/scripts.ts'
 
@@ -103,7 +104,8 @@ for old in "\${folder%/*}"/*/images.tar; do
   { [ "$old" != "$folder/images.tar" ] && [ ! -e "\${old%/*}/dtr.tar.kept" ]; } || rm -f "$old"
 done
 need=$(du -sm "$at" 2>/dev/null | cut -f 1)
-free=$(df -Pm "$folder" | awk 'NR == 2 { print $4 }')
+${FREE_MB}
+free=$(free_mb "$folder") || exit
 [ "$free" -gt "$((need + need / 50 + ${String(SPARE_MB)}))" ] ||
   { echo "runbook: the images take $need MB, and $free MB are free in $folder: name a larger disk as backup.spool" >&2; exit 3; }
 ${DELETE_TMP_ON_EXIT}
@@ -293,7 +295,8 @@ mark=$at/.runbook-\${folder##*/}
 
 /** Deletes any partial image archive and fails if an archive of this size would not fit. Arguments: FOLDER MB. */
 export const REQUIRE_DISK_SPACE = `mkdir -p "$1" && rm -f "$1/images.tar" || exit
-free=$(df -Pm "$1" | awk 'NR == 2 { print $4 }')
+${FREE_MB}
+free=$(free_mb "$1") || exit
 [ "$free" -gt "$(($2 + ${String(SPARE_MB)}))" ] ||
   { echo "runbook: the archive takes $2 MB, and $free MB are free in $1: name a larger disk as backup.spool" >&2; exit 3; }`
 

@@ -298,7 +298,8 @@ print_dump "$3" || fail "the dump of volume $1 has failed, or was cut off"
 export const prepareScript = `${VOLUMES}
 remove_volume "$1" && rm -f "$2" && (umask 077 && mkdir -p "\${2%/*}") || exit
 root=$(docker info --format '{{.DockerRootDir}}') || exit
-df -Pm "\${2%/*}" "$root" | awk -v size="$3" 'NR > 1 { need[$6] += size; free[$6] = $4 } END {
+disks=$(df -Pk "\${2%/*}" "$root") || exit
+printf '%s\\n' "$disks" | awk -v size="$3" 'NR > 1 { need[$6] += size; free[$6] = int($4 / 1024) } END {
   for (disk in need) if (free[disk] < need[disk] + ${SPARE_MB}) {
     print "runbook: the restore needs " need[disk] " MB on " disk ", and ${SPARE_MB} MB to spare, but " free[disk] " MB are free" >"/dev/stderr"
     exit 3

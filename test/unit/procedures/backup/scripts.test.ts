@@ -383,7 +383,7 @@ describe('an archive of the images', () => {
   it.each(['ARCHIVE_DTR_IMAGES', 'REQUIRE_DISK_SPACE'] as const)(
     'counts the space of an archive from an earlier attempt as free: %s',
     async name => {
-      const df = `[ -e "$2/images.tar" ] && free=1000 || free=9999\nprintf 'Filesystem\\nx 9 9 %s\\n' $free`
+      const df = `[ -e "$2/images.tar" ] && free=1024000 || free=9999999\nprintf 'Filesystem\\nx 9 9 %s\\n' $free`
       const one = host('', { df })
       one.put('mnt/blob', 'blob')
       one.put('spool/images.tar', 'half')
@@ -413,7 +413,7 @@ describe('an archive of the images', () => {
   })
 
   it('is not begun where it would fill the disk that the replica lives on', async () => {
-    const df = `printf 'Filesystem 1M-blocks Used Available\\nx 9 9 1000\\n'`
+    const df = `printf 'Filesystem 1024-blocks Used Available\\nx 9 9 1024000\\n'`
     expect(await archive({ df })).toMatchObject({
       code: 3,
       stderr: expect.stringContaining('name a larger disk as backup.spool') as string,

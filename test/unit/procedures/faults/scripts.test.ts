@@ -317,7 +317,10 @@ describe('faults as shell', () => {
   })
 
   it('a disk is filled up to what shall stay, and emptied again', () => {
-    program('df', `printf 'Filesystem 1M-blocks Used Available Capacity Mounted\\nx 100 0 60 0%% /\\n'`)
+    program(
+      'df',
+      `printf 'Filesystem 1024-blocks Used Available Capacity Mounted\\nx 102400 0 61440 0%% /\\n'`,
+    )
     expect(run(injectFaultScript, 'f6', '600', 'fill-disk', folder, '58').code).toBe(0)
     const file = join(folder, '.runbook-fault-f6')
     expect(readFileSync(file).length).toBe(2 * 1024 * 1024)
