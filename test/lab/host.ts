@@ -20,6 +20,7 @@ import {
   balancerNames,
   gateway,
   hostDirectory,
+  isDebian13,
   isRpmManager,
   keyPath,
   openRegistryName,
@@ -115,7 +116,7 @@ export async function makeDisk(
     await must(['chown', '-R', owner, join(upper, home)])
   }
   // A host cannot load kernel modules, and Debian 13 would count as degraded for it.
-  if (host.release === 'trixie')
+  if (isDebian13(host.release))
     symlinkSync('/dev/null', join(upper, 'etc/systemd/system/systemd-modules-load.service'))
   installStorageClient(of, host)
   if (isRpmManager(host.release)) await chooseManager(upper, host.release)

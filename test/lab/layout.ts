@@ -9,8 +9,11 @@ export interface HostSpec {
   readonly release: DebianRelease | RpmManager
 }
 
-/** Debian 11, 12 and 13. */
-export type DebianRelease = 'bullseye' | 'bookworm' | 'trixie'
+/** Debian 11, 12 and 13, and Debian 13 made to resemble Ubuntu 26.04 by host/ubuntu.sh. */
+export type DebianRelease = 'bullseye' | 'bookworm' | 'trixie' | 'ubuntu'
+
+export const isDebian13 = (release: HostSpec['release']): boolean =>
+  release === 'trixie' || release === 'ubuntu'
 
 /** Debian 12 with this package manager in place of apt: see rpmHosts.ts. Such a host starts without Docker Engine and NFS client. */
 export type RpmManager = 'dnf' | 'zypper'
@@ -87,7 +90,7 @@ export function layout(
 
 /** @throws when there is no such release */
 function parseRelease(wanted: string): HostSpec['release'] {
-  const releases = ['bullseye', 'bookworm', 'trixie', 'dnf', 'zypper'] as const
+  const releases = ['bullseye', 'bookworm', 'trixie', 'ubuntu', 'dnf', 'zypper'] as const
   const release = releases.find(name => name === wanted)
   if (release === undefined) throw new Error(`release ${wanted}: expected one of ${releases.join(', ')}`)
   return release

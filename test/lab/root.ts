@@ -2,12 +2,14 @@ import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { command, must } from './command.ts'
-import type { DebianRelease, Layout } from './layout.ts'
+import { type DebianRelease, isDebian13, type Layout } from './layout.ts'
 
 const listHooks = (release: DebianRelease): readonly string[] =>
-  [...(release === 'trixie' ? ['trixie.sh'] : []), 'customize.sh'].map(name =>
-    join(import.meta.dirname, 'host', name),
-  )
+  [
+    ...(isDebian13(release) ? ['trixie.sh'] : []),
+    'customize.sh',
+    ...(release === 'ubuntu' ? ['ubuntu.sh'] : []),
+  ].map(name => join(import.meta.dirname, 'host', name))
 
 /** What every host has. Docker Engine is 20.10.5 in Debian 11, 20.10.24 in 12 and 26.1.5 in 13. */
 const packages = [
@@ -46,9 +48,15 @@ const packages = [
   ...['nfs-common', 'nfs-ganesha-vfs', 'libnfs-utils', 'rpcbind'],
 ]
 
+const ubuntuPackages = ['rust-coreutils', 'sudo-rs', 'needrestart', 'unattended-upgrades']
+
 /** From Debian 13 on, Docker's client is a package of its own. */
 const listPackages = (release: DebianRelease): string =>
-  [...packages, ...(release === 'trixie' ? ['docker-cli'] : [])].join(',')
+  [
+    ...packages,
+    ...(isDebian13(release) ? ['docker-cli'] : []),
+    ...(release === 'ubuntu' ? ubuntuPackages : []),
+  ].join(',')
 
 /** No host needs them. */
 const leftOut = ['man', 'locale'].map(name => `'path-exclude=/usr/share/${name}/*'`)
@@ -87,7 +95,12 @@ export async function rootFileSystem(
     ...listHooks(release).map(hook => `--customize-hook=${hook}`),
     // As an option, mmdebstrap would unpack the first packages through a slow filter of its own.
     `--essential-hook=printf '%s\\n' ${leftOut.join(' ')} force-unsafe-io >"$1/etc/dpkg/dpkg.cfg.d/lab"`,
-    ...['--aptopt=Acquire::Languages "none"', release, making, ...(await ownMirror())],
+    ...[
+      '--aptopt=Acquire::Languages "none"',
+      isDebian13(release) ? 'trixie' : release,
+      making,
+      ...(await ownMirror()),
+    ],
   ])
   renameSync(making, path)
   await forgetOthers(of, `root-${release}-`, path)

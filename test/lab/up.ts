@@ -5,7 +5,7 @@ import { fetchCurrentClient, modernizeEngine } from './currentEngine.ts'
 import { initOf, makeDisk, powerCut, powerOn, ready } from './host.ts'
 import { imageSeed } from './images.ts'
 import type { HostSpec, Layout } from './layout.ts'
-import { isRpmManager, layout, sharedLock, spelled } from './layout.ts'
+import { isDebian13, isRpmManager, layout, sharedLock, spelled } from './layout.ts'
 import { locked } from './lock.ts'
 import { prepareMachine } from './machine.ts'
 import { renumberEngine } from './olderEngine.ts'
@@ -58,7 +58,7 @@ export async function raiseLab(options: UpOptions = {}): Promise<Layout> {
     }
     await prepareMachine()
     mkdirSync(of.runDirectory, { recursive: true })
-    const modernHosts = images ? [] : of.hosts.filter(host => host.release === 'trixie')
+    const modernHosts = images ? [] : of.hosts.filter(host => isDebian13(host.release))
     const { roots, seed, client } = await locked(sharedLock(of), async () => {
       const makeDebian12 = () => rootFileSystem(of, 'bookworm', say)
       const roots = new Map<string, string>()
