@@ -5,6 +5,7 @@ import { DATA_LOST } from '../findings/volumes.ts'
 import { lookUpAnswer, factKey, factQuery, type Facts } from '../plan/fact.ts'
 import type { Topology } from '../playbook/topology.ts'
 import { type BackupRecord, backupSetsFact } from '../products/backupSets/facts.ts'
+import { describeFailedTrial } from '../products/backupSets/trials.ts'
 import { engineQuery, getSwarmField } from '../products/docker/engineState.ts'
 import { asDtrTopology } from '../products/dtr/queries.ts'
 import {
@@ -33,10 +34,10 @@ export type BackupFreshness =
 
 /** Something that is wrong with the last backup, however recent a usable one is. */
 export interface BackupFlaw {
-  readonly is: 'marked' | 'damaged' | 'failed'
+  readonly is: 'marked' | 'damaged' | 'failed' | 'trial'
   readonly set: string
   readonly text: string
-  /** The volume or service that a mark is about. */
+  /** The volume or service that a mark or a failed trial is about. */
   readonly data?: string
   readonly hasShrunk?: true
 }
@@ -100,7 +101,7 @@ export function withDamagedSet(topology: Topology, facts: Facts, set: string, da
 
 export function listBackupFlaws(topology: Topology, facts: Facts): readonly BackupFlaw[] {
   const records = listOwnRecords(topology, facts)?.filter(isOfBackup) ?? []
-  const flaws = [...listOpenMarks(topology, records)]
+  const flaws = [...listOpenMarks(topology, records), ...listFailedTrials(topology, records)]
   const [newest] = records
   if (newest?.complete === false)
     flaws.push({ is: 'failed', set: newest.set, text: `backup ${newest.set} has failed` })
@@ -109,15 +110,47 @@ export function listBackupFlaws(topology: Topology, facts: Facts): readonly Back
   return flaws
 }
 
+function listDeclaredVolumes(topology: Topology): readonly string[] {
+  return listTrackedVolumes(topology).flatMap(one => (isBackedUp(one.decision) ? nameVolumeData(one) : []))
+}
+
+function listDeclaredParts(topology: Topology): readonly string[] {
+  return [...listDeclaredVolumes(topology), ...listBackedUpServices(topology).map(nameServiceData)]
+}
+
+/** Lists the last trial of a part in each set, newest set first. A host that was away has an earlier result, or none. */
+function listTrials(records: readonly BackupRecord[], part: string) {
+  const trials = records.flatMap(({ set, trials }) => (trials?.[part] ? { set, ...trials[part] } : []))
+  return trials.filter(({ set, at }) => !trials.some(other => other.set === set && other.at > at))
+}
+
+/** A failure stands until that set or a later one passes. A later set that was not tried proves nothing. */
+function listFailedTrials(topology: Topology, records: readonly BackupRecord[]): readonly BackupFlaw[] {
+  return listDeclaredParts(topology).flatMap((part): BackupFlaw | [] => {
+    const { set = '', failure } = listTrials(records, part)[0] ?? {}
+    if (failure === undefined) return []
+    return { is: 'trial', set, text: `in set ${set}, ${describeFailedTrial(part, failure)}`, data: part }
+  })
+}
+
+/** Lists each backed-up volume, and each service that was tried, with the newest set from which a trial has restored it. */
+export function listPassedTrials(topology: Topology, facts: Facts, nowMs: number) {
+  const records = listOwnRecords(topology, facts)?.filter(isOfBackup)
+  if (!records) return []
+  const volumes = listDeclaredVolumes(topology)
+  return listDeclaredParts(topology).flatMap(data => {
+    const trial = listTrials(records, data).find(({ failure }) => failure === undefined)
+    if (!trial) return volumes.includes(data) ? { data } : []
+    const ageSeconds = Math.max(0, Math.round((nowMs - Date.parse(trial.at)) / 1000))
+    return { data, passed: { set: trial.set, ageSeconds, seconds: trial.seconds } }
+  })
+}
+
 /** Lists the marks of volumes and services. A mark for images is part of the note of their loss. */
 function listOpenMarks(topology: Topology, records: readonly BackupRecord[]): readonly BackupFlaw[] {
   const { set = '', marks = [] } = records.find(record => record.marks !== undefined) ?? {}
   if (marks.length === 0 || isAccepted(topology, DATA_LOST)) return []
-  const volumes = listTrackedVolumes(topology).filter(({ decision }) => isBackedUp(decision))
-  const declaredParts = [
-    ...volumes.map(nameVolumeData),
-    ...listBackedUpServices(topology).map(nameServiceData),
-  ]
+  const declaredParts = listDeclaredParts(topology)
   return marks
     .filter(({ part }) => declaredParts.includes(part))
     .map(({ part, why, hasShrunk }) => ({

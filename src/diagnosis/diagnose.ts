@@ -133,6 +133,7 @@ function diagnoseBackup({ topology, facts }: RecoveryContext, isVolumeMissing: b
   const { is } = rateNewestBackup(topology, facts)
   if (is !== 'fresh') return is === 'unknown' ? is : 'due'
   const flaws = listBackupFlaws(topology, facts)
+  if (flaws.some(flaw => flaw.is === 'trial')) return 'failedTrial'
   const wouldRecur = (flaw: BackupFlaw): boolean =>
     flaw.is === 'marked' && (flaw.hasShrunk ?? isVolumeMissing)
   if (!flaws.every(wouldRecur)) return 'due'

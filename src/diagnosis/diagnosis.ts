@@ -77,7 +77,7 @@ export interface Diagnosis {
   readonly strandedVolume: { readonly name: string; readonly host: HostName } | undefined
   readonly isVolumeLost: boolean
   /** 'required': `apply` is refused without a new backup. 'marked': a new backup would be marked again. */
-  readonly backup: 'unused' | 'fresh' | 'due' | 'marked' | 'required' | 'unknown'
+  readonly backup: 'unused' | 'fresh' | 'due' | 'marked' | 'failedTrial' | 'required' | 'unknown'
   /** True if a service with a backed-up volume keeps data in an anonymous one. */
   readonly hasHiddenData: boolean
   /** True if the hosts differ from the playbook. */

@@ -297,6 +297,10 @@ const remedies: readonly Remedy[] = [
     say: d => (d.backup === 'due' ? 'make a backup' : 'make a backup, which the next change needs'),
   },
   {
+    when: d => d.backup === 'failedTrial' && d.data.is === 'intact',
+    say: () => 'correct what the trial restore names, then make a backup and try it',
+  },
+  {
     when: d => d.backup === 'marked' && d.data.is === 'intact',
     repair: () => ({ verb: 'explain', code: DATA_LOST }),
     say: () =>

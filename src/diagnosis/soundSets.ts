@@ -2,6 +2,7 @@
 import type { Topology } from '../playbook/topology.ts'
 import type { Assessment, Damage, Mark } from '../products/backupSets/assessment.ts'
 import { type BackupSet, nameStorage, type StoredDataPart } from '../products/backupSets/set.ts'
+import { describeFailedTrial, type Trials } from '../products/backupSets/trials.ts'
 import { formatCount } from '../products/inventory/inventory.ts'
 
 /** A set as the store lists it. Lists of sets are sorted newest first. */
@@ -15,6 +16,7 @@ export interface ListedSet {
   /** Absent if the set was not assessed yet, or has neither an inventory nor data. */
   readonly assessment?: Assessment
   readonly damage: Damage
+  readonly trials: Trials
 }
 
 /** The volumes and services that a restore is after, by the names of their parts. */
@@ -31,9 +33,41 @@ export const isMarked = ({ assessment }: ListedSet): boolean => assessment?.mark
 const isMarkedFor = ({ assessment }: ListedSet, parts: readonly string[]): boolean =>
   assessment?.marks?.some(({ part }) => parts.includes(part)) === true
 
-/** True for a complete set that is neither marked nor damaged. */
+/** Returns why one of these parts, by default of all, did not come back in its last trial. */
+export function explainFailedTrial(
+  { trials }: ListedSet,
+  parts: readonly string[] = Object.keys(trials),
+): string | undefined {
+  return parts.flatMap(part => {
+    const failure = trials[part]?.failure
+    return failure === undefined ? [] : describeFailedTrial(part, failure)
+  })[0]
+}
+
+/** True unless one of these parts is marked, or has failed its trial. */
+const isTrustedFor = (set: ListedSet, parts: readonly string[]): boolean =>
+  !isMarkedFor(set, parts) && explainFailedTrial(set, parts) === undefined
+
+/** Returns what speaks against restoring the wanted data, by default everything, from a set. */
+export function explainFlaw(set: ListedSet, wanted?: WantedData): string | undefined {
+  return explainDamage(set, wanted) ?? explainFailedTrial(set, wanted?.parts) ?? set.assessment?.marked
+}
+
+/** True for a complete set that is neither marked nor damaged, and has failed no trial. */
 export function isSoundSet(set: ListedSet): boolean {
-  return set.missing.length === 0 && !isMarked(set) && explainDamage(set) === undefined
+  return set.missing.length === 0 && explainFlaw(set) === undefined
+}
+
+/** Lists for each part the newest set from which a trial has restored it, unless that copy is marked or damaged. */
+export function listLastProvedSets<Set extends ListedSet>(
+  sets: readonly Set[],
+  parts: readonly string[],
+): readonly Set[] {
+  const hasProved = (set: Set, part: string): boolean =>
+    Object.hasOwn(set.trials, part) &&
+    isTrustedFor(set, [part]) &&
+    explainDamage(set, { parts: [part], isAlone: true }) === undefined
+  return parts.flatMap(part => sets.find(set => hasProved(set, part)) ?? [])
 }
 
 export function isFileNeeded({ data }: ListedSet, file: string, wanted?: WantedData): boolean {
@@ -58,6 +92,7 @@ export function listCompleteSetsBestFirst<Set extends ListedSet>(
       !isFromPlaybookHosts(topology, set),
       isMarkedFor(set, wanted?.parts ?? []),
       explainDamage(set, wanted) !== undefined,
+      explainFailedTrial(set, wanted?.parts) !== undefined,
       isMarked(set),
     ]
     return flawsWorstFirst.reduce((sum, hasFlaw) => sum * 2 + Number(hasFlaw), 0)
@@ -92,7 +127,7 @@ export function chooseSetWithData<Set extends ListedSet>(
   const hasAllSound = (set: Set): boolean =>
     listCopies(set).length === wanted.parts.length &&
     explainDamage(set, wanted) === undefined &&
-    !isMarkedFor(set, wanted.parts) &&
+    isTrustedFor(set, wanted.parts) &&
     // The mark of an earlier release does not say which part it is about.
     listCopies(set).every(part => explainShrinking(part, [best]) === undefined)
   return sets.find(

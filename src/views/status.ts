@@ -40,11 +40,16 @@ export interface StatusReport extends MachineReport {
     | { readonly is: 'unverified'; readonly set: string }
     | { readonly is: 'none' | 'unknown'; readonly restored?: string }
   readonly backupFlaws?: readonly {
-    readonly is: 'marked' | 'damaged' | 'failed'
+    readonly is: 'marked' | 'damaged' | 'failed' | 'trial'
     readonly set: string
     readonly text: string
-    /** The volume or service that a mark is about. */
+    /** The volume or service that a mark or a failed trial is about. */
     readonly data?: string
+  }[]
+  /** The data that can be restored on trial, with the newest set that has passed. `seconds` is the time that this took. */
+  readonly backupTrials?: readonly {
+    readonly data: string
+    readonly passed?: { readonly set: string; readonly ageSeconds: number; readonly seconds: number }
   }[]
   /** Further errors with which repairs would be refused. They say nothing about the cluster's health. */
   readonly refusals?: readonly ReportedFinding[]

@@ -54,7 +54,7 @@ export function renderStatusForPlugin(report: StatusReport): PluginResult {
 
 /** What could not be told has no sample, so that it is never read as down. */
 export function renderStatusMetrics(report: StatusReport, hosts: readonly string[]): string {
-  const { name: cluster, services, data, backup, backupFlaws = [], rows, run } = report
+  const { name: cluster, services, data, backup, backupFlaws = [], backupTrials = [], rows, run } = report
   const gauge = (name: string, help: string, samples: readonly Sample[]): string =>
     formatGauge(
       `runbook_${name}`,
@@ -110,10 +110,28 @@ export function renderStatusMetrics(report: StatusReport, hosts: readonly string
     ),
     gauge(
       'backup_flaw',
-      '1 if the last backup is marked for a volume or service, is damaged, or has failed.',
+      '1 if the last backup is marked for a volume or service, is damaged, has failed, or has failed its trial restore.',
       backup && backup.is !== 'unknown'
-        ? ['marked', 'damaged', 'failed'].map(flaw => [{ flaw }, backupFlaws.some(({ is }) => is === flaw)])
+        ? ['marked', 'damaged', 'failed', 'trial'].map(flaw => [
+            { flaw },
+            backupFlaws.some(({ is }) => is === flaw),
+          ])
         : [],
+    ),
+    gauge(
+      'backup_tried',
+      '1 if a trial has restored this data from some set, 0 if only checksums speak for it.',
+      backupTrials.map(({ data, passed }) => [{ data }, passed !== undefined]),
+    ),
+    gauge(
+      'backup_trial_age_seconds',
+      'Time since the trial of the newest set that has passed one.',
+      backupTrials.flatMap(({ data, passed }): Sample[] => (passed ? [[{ data }, passed.ageSeconds]] : [])),
+    ),
+    gauge(
+      'backup_trial_duration_seconds',
+      'Time that the restore took in that trial.',
+      backupTrials.flatMap(({ data, passed }): Sample[] => (passed ? [[{ data }, passed.seconds]] : [])),
     ),
     gauge('expiry_timestamp_seconds', 'Unix time at which a certificate or licence ends.', [
       ...expiries.values(),

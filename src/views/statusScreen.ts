@@ -61,8 +61,13 @@ export function formatVerdict({ name, verdict, services, data, backupFlaws = [] 
   if (verdict === 'ok') return `${name}: ok`
   const lost = data.filter(({ state }) => state === 'lost').map(holding => holding.name)
   const loss = lost.length === 0 ? '' : ` Gone: ${lost.join(', ')}.`
-  const marked = backupFlaws.flatMap(flaw => flaw.data ?? []).filter(holding => !lost.includes(holding))
-  const mark = marked.length === 0 ? '' : ` The backup is marked: ${marked.join(', ')}.`
+  const nameFlawed = (kind: string, label: string): string => {
+    const names = backupFlaws.flatMap(({ is, data }) =>
+      is === kind && data && !lost.includes(data) ? data : [],
+    )
+    return names.length === 0 ? '' : ` ${label}: ${names.join(', ')}.`
+  }
+  const mark = nameFlawed('marked', 'The backup is marked') + nameFlawed('trial', 'The trial restore failed')
   return `${name}: ${verdict.toUpperCase()}.${loss} ${describeClients(services, verdict)}${mark}`
 }
 
@@ -177,16 +182,34 @@ function describeData(data: readonly DataReport[]): readonly string[] {
   })
 }
 
-function describeBackup({ backup, backupFlaws = [], data, verdict }: StatusReport): readonly string[] {
+const FLAW_LABELS = { marked: 'MARKED', damaged: 'DAMAGED', failed: 'FAILED', trial: 'FAILED ITS TRIAL' }
+
+function describeBackup(report: StatusReport): readonly string[] {
+  const { backup, backupFlaws = [], backupTrials = [], data, verdict } = report
   if (!backup) return ['none in the playbook']
   // The hosts' records went with the data. The advice names the set, which it has from the store.
   if (verdict === 'data lost' && !('set' in backup)) return []
   const missing = data.filter(({ inBackup }) => inBackup === 'no').map(({ name }) => name)
-  const flaws = new Set(backupFlaws.map(({ is, set }) => `${is.toUpperCase()}: ${set}`))
+  const flaws = new Set(backupFlaws.map(({ is, set }) => `${FLAW_LABELS[is]}: ${set}`))
   return [
     ...(missing.length === 0 ? [] : [`does NOT cover ${missing.join(', ')}`]),
     ...flaws,
     describeNewestSet(backup),
+    ...('ageSeconds' in backup ? describeTrials(backupTrials, backup.set) : []),
+  ]
+}
+
+function describeTrials(
+  trials: NonNullable<StatusReport['backupTrials']>,
+  newestSet: string,
+): readonly string[] {
+  const passed = trials.flatMap(trial => trial.passed ?? [])
+  const untried = trials.flatMap(trial => (trial.passed ? [] : trial.data))
+  if (passed.length === 0) return untried.length === 0 ? [] : ['not restored on trial']
+  const subject = passed.every(({ set }) => set === newestSet) ? '' : 'an older set was '
+  const age = formatAge(Math.max(...passed.map(({ ageSeconds }) => ageSeconds)))
+  return [
+    `${subject}restored on trial, ${age} ago${untried.length === 0 ? '' : `, but not ${untried.join(', ')}`}`,
   ]
 }
 
@@ -194,7 +217,7 @@ function describeNewestSet(backup: NonNullable<StatusReport['backup']>): string 
   switch (backup.is) {
     case 'fresh':
     case 'stale':
-      return `${formatAge(backup.ageSeconds)} old, verified`
+      return `${formatAge(backup.ageSeconds)} old, checksums match`
     case 'outdated':
       return `made with ${backup.madeWith}, which no longer runs`
     case 'unverified':

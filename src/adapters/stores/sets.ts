@@ -7,6 +7,7 @@ import {
   parseDamage,
 } from '../../products/backupSets/assessment.ts'
 import { archiveFileName, type PartName, parseBackupSet } from '../../products/backupSets/set.ts'
+import { parseTrials, type Trials, TRIALS_FILE } from '../../products/backupSets/trials.ts'
 import { ignoreStoreError, readRecord, type Store, type StoredRecord } from '../../run/store.ts'
 
 interface SetPart {
@@ -67,6 +68,7 @@ export async function readBackupSummary(store: Store, name: string): Promise<Set
   return {
     name,
     damage: set ? await readDamage(store, name) : {},
+    trials: data.length > 0 ? await readTrials(store, name) : {},
     ...(assessment && { assessment }),
     ...(set && { set }),
     parts,
@@ -80,6 +82,10 @@ export async function readBackupSummary(store: Store, name: string): Promise<Set
 /** Another user may have written this note. A restore checks the files itself, and so can do without it. */
 export async function readDamage(store: Store, name: string): Promise<Damage> {
   return parseDamage(await store.text(`${name}/${DAMAGE_FILE}`).catch(ignoreStoreError))
+}
+
+export async function readTrials(store: Store, name: string): Promise<Trials> {
+  return parseTrials(await store.text(`${name}/${TRIALS_FILE}`).catch(ignoreStoreError))
 }
 
 export function parseChecksumFile(text: string): ReadonlyMap<string, string> {

@@ -9,6 +9,7 @@ import { formatBackupLocation } from '../../plan/show.ts'
 import { formatBytes } from '../../plan/size.ts'
 import { describeDataOutsideBackups, listDataOutsideBackups } from '../../procedures/catalog/offers.ts'
 import { describeDataPart } from '../../products/backupSets/assessment.ts'
+import type { Trial } from '../../products/backupSets/trials.ts'
 import { formatCount } from '../../products/inventory/inventory.ts'
 import { chooseTestAccount } from '../../products/registry/facts.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
@@ -134,13 +135,14 @@ async function listBackupSets(args: BackupArgs, io: Io): Promise<number> {
     const backupSets = await quitOnStoreError(listBackupSummaries(opened.store))
     if (args.json) {
       const sets = backupSets.map(
-        ({ name, keptAt: storedAt, bytes, missing, parts, data, assessment, damage }) => ({
+        ({ name, keptAt: storedAt, bytes, missing, parts, data, assessment, damage, trials }) => ({
           set: name,
           complete: missing.length === 0,
           missing,
           ...(assessment?.tags !== undefined && { tags: assessment.tags }),
           ...(assessment?.marked !== undefined && { marked: assessment.marked }),
           ...(Object.keys(damage).length > 0 && { damaged: Object.values(damage) }),
+          ...(Object.keys(trials).length > 0 && { trials }),
           ...(storedAt !== undefined && { keptAt: storedAt }),
           bytes,
           parts: parts.map(({ part, record }) => ({
@@ -167,7 +169,7 @@ async function listBackupSets(args: BackupArgs, io: Io): Promise<number> {
 }
 
 function formatBackupSet(
-  { name, keptAt: storedAt, bytes, missing, set: manifest, data, assessment, damage }: SetSummary,
+  { name, keptAt: storedAt, bytes, missing, set: manifest, data, assessment, damage, trials }: SetSummary,
   cluster: string,
   maxAgeSeconds: number,
   io: Io,
@@ -184,7 +186,18 @@ function formatBackupSet(
   const ofData = data.length === 0 ? '' : `\n  ${sanitizeOutput(data.map(describeDataPart).join(', '))}`
   const mark = assessment?.marked === undefined ? '' : `\n  marked: ${sanitizeOutput(assessment.marked)}`
   const problems = Object.values(damage).map(problem => `\n  damaged: ${sanitizeOutput(problem)}`)
-  return `${name}  ${age}  ${formatBytes(bytes)} ${contents}\n  ${state}${tags}${ofData}${mark}${problems.join('')}\n`
+  const ofTrials = (missing.length > 0 ? [] : data).map(
+    part => `\n  ${sanitizeOutput(describeTrial(part.name, trials[part.name], io))}`,
+  )
+  return `${name}  ${age}  ${formatBytes(bytes)} ${contents}\n  ${state}${tags}${ofData}${mark}${problems.join('')}${ofTrials.join('')}\n`
+}
+
+function describeTrial(part: string, trial: Trial | undefined, io: Io): string {
+  if (!trial) return `${part}: not restored on trial`
+  const ago = `${formatBackupAge((io.clock.now() - Date.parse(trial.at)) / 1000)} ago`
+  return trial.failure === undefined
+    ? `${part}: restored on trial, ${ago}, in ${Math.ceil(trial.seconds)} s`
+    : `${part}: FAILED its trial, ${ago}: ${trial.failure}`
 }
 
 function formatBackupAge(seconds: number): string {

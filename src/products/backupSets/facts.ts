@@ -12,6 +12,7 @@ import {
   PRINT_BACKUP_RECORD,
   PRINT_BACKUP_RECORDS,
 } from './scripts.ts'
+import type { Trials } from './trials.ts'
 
 /** Folder in which every manager records the backup sets, so that any manager can report the newest. */
 export const BACKUP_RECORDS_DIR = '/var/lib/runbook/backups'
@@ -70,6 +71,7 @@ export type BackupRecord = {
   readonly damage?: string
   /** The set's marks, without those of data that was restored since. They replace the marks of all older records. */
   readonly marks?: readonly Mark[]
+  readonly trials?: Trials
   /** True if the host has this backup's record because the backup was restored there, not created there. */
   readonly restored?: boolean
   /** True if `runbook reset` has removed the cluster since the backup. */

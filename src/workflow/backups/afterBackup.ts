@@ -1,7 +1,7 @@
 import type { SetSummary } from '../../adapters/stores/sets.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
-import { isMarked, isSoundSet } from '../../diagnosis/soundSets.ts'
+import { isMarked, isSoundSet, listLastProvedSets } from '../../diagnosis/soundSets.ts'
 import { IMAGES_LOST } from '../../findings/backups.ts'
 import { DATA_LOST } from '../../findings/volumes.ts'
 import type { HostName } from '../../plan/step.ts'
@@ -124,13 +124,13 @@ async function reportInventory(store: Store, created: SetSummary, io: Io): Promi
 }
 
 /**
- * Deletes the sets that are older than the newest `keptCount` sound sets.
+ * Deletes the sets that are older than the newest `keptCount` sound sets, except the last that passed a trial.
  * Other clusters may share the store, so only sets of the same cluster as the new set are deleted.
  */
 async function pruneOlderSets(
   store: Store,
   sets: readonly SetSummary[],
-  { set: created }: SetSummary,
+  { set: created, data }: SetSummary,
   keptCount: number,
   io: Io,
 ): Promise<void> {
@@ -140,7 +140,12 @@ async function pruneOlderSets(
   )
   const oldestKept = clusterSets.filter(isSoundSet)[keptCount - 1]
   if (oldestKept === undefined) return
-  for (const { name } of clusterSets.slice(clusterSets.indexOf(oldestKept) + 1)) {
+  const provedSets = listLastProvedSets(
+    clusterSets,
+    data.map(({ name }) => name),
+  )
+  const olderSets = clusterSets.slice(clusterSets.indexOf(oldestKept) + 1)
+  for (const { name } of olderSets.filter(set => !provedSets.includes(set))) {
     try {
       await store.remove(name)
     } catch (error) {

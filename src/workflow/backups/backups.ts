@@ -10,6 +10,8 @@ import type { Product } from '../../compile/product.ts'
 import {
   chooseSetWithData,
   explainDamage,
+  explainFailedTrial,
+  explainFlaw,
   isFileNeeded,
   listCompleteSetsBestFirst,
   type WantedData,
@@ -203,6 +205,8 @@ export async function verifyBackupForRestore(
   if (isChecked) await remember?.(summary, allProblems)
   if (assessment?.marked !== undefined)
     log?.(`set ${summary.name} is marked, because ${sanitizeOutput(assessment.marked)}`)
+  const failedTrial = explainFailedTrial(summary, wanted?.parts)
+  if (failedTrial !== undefined) log?.(`warning: in set ${summary.name}, ${sanitizeOutput(failedTrial)}`)
   const problems = allProblems.filter(({ file }) => isFileNeeded(summary, file, wanted))
   if (set !== undefined && problems.length === 0) return describeRestoreSource(spec, summary, set)
 
@@ -246,7 +250,7 @@ export function describeRestoreSource(spec: BackupSpec, summary: SetSummary, set
 
 /**
  * Returns the backup with the given name. The default is this cluster's best complete backup, or else the newest backup.
- * With `retriesDamaged` a damaged set is not passed over, so that a repeated check goes on failing.
+ * With `retriesDamaged` a set that has failed a check or a trial is not passed over, so that a repeated one goes on failing.
  */
 export async function findNamedOrBestSet(
   { store, playbook: { file, topology } }: Pick<OpenBackups, 'store' | 'playbook'>,
@@ -265,13 +269,13 @@ export async function findNamedOrBestSet(
     throw new Quit('usage', `there is no backup set ${name}`, `${listCommand} shows the existing sets`)
   }
   const listed = await listAssessedSets(store, topology)
-  const allSets = retriesDamaged ? listed.map(set => ({ ...set, damage: {} })) : listed
+  const allSets = retriesDamaged ? listed.map(set => ({ ...set, damage: {}, trials: {} })) : listed
   const completeSets = listCompleteSetsBestFirst(topology, allSets)
   const areOfSeveralSwarms = new Set(completeSets.map(({ set }) => set?.swarm.clusterId)).size > 1
   const swarmIds = areOfSeveralSwarms ? await wanted?.readSwarmIds() : []
   const best = chooseSet(topology, allSets, wanted && { ...wanted, swarmIds: swarmIds ?? [] }) ?? allSets[0]
   for (const newer of allSets.slice(0, best ? allSets.indexOf(best) : 0)) {
-    const reason = explainDamage(newer, wanted) ?? newer.assessment?.marked
+    const reason = explainFlaw(newer, wanted)
     if (reason !== undefined)
       log(`the newer set ${newer.name} is taken only with --set, because ${sanitizeOutput(reason)}`)
   }

@@ -1,4 +1,4 @@
-// `status` may run where the store cannot be read. So marks, damage and failures are added to the hosts' records of the sets.
+// `status` may run where the store cannot be read. So marks, damage, trials and failures are added to the hosts' records of the sets.
 import { basename } from 'node:path'
 import { Quit } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
@@ -7,6 +7,7 @@ import { lookUpAnswer } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { Mark } from '../../products/backupSets/assessment.ts'
 import { BACKUP_RECORDS_DIR, type BackupRecord } from '../../products/backupSets/facts.ts'
+import type { Trials } from '../../products/backupSets/trials.ts'
 import type { Connection } from '../survey/hostSessions.ts'
 import { readMissingFacts, writeNote } from '../survey/knownLoss.ts'
 import type { ValidPlaybook } from '../survey/load.ts'
@@ -64,6 +65,14 @@ export function noteDamage(
       ...(damage !== undefined && { damage }),
     }))
   })
+}
+
+export function noteTrials(playbook: ValidPlaybook, set: string, trials: Trials, io: Io): Promise<void> {
+  return tryToChangeRecords(playbook, io, records =>
+    records
+      .filter(record => record.set === set)
+      .map(record => ({ ...record, trials: { ...record.trials, ...trials } })),
+  )
 }
 
 /** A resume that completes the set overwrites this record. */

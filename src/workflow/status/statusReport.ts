@@ -1,6 +1,11 @@
 import { exits } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
-import { listBackupFlaws, listDataOfNewestBackup, rateNewestBackup } from '../../diagnosis/backupFreshness.ts'
+import {
+  listBackupFlaws,
+  listDataOfNewestBackup,
+  listPassedTrials,
+  rateNewestBackup,
+} from '../../diagnosis/backupFreshness.ts'
 import type { RunSigns } from '../../diagnosis/run.ts'
 import { judgeHolding, judgeOffer, reachVerdict } from '../../diagnosis/verdict.ts'
 import { listHoldings, listOffers } from '../../procedures/catalog/offers.ts'
@@ -68,6 +73,7 @@ async function reportLook(look: Look, options: ReportOptions): Promise<StatusRep
   const verdict = reachVerdict(services, data, hostsState)
   const backup = topology.backup && rateNewestBackup(topology, facts)
   const backupFlaws = listBackupFlaws(topology, facts)
+  const backupTrials = listPassedTrials(topology, facts, Date.parse(machines.at))
   const advice =
     runOrClusterAdvice.advice.length === 0 && verdict === 'ok'
       ? adviseDrill(overdue)
@@ -86,6 +92,7 @@ async function reportLook(look: Look, options: ReportOptions): Promise<StatusRep
     causes: verdict === 'ok' ? [] : await findCauses(look, machines, advice),
     ...(backup && { backup }),
     ...(backup && backupFlaws.length > 0 && { backupFlaws }),
+    ...(backup && backupTrials.length > 0 && { backupTrials }),
     ...describeFreeze(look),
     ...(overdue.length > 0 && { overdue }),
     advice,

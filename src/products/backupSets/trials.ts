@@ -1,0 +1,33 @@
+import { getProperty, parseJson } from '../../os/text.ts'
+import { isObject } from '../../plan/check.ts'
+
+/** The last trial restore of each volume and service of a set. */
+export const TRIALS_FILE = 'trials.json'
+
+/** The result of restoring one part of a set beside the running data. A trial that could not be made has none. */
+export type Trial = {
+  /** The time at which it ended, in ISO 8601. */
+  readonly at: string
+  /** The time that the restore took. */
+  readonly seconds: number
+  /** Why the copy did not come back. Absent if it did. */
+  readonly failure?: string
+}
+
+/** By the name of the `DataPart`, such as 'volume shop_orders'. */
+export type Trials = { readonly [part: string]: Trial }
+
+export function formatTrials(parts: Trials): string {
+  return `${JSON.stringify({ format: 'runbook.trials/1', parts }, null, 2)}\n`
+}
+
+export function parseTrials(text: string | undefined): Trials {
+  const parts = getProperty(parseJson(text ?? ''), 'parts')
+  const isTrial = (entry: [string, unknown]): entry is [string, Trial] =>
+    isObject(entry[1]) && typeof entry[1].at === 'string' && typeof entry[1].seconds === 'number'
+  return Object.fromEntries((isObject(parts) ? Object.entries<unknown>(parts) : []).filter(isTrial))
+}
+
+export function describeFailedTrial(part: string, failure: string): string {
+  return `the trial restore of ${part} failed: ${failure}`
+}

@@ -1,0 +1,88 @@
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterEach, beforeEach, expect, it } from 'vitest'
+import { openBackups } from '../../../src/workflow/backups/backups.ts'
+import { rememberTrials } from '../../../src/workflow/backups/rememberTrials.ts'
+import { addRows, listRows } from '../../../src/workflow/sandbox/dataClient.ts'
+import { connectSimulatedCluster } from '../../support/simulatedCluster.ts'
+import { captureIo } from './captureIo.ts'
+import { type Operated, operateInstalled } from './operated.ts'
+
+let site: Operated
+beforeEach(async () => {
+  site = await operateInstalled('volumes', '')
+})
+afterEach(() => site.close())
+
+const run = (command: string) => site.type(`runbook ${command} volumes.yml`)
+
+/** Makes a set that has one more row in each volume: its name. */
+async function backUp(set: string): Promise<void> {
+  for (const volume of ['shop_orders', 'shop_uploads']) addRows(site.simulation, volume, [set])
+  expect((await run(`backup create --yes --set ${set}`)).code).toBe(0)
+}
+
+async function noteTrial(set: string, volume: string, failure?: string): Promise<void> {
+  const io = connectSimulatedCluster(site.simulation, captureIo(site.folder).io, { speedFactor: 5000 })
+  const backups = await openBackups('volumes.yml', io)
+  const at = new Date(io.clock.now() - 6 * 3_600_000).toISOString()
+  const trial = { at, seconds: 42, ...(failure !== undefined && { failure }) }
+  await rememberTrials(backups, set, { [`volume shop_${volume}`]: trial }, io)
+  await backups.sessions.closeAll()
+}
+
+it('tells a set whose checksums match from one that was restored on trial', async () => {
+  await backUp('first')
+  expect((await run('status')).text).toContain('old, checksums match not restored on trial')
+  await noteTrial('first', 'orders')
+  expect((await run('status')).text).toContain('restored on trial, 6 h ago, but not volume shop_uploads')
+  expect((await run('backup list')).text).toMatch(
+    /shop_orders: restored on trial, 6 h ago, in 42 s volume shop_uploads: not restored on trial/,
+  )
+  const { stdout } = await run('status --format prometheus')
+  expect(stdout).toContain('runbook_backup_tried{cluster="volumes",data="volume shop_uploads"} 0')
+  expect(stdout).toMatch(/trial_age_seconds\{.*shop_orders"\} 216\d\d\n/)
+  expect(stdout).toMatch(/trial_duration_seconds\{.*shop_orders"\} 42\n/)
+  await backUp('second')
+  expect((await run('status')).text).toContain('an older set was restored on trial')
+})
+
+it('is at risk after a failed trial, until that set or a later one passes', async () => {
+  await backUp('first')
+  await noteTrial('first', 'orders', 'role "app" does not exist')
+  await backUp('second')
+  const { text } = await run('status')
+  expect(text).toMatch(/AT RISK.* The trial restore failed: volume shop_orders\..*role "app" does not exist/)
+  expect((await run('backup list')).text).toMatch(/shop_orders: FAILED its trial, .*role "app"/)
+  expect((await run('restore --volume orders --set first --dry-run')).text).toContain(
+    'warning: in set first, the trial restore of volume shop_orders failed',
+  )
+  await noteTrial('second', 'orders')
+  expect((await run('status')).text).toContain('volumes: ok')
+})
+
+it('restores each volume from the newest copy that has not failed its trial', async () => {
+  await backUp('first')
+  await backUp('second')
+  await noteTrial('second', 'orders', 'cut off')
+  site.reinstall(['m1', 'w1', 'w2'])
+  const { code, text } = await run('restore')
+  expect(code, text).toBe(0)
+  expect(text).toContain('the newer set second is taken only with --set, because the trial restore of')
+  expect(listRows(site.simulation, 'shop_orders')).toEqual(['first'])
+  expect(listRows(site.simulation, 'shop_uploads')).toEqual(['first', 'second'])
+})
+
+it('never prunes the last set that has passed', async () => {
+  const file = join(site.folder, 'volumes.yml')
+  writeFileSync(file, readFileSync(file, 'utf8').replace('backups }', 'backups }\n  keep: 1'))
+  const listSets = () => readdirSync(join(site.folder, 'backups')).join(' ')
+  await backUp('a')
+  await noteTrial('a', 'orders')
+  await backUp('b')
+  await backUp('c')
+  expect(listSets()).toBe('a c')
+  await noteTrial('c', 'orders')
+  await backUp('d')
+  expect(listSets()).toBe('c d')
+})
