@@ -1,6 +1,7 @@
 import { getClusterSectionName, getClusterSpec } from '../compile/clusterSpec.ts'
 import { usedHosts } from '../compile/usedHosts.ts'
 import { checkHolds } from '../plan/check.ts'
+import type { HostName } from '../plan/step.ts'
 import { describeFullDataRoot } from '../products/docker/dataRoot.ts'
 import { buildPingHealthyCheck } from '../products/dtr/queries.ts'
 import { isStorageFull } from '../products/registry/client.ts'
@@ -24,6 +25,7 @@ import {
 } from './lostMembers.ts'
 import { findNodesToRemove } from './nodesToRemove.ts'
 import { listServicesWithoutQuorum } from './ownServices.ts'
+import type { ClusterRecord } from './record.ts'
 import { type RecoveryContext, isSiteLost } from './recoveryContext.ts'
 import { diagnoseOpenRegistry, withoutUninstalledRegistryHosts } from './registry.ts'
 import { findEnginesToStart, isClusterAsleep } from './sleepingCluster.ts'
@@ -33,11 +35,13 @@ import { hasEvenManagerCount } from './swarmHealth.ts'
 import { listStoppedUcpContainers } from './ucpNodes.ts'
 import { listHiddenDataBesideBackups, locateVolumes } from './volumes.ts'
 
-/** The states that need more than the hosts' facts: the plan of `apply`, the backup store and the connections. */
-type Surroundings = Pick<Diagnosis, 'data' | 'hasDrift' | 'loginHelp'>
+/** The states that need more than the hosts' facts: the plan of `apply`, the backup store, the record and the connections. */
+interface Surroundings extends Pick<Diagnosis, 'data' | 'hasDrift' | 'loginHelp'> {
+  readonly record?: ClusterRecord | undefined
+}
 
 /** Says what the facts of one look at the hosts mean. */
-export function diagnose(look: RecoveryContext, surroundings: Surroundings): Diagnosis {
+export function diagnose(look: RecoveryContext, { record, ...surroundings }: Surroundings): Diagnosis {
   const context = withoutNewcomers(look)
   const { topology, facts, lost } = context
   const swarm = getSwarmHealth(context)
@@ -47,15 +51,22 @@ export function diagnose(look: RecoveryContext, surroundings: Surroundings): Dia
   const { halted, nodes } = diagnoseSwarm(topology, facts)
   const { loadBalancer: balancers } = topology
   const { managers = [], workers = [] } = getClusterSpec(topology) ?? {}
-  const ofDtr = assessDtr(context)?.diagnosis
+  const { diagnosis: ofDtr, membership } = assessDtr(context) ?? {}
+  const { givenUp: recorded = [] } = record ?? {}
+  const isUnlisted = (host: HostName): boolean =>
+    nodes.length > 0
+      ? !nodes.some(({ hostname }) => hostname === host)
+      : managers.includes(host) && recorded.includes(host)
+  const hostsWithoutReplica =
+    membership?.database === 'listed'
+      ? listHostsWithoutMember(context)
+      : recorded.filter(host => topology.roles['dtr']?.includes(host))
   const volumes = locateVolumes(look.topology, facts)
   return {
     ...surroundings,
     silent: lost,
-    unlisted: [...managers, ...workers].filter(
-      host => lost.includes(host) && nodes.length > 0 && !nodes.some(({ hostname }) => hostname === host),
-    ),
-    givenUp: listHostsWithoutMember(context).filter(host => lost.includes(host)),
+    unlisted: [...managers, ...workers].filter(host => lost.includes(host) && isUnlisted(host)),
+    givenUp: hostsWithoutReplica.filter(host => lost.includes(host)),
     areAllSilent: lost.length > 0 && usedHosts(look.topology).every(host => lost.includes(host)),
     fullDisks: topology.docker.hosts.filter(host => describeFullDataRoot(host, facts) !== undefined),
     section: getClusterSectionName(topology),

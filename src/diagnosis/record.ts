@@ -7,7 +7,7 @@ import { getProperty, parseJson } from '../os/text.ts'
 import { canonicalJson, digest } from '../plan/canonical.ts'
 import { isObject } from '../plan/check.ts'
 import { factQuery, type Facts, lookUpAnswer } from '../plan/fact.ts'
-import type { HostName } from '../plan/step.ts'
+import type { HostName, Plan } from '../plan/step.ts'
 import type { ClusterSections } from '../playbook/clusterSections.ts'
 import type { Topology } from '../playbook/topology.ts'
 
@@ -32,6 +32,8 @@ export interface ClusterRecord {
   readonly applied?: Edition
   /** Set while the hosts may be anywhere between `applied` and this edition. */
   readonly begun?: Edition
+  /** The managers and replica hosts that a recovery has gone on without. It counts only while facts cannot tell. */
+  readonly givenUp?: readonly HostName[]
 }
 
 /** The copy on each host that has answered: null if it has none, or why it cannot be used. */
@@ -84,8 +86,10 @@ export function findNewestRecord(copies: RecordCopies): ClusterRecord | undefine
  */
 export function findAppliedEdition(copies: RecordCopies): Edition | undefined {
   const newest = findNewestRecord(copies)
-  if (!newest || newest.begun) return undefined
-  const equalCopies = [...copies.values()].filter(copy => isRecord(copy) && digest(copy) === digest(newest))
+  if (!newest?.applied || newest.begun) return undefined
+  const equalCopies = [...copies.values()].filter(
+    copy => isRecord(copy) && digest(copy.applied ?? null) === digest(newest.applied ?? null),
+  )
   return equalCopies.length >= Math.min(2, copies.size) ? newest.applied : undefined
 }
 
@@ -112,7 +116,8 @@ export function isRecorded(record: ClusterRecord | undefined, sections: ClusterS
 
 /** Returns the record for the time of a run. Only a whole `apply` gives a cluster its first one. */
 export function withRunBegun(record: ClusterRecord | undefined, edition: Edition, nowMs: number) {
-  if (isRecorded(record, edition.sections) || (!record && !edition.isWhole)) return record
+  if (isRecorded(record, edition.sections) || (!record?.applied && !record?.begun && !edition.isWhole))
+    return record
   return { ...record, revision: revise(record, nowMs), begun: edition }
 }
 
@@ -125,5 +130,42 @@ export function withRunUndone(record: ClusterRecord | undefined, runs: readonly 
 /** Returns the record after a run that has ended well. */
 export function withRunDone(record: ClusterRecord | undefined, run: string, nowMs: number) {
   if (record?.begun?.run !== run || !record.begun.isWhole) return record
-  return { revision: revise(record, nowMs), applied: record.begun }
+  const { begun: applied, ...rest } = record
+  return { ...rest, revision: revise(record, nowMs), applied }
+}
+
+const DROPS_MANAGER = /^(docker\.refound|(swarm|ucp)\.(strike|forget))$/
+const DROPS_REPLICA = /^dtr\.(repair|remove)$/
+const JOINS = /^((swarm|ucp)\.(joinManager|rejoin)|dtr\.join)$/
+
+/** Lists the members that a plan drops from their group while it leaves their hosts out. */
+export function listHostsGivenUpBy({ steps, without }: Plan, { roles }: Topology): readonly HostName[] {
+  const has = (kinds: RegExp): boolean => steps.some(({ kind }) => kinds.test(kind))
+  const members = [
+    ...((has(DROPS_MANAGER) && roles['manager']) || []),
+    ...((has(DROPS_REPLICA) && roles['dtr']) || []),
+  ]
+  return without?.hosts.filter(host => members.includes(host)) ?? []
+}
+
+export function withHostsGivenUp(
+  record: ClusterRecord | undefined,
+  hosts: readonly HostName[],
+  nowMs: number,
+) {
+  const { givenUp = [] } = record ?? {}
+  if (hosts.every(host => givenUp.includes(host))) return record
+  return { ...record, revision: revise(record, nowMs), givenUp: [...new Set([...givenUp, ...hosts])].sort() }
+}
+
+/** Returns the record after a plan has ended well, without the given-up hosts that it has joined again. */
+export function withHostsRejoined(record: ClusterRecord | undefined, { steps }: Plan, nowMs: number) {
+  const isRejoined = (host: HostName): boolean =>
+    steps.some(step => step.host === host && JOINS.test(step.kind))
+  if (!record?.givenUp?.some(isRejoined)) return record
+  return {
+    ...record,
+    revision: revise(record, nowMs),
+    givenUp: record.givenUp.filter(host => !isRejoined(host)),
+  }
 }

@@ -9,6 +9,7 @@ import { type Diagnostic, hasErrors } from '../playbook/diagnostic.ts'
 import { formatDiagnosticCounts, renderDiagnostics } from '../playbook/renderDiagnostics.ts'
 import { findRecipeByName, recipes } from '../procedures/recover/recipes.ts'
 import { requireBackupSpec } from '../workflow/backups/backups.ts'
+import { readAppliedPlaybook } from '../workflow/survey/appliedPlaybook.ts'
 import { checkPlaybook, loadValidPlaybook, type ValidPlaybook } from '../workflow/survey/load.ts'
 import { loadDrill } from './file/read.ts'
 import { resolveDrill } from './file/resolve.ts'
@@ -94,4 +95,17 @@ export async function loadValidDrill(file: string, io: Io, mode?: string): Promi
     identity: { file: parsed.digest ?? '', playbook: validPlaybook.digest },
     playbook: validPlaybook,
   }
+}
+
+/** Aims a drill on real hosts at the cluster as it was applied, so that its recoveries carry out no edit of the playbook. */
+export async function aimDrillAtRecord(written: ValidDrill, io: Io): Promise<ValidDrill> {
+  const { mode, title } = written.drill
+  if (mode === 'rehearse' || mode === 'tabletop') return written
+  const playbook = await readAppliedPlaybook(written.playbook, io)
+  const { file } = loadDrill(written.path)
+  if (!playbook || !file) return written
+  const { drill, findings } = resolveDrill(file, playbook.topology, recipeNames)
+  if (findings.some(({ severity }) => severity === 'error')) return written
+  for (const { code, message } of playbook.findings ?? []) io.err(`note[${code}] ${message}\n`)
+  return { ...written, playbook, drill: { ...drill, mode, title } }
 }

@@ -6,6 +6,8 @@ import type { Playbook } from './generated/schema.gen.ts'
 const SECTION_NAMES = ['docker', 'ucp', 'swarm', 'dtr', 'registry', 'loadBalancer'] as const
 /** Keys that let runbook in. They always come from the playbook at hand. */
 const LOGIN_KEYS: readonly string[] = ['adminUsername', 'adminPassword', 'unlockKey']
+/** Keys that say which hosts are members. */
+const MEMBER_KEYS: readonly string[] = ['managers', 'workers', 'keepNodes', 'nodes', 'replicas', 'hosts']
 
 type Section = { readonly [key: string]: Json }
 export type ClusterSections = { readonly [name in (typeof SECTION_NAMES)[number]]?: Section }
@@ -19,6 +21,16 @@ export function pickClusterSections(playbook: Playbook): ClusterSections {
   return Object.fromEntries(
     names.map(name => [name, filterKeys(playbook[name], key => !LOGIN_KEYS.includes(key))]),
   )
+}
+
+/** Returns the sections with the members of other ones. */
+export function withMembersOf(other: ClusterSections, sections: ClusterSections): ClusterSections {
+  const names = SECTION_NAMES.filter(name => sections[name] && other[name])
+  const merge = (name: keyof ClusterSections): Section => ({
+    ...filterKeys(sections[name], key => !MEMBER_KEYS.includes(key)),
+    ...filterKeys(other[name], key => MEMBER_KEYS.includes(key)),
+  })
+  return { ...sections, ...Object.fromEntries(names.map(name => [name, merge(name)])) }
 }
 
 /** Returns the text of a playbook with other cluster sections. Its hosts are written out. */

@@ -22,7 +22,7 @@ import {
   createDrillFolder,
 } from '../../drills/folder.ts'
 import { runDrillWithLocks } from '../../drills/live.ts'
-import { loadValidDrill, type ValidDrill } from '../../drills/load.ts'
+import { aimDrillAtRecord, loadValidDrill, type ValidDrill } from '../../drills/load.ts'
 import { openDrillDisplay, wrapForTerminal } from '../../drills/report/display.ts'
 import { renderSavedDrill, writeDrillReports } from '../../drills/reports.ts'
 import { rehearseDrill } from '../../drills/runSegment.ts'
@@ -52,18 +52,22 @@ interface DrillRunArgs extends DrillArgs {
 }
 
 export async function drillRun(args: DrillRunArgs, io: Io): Promise<number> {
-  const loaded = await loadValidDrill(args.file, io, args.mode)
-  const { drill, playbook } = loaded
+  const written = await loadValidDrill(args.file, io, args.mode)
   const answers = readAnswers(args.answers, io)
-  const isOnRealHosts = affectsRealHosts(drill)
+  const isOnRealHosts = affectsRealHosts(written.drill)
   if (isOnRealHosts) refusePullRequestTargetJob(io.env)
-  requireAnswers(
-    drill,
-    answers,
-    io,
-    isOnRealHosts && drill.require.includes('on-call-acked') ? ['on-call'] : [],
-  )
-  if (isOnRealHosts && !args.yes) await confirmDrill(loaded, io)
+  const asksOnCall = isOnRealHosts && written.drill.require.includes('on-call-acked')
+  requireAnswers(written.drill, answers, io, asksOnCall ? ['on-call'] : [])
+  const needsConfirmation = isOnRealHosts && !args.yes
+  if (needsConfirmation && !io.interactive)
+    throw new Quit(
+      'usage',
+      'the drill needs confirmation, but there is no terminal to ask on',
+      `${formatCommand({ verb: 'drill run', file: written.path })} --yes, or --mode rehearse`,
+    )
+  const loaded = await aimDrillAtRecord(written, io)
+  const { drill, playbook } = loaded
+  if (needsConfirmation) await confirmDrill(loaded, io)
   const commit = getHeadCommit(playbook.folder)
   const record = {
     drill,
@@ -125,7 +129,7 @@ export async function drillResume(args: DrillArgs & { readonly drill?: string },
   requireAnswers({ ...loaded.drill, phases: remainingPhases }, readAnswers(args.answers, io), io)
   if (past.note !== undefined) io.err(`${at.journal}: ${past.note}\n`)
   try {
-    return await executeDrill(loaded, at, past, args, io)
+    return await executeDrill(await aimDrillAtRecord(loaded, io), at, past, args, io)
   } catch (error) {
     if (!(error instanceof DrillContinuedElsewhere)) rethrowWithHelpIfJournalUnwritable(error, loaded, at.id)
     return drillResume({ ...args, drill: at.id }, io)
@@ -309,16 +313,10 @@ function getDrillExitCode(
   return stoppedBy === 'SIGTERM' ? exits.terminated : exits.interrupted
 }
 
-async function confirmDrill({ drill, path, playbook }: ValidDrill, io: Io): Promise<void> {
+async function confirmDrill({ drill, playbook }: ValidDrill, io: Io): Promise<void> {
   const faults = drill.phases.flatMap(phase => (phase.kind === 'fault' ? phase.faults : []))
   const faultList = faults.map(fault => `  ${fault.do} on ${fault.hosts.join(', ')}`).join('\n')
   const questionCount = drill.phases.filter(phase => needsHumanAnswer(phase, drill.mode)).length
-  if (!io.interactive)
-    throw new Quit(
-      'usage',
-      'the drill needs confirmation, but there is no terminal to ask on',
-      `${formatCommand({ verb: 'drill run', file: path })} --yes, or --mode rehearse`,
-    )
   const warning = `${escapeToOneLine(drill.title)}, on ${playbook.topology.name}, will inject these faults on ${io.simulation ? 'simulated' : 'real'} hosts:\n${faultList}\n${questionCount} questions will be asked\n`
   io.err(wrapForTerminal(warning, io))
   const answer = (await io.question(`Type ${playbook.topology.name} to begin: `)).trim()

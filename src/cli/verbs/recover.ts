@@ -28,7 +28,8 @@ import { loadSavedPlan } from '../../workflow/plans/planFile.ts'
 import { requireSamePlan } from '../../workflow/runs/stale.ts'
 import { lookAtCluster } from '../../workflow/status/look.ts'
 import { reportStatus } from '../../workflow/status/statusReport.ts'
-import { loadValidPlaybook } from '../../workflow/survey/load.ts'
+import { readAppliedPlaybook } from '../../workflow/survey/appliedPlaybook.ts'
+import { loadValidPlaybook, type ValidPlaybook } from '../../workflow/survey/load.ts'
 import { readHosts, requireNoErrorFindings, requireReachable } from '../../workflow/survey/readHosts.ts'
 import { createRemedyConsultant } from './consult.ts'
 import { pickScopeFlags } from './nextFlags.ts'
@@ -136,6 +137,19 @@ async function listRecipes({ scenario: file, without, output }: RecoverArgs, io:
   return exits.ok
 }
 
+/** Returns a playbook with a manager that is not lost, if the recipe needs one. An unapplied edit may have dropped the others. */
+async function requireManager(recipe: Recipe, written: ValidPlaybook, io: Io): Promise<ValidPlaybook> {
+  const { file, without: lost } = written
+  if (!lacksManager(recipe, { topology: written.topology, lost })) return written
+  const applied = await readAppliedPlaybook(written, io, Object.keys(written.topology.hosts))
+  if (applied && !lacksManager(recipe, { topology: applied.topology, lost })) return applied
+  throw new Quit(
+    'refused',
+    `${recipe.name} needs a swarm manager, and --without leaves out all managers of the playbook`,
+    `bring a manager back. If all are gone for good, put new machines in their place and run ${formatCommand({ verb: 'status', file })}`,
+  )
+}
+
 async function runRecipe(recipe: Recipe, file: string, args: RecoverArgs, io: Io): Promise<number> {
   if (!args.dryRun && !args.yes && args.yesName === undefined && !io.interactive) {
     throw new Quit(
@@ -148,13 +162,7 @@ async function runRecipe(recipe: Recipe, file: string, args: RecoverArgs, io: Io
   const saved = args.plan === undefined ? undefined : loadSavedPlan(args.plan, io)
   const without = args.without ?? saved?.plan.without?.hosts.join(',')
   rememberSetValues(resolve(io.cwd, file), file, saved?.set)
-  const playbook = await loadValidPlaybook(file, io, false, without)
-  if (lacksManager(recipe, { topology: playbook.topology, lost: playbook.without }))
-    throw new Quit(
-      'refused',
-      `${recipe.name} needs a swarm manager, and --without leaves out all managers of the playbook`,
-      `bring a manager back. If all are gone for good, put new machines in their place and run ${formatCommand({ verb: 'status', file })}`,
-    )
+  const playbook = await requireManager(recipe, await loadValidPlaybook(file, io, false, without), io)
   // Hint for the user: lost hosts rejoin the cluster later, through a separate recovery procedure.
   const help = 'when the hosts are back, runbook recover FILE shows the recipe that rejoins them'
   const request: PlanRequest = {

@@ -46,6 +46,7 @@ import {
 import { lockAndRun, listHostsToLock } from '../runs/runLocked.ts'
 import { requireNoRunningCommands } from '../runs/runningCommands.ts'
 import { planRecording } from '../runs/updateRecord.ts'
+import type { Planned } from '../survey/appliedPlaybook.ts'
 import { excludeUnneededUnreachable } from '../survey/excludeHosts.ts'
 import { noteLossUnlessOutdated } from '../survey/knownLoss.ts'
 import type { ValidPlaybook } from '../survey/load.ts'
@@ -61,7 +62,7 @@ import {
 import type { Survey } from '../survey/survey.ts'
 import { warnOfUnseenCluster } from '../survey/unseen.ts'
 import { warnOfNewAnonymousVolumes } from './afterDeployment.ts'
-import { type Planned, planTowardRecord } from './towardRecord.ts'
+import { planTowardRecord } from './towardRecord.ts'
 
 /** Options shared by all commands that show a plan and run it. */
 export interface RunArgs extends DisplayFlags {
@@ -176,14 +177,12 @@ const getPurpose = ({ purpose, by }: PlanRequest): Purpose => purpose ?? by?.ver
 async function readRequiredHosts(request: PlanRequest, args: RunArgs, io: Io): Promise<Planned> {
   const { optionalHosts, pins, excludedHostsHelp } = request
   const purpose = getPurpose(request)
-  const read = (playbook: ValidPlaybook): Promise<HostsRead> =>
-    readHosts(playbook, request.products, args.dryRun ? 'look' : 'change', io, {
-      purpose,
-      pins,
-      excludedHostsHelp,
-    })
-  const written = { playbook: request.playbook, hosts: await read(request.playbook) }
-  const { playbook, hosts } = await planTowardRecord(written, purpose, read)
+  const options = { purpose, pins, excludedHostsHelp }
+  const read = async (playbook: ValidPlaybook): Promise<Planned> => ({
+    playbook,
+    hosts: await readHosts(playbook, request.products, args.dryRun ? 'look' : 'change', io, options),
+  })
+  const { playbook, hosts } = await planTowardRecord(await read(request.playbook), purpose, read)
   try {
     const seen =
       request.skipsUnneededHosts === true

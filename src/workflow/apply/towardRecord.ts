@@ -1,12 +1,7 @@
 import { forecastPlan } from '../../plan/preview.ts'
-import { findAppliedPlaybook, isLostHostReplaced } from '../survey/appliedPlaybook.ts'
+import { type Planned, readHostsAsApplied } from '../survey/appliedPlaybook.ts'
 import type { ValidPlaybook } from '../survey/load.ts'
 import type { HostsRead, Purpose } from '../survey/readHosts.ts'
-
-export interface Planned {
-  readonly playbook: ValidPlaybook
-  readonly hosts: HostsRead
-}
 
 const isRefused = ({ seen }: HostsRead): boolean => seen.findings.some(({ severity }) => severity === 'error')
 
@@ -17,21 +12,14 @@ const isRefused = ({ seen }: HostsRead): boolean => seen.findings.some(({ severi
 export async function planTowardRecord(
   written: Planned,
   purpose: Purpose,
-  readHosts: (playbook: ValidPlaybook) => Promise<HostsRead>,
+  read: (playbook: ValidPlaybook) => Promise<Planned>,
 ): Promise<Planned> {
   const isRepair =
     purpose === 'recover' || purpose === 'collect' || (purpose === 'backup' && isRefused(written.hosts))
-  const playbook = isRepair ? await findAppliedPlaybook(written.playbook, written.hosts.seen) : undefined
-  if (!playbook) return written
-  const hosts = await readHosts(playbook)
-  const { plan, facts, unreachable } = hosts.seen
-  const canDoJob =
-    !isRefused(hosts) &&
-    forecastPlan(plan, facts).some(({ will }) => will !== 'hold') &&
-    !isLostHostReplaced(playbook.topology, written.playbook.topology, [
-      ...playbook.without,
-      ...unreachable.keys(),
-    ])
-  await (canDoJob ? written.hosts : hosts).sessions.closeAll()
-  return canDoJob ? { playbook, hosts } : written
+  const applied = isRepair && (await readHostsAsApplied(written.playbook, written.hosts.seen, read))
+  if (!applied) return written
+  const { plan, facts } = applied.hosts.seen
+  const canDoJob = !isRefused(applied.hosts) && forecastPlan(plan, facts).some(({ will }) => will !== 'hold')
+  await (canDoJob ? written : applied).hosts.sessions.closeAll()
+  return canDoJob ? applied : written
 }

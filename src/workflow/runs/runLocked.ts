@@ -10,6 +10,8 @@ import {
   listRecordQueries,
   readRecordCopies,
   type RecordCopies,
+  withHostsGivenUp,
+  withHostsRejoined,
   withRunBegun,
   withRunDone,
   withRunUndone,
@@ -48,7 +50,7 @@ import {
 import { type JournaledRun, runPlanWithJournal } from './runJournaled.ts'
 import { requireNoRunningCommands, requireUnknownStepOutcome } from './runningCommands.ts'
 import { areAllFactsHostLocalOrEmpty } from './stableFacts.ts'
-import { createRecordUpdater, type Recording } from './updateRecord.ts'
+import { createRecordUpdater, type Recording, type UpdateRecord } from './updateRecord.ts'
 
 export interface LockedRun extends Omit<JournaledRun, 'guard'> {
   readonly lockedHosts: readonly HostName[]
@@ -98,10 +100,7 @@ export async function runLocked(job: LockedRun): Promise<number> {
       readFactsUnderLock(refs, held, { ...job, sessions: watched }),
     )
     const updateRecord = createRecordUpdater(plan.name, copies, sessions, io)
-    const edition = job.recording?.edition
-    if (edition) await updateRecord((record, nowMs) => withRunBegun(record, edition, nowMs))
-    else if (plan.steps.some(isUndo))
-      await updateRecord((record, nowMs) => withRunUndone(record, job.continues ?? [], nowMs))
+    await recordBeginning(job, updateRecord)
     await job.beforeSteps?.()
     const replica = startJournalReplication(job, past)
     code = await runPlanWithJournal({
@@ -115,7 +114,8 @@ export async function runLocked(job: LockedRun): Promise<number> {
         replicateRecord: (record, isIntent) => replica.append('journal.kept', record, isIntent),
       },
     })
-    if (code === exits.ok) await updateRecord((record, nowMs) => withRunDone(record, at.id, nowMs))
+    if (code === exits.ok)
+      await updateRecord((record, nowMs) => withHostsRejoined(withRunDone(record, at.id, nowMs), plan, nowMs))
     replicated = Promise.all(
       [replica, ...markEarlierRunsAsReplacedOnHosts(job)].map(copy => copy.settle(SETTLE_MS)),
     )
@@ -132,6 +132,17 @@ export async function runLocked(job: LockedRun): Promise<number> {
     `${lostHost} was taken over by somebody else during this run; runbook lock status FILE shows by whom\n`,
   )
   return exits.locked
+}
+
+async function recordBeginning({ plan, recording, continues = [] }: LockedRun, updateRecord: UpdateRecord) {
+  if (recording) {
+    const { edition, givenUp } = recording
+    if (!edition && givenUp.length === 0) return
+    await updateRecord((record, nowMs) =>
+      withHostsGivenUp(edition ? withRunBegun(record, edition, nowMs) : record, givenUp, nowMs),
+    )
+  } else if (plan.steps.some(isUndo))
+    await updateRecord((record, nowMs) => withRunUndone(record, continues, nowMs))
 }
 
 /** Throws if a command of the resumed or replaced run is still running. Hosts keep executing after runbook disconnects. */

@@ -6,12 +6,14 @@ import {
   type Edition,
   findNewestRecord,
   isRecorded,
+  listHostsGivenUpBy,
   sealRecord,
   getRecordPath,
   type RecordCopies,
 } from '../../diagnosis/record.ts'
 import { localUserName } from '../../hosts/login/localUser.ts'
 import { canonicalJson } from '../../plan/canonical.ts'
+import type { HostName } from '../../plan/step.ts'
 import type { Sessions } from '../../run/world.ts'
 import { getRecordCopies } from '../survey/appliedPlaybook.ts'
 import { readHeadCommit } from '../survey/headCommit.ts'
@@ -24,6 +26,7 @@ import type { Survey } from '../survey/survey.ts'
 export interface Recording {
   readonly copies: RecordCopies
   readonly edition?: Edition
+  readonly givenUp: readonly HostName[]
 }
 
 const WITHOUT_NEW_SETTINGS: readonly Purpose[] = ['backup', 'start', 'migrate']
@@ -37,9 +40,10 @@ export function planRecording(
 ): Recording {
   const { cluster, topology, folder } = playbook
   const copies = getRecordCopies(playbook, survey)
+  const givenUp = purpose === 'recover' ? listHostsGivenUpBy(survey.plan, topology) : []
   const changesNoSetting = WITHOUT_NEW_SETTINGS.includes(purpose) || topology.only?.products !== undefined
-  if (!cluster || changesNoSetting || copies.size === 0) return { copies }
-  if (isRecorded(findNewestRecord(copies), cluster.sections)) return { copies }
+  if (!cluster || changesNoSetting || copies.size === 0) return { copies, givenUp }
+  if (isRecorded(findNewestRecord(copies), cluster.sections)) return { copies, givenUp }
   const commit = readHeadCommit(folder)
   const edition = {
     sections: cluster.sections,
@@ -49,7 +53,7 @@ export function planRecording(
     ...(commit && { commit }),
     isWhole: purpose === 'apply' && topology.only === undefined,
   }
-  return { copies, edition }
+  return { copies, edition, givenUp }
 }
 
 /** Changes the record, and writes it to each host whose copy differs. */
@@ -69,7 +73,7 @@ export function createRecordUpdater(
     if (!record) return
     const outdated = [...sent.keys()].filter(host => canonicalJson(sent.get(host)) !== canonicalJson(record))
     for (const host of outdated) sent.set(host, record)
-    const file = { path: getRecordPath(cluster), content: sealRecord(record), mode: '0644' }
+    const file = { path: getRecordPath(cluster), content: sealRecord(record), mode: '0600' }
     await Promise.all(outdated.map(host => writeNote(host, file, { sessions }, io)))
   }
 }

@@ -48,6 +48,7 @@ export async function foreseeRepair(repair: Repair, look: Look): Promise<Prospec
       return { errors: errors.length > 0 ? errors : obstacles, hasWork }
     }
     case 'recover': {
+      if (look.onlyRecipes?.includes(repair.recipe) === false) return NOTHING_TO_DO
       const recipe = findRecipeByName(repair.recipe)
       if (!recipe || !doesRecipeFit(recipe, { topology, facts: survey.facts, lost: silent }))
         return NOTHING_TO_DO

@@ -1,7 +1,7 @@
 import type { Io } from '../../adapters/terminal/io.ts'
 import { diagnose } from '../../diagnosis/diagnose.ts'
 import type { Diagnosis } from '../../diagnosis/diagnosis.ts'
-import { listRecordKeepers, listRecordQueries } from '../../diagnosis/record.ts'
+import { findNewestRecord, listRecordKeepers, listRecordQueries } from '../../diagnosis/record.ts'
 import type { Unreachable } from '../../hosts/session.ts'
 import { factKey } from '../../plan/fact.ts'
 import { forecastPlan } from '../../plan/preview.ts'
@@ -12,6 +12,7 @@ import { readFactsFromHosts } from '../../run/observe.ts'
 import type { StatusReport } from '../../views/status.ts'
 import { findLostImages } from '../backups/lostImages.ts'
 import type { TryNewPlan } from '../runs/outdated.ts'
+import { getRecordCopies } from '../survey/appliedPlaybook.ts'
 import type { Connection } from '../survey/hostSessions.ts'
 import type { ValidPlaybook } from '../survey/load.ts'
 import type { Restorable } from '../survey/restorable.ts'
@@ -27,6 +28,8 @@ export interface Look extends Pick<Survey, 'facts' | 'unreachable'> {
   readonly diagnosis: Diagnosis
   readonly connection: Connection
   readonly io: Io
+  /** If set, no other recipe is advised. */
+  readonly onlyRecipes?: readonly string[]
   readonly tryNewPlan?: TryNewPlan | undefined
 }
 
@@ -58,6 +61,7 @@ export async function lookAtCluster(
     { topology, facts, lost: lostHosts },
     {
       data: restorable?.data ?? { is: 'intact' },
+      record: findNewestRecord(getRecordCopies(playbook, survey)),
       hasDrift: listDrift(survey).length > 0,
       loginHelp: [...unreachable.values()].find(isLoginRefused)?.help,
     },

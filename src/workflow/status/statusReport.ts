@@ -51,8 +51,14 @@ export async function reportStatus(look: Look, options: ReportOptions = {}): Pro
   const applied = await lookAsApplied(look, other => reportLook(other, options))
   if (applied?.next[0]?.startsWith('runbook recover ')) return { ...applied, drift: written.drift, unapplied }
   // Clients use what was applied, so an edit of a port or a name is no outage.
-  const isServed = applied?.verdict === 'ok' && written.verdict !== 'data lost'
-  return { ...written, ...(isServed && { verdict: 'at risk', services: applied.services }), unapplied }
+  const isServed =
+    (applied?.verdict === 'ok' || applied?.verdict === 'at risk') && written.verdict !== 'data lost'
+  if (!isServed) return { ...written, unapplied }
+  // A recovery that only the edited playbook calls for would carry out a part of the edit.
+  const { recipes = [] } = applied
+  const needsFewer = written.recipes?.some(name => !recipes.includes(name))
+  const report = needsFewer ? await reportLook({ ...look, onlyRecipes: recipes }, options) : written
+  return { ...report, verdict: 'at risk', services: applied.services, unapplied }
 }
 
 async function reportLook(look: Look, options: ReportOptions): Promise<StatusReport> {

@@ -1,4 +1,5 @@
 /** Compares the playbook with the hosts' record of what was applied (diagnosis/record.ts). */
+import type { Io } from '../../adapters/terminal/io.ts'
 import {
   type Edition,
   findAppliedEdition,
@@ -6,17 +7,27 @@ import {
   getRecordPath,
   listEditedKeys,
   listRecordKeepers,
+  listRecordQueries,
   readRecordCopies,
   type RecordCopies,
 } from '../../diagnosis/record.ts'
 import { createFinding, type Finding } from '../../findings/finding.ts'
 import type { HostName } from '../../plan/step.ts'
+import { withMembersOf } from '../../playbook/clusterSections.ts'
 import type { Topology } from '../../playbook/topology.ts'
+import { readFactsFromHosts } from '../../run/observe.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { formatUtcTime } from '../../views/layout.ts'
 import { readHeadCommit } from './headCommit.ts'
+import { openHostSessions } from './hostSessions.ts'
 import type { ValidPlaybook } from './load.ts'
+import type { HostsRead } from './readHosts.ts'
 import type { Survey } from './survey.ts'
+
+export interface Planned {
+  readonly playbook: ValidPlaybook
+  readonly hosts: HostsRead
+}
 
 type FirstRound = Pick<Survey, 'firstRound'>
 
@@ -34,29 +45,58 @@ export function listUnappliedEdits(playbook: ValidPlaybook, survey: FirstRound):
 }
 
 /**
- * Returns the playbook without its unapplied edits. Returns undefined if it has none, or if the applied sections need a host,
- * a file or a secret that the playbook no longer names: a host's word never makes this machine read one.
+ * Lists the playbook without its unapplied edits: first without any, then with only those of the members. Leaves out a form that
+ * needs a host, a file or a secret that the playbook no longer names: a host's word never makes this machine read one.
  */
-export async function findAppliedPlaybook(
+async function listAppliedPlaybooks(
   playbook: ValidPlaybook,
-  survey: FirstRound,
-): Promise<ValidPlaybook | undefined> {
-  const applied = findAppliedEdition(getRecordCopies(playbook, survey))
-  const edits = listUnappliedEdits(playbook, survey)
-  if (!applied || !playbook.cluster || edits.length === 0) return undefined
-  const topology = await playbook.cluster.resolveWith(applied.sections)
+  copies: RecordCopies,
+): Promise<readonly ValidPlaybook[]> {
+  const applied = findAppliedEdition(copies)
+  const { cluster, ...rest } = playbook
+  if (!applied || !cluster) return []
   const named = listLocalReferences(playbook.topology)
-  if (!topology || !listLocalReferences(topology).every(reference => named.includes(reference)))
-    return undefined
+  const forms: ValidPlaybook[] = []
+  for (const sections of [applied.sections, withMembersOf(cluster.sections, applied.sections)]) {
+    const edits = listEditedKeys(sections, cluster.sections)
+    const topology = edits.length > 0 ? await cluster.resolveWith(sections) : undefined
+    if (topology && listLocalReferences(topology).every(reference => named.includes(reference)))
+      forms.push({ ...rest, topology, findings: [noteEditsLeftOut(applied, edits)], isAsApplied: true })
+  }
+  return forms
+}
+
+/** Reads the hosts again, without the playbook's unapplied edits. The replacement of a lost host stays, as the repair needs it. */
+export async function readHostsAsApplied(
+  written: ValidPlaybook,
+  survey: FirstRound,
+  read: (playbook: ValidPlaybook) => Promise<Planned>,
+): Promise<Planned | undefined> {
+  for (const applied of await listAppliedPlaybooks(written, getRecordCopies(written, survey))) {
+    const planned = await read(applied)
+    const lost = [...written.without, ...planned.hosts.seen.unreachable.keys()]
+    if (!isLostHostReplaced(applied.topology, written.topology, lost)) return planned
+    await planned.hosts.sessions.closeAll()
+  }
+  return undefined
+}
+
+/** Reads only the record, and returns the playbook without its unapplied edits. */
+export async function readAppliedPlaybook(
+  written: ValidPlaybook,
+  io: Io,
+  hosts = listRecordKeepers(written.topology),
+): Promise<ValidPlaybook | undefined> {
+  const { topology, without, folder } = written
+  const { world, sessions } = await openHostSessions({ ...topology, without }, folder, io, undefined, 'look')
+  const queries = listRecordQueries(topology.name, hosts)
+  const { facts } = await readFactsFromHosts(queries, world, sessions).finally(() => sessions.closeAll())
+  return (await listAppliedPlaybooks(written, readRecordCopies(topology.name, hosts, facts)))[0]
+}
+
+function noteEditsLeftOut(applied: Edition, edits: readonly string[]): Finding {
   const message = `this plan follows what was applied ${describeRun(applied)}, and leaves out the edit of ${edits.join(', ')}`
-  const note = createFinding(
-    'RB1280',
-    [],
-    sanitizeOutput(message),
-    '`runbook apply FILE` carries the edit out',
-  )
-  const { cluster: _, ...rest } = playbook
-  return { ...rest, topology, findings: [note], isAsApplied: true }
+  return createFinding('RB1280', [], sanitizeOutput(message), '`runbook apply FILE` carries the edit out')
 }
 
 function listLocalReferences(value: unknown): readonly string[] {
@@ -69,7 +109,7 @@ function listLocalReferences(value: unknown): readonly string[] {
 }
 
 /** True if the playbook has taken a role from a lost host. That edit is part of the repair. */
-export function isLostHostReplaced(applied: Topology, written: Topology, lost: readonly HostName[]): boolean {
+function isLostHostReplaced(applied: Topology, written: Topology, lost: readonly HostName[]): boolean {
   return Object.entries(applied.roles).some(([role, hosts]) =>
     hosts.some(host => lost.includes(host) && !written.roles[role]?.includes(host)),
   )

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { parse, stringify } from 'yaml'
 import { type ClusterRecord, getRecordPath, sealRecord } from '../../../src/diagnosis/record.ts'
+import { powerOff, powerOn } from '../../../src/models/faults/damage.ts'
 import type { SimulationOptions } from '../../support/simulatedCluster.ts'
 import { operateInstalled } from './operated.ts'
 
@@ -55,6 +56,43 @@ it('repairs a balancer as it was applied, and then advises the edit', async () =
   await site.type(`runbook apply ${FILE} --yes`)
   expect(site.readRecord('r1').applied?.sections.registry?.['port']).toBe(5001)
   expect((await site.type(`runbook status ${FILE}`)).text).not.toContain('Edited')
+})
+
+it('takes a replacement from the playbook, and none of the other edits', async () => {
+  const site = await openSite()
+  site.edit('registry', { hosts: ['r1', 'r2'], port: 5001 })
+  powerOff(site.simulation, 'r3')
+  site.reinstall(['lb2'])
+  const { code, text } = await site.type(`runbook recover lb-loss ${FILE} --without r3 --yes`)
+  expect(code, text).toBe(0)
+  const configuration = site.filesOf('lb2')['/etc/haproxy/haproxy.cfg']?.content
+  expect(configuration).toMatch(/r2 .*:5000\b/)
+  expect(configuration).not.toContain('r3')
+})
+
+it('recovers through managers that an unapplied edit has dropped', async () => {
+  const site = await openSite('swarm-ha')
+  site.edit('swarm', { managers: ['m1'], nodes: undefined })
+  powerOff(site.simulation, 'm1')
+  const { code, text } = await site.type('runbook recover swarm-manager-loss swarm-ha.yml --without m1 --yes')
+  expect(code, text).toBe(0)
+  expect(text).toContain('leaves out the edit of swarm.managers')
+})
+
+it('remembers a manager that was given up, until it has joined again', async () => {
+  const site = await openSite('swarm-ha')
+  powerOff(site.simulation, 'm3')
+  await site.type('runbook recover swarm-manager-loss swarm-ha.yml --without m3 --yes')
+  powerOff(site.simulation, 'm2')
+  const { text } = await site.type('runbook status swarm-ha.yml')
+  expect(text).toContain('Bring m2 back (power, network). It rejoins by itself.')
+  for (const host of ['m2', 'm3']) powerOn(site.simulation, host)
+  await site.type('runbook recover site-rejoin swarm-ha.yml --yes')
+  expect(site.readRecord('m1').givenUp).toEqual([])
+})
+
+it('can be read only by root', async () => {
+  expect((await openSite()).filesOf('r1')[PATH]?.mode).toBe('0600')
 })
 
 it('gives a cluster without a record one at an apply that changes nothing, but not at a plan', async () => {

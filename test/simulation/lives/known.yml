@@ -885,3 +885,12 @@ replicas are started on the ports that were applied:
 a killed backup from after a loss does not end that loss:
   - 'registry-ha: power-off r3; set loadBalancer.address "198.51.100.6"; replace-disk r3; next-run ctrl-c 7 0; lose-storage; replace-disk r1; apply --prune; set registry.port 5001; rollback; stop lb1 keepalived; set storage.options "nfsvers=4.1,hard,lookupcache=positive"; next-run controller-lost 16 0; own-steps 2; backup create; stop lb1 haproxy; rotate ALICE_PASSWORD; next-run ctrl-c 0 9; follow-advice'
   - backup create 137; restore 0
+a drill recovers the member as it was applied:
+  - 'registry-ha: set registry.hosts ["r1","r2"]; drill registry-member-loss; apply --prune; days-pass 40'
+  - drill run 0 RB1280 recover.registry.member@r3
+a resumed drill leaves out an edit from meanwhile:
+  - 'registry-ha: set registry.hosts ["r3","r4"]; apply --prune; next-run killed 5 1; drill registry-member-loss; set registry.hosts ["r1","r2","r3"]'
+  - drill resume 0 RB1280
+status advises no recovery that only an unapplied edit calls for:
+  - 'dtr-ha: set ucp.managers ["m1"]; set loadBalancer.kind "nginx"; power-off m1; follow-advice'
+  - recover ucp-manager-loss 0 RB1280; never lb-loss
