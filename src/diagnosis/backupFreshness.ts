@@ -4,6 +4,7 @@ import { lockableHosts } from '../compile/usedHosts.ts'
 import { DATA_LOST } from '../findings/volumes.ts'
 import { lookUpAnswer, factKey, factQuery, type Facts } from '../plan/fact.ts'
 import type { Topology } from '../playbook/topology.ts'
+import type { Caveat } from '../products/backupSets/assessment.ts'
 import { type BackupRecord, backupSetsFact } from '../products/backupSets/facts.ts'
 import { describeFailedTrial } from '../products/backupSets/trials.ts'
 import { engineQuery, getSwarmField } from '../products/docker/engineState.ts'
@@ -74,9 +75,17 @@ function listBackupRecords(topology: Topology, facts: Facts): readonly BackupRec
 
 /** Leaves out the records of other playbooks on the same hosts. */
 function listOwnRecords(topology: Topology, facts: Facts): readonly BackupRecord[] | undefined {
-  return listBackupRecords(topology, facts)?.filter(
-    ({ cluster = topology.name }) => cluster === topology.name,
+  return listBackupRecords(topology, facts)?.filter(record =>
+    record.cluster === undefined ? mayBeOfPlaybook(topology, record) : record.cluster === topology.name,
   )
+}
+
+/** The records of earlier releases do not name their playbook, so their contents have to tell. */
+function mayBeOfPlaybook(topology: Topology, { parts, data = [] }: BackupRecord): boolean {
+  if (!parts) return true
+  if (getClusterSpec(topology)) return parts.includes('swarm')
+  if (parts.includes('swarm')) return false
+  return topology.registry !== undefined || listDeclaredParts(topology).some(part => data.includes(part))
 }
 
 const isOfBackup = ({ restored, reset }: BackupRecord): boolean => !restored && !reset
@@ -160,6 +169,13 @@ function listOpenMarks(topology: Topology, records: readonly BackupRecord[]): re
       data: part,
       ...(hasShrunk && { hasShrunk }),
     }))
+}
+
+/** Lists the warnings with which the volumes and services of the newest usable set were copied or dumped. */
+export function listBackupCaveats(topology: Topology, facts: Facts): readonly Caveat[] {
+  const records = listOwnRecords(topology, facts)?.filter(isOfBackup) ?? []
+  const newest = records.find(({ verified }) => verified)
+  return records.find(({ set, caveats }) => set === newest?.set && caveats)?.caveats ?? []
 }
 
 /** Returns the names of the applications' data in the newest backup; undefined if there is none, or no manager answered. */

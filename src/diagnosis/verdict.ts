@@ -11,11 +11,13 @@ export function judgeOffer({ name, use, judge }: Offer, facts: Facts): ServiceRe
 }
 
 /** Judges a holding. Only the backup store, or a note of a loss, tells data that was lost from data that never was. */
-export function judgeHolding(holding: Holding, facts: Facts, data: DataState): DataReport {
+export function judgeHolding(holding: Holding, facts: Facts, losses: readonly DataState[]): DataReport {
   const { name, inBackup, lostWith = [] } = holding
   const seen = holding.judge(facts)
-  if (data.is !== 'lost' || data.isUnseen) return { name, inBackup, state: seen }
-  return { name, inBackup, state: lostWith.includes(data.part) || seen === 'absent' ? 'lost' : seen }
+  const isLost = losses.some(
+    loss => loss.is === 'lost' && !loss.isUnseen && (lostWith.includes(loss.part) || seen === 'absent'),
+  )
+  return { name, inBackup, state: isLost ? 'lost' : seen }
 }
 
 /** @param hosts what is known of the machines: all is well, something needs attention, or none answers */

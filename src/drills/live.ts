@@ -57,7 +57,9 @@ export async function runDrillWithLocks(
     const mayBeWiped = findPossiblyWipedRegistry(playbook.topology, seen.facts) !== undefined
     const losses = seen.findings.filter(finding => mayBeWiped && means(finding, 'dataElsewhere'))
     if (job.past.length === 0)
-      requireNoErrorFindings({ findings: seen.restorable ? [seen.restorable.finding] : losses })
+      requireNoErrorFindings({
+        findings: seen.losses?.length ? seen.losses.map(loss => loss.finding) : losses,
+      })
     if (seen.knownLoss) await noteLossBeforeRun(playbook.topology, seen.knownLoss, { world, sessions }, io)
     const plan = compilePlan(playbook.topology, playbook.digest, products, seen.facts)
     const scope = usedHosts(playbook.topology).filter(host => !unreachable.includes(host))

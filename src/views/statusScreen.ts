@@ -185,7 +185,7 @@ function describeData(data: readonly DataReport[]): readonly string[] {
 const FLAW_LABELS = { marked: 'MARKED', damaged: 'DAMAGED', failed: 'FAILED', trial: 'FAILED ITS TRIAL' }
 
 function describeBackup(report: StatusReport): readonly string[] {
-  const { backup, backupFlaws = [], backupTrials = [], data, verdict } = report
+  const { backup, backupFlaws = [], backupCaveats = [], backupTrials = [], data, verdict } = report
   if (!backup) return ['none in the playbook']
   // The hosts' records went with the data. The advice names the set, which it has from the store.
   if (verdict === 'data lost' && !('set' in backup)) return []
@@ -196,6 +196,7 @@ function describeBackup(report: StatusReport): readonly string[] {
     ...flaws,
     describeNewestSet(backup),
     ...('ageSeconds' in backup ? describeTrials(backupTrials, backup.set) : []),
+    ...backupCaveats.map(({ text }) => text),
   ]
 }
 

@@ -8,7 +8,7 @@ import type { Io } from '../../adapters/terminal/io.ts'
 import { formatBackupLocation } from '../../plan/show.ts'
 import { formatBytes } from '../../plan/size.ts'
 import { describeDataOutsideBackups, listDataOutsideBackups } from '../../procedures/catalog/offers.ts'
-import { describeDataPart } from '../../products/backupSets/assessment.ts'
+import { describeCaveat, describeDataPart, listCaveats } from '../../products/backupSets/assessment.ts'
 import type { Trial } from '../../products/backupSets/trials.ts'
 import { formatCount } from '../../products/inventory/inventory.ts'
 import { chooseTestAccount } from '../../products/registry/facts.ts'
@@ -44,6 +44,8 @@ export async function backup(args: BackupArgs, io: Io): Promise<number> {
   return args.what === 'list' ? listBackupSets(args, io) : verifyBackupSet(args, io)
 }
 
+const OBSTACLES: readonly number[] = [exits.unreachable, exits.refused, exits.unanswered]
+
 async function createBackupSet(args: BackupArgs, io: Io): Promise<number> {
   requireRunnable(args, io)
   const playbook = await loadValidPlaybook(args.file, io)
@@ -67,8 +69,16 @@ async function createBackupSet(args: BackupArgs, io: Io): Promise<number> {
     excludedHostsHelp: help,
     requireApproval: report => (args.yes ? undefined : confirmPlan(report, io)),
   }
-  const { code, steps } = await planAndRun(request, args, io)
-  if (code === exits.failed) await noteFailedBackup(playbook, setName, io)
+  // Nobody reads the refusal of a backup at night, so `status` has to tell.
+  const noteRefusal = async (code: number): Promise<void> => {
+    if (args.yes && !args.dryRun && OBSTACLES.includes(code))
+      await noteFailedBackup(playbook, setName, false, io)
+  }
+  const { code, steps } = await planAndRun(request, args, io).catch(async (error: unknown) => {
+    if (error instanceof Quit) await noteRefusal(exits[error.exit])
+    throw error
+  })
+  await (code === exits.failed ? noteFailedBackup(playbook, setName, true, io) : noteRefusal(code))
   if (code !== exits.ok || args.dryRun) return code
   if (isNew && steps === 0)
     throw createBackupNameTakenError(setName, 'was made before, according to the hosts')
@@ -217,9 +227,12 @@ async function verifyBackupSet(args: BackupArgs, io: Io): Promise<number> {
     await rememberCheck(opened, backupSet, fileProblems, io)
     const problems = fileProblems.map(({ text }) => text)
     const without = listDataOutsideBackups(opened.playbook.topology, backupSet.set)
+    const caveats = listCaveats(backupSet.data)
+    for (const caveat of caveats)
+      log(`warning[${caveat.code}] checksums do not vouch for ${sanitizeOutput(describeCaveat(caveat))}`)
     if (args.json)
       io.out(
-        `${JSON.stringify({ format: 'runbook.backup-verify/1', set: backupSet.name, good: problems.length === 0, wrong: problems, ...(without.length > 0 && { without }) })}\n`,
+        `${JSON.stringify({ format: 'runbook.backup-verify/1', set: backupSet.name, good: problems.length === 0, wrong: problems, ...(without.length > 0 && { without }), ...(caveats.length > 0 && { caveats }) })}\n`,
       )
     else if (problems.length === 0)
       io.out(

@@ -94,6 +94,9 @@ export function renderDrillCsv(report: DrillReport): string {
     ...(figures.services.some(({ service }) => service === 'read') && {
       rto_read_s: getRtoSeconds(figures, 'read'),
       rto_write_s: getRtoSeconds(figures, 'write'),
+    }),
+    ...((figures.services.some(({ service }) => service === 'read') ||
+      getRpoSeconds(figures, 'data') !== null) && {
       rpo_data_s: getRpoSeconds(figures, 'data'),
     }),
   }

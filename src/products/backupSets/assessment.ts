@@ -86,10 +86,21 @@ const CAVEATS = new Map([
   [UNCHECKED_PIPE, 'from an unchecked pipe'],
 ])
 
+/** A warning of a copy or dump, which matching checksums do not rule out. */
+export type Caveat = { readonly data: string; readonly code: string }
+
+export function listCaveats(parts: readonly StoredDataPart[]): readonly Caveat[] {
+  return parts.flatMap(({ name, warnings = [] }) => warnings.map(code => ({ data: name, code })))
+}
+
+const nameCaveat = (code: string): string => `${CAVEATS.get(code) ?? 'with a warning'}: ${code}`
+
+export const describeCaveat = ({ data, code }: Caveat): string => `${data} (${nameCaveat(code)})`
+
 export function describeDataPart({ name, count, unit, laterSet, warnings = [] }: StoredDataPart): string {
   const singularUnit = unit.slice(0, -1)
   const origin = laterSet === undefined ? '' : `, from the later set ${laterSet}`
-  const caveats = warnings.map(code => `, ${CAVEATS.get(code) ?? 'with a warning'}: ${code}`).join('')
+  const caveats = warnings.map(code => `, ${nameCaveat(code)}`).join('')
   return `${name} (${formatCount(count)} ${count === 1 ? singularUnit : unit}${origin}${caveats})`
 }
 

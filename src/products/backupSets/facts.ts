@@ -4,7 +4,7 @@ import { factQuery, type Fact, type TypedQuery } from '../../plan/fact.ts'
 import type { Check, HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { getStorageFolder } from '../registry/config.ts'
-import type { Mark } from './assessment.ts'
+import type { Caveat, Mark } from './assessment.ts'
 import { PRINT_STORAGE_STATE } from './openScripts.ts'
 import {
   PRINT_BACKUP_NAMES,
@@ -71,6 +71,7 @@ export type BackupRecord = {
   readonly damage?: string
   /** The set's marks, without those of data that was restored since. They replace the marks of all older records. */
   readonly marks?: readonly Mark[]
+  readonly caveats?: readonly Caveat[]
   readonly trials?: Trials
   /** True if the host has this backup's record because the backup was restored there, not created there. */
   readonly restored?: boolean

@@ -6,7 +6,7 @@ import { IMAGES_LOST } from '../../findings/backups.ts'
 import { DATA_LOST } from '../../findings/volumes.ts'
 import type { HostName } from '../../plan/step.ts'
 import { describeDataOutsideBackups } from '../../procedures/catalog/offers.ts'
-import { describeDataPart } from '../../products/backupSets/assessment.ts'
+import { describeDataPart, listCaveats } from '../../products/backupSets/assessment.ts'
 import { identifyCluster } from '../../products/backupSets/set.ts'
 import {
   formatCount,
@@ -20,7 +20,7 @@ import type { Connection } from '../survey/hostSessions.ts'
 import { createLoss, readNotedLoss, writeLossNote } from '../survey/knownLoss.ts'
 import { type AssessedSet, listAssessedSets, readInventory, saveAssessment } from './assessedSets.ts'
 import { openBackups, type OpenBackups, quitOnStoreError } from './backups.ts'
-import { noteMarks } from './hostRecords.ts'
+import { noteMarksAndCaveats } from './hostRecords.ts'
 import { withHostsAfterRun } from './registryHosts.ts'
 
 /**
@@ -70,9 +70,9 @@ async function assessNewSets(
       return []
     },
   )
-  for (const { name, assessment, isNewlyAssessed, examples, isMarkedForData } of sets.toReversed()) {
+  for (const { name, data, assessment, isNewlyAssessed, examples, isMarkedForData } of sets.toReversed()) {
     if (!assessment || !isNewlyAssessed) continue
-    const { marked, tags } = assessment
+    const { marked, marks, tags } = assessment
     const reason = examples === undefined || marked === undefined ? marked : `${marked}: ${examples}`
     const isNewest = name === sets.find(({ set }) => set?.cluster === topology.name)?.name
     const imageLoss = isMarkedForData ? undefined : reason
@@ -86,7 +86,8 @@ async function assessNewSets(
           : { ...(knownLoss.loss ?? createLoss(topology, knownLoss, imageLoss, connection)), markedSet: name }
       await writeLossNote(topology, knownLoss.facts, loss, connection, io)
     }
-    if (isNewest && assessment.marks) await noteMarks(topology, name, assessment.marks, connection, io)
+    if (isNewest && marks)
+      await noteMarksAndCaveats(topology, name, { marks, caveats: listCaveats(data) }, connection, io)
     await saveAssessment(store, name, assessment)
     if (reason !== undefined) io.err(formatMarkWarning(name, reason, isMarkedForData === true))
   }

@@ -5,7 +5,7 @@ import type { Io } from '../../adapters/terminal/io.ts'
 import { listBackupRecordQueries } from '../../diagnosis/backupFreshness.ts'
 import { lookUpAnswer } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import type { Mark } from '../../products/backupSets/assessment.ts'
+import type { Caveat, Mark } from '../../products/backupSets/assessment.ts'
 import { BACKUP_RECORDS_DIR, type BackupRecord } from '../../products/backupSets/facts.ts'
 import type { Trials } from '../../products/backupSets/trials.ts'
 import type { Connection } from '../survey/hostSessions.ts'
@@ -16,17 +16,17 @@ import { withHostsAfterRun } from './registryHosts.ts'
 /** Takes all records of one host, and returns those to write. */
 type RecordChange = (records: readonly BackupRecord[]) => readonly BackupRecord[]
 
-export function noteMarks(
+export function noteMarksAndCaveats(
   topology: Topology,
   set: string,
-  marks: readonly Mark[],
+  { marks, caveats }: { readonly marks: readonly Mark[]; readonly caveats: readonly Caveat[] },
   connection: Connection,
   io: Io,
 ): Promise<void> {
   return changeRecords(topology, connection, io, records => {
     const hasEarlierMarks = records.some(record => record.marks?.length)
-    if (marks.length === 0 && !hasEarlierMarks) return []
-    return records.filter(record => record.set === set).map(record => ({ ...record, marks }))
+    if (marks.length + caveats.length === 0 && !hasEarlierMarks) return []
+    return records.filter(record => record.set === set).map(record => ({ ...record, marks, caveats }))
   })
 }
 
@@ -75,11 +75,19 @@ export function noteTrials(playbook: ValidPlaybook, set: string, trials: Trials,
   )
 }
 
-/** A resume that completes the set overwrites this record. */
-export function noteFailedBackup(playbook: ValidPlaybook, set: string, io: Io): Promise<void> {
+/**
+ * A resume that completes the set overwrites this record.
+ * @param hasBegun false if the backup has changed no host. Then only hosts that know of an earlier one are told.
+ */
+export function noteFailedBackup(
+  playbook: ValidPlaybook,
+  set: string,
+  hasBegun: boolean,
+  io: Io,
+): Promise<void> {
   const failure = { set, cluster: playbook.topology.name, complete: false, ageSeconds: 0 }
   return tryToChangeRecords(playbook, io, records =>
-    records.some(record => record.set === set) ? [] : [failure],
+    records.some(record => record.set === set) || (!hasBegun && records.length === 0) ? [] : [failure],
   )
 }
 

@@ -50,7 +50,7 @@ export async function findLostData(
   )
   if (playbook.digest !== origin.inputs?.playbook && isStorageMoved)
     return `the storage in ${origin.named} was changed after run ${at.id} began, so runbook cannot tell whether the storage of that run still has its images. With the previous 'storage' setting it can`
-  const { data, finding } = survey.restorable ?? {}
+  const { data, finding } = survey.losses?.[0] ?? {}
   if (data?.is !== 'lost' || data.part !== 'openRegistry' || finding?.severity !== 'error') return undefined
   return `${finding.code}: ${finding.message}`
 }

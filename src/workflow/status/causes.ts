@@ -55,11 +55,12 @@ function chooseProblems(
     )
   const advisedCommands = chooseAdvice(advice).flatMap(({ next }) => next)
   const causes = [
-    ...listErrors(code => code === look.restorable?.finding.code || code === IMAGES_LOST),
+    ...listErrors(code => look.losses.some(({ finding }) => finding.code === code) || code === IMAGES_LOST),
     ...listUnreachableHostProblems(look),
     ...listErrors(code => advisedCommands.some(command => command.endsWith(code))),
     ...productProblems.filter(
-      ({ text, isSymptom }) => !isSymptom && !look.restorable?.finding.message.startsWith(text),
+      ({ text, isSymptom }) =>
+        !isSymptom && !look.losses.some(({ finding }) => finding.message.startsWith(text)),
     ),
   ]
   const rowProblems = rows.flatMap(({ item, host, state, detail }): Problem | [] =>

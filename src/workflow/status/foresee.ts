@@ -13,6 +13,7 @@ import { describeRestoreSource } from '../backups/backups.ts'
 import { indexFactDefinitions } from '../survey/connect.ts'
 import { excludeUnneededUnreachable } from '../survey/excludeHosts.ts'
 import { type Purpose, guardPlan } from '../survey/readHosts.ts'
+import { findFirstLoss } from '../survey/restorable.ts'
 import { type Survey, surveyHosts } from '../survey/survey.ts'
 import { listDrift, type Look } from './look.ts'
 
@@ -26,7 +27,7 @@ const NOTHING_TO_DO: Prospect = { errors: [], hasWork: false }
 
 /** Plans a repair as its command would, so that none is advised that is then refused or has nothing to do. Changes nothing. */
 export async function foreseeRepair(repair: Repair, look: Look): Promise<Prospect> {
-  const { playbook, survey, restorable } = look
+  const { playbook, survey, losses } = look
   const { topology } = playbook
   const { silent } = look.diagnosis
   switch (repair.verb) {
@@ -55,7 +56,7 @@ export async function foreseeRepair(repair: Repair, look: Look): Promise<Prospec
       return judgePlan(await planAgain(look, recipe.products(silent), 'recover', silent))
     }
     case 'restore': {
-      const { source } = restorable ?? {}
+      const { source } = findFirstLoss(losses) ?? {}
       if (!topology.backup || !source?.set) return NOTHING_TO_DO
       const only = repair.volumes && { volumes: repair.volumes }
       const restoreProducts = productsForRestore({

@@ -15,7 +15,7 @@ import type { TryNewPlan } from '../runs/outdated.ts'
 import { getRecordCopies } from '../survey/appliedPlaybook.ts'
 import type { Connection } from '../survey/hostSessions.ts'
 import type { ValidPlaybook } from '../survey/load.ts'
-import type { Restorable } from '../survey/restorable.ts'
+import { findFirstLoss, type Restorable } from '../survey/restorable.ts'
 import type { Survey } from '../survey/survey.ts'
 import { addDamageOfSets } from './damagedSets.ts'
 
@@ -24,7 +24,7 @@ export interface Look extends Pick<Survey, 'facts' | 'unreachable'> {
   readonly playbook: ValidPlaybook
   /** The plan of `apply`. Its facts lack those that only `status` reads. */
   readonly survey: Survey
-  readonly restorable: Restorable | undefined
+  readonly losses: readonly Restorable[]
   readonly diagnosis: Diagnosis
   readonly connection: Connection
   readonly io: Io
@@ -51,11 +51,14 @@ export async function lookAtCluster(
   const seen = await readStatusFacts(topology, survey, connection)
   const { unreachable } = seen
   const facts = await addDamageOfSets(playbook, seen, connection)
-  const isDataMissing = survey.restorable !== undefined && survey.restorable.data.is !== 'intact'
-  const lostImages = isDataMissing
+  const isRegistryInDoubt = survey.losses?.some(({ data }) =>
+    data.is === 'lost' ? data.part !== 'volume' && data.part !== 'service' : data.is === 'unknown',
+  )
+  const lostImages = isRegistryInDoubt
     ? undefined
     : await findLostImages(playbook, facts, survey.knownLoss?.loss, connection, io)
-  const restorable = lostImages ?? survey.restorable
+  const losses = [...(survey.losses ?? []), ...(lostImages ? [lostImages] : [])]
+  const restorable = findFirstLoss(losses)
   const lostHosts = [...new Set([...without, ...survey.unreachable.keys()])].sort()
   const diagnosis = diagnose(
     { topology, facts, lost: lostHosts },
@@ -66,7 +69,7 @@ export async function lookAtCluster(
       loginHelp: [...unreachable.values()].find(isLoginRefused)?.help,
     },
   )
-  return { playbook, survey, facts, unreachable, restorable, diagnosis, connection, io }
+  return { playbook, survey, facts, unreachable, losses, diagnosis, connection, io }
 }
 
 /** True if the host runs, and only runbook's login fails. */

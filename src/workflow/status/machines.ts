@@ -8,7 +8,7 @@ import { SAMPLE_ITEM } from '../../products/inventory/status.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { degradeStatusRowIfExpiringSoon } from '../../views/expiry.ts'
 import type { MachineReport, ReportedFinding } from '../../views/status.ts'
-import { prependOrReplaceFinding, type Restorable } from '../survey/restorable.ts'
+import { type Restorable, withLossFindings } from '../survey/restorable.ts'
 import { listDrift, type Look } from './look.ts'
 import { reportSupportDates } from './support.ts'
 
@@ -49,15 +49,17 @@ export function describeMachines(look: Look): MachineReport {
       [...unreachable].map(([host, error]) => [host, sanitizeOutput(error.message)]),
     ),
   }
-  return [survey.restorable, look.restorable].reduce(addMissingDataToReport, report)
+  return addLossesToReport(report, look.losses)
 }
 
-/** Adds the finding about missing data. Lost images also degrade the registry, which the products alone would call healthy. */
-function addMissingDataToReport(report: MachineReport, restorable: Restorable | undefined): MachineReport {
-  if (restorable === undefined) return report
-  const { finding, data } = restorable
-  const findings = prependOrReplaceFinding(report.findings, toReportedFinding(finding))
-  if (data.is !== 'lost' || data.part !== 'images') return { ...report, findings }
+/** Adds the findings about missing data. Lost images also degrade the registry, which the products alone would call healthy. */
+function addLossesToReport(report: MachineReport, losses: readonly Restorable[]): MachineReport {
+  const findings = withLossFindings(
+    report.findings,
+    losses.map(({ finding }) => toReportedFinding(finding)),
+  )
+  const { finding } = losses.find(({ data }) => data.is === 'lost' && data.part === 'images') ?? {}
+  if (!finding) return { ...report, findings }
   const health = report.health.map((product): ProductHealth =>
     ['DTR', 'registry'].includes(product.product) && product.state === 'healthy'
       ? { ...product, state: 'degraded', verdict: ['degraded'] }

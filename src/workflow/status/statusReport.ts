@@ -1,6 +1,7 @@
 import { exits } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import {
+  listBackupCaveats,
   listBackupFlaws,
   listDataOfNewestBackup,
   listPassedTrials,
@@ -9,6 +10,7 @@ import {
 import type { RunSigns } from '../../diagnosis/run.ts'
 import { judgeHolding, judgeOffer, reachVerdict } from '../../diagnosis/verdict.ts'
 import { listHoldings, listOffers } from '../../procedures/catalog/offers.ts'
+import { describeCaveat } from '../../products/backupSets/assessment.ts'
 import { deriveLeaseStateFromStatus } from '../../run/leaseState.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import {
@@ -69,9 +71,10 @@ async function reportLook(look: Look, options: ReportOptions): Promise<StatusRep
   const machineState = getMachineState(machines)
   const services = listOffers(topology).map(offer => judgeOffer(offer, facts))
   const backedUpNames = listDataOfNewestBackup(topology, facts)
+  const losses = look.losses.map(loss => loss.data)
   const data = listHoldings(topology).map(holding => {
     const isMissingFromBackup = holding.isDataPart && backedUpNames?.includes(holding.name) === false
-    return judgeHolding(isMissingFromBackup ? { ...holding, inBackup: 'no' } : holding, facts, diagnosis.data)
+    return judgeHolding(isMissingFromBackup ? { ...holding, inBackup: 'no' } : holding, facts, losses)
   })
   const runOrClusterAdvice = await adviseOnRunOrCluster(look, machines, options)
   const isWell = machineState === 'ok' && runOrClusterAdvice.run?.interrupted !== true
@@ -79,6 +82,7 @@ async function reportLook(look: Look, options: ReportOptions): Promise<StatusRep
   const verdict = reachVerdict(services, data, hostsState)
   const backup = topology.backup && rateNewestBackup(topology, facts)
   const backupFlaws = listBackupFlaws(topology, facts)
+  const backupCaveats = listBackupCaveats(topology, facts).map(one => ({ ...one, text: describeCaveat(one) }))
   const backupTrials = listPassedTrials(topology, facts, Date.parse(machines.at))
   const advice =
     runOrClusterAdvice.advice.length === 0 && verdict === 'ok'
@@ -98,6 +102,7 @@ async function reportLook(look: Look, options: ReportOptions): Promise<StatusRep
     causes: verdict === 'ok' ? [] : await findCauses(look, machines, advice),
     ...(backup && { backup }),
     ...(backup && backupFlaws.length > 0 && { backupFlaws }),
+    ...(backup && backupCaveats.length > 0 && { backupCaveats }),
     ...(backup && backupTrials.length > 0 && { backupTrials }),
     ...describeFreeze(look),
     ...(overdue.length > 0 && { overdue }),

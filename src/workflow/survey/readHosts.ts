@@ -16,8 +16,7 @@ import { excludeHosts } from './excludeHosts.ts'
 import { warnOfGivenUpVolumes } from './givenUpVolumes.ts'
 import type { Connection } from './hostSessions.ts'
 import { readKnownLoss } from './knownLoss.ts'
-import { addLostServiceFinding } from './lostServices.ts'
-import { addLostVolumeFinding } from './lostVolumes.ts'
+import { addLostHoldings } from './lostHoldings.ts'
 import type { ValidPlaybook } from './load.ts'
 import { addPlaybookFindings } from './playbookFindings.ts'
 import { addSafetyFindings } from './quorumGuard.ts'
@@ -133,12 +132,7 @@ export async function guardPlan(
       : guarded
   const checked =
     hasAllProducts && purpose === 'apply'
-      ? await addLostServiceFinding(
-          playbook,
-          await addLostVolumeFinding(playbook, withLoss, connection, io),
-          connection,
-          io,
-        )
+      ? await addLostHoldings(playbook, withLoss, connection, io)
       : withLoss
   const givenUpVolumes =
     purpose === 'apply' || purpose === 'recover'

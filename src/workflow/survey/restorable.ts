@@ -11,6 +11,7 @@ import { type Loss, listLossQueries, findLosses, wouldHideLoss } from '../../dia
 import { explainDamage, listCompleteSetsBestFirst, type WantedData } from '../../diagnosis/soundSets.ts'
 import { SET_DAMAGED } from '../../findings/backups.ts'
 import { type Finding, means } from '../../findings/finding.ts'
+import { DATA_LOST } from '../../findings/volumes.ts'
 import { Unreachable } from '../../hosts/session.ts'
 import type { Facts } from '../../plan/fact.ts'
 import type { StoreAddress } from '../../plan/step.ts'
@@ -62,7 +63,7 @@ async function findRestorable(
 
   const sets = await listSets(topology.backup.store, playbook.folder, connection, io)
   const verdicts = losses.flatMap(loss => judgeLoss(loss, sets, playbook, facts) ?? [])
-  return verdicts.find(({ data }) => data.is !== 'intact') ?? verdicts[0]
+  return findFirstLoss(verdicts)
 }
 
 /** A damaged set shows that data is lost, and so keeps `apply` from starting empty. But it is no way back. */
@@ -75,11 +76,20 @@ export function withoutDamagedWayBack(restorable: Restorable, file: string, want
   return { finding: { ...finding, help }, data: { ...data, wayBack: { explain: SET_DAMAGED, help } } }
 }
 
-export function prependOrReplaceFinding<F extends { readonly code: string }>(
+/** Puts the findings about losses first, in place of those that tell the same without knowing the backups. */
+export function withLossFindings<F extends { readonly code: string; readonly message: string }>(
   findings: readonly F[],
-  finding: F,
+  losses: readonly F[],
 ): readonly F[] {
-  return [finding, ...findings.filter(({ code }) => code !== finding.code)]
+  // Each volume has a finding of its own.
+  const isReplaced = ({ code, message }: F): boolean =>
+    losses.some(loss => loss.code === code && (code !== DATA_LOST || loss.message.startsWith(message)))
+  return [...losses, ...findings.filter(finding => !isReplaced(finding))]
+}
+
+/** Returns the loss to repair first. */
+export function findFirstLoss(losses: readonly Restorable[] = []): Restorable | undefined {
+  return losses.find(({ data }) => data.is !== 'intact') ?? losses[0]
 }
 
 export async function addLostDataFinding(
@@ -99,7 +109,7 @@ export async function addLostDataFinding(
   const otherFindings = survey.findings.filter(
     finding => !isRestoreAdvised || !means(finding, 'backupRequired'),
   )
-  return { ...survey, restorable, findings: prependOrReplaceFinding(otherFindings, restorable.finding) }
+  return { ...survey, losses: [restorable], findings: withLossFindings(otherFindings, [restorable.finding]) }
 }
 
 type Listing = readonly SetSummary[] | { readonly unreadable: string }

@@ -25,8 +25,8 @@ export interface Survey {
   readonly before?: LeaseSnapshot
   /** Results of the first round, which includes the queries that were sent along for the caller. */
   readonly firstRound?: Observed | undefined
-  /** Set if cluster data is missing on the hosts, and the backup store has that data or could not be read. */
-  readonly restorable?: Restorable
+  /** The data that is missing on the hosts, if the backup store has it or could not be read. */
+  readonly losses?: readonly Restorable[]
   readonly knownLoss?: KnownLoss
 }
 

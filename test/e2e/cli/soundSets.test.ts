@@ -3,6 +3,7 @@ import { appendFileSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileS
 import { join } from 'node:path'
 import { generateIdentity, identityToRecipient } from 'age-encryption'
 import { describe, expect, it, onTestFinished } from 'vitest'
+import { stopService } from '../../../src/models/faults/damage.ts'
 import { readEngineState } from '../../../src/models/state/docker.ts'
 import { getServiceKeys, setServiceData } from '../../../src/models/state/ownServices.ts'
 import { addRows, listRows } from '../../../src/workflow/sandbox/dataClient.ts'
@@ -201,6 +202,46 @@ it('knows of a failed backup until the next one is complete', async () => {
   edit('directory: /proc/backups', 'directory: backups')
   await backUp('third')
   await succeed('status')
+})
+
+it('knows of a backup that was refused while nobody watched', async () => {
+  const { run, simulation } = await openShop()
+  stopService(simulation, 'w1', 'docker')
+  expect((await run('backup create --dry-run --set tried')).code).toBe(12)
+  expect((await run('status --json')).text).not.toContain('has failed')
+  expect((await run('backup create --yes --set second')).code).toBe(12)
+  expect((await run('status --json')).text).toContain('backup second has failed')
+})
+
+it("does not take an earlier release's record of another service for its own", async () => {
+  const { run, simulation } = await openKv()
+  for (const { files } of Object.values(simulation.hosts)) {
+    const record = files['/var/lib/runbook/backups/first.json']
+    const content = record?.content.replace('"cluster":"site",', '').replace('service kv', 'service mq')
+    Object.assign(record ?? {}, { content })
+  }
+  expect((await run('status')).text).toContain('none on record')
+})
+
+it('names every loss, and brings all back', async () => {
+  const site = await openSite(
+    'volumes',
+    KV.slice(KV.indexOf('services:'))
+      .replace('{ healthy', '{ hosts: [w2], healthy')
+      .replaceAll('name: kv', 'hosts: [w2], name: kv'),
+  )
+  for (const volume of ['shop_orders', 'shop_uploads']) addRows(site.simulation, volume, ROWS)
+  getServiceKeys(site.simulation, 'kv').push('key')
+  await site.backUp('first')
+  site.reinstall(['w1', 'w2'])
+  const { code, text } = await site.run('apply --yes')
+  expect(code).toBe(12)
+  for (const loss of ['volume shop_orders is gone', 'volume shop_uploads is gone', 'kv has no data'])
+    for (const screen of [text, (await site.run('status --verbose')).text])
+      expect(screen).toMatch(new RegExp(`${loss} \\w+ w\\d, and backup set first has`))
+  expect((await site.type((await site.run('status')).next.at(-1) ?? '')).code).toBe(0)
+  expect(listRows(site.simulation, 'shop_uploads')).toEqual(ROWS)
+  expect(getServiceKeys(site.simulation, 'kv')).toEqual(['key'])
 })
 
 it('names the member that still has the data of a service before the backup', async () => {

@@ -318,6 +318,8 @@ describe('a backup', () => {
     expect(await succeed('backup create FILE --yes --set busy')).toContain('warning[RB1452] ./n.db changed')
     for (const command of ['backup list FILE', 'restore FILE --volume uploads --dry-run'])
       expect(await succeed(command)).toContain('(2 files, changed during the copy: RB1452)')
+    for (const command of ['status FILE --verbose', 'backup verify FILE'])
+      expect(await succeed(command)).toContain('volume shop_uploads (changed during the copy: RB1452)')
     const record = join(site.folder, 'backups/busy/volume-shop_uploads.tar.record.json')
     expect(readFileSync(record, 'utf8')).not.toContain('n.db')
   })

@@ -1,0 +1,116 @@
+/** One decision for each volume and service: is its data there, and if not, which copy is the newest sound one? */
+import { isAccepted } from '../compile/accept.ts'
+import { DATA_LOST } from '../findings/volumes.ts'
+import type { Facts } from '../plan/fact.ts'
+import type { HostName } from '../plan/step.ts'
+import type { Topology } from '../playbook/topology.ts'
+import { listBackedUpServices, nameServiceData } from '../products/ownServices/data.ts'
+import { getVolumePath, isBackedUp, nameVolumeData, type Volume } from '../products/volumes/declared.ts'
+import { listSwarmIds } from './backupFreshness.ts'
+import { isActiveNode } from './hosts.ts'
+import { describeSurvivors, findMissingData } from './ownServices.ts'
+import type { RecoveryContext } from './recoveryContext.ts'
+import { chooseSetWithData, explainDamage, type ListedSet, type WantedData } from './soundSets.ts'
+import { listMissingVolumes, locateVolumes, readVolumeUses } from './volumes.ts'
+
+/** Data that the hosts lack. Only a backup tells it from data that is still to come. */
+export interface MissingData {
+  /** Its name in backup sets and in `status`. */
+  readonly part: string
+  readonly path: readonly (string | number)[]
+  readonly code: typeof DATA_LOST | 'RB1427'
+  /** Such as 'volume shop_orders is gone from w1'. */
+  readonly symptom: string
+  /** True if a set is likely to have it, so that a plan is refused while the store cannot be read. */
+  readonly needsStore: boolean
+  /** Absent for a service. */
+  readonly volume?: Volume
+  /** True if it can be restored without the rest of the cluster. */
+  readonly canComeAlone?: boolean
+  /** True if it lies on a silent host, which may still have it. */
+  readonly isUnseen?: true
+  /** Advice on the members of a service whose data is newer than any set. */
+  readonly survivors?: string
+}
+
+/** The restore that brings some data back. */
+interface WayBack<Set> {
+  readonly source: Set
+  readonly wanted: WantedData
+  /** The volumes, if they are restored alone. */
+  readonly volumes?: readonly string[]
+}
+
+type Located = ReturnType<typeof listMissingVolumes>[number]
+
+/** Lists the missing data whose loss the playbook does not accept: volumes, then services. */
+export function listMissingData(
+  topology: Topology,
+  facts: Facts,
+  silentHosts: readonly HostName[],
+): readonly MissingData[] {
+  const deployed = readVolumeUses(topology, facts)?.services ?? {}
+  const describeVolume = ({ volume, host, why }: Located): MissingData => ({
+    part: nameVolumeData(volume),
+    path: getVolumePath(volume),
+    code: DATA_LOST,
+    symptom: `${nameVolumeData(volume)} ${why}`,
+    needsStore: host !== undefined && isBackedUp(volume.decision),
+    volume,
+    canComeAlone:
+      !!host && isActiveNode(facts, host) && volume.users.every(({ spec }) => deployed[spec.Name]),
+  })
+  const lost = listMissingVolumes(topology, facts).map(describeVolume)
+  const unseen = locateVolumes(topology, facts).flatMap((located): MissingData | [] => {
+    if (!('copy' in located) || !silentHosts.includes(located.host)) return []
+    const why = `lies on ${located.host}, which does not answer`
+    return { ...describeVolume({ ...located, why }), needsStore: false, isUnseen: true }
+  })
+  const services = listBackedUpServices(topology).flatMap((service): MissingData | [] => {
+    const [why, survivors] = [findMissingData(service, facts), describeSurvivors(service, facts)]
+    if (why === undefined) return []
+    const [part, symptom] = [nameServiceData(service), `${service.name} ${why}`]
+    const { path } = service
+    return { part, path, code: 'RB1427', symptom, needsStore: true, ...(survivors && { survivors }) }
+  })
+  return [...lost, ...unseen, ...services].filter(({ code }) => !isAccepted(topology, code))
+}
+
+/** Gives each missing data that a set has its way back. The first is the restore to run next, and others may share it. */
+export function chooseWaysBack<Set extends ListedSet>(
+  { topology, facts, lost: silentHosts }: RecoveryContext,
+  missing: readonly MissingData[],
+  sets: readonly Set[],
+): readonly (MissingData & WayBack<Set>)[] {
+  const swarmIds = listSwarmIds(topology, facts)
+  const restoreTogether = (all: readonly MissingData[], isAlone: boolean, candidates = sets) => {
+    const wanted = { parts: all.map(({ part }) => part), isAlone, swarmIds }
+    const source = chooseSetWithData(topology, candidates, wanted)
+    const found = all.filter(({ part }) => source?.data.some(({ name, doubt }) => name === part && !doubt))
+    const volumes = found.flatMap(({ volume }) => volume?.name ?? [])
+    return source ? found.map(one => ({ ...one, source, wanted, ...(isAlone && { volumes }) })) : []
+  }
+  const restoreVolumes = (all: readonly MissingData[]) => {
+    const alone = all.flatMap(one => restoreTogether([one], true))
+    // A restore reads a single set, so volumes whose newest data lies in different sets come back one by one.
+    const haveSeveralSets = new Set(alone.map(({ source }) => source)).size > 1
+    const single = haveSeveralSets && alone.find(({ canComeAlone }) => canComeAlone)
+    // A whole restore also brings a wiped node or a removed stack back, but needs every host.
+    const isAlone = silentHosts.length > 0 || all.every(({ canComeAlone }) => canComeAlone)
+    const next = single ? [single] : restoreTogether(all, isAlone)
+    return [...next, ...alone.filter(({ part }) => !next.some(one => one.part === part))]
+  }
+  const services = missing.filter(({ volume }) => !volume)
+  const restoreService = ({ part }: MissingData) => {
+    const withData = sets.filter(({ data }) => data.some(({ name, count }) => name === part && count > 0))
+    return restoreTogether(services, false, withData).filter(one => one.part === part)
+  }
+  return [
+    ...restoreVolumes(missing.filter(({ volume, isUnseen }) => volume && !isUnseen)),
+    // A damaged set is no reason to give up a host that may come back.
+    ...restoreVolumes(missing.filter(({ isUnseen }) => isUnseen)).filter(
+      ({ source, wanted }) => explainDamage(source, wanted) === undefined,
+    ),
+    ...services.flatMap(restoreService),
+  ]
+}

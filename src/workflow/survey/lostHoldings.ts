@@ -1,0 +1,76 @@
+import type { SetSummary } from '../../adapters/stores/sets.ts'
+import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import { chooseWaysBack, listMissingData, type MissingData } from '../../diagnosis/holdings.ts'
+import { explainFailedTrial } from '../../diagnosis/soundSets.ts'
+import { createFinding } from '../../findings/finding.ts'
+import type { Facts } from '../../plan/fact.ts'
+import { adviseOtherNode } from '../../procedures/apply/volumes/otherNode.ts'
+import type { Connection } from './hostSessions.ts'
+import type { ValidPlaybook } from './load.ts'
+import { listSets, type Restorable, withLossFindings, withoutDamagedWayBack } from './restorable.ts'
+import type { Survey } from './survey.ts'
+
+/** Names each volume and service whose data is missing, and is in a backup. Only a loss that was seen refuses the plan. */
+export async function addLostHoldings(
+  playbook: ValidPlaybook,
+  survey: Survey,
+  connection: Connection,
+  io: Io,
+): Promise<Survey> {
+  const { topology, without, folder, file } = playbook
+  const { facts, losses: earlier = [] } = survey
+  const silentHosts = [...without, ...survey.unreachable.keys()]
+  const missing = listMissingData(topology, facts, silentHosts)
+  if (!topology.backup || missing.length === 0) return survey
+  const sets = await listSets(topology.backup.store, folder, connection, io)
+  const found =
+    'unreadable' in sets
+      ? missing.flatMap(one => (one.needsStore ? reportUnreadableStore(one, sets.unreadable, file) : []))
+      : chooseWaysBack({ topology, facts, lost: silentHosts }, missing, sets).map(one =>
+          reportLoss(one, playbook, facts),
+        )
+  const losses = [...earlier, ...found]
+  return {
+    ...survey,
+    losses,
+    findings: withLossFindings(
+      survey.findings,
+      losses.map(({ finding }) => finding),
+    ),
+  }
+}
+
+function reportUnreadableStore({ code, path, symptom }: MissingData, why: string, file: string): Restorable {
+  const message = `${symptom}, and the backup store cannot be read: ${why}`
+  const help = `make it readable, since it may have the data: \`${formatCommand({ verb: 'backup list', file })}\` must work first`
+  return { finding: createFinding(code, path, message, help), data: { is: 'unknown' } }
+}
+
+function reportLoss(
+  loss: ReturnType<typeof chooseWaysBack<SetSummary>>[number],
+  { topology, file }: ValidPlaybook,
+  facts: Facts,
+): Restorable {
+  const { part, path, code, symptom, volume, isUnseen, survivors, source, wanted, volumes } = loss
+  const restore = `\`${formatCommand({ verb: 'restore', file, flags: { set: source.name, volume: volumes } })}\``
+  const edit = isUnseen && volume && adviseOtherNode(topology, facts, volume)
+  const help = survivors
+    ? `${survivors}. Otherwise ${restore} goes back to the backup`
+    : `${edit ? `${edit}; then ` : ''}${restore} brings it back`
+  const failedTrial = explainFailedTrial(source, [part])
+  const copy = `backup set ${source.name} has ${volume ? 'it' : 'its data'}${failedTrial ? `, but ${failedTrial}` : ''}`
+  const finding = createFinding(code, path, `${symptom}, and ${copy}`, help)
+  const data = {
+    is: 'lost',
+    part: volume ? 'volume' : 'service',
+    wayBack: { set: source.name, ...(volumes && { volumes }) },
+    ...(isUnseen && { isUnseen }),
+    ...(survivors && { survivors }),
+  } as const
+  return withoutDamagedWayBack(
+    { finding: isUnseen ? { ...finding, severity: 'warning' } : finding, data, source },
+    file,
+    wanted,
+  )
+}
