@@ -185,7 +185,7 @@ export const textPages = {
   RB0133: {
     severity: 'error',
     title: 'An output, a group or a host of the file cannot be used',
-    why: 'Each output or group that `hostsFrom` names must have at least one host, and each host a valid name and address. A sensitive output is refused, and so is an address that looks like a token, because plans show addresses.',
+    why: 'Each output or group that `hostsFrom` names must have at least one host, and each host a valid name and address. A sensitive output is refused, and so is a token that cannot be a host name, because plans show addresses.',
     fix: 'Correct the key that the message names in the Terraform configuration or the inventory, and write the file again.',
   },
   RB0134: {
@@ -193,5 +193,11 @@ export const textPages = {
     title: "Ansible's options for ssh are not used",
     why: 'The inventory reaches a host through a proxy or with another configuration file. runbook does not read these options, so it may not reach the host.',
     fix: 'Name a host of the playbook in the variable `runbook_jump`. Or move the options to `~/.ssh/config`, which both tools read.',
+  },
+  RB0135: {
+    severity: 'warning',
+    title: 'An address in the file with the hosts looks like a token',
+    why: 'The value could be a host name, so runbook uses it. If it is a secret, plans and journals will show it.',
+    fix: 'Name the output or group that has the addresses. If the value is an address, nothing needs to be done.',
   },
 } satisfies Pages

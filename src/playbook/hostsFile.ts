@@ -2,6 +2,7 @@ import type { Code } from '../findings/registry.ts'
 import { isObject } from '../plan/check.ts'
 import { getOwn, mapValues } from '../plan/collections.ts'
 import { decodeText } from '../plan/encoding.ts'
+import { isIpAddress, normalizeIp } from '../plan/ip.ts'
 import { findClosestMatch, suggestName } from '../plan/nearest.ts'
 import type { HostName, Json } from '../plan/step.ts'
 import type { HostsFrom } from './generated/schema.gen.ts'
@@ -45,9 +46,16 @@ const HOST_KEYS: { readonly [key: string]: readonly [string, ...string[]] } = {
 }
 
 /** Reads what `tofu output -json` or `ansible-inventory --list` has printed. @throws HostsFileError */
-export function readHostsFile({ file, outputs, groups }: HostsFrom, read: ReadLocal): HostsFile {
+export function readHostsFile(section: HostsFrom, read: ReadLocal): HostsFile {
+  const { file, outputs, groups, address } = section
   if (outputs !== undefined && groups === undefined)
-    return readOutputs(parseDocument(file, 'tofu output -json', read), outputs, file)
+    return readOutputs(parseDocument(file, 'tofu output -json', read), outputs, section)
+  if (groups !== undefined && address !== undefined)
+    throw new HostsFileError(
+      'RB0123',
+      "'hostsFrom.address' goes only with 'outputs'",
+      "set 'ansible_host' in the inventory",
+    )
   if (groups !== undefined && outputs === undefined)
     return readGroups(parseDocument(file, 'ansible-inventory --list', read), groups, file)
   const help = "write 'outputs' for a file of Terraform or OpenTofu, or 'groups' for one of Ansible"
@@ -57,14 +65,34 @@ export function readHostsFile({ file, outputs, groups }: HostsFrom, read: ReadLo
 function parseDocument(file: string, command: string, read: ReadLocal): JsonMap {
   const help = `write it with \`${command} > ${file}\`, and check that this command succeeds`
   const content = read(file)
-  if (typeof content === 'string')
-    throw new HostsFileError('RB0204', `file '${file}' ${describeReadFailure(content)}`, help)
+  if (typeof content === 'string') {
+    const cut = `keep only what 'hostsFrom' names, as in \`${command} | jq -c '{${command.startsWith('tofu') ? '' : '_meta, '}NAME}' > ${file}\``
+    throw new HostsFileError(
+      'RB0204',
+      `file '${file}' ${describeReadFailure(content)}`,
+      content === 'too big' ? cut : help,
+    )
+  }
   const text = decodeText(content).trim()
   const document = text === '' ? {} : tryParseJson(text)
+  if (!isObject(document) && hasTextAroundJson(text)) {
+    const message = `file '${file}' has other text beside its JSON, such as a warning`
+    throw new HostsFileError(
+      'RB0132',
+      message,
+      `write only the standard output into it: \`${command} > ${file}\``,
+    )
+  }
   if (!isObject(document))
     throw new HostsFileError('RB0132', `file '${file}' is cut off, or is not a JSON object`, help)
   if (Object.keys(document).length === 0) throw new HostsFileError('RB0132', `file '${file}' is empty`, help)
   return document
+}
+
+/** Both tools print the outer braces at the start of a line. */
+function hasTextAroundJson(text: string): boolean {
+  const [json = ''] = /^\{(?:.*\}$|[^]*?^\})/m.exec(text) ?? []
+  return isObject(tryParseJson(json))
 }
 
 function tryParseJson(text: string): Json | undefined {
@@ -82,7 +110,8 @@ function createKeyError(file: string, key: string, fault: string, help: string):
 
 const NO_HOSTS_HELP = "write the file again, or delete the name from 'hostsFrom' if it is meant to be empty"
 
-function readOutputs(document: JsonMap, names: readonly string[], file: string): HostsFile {
+function readOutputs(document: JsonMap, names: readonly string[], section: HostsFrom): HostsFile {
+  const { file, address: addressKey } = section
   const readOutput = (name: string): ListedHosts => {
     const output = getOwn(document, name)
     if (output === undefined)
@@ -93,20 +122,89 @@ function readOutputs(document: JsonMap, names: readonly string[], file: string):
       const help = 'plans show addresses and users: put them into an output that is not sensitive'
       throw createKeyError(file, name, 'is marked as sensitive', help)
     }
-    const { value } = output
-    if (!isObject(value)) {
-      const help = 'write: value = { for h in MACHINES : h.NAME => h.ADDRESS }'
-      throw createKeyError(file, name, 'is not a map of hosts by their names', help)
-    }
-    if (Object.keys(value).length === 0) throw createKeyError(file, name, 'has no host', NO_HOSTS_HELP)
-    return mapValues(value, (entry, host) =>
-      checkHost(host, isObject(entry) ? entry : { address: entry }, file, key =>
-        [name, host, key ?? []].flat().join('.'),
-      ),
-    )
+    const entries = listEntries(output['value'])
+    if (entries === undefined)
+      throw createKeyError(
+        file,
+        name,
+        'is neither a map of hosts, nor IP addresses or DNS names',
+        suggestOutput(name),
+      )
+    if (entries.length === 0) throw createKeyError(file, name, 'has no host', NO_HOSTS_HELP)
+    return Object.fromEntries(entries.map(entry => readOutputHost(entry, name, section)))
   }
   const groups = Object.fromEntries(names.map(name => [name, readOutput(name)]))
-  return { groups, warnings: [], withoutSecrets: mapValues(groups, value => ({ value })) }
+  const toEntry = (host: JsonMap): Json =>
+    addressKey === undefined ? host : { [addressKey]: host['address'] ?? null }
+  return {
+    groups,
+    warnings: warnOfTokens(groups, file),
+    withoutSecrets: mapValues(groups, hosts => ({ value: mapValues(hosts, toEntry) })),
+  }
+}
+
+/** One host of an output. In a list it has no name, and `key` is its place. */
+interface OutputEntry {
+  readonly key: string
+  readonly name?: HostName
+  readonly value: Json
+}
+
+/** Splits an output into its hosts. Returns undefined for a text that is no address, since that may be anything. */
+function listEntries(output: Json): readonly OutputEntry[] | undefined {
+  if (isObject(output)) return Object.entries(output).map(([key, value]) => ({ key, name: key, value }))
+  const values = typeof output === 'string' ? (output.match(/[^\s,]+/g) ?? []) : [output].flat()
+  if (values.some(value => typeof value === 'string' && !isIpOrDnsName(value))) return undefined
+  return values.map((value: Json, index) => ({ key: String(index), value }))
+}
+
+function readOutputHost(
+  { key, name, value }: OutputEntry,
+  output: string,
+  { file, address: addressKey }: HostsFrom,
+): readonly [HostName, JsonMap] {
+  const place = `${output}.${key}`
+  const usedKey = addressKey ?? 'address'
+  const given = isObject(value) ? value : { [usedKey]: value }
+  if (!Object.hasOwn(given, usedKey)) {
+    const candidates = Object.keys(given).filter(other => isIpOrDnsName(pickAddress(given[other])))
+    const choices = candidates.map(other => `'address: ${other}'`).join(' or ')
+    const help = choices === '' ? suggestOutput(output) : `write ${choices} under 'hostsFrom'`
+    throw createKeyError(file, place, `has no key '${usedKey}'`, help)
+  }
+  const address = pickAddress(given[usedKey])
+  if (Array.isArray(address))
+    throw createKeyError(file, place, `has ${address.length} addresses, and needs one`, suggestOutput(output))
+  // Beside a key that the playbook names, the other keys are the other tool's own.
+  const host = { ...(addressKey === undefined && given), address }
+  const hostName = name ?? nameAfterAddress(address)
+  const locate = (member?: string): string =>
+    member === undefined ? place : `${place}.${member === 'address' ? usedKey : member}`
+  return [hostName, checkHost(hostName, host, file, locate)]
+}
+
+const LOOPBACK_OR_LINK_LOCAL = /^(127\.|169\.254\.|::1$|fe80:)/i
+
+/** Some providers list the addresses of all interfaces. Returns the only one that others can reach, or else all of those. */
+function pickAddress(value: Json = null): Json {
+  if (!Array.isArray(value)) return value
+  const addresses = (value as readonly unknown[]).flat(2) as readonly Json[]
+  const reachable = addresses.filter(one => typeof one !== 'string' || !LOOPBACK_OR_LINK_LOCAL.test(one))
+  return reachable.length === 1 ? (reachable[0] ?? null) : reachable
+}
+
+function isIpOrDnsName(value: Json): boolean {
+  return typeof value === 'string' && (isIpAddress(value) || /^([a-z\d-]+\.)+[a-z][a-z\d-]*$/i.test(value))
+}
+
+/** Returns a name that does not depend on the host's place in a list, and that can be its hostname. EC2 uses the same form. */
+function nameAfterAddress(address: Json): HostName {
+  if (typeof address !== 'string' || address === '') return 'unnamed'
+  return isIpAddress(address) ? `ip-${normalizeIp(address).replaceAll(/[.:]/g, '-')}` : address
+}
+
+function suggestOutput(name: string): string {
+  return `add this block, with your resource and its attributes, and name it in 'outputs': output "${name}_hosts" { value = { for h in RESOURCE : h.NAME => h.ADDRESS } }`
 }
 
 function readGroups(document: JsonMap, names: readonly string[], file: string): HostsFile {
@@ -138,7 +236,7 @@ function readGroups(document: JsonMap, names: readonly string[], file: string): 
     )
   return {
     groups,
-    warnings: warnOfProxyOptions(hosts, hostvars, file),
+    warnings: [...warnOfProxyOptions(hosts, hostvars, file), ...warnOfTokens(groups, file)],
     withoutSecrets: {
       _meta: { hostvars: mapValues(hosts, toVariables) },
       ...mapValues(groups, group => ({ hosts: Object.keys(group) })),
@@ -219,11 +317,8 @@ function checkHost(name: HostName, given: JsonMap, file: string, locate: (key?: 
   const host = Object.fromEntries(entries)
   const [error] = validate({ ...MINIMAL_PLAYBOOK, hosts: { [name]: host } }) ? [] : (validate.errors ?? [])
   const { address } = host
-  if (error === undefined && typeof address === 'string' && address !== name && looksLikeToken(address)) {
-    const help =
-      "plans show addresses: name an output or a group with the hosts' addresses. If it is one, write this host under 'hosts'"
-    throw createKeyError(file, locate('address'), 'looks like a token or a password', help)
-  }
+  if (error === undefined && typeof address === 'string' && address !== name && isSurelyToken(address))
+    throw createKeyError(file, locate('address'), 'looks like a token or a password', TOKEN_HELP)
   if (error === undefined) return host
   if (error.propertyName !== undefined) {
     const help = findKeyNamingRule(['hosts'])?.form ?? ''
@@ -244,6 +339,25 @@ function describeRefusedValue(value: Json | undefined): string {
 const TOKEN_PREFIX =
   /^(?:gh[pousr]_|github_pat_|glpat-|dckr_pat_|SWM(?:TKN|KEY)-|xox[abp]-|AKIA[A-Z\d]{16}$|eyJ)/
 const HEX_OR_UUID = /^(?:[\da-f]{32,}|[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12})$/i
+
+const TOKEN_HELP = "plans show addresses: name an output or a group with the hosts' addresses"
+
+/** True for a token that cannot be a host's name, whose labels have at most 63 characters and begin with no such prefix. */
+function isSurelyToken(text: string): boolean {
+  return /^(gh[pousr]|github_pat|dckr_pat)_/.test(text) || (looksLikeToken(text) && /[^.]{64}/.test(text))
+}
+
+function warnOfTokens(groups: HostsFile['groups'], file: string): readonly UnlocatedProblem[] {
+  const hosts = Object.values(groups).flatMap(group => Object.entries(group))
+  const names = hosts
+    .filter(
+      ([name, { address }]) => typeof address === 'string' && address !== name && looksLikeToken(address),
+    )
+    .map(([name]) => name)
+  if (names.length === 0) return []
+  const message = `in '${file}', the address of ${[...new Set(names)].join(', ')} looks like a token or a password`
+  return [{ code: 'RB0135', message, help: TOKEN_HELP }]
+}
 
 /** True for a text that the schema takes for a host name, but that is far more likely a secret. */
 function looksLikeToken(text: string): boolean {

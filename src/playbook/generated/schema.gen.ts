@@ -912,13 +912,17 @@ export interface HostsFrom {
    */
   file: string
   /**
-   * Outputs of Terraform or OpenTofu. Each maps the names of hosts to their addresses, or to objects with `address`, `user`, `port`, `identityFile`, `jump` and `site`.
+   * Outputs of Terraform or OpenTofu. Each is one address, a list of hosts, or a map of hosts by their names. A host is an address, or an object with `address`, `user`, `port`, `identityFile`, `jump` and `site`.
    *
    * @minItems 1
    *
    * Items: Name of an output: a letter, then letters, digits, `_` and `-`.
    */
   outputs?: string[]
+  /**
+   * The key with the address, where the hosts of an output are objects with other keys than runbook's. No other key is read then.
+   */
+  address?: string
   /**
    * Groups of an Ansible inventory, in place of `outputs`.
    *

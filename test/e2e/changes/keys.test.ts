@@ -76,7 +76,8 @@ describe.each(Object.entries(clusters))('on a cluster that stands, %s', (_, { as
     const files = {
       'a.liquid': 'a {{ a }}\n',
       'b.liquid': 'b {{ a }}\n',
-      'a.json': '{"spare": {"value": {"w2": "198.51.100.32"}}, "apps": {"value": {"w2": "198.51.100.32"}}}',
+      'a.json':
+        '{"spare": {"value": {"w2": {"address": "198.51.100.32"}}}, "apps": {"value": {"w2": "198.51.100.32"}}}',
       'b.json':
         '{"_meta": {"hostvars": {"w2": {"ansible_host": "198.51.100.32"}}}, "apps": {"hosts": ["w2"]}}',
       'a.yml': 'more: a\n',

@@ -386,6 +386,7 @@ export const clusters: {
     keys: {
       'hostsFrom.file': ['hostsFrom.file', 'files/a.yml', 'RB0132'],
       'hostsFrom.outputs': ['hostsFrom.outputs', ['apps'], 'step.file'],
+      'hostsFrom.address': ['hostsFrom.address', 'public_ip', 'RB0133'],
       'hostsFrom.groups': ['hostsFrom', { file: 'files/b.json', groups: ['apps'] }, 'step.file'],
     },
   },

@@ -2,6 +2,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
+import { mapValues } from '../../../src/plan/collections.ts'
 import { loadPlaybook, readPlaybook } from '../../../src/playbook/read.ts'
 import { copyPlaybook } from '../../../src/workflow/sandbox/create.ts'
 import { listPlaybookFiles } from '../../../src/workflow/survey/playbookFiles.ts'
@@ -80,7 +81,6 @@ dtr: { version: 2.7.6, externalUrl: https://dtr.example.com, replicas: [${replic
 
   it.each([
     ['secret_hosts', "'secret_hosts' is marked as sensitive"],
-    ['addresses', "'addresses' is not a map of hosts by their names"],
     ['none', "'none' has no host"],
     ['constructor', "'constructor' is missing"],
   ])('refuses the output %s', (name, message) => {
@@ -98,17 +98,78 @@ dtr: { version: 2.7.6, externalUrl: https://dtr.example.com, replicas: [${replic
   })
 
   it.each([
+    'SWMTKN-1-made-up',
+    'x.m4deUp7Tok3nM4deUp9x',
+    '0a1b2c3d4e5f0a1b2c3d4e5f0a1b2c3d',
+    '0a1b2c3d-4e5f-4a1b-8c3d-4e5f0a1b2c3d',
+  ])('only warns of %s, which can be a host name', address => {
+    const { topology, said } = load(toOutputs({ a: { w1: address } }), 'outputs: [a]')
+    expect(topology?.hosts['w1']?.address).toBe(address)
+    expect(said).toEqual(["3 RB0135 in 'hosts.json', the address of w1 looks like a token or a password"])
+  })
+
+  const BY_ADDRESS = { 'ip-10-0-1-11': '10.0.1.11', 'ip-10-0-1-12': '10.0.1.12' }
+  it.each([
+    ['10.0.1.11', '', { 'ip-10-0-1-11': '10.0.1.11' }],
+    ['10.0.1.11\n10.0.1.12\n', '', BY_ADDRESS],
+    [['10.0.1.12', '10.0.1.11'], '', BY_ADDRESS],
+    [
+      ['db.example.com', '2001:DB8::1'],
+      '',
+      { 'db.example.com': 'db.example.com', 'ip-2001-db8--1': '2001:DB8::1' },
+    ],
+    [{ vm0: [['127.0.0.1'], ['10.0.1.11', 'fe80::1']] }, '', { vm0: '10.0.1.11' }],
+    [{ m0: { public_ip: '10.0.1.11', password: SECRET } }, ', address: public_ip', { m0: '10.0.1.11' }],
+    [
+      [
+        { ip: '10.0.1.11', id: 7 },
+        { ip: '10.0.1.12', id: 8 },
+      ],
+      ', address: ip',
+      BY_ADDRESS,
+    ],
+  ])('reads the shape %j', (value, more, addresses) => {
+    const { topology, said } = load(toOutputs({ a: value }), `outputs: [a]${more}`)
+    expect(said).toEqual([])
+    expect(mapValues(topology?.hosts ?? {}, host => host.address)).toEqual(addresses)
+  })
+
+  it('knows a host of a list by its address, and not by its place', () => {
+    const digestOf = (a: readonly string[]) =>
+      load(toOutputs({ a }), 'outputs: [a]', 'swarm: { managers: [a] }').digest
+    expect(digestOf(['10.0.1.12', '10.0.1.11', '10.0.1.13'])).toBe(
+      digestOf(['10.0.1.11', '10.0.1.13', '10.0.1.12']) ?? 'valid',
+    )
+  })
+
+  it.each([
+    [
+      toOutputs({ a: { m0: { id: 'x', lan: '10.0.1.11', wan: '198.51.100.11' } } }),
+      "write 'address: lan' or 'address: wan'",
+    ],
+    [toOutputs({ a: 'kind: Cluster' }), 'output "a_hosts" { value = { for h in'],
+    [`Warning: no lock file\n${toOutputs({ a: '10.0.1.11' })}`, 'write only the standard output'],
+    [`${TOFU}\nWarning: no lock file`, 'write only the standard output'],
+    ['too big', "keep only what 'hostsFrom' names"],
+  ])('gives the way out of a file that it cannot read (%#)', (text, help) => {
+    const read = () => (text === 'too big' ? text : Buffer.from(text))
+    expect(readPlaybook(toPlaybook('outputs: [a]'), 'site.yml', read).diagnostics[0]?.help).toContain(help)
+  })
+
+  it.each([
     [{ w1: null }, "'a.w1.address' is missing"],
     [{ w1: '' }, "'a.w1.address' is empty"],
     [{ w1: '-oProxyCommand=x' }, "'a.w1.address' is not valid"],
     [{ w1: `postgres://shop:${SECRET}@db/shop` }, "'a.w1.address' is not valid"],
     [{ w1: { address: 'w1', port: SECRET } }, "'a.w1.port' is not valid"],
     [{ w1: 'ghp_MADEUPMADEUPMADEUP' }, "'a.w1.address' looks like a token or a password"],
-    [{ w1: 'SWMTKN-1-made-up' }, "'a.w1.address' looks like a token or a password"],
-    [{ w1: 'x.m4deUp7Tok3nM4deUp9x' }, "'a.w1.address' looks like a token or a password"],
-    [{ w1: '0a1b2c3d4e5f0a1b2c3d4e5f0a1b2c3d' }, "'a.w1.address' looks like a token or a password"],
-    [{ w1: '0a1b2c3d-4e5f-4a1b-8c3d-4e5f0a1b2c3d' }, "'a.w1.address' looks like a token or a password"],
-    [{ w1: ['198.51.100.1'] }, "'a.w1.address' cannot be a list or a map"],
+    [{ w1: `SWMTKN-1-${'madeup'.repeat(12)}` }, "'a.w1.address' looks like a token or a password"],
+    [{ w1: { address: { v4: '198.51.100.1' } } }, "'a.w1.address' cannot be a list or a map"],
+    [{ w1: ['198.51.100.1', '10.0.0.1'] }, "'a.w1' has 2 addresses, and needs one"],
+    [SECRET, "'a' is neither a map of hosts, nor IP addresses or DNS names"],
+    [['198.51.100.1', SECRET], "'a' is neither a map of hosts, nor IP addresses or DNS names"],
+    [['198.51.100.1', null], "'a.1.address' is missing"],
+    ['', "'a' has no host"],
     [{ w1: { address: 'w1', port: 0 } }, "'a.w1.port' is not valid"],
     [{ w1: { address: 'w1', password: SECRET } }, "'a.w1.password' is an unknown key"],
     [{ 'w 1': 'w1' }, "'a.w 1' is not a valid name for a host"],
@@ -170,6 +231,8 @@ describe('the list of ansible-inventory', () => {
 
 describe.each([
   ['outputs: [managers, hidden]', TOFU],
+  ['outputs: [addresses]', TOFU],
+  ['outputs: [a], address: ip', toOutputs({ a: [{ ip: '10.0.1.11', password: SECRET }] })],
   ['groups: [manager, workers]', ANSIBLE],
 ])('a file with %s', (names, text) => {
   it('is refused wherever it is cut off', () => {
@@ -196,6 +259,7 @@ describe.each([
 
 it.each([
   ['outputs: [workers], groups: [workers]', 'RB0123'],
+  ['groups: [workers], address: ip', 'RB0123'],
   ['output: workers', 'RB0122'],
   ['outputs: workers', 'RB0121'],
 ])('reports only the mistake in the section with %s', (names, code) => {
