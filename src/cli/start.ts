@@ -57,6 +57,12 @@ async function reportFatalError(thrown: unknown, argv: readonly string[]): Promi
   const error = thrown instanceof Unreachable ? new Quit('unreachable', thrown.message, thrown.help) : thrown
   const printMasked = (text: string): void =>
     void process.stderr.write(escapeForDisplay(maskKnownSecrets(text)))
+  if (error instanceof Quit && argv[0] === 'status' && argv.includes('--check')) {
+    const { renderPluginResult } = await import('../views/statusMonitoring.ts')
+    const { line, code } = renderPluginResult('cannot tell', maskKnownSecrets(error.message))
+    process.stdout.write(line)
+    return code
+  }
   const debug = argv.includes('--debug')
   if (error instanceof Quit) {
     printMasked(`runbook: ${error.message}\n${error.help === undefined ? '' : `  = help: ${error.help}\n`}`)

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { renderStatusForPlugin, renderStatusMetrics } from '../../../src/views/statusMonitoring.ts'
 import { whyMissing } from '../../support/programs.ts'
+import { shipped } from '../../support/shipped.ts'
 import { emptyStatus } from '../../support/statusReport.ts'
 import { type Operated, operateInstalled, type Screen } from './operated.ts'
 
@@ -38,6 +39,14 @@ describe('status --check', () => {
     const screen = await site.type('runbook status gone.yml --check')
     expect(screen.stdout).toMatch(/^RUNBOOK UNKNOWN - .*gone\.yml.*\n$/)
     expect(screen.code).toBe(3)
+  })
+
+  it('ends as UNKNOWN for a wrong argument', () => {
+    const screen = spawnSync(process.execPath, [shipped, 'status', '--check', '--bogus'], {
+      encoding: 'utf8',
+    })
+    expect(screen.stdout).toMatch(/^RUNBOOK UNKNOWN - .*--bogus.*\n$/)
+    expect(screen.status).toBe(3)
   })
 
   it("keeps a host's words from beginning performance data or a second line", () => {
