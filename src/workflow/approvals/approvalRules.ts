@@ -53,7 +53,7 @@ export function parseApprovalRules(text: string, fileName: string): ApprovalRule
   if ('message' in parsed) throw new Quit('invalid', `${fileName}:${parsed.line}: ${parsed.message}`)
   const content: unknown = parsed.root?.value
   const problem = findApprovalFileProblem(content)
-  if (problem === undefined) return content as ApprovalRules
+  if (problem === undefined) return { people: {}, ...(content as Omit<ApprovalRules, 'people'>) }
   throw new Quit('invalid', `${fileName}: ${problem}`, 'docs/approvals.md has an example of approvals.yml')
 }
 
@@ -104,10 +104,11 @@ function toIdentities(entry: unknown): { readonly [kind: string]: unknown } {
 
 function findApprovalFileProblem(content: unknown): string | undefined {
   if (!isObject(content)) return "expected a mapping with the keys 'people' and 'approvals'"
-  const { people, approvals, selfApproval = false, ...others } = content
+  const { people = {}, approvals, selfApproval = false, ...others } = content
   const [unknownKey] = Object.keys(others)
   if (unknownKey !== undefined) return `unknown key '${unknownKey}'`
-  if (!isObject(people) || !isObject(approvals)) return "the keys 'people' and 'approvals' are both required"
+  if (!isObject(approvals)) return "the key 'approvals' is required, and must be a mapping"
+  if (!isObject(people)) return "'people' must be a mapping"
   if (typeof selfApproval !== 'boolean') return "'selfApproval' must be true or false"
   return [
     ...Object.entries(people).map(([name, entry]) => findProblemInApproverEntry(name, entry)),

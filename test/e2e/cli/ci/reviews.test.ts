@@ -360,6 +360,10 @@ it.each([
   )
 })
 
+it('rules that need no signature need no people', () => {
+  expect(parseApprovalRules('approvals: {}\n', 'approvals.yml')).toEqual({ people: {}, approvals: {} })
+})
+
 it('reads a list without pages once, and refuses one without an end', async () => {
   expect(await collectIntoArray(readPages(() => Promise.resolve([{ id: 1 }])))).toEqual([{ id: 1 }])
   await expect(collectIntoArray(readPages(id => Promise.resolve([{ id }])))).rejects.toThrow(
