@@ -104,10 +104,10 @@ function suggestFixForYamlError(error: YAMLError): string {
   return helps[error.code] ?? 'look at this line and the one above it'
 }
 
-const HIDDEN_SPACE_HELP =
+export const HIDDEN_SPACE_HELP =
   'a no-break or invisible space stands in this line, as in text copied from a web page: type it anew'
 
-function hasHiddenSpace(text: string, { start }: Range): boolean {
+export function hasHiddenSpace(text: string, { start }: Pick<Range, 'start'>): boolean {
   const line = text.slice(text.lastIndexOf('\n', start - 1) + 1).split('\n', 1)
   return /[\u00A0\u2000-\u200D\u202F\u3000\uFEFF]/.test(line.join())
 }

@@ -1,5 +1,17 @@
 // Reads YAML as Docker's client does: with go-yaml 2 up to Docker 27, and with go-yaml 3 since.
-import { type Alias, isAlias, isMap, isNode, isScalar, isSeq, LineCounter, parseDocument, visit } from 'yaml'
+import {
+  type Alias,
+  isAlias,
+  isMap,
+  isNode,
+  isScalar,
+  isSeq,
+  LineCounter,
+  parseDocument,
+  visit,
+  type YAMLError,
+} from 'yaml'
+import { hasHiddenSpace, HIDDEN_SPACE_HELP } from '../../../playbook/syntax.ts'
 import { isMapping, type Path, refuse } from './refusal.ts'
 
 export interface ParsedYaml {
@@ -19,14 +31,33 @@ interface KeyPlace {
 const MAX_ALIASED_VALUES = 200_000
 const MAX_DEPTH = 100
 
+const TOO_DEEP = `yaml: document contains excessive nesting (over ${MAX_DEPTH} levels)`
+
 export function parseComposeYaml(text: string, client: number): ParsedYaml {
+  try {
+    // For go-yaml, a carriage return alone ends a line.
+    return parseLines(text.replaceAll(/\r(?!\n)/g, '\n'), client)
+  } catch (error) {
+    // The parser is recursive, so very deep nesting overflows the stack.
+    if (error instanceof RangeError) refuse(TOO_DEEP, 1)
+    throw error
+  }
+}
+
+function describeYamlError({ code, message, pos: [start] }: YAMLError, text: string): string {
+  if (code === 'RESOURCE_EXHAUSTION') return TOO_DEEP
+  return `yaml: ${hasHiddenSpace(text, { start }) ? HIDDEN_SPACE_HELP : message}`
+}
+
+function parseLines(text: string, client: number): ParsedYaml {
   const lineCounter = new LineCounter()
   const options = { schema: 'failsafe', uniqueKeys: false, prettyErrors: false, lineCounter } as const
   const skipped = text.startsWith('\uFEFF') ? 1 : 0
   const document = parseDocument(text.slice(skipped), { ...options, logLevel: 'error' })
   const lineOf = (node: unknown): number => lineCounter.linePos(getRange(node)[0] ?? 0).line
   const error = document.errors.find(({ code }) => code !== 'MULTIPLE_DOCS')
-  if (error !== undefined) refuse(`yaml: ${error.message}`, lineCounter.linePos(error.pos[0]).line)
+  if (error !== undefined)
+    refuse(describeYamlError(error, text.slice(skipped)), lineCounter.linePos(error.pos[0]).line)
 
   const [anchors, targets] = [new Map<string, unknown>(), new Map<Alias, unknown>()]
   visit(document, {

@@ -43,6 +43,17 @@ describe('a Compose file that Docker refuses', () => {
       })
   })
 
+  it.each([
+    ['no-break', web('user:\u00A0shop\n    init: true')],
+    ['excessive nesting', web(`command: ${'['.repeat(20_000)}${']'.repeat(20_000)}`)],
+  ])('is refused with its cause: %s', (cause, text) => {
+    expect(JSON.stringify(read([text]))).toContain(cause)
+  })
+
+  it('is not one whose lines end with a carriage return alone', () => {
+    expect(readValid([web('user: shop').replaceAll('\n', '\r')]).container?.User).toBe('shop')
+  })
+
   it('does not have a line of its env file quoted', () => {
     const problems = read([web('env_file: a.env')], { readFile: () => 'A=1\nmy hunter2\n' })
     expect(JSON.stringify(problems)).toMatch(/a\.env.*line 2/)
