@@ -88,7 +88,7 @@ export const hostsPages = {
     severity: 'error',
     blocks: ['apply', 'restore', 'recover'],
     why: "Docker names each swarm node after the machine's hostname. runbook passes the host's name from the playbook to the DTR installer (--ucp-node), so the two names must be equal.",
-    fix: 'Use the hostname in the playbook. If the host is in no swarm yet, you can change its hostname instead.',
+    fix: 'Use the hostname in the playbook. For `hostsFrom`, make the output a map by hostnames, or give the host that name in Ansible. If the host is in no swarm yet, you can change its hostname instead.',
     sources: [
       'https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/install.md',
       'https://github.com/moby/moby/issues/23414',
@@ -207,6 +207,21 @@ export const hostsPages = {
     why: 'The package `docker.io` has one version in each release of Debian: 20.10 in Debian 11 and 12, and 26.1 in Debian 13. If apt offers another version than `docker.version`, the step fails before it installs anything.',
     fix: 'Set `docker.version` to the version of the package. Accept the finding if the host gets `docker.io` from another source.',
     sources: ['https://packages.debian.org/docker.io'],
+  },
+  RB1410: {
+    title: "AppArmor keeps curl from Docker's socket",
+    severity: 'warning',
+    acceptable: true,
+    why: "AppArmor 5 has a profile that lets curl open only files in the home and temporary folders. runbook calls Docker's API with curl, so swarms, stacks and volumes fail. So does a `download` step that writes elsewhere.",
+    fix: 'Allow `/run/docker.sock rw,` and the folders of your downloads in `/etc/apparmor.d/local/curl`, and reload the profile.',
+    sources: ['https://github.com/apparmor/apparmor/blob/master/profiles/apparmor.d/curl'],
+  },
+  RB1411: {
+    title: "A host lacks GNU's tar or find",
+    severity: 'warning',
+    acceptable: true,
+    why: "Backups and restores keep owners, attributes and sparse files with options that BusyBox's tar and find do not have. Minimal images of Red Hat's family have no tar at all.",
+    fix: 'Install the packages `tar` and `findutils`.',
   },
   RB1231: {
     title: 'A host lacks the package manager that the playbook names',

@@ -1,9 +1,12 @@
 import { factQuery, type Fact } from '../plan/fact.ts'
 import { isPathMissing } from '../plan/pathProbe.ts'
-import type { HostName } from '../plan/step.ts'
+import type { Check, HostName } from '../plan/step.ts'
 import { parseKeyValueLines, getProperty, formatJsonValue, requireStringArg } from './text.ts'
 
-/** Script that prints the machine's properties. Uses only shell built-ins, since it runs on every host in every run. */
+/** Host scripts use what GNU, uutils and BusyBox share, except that backups and restores need GNU's build of these programs. */
+const GNU_TOOLS = ['tar', 'find']
+
+/** Script that prints the machine's properties. Uses shell built-ins where it can, since it runs on every host in every run. */
 const MACHINE = `read -r name </proc/sys/kernel/hostname; echo "hostname=$name"
 cpus=0
 while read -r name kb; do case $name in cpu[0-9]*) cpus=$((cpus + 1)) ;; cpu) ;; *) break ;; esac; done </proc/stat
@@ -11,6 +14,12 @@ echo "cpus=$cpus"
 read -r name kb unit </proc/meminfo; echo "memoryKb=$kb"
 while read -r name kb uid unit; do if [ "$name" = Uid: ]; then echo "uid=$uid"; break; fi; done </proc/self/status
 if command -v curl >/dev/null; then echo curl=yes; else echo curl=no; fi
+for name in ${GNU_TOOLS.join(' ')}; do
+  if ! command -v $name >/dev/null || [ /bin/$name -ef /bin/busybox ] || [ /usr/bin/$name -ef /bin/busybox ]; then echo "$name=no"; fi
+done
+if [ -e /etc/apparmor.d/curl ] && grep -qsx 'curl (enforce)' /sys/kernel/security/apparmor/profiles; then
+  grep -qs docker.sock /etc/apparmor.d/curl /etc/apparmor.d/local/curl || echo curlConfined=yes
+fi
 ( . /etc/os-release; echo "distribution=$ID"; echo "release=$VERSION_ID" ) 2>/dev/null
 echo end=1`
 
@@ -24,9 +33,13 @@ export const machineFact: Fact<{
   readonly curl: boolean
   /** True if runbook's commands run as root on the host. */
   readonly root: boolean
+  /** Those of `GNU_TOOLS` that are missing, or BusyBox's. */
+  readonly lacks?: readonly string[]
+  /** Set if AppArmor keeps curl from Docker's socket. */
+  readonly curlConfined?: true
 }> = {
   name: 'os.machine',
-  about: 'The machine: {hostname, distribution, release, cpus, memoryMb, curl, root}.',
+  about: 'The machine: {hostname, distribution, release, cpus, memoryMb, curl, root, lacks?, curlConfined?}.',
   scope: 'host',
   quick: true,
   picks: { hostname: "sed -n 's/^hostname=//p'" },
@@ -37,6 +50,7 @@ export const machineFact: Fact<{
     const memoryKb = Number(fields.get('memoryKb'))
     const hostname = fields.get('hostname')
     if (fields.get('end') !== '1' || !hostname || !(cpus > 0) || !(memoryKb > 0)) return undefined
+    const lacks = GNU_TOOLS.filter(name => fields.get(name) === 'no')
     return {
       hostname,
       distribution: fields.get('distribution') ?? '',
@@ -45,6 +59,8 @@ export const machineFact: Fact<{
       memoryMb: Math.floor(memoryKb / 1024),
       curl: fields.get('curl') !== 'no',
       root: fields.get('uid') === '0',
+      ...(lacks.length > 0 && { lacks }),
+      ...(fields.has('curlConfined') && { curlConfined: true }),
     }
   },
 }
@@ -163,20 +179,35 @@ export const serviceFact: Fact<{
 }
 
 const PACKAGE = `if command -v dpkg-query >/dev/null; then dpkg-query -W -f='\${db:Status-Abbrev}|\${Version}\\n' "$1"
-else LC_ALL=C rpm -q --qf 'ii |%{VERSION}-%{RELEASE}\\n' "$1"; fi`
+else LC_ALL=C rpm -q --qf 'ii |%{VERSION}-%{RELEASE}|%{EPOCHNUM}\\n' "$1"; fi`
 
 export const packageFact: Fact<{ readonly version: string }> = {
   name: 'os.package',
-  about: 'An installed package (dpkg or rpm), args {name}: null if it is not installed, or {version}.',
+  about:
+    'An installed package (dpkg or rpm), args {name, pin}: null if it is not installed, or {version}. The version is spelled as `pin` if that names it.',
   scope: 'host',
   probe: args => ({ argv: ['sh', '-c', PACKAGE, 'runbook-os-package', requireStringArg(args, 'name')] }),
-  parse(exit) {
+  parse(exit, args) {
     if (/no packages found matching|is not installed/.test(exit.stderr + exit.stdout)) return null
     // The package is installed if the second letter of dpkg's status code is 'i' (see man dpkg-query).
-    const [, status, version] = /^([uihrp][ncHUFWti])[ R]?\|(.*)$/m.exec(exit.stdout) ?? []
+    const [, status, version, rpmEpoch] =
+      /^([uihrp][ncHUFWti])[ R]?\|([^|\n]*)(?:\|(\d+))?$/m.exec(exit.stdout) ?? []
     if (exit.code !== 0 || !status) return undefined
-    return status.endsWith('i') && version ? { version } : null
+    if (!status.endsWith('i') || !version) return null
+    const spellings = rpmEpoch === undefined ? [] : listRpmSpellings(rpmEpoch, version)
+    return { version: spellings.find(spelling => spelling === getProperty(args, 'pin')) ?? version }
   },
+}
+
+/** rpm's tools take a version with or without its epoch, and with or without its release. */
+function listRpmSpellings(epoch: string, version: string): readonly string[] {
+  return [version, version.replace(/-[^-]*$/, '')].flatMap(spelling => [spelling, `${epoch}:${spelling}`])
+}
+
+export function pinnedPackageCheck(host: HostName, name: string, version: string): Check {
+  const isSpelledAsPrinted = version.includes('-') && !version.includes(':')
+  const args = { name, ...(!isSpelledAsPrinted && { pin: version }) }
+  return { ...factQuery(packageFact, host, args), is: { version } }
 }
 
 /** Tells whether a TCP port is in use. Reads the kernel's socket table, so that the host needs neither ss nor netstat. */

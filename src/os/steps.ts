@@ -3,6 +3,7 @@ import type { Change, Check, Command, HostName, Step, StepId, Op } from '../plan
 import type { PackageManager } from '../playbook/topology.ts'
 import { aptScript } from './apt.ts'
 import { RPM_INSTALL } from './rpm.ts'
+import { buildStartOp } from './unitScripts.ts'
 
 export interface StepPlacement {
   readonly kind: Step['kind']
@@ -84,10 +85,7 @@ export function startServiceStep(
 
 /** Avoids `systemctl enable --now`, which before systemd 233 does not start a unit that is already enabled [systemd/systemd#302]. */
 export function enableAndStartOps(unit: string, startTimeoutSeconds: number): readonly Op[] {
-  return [
-    execOp(['systemctl', 'enable', unit], 120),
-    execOp(['systemctl', 'start', unit], startTimeoutSeconds),
-  ]
+  return [execOp(['systemctl', 'enable', unit], 120), buildStartOp(unit, startTimeoutSeconds)]
 }
 
 const APT_GET: readonly string[] = ['sh', '-c', aptScript, 'runbook-apt']

@@ -6,6 +6,10 @@ export const serviceErrorHints = [
     hint: 'the host has only cgroup v2, which Docker Engine before 20.10 cannot use: see `runbook explain RB1144`',
   },
   {
+    pattern: /addrtype.*(not supported|No such file)/,
+    hint: 'the kernel lacks the module xt_addrtype. On RHEL 10 and its rebuilds, run `dnf install kernel-modules-extra-$(uname -r)`',
+  },
+  {
     pattern: /status=21[67]\/(USER|GROUP)|Failed to determine (user|group) credentials/i,
     hint: "the user or group in the service's systemd unit does not exist on the host: `systemctl cat SERVICE` shows their names",
   },

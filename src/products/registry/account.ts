@@ -2,7 +2,10 @@ import { requireStringArg } from '../../os/text.ts'
 import { factQuery, type Fact, type TypedQuery } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 
-/** Script that creates the registry's user and group with the numeric id `$1`. systemd needs both to exist, even for `User=1234`. */
+/**
+ * Script that creates the registry's user and group with the numeric id `$1`. systemd needs both to exist, even for `User=1234`, and
+ * so does `install -o 1234` of uutils [uutils/coreutils#14156].
+ */
 export const accountScript = `set -u
 uid=$1 name=registry-$1
 while getent passwd "$name" >/dev/null || getent group "$name" >/dev/null; do name=$name-x; done

@@ -1,6 +1,7 @@
 import { dirname } from 'node:path'
 import { APT } from '../../os/apt.ts'
 import { HAS_APT } from '../../os/rpm.ts'
+import { START_UNIT } from '../../os/unitScripts.ts'
 import type { Op, Value } from '../../plan/step.ts'
 import { getMessagePattern } from '../dockerMessages.ts'
 import { loadedCopyPath, managedFiles, registryPaths, REGISTRY_UNIT } from './paths.ts'
@@ -143,7 +144,8 @@ export const unmountScript = `if systemctl is-active --quiet ${REGISTRY_UNIT}.se
 ! grep -q ' ${registryPaths.shared} ' /proc/self/mounts || umount ${registryPaths.shared}`
 
 /** Reloads systemd's unit files and restarts the registry. Running transfers get 60 seconds to finish (`draintimeout`). */
-export const startScript = `systemctl daemon-reload && systemctl enable --quiet ${REGISTRY_UNIT}.service && systemctl restart ${REGISTRY_UNIT}.service`
+export const startScript = `${START_UNIT}
+systemctl daemon-reload && systemctl enable --quiet ${REGISTRY_UNIT}.service && start_unit restart ${REGISTRY_UNIT}.service`
 
 /** Checks that the htpasswd FILE has exactly these users and passwords. Arguments: FILE NAME…; standard input: one password per line. */
 export const usersScript = `exec perl -e '

@@ -21,7 +21,8 @@ NF == 2 && $1 "" == candidate "" { word = "Fix" }`
  * Shell script that lists the available package upgrades (`Inst`), and the packages that have a security fix (`Fix`). A later,
  * ordinary update includes the fix. The script uses a temporary package index, so the host is unchanged.
  * - Debian: needrestart restarts services if it is set to, and by default where Ubuntu's hook calls it with `-m u`.
- * - Red Hat: `check-update` exits with 100 if there are upgrades. yum 3 wraps long rows onto indented lines.
+ * - Red Hat: `check-update` exits with 100 if there are upgrades. yum 3 wraps long rows onto indented lines. dnf starts from a copy
+ *   of the host's index, and downloads only what has changed. Amazon Linux 2023 stays at one release unless `releasever` is `latest`.
  * - SUSE marks patches as security fixes, but not packages. The script dry-runs those patches to see which packages they upgrade.
  *   If one is for zypper itself, zypper takes only that one, and exits with 103.
  */
@@ -49,13 +50,21 @@ elif command -v zypper >/dev/null; then
   done
 else
   dnf=$(command -v dnf || command -v yum) || { echo 'this host has no apt-get, dnf, yum or zypper' >&2; exit 3; }
-  own() { "$dnf" -q --setopt=cachedir="$tmp" check-update "$@" >"$tmp/new"; case $? in 0 | 100) ;; *) return 1 ;; esac; }
+  own() {
+    "$dnf" -q -y --setopt=cachedir="$tmp" --setopt=skip_if_unavailable=0 '--setopt=*.skip_if_unavailable=0' check-update "$@" >"$tmp/new"
+    case $? in 0 | 100) ;; *) return 1 ;; esac
+  }
+  for index in /var/cache/dnf/*.solv* /var/cache/dnf/*/repodata; do
+    copy=$tmp/\${index#/var/cache/dnf/}
+    [ ! -e "$index" ] || { mkdir -p "\${copy%/*}" && cp -Rp "$index" "$copy" 2>/dev/null; } || rm -rf "$copy"
+  done
+  if (. /etc/os-release && [ "$ID$VERSION_ID" = amzn2023 ]) 2>/dev/null && ! grep -qsx latest /etc/dnf/vars/releasever; then echo locked; fi
   list() {
     awk '/^Obsoleting/ { exit }
       { row = /^[ \\t]/ ? row $0 : $0 }
       split(row, field) == 3 && field[1] ~ /[.][a-z0-9_]+$/ && field[2] ~ /[0-9].*-/ { print field[1], field[2] }' "$tmp/new"
   }
-  own || exit
+  case $dnf in *dnf) own --refresh ;; *) own ;; esac || exit
   list | while read -r name version; do
     echo "Inst $name [$(rpm -q --qf '%{VERSION}-%{RELEASE}\\n' "$name" | tail -n 1)] ($version [rpm])"
   done
@@ -78,17 +87,22 @@ export type AvailableUpgrades = {
   readonly withheld?: readonly string[]
   /** True if further security fixes show only once the package manager has upgraded itself. */
   readonly partial?: true
+  /** True if the sources are those of one fixed release, which gets no fixes. */
+  readonly locked?: true
   /** True if needrestart restarts services after an upgrade. */
   readonly restarts?: true
 }
 
 const MAX_ERROR_CHARS = 400
+/** Time limit for downloading the package index, which has tens of megabytes. */
+export const LIST_UPGRADES_MINUTES = 5
 
 export const upgradesFact: Fact<AvailableUpgrades | { readonly error: string }> = {
   name: 'step.upgrades',
   about:
-    'Packages that can be upgraded without removing any, by what the package sources say now: {packages: [{name, from, to, security}], withheld?, partial?, restarts?}, or {error} if a source fails. withheld: packages whose security fix is not offered. The own lists of the host stay as they are.',
+    'Packages that can be upgraded without removing any, by what the package sources say now: {packages: [{name, from, to, security}], withheld?, partial?, locked?, restarts?}, or {error} if a source fails. withheld: packages whose security fix is not offered. The own lists of the host stay as they are.',
   scope: 'host',
+  timeoutSeconds: LIST_UPGRADES_MINUTES * 60,
   probe: () => ({ argv: ['sh', '-c', LIST_UPGRADES_SCRIPT, LIST_UPGRADES_SCRIPT_NAME] }),
   parse({ code, stdout, stderr }, _, masked = noMasking) {
     const errors = stderr
@@ -115,6 +129,7 @@ export const upgradesFact: Fact<AvailableUpgrades | { readonly error: string }> 
       packages: packages.sort((a, b) => (a.name < b.name ? -1 : 1)),
       ...(withheld.length > 0 && { withheld: withheld.sort() }),
       ...(lines.includes('partial') && { partial: true }),
+      ...(lines.includes('locked') && { locked: true }),
       ...(lines.includes('restarts') && { restarts: true }),
     }
   },

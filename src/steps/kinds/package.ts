@@ -1,6 +1,7 @@
 import { APT } from '../../os/apt.ts'
 import { getOsState } from '../../os/bareHost.ts'
 import { exit } from '../../os/exit.ts'
+import { pinnedPackageCheck } from '../../os/facts.ts'
 import { HAS_APT, RPM_INSTALL, RPM_TOOL } from '../../os/rpm.ts'
 import { scriptOp, parseScriptCall, type CommandSimulator } from '../../os/scriptCall.ts'
 import { getProperty } from '../../os/text.ts'
@@ -144,7 +145,8 @@ function draftPackageStep(
   const packageCheck = (name: string, is: Json): Check => ({ fact: 'os.package', host, args: { name }, is })
   const named = names.map(entry => {
     const [name = '', version] = entry.split('=')
-    return { name, check: packageCheck(name, isWanted ? (version === undefined ? {} : { version }) : null) }
+    if (isWanted && version !== undefined) return { name, check: pinnedPackageCheck(host, name, version) }
+    return { name, check: packageCheck(name, isWanted ? {} : null) }
   })
   const gone = replaced.map(name => ({ name, check: packageCheck(name, null) }))
   return {

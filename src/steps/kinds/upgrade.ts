@@ -14,6 +14,7 @@ import {
   upgradesFact,
   type AvailableUpgrades,
   type AvailableUpgrade,
+  LIST_UPGRADES_MINUTES,
   LIST_UPGRADES_SCRIPT_NAME,
 } from './availableUpgrades.ts'
 import type { Outlook, Caveat } from './caveat.ts'
@@ -89,7 +90,9 @@ function readUpgrades(host: HostName, facts: Facts): AvailableUpgrades {
   const query = factQuery(upgradesFact, host)
   const answer = lookUpAnswer(query, facts)
   if (answer && 'packages' in answer) return answer
-  const help = answer ? `repair or remove the source that fails on ${host}: ${answer.error}` : undefined
+  const help = answer
+    ? `repair or remove the source that fails on ${host}: ${answer.error}`
+    : `see that ${host} answers, and that it can download its package index within the time limit of ${LIST_UPGRADES_MINUTES} minutes`
   throw new UndecidedError(`what can be upgraded is told by the package sources of ${host}`, query, help)
 }
 
@@ -164,6 +167,11 @@ export function foreseeUpgrade(
         message: 'zypper upgrades itself first, and shows further security fixes only afterwards',
         help: 'apply the playbook once more after this run',
       },
+    answer.locked && {
+      code: 'RB1275',
+      message: 'Amazon Linux is locked to one release, so dnf sees no later fix',
+      help: "write 'latest' into /etc/dnf/vars/releasever",
+    },
     answer.restarts &&
       step.goal.some(({ fact }) => fact === versionsFact.name) && {
         code: 'RB1276',

@@ -1,6 +1,6 @@
 import { getClusterSpec } from '../../../compile/clusterSpec.ts'
 import { usedHosts } from '../../../compile/usedHosts.ts'
-import type { Finding } from '../../../findings/finding.ts'
+import { createFinding, type Finding } from '../../../findings/finding.ts'
 import type { Code } from '../../../findings/registry.ts'
 import { machineQuery, clockFact, diskFact } from '../../../os/facts.ts'
 import { lookUpAnswer, factQuery, type Facts } from '../../../plan/fact.ts'
@@ -40,6 +40,8 @@ export function checkOperatingSystems(topology: Topology, facts: Facts): readonl
   const hasSwarm = getClusterSpec(topology) !== undefined
   return [
     ...findMissingCurl(topology, facts),
+    ...checkCurlIsUnconfined(topology, facts),
+    ...checkBackupTools(topology, facts),
     ...findNonRootLogins(topology, facts),
     ...checkCgroupSupport(topology, facts),
     ...findPackagingProblems(topology, facts),
@@ -59,6 +61,26 @@ function findMissingCurl(topology: Topology, facts: Facts): readonly Finding[] {
       host,
       help: `install curl on ${host}: apt-get install curl, or yum install curl`,
     }))
+}
+
+function checkCurlIsUnconfined(topology: Topology, facts: Facts): readonly Finding[] {
+  const hosts = topology.docker.hosts.filter(host => lookUpAnswer(machineQuery(host), facts)?.curlConfined)
+  return hosts.map(host => {
+    const message = `AppArmor confines curl on ${host}, so runbook cannot reach Docker's socket there`
+    const help = `add the line '/run/docker.sock rw,' to /etc/apparmor.d/local/curl on ${host}, then run: apparmor_parser -r /etc/apparmor.d/curl`
+    return createFinding('RB1410', ['hosts', host], message, help, host)
+  })
+}
+
+function checkBackupTools({ backup, docker, registry }: Topology, facts: Facts): readonly Finding[] {
+  if (backup === undefined) return []
+  return [...new Set([...docker.hosts, ...(registry?.hosts ?? [])])].flatMap(host => {
+    const lacks = lookUpAnswer(machineQuery(host), facts)?.lacks
+    if (lacks === undefined) return []
+    const message = `${host} lacks GNU's ${lacks.join(' and ')}, so a backup or restore fails there`
+    const help = `install the packages tar and findutils on ${host}`
+    return createFinding('RB1411', ['hosts', host], message, help, host)
+  })
 }
 
 function findNonRootLogins(topology: Topology, facts: Facts): readonly Finding[] {
@@ -98,7 +120,7 @@ function findHostnameProblems(
       report(
         'RB0803',
         `host '${host}' of the playbook has the hostname '${hostname}', so 'docker node ls' will list it under that name`,
-        `rename the host to '${hostname}' in the playbook. If the host has not joined a swarm yet, you can instead run on it: hostnamectl set-hostname ${host}`,
+        `rename the host to '${hostname}' in the playbook, or in the file of hostsFrom (as the key of a map, or as Ansible's name for it). If the host has not joined a swarm yet, you can instead run on it: hostnamectl set-hostname ${host}`,
       )
   }
   return problems

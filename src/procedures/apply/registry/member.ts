@@ -106,7 +106,7 @@ export function buildMemberStep(context: Context, spec: RegistrySpec, turn: Memb
     ],
     run: [
       ...buildMirrorUpstreamCheckOps(spec),
-      ...(spec.image === undefined ? [registryScriptOp(accountScript, 'account', [String(spec.uid)])] : []),
+      registryScriptOp(accountScript, 'account', [String(spec.uid)]),
       ...(remount ? [] : buildPrepareStorageOps(topology, spec)),
       ...withHostDrained(balancers, [
         ...(remount

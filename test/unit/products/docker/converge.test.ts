@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import { buildStartOp } from '../../../../src/os/unitScripts.ts'
 import { compilePlan } from '../../../../src/compile/compile.ts'
 import { docker } from '../../../../src/procedures/catalog/docker.ts'
 import { createBareSimulation } from '../../../../src/os/bareHost.ts'
@@ -35,7 +36,7 @@ describe('Docker Engine', () => {
       'DEBIAN_FRONTEND=noninteractive apt --quiet update',
       "DEBIAN_FRONTEND=noninteractive apt --quiet --yes -o Dpkg::Options::=--force-confold --no-install-recommends --no-remove install 'docker-ee=5:19.03.15~3-0~ubuntu-bionic' containerd.io",
       'systemctl enable docker',
-      'systemctl start docker',
+      showOp(buildStartOp('docker', 120)),
     ])
   })
 
@@ -52,7 +53,7 @@ describe('Docker Engine', () => {
       'write /etc/yum.repos.d/runbook-docker.repo (mode 0644)',
       'yum --assumeyes --quiet install docker-ee-19.03.15',
       'systemctl enable docker',
-      'systemctl start docker',
+      showOp(buildStartOp('docker', 120)),
     ])
   })
 

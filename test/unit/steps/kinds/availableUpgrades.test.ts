@@ -77,3 +77,8 @@ it('notices that zypper shows only its own fix', () => {
 esac`
   expect(list({ zypper })).toMatchObject({ packages: [{ security: true }], partial: true })
 })
+
+it('fails if dnf cannot read a source that the host lets it skip', () => {
+  const dnf = `case $* in *'*.skip_if_unavailable=0'*) echo 'Error: Failed to download metadata' >&2; exit 1 ;; esac`
+  expect(list({ dnf, rpm: '' })).toEqual({ error: 'Error: Failed to download metadata' })
+})
