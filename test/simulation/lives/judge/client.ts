@@ -39,6 +39,8 @@ interface Server {
   readonly host: string
   readonly acceptsLogin: boolean
   readonly acceptsPushes: boolean
+  /** The open registry signs the state of an upload with it, so the members that get one upload must agree. */
+  readonly secret?: string | undefined
   readonly hasImage: (tag: string) => boolean
   readonly storeImage: (tag: string) => void
 }
@@ -73,7 +75,8 @@ function listHealthyReplicas({ simulation, env }: Site): readonly Server[] {
 
 function listHealthyMembers({ simulation }: Site): readonly Server[] {
   return Object.keys(simulation.hosts).flatMap((host): Server | [] => {
-    const config = getFilesLoadedByRegistry(simulation, host)?.[registryPaths.config] ?? ''
+    const { [registryPaths.config]: config = '', [registryPaths.secrets]: secrets = '' } =
+      getFilesLoadedByRegistry(simulation, host) ?? {}
     const [, port] = /^ {2}addr: ':(\d+)'$/m.exec(config) ?? []
     if (![200, 401].includes(simulateRegistryHttpStatus(simulation, host, Number(port)))) return []
     const name = resolveStorageName(simulation, host, config)
@@ -82,6 +85,7 @@ function listHealthyMembers({ simulation }: Site): readonly Server[] {
       host,
       acceptsLogin: true,
       acceptsPushes: !config.includes('readonly: { enabled: true }') && !isStoreFull(simulation, name),
+      secret: /^( {2}secret: |REGISTRY_HTTP_SECRET=).*/m.exec(config + secrets)?.[0],
       hasImage: tag => tag in store.files,
       storeImage: tag =>
         setSimulatedStore(simulation, name, { ...store, files: { ...store.files, [tag]: digestOf(tag) } }),
@@ -124,7 +128,8 @@ const canLogIn = (servers: readonly Server[]): boolean =>
   servers.length > 0 && servers.every(({ acceptsLogin }) => acceptsLogin)
 
 const canPush = (servers: readonly Server[]): boolean =>
-  canLogIn(servers) && servers.every(({ acceptsPushes }) => acceptsPushes)
+  canLogIn(servers) &&
+  servers.every(({ acceptsPushes, secret }) => acceptsPushes && secret === servers[0]?.secret)
 
 /** True if any swarm serves the shop. The twin also keeps swarms whose hosts are gone, so each is asked by itself. */
 function isShopServed({ simulation }: Site): boolean {
