@@ -245,7 +245,8 @@ const backupChecks = {
     const clusterOf = (set = sets.at(-1)): string =>
       `${set?.swarm.clusterId} ${set?.registry?.externalUrl} ${set?.registry?.storage}`
     const counted = sets.filter(set => clusterOf(set) === clusterOf() && !site.backups[set.set]?.showsLoss)
-    return !backup || counted.length <= backup.keep
+    const isNewestMarked = counted.at(-1) !== sets.at(-1)
+    return !backup || isNewestMarked || counted.length <= backup.keep
   },
 } satisfies { readonly [key: string]: Check }
 
