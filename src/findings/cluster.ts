@@ -325,6 +325,7 @@ export const clusterPages = {
   },
   RB1210: {
     title: "The swarm's only managers are hosts that the playbook no longer lists as managers",
+    causes: ['RB0822', 'RB0824', 'RB0840'],
     severity: 'error',
     blocks: ['apply', 'restore', 'recover'],
     means: 'dataElsewhere',

@@ -28,6 +28,12 @@ export function means({ code }: Pick<StoredFinding, 'code'>, meaning: Meaning): 
   return isCode(code) && getPage(code).means === meaning
 }
 
+export function withoutFollowingErrors(findings: readonly Finding[]): readonly Finding[] {
+  const errors = findings.filter(({ severity }) => severity === 'error')
+  const following = new Set(errors.flatMap(({ code }) => getPage(code).causes ?? []))
+  return findings.filter(({ code, severity }) => severity !== 'error' || !following.has(code))
+}
+
 /** Keeps those findings of `apply` that concern other work too. Without a list on its page, a finding may only warn of it. */
 export function selectFindingsFor(work: readonly Work[], findings: readonly Finding[]): readonly Finding[] {
   return findings.filter(({ code, severity }) => {
