@@ -9,7 +9,7 @@ const slowFiles = {
   e2e: 'installed',
   'e2e/changes': '*',
   'e2e/cli': `abort advice back backRegistry backupSilent bundle codeCache collect completion
-    documents drillStop encodings engines examples exec explainPages facts freeze
+    documents drillStop editInOutage encodings engines examples exec explainPages facts freeze
     hangingLogins hostsFrom importAnsible inventory incidents init journalFull knownLoss loadedCode log lostImages mayFail mcp monitoring
     migrateLastPush noInput only onlyProducts pins plainArgs process1 record recover rehearse
     reset roundTrips sandbox setOptions soundSets spellings stackPlacement start update

@@ -22,6 +22,7 @@ import {
   countPossibleDtrMembers,
   needsNewManagerCluster,
   findLockedManagers,
+  findWorkersToSetUp,
 } from './lostMembers.ts'
 import { findNodesToRemove } from './nodesToRemove.ts'
 import { listServicesWithoutQuorum } from './ownServices.ts'
@@ -83,6 +84,7 @@ export function diagnose(look: RecoveryContext, { record, ...surroundings }: Sur
       areReconnecting: halted.some(host => getHalt(facts, host) === 'pending'),
       isSiteLost: isSiteLost(context),
       isManagerLost: hasRebuiltManager || findLostManagers(context).length > 0,
+      isWorkerDown: findWorkersToSetUp(context).length > 0,
       isReplicaHostLost: findLostReplicaHosts(context).length > 0,
       areRemovedBack:
         findRemovedManagers(context).length + findRemovedWorkersStillConnected(context).length > 0,

@@ -49,6 +49,7 @@ export interface Diagnosis {
     readonly areReconnecting: boolean
     readonly isSiteLost: boolean
     readonly isManagerLost: boolean
+    readonly isWorkerDown: boolean
     readonly isReplicaHostLost: boolean
     /** True if hosts answer that the swarm has removed or given up. */
     readonly areRemovedBack: boolean

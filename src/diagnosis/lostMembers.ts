@@ -8,7 +8,7 @@ import { asDtrTopology, dtrReplicaQuery } from '../products/dtr/queries.ts'
 import { readDtrMembership, type ObservedMember } from './dtrMembers.ts'
 import { diagnoseRegistry } from './dtrVerdict.ts'
 import { findDroppedReplicasAtRest, findGivenUpManagersAtRest } from './givenUpAtRest.ts'
-import { reportsNoSwarm, diagnoseHost, wasGivenUp, getHalt } from './hosts.ts'
+import { reportsNoSwarm, diagnoseHost, wasGivenUp, getHalt, isEngineStopped } from './hosts.ts'
 import { isOrphanedNode, listPeers } from './orphans.ts'
 import type { RecoveryContext } from './recoveryContext.ts'
 import { findSoleManagerWhileAnotherIsDown } from './survivingManager.ts'
@@ -87,6 +87,18 @@ export function findLostReplicaHosts({ topology, facts, lost }: RecoveryContext)
   const { nodes, downNodes } = diagnoseSwarm(topology, facts)
   const hosts = nodes.length > 0 ? (topology.dtr?.replicas ?? []).map(({ host }) => host) : []
   return hosts.filter(host => lost.includes(host) || downNodes.includes(host))
+}
+
+/** Returns the workers without a replica that the swarm lists as down, and whose host is empty or has its engine stopped. */
+export function findWorkersToSetUp({ topology, facts }: RecoveryContext): readonly HostName[] {
+  const { nodes, downNodes } = diagnoseSwarm(topology, facts)
+  return (getClusterSpec(topology)?.workers ?? []).filter(
+    host =>
+      downNodes.includes(host) &&
+      nodes.some(({ hostname }) => hostname === host) &&
+      !topology.roles['dtr']?.includes(host) &&
+      (reportsNoSwarm(facts, host) || isEngineStopped(facts, host)),
+  )
 }
 
 /** Returns the playbook's hosts that the swarm no longer lists, or has given up as managers. Skips hosts that are lost, locked, failed or stuck in a join. */

@@ -15,6 +15,7 @@ export type RecipeName =
   | 'swarm-manager-loss'
   | 'swarm-quorum-loss'
   | 'swarm-total-loss'
+  | 'worker-loss'
   | 'storage-loss'
   | 'registry-member-loss'
   | 'registry-storage-loss'

@@ -113,7 +113,7 @@ export const awaitHostsForRestore = (set: string): Remedy => ({
 
 const repairStorage: Pick<Remedy, 'say' | 'isLast'> = {
   say: () =>
-    'repair the storage (server, export, network, free space), and take no host out. This command then checks it, and restarts what needs that',
+    'repair the storage (server, export, network, free space), and take no host out. Replicas and members recover by themselves; only if they do not, this command restarts them',
   isLast: 'ifAdvised',
 }
 
@@ -151,7 +151,8 @@ const remedies: readonly Remedy[] = [
     say: d => `make room on ${d.fullDisks.join(', ')}: \`docker system df\` there says what fills the disk`,
   },
   // Other failures can be told only once the cluster runs.
-  { ...startCluster, repair: apply },
+  // Without some hosts, the rest of an `apply` may only wait for their services.
+  { ...startCluster, when: d => startCluster.when(d) && d.silent.length === 0, repair: apply },
   { ...startCluster, repair: recover('power-cut'), isLast: 'always' },
 
   // The swarm first: DTR needs a working UCP, and hosts that are its nodes.
@@ -261,7 +262,7 @@ const remedies: readonly Remedy[] = [
   {
     when: d => d.nodes.isReplicaHostLost,
     repair: recover('dtr-node-loss'),
-    say: () => 'take the lost replica out of DTR',
+    say: () => 'take the host of the lost replica out of the cluster',
     givesUp: true,
   },
   { ...replaceManager, when: d => d.nodes.isManagerLost },
@@ -274,6 +275,11 @@ const remedies: readonly Remedy[] = [
     when: d => d.registry === 'memberLost',
     repair: recover('registry-member-loss'),
     say: () => "set the registry's member up again",
+  },
+  {
+    when: d => d.nodes.isWorkerDown && d.data.is === 'intact',
+    repair: recover('worker-loss'),
+    say: () => 'set the worker up again',
   },
 
   { ...bringDataBack, when: isVolumeUnseen, givesUp: true, isLast: 'ifAdvised' },

@@ -23,6 +23,11 @@ export function pickClusterSections(playbook: Playbook): ClusterSections {
   )
 }
 
+/** True for a key such as 'ucp.managers'. */
+export function isMemberKey(path: string): boolean {
+  return SECTION_NAMES.some(name => MEMBER_KEYS.some(key => path === `${name}.${key}`))
+}
+
 /** Returns the sections with the members of other ones. */
 export function withMembersOf(other: ClusterSections, sections: ClusterSections): ClusterSections {
   const names = SECTION_NAMES.filter(name => sections[name] && other[name])

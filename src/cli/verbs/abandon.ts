@@ -36,7 +36,7 @@ export async function abandon(args: AbandonArgs, io: Io): Promise<number> {
     for (const line of describeCleanup(plan, replayJournal(storedRun))) io.err(`${line}\n`)
   for (const failure of unreachable)
     io.err(
-      `could not reach ${failure.host} to release its lock; give the run up again once that host is back\n`,
+      `could not reach ${failure.host} to release its lock; if that host comes back, give the run up again\n`,
     )
   // Only `plan` can look at the part of the cluster that an `apply` had chosen.
   const flags = origin.by === undefined && plan.only ? getWithoutAndOnlyFlagValues(plan) : undefined

@@ -20,6 +20,7 @@ import { storageLoss } from './storageLoss.ts'
 import { managersTotalLoss, openRegistryTotalLoss, dtrTotalLoss, swarmTotalLoss } from './totalLoss.ts'
 import { serviceLoss } from './serviceLoss.ts'
 import { volumeLoss } from './volumeLoss.ts'
+import { workerLoss } from './workerLoss.ts'
 
 /** All recovery procedures, ordered from the smallest loss to the largest. */
 export const recipes: readonly Recipe[] = [
@@ -33,6 +34,7 @@ export const recipes: readonly Recipe[] = [
   nodeLoss,
   majorityLoss,
   dtrTotalLoss,
+  workerLoss,
   managerLoss,
   swarmManagerLoss,
   quorumLoss,

@@ -8,8 +8,11 @@ import { SANDBOX_NOTE } from '../../adapters/terminal/sandbox.ts'
 import { loadPlaybook } from '../../playbook/read.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { RULES_FILE } from '../approvals/approvalRules.ts'
+import { getRecordPath, listRecordKeepers, sealRecord } from '../../diagnosis/record.ts'
+import { canonicalJson } from '../../plan/canonical.ts'
+import type { Simulation } from '../../twin/simulation.ts'
 import { createSimulatedHosts } from '../plans/rehearsal.ts'
-import { loadValidPlaybook } from '../survey/load.ts'
+import { loadValidPlaybook, type ValidPlaybook } from '../survey/load.ts'
 import { listPlaybookFiles } from '../survey/playbookFiles.ts'
 import { makeUpCertificate } from './certificate.ts'
 import { addMachines } from './machines.ts'
@@ -106,9 +109,20 @@ export async function createSandboxHosts(
       throw new Quit(error.exit, error.message, 'add --bare, then watch `runbook apply` in the sandbox')
     },
   )
+  if (!isBare) addRecord(simulation, playbook, io)
   const hosts: SandboxHosts = { simulation, machines: {}, commands: {} }
   addMachines(hosts, playbook.topology)
   writeState(folder, 'hosts', hosts)
   writeState(folder, 'settings', { playbook: file, isUp: true })
   if (madeUp.length > 0) io.err(`made up for the sandbox: ${madeUp.join(', ')}\n`)
+}
+
+/** Gives the hosts the record that an `apply` leaves. */
+function addRecord({ hosts }: Simulation, { topology, cluster }: ValidPlaybook, io: Io): void {
+  if (!cluster) return
+  const at = new Date(io.clock.now()).toISOString()
+  const applied = { sections: cluster.sections, run: 'sandbox', at, by: 'sandbox up', isWhole: true }
+  const content = `${canonicalJson(sealRecord({ revision: 1, applied }))}\n`
+  for (const { files } of listRecordKeepers(topology).flatMap(host => hosts[host] ?? []))
+    files[getRecordPath(topology.name)] = { content, mode: '0600' }
 }

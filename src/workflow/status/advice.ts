@@ -155,7 +155,7 @@ function describeError({ code, message, help }: ReportedFinding, isCause: boolea
 
 function includesRepair(whole: Repair, part: Repair): boolean {
   if (part.verb !== 'recover') return false
-  if (whole.verb === 'apply') return part.recipe === 'power-cut' || part.recipe === 'lb-loss'
+  if (whole.verb === 'apply') return ['power-cut', 'lb-loss', 'worker-loss'].includes(part.recipe)
   return whole.verb === 'recover' && findRecipeByName(whole.recipe)?.includes?.includes(part.recipe) === true
 }
 

@@ -30,10 +30,9 @@ export async function foreseeRepair(repair: Repair, look: Look): Promise<Prospec
   const { playbook, survey, losses } = look
   const { topology } = playbook
   const { silent } = look.diagnosis
+  if (look.mayAdvise?.(repair) === false) return NOTHING_TO_DO
   switch (repair.verb) {
     case 'apply': {
-      // `apply` plans toward the playbook, never toward the record.
-      if (playbook.isAsApplied) return NOTHING_TO_DO
       const starter = chooseStarter({ topology, facts: survey.facts, lost: silent })
       if (starter) return judgePlan(await planAgain(look, starter.products(silent), 'start', silent))
       const planned = silent.length === 0 ? survey : await planAgain(look, products, 'apply', silent)
@@ -49,7 +48,6 @@ export async function foreseeRepair(repair: Repair, look: Look): Promise<Prospec
       return { errors: errors.length > 0 ? errors : obstacles, hasWork }
     }
     case 'recover': {
-      if (look.onlyRecipes?.includes(repair.recipe) === false) return NOTHING_TO_DO
       const recipe = findRecipeByName(repair.recipe)
       if (!recipe || !doesRecipeFit(recipe, { topology, facts: survey.facts, lost: silent }))
         return NOTHING_TO_DO

@@ -2,6 +2,7 @@ import type { Io } from '../../adapters/terminal/io.ts'
 import { diagnose } from '../../diagnosis/diagnose.ts'
 import type { Diagnosis } from '../../diagnosis/diagnosis.ts'
 import { findNewestRecord, listRecordKeepers, listRecordQueries } from '../../diagnosis/record.ts'
+import type { Repair } from '../../diagnosis/remedies.ts'
 import type { Unreachable } from '../../hosts/session.ts'
 import { factKey } from '../../plan/fact.ts'
 import { forecastPlan } from '../../plan/preview.ts'
@@ -28,8 +29,8 @@ export interface Look extends Pick<Survey, 'facts' | 'unreachable'> {
   readonly diagnosis: Diagnosis
   readonly connection: Connection
   readonly io: Io
-  /** If set, no other recipe is advised. */
-  readonly onlyRecipes?: readonly string[]
+  /** Limits the repairs that are advised. */
+  readonly mayAdvise?: (repair: Repair) => boolean
   readonly tryNewPlan?: TryNewPlan | undefined
 }
 

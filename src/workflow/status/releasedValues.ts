@@ -1,6 +1,7 @@
 // `status` plans with the values of the present releases, but a plain `apply` would deploy those of the playbook.
 import { getOwn } from '../../plan/collections.ts'
 import { listReleasedVariables } from '../../procedures/apply/stacks/keptValues.ts'
+import { fingerprintSpecs } from '../../procedures/apply/stacks/rollout.ts'
 import { surveyStacks } from '../../procedures/apply/stacks/survey.ts'
 import type { Look } from './look.ts'
 
@@ -18,6 +19,14 @@ export function listAssignmentsOfReleases({ playbook, survey }: Look): readonly 
       for (const assignment of given) assignments.add(assignment)
     }
   return [...assignments]
+}
+
+/** Lists the stacks that `apply` would release anew because their files or variables were edited, as 'stacks.NAME'. */
+export function listEditedStacks({ playbook, survey }: Look): readonly string[] {
+  return surveyStacks(playbook.topology, survey.facts)
+    .filter(({ present, services }) => present && present.fingerprint !== fingerprintSpecs(services))
+    .filter(({ services }) => services.some(({ difference }) => difference?.changes.length))
+    .map(({ spec }) => `stacks.${spec.name}`)
 }
 
 /** True if a release has other values than the playbook, or if no manager tells. */

@@ -1,5 +1,6 @@
 import { exits } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
+import { usedHosts } from '../../compile/usedHosts.ts'
 import {
   listBackupCaveats,
   listBackupFlaws,
@@ -7,8 +8,10 @@ import {
   listPassedTrials,
   rateNewestBackup,
 } from '../../diagnosis/backupFreshness.ts'
+import type { Repair } from '../../diagnosis/remedies.ts'
 import type { RunSigns } from '../../diagnosis/run.ts'
 import { judgeHolding, judgeOffer, reachVerdict } from '../../diagnosis/verdict.ts'
+import { isMemberKey } from '../../playbook/clusterSections.ts'
 import { listHoldings, listOffers } from '../../procedures/catalog/offers.ts'
 import { describeCaveat } from '../../products/backupSets/assessment.ts'
 import { deriveLeaseStateFromStatus } from '../../run/leaseState.ts'
@@ -28,6 +31,7 @@ import { lookAsApplied } from './asApplied.ts'
 import { findCauses } from './causes.ts'
 import type { Look } from './look.ts'
 import { describeMachines, toReportedFinding } from './machines.ts'
+import { listEditedStacks } from './releasedValues.ts'
 import { readRunState } from './unfinishedRun.ts'
 
 /** Returns the exit code of `runbook status`. A healthy cluster gives 0, even if it differs from the playbook. */
@@ -47,20 +51,28 @@ interface ReportOptions {
 /** Reports whether clients are served and their data is there, why not, and what to do. An outage comes before an unapplied edit. */
 export async function reportStatus(look: Look, options: ReportOptions = {}): Promise<StatusReport> {
   const written = await reportLook(look, options)
-  const unapplied = listUnappliedEdits(look.playbook, look.survey)
+  const ofCluster = listUnappliedEdits(look.playbook, look.survey)
+  const unapplied = [...ofCluster, ...listEditedStacks(look)]
   if (unapplied.length === 0 || written.run) return written
   if (written.verdict === 'ok') return written.drift.length === 0 ? written : { ...written, unapplied }
-  const applied = await lookAsApplied(look, other => reportLook(other, options))
+  const reportRecoveries = (one: Look) =>
+    reportLook({ ...one, mayAdvise: ({ verb }) => verb !== 'apply' }, options)
+  const applied = await (ofCluster.length > 0
+    ? lookAsApplied(look, reportRecoveries)
+    : reportRecoveries(look))
   if (applied?.next[0]?.startsWith('runbook recover ')) return { ...applied, drift: written.drift, unapplied }
   // Clients use what was applied, so an edit of a port or a name is no outage.
-  const isServed =
-    (applied?.verdict === 'ok' || applied?.verdict === 'at risk') && written.verdict !== 'data lost'
+  const isServed = ['ok', 'at risk'].includes((applied ?? written).verdict) && written.verdict !== 'data lost'
   if (!isServed) return { ...written, unapplied }
+  const { recipes = [], services } = applied ?? written
+  const { silent } = look.diagnosis
+  const canEditWait =
+    usedHosts(look.playbook.topology).some(host => silent.includes(host)) && !unapplied.some(isMemberKey)
   // A recovery that only the edited playbook calls for would carry out a part of the edit.
-  const { recipes = [] } = applied
-  const needsFewer = written.recipes?.some(name => !recipes.includes(name))
-  const report = needsFewer ? await reportLook({ ...look, onlyRecipes: recipes }, options) : written
-  return { ...report, verdict: 'at risk', services: applied.services, unapplied }
+  const mayAdvise = (repair: Repair): boolean =>
+    repair.verb === 'recover' ? recipes.includes(repair.recipe) : repair.verb !== 'apply' || !canEditWait
+  const report = await reportLook({ ...look, mayAdvise }, options)
+  return { ...report, verdict: 'at risk', services, unapplied }
 }
 
 async function reportLook(look: Look, options: ReportOptions): Promise<StatusReport> {

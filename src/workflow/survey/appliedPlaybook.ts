@@ -61,7 +61,7 @@ async function listAppliedPlaybooks(
     const edits = listEditedKeys(sections, cluster.sections)
     const topology = edits.length > 0 ? await cluster.resolveWith(sections) : undefined
     if (topology && listLocalReferences(topology).every(reference => named.includes(reference)))
-      forms.push({ ...rest, topology, findings: [noteEditsLeftOut(applied, edits)], isAsApplied: true })
+      forms.push({ ...rest, topology, findings: [noteEditsLeftOut(applied, edits)] })
   }
   return forms
 }

@@ -50,8 +50,6 @@ export interface ValidPlaybook {
     readonly sections: ClusterSections
     readonly resolveWith: (sections: ClusterSections) => Promise<Topology | undefined>
   }
-  /** Set if the topology is the one that was applied, and lacks edits of the file. */
-  readonly isAsApplied?: true
   /** The values that its secrets have in a simulation, if these must outlast it. */
   readonly secret?: (reference: string) => string
   /** Adds to each finding its file, line and column in the playbook. */

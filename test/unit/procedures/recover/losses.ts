@@ -49,6 +49,16 @@ export interface Loss {
 
 export const losses: readonly Loss[] = [
   {
+    what: 'a worker on a new machine',
+    from: 'dtr-ha',
+    recipe: 'worker-loss',
+    change: (simulation, bare) => {
+      rebuilt(simulation, bare, 'w2')
+      simulation.clockMs += 60_000
+    },
+    does: ['docker.install@w2', 'ucp.strike@m1', 'images.pull@w2', 'ucp.joinWorker@w2'],
+  },
+  {
     what: 'a manager that is locked',
     from: 'dtr-ha',
     recipe: 'ucp-locked',

@@ -1,0 +1,40 @@
+import { findWorkersToSetUp } from '../../diagnosis/lostMembers.ts'
+import { findNodesToRemove } from '../../diagnosis/nodesToRemove.ts'
+import { locateVolumes } from '../../diagnosis/volumes.ts'
+import { hostSetupKinds, reuseApplySteps } from './applySteps.ts'
+import { defineRecoveryRecipe } from './defineRecipe.ts'
+import type { Recipe } from './recipe.ts'
+import { refuseRecovery } from './refusals.ts'
+
+export const workerLoss: Recipe = defineRecoveryRecipe({
+  name: 'worker-loss',
+  title: 'A worker was reinstalled, or its engine is stopped',
+  when: 'The managers have a leader and list a worker as down, whose host answers.',
+  ladder: [
+    'Docker is stopped: start it',
+    'a new machine stands under its name: install the engine, remove the old node from the list, and join',
+    'it had the data of a volume: volume-loss',
+  ],
+  source: 'docker/docs engine/swarm/admin_guide.md',
+  applies: context => {
+    const { topology, facts } = context
+    const refuse = (reason: string) => refuseRecovery('worker-loss', reason)
+    if (findWorkersToSetUp(context).length === 0) return refuse('no worker that answers is stopped or empty')
+    if (findNodesToRemove(topology, facts).some(({ manager }) => manager))
+      return refuse('a manager has to be removed first')
+    const lost = locateVolumes(topology, facts).find(({ is }) => is === 'lost')
+    return lost ? refuse(`volume ${lost.volume.name} is lost, and its service would start empty`) : []
+  },
+  // Hosts that are left out are not given up, and no node leaves the swarm unless its host was reinstalled.
+  parts: () =>
+    reuseApplySteps(
+      {
+        ...hostSetupKinds,
+        ucp: ['ucp.strike', 'ucp.joinWorker'],
+        swarm: ['swarm.strike', 'swarm.joinWorker', 'swarm.node'],
+        volumes: [],
+      },
+      [],
+      ({ absent: _, ...topology }) => topology,
+    ),
+})

@@ -1,0 +1,58 @@
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, it, onTestFinished } from 'vitest'
+import { powerOff, stopService } from '../../../src/models/faults/damage.ts'
+import { operateInstalled } from './operated.ts'
+
+async function openEditedSite(name: string, before: string, after: string) {
+  const site = await operateInstalled(name, '')
+  onTestFinished(site.close)
+  const path = join(site.folder, `${name}.yml`)
+  const text = readFileSync(path, 'utf8')
+  expect(text).toContain(before)
+  writeFileSync(path, text.replace(before, after))
+  return site
+}
+
+it('lets an upgrade wait while a manager is away', async () => {
+  const site = await openEditedSite('dtr-ha', '2.7.6', '2.7.7')
+  await site.type('runbook backup create dtr-ha.yml --yes')
+  powerOff(site.simulation, 'm3')
+  await site.type('runbook recover ucp-manager-loss dtr-ha.yml --without m3 --yes')
+  const { text, next } = await site.type('runbook status dtr-ha.yml')
+  expect(text).toContain('Edited, and not yet applied: dtr.version.')
+  expect(next.filter(line => line.includes('apply'))).toEqual([])
+})
+
+it('sets a wiped worker up again before it advises the release of an edited stack', async () => {
+  const site = await openEditedSite('stack', '1.27-alpine', '1.28-alpine')
+  site.reinstall(['w1'])
+  site.simulation.clockMs += 60_000
+  const { text, next } = await site.type('runbook status stack.yml')
+  expect(text).toContain('Edited, and not yet applied: stacks.shop.')
+  expect(next).toEqual(['runbook recover worker-loss stack.yml --dry-run'])
+  const recovery = await site.type('runbook recover worker-loss stack.yml --yes')
+  expect(recovery.code, recovery.text).toBe(0)
+  const after = await site.type('runbook status stack.yml')
+  expect(after.text).toMatch(/stack: ok.* web 1\.27-alpine/)
+  expect(after.next.at(-1)).toBe('runbook apply stack.yml')
+})
+
+it('joins no empty worker on which a service would start without its volume', async () => {
+  const site = await operateInstalled('volumes', '')
+  onTestFinished(site.close)
+  site.reinstall(['w1'])
+  const { code, text } = await site.type('runbook recover worker-loss volumes.yml --yes')
+  expect(text).toContain('volume shop_orders is lost')
+  expect(code).toBe(12)
+})
+
+it("only starts a stopped engine while another service's node is away", async () => {
+  const site = await operateInstalled('volumes', '')
+  onTestFinished(site.close)
+  powerOff(site.simulation, 'w1')
+  stopService(site.simulation, 'w2', 'docker')
+  const { next } = await site.type('runbook status volumes.yml')
+  expect(next).toEqual(['runbook recover power-cut volumes.yml --without w1 --dry-run'])
+  expect((await site.type('runbook recover power-cut volumes.yml --without w1 --yes')).code).toBe(0)
+})
