@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import type { StatusReport } from '../../../src/views/status.ts'
 import { renderStatusForPlugin, renderStatusMetrics } from '../../../src/views/statusMonitoring.ts'
 import { whyMissing } from '../../support/programs.ts'
 import { shipped } from '../../support/shipped.ts'
@@ -88,7 +89,40 @@ describe.skipIf(whyMissing('promtool'))('status --format prometheus', () => {
     ] as const
     expect(alerts).toEqual(states.slice(1).map(([alert]) => alert))
     const withoutMetrics = ['RunbookStatusStale', undefined] as const
-    const tests = [...states, withoutMetrics].map(([alert, report]) => ({
+    expectAlerts(rules, [...states, withoutMetrics])
+  })
+
+  it("fires each of the manual's alerts for backups for its own state", () => {
+    const [, rules = ''] =
+      /Prometheus -->\n```yaml\n([^]*?)```/.exec(readFileSync('docs/backup.md', 'utf8')) ?? []
+    const [data, passed] = ['volume orders', { set: 'a', ageSeconds: 60, seconds: 5 }]
+    const backup = { is: 'fresh', set: 'a', ageSeconds: 60 } as const
+    const well = { ...emptyStatus, backup, backupTrials: [{ data, passed }] }
+    const flawed = (is: 'failed' | 'damaged' | 'trial' | 'marked') => ({
+      ...well,
+      backupFlaws: [{ is, set: 'a', text: '' }],
+    })
+    expectAlerts(rules, [
+      [undefined, well],
+      ['RunbookBackupOld', { ...well, backup: { ...backup, ageSeconds: 27 * 3600 } }],
+      ['RunbookBackupOld', { ...well, backup: { is: 'none' } }],
+      ['RunbookBackupFailed', flawed('failed')],
+      ['RunbookBackupFailed', flawed('damaged')],
+      ['RunbookBackupFailed', flawed('trial')],
+      ['RunbookBackupMarked', flawed('marked')],
+      ['RunbookBackupUntried', { ...well, backupTrials: [{ data }] }],
+      [
+        'RunbookBackupUntried',
+        { ...well, backupTrials: [{ data, passed: { ...passed, ageSeconds: 9 * 86_400 } }] },
+      ],
+    ])
+  })
+
+  function expectAlerts(
+    rules: string,
+    states: readonly (readonly [string | undefined, StatusReport | undefined])[],
+  ): void {
+    const tests = states.map(([alert, report]) => ({
       interval: '1m',
       input_series: [
         ...(report ? renderStatusMetrics(report, []) : '').matchAll(/^(runbook.*) (\d+)$/gm),
@@ -104,5 +138,23 @@ describe.skipIf(whyMissing('promtool'))('status --format prometheus', () => {
     writeFileSync(join(site.folder, 'rules.yml'), rules)
     writeFileSync(join(site.folder, 'tests.yml'), JSON.stringify({ rule_files: ['rules.yml'], tests }))
     promtool('test rules tests.yml')
-  })
+  }
 })
+
+it.skipIf(whyMissing('systemd-analyze'))(
+  'has a nightly timer that systemd accepts, and whose command makes a set',
+  async () => {
+    const units = [...readFileSync('docs/backup.md', 'utf8').matchAll(/```ini\n# \S+\/(\S+)\n([^]*?)```/g)]
+    const paths = units.map(([, name = '', text = '']) => {
+      writeFileSync(join(site.folder, name), text.replace('/usr/local/bin/runbook', process.execPath))
+      return join(site.folder, name)
+    })
+    expect(paths).toHaveLength(2)
+    const { status, stderr } = spawnSync('systemd-analyze', ['verify', ...paths], { encoding: 'utf8' })
+    expect([status, stderr.match(/.*runbook-backup.*/g)]).toEqual([0, null])
+    const [, command = ''] = /^ExecStart=\S+ (.*)$/m.exec(units[0]?.[2] ?? '') ?? []
+    const shop = await operateInstalled('volumes', '')
+    const { code, text } = await shop.type(`runbook ${command.replace('site.yml', 'volumes.yml')}`).finally(shop.close)
+    expect([code, text]).toEqual([0, expect.stringContaining('mark it complete')])
+  },
+)
