@@ -124,7 +124,7 @@ export function lacksOwedRows(site: Site, set: string): boolean {
   })
 }
 
-/** True if the services have the playbook's tag and constraints, one replica each, and no label of a stop. */
+/** True if the services have the playbook's tag and constraints, a pin unless these name the node, one replica each, and no label of a stop. */
 export function hasStore(site: Site): boolean {
   const { variables } = site.playbook.stacks?.store ?? {}
   if (!variables) return true
@@ -136,7 +136,8 @@ export function hasStore(site: Site): boolean {
       (spec, i) =>
         spec?.Mode.Replicated?.Replicas === 1 &&
         spec.Labels?.['runbook.held'] === undefined &&
-        spec.TaskTemplate.Placement?.Constraints?.join() === places[i],
+        spec.TaskTemplate.Placement?.Constraints?.join().replace(/^NODE\.HOSTNAME==\w+,/, 'pin,') ===
+          (places[i] === UNTIED ? `pin,${UNTIED}` : places[i]),
     )
   )
 }
