@@ -11,7 +11,8 @@ import { changeContainer, changeReplicas } from '../products/stacks/comparable.t
 import { readStack } from '../products/stacks/compose/readStack.ts'
 import { type ServiceSpec, STACK_LABEL } from '../products/stacks/compose/spec.ts'
 import { mayFinish } from '../products/stacks/judge.ts'
-import { OWNER_LABEL } from '../products/stacks/scripts.ts'
+import { findPin, withPin } from '../products/stacks/pin.ts'
+import { OWNER_LABEL, WHERE_IT_RUNS } from '../products/stacks/scripts.ts'
 import { getMutableSimulatedHostState, readSimulatedHostState } from '../steps/kinds/simulatedState.ts'
 import type { CommandModel, SimulatedHost, Simulation } from '../twin/simulation.ts'
 import { daemonUnreachable } from './docker/errors.ts'
@@ -162,7 +163,7 @@ const scripts: { readonly [name: string]: (call: Call) => Exit } = {
     const stack = ensureStackState(swarm, name)
     for (const service of env['REMOVED']?.split(' ') ?? []) Reflect.deleteProperty(stack.services, service)
     const specs = readKeptSpecs(stack, release).filter(({ Name }) => updated.includes(Name))
-    updateServices(stack, keepReplicas(stack, specs, env), false, simulation)
+    updateServices(stack, keepReplicasAndPins(stack, specs, env), false, simulation)
     return exit(0)
   },
   remove: ({ swarm, args }) => {
@@ -190,7 +191,25 @@ const scripts: { readonly [name: string]: (call: Call) => Exit } = {
   revert: ({ swarm, simulation, env }) => {
     for (const [services, name] of findServices(swarm, env['REVERTS'])) {
       const spec = services[name]?.kept?.spec
-      if (spec) services[name] = updateService(services[name], spec, simulation)
+      if (spec) services[name] = updateService(services[name], keepPin(services[name], spec), simulation)
+    }
+    return exit(0)
+  },
+  pin: ({ swarm, simulation, args }) => {
+    for (const [services, name] of findServices(swarm, args.join(' '))) {
+      const [service, host] = [services[name], args[args.indexOf(name) + 1]]
+      if (!service) continue
+      const { NodeID = '' } = listTasks(service, swarm, simulation)[0] ?? {}
+      const spec = withPin(service.spec, host === WHERE_IT_RUNS ? swarm.nodes[NodeID]?.hostname : host)
+      const { createdMs } = service
+      // A task stays on its node when its pin is taken off.
+      const firstOn = swarm.nodes[NodeID]?.hostname ?? service.firstOn
+      const updated = updateService({ ...service, ...(firstOn && { firstOn }) }, spec, simulation)
+      services[name] = {
+        ...updated,
+        ...(createdMs !== undefined && { createdMs }),
+        ...(firstOn && { firstOn }),
+      }
     }
     return exit(0)
   },
@@ -211,7 +230,7 @@ const scripts: { readonly [name: string]: (call: Call) => Exit } = {
       endRelease(stack, 'undone', { text: '', run, createdMs: simulation.clockMs })
       updateServices(
         stack,
-        keepReplicas(stack, Object.values(JSON.parse(saved) as ServiceSpec[]), env),
+        keepReplicasAndPins(stack, Object.values(JSON.parse(saved) as ServiceSpec[]), env),
         true,
         simulation,
       )
@@ -250,12 +269,19 @@ function describeKeptRelease({ swarm, args: [name = '', release = ''] }: Call): 
   ])
 }
 
-function keepReplicas({ services }: SimulatedStack, specs: readonly ServiceSpec[], env: Call['env']) {
-  return specs.map(spec =>
-    env['SCALED']?.split(' ').includes(spec.Name)
-      ? changeReplicas(spec, services[spec.Name]?.spec.Mode.Replicated?.Replicas)
-      : spec,
-  )
+function keepPin(live: SimulatedService | undefined, spec: ServiceSpec): ServiceSpec {
+  const host = live && findPin(live.spec)
+  return host === undefined ? spec : withPin(spec, host)
+}
+
+function keepReplicasAndPins({ services }: SimulatedStack, specs: readonly ServiceSpec[], env: Call['env']) {
+  return specs
+    .map(spec => keepPin(services[spec.Name], spec))
+    .map(spec =>
+      env['SCALED']?.split(' ').includes(spec.Name)
+        ? changeReplicas(spec, services[spec.Name]?.spec.Mode.Replicated?.Replicas)
+        : spec,
+    )
 }
 
 /** Finds the services that a script's variable names, each with the services of its stack. */

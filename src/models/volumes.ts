@@ -6,6 +6,7 @@ import { digest } from '../plan/canonical.ts'
 import type { Exit } from '../plan/fact.ts'
 import { changeReplicas } from '../products/stacks/comparable.ts'
 import type { ServiceSpec } from '../products/stacks/compose/spec.ts'
+import { withPin } from '../products/stacks/pin.ts'
 import { NO_STACK } from '../products/volumes/declared.ts'
 import { HELD_LABEL, HOME_LABEL } from '../products/volumes/scripts.ts'
 import type { CommandModel, Simulation } from '../twin/simulation.ts'
@@ -200,7 +201,7 @@ const managerScripts: { readonly [name: string]: (call: Call, swarm: SimulatedSw
       const { Labels, Mode } = service.spec
       const replicas = Labels?.[HELD_LABEL]?.split(' ')[0] ?? Mode.Replicated?.Replicas ?? 1
       const spec = {
-        ...changeReplicas(service.spec, 0),
+        ...withPin(changeReplicas(service.spec, 0), undefined),
         Labels: { ...Labels, [HELD_LABEL]: `${replicas} ${host}` },
       }
       service.spec = constraints ? changeConstraints(spec, JSON.parse(constraints) as string[]) : spec
@@ -214,7 +215,7 @@ const managerScripts: { readonly [name: string]: (call: Call, swarm: SimulatedSw
   start: (call, swarm) =>
     changeHeldServices(call, swarm, (service, replicas, host) => {
       if (!service.spec.Mode.Replicated?.Replicas) service.changedMs = call.simulation.clockMs
-      service.spec = changeReplicas(service.spec, replicas)
+      service.spec = withPin(changeReplicas(service.spec, replicas), host)
       service.firstOn = host
     }),
   release: (call, swarm) =>

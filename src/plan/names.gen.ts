@@ -98,6 +98,7 @@ export interface KindNames {
   'service.start': true
   'service.wait': true
   'stack.deploy': true
+  'stack.pin': true
   'stack.prune': true
   'stack.remove': true
   'stack.wait': true

@@ -27,6 +27,8 @@ export interface StackSpec {
   readonly selected?: readonly string[]
   /** Set by a restore: the services to create without tasks, each with labels to add. The deployment then waits for no service. */
   readonly stopped?: ByName<ByName<string>>
+  /** Set by the plan: the node on which a service is held, because its data lies there. */
+  readonly pins?: ByName<string>
   /** The version of Docker's client on the manager that deploys, once that is known. */
   readonly client?: string
   /** Set by `status`: a value that came by `--set` or by a return to a release is no drift. */

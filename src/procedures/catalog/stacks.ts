@@ -15,7 +15,8 @@ import { convergeStacks } from '../apply/stacks/converge.ts'
 import { listStackFindings } from '../apply/stacks/findings.ts'
 import { listStackQueries } from '../apply/stacks/queries.ts'
 import { surveyStacks } from '../apply/stacks/survey.ts'
-import { withRecordOfVolumes } from '../apply/volumes/converge.ts'
+import { withPinsFirst, withRecordOfVolumes } from '../apply/volumes/converge.ts'
+import { withPins } from '../apply/volumes/pins.ts'
 import { buildStackStatusRows, listStackOffers, listStackProblems } from '../status/stacks.ts'
 
 /** The applications on a swarm, which Docker's own client deploys from the user's Compose files. */
@@ -38,13 +39,13 @@ export const stacks: Product = {
     keptReleaseFact,
   ],
   listPlanningQueries: listStackQueries,
-  plays: { converge: withRecordOfVolumes(convergeStacks) },
+  plays: { converge: withPinsFirst(withRecordOfVolumes(convergeStacks)) },
   serves: listStackOffers,
   listProblems: listStackProblems,
   healthy: topology => surveyStacks(topology, new Map()).map(({ queries }) => buildReadyCheck(queries.tasks)),
   status: buildStackStatusRows,
   rules: checkStacks,
-  findings: listStackFindings,
+  findings: (topology, facts) => listStackFindings(withPins(topology, facts), facts),
   kinds: stackStepKinds,
   model: stacksModel,
 }

@@ -8,7 +8,7 @@ import type { StackSpec } from '../../playbook/stacks.ts'
 import { parseComposeYaml } from './compose/parseYaml.ts'
 import type { StackService } from './compose/readStack.ts'
 import { isMapping } from './compose/refusal.ts'
-import { STACK_LABEL, type Texts } from './compose/spec.ts'
+import { PIN, STACK_LABEL, type Texts } from './compose/spec.ts'
 import {
   type DeclaredStack,
   findNamedFile,
@@ -66,7 +66,7 @@ export function buildDeployOps(
           ),
           declared,
           Object.keys(replicas),
-          spec.stopped,
+          spec,
         ),
       ),
     ),
@@ -168,17 +168,17 @@ function pinImages(text: string, pins: readonly Pin[]): string {
 const nameReplicasVariable = (index: number): string => `RUNBOOK_REPLICAS_${index}`
 
 /**
- * Leaves the unselected services out of a Compose file, lets the `scaled` ones take their replicas from variables, and gives the
- * `stopped` ones none.
+ * Leaves the unselected services out of a Compose file, lets the `scaled` ones take their replicas from variables, gives the
+ * `stopped` ones none, and adds the `pins` to the constraints.
  * An edited file is JSON, since a service that is left out may have an anchor that others use.
  */
 function editServices(
   text: string,
   { omitted, client }: DeclaredStack,
   scaled: readonly string[],
-  stopped: StackSpec['stopped'] = {},
+  { stopped = {}, pins = {} }: StackSpec,
 ): string {
-  if (Object.keys({ ...omitted, ...stopped }).length + scaled.length === 0) return text
+  if (Object.keys({ ...omitted, ...stopped, ...pins }).length + scaled.length === 0) return text
   const sections = Object.entries(parseComposeYaml(text, client).value).filter(
     ([key]) => !key.startsWith('x-'),
   )
@@ -188,15 +188,25 @@ function editServices(
       : section,
   )
   const services = mapValues(isMapping(file['services']) ? file['services'] : {}, (service, name) => {
-    const added = getOwn(stopped, name)
-    if (!(added || scaled.includes(name)) || !isMapping(service)) return service
+    if (!isMapping(service)) return service
+    const [added, host] = [getOwn(stopped, name), getOwn(pins, name)]
     const deploy = isMapping(service['deploy']) ? service['deploy'] : {}
-    const edits = added
-      ? { replicas: 0, labels: addLabels(deploy['labels'], added) }
-      : { replicas: `$${nameReplicasVariable(scaled.indexOf(name))}` }
-    return { ...service, deploy: { ...deploy, ...edits } }
+    const edits = {
+      ...(scaled.includes(name) && { replicas: `$${nameReplicasVariable(scaled.indexOf(name))}` }),
+      ...(added && { replicas: 0, labels: addLabels(deploy['labels'], added) }),
+      ...(host && { placement: addPin(deploy['placement'], host) }),
+    }
+    return Object.keys(edits).length === 0 ? service : { ...service, deploy: { ...deploy, ...edits } }
   })
   return `${JSON.stringify({ ...file, services }, null, 2)}\n`
+}
+
+function addPin(placement: unknown, host: string): unknown {
+  const { constraints, ...others } = isMapping(placement) ? placement : {}
+  return {
+    ...others,
+    constraints: [PIN + host, ...(Array.isArray(constraints) ? (constraints as unknown[]) : [])],
+  }
 }
 
 /** Adds labels to those of a Compose file, which has them as a list or as a mapping. */

@@ -17,6 +17,13 @@ export const stackStepKinds: readonly KindPage[] = [
     care: 'Stops no task. After a broken release, a rollback of this step returns to the release that last ran.',
   },
   {
+    kind: 'stack.pin',
+    title: 'Hold services on the node with their data',
+    when: 'A service has a volume with `copy` or `dump`, and its own constraints name no node. Or it no longer has one.',
+    does: 'Adds the constraint `NODE.HOSTNAME==HOST` to the service, or takes it off. Deployments and rollbacks keep it.',
+    care: 'Restarts no task. While that node is away, the service waits for it.',
+  },
+  {
     kind: 'stack.prune',
     title: 'Remove the old secrets and configs of a stack',
     when: '`--prune` is given, and the stack has secrets or configs that a deployment has replaced.',

@@ -17,8 +17,9 @@ import {
 } from './comparable.ts'
 import { type ApiNetwork, type NetworkSettings, readNetworkSettings } from './compose/network.ts'
 import { compareValues } from './compose/service.ts'
-import { type ServiceSpec, STACK_LABEL, type Texts } from './compose/spec.ts'
+import { PIN, type ServiceSpec, STACK_LABEL, type Texts } from './compose/spec.ts'
 import { formatPlaceholder, identifyObject, readDeclaredStack, splitAtPlaceholders } from './declared.ts'
+import { findPin } from './pin.ts'
 import { ownedScript, servicesScript } from './scripts.ts'
 
 export type LiveStack = Json & {
@@ -32,6 +33,7 @@ export type LiveStack = Json & {
   readonly old: readonly string[]
   /** The objects in `old` that no service of the stack uses. */
   readonly unused: readonly string[]
+  readonly pins?: { readonly [service: string]: { readonly constraint: string } | null }
   /** The networks that the stack has created. */
   readonly networks?: { readonly [name: string]: NetworkSettings }
   /** The marks of the drivers and options with which the services mount their volumes, by name. */
@@ -72,7 +74,7 @@ export const servicesFact: Fact<LiveStack> = {
   name: 'stack.services',
   subject: args => `the services of stack ${requireStringArg(args, 'stack')}`,
   about:
-    "A stack's services, secrets and configs, read on a manager, args {stack} and what is wanted: null on a host that is no manager, or {services: {name: {spec, fingerprint, digest}}, extra, missing, old, unused, networks, volumes}. In a spec, values that may be passwords are replaced by marks. extra: services that are not wanted. missing, old: secrets and configs that are wanted and not there, or the other way round. unused: the old ones that no service has.",
+    "A stack's services, secrets and configs, read on a manager, args {stack} and what is wanted: null on a host that is no manager, or {services: {name: {spec, fingerprint, digest}}, extra, missing, old, unused, pins, networks, volumes}. In a spec, values that may be passwords are replaced by marks. extra: services that are not wanted. missing, old: secrets and configs that are wanted and not there, or the other way round. unused: the old ones that no service has. pins: by service, null or the {constraint} by which runbook holds it on a node.",
   scope: 'cluster',
   probe(args) {
     const { stack, secrets, variables } = args as ServicesArgs
@@ -152,6 +154,15 @@ function describeLiveStack(
     ],
     old,
     unused: old.filter(object => !used.includes(object)),
+    pins: Object.fromEntries(
+      specs.map(spec => {
+        const host = findPin(spec)
+        return [
+          spec.Name.replace(`${args.stack}_`, ''),
+          host === undefined ? null : { constraint: PIN + host },
+        ]
+      }),
+    ),
     networks: Object.fromEntries(
       (networks as unknown as readonly (ApiNetwork & { readonly Name: string })[])
         .filter(({ Labels }) => Labels?.[STACK_LABEL] === args.stack)

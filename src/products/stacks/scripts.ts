@@ -5,6 +5,7 @@ import { SOCKET_CURL } from '../docker/engineApi.ts'
 import { IS_LOCAL_IMAGE } from '../docker/localImage.ts'
 import { getMessagePattern } from '../dockerMessages.ts'
 import { STACK_LABEL } from './compose/spec.ts'
+import { PINS } from './pin.ts'
 
 /** The label of the secrets and configs that runbook has created. Its value is the playbook's name. */
 export const OWNER_LABEL = 'runbook.playbook'
@@ -113,7 +114,8 @@ wait`
  * `post_update_config MEMBERS` sends `$spec` for the service `$name` with that `UpdateConfig`, if it has another.
  * Quotes within JSON strings are escaped, so no value can pass for one of the keys at which the texts are cut.
  */
-export const SPECS = `cut_text() { printf '%s\\n' "$1" | sed "$2"; }
+export const SPECS = `${PINS}
+cut_text() { printf '%s\\n' "$1" | sed "$2"; }
 read_service() {
   service=$(api --fail "http://localhost/services/$1") || return
   spec=$(cut_text "$service" '${CUT_SPEC}')
@@ -125,6 +127,7 @@ revert_spec() {
   template=$(cut_text "$task" 's/,"ServiceID":".*//; s/^.*"Spec":{"ContainerSpec":/{"ContainerSpec":/')
   case $service in *',"PreviousSpec":{'*) spec=$(cut_text "$service" 's/.*,"PreviousSpec":{/{/; s/,"Endpoint":{.*//') ;; esac
   spec=$(cut_text "$spec" 's/"TaskTemplate":{.*/"TaskTemplate":/')$template$(cut_text "$spec" 's/.*,"Mode":{/,"Mode":{/')
+  spec=$(keep_pin "$(cut_text "$service" '${CUT_SPEC}')" "$spec")
 }
 post_spec() {
   answer=$(printf %s "$spec" | api --header 'Content-Type: application/json' --data-binary @- "http://localhost/services/$1") || return
@@ -141,6 +144,22 @@ keep_number() {
   [ -z "$number" ] || saved=$(cut_text "$saved" "s/$1[0-9]*/$1$number/")
 }
 keep_replicas() { case " $SCALED " in *" $name "*) keep_number '"Replicated":{"Replicas":' ;; esac; }`
+
+export const WHERE_IT_RUNS = '.'
+
+/** Arguments: `SERVICE HOST` for each service to pin. An empty HOST takes the pin off. */
+export const pinScript = `${API}
+${SPECS}
+while [ $# -gt 0 ]; do
+  name=$1 host=$2
+  shift 2
+  [ "$host" != ${WHERE_IT_RUNS} ] || host=$(docker service ps --filter desired-state=running --format '{{.Node}}' "$name" | head -n 1)
+  for try in 1 2 3 4 5; do
+    read_service "$name" && spec=$(with_pin "$spec" "$host") || exit
+    ! post_spec "$name/update?version=$version" || break
+    [ $try != 5 ] && sleep 1 || exit
+  done
+done`
 
 /** The label of the configs in which a swarm keeps a stack's releases. Its value is the stack's name. */
 export const RELEASE_LABEL = 'runbook.release'
@@ -289,6 +308,7 @@ for name; do
     read_service "$name" || exit
     keep_number '"ForceUpdate":'
     keep_replicas
+    saved=$(keep_pin "$spec" "$saved")
     path="$name/update?version=$version"
   fi
   spec=$saved && post_spec "$path" || exit

@@ -93,6 +93,7 @@ for file in "$note"/*.json; do
   if echo "$names" | grep -qxF "$name"; then
     read_service "$name" || exit
     keep_replicas
+    saved=$(keep_pin "$spec" "$saved")
     [ "$update" != paused ] || [ "$(set_update_config "$spec")" != "$(set_update_config "$saved")" ] || continue
     path=$name/update?version=$version
   fi

@@ -29,7 +29,7 @@ export const volumeStepKinds: readonly KindPage[] = [
     title: 'Start the services of a volume',
     when: 'After the copy or the restore.',
     does: 'Gives the services their replicas back, on the node with their data, and waits until they are healthy.',
-    care: 'A constraint holds them on that node until then, and is removed without a restart.',
+    care: 'A constraint then holds them on that node, unless their own constraints name it.',
   },
   {
     kind: 'volume.restore',

@@ -161,7 +161,7 @@ change_service() {
   [ "$status" != 404 ] || return 0
   for _ in 1 2 3 4 5; do
     read_service "$name" || exit
-    spec=$(cut_text "$spec" 's/"NODE.HOSTNAME==[^"]*",\\{0,1\\}//')
+    spec=$(with_pin "$spec" '')
     held=$(cut_text "$spec" '/"${HELD_LABEL}":"/!d; s/.*"${HELD_LABEL}":"//; s/".*//')
     "$1" || return 0
     ! post_spec "$name/update?version=$version" || return 0
@@ -194,18 +194,14 @@ ${recordScript}`
 export const startScript = `${CHANGES}
 start() {
   [ -n "$held" ] || return 1
-  pin="\\"NODE.HOSTNAME==\${held#* }\\""
-  case $spec in
-  *'"Constraints":["'*) spec=$(cut_text "$spec" "s/\\"Constraints\\":\\\\[/&$pin,/") ;;
-  *) add_constraints "[$pin]" ;;
-  esac
+  spec=$(with_pin "$spec" "\${held#* }")
   add_members '"Mode":{"Replicated":{"Replicas":'"\${held%% *}"'}}'
 }
 for name; do change_service start; done`
 
-/** Arguments: the started services. Takes pin and label off, which restarts no task whose node fits (swarmkit's `IsTaskDirty`). */
+/** Arguments: the started services. Takes the label off, which restarts no task. The pin stays. */
 export const releaseScript = `${CHANGES}
-release() { [ -n "$held" ] && spec=$(cut_text "$spec" 's/,"${HELD_LABEL}":"[^"]*"//'); }
+release() { [ -n "$held" ] && spec=$(with_pin "$(cut_text "$spec" 's/,"${HELD_LABEL}":"[^"]*"//')" "\${held#* }"); }
 for name; do change_service release; done`
 
 /**

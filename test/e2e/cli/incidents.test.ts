@@ -115,7 +115,9 @@ it("counts the open registry's images as backed up, which they are by default", 
   expect((await site.type('runbook backup create registry-ha.yml --yes')).text).toMatch(
     /^(?!.*not in the backup).*done/,
   )
-  expect((await site.type('runbook status registry-ha.yml')).text).toMatch(/^(?!.*NOT cover).*checksums match/)
+  expect((await site.type('runbook status registry-ha.yml')).text).toMatch(
+    /^(?!.*NOT cover).*checksums match/,
+  )
 })
 
 it('advises to resume a run that Ctrl-C has stopped, as that run did, until it is given up', async () => {

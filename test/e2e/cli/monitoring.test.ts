@@ -154,7 +154,9 @@ it.skipIf(whyMissing('systemd-analyze'))(
     expect([status, stderr.match(/.*runbook-backup.*/g)]).toEqual([0, null])
     const [, command = ''] = /^ExecStart=\S+ (.*)$/m.exec(units[0]?.[2] ?? '') ?? []
     const shop = await operateInstalled('volumes', '')
-    const { code, text } = await shop.type(`runbook ${command.replace('site.yml', 'volumes.yml')}`).finally(shop.close)
+    const { code, text } = await shop
+      .type(`runbook ${command.replace('site.yml', 'volumes.yml')}`)
+      .finally(shop.close)
     expect([code, text]).toEqual([0, expect.stringContaining('mark it complete')])
   },
 )

@@ -595,11 +595,11 @@ a volume is restored although the manager of its backup is wiped too:
   - 'volumes: replace-disk m3; replace-disk w1'
   - restore 0 swarm.join@m3 volume.restore@w1; never restore.swarm
 a new constraint is deployed before an upgrade drains the node with the data:
-  - 'volumes: set stacks.store.variables.UPLOADS_ON "node.role == worker"; apply; set stacks.store.variables.UPLOADS_ON "node.hostname == w2"; set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}'
+  - 'volumes: set stacks.store.variables.UPLOADS_ON "node.role == worker"; apply; without-pins; set stacks.store.variables.UPLOADS_ON "node.hostname == w2"; set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}'
   - apply --only 0 stack.deploy; apply 0 docker.upgrade@w2
-a stack that was removed by hand does not come back beside its data unnoticed:
+a stack that was removed by hand comes back at its data:
   - 'volumes: remove-stack; set stacks.store.variables.UPLOADS_ON "node.role == worker"; apply; apply'
-  - apply 15; apply 12 RB1444
+  - apply 0 stack.deploy; never RB1444
 the loss of a volume is noticed although its stack was removed by hand:
   - 'volumes: remove-stack; delete-volume w2 store_uploads'
   - restore 0 stack.deploy volume.restore@w2
@@ -727,7 +727,7 @@ a restore goes ahead although the engines of the empty managers are stopped:
   - 'volumes: lose-all-hosts; next-run fails 16 0; restore; stop-engines'
   - restore 0 restore.swarm volume.restore
 a stranded service is tied to its node before that is drained:
-  - 'volumes: set stacks.store.variables.ORDERS_ON "node.role == worker"; restore --volume store_orders --to w2; apply; reschedule w1 store_orders; set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}'
+  - 'volumes: set stacks.store.variables.ORDERS_ON "node.role == worker"; restore --volume store_orders --to w2; apply; without-pins; reschedule w1 store_orders; set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}'
   - status RB1442; apply 0 docker.upgrade@w2
 the copy that a move has left behind is used again when the moved volume is lost:
   - 'volumes: set stacks.store.variables.UPLOADS_ON "node.role == worker"; restore --volume store_uploads --to w1; follow-advice; replace-disk w1; power-cut; set stacks.store.variables.UPLOADS_ON "node.hostname == w2"'
@@ -757,7 +757,7 @@ a rollback warns of a lost volume, and goes on:
   - 'volumes: set stacks.store.variables.TAG "17"; apply; delete-volume w2 store_uploads; rollback'
   - rollback 0 RB1443 undo:stack.deploy; restore 0 volume.restore@w2
 a rollback says that a service may start without its volume:
-  - 'volumes: set stacks.store.variables.UPLOADS_ON "node.role == worker"; apply; set stacks.store.variables.UPLOADS_ON "node.hostname == w2"; apply; power-off w2; rollback'
+  - 'volumes: set stacks.store.variables.UPLOADS_ON "node.role == worker"; apply; without-pins; set stacks.store.variables.UPLOADS_ON "node.hostname == w2"; apply; power-off w2; rollback'
   - rollback 0 undo:stack.deploy
 a restore announces the release that it deploys over the set's:
   - 'volumes: replace-disk m1; replace-disk m2; replace-disk m3; set stacks.store.variables.TAG "17"'
@@ -894,3 +894,21 @@ a resumed drill leaves out an edit from meanwhile:
 status advises no recovery that only an unapplied edit calls for:
   - 'dtr-ha: set ucp.managers ["m1"]; set loadBalancer.kind "nginx"; power-off m1; follow-advice'
   - recover ucp-manager-loss 0 RB1280; never lb-loss
+a service waits for its wiped node, and no backup takes an empty copy:
+  - 'volumes: set stacks.store.variables.UPLOADS_ON "node.role == worker"; backup create; follow-advice; set backup.keep 1; replace-disk w2; backup create'
+  - backup create 12 RB1445; restore 0 volume.restore@w2
+a service stays with its data while the workers join a restored swarm:
+  - 'volumes: set swarm.managers ["m1"]; set stacks.store.variables.ORDERS_ON "node.role == worker"; apply --prune; replace-disk m1'
+  - restore 0 restore.leave@w1 restore.swarm; never volume.restore
+a restore deploys a removed stack at its intact volume:
+  - 'volumes: set stacks.store.variables.UPLOADS_ON "node.role == worker"; remove-stack; delete-volume w1 store_orders'
+  - restore 0 stack.deploy volume.restore@w1; never volume.restore@w2
+no service starts empty on a manager's return:
+  - 'volumes: set stacks.store.variables.ORDERS_ON "node.role == worker"; set swarm.managers ["m1"]; follow-advice; stop-engines; next-run host-dies 1 1; set stacks.store.variables.ORDERS_ON "node.hostname == w2"; replace-disk w1; follow-advice; replace-disk m1; reschedule w3 store_uploads; follow-advice; rollback'
+  - restore 0 volume.restore@w2
+an untied service waits for its node during an upgrade:
+  - 'volumes: set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}; set swarm.workers ["w2","w3"]; set swarm.managers ["m1"]; follow-advice; power-off w2; follow-advice; set stacks.store.variables.ORDERS_ON "node.role == worker"'
+  - apply 0 RB1321 docker.upgrade@w1
+a service of an earlier version is pinned by the next apply:
+  - 'volumes: set stacks.store.variables.ORDERS_ON "node.role == worker"; apply; without-pins; apply; reschedule w2 store_orders'
+  - apply 0 stack.pin; never RB1444

@@ -24,6 +24,7 @@ import {
   type Site,
   withKey,
 } from './site.ts'
+import { unpinServices } from './volumes.ts'
 import { type Mishap, Terminal } from './terminal.ts'
 import { time } from './virtualTime.ts'
 
@@ -123,6 +124,7 @@ async function playEvent(terminal: Terminal, event: string): Promise<void> {
   else if (name === 'drill') await runDrill(terminal, first)
   else if (name === 'pause-uploads') witness.traffic.isPaused = true
   else if (name === 'without-record') deleteRecords(site)
+  else if (name === 'without-pins') unpinServices(site)
   else if (name === 'days-pass') await terminal.wait(Number(first) * 86_400_000)
   else witness.noteEvent(changeSite(terminal, event))
   await terminal.wait(PAUSE_MS)

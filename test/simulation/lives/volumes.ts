@@ -1,6 +1,7 @@
 // The kind `volumes`: a stack with a dumped and a copied volume, and the events that only it has.
 import { readEngineState } from '../../../src/models/state/docker.ts'
 import { listVolumeUses, newVolume } from '../../../src/models/volumeUses.ts'
+import { withPin } from '../../../src/products/stacks/pin.ts'
 import type { Kind } from './kinds.ts'
 import type { Site } from './site.ts'
 
@@ -72,6 +73,12 @@ export function deleteVolume({ simulation }: Site, host: string, name: string): 
     Reflect.deleteProperty(volumes, name)
     Object.assign(engine, { volumeRemovedMs: simulation.clockMs })
   }
+}
+
+/** Leaves the services as an earlier version does, which has pinned none. */
+export function unpinServices({ simulation }: Site): void {
+  for (const { service, host } of listVolumeUses(simulation))
+    Object.assign(service, { spec: withPin(service.spec, undefined), firstOn: host })
 }
 
 /** Lets the task with a volume crash. The swarm starts it on the host, if that fits its constraints. */

@@ -9,6 +9,7 @@ import { getRecordOwner, isBackedUp, listTrackedVolumes } from '../../../product
 import { volumeCopiesQuery, strayServicesQuery, usesQuery } from '../../../products/volumes/facts.ts'
 import { buildRecordOp } from '../../../products/volumes/ops.ts'
 import { pickStackManager } from '../stacks/survey.ts'
+import { buildEarlyPinStep, buildLatePinStep, withPins } from './pins.ts'
 import { foreseeVolumes } from './placement.ts'
 
 /** A plan for stacks alone asks no worker, and goes by the tasks. */
@@ -58,10 +59,23 @@ export const convergeVolumes: StepPlanner = ({ topology, facts, after }) => {
     run: [{ await: [atHome], withinSeconds: 30 }],
     goal: [atHome],
   }
-  return chainSteps(after, [...(givenUp.length > 0 ? [forget] : []), ...(homes.length > 0 ? [check] : [])])
+  return chainSteps(after, [
+    ...(givenUp.length > 0 ? [forget] : []),
+    ...(homes.length > 0 ? [check] : []),
+    ...buildLatePinStep(topology, facts),
+  ])
 }
 
-/** Lets each deployment record where the volumes lie that have no record yet: before it may move them, and when they are new. */
+/** Changes the pins of the running services before the stacks are deployed. */
+export function withPinsFirst(planStacks: StepPlanner): StepPlanner {
+  return context => {
+    const pinning = chainSteps(context.after, buildEarlyPinStep(context.topology, context.facts))
+    const after = pinning.length > 0 ? pinning.map(({ id }) => id) : context.after
+    return [...pinning, ...planStacks({ ...context, after })]
+  }
+}
+
+/** Lets each deployment keep the pins, and record where the volumes lie that have no record yet: before it may move them, and when they are new. */
 export function withRecordOfVolumes(planStacks: StepPlanner): StepPlanner {
   return context => {
     const { topology, facts } = context
@@ -74,7 +88,7 @@ export function withRecordOfVolumes(planStacks: StepPlanner): StepPlanner {
         ? `${volume.name} ${getRecordOwner(volume)} ${staysOn}\n`
         : [],
     )
-    return planStacks(context).map(step => {
+    return planStacks({ ...context, topology: withPins(topology, facts) }).map(step => {
       // A resumed deployment is finished by the wait that follows it, which then has the deployment's undo.
       if (!isDue || !['stack.deploy', 'stack.wait'].includes(step.kind) || !step.undo) return step
       const record = buildRecordOp(step.host, { fact: usesQuery(topology, step.host), pick: 'unrecorded' })

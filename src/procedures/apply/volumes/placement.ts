@@ -13,6 +13,8 @@ import type { Facts } from '../../../plan/fact.ts'
 import type { HostName } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { meetsConstraints, type PlacementNode } from '../../../products/stacks/compose/placement.ts'
+import type { ServiceSpec } from '../../../products/stacks/compose/spec.ts'
+import { namesNode } from '../../../products/stacks/pin.ts'
 import { getVolumePath, isBackedUp, type VolumeUser } from '../../../products/volumes/declared.ts'
 import { describeService } from '../../../products/volumes/facts.ts'
 import { listPlannedNodes } from '../stacks/placement.ts'
@@ -31,7 +33,15 @@ interface VolumeOutlook {
   readonly isGivenUp: boolean
 }
 
-export function fitsNode({ spec }: VolumeUser, node: PlacementNode & { readonly name: string }): boolean {
+/** Several replicas, and the tasks of a job, are the user's to place. */
+export function canBePinned(spec: ServiceSpec): boolean {
+  return spec.Mode.Replicated !== undefined && (spec.Mode.Replicated.Replicas ?? 1) === 1 && !namesNode(spec)
+}
+
+export function fitsNode(
+  { spec }: Pick<VolumeUser, 'spec'>,
+  node: PlacementNode & { readonly name: string },
+): boolean {
   return (
     meetsConstraints({ hostname: node.name, ...node }, spec.TaskTemplate.Placement?.Constraints) !== false
   )
@@ -53,8 +63,15 @@ export function foreseeVolumes(topology: Topology, facts: Facts): readonly Volum
     const home = 'copy' in located ? located.host : undefined
     const listPlaces = (user: VolumeUser) =>
       sortWorkersFirst(nodes).filter(node => !node.closed && fitsNode(user, node))
+    const getsPin = (user: VolumeUser): boolean =>
+      isBackedUp(volume.decision) &&
+      canBePinned(user.spec) &&
+      located.is !== 'stranded' &&
+      // If the playbook drains the node and accepts the loss, the service goes on elsewhere.
+      topology.swarm?.nodes?.[home ?? '']?.availability !== 'drain' &&
+      nodes.every(node => node.name !== home || fitsNode(user, node))
     const roamer = volume.users.find(
-      user => listPlaces(user).filter(({ name }) => name !== home).length > (home ? 0 : 1),
+      user => !getsPin(user) && listPlaces(user).filter(({ name }) => name !== home).length > (home ? 0 : 1),
     )
     const places = roamer ? listPlaces(roamer).map(({ name }) => name) : []
     const loss =
@@ -186,8 +203,8 @@ function reportParting(
     return createFinding(
       'RB1442',
       getVolumePath(volume),
-      `service ${untied.key} would leave volume ${volume.name} behind: ${host} ${cause} before the new constraint is deployed`,
-      `deploy the constraint first: \`runbook apply FILE --only ${untied.stack.name}\``,
+      `service ${untied.key} would leave volume ${volume.name} behind: ${host} ${cause} before the service is tied to it`,
+      `tie it first: \`runbook apply FILE --only ${untied.stack.name}\``,
     )
   // A service without any place starts on the first node that gets to meet its constraints.
   const mayMove =

@@ -91,6 +91,8 @@ interface FileTarget {
   readonly Mode?: number
 }
 
+/** Begins the constraint by which runbook holds a service on a node. No Compose file decides it. */
+export const PIN = 'NODE.HOSTNAME=='
 export const STACK_LABEL = 'com.docker.stack.namespace'
 /** The label in which Docker's client keeps the image as the Compose file names it. */
 export const IMAGE_LABEL = 'com.docker.stack.image'
@@ -138,7 +140,11 @@ export function normalizeSpec(spec: ServiceSpec, networkNames: Texts = {}): Serv
       Secrets: container.Secrets?.map(one => ({ ...one, SecretID: undefined })),
       Configs: container.Configs?.map(one => ({ ...one, ConfigID: undefined })),
     },
-    Placement: { ...Placement, Platforms: undefined },
+    Placement: {
+      ...Placement,
+      Constraints: Placement?.Constraints?.filter(one => !one.startsWith(PIN)),
+      Platforms: undefined,
+    },
     Networks: Networks?.map(one => ({ ...one, Target: getOwn(networkNames, one.Target) ?? one.Target })),
     ForceUpdate: undefined,
     Runtime: undefined,

@@ -1,0 +1,112 @@
+// Holds each service with a backed-up volume on the node with its data, so that it waits for that node and never starts empty.
+import { listHostsWithData } from '../../../diagnosis/volumes.ts'
+import { NO_UNDO } from '../../../os/steps.ts'
+import { getOwn } from '../../../plan/collections.ts'
+import type { Facts } from '../../../plan/fact.ts'
+import type { HostName, Json, Step } from '../../../plan/step.ts'
+import type { Topology } from '../../../playbook/topology.ts'
+import { PIN } from '../../../products/stacks/compose/spec.ts'
+import { stackScriptOp } from '../../../products/stacks/deployOps.ts'
+import { namesNode } from '../../../products/stacks/pin.ts'
+import { pinScript, WHERE_IT_RUNS } from '../../../products/stacks/scripts.ts'
+import { stackStepDefaults } from '../../../products/stacks/wait.ts'
+import { isBackedUp } from '../../../products/volumes/declared.ts'
+import { surveyStacks } from '../stacks/survey.ts'
+import { canBePinned, fitsNode, foreseeVolumes } from './placement.ts'
+
+type Pin = ReturnType<typeof choosePins>[number]
+
+/** Gives each service its pin as `host`, if its node is known, and tells whether a step has to set it. */
+function choosePins(topology: Topology, facts: Facts) {
+  const outlooks = foreseeVolumes(topology, facts).filter(({ located }) =>
+    isBackedUp(located.volume.decision),
+  )
+  return surveyStacks(topology, facts).flatMap(stack =>
+    stack.services.map(({ name: key, declaredSpec: spec, progress, difference }) => {
+      const live = getOwn(stack.live?.pins ?? {}, key)?.constraint.slice(PIN.length)
+      const own = outlooks.filter(({ located }) =>
+        located.volume.users.some(one => one.spec.Name === spec.Name),
+      )
+      const kept = own.filter(({ isGivenUp }) => !isGivenUp).map(({ located }) => located)
+      // Without a swarm there is no record, but a worker may have outlived its managers.
+      const homes = new Set(
+        kept.flatMap(one =>
+          one.is === 'home'
+            ? one.host
+            : one.is === 'none'
+              ? listHostsWithData(topology, facts, one.volume)
+              : [],
+        ),
+      )
+      const isOpen = own.length > 0 && homes.size === 0 && kept.every(({ is }) => is === 'none')
+      const [home] = homes.size === 1 && canBePinned(spec) ? homes : []
+      const wanted = home ?? (kept.length > 0 && !namesNode(spec) ? live : undefined)
+      const host = wanted !== undefined && fitsNode({ spec }, { name: wanted }) ? wanted : undefined
+      // The deployment of a changed service brings its pin along.
+      const isDue = live !== host && difference?.changes.length === 0
+      // Any update sets a paused release going, so a new pin waits until the service is ready.
+      const isEarly = isDue && (progress?.ready === true || live !== undefined)
+      const isLate = host === undefined ? isOpen && canBePinned(spec) : isDue && !isEarly
+      return { stack, key, name: spec.Name, live, host, isEarly, isLate }
+    }),
+  )
+}
+
+/** Adds the pins to the stacks, so that a deployment keeps them. A service that a restore stops gets its pin when it starts. */
+export function withPins(topology: Topology, facts: Facts): Topology {
+  const pins = choosePins(topology, facts)
+  if (!pins.some(({ host }) => host)) return topology
+  const stacks = (topology.stacks ?? []).map(stack => {
+    const own = pins.filter(pin => pin.stack.spec.name === stack.name && !stack.stopped?.[pin.key])
+    const entries = own.flatMap(({ key, host }) => (host ? [[key, host] as const] : []))
+    return entries.length > 0 ? { ...stack, pins: Object.fromEntries(entries) } : stack
+  })
+  return { ...topology, stacks }
+}
+
+/** Builds the step before the deployments. */
+export function buildEarlyPinStep(topology: Topology, facts: Facts): readonly Step[] {
+  const pins = choosePins(topology, facts).filter(({ isEarly }) => isEarly)
+  return buildPinStep('early', pins, ({ host }) => host ?? '')
+}
+
+/** Builds the step after the deployments, for the services that were not ready, or had no node yet. */
+export function buildLatePinStep(topology: Topology, facts: Facts): readonly Step[] {
+  const pins = choosePins(topology, facts).filter(({ isLate }) => isLate)
+  return buildPinStep('late', pins, ({ host }) => host ?? WHERE_IT_RUNS)
+}
+
+function buildPinStep(name: string, pins: readonly Pin[], getHost: (pin: Pin) => HostName): readonly Step[] {
+  const [first] = pins
+  if (!first) return []
+  const describe = (pin: Pin): [change: string, goal: Json] => {
+    const host = getHost(pin)
+    if (host === '') return [`let ${pin.name} leave ${pin.live ?? ''}`, null]
+    return host === WHERE_IT_RUNS
+      ? [`pin ${pin.name} to its node`, {}]
+      : [`pin ${pin.name} to ${host}`, { constraint: PIN + host }]
+  }
+  const { manager } = first.stack
+  return [
+    {
+      ...stackStepDefaults,
+      id: `stack.pin@${manager}:${name}`,
+      kind: 'stack.pin',
+      title: `Without a restart, ${pins.map(pin => describe(pin)[0]).join(', ')}`,
+      host: manager,
+      run: [
+        stackScriptOp(
+          pinScript,
+          'pin',
+          pins.flatMap(pin => [pin.name, getHost(pin)]),
+        ),
+      ],
+      goal: pins.map(pin => ({
+        ...pin.stack.queries.services,
+        is: { pins: { [pin.key]: describe(pin)[1] } },
+      })),
+      undo: NO_UNDO,
+      takes: { p50Seconds: 1, p90Seconds: 5 },
+    },
+  ]
+}
