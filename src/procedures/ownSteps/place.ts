@@ -169,10 +169,17 @@ function mergeLoopIterationsIntoOneEntry(expanded: readonly ExpandedEntry[]): re
   for (const entry of expanded) {
     const last = mergedEntries.at(-1)
     const continuesLoop = last?.path.join() === entry.path.join() && entry.spec.forEach !== undefined
-    if (continuesLoop) last.steps.push(...entry.steps)
+    if (continuesLoop && !beginsNextBatch(entry, last)) last.steps.push(...entry.steps)
     else mergedEntries.push({ ...entry, steps: [...entry.steps] })
   }
   return mergedEntries
+}
+
+/** True if `entry` is for other hosts of a group with `atOnce`. Two batches adjoin if the loop is the group's only step. */
+function beginsNextBatch(entry: ExpandedEntry, previous: ExpandedEntry): boolean {
+  if (!entry.groups.some(({ atOnce }) => atOnce !== undefined)) return false
+  const previousHosts = new Set(previous.steps.map(({ host }) => host))
+  return !entry.steps.some(({ host }) => previousHosts.has(host))
 }
 
 function isSameHostList(hosts: readonly HostName[], others: readonly HostName[]): boolean {

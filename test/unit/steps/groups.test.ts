@@ -50,6 +50,12 @@ describe('groups', () => {
       }
   })
 
+  it('take turns also if their only step is a loop', async () => {
+    const loop = '{ name: f, forEach: [x, y], file: { path: "/${{ item }}", content: x } }'
+    const seen = waits(await planned(`steps: [{ name: All, hosts: [a, b], atOnce: 1, steps: [${loop}] }]\n`))
+    expect(seen).toEqual({ 'a:f-x': [], 'a:f-y': ['a:f-x'], 'b:f-x': ['a:f-y'], 'b:f-y': ['b:f-x'] })
+  })
+
   it('ask once in each turn, and say in their heading how they go', async () => {
     const steps = `steps: [{ name: All, hosts: [web], atOnce: 2, steps: [{ name: ask, pause: { message: go? } }] }]\n`
     const made = await planned(steps)
