@@ -125,12 +125,10 @@ export async function runStep(step: Step, before: StepRun, context: StepContext)
   }
 }
 
-/** Returns the step's last operation, if that waits for a fact which proves the step. */
+/** Among the waits with which a step ends, returns the last one for a fact that proves the step. */
 function findFinalProof({ run }: Step, { world }: StepContext): Extract<Op, { await: unknown }> | undefined {
-  const last = run.at(-1)
-  return last && 'await' in last && last.await.some(({ fact }) => world.facts.get(fact)?.provesStep)
-    ? last
-    : undefined
+  const finalWaits = run.slice(run.findLastIndex(op => !('await' in op)) + 1).filter(op => 'await' in op)
+  return finalWaits.findLast(op => op.await.some(({ fact }) => world.facts.get(fact)?.provesStep))
 }
 
 /** Makes up for that wait where the goal alone has ended a step: after an interruption, a failure or a lost connection. */

@@ -58,6 +58,7 @@ export const systemUpFact: Fact<{ readonly up: boolean; readonly state: string }
   about: 'Whether the system has started completely, and is not going down: {up, state}, as systemd says.',
   scope: 'host',
   reason: answer => (answer === null ? undefined : `systemd says that the system is '${answer.state}'`),
+  provesStep: true,
   probe: () => ({ argv: ['systemctl', 'is-system-running'] }),
   parse({ code, stdout }) {
     const state = stdout.trim()
@@ -87,7 +88,8 @@ function draftRebootStep({ withinSeconds }: RebootSpec, { host, trigger }: HostC
   return {
     goal: [
       ...(hasOnChange ? [] : [{ fact: rebootNeededFact.name, host, is: { wanted: false } }]),
-      ...hasRebooted,
+      // A host that is still booting needs no reboot. After one, the wait for `isUp` proves the step.
+      markerAbsentCheck(host, marker),
     ],
     // If the host is already booting or shutting down, wait for that to finish first.
     requires: [{ ...isUp, withinSeconds }],

@@ -4,6 +4,7 @@ import { readSimulatedHostState } from '../../../../src/steps/kinds/simulatedSta
 import { systemUpFact, rebootNeededFact } from '../../../../src/steps/kinds/reboot.ts'
 import { validatePlaybookSteps } from '../../../../src/procedures/ownSteps/rules.ts'
 import { loadStepTools } from '../../../../src/steps/language/interpreters.ts'
+import { factsAfterChecksPass } from '../../../../src/plan/assumeChecks.ts'
 import { forecastPlan } from '../../../../src/plan/preview.ts'
 import type { RebootSpec, StepSpec } from '../../../../src/playbook/steps.ts'
 import { seeReal } from '../real.ts'
@@ -28,6 +29,12 @@ describe('a reboot', () => {
     expect((await stage.apply()).how).toEqual({ 'step.reboot@m1:try-it': 'already' })
     expect([boots(stage), Object.keys(files)]).toEqual([1, []])
     expect(getOsState(stage.simulation, 'm1').services['chrony']).toEqual({ active: true, enabled: true })
+  })
+
+  it('is not due while a host is still booting', async () => {
+    const { plan, facts } = await stageOf(topologyOf([step(reboot)])).plan()
+    const booting = factsAfterChecksPass(facts, [{ fact: systemUpFact.name, host: 'm1', is: { up: false } }])
+    expect(forecastPlan(plan, booting)).toMatchObject([{ will: 'hold' }])
   })
 
   it('follows a change, and any other reboot settles it', async () => {
