@@ -289,9 +289,13 @@ export interface Step extends Change {
   /**
    * Checks of this step that may start to pass as a side effect of earlier steps on `hosts`.
    * For example, a load balancer re-enables a server by itself once the server has been restarted.
-   * If only these checks fail, the plan shows the step as "only if still needed".
+   * If only these checks fail, the plan shows the step as "only if still needed". Unless `atOnce` is set, the step first waits for them.
    */
-  readonly mayFollow?: { readonly checks: readonly Check[]; readonly hosts: readonly HostName[] }
+  readonly mayFollow?: {
+    readonly checks: readonly Check[]
+    readonly hosts: readonly HostName[]
+    readonly atOnce?: true
+  }
   /** Side effects that decide whether later steps run, such as the marker files that trigger `onChange` handlers. */
   readonly leaves?: readonly Check[]
   /** The step is skipped if all of these checks pass. For example, a host is not drained if later steps have nothing to change on it. */

@@ -275,7 +275,7 @@ const SELF_RECOVERY_SECONDS = 180
  */
 export async function waitForChecksToSelfRecover(step: Step, context: StepContext): Promise<boolean> {
   const { mayFollow: selfRecovery, goal, requires, withinSeconds } = step
-  if (selfRecovery === undefined) return false
+  if (selfRecovery === undefined || selfRecovery.atOnce) return false
   const facts = context.cache.latest()
   const failingChecks = goal.filter(check => !checkHolds(check, facts))
   const selfHealing = new Set(selfRecovery.checks.map(check => JSON.stringify(check)))

@@ -10,6 +10,6 @@ export function allowStartByPackage(step: Step, { services = [] }: Topology, fac
     lookUpAnswer(check, facts) === null &&
     services.some(({ units }) => units.includes(requireStringArg(check.args, 'name')))
   return step.kind === 'step.service' && step.goal.length > 0 && step.goal.every(isOfNewUnit)
-    ? { ...step, mayFollow: { checks: step.goal, hosts: [step.host] } }
+    ? { ...step, mayFollow: { checks: step.goal, hosts: [step.host], atOnce: true } }
     : step
 }
