@@ -12,7 +12,7 @@ const slowFiles = {
     documents drillStop editInOutage encodings engines examples exec explainPages facts freeze
     hangingLogins hostsFrom importAnsible inventory incidents init journalFull knownLoss loadedCode log lostImages mayFail mcp monitoring
     migrateLastPush noInput only onlyProducts pins plainArgs process1 record recover rehearse
-    reset roundTrips sandbox setOptions soundSets spellings stackPlacement start update
+    reset roundTrips sandbox serviceClusters setOptions soundSets spellings stackPlacement start update
     urlPasswords wake without`,
   'e2e/cli/ci': 'recipes reviews',
   'e2e/defects': 'launchpad',

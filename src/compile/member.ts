@@ -1,4 +1,4 @@
-import type { Check, HostName, Op } from '../plan/step.ts'
+import type { Check, HostName, Op, StepId } from '../plan/step.ts'
 
 /**
  * The systemd units and packages without which a part of a product is down. Units are named without `.service`.
@@ -55,6 +55,8 @@ export interface Member {
   readonly handOver?: readonly Op[]
   /** True if the member is down, and its group works without it. A step that starts it comes first, and waits for `up`. */
   readonly isMissed?: boolean
+  /** The built-in steps that found the group or change its members, in order. They come before own steps start any member. */
+  readonly openingSteps?: readonly StepId[]
   /** Says why the member's state is not understood. No other member may go down before a step has brought this one back. */
   readonly doubt?: { readonly text: string; readonly help: string }
 }

@@ -25,7 +25,12 @@ import {
   findWorkersToSetUp,
 } from './lostMembers.ts'
 import { findNodesToRemove } from './nodesToRemove.ts'
-import { listServicesWithoutQuorum } from './ownServices.ts'
+import {
+  adviseOnSplitService,
+  hasDeadFormerMember,
+  isClientLockedOut,
+  listServicesWithoutQuorum,
+} from './ownServices.ts'
 import type { ClusterRecord } from './record.ts'
 import { type RecoveryContext, isSiteLost } from './recoveryContext.ts'
 import { diagnoseOpenRegistry, withoutUninstalledRegistryHosts } from './registry.ts'
@@ -112,6 +117,9 @@ export function diagnose(look: RecoveryContext, { record, ...surroundings }: Sur
     hasHiddenData: listHiddenDataBesideBackups(topology, facts).length > 0,
     isVolumeLost: volumes.some(({ is }) => is === 'lost'),
     servicesWithoutQuorum: listServicesWithoutQuorum(context),
+    splitAdvice: adviseOnSplitService(context),
+    hasDeadFormerMember: hasDeadFormerMember(context),
+    isClientLockedOut: isClientLockedOut(context),
     backup: diagnoseBackup(
       context,
       volumes.some(({ is }) => is === 'lost' || is === 'none'),

@@ -73,6 +73,12 @@ export interface Diagnosis {
   readonly isDtrCutOff: boolean
   /** The declared services that are not known to have their quorum, each with the user's own procedure for that. */
   readonly servicesWithoutQuorum: readonly { readonly name: string; readonly whenLost?: string }[]
+  /** Advice on a declared service whose members belong to several clusters. */
+  readonly splitAdvice: string | undefined
+  /** True if a declared service counts on a member that has left the playbook, and is not known to run. */
+  readonly hasDeadFormerMember: boolean
+  /** True if a declared service is healthy, and serves no client. */
+  readonly isClientLockedOut: boolean
   readonly data: DataState
   /** A volume whose service runs on another node than its data. */
   readonly strandedVolume: { readonly name: string; readonly host: HostName } | undefined

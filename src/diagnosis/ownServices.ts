@@ -1,12 +1,30 @@
+import { isAccepted } from '../compile/accept.ts'
+import { NOT_ONE_CLUSTER } from '../findings/ownServices.ts'
 import { machineQuery } from '../os/facts.ts'
+import { checkHolds } from '../plan/check.ts'
 import { type Facts, lookUpAnswer } from '../plan/fact.ts'
 import { countQuorum, isMajorityLost, type Margin } from '../plan/quorum.ts'
-import type { Quorum } from '../plan/step.ts'
-import { serviceDataQuery } from '../products/ownServices/data.ts'
-import { listOwnServices, type OwnService } from '../products/ownServices/declared.ts'
+import type { HostName, Quorum, Voter } from '../plan/step.ts'
+import { getDataFolder, serviceDataQuery } from '../products/ownServices/data.ts'
+import {
+  hasCommand,
+  listOwnServices,
+  type OwnService,
+  type ServiceMember,
+} from '../products/ownServices/declared.ts'
 import { buildHealthyCheck, healthQuery, listReplyQueries } from '../products/ownServices/facts.ts'
+import { NO_ID } from '../products/ownServices/identity.ts'
+import { buildListedCheck, listWordsFor } from '../products/ownServices/roster.ts'
 import type { Diagnosis } from './diagnosis.ts'
 import type { RecoveryContext } from './recoveryContext.ts'
+import {
+  adviseOnDisagreement,
+  diagnoseAgreement,
+  explainDisagreement,
+  findMemberId,
+  listStrangers,
+} from './serviceIdentity.ts'
+import { diagnoseMembership, type Membership } from './serviceRoster.ts'
 
 /** The state of a declared service. 'absent': no host that answers has it. */
 export interface OwnServiceState extends Margin {
@@ -18,16 +36,32 @@ function isAbsent(service: OwnService, facts: Facts): boolean {
   return answers.includes(null) && !answers.some(Boolean)
 }
 
-/** Once a service exists, every declared member counts, even one whose host is empty: the others still wait for its vote. */
+/**
+ * Once a service exists, every declared member counts, even one whose host is empty: the others still wait for its vote.
+ * If the service adds and removes members, its own list decides.
+ */
 export function buildServiceQuorum(service: OwnService, facts: Facts): Quorum {
   const isNew = isAbsent(service, facts)
-  const voters = service.members.map(member => ({
+  const membership = hasCommand(service, 'members.add') ? diagnoseMembership(service, facts) : undefined
+  const declared = service.members.map(member => ({
     name: member.host,
-    member: { ...(isNew ? healthQuery(service, member) : machineQuery(member.host)), is: {} },
+    member: membership?.newcomers.includes(member)
+      ? buildListedCheck(service, membership.peer, listWordsFor(member))
+      : { ...(isNew ? healthQuery(service, member) : machineQuery(member.host)), is: {} },
     up: { ...buildHealthyCheck(service, member), is: { healthy: true } },
     untold: { ...healthQuery(service, member), is: { healthy: null } },
   }))
+  const voters = [...declared, ...(membership ? listFormerVoters(service, membership) : [])]
   return { name: service.name, ...(service.needs !== 'majority' && { needs: service.needs }), voters }
+}
+
+function listFormerVoters(service: OwnService, { peer, former }: Membership): readonly Voter[] {
+  return former.map(({ word, host, running }) => {
+    const member = buildListedCheck(service, peer, [word])
+    if (running) return { name: host ?? word, member, up: running }
+    // No host can be asked about it, so it is untold for as long as it is listed.
+    return { name: word, member, up: buildListedCheck(service, peer, [word], false), untold: member }
+  })
 }
 
 export function diagnoseOwnService(service: OwnService, facts: Facts): OwnServiceState {
@@ -47,19 +81,76 @@ export function listLeaders(service: OwnService, facts: Facts): readonly string[
   )
 }
 
+/**
+ * True if a client has to be served through every member. Some clients work on the leader alone, and one that works nowhere
+ * may wait for a later step.
+ */
+export function isServedByEachMember(service: OwnService, facts: Facts): boolean {
+  const leaders = service.members.length > 1 ? listLeaders(service, facts) : []
+  return listReplyQueries(service, 'client.read').some(
+    query => lookUpAnswer(query, facts)?.passes === true && !leaders.includes(query.host),
+  )
+}
+
+/** Says whether `bootstrap` has to start the service. If enough members run with their data, `healthy` may be wrong instead. */
+export function diagnoseColdStart(service: OwnService, facts: Facts): 'no' | 'due' | 'awaitsAnswers' {
+  if (!hasCommand(service, 'bootstrap')) return 'no'
+  const answers = service.members.map(member => lookUpAnswer(healthQuery(service, member), facts))
+  const running = service.members.filter(
+    (member, i) => answers[i]?.unit === 'running' && findMemberId(service, member, facts) !== NO_ID,
+  )
+  const mayWork =
+    running.length >= service.needed || answers.some(health => health && health.healthy !== false)
+  if (mayWork || answers.every(health => health === undefined)) return 'no'
+  return answers.includes(undefined) ? 'awaitsAnswers' : 'due'
+}
+
+/** Returns the id that every member must have. There is none for a cluster that is new, lost or split. */
+export function findExpectedId(service: OwnService, facts: Facts): string | undefined {
+  const { is, sides, notedId } = diagnoseAgreement(service, facts)
+  if (is !== 'agreed' || findMissingData(service, facts) !== undefined) return undefined
+  const [seenId] = sides.keys()
+  return notedId ?? seenId
+}
+
+/** Says how the members disagree, if clients can reach one of another cluster. */
+export function explainLiveDisagreement(service: OwnService, facts: Facts): string | undefined {
+  const agreement = diagnoseAgreement(service, facts)
+  const strangers = service.members.filter(({ host }) => listStrangers(agreement).includes(host))
+  const isLive = strangers.some(one => lookUpAnswer(healthQuery(service, one), facts)?.unit === 'running')
+  return isLive ? explainDisagreement(agreement) : undefined
+}
+
+/** Lists the hosts of the members that are seen to lack their unit or their data. */
+function listBareHosts(service: OwnService, facts: Facts): readonly HostName[] {
+  // A note shows that `identity` prints something where there is data.
+  const wasNoted = diagnoseAgreement(service, facts).notedId !== undefined
+  const isBare = (member: ServiceMember): boolean =>
+    lookUpAnswer(serviceDataQuery(service, member), facts)?.isFilled === false ||
+    lookUpAnswer(healthQuery(service, member), facts) === null ||
+    (wasNoted && findMemberId(service, member, facts) === NO_ID)
+  return service.members.filter(isBare).map(({ host }) => host)
+}
+
 /** Says why a service lacks its data, to follow its name. A silent host counts as one that has it. */
 export function findMissingData(service: OwnService, facts: Facts): string | undefined {
   const { members, needed } = service
   const answers = members.map(member => lookUpAnswer(serviceDataQuery(service, member), facts))
   if (answers.some(data => data?.restore?.done === false)) return 'is half restored'
-  if (diagnoseOwnService(service, facts).up >= needed) return undefined
-  const bare = members.filter(
-    (member, i) =>
-      answers[i]?.isFilled === false || lookUpAnswer(healthQuery(service, member), facts) === null,
-  )
-  return members.length - bare.length < needed
-    ? `has no data on ${bare.map(({ host }) => host).join(', ')}`
-    : undefined
+  const agreement = diagnoseAgreement(service, facts)
+  if (agreement.is === 'gone' && agreement.sides.size > 0) return explainDisagreement(agreement)
+  const { up, spare } = diagnoseOwnService(service, facts)
+  // A member that is healthy on its own has the data, and the others fetch it from there.
+  const isSeeded = up > 0 && (spare >= 0 || (hasCommand(service, 'bootstrap') && agreement.sides.size === 1))
+  if (up >= needed || isSeeded) return undefined
+  const bare = listBareHosts(service, facts)
+  return members.length - bare.length < needed ? `has no data on ${bare.join(', ')}` : undefined
+}
+
+/** Prepares the user's text to follow a colon. Several lines begin on a line of their own. */
+export function introduceLines(text: string): string {
+  const lines = text.trim()
+  return (lines.includes('\n') ? '\n' : ' ') + lines
 }
 
 /** Advises on the members that still have files of a service that lacks its data. Undefined if none is seen to. */
@@ -67,11 +158,46 @@ export function describeSurvivors(service: OwnService, facts: Facts): string | u
   const { name, members, whenLost } = service
   const answers = members.map(member => lookUpAnswer(serviceDataQuery(service, member), facts))
   if (answers.some(data => data?.restore?.done === false)) return undefined
-  const hosts = members.filter((_, i) => answers[i]?.isFilled === true).map(({ host }) => host)
+  const bare = listBareHosts(service, facts)
+  // Files may outlast their unit, if only the system disk is new.
+  const hasFiles = (member: ServiceMember, i: number): boolean =>
+    answers[i]?.isFilled === true &&
+    (getDataFolder(member) === undefined
+      ? !bare.includes(member.host)
+      : findMemberId(service, member, facts) !== NO_ID)
+  const hosts = members.filter(hasFiles).map(({ host }) => host)
   if (hosts.length === 0) return undefined
+  const newer = `the data on ${hosts.join(', ')} may be newer than the backup`
+  if (hasCommand(service, 'bootstrap') || diagnoseAgreement(service, facts).is === 'gone')
+    return `${newer}. To go on from there, accept RB1427 for one apply`
   const procedure =
-    whenLost === undefined ? 'as its own manual says' : `by your procedure: ${whenLost.trimEnd()}`
-  return `the data on ${hosts.join(', ')} may be newer than the backup. To keep it, rebuild ${name} from there ${procedure}`
+    whenLost === undefined ? 'as its own manual says' : `by your procedure:${introduceLines(whenLost)}`
+  return `${newer}. To keep it, rebuild ${name} from there ${procedure}`
+}
+
+/** Advises on the first service whose members disagree, unless the playbook has chosen a side. */
+export function adviseOnSplitService({ topology, facts }: RecoveryContext): string | undefined {
+  if (isAccepted(topology, NOT_ONE_CLUSTER)) return undefined
+  const split = listOwnServices(topology).find(service => diagnoseAgreement(service, facts).is === 'split')
+  return split && adviseOnDisagreement(split, diagnoseAgreement(split, facts))
+}
+
+/** True if a service counts on a member that has left the playbook, and is not known to run. */
+export function hasDeadFormerMember({ topology, facts }: RecoveryContext): boolean {
+  const services = listOwnServices(topology).filter(service => hasCommand(service, 'members.remove'))
+  const former = services.flatMap(service => diagnoseMembership(service, facts)?.former ?? [])
+  return former.some(({ running }) => !running || !checkHolds(running, facts))
+}
+
+/** True if all members of a service are healthy, and none serves a client. */
+export function isClientLockedOut({ topology, facts }: RecoveryContext): boolean {
+  return listOwnServices(topology).some(service => {
+    const replies = listReplyQueries(service, 'client.read').flatMap(
+      query => lookUpAnswer(query, facts) ?? [],
+    )
+    const isRefused = replies.length > 0 && replies.every(({ passes }) => passes === false)
+    return isRefused && diagnoseOwnService(service, facts).is === 'healthy'
+  })
 }
 
 /** Lists the services whose quorum is lost, or would be with the silent hosts. */

@@ -1,11 +1,14 @@
 /** The one table from a diagnosis to what a person should do. */
+import { NOT_ONE_CLUSTER } from '../findings/ownServices.ts'
 import { ANONYMOUS_DATA, DATA_LOST } from '../findings/volumes.ts'
 import type { Diagnosis } from './diagnosis.ts'
+import { introduceLines } from './ownServices.ts'
 import type { RecipeName } from './recipeName.ts'
 
 /** A command that repairs something. The caller adds the playbook, and the silent hosts as `--without`. */
 export type Repair =
-  | { readonly verb: 'apply' | 'backup create' | 'backup list' }
+  | { readonly verb: 'apply'; readonly prune?: true }
+  | { readonly verb: 'backup create' | 'backup list' }
   | { readonly verb: 'recover'; readonly recipe: RecipeName }
   | { readonly verb: 'restore'; readonly set: string; readonly volumes?: readonly string[] }
   | { readonly verb: 'explain'; readonly code: string }
@@ -220,6 +223,12 @@ const remedies: readonly Remedy[] = [
   },
   { ...bringDataBack, when: d => getLostPart(d) === 'service' },
   {
+    when: d => d.splitAdvice !== undefined,
+    repair: () => ({ verb: 'explain', code: NOT_ONE_CLUSTER }),
+    say: d => d.splitAdvice ?? '',
+    isLast: 'always',
+  },
+  {
     when: d => d.isVolumeLost && d.data.is === 'intact',
     repair: () => ({ verb: 'explain', code: DATA_LOST }),
     say: () => 'look for the old disk, since no backup set has the volume; or go on without its data',
@@ -232,13 +241,18 @@ const remedies: readonly Remedy[] = [
 
   applyPlaybook,
   {
+    when: d => d.hasDeadFormerMember && d.data.is === 'intact',
+    repair: () => ({ verb: 'apply', prune: true }),
+    say: () => 'remove the member that has left the playbook. The plan shows all that --prune removes',
+  },
+  {
     when: d => d.servicesWithoutQuorum.length > 0,
     say: d =>
       d.servicesWithoutQuorum
         .map(({ name, whenLost }) =>
           whenLost === undefined
             ? `repair ${name} as its own manual says; runbook knows no way to`
-            : `follow your procedure for ${name}: ${whenLost}`,
+            : `follow your procedure for ${name}:${introduceLines(whenLost)}`,
         )
         .join('; '),
     givesUp: true,
@@ -327,6 +341,12 @@ const remedies: readonly Remedy[] = [
   {
     when: d => d.hasStrayReplica,
     say: () => 'remove the leftovers with `runbook apply FILE --prune`',
+    isHint: true,
+  },
+  {
+    when: d => d.isClientLockedOut,
+    say: () =>
+      "if a setting locks the client out, take it back in the playbook and apply. Otherwise check 'client'",
     isHint: true,
   },
   { when: d => d.hasEvenGroup, say: () => 'add or remove a member in the playbook', isHint: true },

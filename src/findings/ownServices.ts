@@ -1,10 +1,12 @@
 import type { HostPages, Pages } from './page.ts'
 
+export const NOT_ONE_CLUSTER = 'RB1428'
+
 export const ownServiceRulesPages = {
   RB1420: {
     severity: 'error',
     title: 'A service is declared in a way that cannot work',
-    why: 'It needs more members than it has, shares its name with another service, has `handOver` without `leader`, or has `data` with keys that do not go together or a folder that is not its own.',
+    why: 'It needs more members than it has, shares its name with another service, has a command without its companion, such as `handOver` without `leader`, or has `data` with keys that do not go together or a folder that is not its own.',
     fix: 'Correct the key that the message names. `runbook explain services` lists all keys.',
   },
   RB1421: {
@@ -60,5 +62,36 @@ export const ownServicePages = {
     title: "A service's data is lost, and a backup has it",
     why: 'Fewer members than the service needs have its unit and something in its folder, or a restore of it is unfinished. `apply` would start it empty.',
     fix: 'Run the restore that the message names. To begin anew, accept this code for one `apply`; after an unfinished restore, also delete /var/lib/runbook/restores/NAME on the members.',
+  },
+  RB1428: {
+    severity: 'error',
+    blocks: ['apply', 'restore'],
+    acceptable: true,
+    means: 'notOneCluster',
+    title: 'The members of a service are not one cluster',
+    why: '`identity` differs between members, or from the note of the last `apply`. A member that restarts may replace its data by that of the other side, so a person has to choose the side that stays.',
+    fix: 'Save what you need from the side that is to go. On its members, stop the unit and move the data away. `apply` then lets them join the others. If the side that stays is not the noted one, accept this code and RB1427 for that one `apply`.',
+  },
+  RB1429: {
+    severity: 'warning',
+    acceptable: true,
+    title: 'A service has a member that the playbook does not list',
+    why: '`members.list` prints it. Nothing is removed unasked, so it may still count for the quorum. Unless its host is under `hosts`, runbook cannot see whether it runs.',
+    fix: 'Run `runbook apply FILE --prune`, or list its host again.',
+  },
+  RB1430: {
+    severity: 'error',
+    blocks: ['apply'],
+    title: 'A new member would cost a service its quorum',
+    why: 'A member counts for the quorum as soon as it is added, before it runs. Too few of the others are known to be up for that.',
+    fix: 'Remove former members with `--prune`, or first repair those that are down, with `--without` for the new one.',
+  },
+  RB1431: {
+    severity: 'error',
+    blocks: ['apply'],
+    acceptable: true,
+    title: 'A service cannot be started while a member does not answer',
+    why: 'No member is known to be healthy. The silent one may have the newest data, or run a cluster already, so `bootstrap` runs nowhere.',
+    fix: "Bring the host back. If it is gone for good, take it out of the service's hosts: what only it had is lost then.",
   },
 } as const satisfies HostPages

@@ -34,6 +34,8 @@ export type Meaning =
   | 'followsFromLostUcp'
   /** The node has the swarm or the UCP version of another installation. */
   | 'nodeOfOtherCluster'
+  /** The members of a declared service do not have the identity that they should. */
+  | 'notOneCluster'
   /** No node can take a service, so waiting for its tasks is in vain. */
   | 'noPlace'
   /** The host did not answer a query. */

@@ -4,14 +4,16 @@ import { exit } from '../os/exit.ts'
 import { parseScriptCall } from '../os/scriptCall.ts'
 import { ASK_SCRIPT_NAME, CLIENT_SCRIPT_NAME } from '../products/ownServices/facts.ts'
 import { HAND_OVER_SCRIPT_NAME } from '../products/ownServices/handOver.ts'
-import type { CommandModel, Simulation } from '../twin/simulation.ts'
+import type { CommandModel } from '../twin/simulation.ts'
 import { getServiceKeys } from './state/ownServices.ts'
+import { listRoster, listRunningHosts, listServingHosts, parseGroup } from './state/serviceCluster.ts'
 
 export const ownServicesModel: CommandModel = (line, host, simulation) => {
   const { name: script = '', args = [] } = parseScriptCall(line) ?? {}
   if (![ASK_SCRIPT_NAME, HAND_OVER_SCRIPT_NAME, CLIENT_SCRIPT_NAME].includes(script)) return undefined
-  const [, key, service = '', group = ''] = args
-  const { units, serving } = findServingHosts(simulation, group)
+  const [, key, service = '', json = ''] = args
+  const group = parseGroup(service, json)
+  const serving = listServingHosts(simulation, group)
   if (script === CLIENT_SCRIPT_NAME) {
     const [keys, wanted = ''] = [getServiceKeys(simulation, service), line.env['KEY']]
     if (!serving.includes(host)) return exit(1)
@@ -27,24 +29,14 @@ export const ownServicesModel: CommandModel = (line, host, simulation) => {
     simulation.shared[`leader of ${service}`] = successor
     return exit(0)
   }
-  const states = units.map(unit => getOsState(simulation, host).services[unit])
+  const states = group.units.map(unit => getOsState(simulation, host).services[unit])
   if (!states.every(state => state?.active))
     return exit(0, states.includes(undefined) ? 'absent\n' : 'stopped\n')
+  if (key === 'members.list') {
+    const roster = listRoster(simulation, group)
+    const listed = group.keys?.includes('members.add') ? roster : listRunningHosts(simulation, group, roster)
+    return exit(0, `${listed.join('\n')}\nrunning 0\n`)
+  }
   const passes = key === 'leader' ? leader === host : serving.includes(host)
   return exit(0, `\nrunning ${passes ? 0 : 1}\n`)
-}
-
-/** Lists the hosts of the healthy members: none if too few run. @param group as `describeGroup` writes it */
-function findServingHosts(simulation: Simulation, group: string) {
-  const { needed, units, addresses } = JSON.parse(group) as {
-    needed: number
-    units: string[]
-    addresses: string[]
-  }
-  const running = Object.entries(simulation.hosts).flatMap(([name, { up, state }]) => {
-    const { address, services } = getOsState(simulation, name)
-    const isReachable = up && !state['cutOff'] && addresses.includes(address)
-    return isReachable && units.every(unit => services[unit]?.active) ? name : []
-  })
-  return { units, serving: running.length >= needed ? running : [] }
 }

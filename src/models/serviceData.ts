@@ -5,13 +5,14 @@ import { parseScriptCall } from '../os/scriptCall.ts'
 import { DATA_SCRIPT_PREFIX, RESTORES_DIR } from '../products/ownServices/data.ts'
 import type { CommandModel } from '../twin/simulation.ts'
 import { EMPTIED, getKeysSetAside, getServiceKeys, setServiceData } from './state/ownServices.ts'
+import { getClusterKey } from './state/serviceCluster.ts'
 import { packTextTar, unpackTextTar } from './state/textTar.ts'
 
 export const serviceDataModel: CommandModel = (line, host, simulation) => {
   const { name: script = '', args = [] } = parseScriptCall(line) ?? {}
   const { files, state } = simulation.hosts[host] ?? {}
   if (!script.startsWith(DATA_SCRIPT_PREFIX) || !files || !state) return undefined
-  const [name = '', folder = '', units = '', id = '', file = '', command] = args
+  const [name = '', folder = '', units = '', id = '', file = '', command, live] = args
   const notePath = `${RESTORES_DIR}/${name}`
   const keys = getServiceKeys(simulation, name)
   const note = (stage: string) => {
@@ -20,6 +21,7 @@ export const serviceDataModel: CommandModel = (line, host, simulation) => {
   }
   const setAside = (): void => {
     setServiceData(simulation, host, folder, units, false)
+    for (const key of [getClusterKey(units), `founder of ${name}`]) Reflect.deleteProperty(state, key)
     const kept = getKeysSetAside(simulation, name)
     kept.push(...keys.filter(key => !kept.includes(key)))
   }
@@ -37,8 +39,12 @@ export const serviceDataModel: CommandModel = (line, host, simulation) => {
     case 'clear':
       if (folder !== '') setAside()
       return note('cleared')
+    case 'empty':
+      setAside()
+      return exit(0)
     case 'load':
-      if (folder !== '') setAside()
+      if (folder !== '' && !live) setAside()
+      if (!live) Reflect.deleteProperty(simulation.shared, `members of ${name}`)
       if (!files[file]) return exit(1, '', `${file} is gone\n`)
       keys.splice(
         0,

@@ -93,8 +93,13 @@ export interface KindNames {
   'restore.snapshot': true
   'restore.swarm': true
   'restore.ucp': true
+  'service.add': true
+  'service.answer': true
+  'service.bootstrap': true
   'service.clear': true
   'service.load': true
+  'service.note': true
+  'service.remove': true
   'service.start': true
   'service.wait': true
   'stack.deploy': true
@@ -290,7 +295,9 @@ export type FactName =
   | 'registry.users'
   | 'service.data'
   | 'service.health'
+  | 'service.identity'
   | 'service.reply'
+  | 'service.roster'
   | 'stack.absent'
   | 'stack.allServices'
   | 'stack.former'

@@ -8,8 +8,12 @@ export type ServiceCommand =
   | 'healthy'
   | 'leader'
   | 'handOver'
+  | 'identity'
+  | 'bootstrap'
+  | 'position'
+  | `members.${'list' | 'add' | 'remove'}`
   | `client.${'read' | 'write'}`
-  | `data.${'copy' | 'dump' | 'load' | 'folder' | 'count'}`
+  | `data.${'copy' | 'dump' | 'load' | 'folder' | 'count' | 'reset'}`
 
 /** A service under `services:` of the playbook or of a step file. Its expressions are not yet evaluated. */
 export interface OwnServiceSpec {
@@ -36,10 +40,13 @@ export function resolveOwnService(
   hosts: readonly HostName[],
 ): OwnServiceSpec {
   const { needs = 'majority', healthy, leader, handOver, client, env = {}, whenLost, data } = section
+  const { identity, bootstrap, position, members } = section
   const units = (section.unit ?? [name]).map(unit => unit.replace(/\.service$/, ''))
   const commands = {
     ...{ healthy, leader, handOver, 'client.read': client?.read, 'client.write': client?.write },
-    ...{ 'data.copy': data?.copy, 'data.folder': data?.folder },
+    ...{ identity, bootstrap, position },
+    ...{ 'members.list': members?.list, 'members.add': members?.add, 'members.remove': members?.remove },
+    ...{ 'data.copy': data?.copy, 'data.folder': data?.folder, 'data.reset': data?.reset },
     ...{ 'data.dump': data?.dump, 'data.load': data?.load, 'data.count': data?.count },
   }
   return {

@@ -138,6 +138,8 @@ type InheritedSettings = Pick<StepSpec, 'hosts' | 'before' | 'after'> & {
   readonly within: readonly string[]
   /** True for the steps under `rescue` or `always`, at any depth. */
   readonly isCleanup?: true
+  /** True in a step file that has no place of its own, and whose steps are not run as one batch. */
+  readonly mayFollowServices?: boolean
 }
 
 function resolveStep(
@@ -157,8 +159,11 @@ function resolveStep(
   const steps = uses === undefined ? step.steps : (used?.steps ?? [])
   const within = used === undefined ? inherited.within : [...inherited.within, used.file]
   reportMissingStepName(step, path, context)
-  reportBeforeOrAfterKeyInsideGroup(step, path, inherited, context)
-  const { before, after } = inherited.group === undefined ? step : inherited
+  const hasOwnPlace =
+    inherited.group === undefined ||
+    (inherited.mayFollowServices === true && step.after === 'services' && step.before === undefined)
+  if (!hasOwnPlace) reportBeforeOrAfterKeyInsideGroup(step, path, inherited, context)
+  const { before, after } = hasOwnPlace ? step : inherited
   const wanted =
     step.hosts === undefined ? inherited.hosts : expandHostsAndRoles(step.hosts, [...path, 'hosts'], context)
   const groupHosts = new Set(inherited.hosts)
@@ -185,7 +190,9 @@ function resolveStep(
     ...(retryDelaySeconds !== undefined && { retryDelaySeconds }),
     ...(tags !== undefined && { tags: [tags].flat() }),
   }
-  const inner = { ...inherited, ...here, group: name, within }
+  const isPlainFile = uses !== undefined && (before ?? after ?? atOnce ?? mayFail ?? drain) === undefined
+  const mayFollowServices = isPlainFile && inherited.mayFollowServices !== false
+  const inner = { ...inherited, ...here, group: name, within, mayFollowServices }
   const cleanup = resolveCleanupSteps(step, path, inner, context)
   const hasSingleAction = Object.keys(written).filter(isActionKey).length === 1
   if (folder !== undefined && written.file !== undefined && hasSingleAction)
@@ -255,10 +262,9 @@ function reportMissingStepName(step: OwnStep, path: Path, { report }: StepContex
 function reportBeforeOrAfterKeyInsideGroup(
   step: OwnStep,
   path: Path,
-  { group }: InheritedSettings,
+  { group = '' }: InheritedSettings,
   { report }: StepContext,
 ): void {
-  if (group === undefined) return
   for (const key of ['before', 'after'] as const)
     if (step[key] !== undefined) {
       const message = `'${key}' must be set on the group, not on a step inside it`

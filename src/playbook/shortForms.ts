@@ -12,6 +12,7 @@ export const SHORT_MAPS: { readonly [definition: string]: string } = {
   userAction: 'name',
   groupAction: 'name',
   commandAction: 'shell',
+  commandLine: 'shell',
   pauseAction: 'message',
   serviceClient: 'read',
 }

@@ -1,6 +1,6 @@
 /** The screen of `runbook status`: the verdict, its causes, what clients get, and the one thing to do. */
 import type { DataReport, Members, ServiceReport, Verdict } from '../compile/offer.ts'
-import { escapeStringsDeep } from '../plan/visible.ts'
+import { escapeStringsDeep, escapeToOneLine } from '../plan/visible.ts'
 import { formatHostRanges } from './hostRanges.ts'
 import { formatMinutes, formatUtcTime, noPaint, type Paint, pluralize, truncate, wrapText } from './layout.ts'
 import { type Advice, type Cause, chooseAdvice, type StatusReport } from './status.ts'
@@ -32,7 +32,7 @@ export function renderStatusScreen(
   const verdict = paintVerdict(clip(formatVerdict(report), 2), report, paint)
   const notices = listNotices(report).flatMap(text => clip(text, 2))
   const tail = options.verbose ? renderStatusTables(report, paint) : renderFooter(report, options, paint)
-  const advice = addGap(renderAdvice(report, options, columns))
+  const advice = addGap(renderAdvice(raw, options, columns))
   // A terminal wraps a long command, which is left whole so that it can be copied.
   const adviceHeight = advice.reduce((sum, line) => sum + Math.max(1, Math.ceil(line.length / columns)), 0)
   const limit = options.verbose ? Infinity : report.verdict === 'ok' ? MAX_LINES_IF_OK : MAX_LINES
@@ -259,18 +259,23 @@ export function renderShortStatus(
 ): readonly string[] {
   const report = escapeStringsDeep(raw)
   const head = [formatVerdict(report), ...report.causes.slice(0, 1).map(formatCause)]
-  return [...head.flatMap(text => wrapText(text, columns, '  ')), ...renderAdvice(report, options, columns)]
+  return [...head.flatMap(text => wrapText(text, columns, '  ')), ...renderAdvice(raw, options, columns)]
 }
 
 /** Renders what to do, and its commands, and cuts neither. `--verbose` adds the commands of all later advice. */
-function renderAdvice(report: StatusReport, options: ScreenOptions, columns: number): readonly string[] {
-  const { verdict, unreachable, advice } = report
+function renderAdvice(raw: StatusReport, options: ScreenOptions, columns: number): readonly string[] {
+  const { verdict, unreachable } = raw
+  const advice = raw.advice.map(one => ({ ...escapeStringsDeep(one), say: one.say }))
   const { command, verbose, mayWatch } = options
   const chosen = chooseAdvice(advice)
   const isWaiting = Object.keys(unreachable).length > 0
   const lines = chosen.flatMap((one, i) => {
     const sentence = capitalize(`${i === 0 && !one.givesUp ? '' : introduce(one, isWaiting)}${one.say}`)
-    const text = wrapText(sentence.replace(/\.?$/, '.'), columns, '  ')
+    // A user's procedure keeps its lines. They are indented, so that none can pass for a `next:`.
+    const [head = '', ...more] = sentence.split('\n').map(escapeToOneLine)
+    const paragraphs =
+      more.length === 0 ? [head.replace(/\.?$/, '.')] : [head, ...more.map(line => `  ${line}`)]
+    const text = paragraphs.flatMap(paragraph => wrapText(paragraph, columns, '  '))
     // Whoever types the first command without reading must give up no host.
     const watch = mayWatch && chosen[i + 1]?.givesUp ? [`${command} --watch`] : []
     const next = [...watch, ...one.next].map(line => `next: ${line}`)

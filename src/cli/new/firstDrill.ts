@@ -3,7 +3,14 @@ import { formatInlineYaml } from '../../playbook/inlineYaml.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { writeDeclarePhase, writeDrillHead, writeFaultAndDetectPhases } from './drillParts.ts'
 import { type Ask, askChoice, buildKeyQuestion } from './questions.ts'
-import { describeServiceLoss, findServiceToLose, writeServiceDrill } from './serviceDrill.ts'
+import {
+  describeMemberStop,
+  describeServiceLoss,
+  findServiceToLose,
+  findServiceToStop,
+  writeMemberStopDrill,
+  writeServiceDrill,
+} from './serviceDrill.ts'
 import { findVolumeToLose, writeVolumeDrill } from './volumeDrill.ts'
 
 /** A failure to practise. Its name is that of the recipe that recovers from it. */
@@ -58,10 +65,11 @@ function listScenarios({ dtr, ucp, registry, loadBalancer }: Topology): readonly
 export async function askDrill(topology: Topology, cluster: string, ask: Ask): Promise<string> {
   const [scenarios, volume] = [listScenarios(topology), findVolumeToLose(topology)]
   const service = findServiceToLose(topology)
-  if (scenarios.length === 0 && !volume && !service)
+  const toStop = findServiceToStop(topology)
+  if (scenarios.length === 0 && !volume && !service && !toStop)
     throw new Quit(
       'usage',
-      `${topology.name} has no registry with a spare replica, a spare manager or a load balancer, and no backed-up volume that is tied to a worker, nor a backed-up service with a folder and a client, so there is no failure to practise`,
+      `${topology.name} has no registry with a spare replica, a spare manager or a load balancer, and no backed-up volume that is tied to a worker, nor a service with a client and a backed-up folder or a spare member, so there is no failure to practise`,
       'add replicas to the playbook, or name another one with --playbook',
     )
   const chosen = await askChoice(
@@ -72,11 +80,13 @@ export async function askDrill(topology: Topology, cluster: string, ask: Ask): P
       ...scenarios,
       ...(volume ? [{ name: 'volume-loss', title: volume.title }] : []),
       ...(service ? [{ name: 'service-loss', title: describeServiceLoss(service) }] : []),
+      ...(toStop ? [{ name: 'member-stop', title: describeMemberStop(toStop) }] : []),
     ].map(({ name, title }) => [name, title]),
   )
   const name = await ask('name', buildKeyQuestion('Name', chosen, 'name', "small letters, digits and '-'"))
   if (volume && chosen === 'volume-loss') return writeVolumeDrill(volume, name, cluster)
   if (service && chosen === 'service-loss') return writeServiceDrill(service, name, cluster)
+  if (toStop && chosen === 'member-stop') return writeMemberStopDrill(toStop, name, cluster)
   const { title, hosts, fault, givesUp } = scenarios.find(({ name }) => name === chosen) as Scenario
   const recovery = givesUp
     ? `${writeDeclarePhase(formatInlineYaml(`Give up ${hosts.join(' and ')} for good?`))}

@@ -1,15 +1,43 @@
-// The drill in which a declared service loses its data on all members.
+// The drills of a declared service: it loses its data on all members, or one member stops.
 import { formatInlineYaml } from '../../playbook/inlineYaml.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { getDataFolder, listBackedUpServices } from '../../products/ownServices/data.ts'
-import type { OwnService } from '../../products/ownServices/declared.ts'
+import { hasCommand, listOwnServices, type OwnService } from '../../products/ownServices/declared.ts'
 import { writeDeclarePhase, writeDrillHead, writeFaultAndDetectPhases } from './drillParts.ts'
 
 /** Finds a backed-up service that has a folder to lose, and a client that notices. */
 export function findServiceToLose(topology: Topology): OwnService | undefined {
-  return listBackedUpServices(topology).find(({ members }) =>
+  // A later service may be built on an earlier one, as a database is on its store of leader locks.
+  return listBackedUpServices(topology).findLast(({ members }) =>
     members.every(member => getDataFolder(member) && member.commands['client.read']),
   )
+}
+
+/** Finds a service that has a member to spare, and a client that notices. */
+export function findServiceToStop(topology: Topology): OwnService | undefined {
+  return listOwnServices(topology).find(
+    service => service.members.length > service.needed && hasCommand(service, 'client.read'),
+  )
+}
+
+export const describeMemberStop = ({ name }: OwnService): string => `One member of ${name} stops`
+
+export function writeMemberStopDrill(service: OwnService, name: string, cluster: string): string {
+  const fault = { do: 'stop-service', unit: service.units[0], on: { host: service.members.at(-1)?.host } }
+  return `${writeDrillHead(name, formatInlineYaml(describeMemberStop(service)), cluster)}
+objectives:
+  rto: { read: 1m }
+
+canaries: ${formatInlineYaml({ service: service.name })}
+
+# To practise the loss of all data, give the service's \`data\` a \`folder\` (for SQL, with \`live: true\`), and write a new drill.
+phases:
+  - fault:
+      faults:
+        - ${formatInlineYaml({ ...fault, undoAfter: '3h' })}
+  - recover: { recipe: apply }
+  - verify: { within: 10m, soak: 10s }
+`
 }
 
 export const describeServiceLoss = ({ name }: OwnService): string => `${name} loses its data on all members`

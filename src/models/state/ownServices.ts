@@ -1,5 +1,6 @@
 import { getOsState } from '../../os/bareHost.ts'
 import type { Simulation } from '../../twin/simulation.ts'
+import { getLossKey } from './serviceCluster.ts'
 
 /** The key of a host's state that says which data folders are empty. */
 export const EMPTIED = 'emptied folders'
@@ -25,5 +26,6 @@ export function setServiceData(
   for (const unit of units.split(' '))
     Object.assign(getOsState(simulation, host).services[unit] ?? {}, { active: isThere })
   const { state = {} } = simulation.hosts[host] ?? {}
+  state[getLossKey(units)] = !isThere
   state[EMPTIED] = { ...(state[EMPTIED] as object), [folder]: !isThere }
 }

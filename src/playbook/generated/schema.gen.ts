@@ -1836,6 +1836,19 @@ export interface OwnServiceSection {
    * Makes another member the leader. Runs on the leader before it goes down. A text for `sh`. May contain `${{ … }}`.
    */
   handOver?: string
+  /**
+   * Prints the id of the cluster that this member's data belongs to, or nothing if it has no data. Members must print the same. It also runs on a stopped member, where it may fail. It only reads, and has 10 seconds. A text for `sh`. May contain `${{ … }}`.
+   */
+  identity?: string
+  /**
+   * Starts this member as the first, for a service whose members cannot simply start together. Runs on one member, while all are stopped. Needs `position`. A text for `sh`. May contain `${{ … }}`.
+   */
+  bootstrap?: string
+  /**
+   * Prints a whole number that says how far this stopped member's data is, or nothing if it has no data. The member with the highest runs `bootstrap`. A text for `sh`. May contain `${{ … }}`.
+   */
+  position?: string
+  members?: ServiceMembers
   client?: ServiceClient
   data?: ServiceData
   /**
@@ -1857,7 +1870,24 @@ export interface OwnServiceSection {
   whenLost?: string
 }
 /**
- * How a client uses the service, for `status` and drills. A text alone is `read`.
+ * How the service lists its members, and how one joins and leaves when `hosts` changes.
+ */
+export interface ServiceMembers {
+  /**
+   * Prints the host name or the address of each member. Runs on a healthy member. It only reads, and has 10 seconds. A text for `sh`. May contain `${{ … }}`.
+   */
+  list: string
+  /**
+   * Makes the service accept this host. Runs on the new member, while that is stopped and empty. `$PEER` is the address of a healthy member. Needs `remove`. A text for `sh`. May contain `${{ … }}`.
+   */
+  add?: string
+  /**
+   * Makes the service forget `$MEMBER`, a word that `list` has printed. Runs on a healthy member. Needs `add`. A text for `sh`. May contain `${{ … }}`.
+   */
+  remove?: string
+}
+/**
+ * How a client uses the service, for `apply`, `status` and drills. A text alone is `read`.
  */
 export interface ServiceClient {
   /**
@@ -1890,9 +1920,17 @@ export interface ServiceData {
    */
   load?: string
   /**
-   * With `dump`: the folder with the data. A restore then stops all members, empties this folder and runs `load` on each. May contain `${{ … }}`.
+   * With `dump`: the folder with the data. A restore then stops all members, empties this folder and, without `live`, runs `load` on each. May contain `${{ … }}`.
    */
   folder?: string
+  /**
+   * With `folder`: `load` needs a running service, as for SQL. A restore then empties the folder on all members, starts the service anew and runs `load` once.
+   */
+  live?: true
+  /**
+   * With `live`: deletes what the service keeps outside its folder. A restore runs it once, while all members are stopped and empty. A text for `sh`. May contain `${{ … }}`.
+   */
+  reset?: string
   /**
    * With `dump`: prints a number, such as that of the rows, by which a shrunken backup or a failed load is noticed. A text for `sh`. May contain `${{ … }}`.
    */
@@ -2227,7 +2265,7 @@ export interface OwnStep {
   steps?: OwnStep[]
 }
 /**
- * A command: a list of arguments, or text for `sh`.
+ * A command: a list of arguments, or text for `sh`. Short form: the text of `shell` alone.
  */
 export interface CommandLineSpec {
   /**
@@ -2265,7 +2303,7 @@ export interface Look {
   output?: string
 }
 /**
- * A command: a list of arguments, or text for `sh`.
+ * A command: a list of arguments, or text for `sh`. Short form: the text of `shell` alone.
  */
 export interface CommandLineSpec1 {
   /**
@@ -2282,7 +2320,7 @@ export interface CommandLineSpec1 {
   shell?: string
 }
 /**
- * A command: a list of arguments, or text for `sh`.
+ * A command: a list of arguments, or text for `sh`. Short form: the text of `shell` alone.
  */
 export interface CommandLineSpec2 {
   /**

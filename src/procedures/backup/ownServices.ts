@@ -1,14 +1,16 @@
 import { findMissingData, listLeaders } from '../../diagnosis/ownServices.ts'
+import { diagnoseAgreement, explainDisagreement, listStrangers } from '../../diagnosis/serviceIdentity.ts'
 import { createFinding } from '../../findings/finding.ts'
 import { checkHolds } from '../../plan/check.ts'
 import { type Facts, isBeforeFirstQuery } from '../../plan/fact.ts'
-import type { Step } from '../../plan/step.ts'
+import type { Check, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { DataPart } from '../../products/backupSets/set.ts'
 import { buildDataCommand, listBackedUpServices, nameServiceData } from '../../products/ownServices/data.ts'
 import type { OwnService, ServiceMember } from '../../products/ownServices/declared.ts'
 import { buildHealthyCheck, healthQuery } from '../../products/ownServices/facts.ts'
 import { buildHandOverOps } from '../../products/ownServices/handOver.ts'
+import { identityQuery } from '../../products/ownServices/identity.ts'
 import { buildCaptureStep, type DataBackup, type SetTarget } from './data.ts'
 
 /** Plans one copy or dump of each declared service. */
@@ -20,9 +22,10 @@ export function planServiceBackup(topology: Topology, facts: Facts, target: SetT
   const sources = choices.flatMap(({ service, member }) => (member ? { service, member } : []))
   return {
     parts: sources.map(({ service, member }) => describePart(service, member)),
-    steps: sources.map(({ service, member }) => buildServiceStep(target, service, member)),
+    steps: sources.map(({ service, member }) => buildServiceStep(target, service, member, facts)),
     findings: choices.flatMap(({ service, member }) => {
-      const message = `${service.name} cannot be backed up: it ${findMissingData(service, facts) ?? 'has no healthy member'}`
+      const why = findMissingData(service, facts) ?? explainDisagreement(diagnoseAgreement(service, facts))
+      const message = `${service.name} cannot be backed up: it ${why ?? 'has no healthy member'}`
       return member
         ? []
         : createFinding('RB1425', service.path, message, '`runbook status FILE` says what to do')
@@ -33,11 +36,20 @@ export function planServiceBackup(topology: Topology, facts: Facts, target: SetT
 /** The leader has the newest data, but is not to be stopped while another member will do. */
 function chooseSource(service: OwnService, facts: Facts): ServiceMember | undefined {
   if (findMissingData(service, facts) !== undefined) return undefined
-  const healthy = service.members.filter(
-    member => isBeforeFirstQuery(facts) || checkHolds(buildHealthyCheck(service, member), facts),
-  )
+  const strangers = listStrangers(diagnoseAgreement(service, facts))
+  const isFit = (member: ServiceMember): boolean =>
+    !strangers.includes(member.host) &&
+    listSourceChecks(service, member, facts).every(check => checkHolds(check, facts))
+  const healthy = service.members.filter(member => isBeforeFirstQuery(facts) || isFit(member))
   const leaders = listLeaders(service, facts)
   return healthy.find(({ host }) => leaders.includes(host) === !service.data?.stop) ?? healthy[0]
+}
+
+/** Lists the checks that a member is healthy, and belongs to the noted cluster. */
+function listSourceChecks(service: OwnService, member: ServiceMember, facts: Facts): readonly Check[] {
+  const { notedId: id } = diagnoseAgreement(service, facts)
+  const belongs = id === undefined ? [] : [{ ...identityQuery(service, member), is: { id } }]
+  return [buildHealthyCheck(service, member), ...belongs]
 }
 
 function describePart(service: OwnService, { host }: ServiceMember): DataPart {
@@ -48,7 +60,7 @@ function describePart(service: OwnService, { host }: ServiceMember): DataPart {
     : { ...part, file: `service-${service.name}.tar`, how: 'copy', unit: 'files' }
 }
 
-function buildServiceStep(target: SetTarget, service: OwnService, member: ServiceMember): Step {
+function buildServiceStep(target: SetTarget, service: OwnService, member: ServiceMember, facts: Facts): Step {
   const { 'data.dump': dump, 'data.count': count = '' } = member.commands
   const stop = service.data?.stop ? 'stop' : ''
   const command =
@@ -57,7 +69,8 @@ function buildServiceStep(target: SetTarget, service: OwnService, member: Servic
       : buildDataCommand('dump', service, member, target.folder, dump, count)
   const step = buildCaptureStep(target, describePart(service, member), command)
   const healthy = [buildHealthyCheck(service, member)]
-  if (stop === '') return { ...step, requires: healthy, ...(dump !== undefined && { notes: [dump] }) }
+  const requires = listSourceChecks(service, member, facts)
+  if (stop === '') return { ...step, requires, ...(dump !== undefined && { notes: [dump] }) }
   return {
     ...step,
     title: `${step.title}, which is stopped meanwhile`,

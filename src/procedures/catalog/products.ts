@@ -12,7 +12,7 @@ import { images, imagesAhead } from './images.ts'
 import { inventory } from './inventory.ts'
 import { migration } from './migrate.ts'
 import { os } from './os.ts'
-import { ownServices } from './ownServices.ts'
+import { ownServices, serviceClients } from './ownServices.ts'
 import { registry } from './registry.ts'
 import { stacks } from './stacks.ts'
 import { storage } from './storage.ts'
@@ -41,6 +41,7 @@ const builtInProducts: readonly Product[] = [
   backup,
   migration,
   ownServices,
+  serviceClients,
 ]
 
 /** All product plugins (Docker, UCP, DTR…) in dependency order, followed by the plugin for the playbook's custom steps. */

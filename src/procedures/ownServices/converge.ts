@@ -1,49 +1,105 @@
 import type { StepPlanner } from '../../compile/product.ts'
+import { isServedByEachMember } from '../../diagnosis/ownServices.ts'
+import { diagnoseMembership } from '../../diagnosis/serviceRoster.ts'
 import { createFinding, type Finding } from '../../findings/finding.ts'
-import { NO_UNDO, stepDefaults } from '../../os/steps.ts'
-import type { Facts } from '../../plan/fact.ts'
-import type { Step } from '../../plan/step.ts'
+import { NO_UNDO } from '../../os/steps.ts'
+import { checkHolds } from '../../plan/check.ts'
+import { chainSteps } from '../../plan/dependencies.ts'
+import { type Facts, isBeforeFirstQuery } from '../../plan/fact.ts'
+import type { Check, Step, StepId } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { listOwnServices } from '../../products/ownServices/declared.ts'
-import { buildHealthyCheck } from '../../products/ownServices/facts.ts'
+import {
+  hasCommand,
+  listOwnServices,
+  type OwnService,
+  type ServiceMember,
+} from '../../products/ownServices/declared.ts'
+import {
+  buildHealthyCheck,
+  buildLeaderServesCheck,
+  buildServesCheck,
+} from '../../products/ownServices/facts.ts'
 import { expandSteps } from '../ownSteps/expand.ts'
 import { isLeftStopped } from '../ownSteps/outages.ts'
-import { describeMembers, describeUntold } from './members.ts'
+import { checkColdStart } from './coldStart.ts'
+import { checkAgreement, planNote } from './identity.ts'
+import { describeMembers, describeUntold, planOpenings } from './members.ts'
+import { planMemberChanges } from './membership.ts'
+import { buildServiceStep } from './steps.ts'
 
-/** Own steps install a service. All that is left to plan is a wait for each member that they do not stop on purpose. */
-export const awaitServiceMembers: StepPlanner = ({ topology, facts, after }) => {
-  const { selectedEntries } = expandSteps(topology, facts)
-  return listOwnServices(topology).flatMap(service => {
-    const stopped = describeMembers(service, facts).filter(member => isLeftStopped(selectedEntries, member))
-    const awaited = service.members.filter(({ host }) => !stopped.some(member => member.host === host))
-    return awaited.map((member): Step => {
-      const goal = [buildHealthyCheck(service, member)]
-      return {
-        ...stepDefaults,
-        id: `service.wait@${member.host}:${service.name}`,
-        kind: 'service.wait',
-        title: `Wait until ${service.name} is healthy on ${member.host}`,
-        section: 'Services',
-        host: member.host,
-        needs: after,
-        goal,
-        run: [{ await: goal, withinSeconds: service.withinSeconds }],
-        withinSeconds: 10,
-        takes: { p50Seconds: 2, p90Seconds: 30 },
-        undo: NO_UNDO,
-      }
+/** Own steps install a service. What is left: to found it or change its members, to wait for them, and to note its identity. */
+export const convergeServices: StepPlanner = ({ topology, facts, after }) =>
+  listOwnServices(topology).flatMap(service => {
+    const awaited = listAwaitedMembers(topology, service, facts)
+    const openings = awaited.length === 0 ? [] : chainSteps(after, planOpenings(topology, service, facts))
+    const opened = openings.length === 0 ? after : listIds(openings.slice(-1))
+    const ofMembers = awaited.flatMap(member => {
+      const title = `Wait until ${service.name} is healthy on ${member.host}`
+      const wait = buildWaitStep(service, buildHealthyCheck(service, member), { kind: 'service.wait', title })
+      return chainSteps(opened, [wait, ...planNote(service, member, facts)])
     })
+    const removals = chainSteps(listIds(ofMembers), planMemberChanges(topology, service, facts).last)
+    return [...openings, ...ofMembers, ...removals]
+  })
+
+export const awaitServiceClients: StepPlanner = ({ topology, facts, after }) =>
+  listOwnServices(topology).flatMap(service => {
+    if (!hasCommand(service, 'client.read')) return []
+    const mayNeedLeader =
+      hasCommand(service, 'leader') && !isBeforeFirstQuery(facts) && !isServedByEachMember(service, facts)
+    const buildCheck = mayNeedLeader ? buildLeaderServesCheck : buildServesCheck
+    return listAwaitedMembers(topology, service, facts).map(member => {
+      const title = `Wait until ${service.name} answers a client on ${member.host}`
+      return buildWaitStep(service, buildCheck(service, member), {
+        kind: 'service.answer',
+        title,
+        needs: after,
+      })
+    })
+  })
+
+const listIds = (steps: readonly Step[]): readonly StepId[] => steps.map(({ id }) => id)
+
+/** Lists the members that own steps do not stop on purpose. */
+function listAwaitedMembers(topology: Topology, service: OwnService, facts: Facts): readonly ServiceMember[] {
+  const { selectedEntries } = expandSteps(topology, facts)
+  const stopped = describeMembers(service, facts).filter(member => isLeftStopped(selectedEntries, member))
+  return service.members.filter(({ host }) => !stopped.some(member => member.host === host))
+}
+
+function buildWaitStep(
+  service: OwnService,
+  check: Check,
+  fields: Pick<Step, 'kind' | 'title'> & Partial<Step>,
+) {
+  const run = [{ await: [check], withinSeconds: service.withinSeconds }]
+  return buildServiceStep(service, check.host, { ...fields, goal: [check], run, undo: NO_UNDO })
+}
+
+export function checkServicesOnHosts(topology: Topology, facts: Facts): readonly Finding[] {
+  return listOwnServices(topology).flatMap(service => [
+    ...checkAgreement(topology, service, facts),
+    ...checkColdStart(service, facts),
+    ...planMemberChanges(topology, service, facts).findings,
+    ...reportUntoldMembers(service, facts),
+    ...reportUntoldRoster(service, facts),
+  ])
+}
+
+function reportUntoldMembers(service: OwnService, facts: Facts): readonly Finding[] {
+  return service.members.flatMap(member => {
+    const untold = describeUntold(service, member, facts)
+    const help = `try the command on ${member.host}, and correct it`
+    return untold === undefined
+      ? []
+      : createFinding('RB1422', service.path, `${service.name} ${untold}`, help, member.host)
   })
 }
 
-export function reportUntoldMembers(topology: Topology, facts: Facts): readonly Finding[] {
-  return listOwnServices(topology).flatMap(service =>
-    service.members.flatMap(member => {
-      const untold = describeUntold(service, member, facts)
-      const help = `try the command on ${member.host}, and correct it`
-      return untold === undefined
-        ? []
-        : createFinding('RB1422', service.path, `${service.name} ${untold}`, help, member.host)
-    }),
-  )
+function reportUntoldRoster(service: OwnService, facts: Facts): readonly Finding[] {
+  const healthy = service.members.find(member => checkHolds(buildHealthyCheck(service, member), facts))
+  if (!healthy || !hasCommand(service, 'members.list') || diagnoseMembership(service, facts)) return []
+  const message = `${service.name} could not tell its members, so none is added or removed`
+  const help = `on ${healthy.host}, 'members.list' must print only names or addresses, as the playbook has them`
+  return [createFinding('RB1422', service.path, message, help, healthy.host)]
 }

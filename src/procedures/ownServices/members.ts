@@ -1,29 +1,50 @@
 import type { Member } from '../../compile/member.ts'
-import { diagnoseOwnService, listLeaders } from '../../diagnosis/ownServices.ts'
+import {
+  diagnoseColdStart,
+  diagnoseOwnService,
+  isServedByEachMember,
+  listLeaders,
+} from '../../diagnosis/ownServices.ts'
 import { machineQuery } from '../../os/facts.ts'
+import { checkHolds } from '../../plan/check.ts'
 import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
+import type { Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { listOwnServices, type OwnService, type ServiceMember } from '../../products/ownServices/declared.ts'
 import {
-  buildHealthyCheck,
+  clientQuery,
   describeHealth,
   healthQuery,
   listReplyQueries,
 } from '../../products/ownServices/facts.ts'
 import { buildHandOverOps } from '../../products/ownServices/handOver.ts'
+import { listHasIdChecks } from '../../products/ownServices/identity.ts'
+import { planColdStart } from './coldStart.ts'
+import { planMemberChanges } from './membership.ts'
+import { listReturnChecks } from './returnChecks.ts'
 
 export function listServiceMembers(topology: Topology, facts: Facts): readonly Member[] {
-  return listOwnServices(topology).flatMap(service => describeMembers(service, facts))
+  return listOwnServices(topology).flatMap(service => {
+    const openingSteps = planOpenings(topology, service, facts).map(({ id }) => id)
+    return describeMembers(service, facts).map(member => ({ ...member, openingSteps }))
+  })
+}
+
+/** Plans the steps that come before own steps start a member. */
+export function planOpenings(topology: Topology, service: OwnService, facts: Facts): readonly Step[] {
+  return [...planColdStart(service, facts), ...planMemberChanges(topology, service, facts).first]
 }
 
 /** Returns one member for each host and unit. */
 export function describeMembers(service: OwnService, facts: Facts): readonly Member[] {
   const { name, needs, units, packages, withinSeconds } = service
-  const hasQuorum = ['healthy', 'degraded'].includes(diagnoseOwnService(service, facts).is)
+  const state = diagnoseOwnService(service, facts)
+  const hasQuorum = state.is === 'healthy' || state.is === 'degraded'
   const leaders = listLeaders(service, facts)
   return service.members.flatMap(member => {
     const query = healthQuery(service, member)
     const health = lookUpAnswer(query, facts)
+    const isDown = health !== undefined && health?.healthy !== true
     const doubt = findDoubt(service, member, facts)
     return units.map(unit => ({
       host: member.host,
@@ -31,11 +52,12 @@ export function describeMembers(service: OwnService, facts: Facts): readonly Mem
       livesOn: { unit, boundTo: [`${unit}@*`], packages },
       running: { ...query, is: { unit: 'running' } },
       down: [{ ...query, is: { healthy: false } }],
-      up: [buildHealthyCheck(service, member)],
+      up: listReturnChecks(service, member, facts),
       returnSeconds: withinSeconds,
       isLeader: leaders.includes(member.host),
       handOver: hasQuorum ? buildHandOverOps(service, member) : [],
-      isMissed: hasQuorum && health !== undefined && health?.healthy !== true,
+      // Where one member is healthy, each of the others can become so on its own.
+      isMissed: state.up > 0 && (isDown || describeRefusal(service, member, facts) !== undefined),
       ...(doubt && { doubt }),
     }))
   })
@@ -47,9 +69,25 @@ export function describeUntold(service: OwnService, member: ServiceMember, facts
   if (health === undefined)
     return lookUpAnswer(machineQuery(member.host), facts) ? describeHealth(health) : undefined
   if (health?.healthy === null) return describeHealth(health)
+  if (health?.healthy && !listHasIdChecks(service, member).every(check => checkHolds(check, facts)))
+    return "could not tell its cluster: 'identity' fails, or prints nothing"
   const query = listReplyQueries(service, 'leader').find(({ host }) => host === member.host)
   const reply = health?.healthy && query ? lookUpAnswer(query, facts) : undefined
   return reply?.passes === null ? `could not tell whether it leads: 'leader' ${reply.why ?? ''}` : undefined
+}
+
+/** Says that a healthy member does not serve a client as the others do, to follow "NAME on HOST". */
+export function describeRefusal(
+  service: OwnService,
+  member: ServiceMember,
+  facts: Facts,
+): string | undefined {
+  if (!isServedByEachMember(service, facts)) return undefined
+  const isHealthy = lookUpAnswer(healthQuery(service, member), facts)?.healthy === true
+  const reply = lookUpAnswer(clientQuery(service, member), facts)
+  return isHealthy && reply?.passes === false
+    ? `serves no client: 'client.read' ${reply.why ?? 'fails'}`
+    : undefined
 }
 
 function findDoubt(service: OwnService, member: ServiceMember, facts: Facts): Member['doubt'] {
@@ -57,6 +95,10 @@ function findDoubt(service: OwnService, member: ServiceMember, facts: Facts): Me
   const untold = describeUntold(service, member, facts)
   if (untold !== undefined)
     return { text: `the member on ${host} ${untold}`, help: `correct the command, or repair ${host}` }
+  const refusal = describeRefusal(service, member, facts)
+  if (refusal !== undefined)
+    return { text: `the member on ${host} ${refusal}`, help: `correct the setting that has reached ${host}` }
+  if (diagnoseColdStart(service, facts) === 'due') return undefined
   const health = lookUpAnswer(healthQuery(service, member), facts)
   const running = service.members.filter(
     one => lookUpAnswer(healthQuery(service, one), facts)?.unit === 'running',

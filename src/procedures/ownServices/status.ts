@@ -1,13 +1,20 @@
 /** What `status` says of the declared services. */
 import type { Holding, Offer, Problem, Service } from '../../compile/offer.ts'
 import type { ProductHealth, StatusRow } from '../../compile/product.ts'
-import { diagnoseOwnService, findMissingData, listLeaders } from '../../diagnosis/ownServices.ts'
+import {
+  diagnoseOwnService,
+  explainLiveDisagreement,
+  findMissingData,
+  listLeaders,
+} from '../../diagnosis/ownServices.ts'
+import { diagnoseAgreement } from '../../diagnosis/serviceIdentity.ts'
+import { diagnoseMembership } from '../../diagnosis/serviceRoster.ts'
 import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { listBackedUpServices, nameServiceData } from '../../products/ownServices/data.ts'
 import { listOwnServices, type OwnService } from '../../products/ownServices/declared.ts'
 import { describeHealth, healthQuery, listReplyQueries } from '../../products/ownServices/facts.ts'
-import { describeUntold } from './members.ts'
+import { describeRefusal, describeUntold } from './members.ts'
 
 export function listServiceOffers(topology: Topology): readonly Offer[] {
   return listOwnServices(topology).map(service => ({
@@ -21,6 +28,13 @@ function judgeService(service: OwnService, facts: Facts): Service {
   const { is, up, members: of, spare } = diagnoseOwnService(service, facts)
   if (is === 'absent') return { state: 'down', detail: 'not installed' }
   const members = { noun: 'member', up, of, spare }
+  const disagreement = explainLiveDisagreement(service, facts)
+  if (disagreement !== undefined)
+    return {
+      state: 'down',
+      detail: 'not one cluster',
+      refused: `rely on ${service.name}, which ${disagreement}`,
+    }
   if (is === 'unknown') return { state: 'unknown', detail: 'could not tell', members }
   if (is === 'lost') return { state: 'down', detail: of === 1 ? 'not healthy' : 'no quorum', members }
   const leaders = listLeaders(service, facts)
@@ -39,7 +53,8 @@ export function listServiceHoldings(topology: Topology): readonly Holding[] {
     const { data } = service
     const judge: Holding['judge'] = facts => {
       if (findMissingData(service, facts) !== undefined) return 'absent'
-      return diagnoseOwnService(service, facts).up > 0 ? 'there' : 'unknown'
+      const isOneCluster = diagnoseAgreement(service, facts).is === 'agreed'
+      return isOneCluster && diagnoseOwnService(service, facts).up > 0 ? 'there' : 'unknown'
     }
     const holding = { name: nameServiceData(service), judge }
     if (data?.disposable) return { ...holding, inBackup: 'disposable', excuse: 'disposable' }
@@ -55,6 +70,8 @@ const VERDICTS = { absent: 'not installed', lost: 'lost quorum' }
 
 export function listServiceHealth(topology: Topology, facts: Facts): readonly ProductHealth[] {
   return listOwnServices(topology).map(service => {
+    if (explainLiveDisagreement(service, facts) !== undefined)
+      return { product: service.name, state: 'lost', verdict: ['not one cluster'], versions: [], wanted: '' }
     const { is: state } = diagnoseOwnService(service, facts)
     const verdict = state === 'absent' || state === 'lost' ? VERDICTS[state] : state
     return { product: service.name, state, verdict: [verdict], versions: [], wanted: '' }
@@ -66,9 +83,15 @@ export function buildServiceStatusRows(topology: Topology, facts: Facts): readon
     service.members.map((member): StatusRow => {
       const health = lookUpAnswer(healthQuery(service, member), facts)
       const untold = describeUntold(service, member, facts)
-      const row = { item: service.name, host: member.host, detail: untold ?? describeHealth(health) }
+      const refusal = describeRefusal(service, member, facts)
+      const row = {
+        item: service.name,
+        host: member.host,
+        detail: untold ?? refusal ?? describeHealth(health),
+      }
       if (health === undefined || untold !== undefined) return { ...row, state: 'unknown' }
-      return { ...row, state: health === null ? 'absent' : health.healthy ? 'ok' : 'degraded' }
+      if (health === null) return { ...row, state: 'absent' }
+      return { ...row, state: health.healthy && refusal === undefined ? 'ok' : 'degraded' }
     }),
   )
 }
@@ -80,13 +103,20 @@ export function listServiceProblems(topology: Topology, facts: Facts): readonly 
   return [
     ...listOwnServices(topology).flatMap(service => findServiceProblem(service, facts) ?? []),
     ...ofMembers,
+    ...listOwnServices(topology).flatMap(service => listFormerMemberProblems(service, facts)),
   ]
+}
+
+function listFormerMemberProblems(service: OwnService, facts: Facts): readonly Problem[] {
+  const { former = [] } = diagnoseMembership(service, facts) ?? {}
+  return former.map(({ host, word }) => ({ text: `${service.name} still has the member ${host ?? word}` }))
 }
 
 function findServiceProblem(service: OwnService, facts: Facts): Problem | undefined {
   const { name, needed, whenLost } = service
   const { is, up, members } = diagnoseOwnService(service, facts)
-  const procedure = whenLost === undefined ? '' : `. Your procedure: ${whenLost}`
+  const procedure =
+    whenLost === undefined ? '' : `. Your procedure: ${whenLost.trim().replace(/\n[^]*/, ' …')}`
   if (is === 'lost' && (members > 1 || procedure !== ''))
     return {
       text: `${name} has lost its quorum: ${up} of ${members} members are healthy, and it needs ${needed}${procedure}`,

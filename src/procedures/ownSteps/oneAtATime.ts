@@ -20,6 +20,7 @@ import type { Check, Op, Step, StepId } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { isBootSetting } from '../../steps/kinds/service.ts'
 import type { ExpandedEntry } from './expand.ts'
+import { createOpeningFinder } from './openings.ts'
 import { findOutages, listStartsOfStoppedPeers, type Outage, type Surroundings } from './outages.ts'
 import { listPendingSteps } from './pendingSteps.ts'
 import { findReachable, type Placement } from './place.ts'
@@ -51,11 +52,13 @@ export function takeMembersDownOneAtATime(
   let pendingIds: ReadonlySet<StepId> | undefined
   const mayRun = ({ id }: Step): boolean =>
     (pendingIds ??= new Set(listPendingSteps(sorted, topology, facts).map(step => step.id))).has(id)
+  const listOpeningsBefore = createOpeningFinder(sorted, topology, facts, products)
   const disrupting = sorted.flatMap(step => {
     const entry = entries.get(step.id)
     if (entry === undefined) return []
+    const place = [entry.spec.after, entry.spec.before, ...listOpeningsBefore(step.id)].join()
     const surroundings = (): Surroundings =>
-      getOrCompute(surroundingsByPlace, `${entry.spec.after} ${entry.spec.before}`, () => {
+      getOrCompute(surroundingsByPlace, place, () => {
         const ancestors = listAncestors(step.id)
         return predictSurroundings(
           sorted.filter(({ id }) => ancestors.has(id)),

@@ -126,6 +126,12 @@ export function listStartsOfStoppedPeers(
   })
 }
 
+/** True if the disruption starts or restarts the member's unit by its name. */
+export function startsUnitOf({ livesOn }: Member, disruption: Disruption): boolean {
+  const effect = findEffect(disruption, livesOn, new Map())
+  return disruption.on !== 'host' && 'unit' in disruption.on && (effect === 'start' || effect === 'restart')
+}
+
 /** True if the last of the steps that start or stop a member's unit stops it. */
 export function isLeftStopped(entries: readonly ExpandedEntry[], { host, livesOn }: Member): boolean {
   const last = entries

@@ -2,8 +2,7 @@
 import { emptyProduct } from '../../compile/idle.ts'
 import type { Product } from '../../compile/product.ts'
 import { findMissingData, listLeaders } from '../../diagnosis/ownServices.ts'
-import { createFinding, type Finding } from '../../findings/finding.ts'
-import { stepDefaults } from '../../os/steps.ts'
+import { createFinding, type Finding, means } from '../../findings/finding.ts'
 import { digest } from '../../plan/canonical.ts'
 import { chainSteps } from '../../plan/dependencies.ts'
 import { type Facts, isBeforeFirstQuery, lookUpAnswer } from '../../plan/fact.ts'
@@ -12,6 +11,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import { describeDataPart } from '../../products/backupSets/assessment.ts'
 import { ARCHIVE_TIMEOUT_SECONDS } from '../../products/backupSets/limits.ts'
 import type { StoredDataPart } from '../../products/backupSets/set.ts'
+import { buildColdStartOps } from '../../products/ownServices/clusterOps.ts'
 import {
   buildDataCommand,
   serviceDataQuery,
@@ -19,9 +19,11 @@ import {
   listBackedUpServices,
   nameServiceData,
 } from '../../products/ownServices/data.ts'
-import type { OwnService, ServiceMember } from '../../products/ownServices/declared.ts'
+import { hasCommand, type OwnService, type ServiceMember } from '../../products/ownServices/declared.ts'
 import { buildHealthyCheck, healthQuery } from '../../products/ownServices/facts.ts'
+import { buildNoteOp, readIdAtRunTime } from '../../products/ownServices/identity.ts'
 import { ownServices } from '../catalog/ownServices.ts'
+import { buildServiceStep } from '../ownServices/steps.ts'
 import { locateDataPart, restoreFolderOf, type RestoreSource, SET_ASIDE } from './steps.ts'
 
 /** Adds two products in front of that of the services: one before the playbook's own steps, and one after them. */
@@ -45,8 +47,19 @@ export function withServiceRestore(products: readonly Product[], source: Restore
       findings: (topology, facts) => chooseTargets(topology, facts, source).findings,
     }),
   })
+  const withoutFindingsOfTargets = (product: Product): Product => ({
+    ...product,
+    findings(topology, facts) {
+      const paths = chooseTargets(topology, facts, source).targets.map(({ service }) => service.path.join())
+      const isMended = (finding: Finding) =>
+        means(finding, 'notOneCluster') && paths.includes(finding.path.join())
+      return product.findings(topology, facts).filter(finding => !isMended(finding))
+    },
+  })
   return products.flatMap(product =>
-    product.name === ownServices.name ? [buildProduct('early'), buildProduct('late'), product] : product,
+    product.name === ownServices.name
+      ? [buildProduct('early'), buildProduct('late'), withoutFindingsOfTargets(product)]
+      : product,
   )
 }
 
@@ -75,19 +88,8 @@ function chooseTargets(topology: Topology, facts: Facts, { set, data = [], only 
   return { targets, findings }
 }
 
-function buildSteps(service: OwnService, part: StoredDataPart, facts: Facts, source: RestoreSource) {
-  const { name, members, withinSeconds } = service
-  const leaders = listLeaders(service, facts)
-  const lead = (members.find(({ host }) => leaders.includes(host)) ?? members[0]) as ServiceMember
-  const isStopped = getDataFolder(lead) !== undefined
-  // The same set may be restored again, so the restores before this one are part of its id.
-  const earlier = members.map(
-    member => lookUpAnswer(serviceDataQuery(service, member), facts)?.restore?.id ?? '',
-  )
-  const id = digest([source.set.set, earlier]).slice(0, 12)
-  const file = `${restoreFolderOf(source)}/${part.file}`
-  const awaitHealth = { await: members.map(member => buildHealthyCheck(service, member)), withinSeconds }
-  const run = (
+function createOpBuilder(service: OwnService) {
+  return (
     script: Parameters<typeof buildDataCommand>[0],
     member: ServiceMember,
     ...args: readonly string[]
@@ -96,6 +98,46 @@ function buildSteps(service: OwnService, part: StoredDataPart, facts: Facts, sou
     on: member.host,
     timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS,
   })
+}
+
+function buildStartOps(service: OwnService): readonly Op[] {
+  const run = createOpBuilder(service)
+  return hasCommand(service, 'bootstrap')
+    ? buildColdStartOps(service)
+    : service.members.map(member => run('start', member))
+}
+
+/** Sets the service up anew, with `lead` as its leader. Own steps or an earlier try may have filled the folders since they were cleared. */
+function buildFreshStartOps(service: OwnService, lead: ServiceMember): readonly Op[] {
+  const run = createOpBuilder(service)
+  const { members, needed, withinSeconds } = service
+  const reset = lead.commands['data.reset']
+  const startsAlone = needed === 1 && !hasCommand(service, 'bootstrap')
+  return [
+    ...members.map(member => run('empty', member)),
+    ...(reset === undefined ? [] : [run('reset', lead, reset)]),
+    ...(startsAlone
+      ? [run('start', lead), { await: [buildHealthyCheck(service, lead)], withinSeconds }]
+      : []),
+    ...buildStartOps(service),
+  ]
+}
+
+function buildSteps(service: OwnService, part: StoredDataPart, facts: Facts, source: RestoreSource) {
+  const { name, members, withinSeconds } = service
+  const isStopped = members.some(member => getDataFolder(member) !== undefined)
+  const isLive = service.data?.live === true
+  const loadsEach = isStopped && !isLive
+  const leaders = isLive ? [] : listLeaders(service, facts)
+  const lead = (members.find(({ host }) => leaders.includes(host)) ?? members[0]) as ServiceMember
+  // The same set may be restored again, so the restores before this one are part of its id.
+  const earlier = members.map(
+    member => lookUpAnswer(serviceDataQuery(service, member), facts)?.restore?.id ?? '',
+  )
+  const id = digest([source.set.set, earlier]).slice(0, 12)
+  const file = `${restoreFolderOf(source)}/${part.file}`
+  const awaitHealth = { await: members.map(member => buildHealthyCheck(service, member)), withinSeconds }
+  const run = createOpBuilder(service)
   const reaches = (stage: 'cleared' | 'loaded' | 'done', member: ServiceMember) => ({
     ...serviceDataQuery(service, member),
     is: { restore: { id, [stage]: true } },
@@ -103,16 +145,12 @@ function buildSteps(service: OwnService, part: StoredDataPart, facts: Facts, sou
   const buildStep = (
     { host }: ServiceMember,
     fields: Pick<Step, 'kind' | 'title' | 'run' | 'goal'> & Partial<Step>,
-  ): Step => ({
-    ...stepDefaults,
-    id: `${fields.kind}@${host}:${name}`,
-    section: 'Restore',
-    host,
-    needs: [],
-    withinSeconds: 10,
-    takes: { p50Seconds: 10, p90Seconds: 300 },
-    ...fields,
-  })
+  ): Step =>
+    buildServiceStep(service, host, {
+      section: 'Restore',
+      takes: { p50Seconds: 10, p90Seconds: 300 },
+      ...fields,
+    })
   const clear = members.map(member => {
     const [{ host }, folder = ''] = [member, getDataFolder(member)]
     const isReplacing = isStopped && lookUpAnswer(serviceDataQuery(service, member), facts)?.isFilled === true
@@ -127,16 +165,17 @@ function buildSteps(service: OwnService, part: StoredDataPart, facts: Facts, sou
       ...(isStopped && { risk: 'interrupts' }),
     })
   })
-  const load = (isStopped ? members : [lead]).map(member => {
+  const load = (loadsEach ? members : [lead]).map(member => {
     const { 'data.load': command = '' } = member.commands
     const isOverwriting = !isStopped && isInstalled(service, facts)
-    const loading = buildDataCommand('load', service, member, id, file, command)
+    const loading = buildDataCommand('load', service, member, id, file, command, ...(isLive ? ['live'] : []))
     return buildStep(member, {
       kind: 'service.load',
       title: `Restore ${describeDataPart(part)} on ${member.host}`,
       notes: command === '' ? [] : [`loaded by: ${command}`],
       run: [
-        ...(isStopped ? [] : [awaitHealth]),
+        ...(isLive ? buildFreshStartOps(service, lead) : []),
+        ...(loadsEach ? [] : [awaitHealth]),
         {
           fetch: locateDataPart(source, part),
           to: file,
@@ -157,11 +196,14 @@ function buildSteps(service: OwnService, part: StoredDataPart, facts: Facts, sou
   const count = part.unit === 'rows' ? lead.commands['data.count'] : undefined
   const start = buildStep(lead, {
     kind: 'service.start',
-    title: isStopped ? `Start ${name} with the restored data` : `Check the restored data of ${name}`,
+    title: loadsEach ? `Start ${name} with the restored data` : `Check the restored data of ${name}`,
     run: [
-      ...(isStopped ? members.map(member => run('start', member)) : []),
+      ...(loadsEach ? buildStartOps(service) : []),
       awaitHealth,
       ...(count === undefined ? [] : [run('count', lead, count, String(part.count))]),
+      ...(hasCommand(service, 'identity')
+        ? members.map(member => buildNoteOp(service, member, readIdAtRunTime(service, lead)))
+        : []),
       ...members.map(member => run('finish', member, id)),
     ],
     goal: members.map(member => reaches('done', member)),

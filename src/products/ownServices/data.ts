@@ -27,18 +27,21 @@ export const getDataFolder = ({ commands }: ServiceMember): string | undefined =
   commands['data.copy'] ?? commands['data.folder']
 
 /** Shell functions of all scripts. Arguments: the service's name, its folder or '', its units. `run` fails if any part of a pipeline does. */
-const SHELL_FUNCTIONS = `name=$1 folder=$2 units=$3; shift 3
+export const SHELL_FUNCTIONS = `name=$1 folder=$2 units=$3; shift 3
 fail() { echo "runbook: $*" >&2; exit 3; }
 run() { ${RUN_USER_COMMAND}; }
 note() { mkdir -p ${RESTORES_DIR} && echo "$*" >"${RESTORES_DIR}/.$name" && mv "${RESTORES_DIR}/.$name" "${RESTORES_DIR}/$name"; }
 list() { find "$folder/" -mindepth 1 -maxdepth 1 ! -name lost+found "$@"; }
-is_filled() { [ -d "$folder" ] && [ -n "$(list -print -quit)" ]; }
+is_filled() { [ -d "$folder" ] || return 1; first=$(list -print -quit) || [ -n "$first" ] || exit; [ -n "$first" ]; }
 count() {
   rows=$(run "$1" </dev/null | tr -d ' \\t\\r\\n')
   case $rows in '' | *[!0-9]*) fail "'count' of $name has printed no number" ;; esac
 }
-set_aside() {
+stop_units() {
   for unit in $units; do [ "$(systemctl show --value -p LoadState "$unit")" = not-found ] || systemctl stop "$unit" || exit; done
+}
+set_aside() {
+  stop_units
   is_filled || return 0
   aside=$(mktemp -d "$folder.before-$(date -u +%Y%m%dT%H%M%SZ)-XXX") && list -exec mv -t "$aside" {} + || exit
   echo "what $folder had is now in $aside"
@@ -67,8 +70,11 @@ case $2 in *'$DUMP'* | *'\${DUMP}'*) run "$2" >&2 && cat "$DUMP" ;; *) run "$2" 
   clear: `note "$1" begun || exit
 [ -z "$folder" ] || set_aside
 note "$1" cleared`,
-  /** Arguments: the restore's id, the fetched file, and `load` or '' for an archive. tar maps owners by their names. */
-  load: `[ -z "$folder" ] || set_aside
+  empty: 'set_aside',
+  /** Argument: `reset`. */
+  reset: `run "$1" </dev/null >/dev/null || fail "'reset' of $name has failed"`,
+  /** Arguments: the restore's id, the fetched file, `load` or '' for an archive, and 'live' or ''. tar maps owners by their names. */
+  load: `[ -z "$folder" ] || [ -n "$4" ] || set_aside
 export DUMP="$2"
 if [ -n "$3" ]; then run "$3" <"$2" >/dev/null || fail "'load' of $name has failed"
 else mkdir -p "$folder" && tar --extract --file "$2" --directory "$folder" --same-permissions --xattrs --xattrs-include='*' || exit; fi
@@ -86,17 +92,21 @@ echo "$name: 'count' says $rows; the backup had $2"`,
 
 export const DATA_SCRIPT_PREFIX = 'runbook-service-data-'
 
+/** Lists the arguments that `SHELL_FUNCTIONS` takes. */
+export function listServiceArgs(service: OwnService, member: ServiceMember): readonly string[] {
+  return [service.name, getDataFolder(member) ?? '', service.units.join(' ')]
+}
+
 export function buildDataCommand(
   script: keyof typeof SCRIPTS,
   service: OwnService,
   member: ServiceMember,
   ...args: readonly string[]
 ): Command {
-  const serviceArgs = [service.name, getDataFolder(member) ?? '', service.units.join(' ')]
-  const needsEnv = ['dump', 'load', 'count'].includes(script) && Object.keys(member.env).length > 0
+  const needsEnv = ['dump', 'reset', 'load', 'count'].includes(script) && Object.keys(member.env).length > 0
   return {
     ...scriptCommand(`${SHELL_FUNCTIONS}\n${SCRIPTS[script]}`, `${DATA_SCRIPT_PREFIX}${script}`, [
-      ...serviceArgs,
+      ...listServiceArgs(service, member),
       ...args,
     ]),
     ...(needsEnv && { env: member.env }),

@@ -3,8 +3,8 @@ import { createFinding, type Finding } from '../../findings/finding.ts'
 import { getOrCompute } from '../../plan/cached.ts'
 import { mapValues } from '../../plan/collections.ts'
 import { countNeededMembers } from '../../plan/quorum.ts'
-import type { HostName, Value } from '../../plan/step.ts'
-import type { OwnServiceSpec } from '../../playbook/ownServices.ts'
+import type { Host, HostName, Value } from '../../plan/step.ts'
+import type { OwnServiceSpec, ServiceCommand } from '../../playbook/ownServices.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { type KeyPath, StepError, UndecidedError } from '../../steps/errors.ts'
 import { createLanguageWithFacts, type ExpressionLanguage } from '../../steps/language/expression.ts'
@@ -25,6 +25,12 @@ export interface OwnService extends Omit<OwnServiceSpec, 'hosts' | 'commands' | 
   /** Number of members that must be healthy. */
   readonly needed: number
   readonly members: readonly ServiceMember[]
+  /** The playbook's hosts that are no members, among which a former member may be. */
+  readonly otherHosts: readonly Pick<Host, 'name' | 'address'>[]
+}
+
+export function hasCommand({ members }: OwnService, key: ServiceCommand): boolean {
+  return members[0]?.commands[key] !== undefined
 }
 
 interface DeclaredServices {
@@ -59,6 +65,7 @@ export function readDeclaredServices(topology: Topology): DeclaredServices {
         return groupMembers(
           spec,
           scopes.map(scope => evaluateMember(spec, scope, language)),
+          Object.values(topology.hosts),
         )
       } catch (error) {
         findings.push(reportExpressionError(spec, error))
@@ -120,7 +127,11 @@ function evaluateMember(
 }
 
 /** Groups the members into one service, or with `needs: each` into one service for each member. */
-function groupMembers(spec: OwnServiceSpec, members: readonly ServiceMember[]): readonly OwnService[] {
+function groupMembers(
+  spec: OwnServiceSpec,
+  members: readonly ServiceMember[],
+  allHosts: readonly Host[],
+): readonly OwnService[] {
   const { hosts: _, commands: __, env: ___, needs, ...settings } = spec
   if (needs === 'each')
     return members.map(member => ({
@@ -129,9 +140,11 @@ function groupMembers(spec: OwnServiceSpec, members: readonly ServiceMember[]): 
       needs: 1,
       needed: 1,
       members: [member],
+      otherHosts: [],
     }))
   const needed = needs === 'majority' ? countNeededMembers({}, members.length) : needs
-  return members.length === 0 ? [] : [{ ...settings, needs, needed, members }]
+  const otherHosts = allHosts.filter(({ name }) => !members.some(({ host }) => host === name))
+  return members.length === 0 ? [] : [{ ...settings, needs, needed, members, otherHosts }]
 }
 
 function reportExpressionError({ name, path }: OwnServiceSpec, error: unknown): Finding {

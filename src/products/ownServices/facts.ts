@@ -4,7 +4,7 @@ import { getProperty, noMasking, requireStringArg } from '../../os/text.ts'
 import { type Exit, type Fact, factQuery, type Facts, lookUpAnswer } from '../../plan/fact.ts'
 import type { Check, Command, HostName, Json } from '../../plan/step.ts'
 import type { ServiceCommand } from '../../playbook/ownServices.ts'
-import type { OwnService, ServiceMember } from './declared.ts'
+import { hasCommand, type OwnService, type ServiceMember } from './declared.ts'
 
 export const COMMAND_TIMEOUT_SECONDS = 10
 export const ASK_SCRIPT_NAME = 'runbook-service-ask'
@@ -57,7 +57,7 @@ function explainUnusableResult(
   return USAGE.test(output) ? 'printed its usage, or that it does not know an argument' : undefined
 }
 
-function parseReply(
+export function parseReply(
   { code, stdout }: Exit,
   maskSecrets = noMasking,
 ): (Reply & Pick<Health, 'unit'>) | null | undefined {
@@ -74,7 +74,7 @@ function parseReply(
     : { unit: unitState, passes: false, why: `ends with ${Number(exitCode)}` }
 }
 
-function buildAskCommand(args: Json | undefined): Command {
+export function buildAskCommand(args: Json | undefined): Command {
   const scriptArgs = ['command', 'key', 'service', 'group'].map(name => requireStringArg(args, name))
   const env = getProperty(args, 'env') as Command['env']
   return {
@@ -91,7 +91,7 @@ export function listAskedCommands(
   facts: Facts,
 ): readonly { readonly host: HostName; readonly command: Command }[] {
   return [...facts.keys()].sort().flatMap(key => {
-    const [, host, args] = /^service\.(?:health|reply)@(\S+) (.*)$/s.exec(key) ?? []
+    const [, host, args] = /^service\.(?:health|reply|identity|roster)@(\S+) (.*)$/s.exec(key) ?? []
     if (host === undefined || args === undefined) return []
     return { host, command: { argv: ['sh', '-c', requireStringArg(JSON.parse(args) as Json, 'command')] } }
   })
@@ -136,21 +136,37 @@ export const healthFact: Fact<Health> = {
   },
 }
 
+function explainReply(reply: Reply | null, host: string): string {
+  return `a client gets no answer through ${host}: 'client.read' ${reply?.why ?? 'cannot run while the member is down'}`
+}
+
 export const replyFact: Fact<Reply> = {
   name: 'service.reply',
   about:
     'The result of `leader` or `client.read` of a declared service, args {service, key, units, command, env}: null if a unit does not exist, or {passes, why}. passes is null if the command could not tell.',
   scope: 'cluster',
+  subject: (args, host) => `a client of ${requireStringArg(args, 'service')} on ${host}`,
+  reason: explainReply,
+  provesStep: true,
+  findDeadEnd(check, facts) {
+    const reply = lookUpAnswer<Reply>(check, facts)
+    return reply?.passes === null && reply.why !== TIMEOUT_REASON
+      ? explainReply(reply, check.host)
+      : undefined
+  },
   probe: buildAskCommand,
   parse: (exit, _, maskSecrets) => parseReply(exit, maskSecrets),
 }
 
 /** Describes the members to simulated hosts: how many are needed, their units and their addresses. */
-export function describeGroup({ needed, units, members }: OwnService): string {
-  return JSON.stringify({ needed, units, addresses: members.map(({ address }) => address) })
+export function describeGroup(service: OwnService): string {
+  const { needed, units, members } = service
+  const keys = (['bootstrap', 'members.add'] as const).filter(key => hasCommand(service, key))
+  const addresses = members.map(({ address }) => address)
+  return JSON.stringify({ needed, units, addresses, ...(keys.length > 0 && { keys }) })
 }
 
-function buildAskArgs(service: OwnService, member: ServiceMember, key: ServiceCommand): Json {
+export function buildAskArgs(service: OwnService, member: ServiceMember, key: ServiceCommand) {
   const env = { ...member.env, ...(key === 'client.read' && { KEY: 'runbook-status' }) }
   return {
     service: service.name,
@@ -168,6 +184,21 @@ export function healthQuery(service: OwnService, member: ServiceMember) {
 
 export function buildHealthyCheck(service: OwnService, member: ServiceMember): Check {
   return { ...healthQuery(service, member), is: { unit: 'running', healthy: true } }
+}
+
+export function clientQuery(service: OwnService, member: ServiceMember) {
+  return factQuery(replyFact, member.host, buildAskArgs(service, member, 'client.read'))
+}
+
+export function buildServesCheck(service: OwnService, member: ServiceMember): Check {
+  return { ...clientQuery(service, member), is: { passes: true } }
+}
+
+/** Builds a check that passes on a follower, and on the leader if a client is served there. */
+export function buildLeaderServesCheck(service: OwnService, member: ServiceMember): Check {
+  const args = buildAskArgs(service, member, 'client.read')
+  const command = `(${member.commands.leader ?? ''}\n) >/dev/null 2>&1 || exit 0\n${args.command}`
+  return { ...factQuery(replyFact, member.host, { ...args, command }), is: { passes: true } }
 }
 
 /** Lists the queries of an optional command, one for each member. */

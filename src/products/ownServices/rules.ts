@@ -1,7 +1,8 @@
 import { createFinding, type Finding } from '../../findings/finding.ts'
+import type { ServiceCommand } from '../../playbook/ownServices.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { getDataFolder } from './data.ts'
-import { type OwnService, readDeclaredServices } from './declared.ts'
+import { hasCommand, type OwnService, readDeclaredServices } from './declared.ts'
 
 export function checkOwnServices(topology: Topology): readonly Finding[] {
   const { services, findings } = readDeclaredServices(topology)
@@ -16,7 +17,12 @@ const SYSTEM_FOLDER =
   /^\/(bin|boot|dev|etc|home|lib|opt|proc|root|run|sbin|srv|sys|tmp|(usr|var)(\/(bin|lib|local|log|share))?)$/
 
 /** The keys of `data` that choose how it is backed up, each with the keys that may stand beside it. */
-const OPTIONS_BY_METHOD = { copy: ['stop'], dump: ['load', 'folder', 'count'], elsewhere: [], disposable: [] }
+const OPTIONS_BY_METHOD = {
+  copy: ['stop'],
+  dump: ['load', 'folder', 'count', 'live', 'reset'],
+  elsewhere: [],
+  disposable: [],
+}
 const PLAIN_ABSOLUTE_PATH = /^(\/\w[\w.@+-]*)+$/
 
 const isSafeToEmpty = (folder: string): boolean =>
@@ -36,6 +42,8 @@ function checkData({ name, path, data, members }: OwnService): readonly Finding[
     return refuse(`has '${method}', which does not go with '${strayKey}'`, 'delete one of them')
   if (method === 'dump' && data.load === undefined)
     return refuse('could be dumped, and never restored', "add 'load'")
+  if (data.live && data.folder === undefined) return refuse("has 'live' without 'folder'", "add 'folder'")
+  if (data.reset !== undefined && !data.live) return refuse("has 'reset' without 'live'", "add 'live: true'")
   const unsafeFolder = members
     .map(getDataFolder)
     .find(folder => folder !== undefined && !isSafeToEmpty(folder))
@@ -47,6 +55,14 @@ function checkData({ name, path, data, members }: OwnService): readonly Finding[
       )
 }
 
+/** The commands that need another one. */
+const COMPANIONS: readonly (readonly [ServiceCommand, ServiceCommand])[] = [
+  ['bootstrap', 'position'],
+  ['position', 'bootstrap'],
+  ['members.add', 'members.remove'],
+  ['members.remove', 'members.add'],
+]
+
 function checkService(service: OwnService, allServices: readonly OwnService[]): readonly Finding[] {
   const { name, path, needed, members } = service
   const { handOver, leader } = members[0]?.commands ?? {}
@@ -57,6 +73,12 @@ function checkService(service: OwnService, allServices: readonly OwnService[]): 
   if (handOver !== undefined && leader === undefined) {
     const message = `nothing tells on which member of ${name} 'handOver' is to run`
     return [createFinding('RB1420', [...path, 'handOver'], message, "add 'leader'")]
+  }
+  const [key, companion] =
+    COMPANIONS.find(([a, b]) => hasCommand(service, a) && !hasCommand(service, b)) ?? []
+  if (key !== undefined && companion !== undefined) {
+    const message = `${name} has '${key}' without '${companion}'`
+    return [createFinding('RB1420', [...path, ...key.split('.')], message, `add '${companion}'`)]
   }
   if (needed > members.length) {
     const message = `${name} needs ${needed} members, and has ${members.length}`

@@ -96,7 +96,7 @@ async function tryRemedies(diagnosis: Diagnosis, applyProspect: Prospect | undef
       // The next remedy starts the cluster too, and deploys nothing.
       if (repair.verb === 'apply' && diagnosis.isAsleep && mayApplyUndoRelease(look)) continue
       const { errors, hasWork } =
-        (repair.verb === 'apply' && applyProspect) || (await foreseeRepair(repair, look))
+        (repair.verb === 'apply' && !repair.prune && applyProspect) || (await foreseeRepair(repair, look))
       if (errors.length > 0 && usefulRepairs.length === 0) refusedRepairs.push({ repair, errors })
       if (errors.length === 0) (hasWork ? usefulRepairs : idleRepairs).push(repair)
       if (errors.length > 0 || !hasWork) continue
@@ -173,7 +173,7 @@ function toCommands(
         verb,
         file,
         assignments,
-        flags: { without },
+        flags: { without, prune: repair.prune },
       }))
     case 'recover':
       return [{ verb, subject: repair.recipe, file, flags: { without, 'dry-run': true } }]

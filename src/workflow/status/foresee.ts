@@ -33,6 +33,10 @@ export async function foreseeRepair(repair: Repair, look: Look): Promise<Prospec
   if (look.mayAdvise?.(repair) === false) return NOTHING_TO_DO
   switch (repair.verb) {
     case 'apply': {
+      if (repair.prune) {
+        const pruning = { ...look, playbook: { ...playbook, topology: { ...topology, prune: repair.prune } } }
+        return judgePlan(await planAgain(pruning, products, 'apply', silent))
+      }
       const starter = chooseStarter({ topology, facts: survey.facts, lost: silent })
       if (starter) return judgePlan(await planAgain(look, starter.products(silent), 'start', silent))
       const planned = silent.length === 0 ? survey : await planAgain(look, products, 'apply', silent)

@@ -212,7 +212,7 @@ describe('a declared service', () => {
     expect(site.events).toEqual([])
   })
 
-  it('asks only the health and the leader in a dry run, and lists both', async () => {
+  it('asks only the health, the leader and the client in a dry run, and lists them', async () => {
     const asked = new Set<unknown>()
     const site = await operateInstalled('site', writePlaybook(), connect => async host => {
       const session = await connect(host)
@@ -224,7 +224,7 @@ describe('a declared service', () => {
     })
     onTestFinished(site.close)
     const { code, text } = await site.type('runbook apply site.yml --dry-run --set size=2')
-    expect([code, ...[...asked].sort()]).toEqual([0, 'kv-health', 'kv-leads'])
+    expect([code, ...[...asked].sort()]).toEqual([0, 'kv-get', 'kv-health', 'kv-leads'])
     expect(text).toMatch(/hands over by:? sh -c kv-resign.*\$ sh -c kv-health.*\$ sh -c kv-leads/)
   })
 })

@@ -34,6 +34,19 @@ describe('uses', () => {
     expect(steps[1]?.goal[0]).toMatchObject({ args: { url: 'http://localhost:9100/' } })
   })
 
+  it('lets a step follow the services, unless the file runs as a batch', async () => {
+    const inner = {
+      's.yml': `services: { db: { healthy: a, needs: one } }
+steps: [{ name: Tables, after: services, command: { shell: make, unless: made } }]
+`,
+    }
+    const steps = await planned('steps: [{ uses: s.yml }]\n', inner)
+    expect(steps.at(-1)?.needs).toEqual(['service.wait@a:db', 'service.wait@b:db'])
+    expect(await told('steps: [{ uses: s.yml, atOnce: 1 }]\n', inner)).toEqual([
+      expect.stringContaining('RB0224'),
+    ])
+  })
+
   it('names the secrets that it is given, also where the machine has to be known first', async () => {
     const secret = 'steps: [{ hosts: [a], uses: s.yml, with: { key: \'${{ secret("env:KEY") }}\' } }]\n'
     const inner = `vars: { key: }

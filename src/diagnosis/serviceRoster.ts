@@ -1,0 +1,65 @@
+/** How the service's own list of members differs from the playbook's. */
+import { serviceFact } from '../os/facts.ts'
+import { checkHolds } from '../plan/check.ts'
+import { factQuery, type Facts, lookUpAnswer } from '../plan/fact.ts'
+import type { Check, HostName } from '../plan/step.ts'
+import { getDataFolder, serviceDataQuery } from '../products/ownServices/data.ts'
+import { hasCommand, type OwnService, type ServiceMember } from '../products/ownServices/declared.ts'
+import { buildHealthyCheck, healthQuery } from '../products/ownServices/facts.ts'
+import { NO_ID } from '../products/ownServices/identity.ts'
+import { listWordsFor, rosterQuery } from '../products/ownServices/roster.ts'
+import { findMemberId } from './serviceIdentity.ts'
+
+/** A member that the service lists, and the playbook does not. */
+export interface FormerMember {
+  /** The word by which the service lists it. */
+  readonly word: string
+  /** Set if its host is still in the playbook. */
+  readonly host?: HostName
+  readonly running?: Check
+}
+
+export interface Membership {
+  /** The healthy member whose list this is. */
+  readonly peer: ServiceMember
+  readonly former: readonly FormerMember[]
+  /** The members that `members.add` has to add. */
+  readonly newcomers: readonly ServiceMember[]
+  /** The members that are listed, and have lost their data. They are removed, and added again. */
+  readonly emptied: readonly ServiceMember[]
+}
+
+/** Returns undefined if no healthy member gives a list. A list that lacks its own member has other words than the playbook. */
+export function diagnoseMembership(service: OwnService, facts: Facts): Membership | undefined {
+  if (!hasCommand(service, 'members.list')) return undefined
+  const readWords = (member: ServiceMember) => lookUpAnswer(rosterQuery(service, member), facts)?.words ?? []
+  const isAmong = (words: readonly string[], member: ServiceMember): boolean =>
+    listWordsFor(member).some(word => words.includes(word))
+  const healthy = service.members.filter(member => checkHolds(buildHealthyCheck(service, member), facts))
+  const peer = healthy.find(member => isAmong(readWords(member), member))
+  if (!peer) return undefined
+  const words = readWords(peer)
+  const formerWords = words.filter(word => !service.members.some(member => isAmong([word], member)))
+  const down = hasCommand(service, 'members.add') ? service.members.filter(one => !healthy.includes(one)) : []
+  return {
+    peer,
+    former: formerWords.map(word => describeFormerMember(service, word)),
+    newcomers: down.filter(member => !isAmong(words, member)),
+    emptied: down.filter(member => isAmong(words, member) && isEmpty(service, member, facts)),
+  }
+}
+
+function describeFormerMember({ otherHosts, units }: OwnService, word: string): FormerMember {
+  const host = otherHosts.find(({ name, address }) => word === name || word === address)?.name
+  if (host === undefined) return { word }
+  const running = { ...factQuery(serviceFact, host, { name: units[0] ?? '' }), is: { active: true } }
+  return { word, host, running }
+}
+
+/** True if a member is seen to have no data. */
+function isEmpty(service: OwnService, member: ServiceMember, facts: Facts): boolean {
+  if (getDataFolder(member) !== undefined)
+    return lookUpAnswer(serviceDataQuery(service, member), facts)?.isFilled === false
+  const isUninstalled = lookUpAnswer(healthQuery(service, member), facts) === null
+  return isUninstalled || findMemberId(service, member, facts) === NO_ID
+}

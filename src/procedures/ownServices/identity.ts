@@ -1,0 +1,49 @@
+import { isAccepted } from '../../compile/accept.ts'
+import { findExpectedId, findMissingData } from '../../diagnosis/ownServices.ts'
+import {
+  adviseOnDisagreement,
+  diagnoseAgreement,
+  explainDisagreement,
+} from '../../diagnosis/serviceIdentity.ts'
+import { createFinding, type Finding } from '../../findings/finding.ts'
+import { NOT_ONE_CLUSTER } from '../../findings/ownServices.ts'
+import { NO_UNDO } from '../../os/steps.ts'
+import { checkHolds } from '../../plan/check.ts'
+import type { Facts } from '../../plan/fact.ts'
+import type { Step } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { hasCommand, type OwnService, type ServiceMember } from '../../products/ownServices/declared.ts'
+import { buildHealthyCheck } from '../../products/ownServices/facts.ts'
+import { buildNoteOp, identityQuery, readIdAtRunTime } from '../../products/ownServices/identity.ts'
+import { buildServiceStep } from './steps.ts'
+
+/** Plans the member's note. If the plan cannot know the id, the member must agree with the first healthy one. */
+export function planNote(service: OwnService, member: ServiceMember, facts: Facts): readonly Step[] {
+  if (!hasCommand(service, 'identity')) return []
+  const id = findExpectedId(service, facts)
+  const healthy = service.members.find(one => checkHolds(buildHealthyCheck(service, one), facts))
+  const witness = healthy ?? service.members[0] ?? member
+  const step = buildServiceStep(service, member.host, {
+    kind: 'service.note',
+    title: `Note on ${member.host} which cluster ${service.name} is`,
+    run: [buildNoteOp(service, member, id ?? readIdAtRunTime(service, witness))],
+    goal: [{ ...identityQuery(service, member), is: { isNoted: true, ...(id !== undefined && { id }) } }],
+    undo: NO_UNDO,
+  })
+  return [step]
+}
+
+export function checkAgreement(topology: Topology, service: OwnService, facts: Facts): readonly Finding[] {
+  const agreement = diagnoseAgreement(service, facts)
+  const disagreement = explainDisagreement(agreement)
+  const isLossAccepted = isAccepted(topology, 'RB1427') && findMissingData(service, facts) !== undefined
+  if (disagreement === undefined || isLossAccepted) return []
+  return [
+    createFinding(
+      NOT_ONE_CLUSTER,
+      service.path,
+      `${service.name} ${disagreement}`,
+      adviseOnDisagreement(service, agreement),
+    ),
+  ]
+}

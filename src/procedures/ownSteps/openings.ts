@@ -1,0 +1,75 @@
+/** Moves the built-in steps that found a group, or change its members, between the own steps that install and start them. */
+import type { Member } from '../../compile/member.ts'
+import type { Product } from '../../compile/product.ts'
+import { checkHolds } from '../../plan/check.ts'
+import { groupByKey } from '../../plan/collections.ts'
+import type { Facts } from '../../plan/fact.ts'
+import type { Step, StepId } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import type { ExpandedEntry } from './expand.ts'
+import { startsUnitOf } from './outages.ts'
+import { findReachable } from './place.ts'
+
+export function moveOpeningsBeforeStarts(
+  steps: readonly Step[],
+  expanded: readonly ExpandedEntry[],
+  members: readonly Member[],
+  facts: Facts,
+): readonly Step[] {
+  const opening = members.filter(({ openingSteps = [] }) => openingSteps.length > 0)
+  const groups = [...groupByKey(opening, ({ group }) => group?.name ?? '').values()]
+  return groups.reduce((moved, group) => moveOpenings(moved, expanded, group, facts), steps)
+}
+
+/** The openings wait for all that precedes the start of a member that is down. Every member's start waits for them. */
+function moveOpenings(
+  steps: readonly Step[],
+  expanded: readonly ExpandedEntry[],
+  members: readonly Member[],
+  facts: Facts,
+): readonly Step[] {
+  const openings = members[0]?.openingSteps ?? []
+  const [first = '', last = ''] = [openings[0], openings.at(-1)]
+  const needsById = new Map(steps.map(({ id, needs }) => [id, needs]))
+  const getNeeds = (id: StepId): readonly StepId[] => needsById.get(id) ?? []
+  const listStarts = (member: Member) => listStartsOf(member, expanded).filter(id => needsById.has(id))
+  const stepsBefore = findReachable([first], getNeeds)
+  const starts = members.flatMap(listStarts).filter(id => stepsBefore.has(id))
+  const down = members.filter(({ up = [] }) => !up.every(check => checkHolds(check, facts)))
+  if (starts.length === 0 || down.some(member => listStarts(member).length === 0)) return steps
+  const fromFirstStart = new Set([...starts, ...findFollowers(starts, steps)])
+  const preparations = [...findReachable(down.flatMap(listStarts), getNeeds)]
+  const earlier = preparations.filter(id => !fromFirstStart.has(id))
+  return steps.map(step => {
+    if (step.id === first) return { ...step, needs: earlier }
+    if (starts.includes(step.id)) return { ...step, needs: [...step.needs, last] }
+    const followsOpenings = step.needs.includes(last)
+    return followsOpenings ? { ...step, needs: [...new Set([...step.needs, ...getNeeds(first)])] } : step
+  })
+}
+
+function listStartsOf(member: Member, expanded: readonly ExpandedEntry[]): readonly StepId[] {
+  return expanded.flatMap(({ steps, disruptions }) => {
+    const onHost = steps.filter(({ host, cleanup }) => host === member.host && !cleanup).map(({ id }) => id)
+    return onHost.filter(id => disruptions?.get(id)?.some(disruption => startsUnitOf(member, disruption)))
+  })
+}
+
+function findFollowers(ids: readonly StepId[], steps: readonly Step[]): ReadonlySet<StepId> {
+  const edges = steps.flatMap(({ id, needs }) => needs.map(need => ({ id, need })))
+  const edgesByNeed = groupByKey(edges, ({ need }) => need)
+  return findReachable(ids, need => edgesByNeed.get(need)?.map(({ id }) => id) ?? [])
+}
+
+/** Creates a function that lists the openings for which a step waits. Steps on either side of one find other members up. */
+export function createOpeningFinder(
+  steps: readonly Step[],
+  topology: Topology,
+  facts: Facts,
+  products: readonly Product[],
+): (id: StepId) => readonly StepId[] {
+  const members = products.flatMap(one => (one.followsOwnSteps && one.listMembers?.(topology, facts)) ?? [])
+  const openings = [...new Set(members.flatMap(({ openingSteps = [] }) => openingSteps))]
+  const followers = new Map(openings.map(opening => [opening, findFollowers([opening], steps)]))
+  return id => openings.filter(opening => followers.get(opening)?.has(id))
+}

@@ -1,0 +1,259 @@
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { describe, expect, it, onTestFinished } from 'vitest'
+import type { Connect } from '../../../src/hosts/session.ts'
+import { powerOff, stopService } from '../../../src/models/faults/damage.ts'
+import { getServiceKeys, setServiceData } from '../../../src/models/state/ownServices.ts'
+import { getClusterKey } from '../../../src/models/state/serviceCluster.ts'
+import { getOsState } from '../../../src/os/bareHost.ts'
+import { exit } from '../../../src/os/exit.ts'
+import { parseScriptCall } from '../../../src/os/scriptCall.ts'
+import { operate, operateInstalled } from './operated.ts'
+
+const COLD = 'bootstrap: db-found, position: db-position'
+const VOTING = 'members: { list: db-list, add: db-add, remove: db-remove }'
+const FIRST_THREE = ['n1', 'n2', 'n3']
+
+function writePlaybook(keys: string, members = FIRST_THREE, hosts = ['n1', 'n2', 'n3', 'n4']): string {
+  return `runbook: 1
+name: site
+hosts: { ${hosts.map(host => `${host}: 198.51.100.${host.slice(1)}`).join(', ')} }
+vars: { size: 1 }
+backup: { to: { directory: backups } }
+services:
+  db: { hosts: [${members.join()}], healthy: db-health, leader: db-leads, identity: db-id, client: { read: db-get, write: db-put },
+    data: { dump: db-dump, load: db-load, folder: /var/lib/db, live: true, reset: db-reset }, ${keys} }
+steps:
+  - name: db
+    hosts: [${members.join()}]
+    steps:
+      - { name: Package, package: db-server }
+      - { name: Settings, file: { path: /etc/db.conf, content: "\${{ vars.size }}" } }
+      - { name: Restart, service: { name: db, state: restarted }, onChange: Settings }
+`
+}
+
+const EVENT = /^runbook-(?:step-(restart)|service-cluster-(add|remove)|service-data-(dump|reset|load))$/
+
+/** Opens a site, and notes what is done to its members. The client is refused on the hosts for which `refuses` is true. */
+async function openSite(keys: string, open = operateInstalled) {
+  const events: string[] = []
+  const client = { refuses: (_host: string): boolean => false }
+  const watch =
+    (connect: Connect): Connect =>
+    async host => {
+      const session = await connect(host)
+      return {
+        ...session,
+        exec(line, options) {
+          const event = EVENT.exec(parseScriptCall(line)?.name ?? '')?.findLast(Boolean)
+          if (event !== undefined) events.push(`${event}@${host.name}`)
+          return session.exec(line, options)
+        },
+        async probe(lines, options) {
+          const exits = await session.probe(lines, options)
+          const isRefused = (i: number): boolean =>
+            lines[i]?.argv[5] === 'client.read' &&
+            client.refuses(host.name) &&
+            !(lines[i].argv[4]?.includes('db-leads') && host.name !== 'n1')
+          return exits.map((one, i) => (isRefused(i) ? exit(0, '\nrunning 1\n') : one))
+        },
+      }
+    }
+  const site = await open('site', writePlaybook(keys), watch)
+  onTestFinished(site.close)
+  const getHost = (host: string) => site.simulation.hosts[host] ?? expect.unreachable()
+  const type = async (words: string, code: number): Promise<string> => {
+    const screen = await site.type(`runbook ${words.replace(/ -|$/, ' site.yml$&')}`)
+    expect(screen.code, screen.text).toBe(code)
+    // The process remembers the `--set` of earlier tests for its advice.
+    return screen.text.replaceAll(/ --set size=\d/g, '')
+  }
+  return {
+    ...site,
+    events,
+    client,
+    getHost,
+    type,
+    typeLine: site.type,
+    edit: (text: string) => writeFileSync(join(site.folder, 'site.yml'), text),
+    empty: (host: string) => setServiceData(site.simulation, host, '/var/lib/db', 'db', false),
+    stop: (...hosts: string[]) => hosts.forEach(host => stopService(site.simulation, host, 'db')),
+    getSetting: (host: string) => getHost(host).files['/etc/db.conf']?.content,
+  }
+}
+
+describe('the client of a service', () => {
+  it('stops a setting that the health check passes at one host, however often it is tried', async () => {
+    const { type, client, getSetting, events } = await openSite('')
+    client.refuses = host => getSetting(host) === '2'
+    expect(await type('apply --yes --set size=2', 15)).toContain('a client gets no answer through n2')
+    expect(await type('apply --yes --set size=2', 12)).toContain('n2 serves no client')
+    expect(FIRST_THREE.map(getSetting)).toEqual(['1', '2', '1'])
+    await type('apply --yes --set size=1', 0)
+    expect(events).toEqual(['restart@n2', 'restart@n2'])
+  })
+
+  it('must be served at the end of a run, and status then says what to do', async () => {
+    const { type, client } = await openSite('', operate)
+    client.refuses = () => true
+    expect(await type('apply --yes', 15)).toContain('a client gets no answer through n1')
+    await type('backup create --yes', 0)
+    expect(await type('status', 18)).toContain('take it back in the playbook')
+  })
+
+  it('may work on the leader alone', async () => {
+    const { type, client } = await openSite('', operate)
+    client.refuses = host => host !== 'n1'
+    await type('apply --yes', 0)
+    await type('apply --yes --set size=2', 0)
+  })
+})
+
+describe('members that disagree', () => {
+  it('are named in the first line, restart nothing, and give the backup from the noted side', async () => {
+    const { type, getHost, events, empty } = await openSite(COLD)
+    getHost('n1').state[getClusterKey('db')] = 7
+    expect(await type('status', 20)).toMatch(
+      /^site: DOWN. Nobody can rely on db, which is split into 2 clusters: n1 \| n2, n3.*To keep that, on n1 /,
+    )
+    expect(await type('apply --yes --set size=2', 12)).toContain('RB1428')
+    expect(await type('backup create --yes', 0)).toContain('service db [n2]')
+    expect(events).not.toContain('restart@n1')
+    empty('n1')
+    await type('apply --yes', 0)
+    await type('status', 0)
+  })
+
+  it('with the note have lost their data, although all are healthy and agree', async () => {
+    const { type, getHost } = await openSite('')
+    await type('backup create --yes', 0)
+    for (const host of FIRST_THREE) getHost(host).state[getClusterKey('db')] = 7
+    expect(await type('status', 20)).toMatch(/DATA LOST.*another cluster than the one that was applied/)
+    await type('backup create --yes', 12)
+    await type('restore --yes-name site', 0)
+    expect(await type('apply --yes', 0)).toContain('0 changes')
+  })
+
+  it('are not founded anew without a word, if no backup has their data', async () => {
+    const { type, empty } = await openSite(COLD)
+    FIRST_THREE.forEach(empty)
+    expect(await type('apply --yes', 12)).toContain('db has no member with the data of its cluster')
+  })
+})
+
+describe('a cold start', () => {
+  it('founds a new cluster before the first restart, and then takes one member at a time', async () => {
+    const { type } = await openSite(COLD, operate)
+    const text = await type('apply --yes', 0)
+    expect(text).toMatch(/Settings \[n1 to n3\].*Start db on all members.*Restart \[n/)
+    expect(text).toContain('one at a time, each healthy before the next')
+  })
+
+  it('begins with the newest member, and never with an empty one', async () => {
+    const { type, stop, empty, getHost, simulation } = await openSite(COLD)
+    stop('n2', 'n3')
+    empty('n1')
+    getHost('n3').state['position'] = 5
+    expect(await type('status', 20)).toContain('next: runbook apply site.yml')
+    await type('apply --yes', 0)
+    expect(simulation.shared['leader of db']).toBe('n3')
+  })
+
+  it('waits for every member to answer', async () => {
+    const { type, stop, simulation } = await openSite(COLD)
+    stop('n1', 'n2')
+    powerOff(simulation, 'n3')
+    expect(await type('apply --yes --without n3', 12)).toContain('db cannot be started without n3')
+  })
+
+  it('is not made beside a healthy member, which is restarted last', async () => {
+    const { type, stop, events } = await openSite(COLD)
+    stop('n2', 'n3')
+    expect(await type('apply --yes --set size=2', 0)).not.toContain('Start db on all members')
+    expect(events).toEqual(['restart@n2', 'restart@n3', 'restart@n1'])
+  })
+
+  it('from a single survivor is named before the backup', async () => {
+    const { type, stop, empty, edit } = await openSite(COLD)
+    await type('backup create --yes', 0)
+    stop('n3')
+    for (const host of ['n1', 'n2']) empty(host)
+    expect(await type('status', 20)).toMatch(/data on n3 may be newer.*accept RB1427.*Otherwise restore/)
+    edit(`${writePlaybook(COLD)}accept: [{ code: RB1427, reason: n3 is newer }]\n`)
+    await type('apply --yes', 0)
+  })
+})
+
+describe('members', () => {
+  const REPLACED = ['n1', 'n2', 'n4']
+
+  it('join at once, and leave last and only with --prune', async () => {
+    const { type, edit, events, simulation } = await openSite(VOTING)
+    edit(writePlaybook(VOTING, REPLACED))
+    getOsState(simulation, 'n4').archive['db-server'] = { version: '1.0', unit: 'db' }
+    expect(await type('apply --yes', 0)).toContain('n3 is a member of db, and the playbook does not list it')
+    expect(await type('apply --yes --prune', 0)).toContain('Remove n3 from db')
+    expect(events).toEqual(['add@n4', 'restart@n4', 'remove@n1'])
+    expect(getOsState(simulation, 'n3').services['db']).toMatchObject({ active: false, enabled: false })
+  })
+
+  it('that are gone leave before one joins, as status advises', async () => {
+    const { type, edit, events, simulation } = await openSite(VOTING)
+    powerOff(simulation, 'n3')
+    edit(writePlaybook(VOTING, REPLACED, REPLACED))
+    getOsState(simulation, 'n4').archive['db-server'] = { version: '1.0', unit: 'db' }
+    expect(await type('apply --yes', 12)).toContain('RB1430')
+    expect(await type('status', 18)).toContain('next: runbook apply site.yml --prune')
+    await type('apply --yes --prune', 0)
+    expect(events).toEqual(['remove@n1', 'add@n4', 'restart@n4'])
+  })
+
+  it('that have lost their data are removed and added again', async () => {
+    const { type, empty, events } = await openSite(VOTING)
+    empty('n1')
+    await type('apply --yes', 0)
+    expect(events).toEqual(['remove@n2', 'add@n1'])
+  })
+})
+
+describe('data that is loaded into the running service', () => {
+  it.each([
+    [COLD, 'emptied'],
+    [COLD, 'new'],
+    ['needs: one', 'emptied'],
+    ['needs: one', 'new'],
+  ])('comes back with `%s` on %s hosts', async (keys, hosts) => {
+    const { type, empty, reinstall, simulation, events } = await openSite(keys)
+    const stored = getServiceKeys(simulation, 'db')
+    stored.push('old')
+    await type('backup create --yes', 0)
+    stored.push('new')
+    if (hosts === 'new') reinstall(FIRST_THREE)
+    else FIRST_THREE.forEach(empty)
+    expect(await type('status', hosts === 'new' ? 18 : 20)).toMatch(
+      /DATA LOST.*next: runbook restore site.yml/,
+    )
+    expect(await type('restore --yes-name site', 0)).toContain('comes back: service db')
+    expect(events.filter(event => /^(reset|load)/.test(event))).toEqual(['reset@n1', 'load@n1'])
+    expect(stored).toEqual(['old'])
+    expect(await type('apply --yes', 0)).toContain('0 changes')
+  })
+
+  it('is lost and restored in the drill that `new` writes', async () => {
+    const { typeLine } = await openSite(COLD)
+    await typeLine('runbook new drill --playbook site.yml --yes')
+    const { code, text } = await typeLine('runbook drill run drill.yml --yes')
+    expect(code, text).toBe(0)
+    expect(text).toMatch(/RTO read +met +\d[^]*RPO data +met +\d/)
+  })
+
+  it('without a folder has a drill in which one member stops', async () => {
+    const { typeLine, edit } = await openSite('')
+    edit(writePlaybook('').replace(/, folder: .*db-reset/, ''))
+    await typeLine('runbook new drill --playbook site.yml --yes')
+    const { code, text } = await typeLine('runbook drill run drill.yml --yes')
+    expect(code, text).toBe(0)
+    expect(text).toContain('One member of db stops')
+  })
+})
