@@ -33,6 +33,8 @@ const longLabFiles = {
   library: ['library'],
   'own-steps': ['ownSteps'],
   etcd: ['etcd'],
+  galera: ['galera'],
+  patroni: ['patroni'],
   ansible: ['ansible'],
   families: ['families', 'familiesRegistry'],
   advice: ['advice'],

@@ -54,7 +54,7 @@ describe('rehearse', () => {
       const here = {
         ...io,
         cwd: join(io.cwd, 'library/examples'),
-        env: { ...io.env, SHOP_PASSWORD: 'lab-pass' },
+        env: { ...io.env, SHOP_PASSWORD: 'lab-pass', DB_PASSWORD: 'lab-db-pass' },
       }
       expect(await rehearsePlaybookOrDrill({ ...few, file: name, format: 'text' }, here)).toBe(0)
     },

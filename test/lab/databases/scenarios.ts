@@ -1,0 +1,164 @@
+/** The life of a replicated database, one scenario after another. Each ends with `expectWhole`. */
+import assert from 'node:assert/strict'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { LabHost } from '../harness.ts'
+import { followAdvice, typeCommand } from '../operator.ts'
+import { type DatabaseSite, listMembers, replaceAllMachines } from './site.ts'
+
+type Scenario = (at: DatabaseSite) => Promise<void>
+
+async function expectExit({ site }: DatabaseSite, verb: string, code: number, flags = ''): Promise<string> {
+  const command = `runbook ${verb} ${site.file} ${flags}`.trim()
+  const first = await typeCommand(site, command)
+  // A member may come up, or the leader change, after the plan. The refusal asks for the same command again.
+  const typed = first.code === 13 ? await typeCommand(site, command) : first
+  assert.equal(typed.code, code, typed.printed)
+  return typed.printed.replaceAll(/\s+/g, ' ')
+}
+
+const onMembers = ({ site }: DatabaseSite, line: string): Promise<string[]> =>
+  Promise.all(listMembers(site).map(host => host.must(line)))
+
+const askMembers = ({ site, client }: DatabaseSite, query: string): Promise<string[]> =>
+  Promise.all(listMembers(site).map(({ address }) => client.ask(address, query)))
+
+/** Follows the advice of `status` to its end. Then there is one cluster, it takes writes, and each member has every acknowledged row. */
+export async function expectWhole(at: DatabaseSite): Promise<void> {
+  const { site, client, database } = at
+  await followAdvice(site)
+  const before = await client.listAcknowledged()
+  await sleep(10_000)
+  assert.equal(new Set(await askMembers(at, database.identityQuery)).size, 1)
+  for (const { address } of listMembers(site)) assert.deepEqual(await client.listMissing(address, before), [])
+  const { length } = await client.listAcknowledged()
+  assert.ok(length > before.length, 'no write is acknowledged')
+  console.info(`so far ${length} writes were acknowledged, and ${await client.countFailed()} failed`)
+}
+
+function changeSetting({ site, database }: DatabaseSite, value: number): void {
+  site.set(`vars.settings.${database.setting.name}`, value)
+}
+
+async function expectSetting(at: DatabaseSite, value: number): Promise<void> {
+  assert.deepEqual(new Set(await askMembers(at, at.database.setting.query)), new Set([String(value)]))
+}
+
+const empty = (host: LabHost, units: readonly string[], folders: readonly string[]): Promise<string> =>
+  host.must(`systemctl stop ${units.join(' ')} && find ${folders.join(' ')} -mindepth 1 -delete`)
+
+/** Makes a backup, and returns the number of rows that it must have. */
+async function backUp(at: DatabaseSite): Promise<number> {
+  const { length } = await at.client.listAcknowledged()
+  await expectExit(at, 'backup create', 0)
+  return length
+}
+
+export const scenarios: { readonly [title: string]: Scenario } = {
+  async installation(at) {
+    await expectExit(at, 'apply', 0)
+    assert.match(await expectExit(at, 'apply', 0), /0 changes/)
+    const machines = at.site.lab.hosts.filter(({ name }) => name !== 'app')
+    await at.client.start(machines.map(({ address }) => address))
+  },
+
+  async 'a changed setting'(at) {
+    changeSetting(at, 210)
+    assert.match(await expectExit(at, 'apply', 0), /one at a time, each healthy before the next/)
+    await expectSetting(at, 210)
+  },
+
+  async 'a bad setting that the health check passes reaches one host, also when it is tried again'(at) {
+    const [name, value] = at.database.badSetting
+    at.site.set(`vars.settings.${name}`, value)
+    assert.match(await expectExit(at, 'apply', 15), /a client gets no answer through/)
+    assert.match(await expectExit(at, 'apply', 12), /RB1423/)
+    const counts = await onMembers(at, `grep -c ${name} ${at.database.settingsFile}; true`)
+    assert.deepEqual(counts.sort(), ['0', '0', '1'])
+    at.site.remove(`vars.settings.${name}`)
+  },
+
+  async 'a reboot of all'(at) {
+    await onMembers(at, 'touch /run/reboot-required')
+    await expectExit(at, 'apply', 0)
+    await onMembers(at, 'test ! -e /run/reboot-required')
+  },
+
+  async 'a change with one member stopped, and one with a host off'(at) {
+    const n3 = at.site.lab.host('n3')
+    await n3.must(`systemctl stop ${at.database.units[0]}`)
+    changeSetting(at, 220)
+    await expectExit(at, 'apply', 0)
+    await expectSetting(at, 220)
+    await n3.kill()
+    await sleep(45_000)
+    changeSetting(at, 230)
+    await expectExit(at, 'apply', 11)
+    // Patroni needs one member, so the other two may take turns.
+    await expectExit(at, 'apply', at.database.name === 'patroni' ? 0 : 12, '--without n3')
+    await n3.start()
+    await followAdvice(at.site)
+    await expectSetting(at, 230)
+  },
+
+  async 'a member with an emptied disk'({ site, database }) {
+    await empty(site.lab.host('n1'), database.units, database.folders)
+    await sleep(15_000)
+  },
+
+  async 'a member replaced by a new host'(at) {
+    await at.site.lab.host('n3').kill()
+    at.site.remove('hosts.n3')
+    at.site.addHost('n4', { roles: at.database.roles })
+    await sleep(45_000)
+    await followAdvice(at.site)
+    if (!at.database.units.includes('etcd')) return
+    const names = await at.site.lab
+      .host('n4')
+      .must("etcdctl member list | cut -d , -f 3 | sort | tr -d '\\n'")
+    assert.equal(names, 'n1 n2 n4')
+  },
+
+  async 'a power cut of all, while the first member is behind'({ site, database }) {
+    await site.lab.host('n1').must(`systemctl stop ${database.units[0]}`)
+    await sleep(20_000)
+    await Promise.all(listMembers(site).map(host => host.kill()))
+    await Promise.all(listMembers(site).map(host => host.start()))
+    await sleep(20_000)
+  },
+
+  async 'a split by hand is named, restarts nothing, and is not backed up'(at) {
+    const { site, database } = at
+    const n1 = site.lab.host('n1')
+    await empty(n1, database.units.slice(0, 1), database.folders.slice(0, 1))
+    await n1.must(database.split)
+    assert.match(
+      await expectExit(at, 'status', 20),
+      /^\S+ DOWN\. Nobody can rely on \w+, which is split into 2 clusters: n1 \| n2, n4/,
+    )
+    assert.match(await expectExit(at, 'apply', 12), /RB1428/)
+    assert.match(await expectExit(at, 'backup create', 0), new RegExp(`service ${database.name} \\[n[24]\\]`))
+    await empty(n1, database.units.slice(0, 1), database.folders.slice(0, 1))
+  },
+
+  async 'everything lost, then restore'(at) {
+    const backedUp = await backUp(at)
+    await replaceAllMachines(at)
+    await at.client.forgetAfter(backedUp)
+    assert.match(await expectExit(at, 'apply', 12), /RB1427/)
+  },
+
+  async 'a drill'(at) {
+    const { site, client } = at
+    await site.done('new', 'drill', '--playbook', site.file, '--yes')
+    writeFileSync(join(site.directory, 'answers.yml'), 'declare: { by: lead, answer: true }\n')
+    const { length } = await client.listAcknowledged()
+    const report = await site.done(
+      ...'drill run drill.yml --mode live --yes --answers answers.yml'.split(' '),
+    )
+    console.info(report)
+    assert.match(report, new RegExp(`${at.database.name} loses its data[^]*RTO read +met[^]*RPO data +met`))
+    await client.forgetAfter(length)
+  },
+}
