@@ -26,6 +26,7 @@ const longLabFiles = {
   'broken-releases': ['stackReleases'],
   pipelines: ['stackPipelines'],
   volumes: ['volumes'],
+  databases: ['databases'],
   'release-day': ['releaseDay'],
   compose: ['composeEdits'],
   terraform: ['terraform'],
@@ -64,7 +65,7 @@ export const extendedIds: readonly string[] = Object.entries({
   sim: 'sweep-changes states memory team killed-drill',
   external: 'ansible ansible-projects',
   lab: `standins registry changes migrate compose library own-steps ansible families advice anyHost scale total-loss
-    autolock store releases paper drills faults life terraform pipelines release-day broken-releases`,
+    autolock store releases paper drills faults life terraform pipelines release-day broken-releases databases`,
 }).flatMap(([group, names]) => names.split(/\s+/).map(name => `${group}/${name}`))
 
 const labTests = 'vitest run --config vitest.lab.config.ts'

@@ -6,27 +6,32 @@ const planFlags = ['dry-run', 'commands', 'yes', ...runFlags] as const
 export const backupVerb = defineVerb({
   usage: 'backup <what> <file>',
   actions: {
-    create: { description: 'Create a backup of the cluster', ignores: ['json'] },
-    verify: { description: 'Verify that a backup can be restored', ignores: planFlags },
+    create: { description: 'Create a backup of the cluster', ignores: ['json', 'volume'] },
+    trial: {
+      description: "Restore a backup's volumes beside the live ones, check them, and remove them again",
+      ignores: ['json'],
+    },
+    verify: { description: "Verify a backup's files and checksums", ignores: [...planFlags, 'volume'] },
     list: {
       description: 'List the backups, with their age and whether they are complete',
-      ignores: planFlags,
+      ignores: [...planFlags, 'volume'],
     },
   },
-  description: 'Create a backup, verify that a backup can be restored, or list the backups',
+  description: 'Create a backup, verify it, restore it on trial, or list the backups',
   positionals: {
-    what: { describe: 'What to do', choices: ['create', 'verify', 'list'] },
+    what: { describe: 'What to do', choices: ['create', 'verify', 'trial', 'list'] },
     file: { describe: 'The playbook' },
   },
-  flags: ['set', 'dry-run', 'commands', 'yes', 'json', ...runFlags],
+  flags: ['set', 'volume', 'dry-run', 'commands', 'yes', 'json', ...runFlags],
   flagOverrides: {
     set: {
       preferred: 'backup',
       describe:
-        'Name of the backup to create (by default a timestamp) or to verify (by default the one that restore would use). --set NAME=VALUE overrides a variable',
+        'Name of the backup to create (by default a timestamp) or to verify or try (by default the one that restore would use). --set NAME=VALUE overrides a variable',
     },
+    volume: { describe: 'Try only these volumes (a,b); may be repeated' },
   },
-  requiredArguments: 'create, verify or list, and a playbook',
+  requiredArguments: 'create, verify, trial or list, and a playbook',
   load: async () => (await import('./verbs/backup.ts')).backup,
 })
 

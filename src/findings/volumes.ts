@@ -4,12 +4,14 @@ export const DATA_LOST = 'RB1443'
 export const ANONYMOUS_DATA = 'RB1450'
 export const CHANGED_DURING_COPY = 'RB1452'
 export const UNCHECKED_PIPE = 'RB1453'
+export const LOAD_COMPLAINED = 'RB1460'
+export const TRIAL_FAILED = 'RB1461'
 
 export const volumeRulesPages = {
   RB1440: {
     severity: 'error',
     title: "A volume's decision cannot be carried out",
-    why: "Each entry under a stack's `volumes` names a volume that a service mounts, and has exactly one of `copy`, `dump`, `elsewhere` and `disposable`. Only a local volume that lies on one node can be copied or dumped.",
+    why: "Each entry under a stack's `volumes` names a volume that a service mounts, and has exactly one of `database`, `copy`, `dump`, `elsewhere` and `disposable`. Only a local volume that lies on one node can be copied or dumped.",
     fix: 'Correct the entry. For a volume with a driver, or with a copy on each node, write `elsewhere` or `disposable`.',
   },
 } as const satisfies Pages
@@ -98,7 +100,7 @@ export const volumePages = {
     blocks: ['restore'],
     acceptable: true,
     title: 'A backup or restore would harm data outside of its volume',
-    why: "A restore and a copy with `stop: true` stop the volume's services, and the swarm then deletes their anonymous volumes. Also, a dump that is loaded may overwrite a writable mount inside of its volume's folder, and that mount is not set aside.",
+    why: "A restore and a copy with `stop: true` stop the volume's services, and the swarm then deletes their anonymous volumes. Also, a dump may belong in part to a mount inside of its volume's folder. That mount is not set aside, so the load may only read it.",
     fix: 'Move data out of an anonymous volume as RB1450 says. Give `dump` and `load` to the volume that has the files of the database. If the other data is not worth keeping, accept this code. A restore then still keeps each anonymous volume as SERVICE.ID.before-TIME; a backup does not.',
     sources: ['https://github.com/moby/moby/issues/37517'],
   },
@@ -106,7 +108,7 @@ export const volumePages = {
     severity: 'warning',
     title: 'Files changed while they were copied',
     why: 'A copy reads one block after another. If a database writes meanwhile, the copy mixes earlier and later states and may be corrupt, although its checksum is right. Files that are written once, such as uploads, are at worst missing or cut off. The set records this warning.',
-    fix: 'Add `stop: true` beside `copy`, or replace `copy` by `dump` and `load`. Then make a new backup.',
+    fix: 'Add `stop: true` beside `copy`, or replace `copy` by `database`, or by `dump` and `load`. Then make a new backup.',
   },
   RB1453: {
     severity: 'warning',
@@ -121,5 +123,25 @@ export const volumePages = {
     why: "With `order: start-first`, the new task starts while the old one still runs. A database's lock file does not stop the second server, because each container has its own process ids. Two servers on one data folder corrupt it.",
     fix: 'Use `order: stop-first`, which is the default. If several processes may share the files, as with uploads, accept this code.',
     sources: ['https://docs.mirantis.com/mke/current/ops/deploy-apps-swarm/interlock/single_deployment.html'],
+  },
+  RB1460: {
+    severity: 'warning',
+    title: 'A load has printed errors, and has gone on',
+    why: 'Without `-v ON_ERROR_STOP=1`, psql skips each statement that fails and ends with 0. The rows may be back while a role, a grant or an index is missing. `pg_dump` leaves out roles.',
+    fix: "Read all its lines in the run's output.log, and create what is missing. Then write `database` in place of `dump` and `load`, or correct them, and make a new backup.",
+  },
+  RB1461: {
+    severity: 'error',
+    blocks: [],
+    title: 'A volume did not come back in a trial restore',
+    why: 'Its checksum is right, but its dump could not be loaded, its service did not start again with the data, or the data was missing or corrupt. The message names the cause, and output.log of the run has all lines. The live data is untouched.',
+    fix: 'For PostgreSQL, MariaDB, MySQL, Redis, Valkey and SQLite, write `database: NAME` in place of your own commands or `copy`. Mount the volume at the very path at which the image keeps its data. A health check must pass without other services. Then run `runbook backup create FILE` and `runbook backup trial FILE`. If you have changed only `load` or the service, the trial alone will do.',
+  },
+  RB1462: {
+    severity: 'error',
+    blocks: [],
+    title: 'A volume cannot be tried',
+    why: "A dump is loaded by a copy of its deployed service. Unless the set was made with `database`, that needs the playbook's `load`.",
+    fix: 'Do what the message says, or name the other volumes with `--volume`.',
   },
 } as const satisfies HostPages

@@ -27,7 +27,7 @@ import type { SimulatedService } from './state/stacks.ts'
 import { packTextTar, unpackTextTar } from './state/textTar.ts'
 import { createUsedVolumes, findVolume, listVolumeUses, newVolume } from './volumeUses.ts'
 
-interface Call extends Pick<CommandLine, 'stdin'> {
+interface Call extends Pick<CommandLine, 'stdin' | 'env'> {
   readonly args: readonly string[]
   readonly host: string
   readonly simulation: Simulation
@@ -54,7 +54,11 @@ const countIn = (files: object, unit: string): number =>
   Object.keys(files).filter(name => unit === 'files' || name !== 'setup').length
 
 /** Puts the files of a fetched archive into the staging volume. */
-function fillVolume({ simulation, host, args }: Call, unpack: (text: string) => unknown, unit: string): Exit {
+function fillVolume(
+  { simulation, host, args }: Call,
+  unpack: (text: string) => unknown,
+  unit?: string,
+): Exit {
   const [staging = '', archive = '', , name] = args
   const hostFiles = simulation.hosts[host]?.files ?? {}
   const content = hostFiles[archive]?.content
@@ -62,7 +66,24 @@ function fillVolume({ simulation, host, args }: Call, unpack: (text: string) => 
   const files = unpack(content) as { [path: string]: string }
   ensureEngineState(simulation, host).volumes[staging] = { ...newVolume(simulation.clockMs), files }
   Reflect.deleteProperty(hostFiles, archive)
-  return exit(0, unit === 'files' ? `${name ?? ''}: ${countIn(files, unit)} files, as in the backup\n` : '')
+  return exit(0, unit ? `${name ?? ''}: ${countIn(files, unit)} ${unit}, as in the backup\n` : '')
+}
+
+/** Notes the verdict if the staging volume is a trial's. */
+function withVerdict({ simulation, host, args }: Call, unit = '', result: Exit): Exit {
+  const [staging = '', archive = '', , name = ''] = args
+  const [volume, hostFiles] = [findVolume(simulation, host, staging), simulation.hosts[host]?.files ?? {}]
+  if (!volume) return fail(`volume ${staging} is gone`)
+  const content = `passed 1 ${name}: ${countIn(volume.files, unit)} ${unit}\n`
+  if (staging.endsWith('.trial')) hostFiles[`${archive}.verdict`] = { content, mode: '0600' }
+  return result
+}
+
+function discardTrial({ simulation, host, args: [staging = '', archive = ''] }: Call): Exit {
+  Reflect.deleteProperty(ensureEngineState(simulation, host).volumes, staging)
+  for (const path of [archive, `${archive}.verdict`])
+    Reflect.deleteProperty(simulation.hosts[host]?.files ?? {}, path)
+  return exit(0)
 }
 
 const nodeScripts: { readonly [name: string]: (call: Call) => Exit } = {
@@ -82,6 +103,11 @@ const nodeScripts: { readonly [name: string]: (call: Call) => Exit } = {
     if (stopped && isInUse(call, name)) return fail(`volume ${name} is still in use`)
     return exit(0, packTextTar(files), `count ${Object.keys(files).length}\n`)
   },
+  snapshot: ({ simulation, host, args: [name = ''] }) => {
+    const { files } = findVolume(simulation, host, name) ?? {}
+    if (!files) return fail(`there is no volume ${name} on this host`)
+    return exit(0, packTextTar(files), `count ${countIn(files, 'rows')}\n`)
+  },
   dump: call => {
     const [name = '', service, , count] = call.args
     const { files } = (isInUse(call, name) && findVolume(call.simulation, call.host, name)) || {}
@@ -92,23 +118,30 @@ const nodeScripts: { readonly [name: string]: (call: Call) => Exit } = {
   anonymous: () => exit(0),
   aside: () => exit(0),
   count: call => {
-    const [name = '', service = '', expected, partName = '', , count] = call.args
+    const [name = '', service = '', expected, partName = '', , count, , counted = 'rows'] = call.args
+    if (call.env['REPLICAS'] === '0')
+      return exit(0, `${partName} was not counted in service ${service}, which is scaled to 0\n`)
     const { files } = (isInUse(call, name) && findVolume(call.simulation, call.host, name)) || {}
     if (!files) return fail(`no task of service ${service} runs with volume ${name} on this host`)
     const [found, unit] = count
-      ? [countIn(files, 'rows'), 'rows']
+      ? [countIn(files, 'rows'), counted]
       : [JSON.stringify(files).length + 1, 'bytes when dumped']
     const result = `${found} ${unit} in service ${service}`
     if (found * 2 < Number(expected)) return fail(`${partName} has ${result}, and the backup had ${expected}`)
     return exit(0, `${partName}: ${result}; the backup had ${expected}\n`)
   },
   bar: () => exit(0),
+  begin: discardTrial,
+  discard: discardTrial,
+  verdict: ({ simulation, host, args: [, archive = ''] }) =>
+    exit(0, simulation.hosts[host]?.files[`${archive}.verdict`]?.content ?? ''),
   prepare: ({ simulation, host, args: [staging = ''] }) => {
     Reflect.deleteProperty(ensureEngineState(simulation, host).volumes, staging)
     return exit(0)
   },
-  unpack: call => fillVolume(call, unpackTextTar, 'files'),
-  load: call => fillVolume(call, text => JSON.parse(text), 'rows'),
+  unpack: call => withVerdict(call, call.args[4], fillVolume(call, unpackTextTar, call.args[4] ?? 'files')),
+  load: call => fillVolume(call, text => JSON.parse(text)),
+  check: call => withVerdict(call, call.args[7], exit(0)),
   swap: call => {
     const { simulation, host } = call
     const [name = '', staging = '', , copyId = ''] = call.args
@@ -205,6 +238,7 @@ const managerScripts: { readonly [name: string]: (call: Call, swarm: SimulatedSw
         Labels: { ...Labels, [HELD_LABEL]: `${replicas} ${host}` },
       }
       service.spec = constraints ? changeConstraints(spec, JSON.parse(constraints) as string[]) : spec
+      delete service.hasLoader
       delete service.kept
       delete service.endedOn
     }
@@ -223,6 +257,14 @@ const managerScripts: { readonly [name: string]: (call: Call, swarm: SimulatedSw
       const { [HELD_LABEL]: _, ...Labels } = service.spec.Labels ?? {}
       service.spec = { ...service.spec, Labels }
     }),
-  loader: ({ args: [name] }, swarm) =>
-    findService(swarm, name) ? exit(0) : exit(22, '', 'curl: (22) 404\n'),
+  report: ({ stdin = '' }) => (stdin.trim() === '' ? exit(0) : exit(1, '', stdin.replace(/^\S+ /, ''))),
+  loader: ({ args: [name] }, swarm) => {
+    const service = findService(swarm, name)
+    if (service) service.hasLoader = true
+    return service ? exit(0) : exit(22, '', 'curl: (22) 404\n')
+  },
+  unload: ({ args: [name] }, swarm) => {
+    delete findService(swarm, name)?.hasLoader
+    return exit(0)
+  },
 }

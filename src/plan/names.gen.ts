@@ -174,10 +174,12 @@ export interface KindNames {
   'ucp.upgradeWorker': true
   'volume.check': true
   'volume.count': true
+  'volume.discard': true
   'volume.forget': true
   'volume.restore': true
   'volume.start': true
   'volume.stop': true
+  'volume.trial': true
 }
 
 export type FactName =
@@ -375,6 +377,7 @@ export type FactName =
   | 'ucp.webnames'
   | 'volume.anonymous'
   | 'volume.copies'
+  | 'volume.dumper'
   | 'volume.held'
   | 'volume.strays'
   | 'volume.uses'

@@ -14,6 +14,7 @@ export function buildBackupSpec(section: BackupSection, hashLocalFile: HashLocal
     },
     maxAgeSeconds: (section.maxAgeHours ?? 24) * 3600,
     ...(section.keep !== undefined && { keep: section.keep }),
+    ...(section.trial === true && { isTried: true }),
     ...(section.swarmHost !== undefined && { swarmHost: section.swarmHost }),
     ...(section.replica !== undefined && { replicaHost: section.replica }),
     ...(section.passphrase !== undefined && { passphrase: { secret: section.passphrase } }),

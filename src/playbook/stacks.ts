@@ -37,8 +37,11 @@ export interface StackSpec {
   readonly lacksSecrets?: true
 }
 
+export type DatabaseName = 'postgresql' | 'mariadb' | 'mysql' | 'redis' | 'valkey' | 'sqlite'
+
 /** The rules allow exactly one of `copy`, `dump`, `elsewhere` and `disposable`. Commands are shell lines. */
 export interface VolumeDecision {
+  readonly database?: DatabaseName
   readonly copy?: true
   readonly stop?: boolean
   readonly dump?: string

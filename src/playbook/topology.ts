@@ -111,6 +111,8 @@ export interface BackupSpec {
   readonly maxAgeSeconds: number
   /** Number of complete backup sets to keep. By default all are kept. */
   readonly keep?: number
+  /** True if each new set is restored on trial. */
+  readonly isTried?: true
   /** Manager to take the swarm backup from. Defaults to a manager that is not the leader. */
   readonly swarmHost?: HostName
   /** Host of the DTR replica to back up. Defaults to the first replica in the playbook. */

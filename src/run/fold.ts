@@ -126,9 +126,11 @@ function resumeRun({ id: runId, plan, outcome, cleanup }: Run, steps: StepMap): 
 }
 
 function reopenSteps({ cleanup, ...run }: Run, ids: ReadonlySet<StepId>, steps: StepMap): Run {
-  for (const [id, { state, attempt, touched }] of steps)
-    if (ids.has(id) && state !== 'in-doubt')
-      steps.set(id, { ...NOT_STARTED, attempt, touched, reopened: true })
+  for (const [id, step] of steps) {
+    const { state, attempt, touched } = step
+    const kept = state === 'in-doubt' ? step : { ...NOT_STARTED, attempt, touched }
+    if (ids.has(id)) steps.set(id, { ...kept, reopened: true })
+  }
   const keep = (all: readonly StepId[] = []): readonly StepId[] => all.filter(id => !ids.has(id))
   const rest = { steps: keep(cleanup?.steps), repeat: keep(cleanup?.repeat) }
   return { ...run, steps, ...(rest.repeat.length > 0 && { cleanup: rest }) }

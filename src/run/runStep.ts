@@ -45,7 +45,7 @@ export async function runStep(step: Step, before: StepRun, context: StepContext)
     // The result is "changed" if an earlier attempt may have done the work, and "already" if not.
     const recordSkipped = (): void =>
       record({ kind: 'step-done', step: step.id, how: before.touched ? 'changed' : 'already' })
-    const inDoubt = before.state === 'in-doubt'
+    const inDoubt = before.state === 'in-doubt' && !beginsAnew(step, before)
     const { ended, open }: Pick<StepRun, 'ended' | 'open'> = inDoubt ? before : { ended: [] }
     const mayStillRun = isLongCommand(step.run[open ?? -1])
     const idleChecks = before.touched && !mayStillRun ? listIdleChecks(step, context) : []
@@ -123,6 +123,11 @@ export async function runStep(step: Step, before: StepRun, context: StepContext)
   } catch (error) {
     record({ kind: 'step-failed', step: step.id, failure: toFailure(error, step) })
   }
+}
+
+/** True if a cleanup has taken away what the step's first operations had prepared, and no goal would show that. */
+function beginsAnew({ inDoubt, goal }: Step, { reopened, open }: StepRun): boolean {
+  return reopened === true && open === undefined && inDoubt === 'repeat' && goal.length === 0
 }
 
 /** Among the waits with which a step ends, returns the last one for a fact that proves the step. */

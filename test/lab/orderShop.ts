@@ -17,12 +17,12 @@ exec postgres -c listen_addresses='*'`
 
 const PACK = `set -e
 root=$1 bin=$(ls -d /usr/lib/postgresql/*/bin | tail -n 1)
-programs="$bin/postgres $bin/initdb $bin/pg_ctl $bin/createdb $bin/psql $bin/pg_dump $bin/pg_isready /usr/bin/setpriv"
+programs="$bin/postgres $bin/initdb $bin/pg_ctl $bin/createdb $bin/psql $bin/pg_dump $bin/pg_dumpall $bin/pg_isready /usr/bin/setpriv"
 mkdir -p "$root" && cd "$root" && mkdir -p bin etc tmp var/run/postgresql var/lib/postgresql/data usr/share/nginx/html
 cp --parents -L $programs /bin/busybox $(ldd $programs /bin/busybox 2>/dev/null | grep -o ' /[^ :]*\\|\t/[^ :]*' | sort -u) .
 cp --parents -rL /usr/share/postgresql "\${bin%/*}"/lib/plpgsql.so "\${bin%/*}"/lib/dict_snowball.so /usr/share/zoneinfo/Etc .
 for name in $(/bin/busybox --list); do [ -e "bin/$name" ] || ln -s busybox "bin/$name"; done
-for name in psql pg_dump pg_isready; do ln -s "$bin/$name" bin/; done
+for name in psql pg_dump pg_dumpall pg_isready; do ln -s "$bin/$name" bin/; done
 printf 'root:x:0:0::/:/bin/sh\\npostgres:x:999:999::/:/bin/sh\\n' >etc/passwd && printf 'root:x:0:\\npostgres:x:999:\\n' >etc/group
 chmod 1777 tmp var/run/postgresql && cat >entrypoint && tar -cf ../image.tar .`
 

@@ -169,10 +169,13 @@ describe.skipIf(reason !== undefined)("an application's data on a real swarm", (
   })
 
   test('a dump that fails half way makes no set, and a killed copy is resumed with its service', async () => {
-    site.set('stacks.shop.volumes.orders.dump', 'pg_dump -U shop shop | head -n 100; exit 3')
+    site.set('stacks.shop.volumes.orders', {
+      dump: 'pg_dump -U shop shop | head -n 100; exit 3',
+      load: 'psql',
+    })
     const failed = await site.run(['backup', 'create', site.file, '--yes'])
     expect([failed.code, failed.out]).toEqual([15, expect.stringContaining('the dump command ended with 3')])
-    site.set('stacks.shop.volumes.orders.dump', 'pg_dump -U shop shop')
+    site.set('stacks.shop.volumes.orders', { database: 'postgresql' })
     site.set('stacks.shop.volumes.uploads.stop', true)
     expect(
       (

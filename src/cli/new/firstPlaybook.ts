@@ -115,6 +115,13 @@ async function askRegistry(ask: Ask): Promise<Parts> {
   }
 }
 
+const STACK_EXAMPLE = `# To deploy a Compose file and back up its database:
+# backup: { to: { directory: backups }, trial: true }
+# stacks:
+#   shop:
+#     files: [compose.yml]
+#     volumes: { orders: { database: postgresql } }`
+
 async function askSwarm(ask: Ask): Promise<Parts> {
   const managers = await askHosts('managers', ask)
   const workers = await askHosts('workers', ask)
@@ -124,6 +131,7 @@ async function askSwarm(ask: Ask): Promise<Parts> {
     sections: [
       formatSection('docker', { version, install }, todo),
       formatSection('swarm', listNodes(managers, workers)),
+      STACK_EXAMPLE,
     ],
   }
 }

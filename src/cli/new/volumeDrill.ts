@@ -8,12 +8,12 @@ import { readDeclaredStack } from '../../products/stacks/declared.ts'
 import { isBackedUp, listVolumes } from '../../products/volumes/declared.ts'
 import { writeDeclarePhase, writeDrillHead, writeFaultAndDetectPhases } from './drillParts.ts'
 
-/** Finds a backed-up volume that the playbook ties to one worker, a dumped one first, and guesses its application's address. */
+/** Finds a backed-up volume that the playbook ties to one worker, a database first, and guesses its application's address. */
 export function findVolumeToLose(topology: Topology) {
   const { managers: [manager = ''] = [], workers = [] } = (topology.backup && getClusterSpec(topology)) ?? {}
   const volumes = listVolumes(topology).filter(({ decision }) => isBackedUp(decision))
   return volumes
-    .toSorted((a, b) => Number(!a.decision?.dump) - Number(!b.decision?.dump))
+    .toSorted((a, b) => Number(a.decision?.copy === true) - Number(b.decision?.copy === true))
     .flatMap(({ name, stack, users }) => {
       const [host, ...others] = workers.filter(worker =>
         users.every(user =>

@@ -30,17 +30,20 @@ import {
 } from '../../workflow/backups/backups.ts'
 import { noteFailedBackup } from '../../workflow/backups/hostRecords.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../../workflow/survey/load.ts'
+import { tryBackupSet, tryNewBackupSet } from './backupTrial.ts'
 
 export interface BackupArgs extends RunArgs {
-  readonly what: 'create' | 'verify' | 'list'
+  readonly what: 'create' | 'verify' | 'trial' | 'list'
   readonly file: string
   readonly set?: string
+  readonly volume?: string
   readonly yes: boolean
   readonly json: boolean
 }
 
 export async function backup(args: BackupArgs, io: Io): Promise<number> {
   if (args.what === 'create') return createBackupSet(args, io)
+  if (args.what === 'trial') return tryBackupSet(args, io)
   return args.what === 'list' ? listBackupSets(args, io) : verifyBackupSet(args, io)
 }
 
@@ -82,7 +85,7 @@ async function createBackupSet(args: BackupArgs, io: Io): Promise<number> {
   if (code !== exits.ok || args.dryRun) return code
   if (isNew && steps === 0)
     throw createBackupNameTakenError(setName, 'was made before, according to the hosts')
-  return code
+  return tryNewBackupSet({ ...args, set: setName }, io)
 }
 
 /** True unless the open registry's password is missing here. Only the inventory needs it, so the backup goes on without. */

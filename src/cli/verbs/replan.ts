@@ -127,6 +127,10 @@ async function repeatCommand(
         io,
       )
     case 'backup':
+      if (by.trial) {
+        const { tryBackupSet } = await import('./backupTrial.ts')
+        return tryBackupSet({ ...common, set: by.set, volume: by.trial.join(), yes }, io)
+      }
       return (await import('./backup.ts')).backup(
         { ...common, what: 'create', set: by.set, yes, json: false },
         io,

@@ -132,7 +132,10 @@ function parseServiceFlag(
 }
 
 /** Resolves `--volume`, which takes Docker's names or the keys of the Compose files, and `--to`. */
-function parseVolumeFlags({ volume, to }: RestoreArgs, { topology }: ValidPlaybook): RestoreSource['only'] {
+export function parseVolumeFlags(
+  { volume, to }: Pick<RestoreArgs, 'volume' | 'to'>,
+  { topology }: ValidPlaybook,
+): RestoreSource['only'] {
   if (volume === undefined && to !== undefined)
     throw new Quit('usage', '--to says where a volume goes', 'name the volume with --volume')
   if (volume === undefined) return undefined

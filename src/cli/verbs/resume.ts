@@ -20,6 +20,7 @@ import {
   createNextCommandSuggesterForFailedRun,
   describeEdit,
   adviseApply,
+  getRunAddress,
 } from '../../workflow/runs/outdated.ts'
 import { connectToContinueRun } from '../../workflow/runs/reconnect.ts'
 import { rollBackIfRequested } from '../../workflow/runs/rollback.ts'
@@ -131,13 +132,20 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
       despiteFreeze: args.despiteFreeze,
       ...(onFailure && { onFailure }),
     })
-    if (code === exits.ok) await concludeRun(origin, plan, io)
+    if (code === exits.ok) await concludeRun(storedRun, io)
+    if (code === exits.ok && origin.by?.verb === 'backup' && !origin.by.trial)
+      return await tryResumedBackup(args, storedRun, origin.by.set, io)
     return await rollBackIfRequested(code, onFailure, at.id, { ...args, runsDir }, io)
   } catch (error) {
     throw withPlaybookPath(error, origin.named)
   } finally {
     await sessions.closeAll()
   }
+}
+
+async function tryResumedBackup(args: ResumeArgs, run: StoredRun, set: string, io: Io): Promise<number> {
+  const { tryNewBackupSet } = await import('./backupTrial.ts')
+  return tryNewBackupSet({ ...args, file: getRunAddress(run, io.cwd).file, set, dryRun: false }, io)
 }
 
 /** Throws unless the run can go on. A run that waits for a host passes, because locking that host reports why it is silent. */
@@ -159,7 +167,7 @@ async function concludeFinishedRun(run: StoredRun, { output }: ResumeArgs, io: I
   const print = output === 'json' ? io.err : io.out
   print(`${at.id} is done already${freed === 0 ? '' : `; hosts that it still held are free: ${freed}`}\n`)
   for (const failure of unreachable) io.err(`could not reach ${failure.host} to release its lock\n`)
-  await concludeRun(origin, plan, io)
+  await concludeRun(run, io)
   const next = suggestCommandInSummary(origin, plan)
   if (next !== '') io.err(`next: ${next}\n`)
   return exits.ok

@@ -14,6 +14,8 @@ export interface SimulatedService {
   endedOn?: string[]
   /** The hostname of the node that gets the first task, as long as it fits. */
   firstOn?: string
+  /** True while a copy of the service loads a dump. */
+  hasLoader?: true
 }
 
 /** The records of where volumes lie. `rest` is what follows the birth time. */

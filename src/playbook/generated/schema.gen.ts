@@ -1733,9 +1733,13 @@ export interface StackLogin {
   password: string
 }
 /**
- * Exactly one of `copy`, `dump`, `elsewhere` and `disposable`.
+ * Exactly one of `database`, `copy`, `dump`, `elsewhere` and `disposable`.
  */
 export interface StackVolume {
+  /**
+   * The database that keeps its files in the volume. A server is dumped in its container, with all its databases and users, and with the login from the official image's variables. For `sqlite`, the node needs `sqlite3`.
+   */
+  database?: 'postgresql' | 'mariadb' | 'mysql' | 'redis' | 'valkey' | 'sqlite'
   /**
    * Stream the volume's files into each backup set. Without `stop`, a file that changes meanwhile may be torn.
    */
@@ -1753,11 +1757,11 @@ export interface StackVolume {
    */
   load?: string
   /**
-   * With `dump`: a shell command that prints one number, such as the rows of the main table. Backups and restores compare it. Default: the dump's size.
+   * With `dump` or a database server: a shell command that prints one number, such as the rows of the main table. Backups and restores compare it. Default: all rows of a `database`, or else the dump's size.
    */
   count?: string
   /**
-   * With `dump`: the service in which the commands run, if several mount the volume.
+   * With `dump` or a database server: the service in which the commands run, if several mount the volume.
    */
   service?: string
   /**
@@ -1991,6 +1995,10 @@ export interface BackupSection {
    * How many hours a verified set counts as recent.
    */
   maxAgeHours?: number
+  /**
+   * `backup create` also restores the new set's volumes on trial, and fails if one does not come back.
+   */
+  trial?: boolean
   /**
    * How many complete sets to keep. `backup create` removes older ones after making a new one. Default: all.
    */

@@ -5,9 +5,12 @@ import { DATA_LOST } from '../../findings/volumes.ts'
 import { scriptCommand } from '../../os/scriptCall.ts'
 import { groupByKey } from '../../plan/collections.ts'
 import type { Facts } from '../../plan/fact.ts'
-import type { HostName, Step } from '../../plan/step.ts'
+import type { Command, HostName, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { DataPart } from '../../products/backupSets/set.ts'
+import { copyScript, snapshotScript } from '../../products/volumes/copyScripts.ts'
+import { findDumpCommands } from '../../products/volumes/databases.ts'
+import { dumpScript } from '../../products/volumes/dumpScripts.ts'
 import {
   findDumpingUser,
   getRecordOwner,
@@ -24,7 +27,6 @@ import {
   listServicesToHold,
   pauseServices,
 } from '../../products/volumes/ops.ts'
-import { copyScript, dumpScript } from '../../products/volumes/scripts.ts'
 import { checkServicesCanStop } from './anonymousVolumes.ts'
 import { buildCaptureStep, type DataBackup, type SetTarget } from './data.ts'
 
@@ -81,7 +83,7 @@ function chooseSource(
 ): Source | { readonly volume: Volume; readonly obstacle: string } {
   const { volume, runsOn, record } = located
   const refuse = (obstacle: string) => ({ volume, obstacle })
-  const isDump = volume.decision?.dump !== undefined
+  const isDump = findDumpCommands(volume.decision) !== undefined
   if (located.is === 'unknown') return refuse('no manager says where it lies')
   if (located.is === 'stranded')
     return refuse(`it lies on ${located.host}, but its service runs on ${runsOn.join(', ')}`)
@@ -96,37 +98,40 @@ function chooseSource(
 }
 
 function describePart({ volume, host, copy: { born }, doubt }: Source): DataPart {
-  const { dump, count } = volume.decision ?? {}
-  const [how, extension, unit] =
-    dump === undefined
-      ? (['copy', 'tar', 'files'] as const)
-      : (['dump', 'dump', count ? 'rows' : 'bytes'] as const)
+  const database = volume.decision?.database
+  const commands = findDumpCommands(volume.decision)
   return {
     name: nameVolumeData(volume),
-    file: `volume-${volume.name}.${extension}`,
-    how,
+    file: `volume-${volume.name}.${commands ? 'dump' : 'tar'}`,
+    how: commands ? 'dump' : 'copy',
+    ...(database && { database }),
     host,
-    unit,
+    unit: commands?.unit ?? (database ? 'rows' : 'files'),
     born,
     ...(doubt && { doubt }),
   }
 }
 
+function buildCaptureCommand({ name, decision }: Volume, service: string): Command {
+  const commands = findDumpCommands(decision)
+  if (commands)
+    return scriptCommand(dumpScript, 'runbook-volume-dump', [name, service, commands.dump, commands.count])
+  if (decision?.database) return scriptCommand(snapshotScript, 'runbook-volume-snapshot', [name])
+  return scriptCommand(copyScript, 'runbook-volume-copy', [name, decision?.stop ? 'stopped' : ''])
+}
+
 function buildVolumeStep(topology: Topology, target: SetTarget, source: Source): Step {
   const { volume, host, copy, record, doubt } = source
-  const { name, decision: { dump, count = '', stop } = {} } = volume
+  const { name, decision: { dump, database } = {} } = volume
   const service = findDumpingUser(volume)?.spec.Name ?? ''
-  const command =
-    dump === undefined
-      ? scriptCommand(copyScript, 'runbook-volume-copy', [name, stop ? 'stopped' : ''])
-      : scriptCommand(dumpScript, 'runbook-volume-dump', [name, service, dump, count])
-  const step = buildCaptureStep(target, describePart(source), command)
+  const part = describePart(source)
+  const step = buildCaptureStep(target, part, buildCaptureCommand(volume, service))
   const isRecorded = record?.host === host && record.born === copy.born && record.wasFilled === copy.isFilled
   const home = `${name} ${getRecordOwner(volume)} ${host} ${copy.born} ${copy.isFilled ? 'filled' : 'empty'}\n`
   return {
     ...step,
-    ...(dump !== undefined && {
-      notes: [`in ${service}: ${dump}`],
+    ...(part.how === 'dump' && {
+      notes: [`in ${service}: ${dump ?? `all data and users of ${database ?? ''}`}`],
       mayPrint: listDumpSecrets(topology, volume),
     }),
     // The record of a lost volume stays, so that `status` goes on reporting the loss.

@@ -1,7 +1,14 @@
 import { emptyProduct } from '../../compile/idle.ts'
 import type { Product } from '../../compile/product.ts'
 import { volumesModel } from '../../models/volumes.ts'
-import { anonymousFact, copiesFact, heldFact, straysFact, usesFact } from '../../products/volumes/facts.ts'
+import {
+  anonymousFact,
+  copiesFact,
+  dumperFact,
+  heldFact,
+  straysFact,
+  usesFact,
+} from '../../products/volumes/facts.ts'
 import { volumeStepKinds } from '../../products/volumes/kinds.ts'
 import { checkVolumeDecisions } from '../../products/volumes/rules.ts'
 import { checkAnonymousVolumes, listAnonymousQueries } from '../backup/anonymousVolumes.ts'
@@ -15,7 +22,7 @@ export const volumes: Product = {
   ...emptyProduct,
   name: 'volumes',
   wanted: topology => topology.stacks !== undefined,
-  facts: [copiesFact, anonymousFact, usesFact, straysFact, heldFact],
+  facts: [copiesFact, anonymousFact, usesFact, straysFact, heldFact, dumperFact],
   listPlanningQueries: (topology, facts) => [
     ...listVolumeQueries(topology, facts),
     ...listAnonymousQueries(topology),

@@ -2,16 +2,14 @@
 import { findCopy, listAnonymousVolumes, locateVolumes, readVolumeUses } from '../../diagnosis/volumes.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import { digest } from '../../plan/canonical.ts'
-import { getOwn } from '../../plan/collections.ts'
 import { type Facts, factQuery } from '../../plan/fact.ts'
-import type { HostName, Op, Step } from '../../plan/step.ts'
+import type { HostName, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { describeDataPart } from '../../products/backupSets/assessment.ts'
 import { ARCHIVE_TIMEOUT_SECONDS } from '../../products/backupSets/limits.ts'
-import { buildJsonBody } from '../../products/docker/api.ts'
-import { getRegistryName } from '../../products/stacks/images.ts'
 import { findDumpingUser, getRecordOwner, listDumpSecrets } from '../../products/volumes/declared.ts'
-import { copiesFact, usesQuery } from '../../products/volumes/facts.ts'
+import { countScript } from '../../products/volumes/dumpScripts.ts'
+import { copiesFact, dumperQuery, usesQuery } from '../../products/volumes/facts.ts'
 import {
   buildHoldOp,
   buildRehomeOp,
@@ -20,17 +18,10 @@ import {
   pauseServices,
   volumeScriptOp,
 } from '../../products/volumes/ops.ts'
-import {
-  countScript,
-  loadScript,
-  prepareScript,
-  setAsideScript,
-  startLoaderScript,
-  swapScript,
-  unpackScript,
-} from '../../products/volumes/scripts.ts'
+import { prepareScript, setAsideScript, swapScript } from '../../products/volumes/scripts.ts'
 import { pickStackManager } from '../apply/stacks/survey.ts'
-import { LEFT_BEHIND, locateDataPart, restoreFolderOf, type RestoreSource, SET_ASIDE } from './steps.ts'
+import { buildFillOps, findLoading } from './fillVolume.ts'
+import { LEFT_BEHIND, restoreFolderOf, type RestoreSource, SET_ASIDE } from './steps.ts'
 import { chooseVolumeTargets, type VolumeTarget } from './volumeTargets.ts'
 
 /** Returns the manager through which the volumes are restored. A restored swarm has only one at first. */
@@ -69,7 +60,7 @@ export function buildVolumeRestoreSteps(
     ...steps.map(step =>
       step.kind === 'volume.stop' ? withAnonymousVolumesSetAside(topology, facts, services, step) : step,
     ),
-    ...loaded.flatMap(target => buildCountStep(topology, target)),
+    ...loaded.flatMap(target => buildCountStep(topology, manager, target)),
   ]
 }
 
@@ -130,7 +121,7 @@ function buildRestoreStep(
   // A whole restore may take this volume from a later set, so the set's name alone does not identify the copy.
   const copyId = digest([restore, part.sha256, volume.decision?.load ?? '']).slice(0, 12)
   const born = { fact: factQuery(copiesFact, host, [name]), pick: '0.born' }
-  const state = part.how === 'copy' && part.count === 0 ? 'empty' : 'filled'
+  const state = part.unit === 'files' && part.count === 0 ? 'empty' : 'filled'
   const isReplacing = findCopy(topology, facts, volume, host)?.isFilled === true
   const rehome = buildRehomeOp(manager, listServicesToHold([target]), {
     join: [`${name} ${getRecordOwner(volume)} ${host} `, born, ` ${state} ${restore}\n`],
@@ -141,7 +132,9 @@ function buildRestoreStep(
     kind: 'volume.restore',
     title: `Restore ${describeDataPart(part)} on ${host}`,
     notes: [
-      ...(part.how === 'dump' ? [`loaded by: ${volume.decision?.load ?? ''}`] : []),
+      ...(part.how === 'dump'
+        ? [`loaded ${part.database ? `as ${part.database}` : `by: ${volume.decision?.load ?? ''}`}`]
+        : []),
       ...(isReplacing ? [`what ${host} has now ${SET_ASIDE} volume ${name}.before-TIME`] : []),
       ...('copy' in located && located.host !== host
         ? [
@@ -159,15 +152,7 @@ function buildRestoreStep(
         archive,
         String(Math.ceil(part.bytes / 1024 ** 2)),
       ]),
-      {
-        fetch: locateDataPart(source, part),
-        to: archive,
-        mode: '0600',
-        sha256: part.sha256,
-        store: source.store,
-        timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS,
-      },
-      ...buildFillOps(manager, target, staging, archive),
+      ...buildFillOps(topology, manager, source, { ...target, staging, archive }),
       // Holding the services again removes the copy of the service that has loaded a dump.
       hold,
       volumeScriptOp(host, swapScript, 'swap', [name, staging, stack.name, copyId], {
@@ -190,27 +175,26 @@ function buildRestoreStep(
   }
 }
 
-/** A set is counted as it was when it was made. Rows cannot be counted without the command, so then the dump's size is compared. */
-function chooseCounting({ volume, part }: VolumeTarget) {
-  const command = part.unit === 'rows' ? (volume.decision?.count ?? '') : ''
-  return { command, expected: String(command === '' && part.unit === 'rows' ? part.bytes : part.count) }
-}
-
-function buildCountStep(topology: Topology, target: VolumeTarget): Step | [] {
-  const { volume, part, host } = target
+function buildCountStep(
+  topology: Topology,
+  manager: HostName,
+  { volume, part, host }: VolumeTarget,
+): Step | [] {
   const user = findDumpingUser(volume)
-  if (part.how === 'copy' || !user) return []
-  const { command, expected } = chooseCounting(target)
-  const { dump = '' } = volume.decision ?? {}
+  const loading = findLoading(volume, part)
+  if (!loading || !user) return []
+  const { expected, dump, count, unit } = loading
   const args = [
     volume.name,
     user.spec.Name,
     expected,
     part.name,
     dump,
-    command,
+    count,
     String(user.stack.timeoutSeconds),
+    unit,
   ]
+  const env = { REPLICAS: { fact: dumperQuery(topology, manager, volume), pick: 'replicas' } }
   return {
     ...stepDefaults,
     id: `volume.count@${host}:${volume.name}`,
@@ -219,46 +203,10 @@ function buildCountStep(topology: Topology, target: VolumeTarget): Step | [] {
     section: 'Restore',
     host,
     needs: [],
-    run: [volumeScriptOp(host, countScript, 'count', args, { timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS })],
+    run: [volumeScriptOp(host, countScript, 'count', args, { env, timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS })],
     goal: [],
     withinSeconds: 10,
     takes: { p50Seconds: 2, p90Seconds: 300 },
     mayPrint: listDumpSecrets(topology, volume),
   }
-}
-
-function buildFillOps(
-  manager: HostName,
-  target: VolumeTarget,
-  staging: string,
-  archive: string,
-): readonly Op[] {
-  const { volume, part, host } = target
-  const args = [staging, archive, String(part.count), part.name]
-  const long = { timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS }
-  const user = findDumpingUser(volume)
-  if (part.how === 'copy' || !user) return [volumeScriptOp(host, unpackScript, 'unpack', args, long)]
-  const { dump = '', load = '' } = volume.decision ?? {}
-  const { logins, timeoutSeconds } = user.stack
-  const login = getOwn(logins, getRegistryName(user.spec.TaskTemplate.ContainerSpec.Image))
-  const { command, expected } = chooseCounting(target)
-  return [
-    volumeScriptOp(
-      manager,
-      startLoaderScript,
-      'loader',
-      [user.spec.Name, volume.name, staging, host, String(timeoutSeconds)],
-      {
-        env: { LOGIN: login ? buildJsonBody(login) : '{}' },
-        timeoutSeconds: timeoutSeconds + 60,
-      },
-    ),
-    volumeScriptOp(
-      host,
-      loadScript,
-      'load',
-      [staging, archive, expected, part.name, dump, load, command],
-      long,
-    ),
-  ]
 }

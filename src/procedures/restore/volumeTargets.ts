@@ -15,6 +15,7 @@ import { pickStackManager } from '../apply/stacks/survey.ts'
 import { checkServicesCanStop } from '../backup/anonymousVolumes.ts'
 import { adviseOtherNode } from '../apply/volumes/otherNode.ts'
 import { fitsNode } from '../apply/volumes/placement.ts'
+import { canFill, WRITE_LOAD } from './fillVolume.ts'
 import { listWorkersToRejoin } from './rejoinWorkers.ts'
 import type { RestoreSource } from './steps.ts'
 
@@ -75,11 +76,7 @@ export function chooseVolumeTargets(topology: Topology, facts: Facts, source: Re
         `${part.host} may still have newer data, but its engine does not list its volumes`,
         `make \`docker volume inspect ${volume.name}\` answer on ${part.host}, then run the restore again`,
       )
-    else if (part.how === 'dump' && (!volume.decision?.load || !findDumpingUser(volume)))
-      refuse(
-        'the set has a dump of it',
-        "write 'dump' and 'load' for it, as the playbook in the set's papers.tar has them",
-      )
+    else if (!canFill(volume, part)) refuse('the set has a dump of it', WRITE_LOAD)
     else if (part.how === 'dump' && only && deployed && !deployed[dumper])
       refuse(
         `service ${dumper}, which loads its dump, is not deployed`,
@@ -107,7 +104,7 @@ export function chooseVolumeTargets(topology: Topology, facts: Facts, source: Re
   return { targets, findings }
 }
 
-/** Refuses to load a dump through a mount inside of its volume's folder. The loading copy of the service shares that mount. */
+/** Refuses to load a dump through a mount inside of its volume's folder. The loading copy of the service may only read that mount. */
 function checkInnerMounts({ volume, part }: VolumeTarget): readonly Finding[] {
   if (part.how !== 'dump') return []
   const mounts = findDumpingUser(volume)?.spec.TaskTemplate.ContainerSpec.Mounts ?? []
@@ -118,7 +115,7 @@ function checkInnerMounts({ volume, part }: VolumeTarget): readonly Finding[] {
     createFinding(
       'RB1451',
       getVolumePath(volume),
-      `the load of volume ${volume.name} could overwrite ${Source}, which is mounted inside of it at ${Target} and is not set aside`,
+      `the load of volume ${volume.name} may have to write to ${Source}, which is mounted inside of it at ${Target} and is read-only meanwhile`,
       `if the load does not write to ${Target}, accept RB1451`,
     ),
   )

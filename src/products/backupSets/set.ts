@@ -1,6 +1,7 @@
 import type { StorageSettings } from '../dtr/settings.ts'
 import { INVENTORY_FILE } from './assessment.ts'
 import type { ArchiveCriteria } from '../../plan/step.ts'
+import type { DatabaseName } from '../../playbook/stacks.ts'
 import type { BackupSpec, StorageSpec } from '../../playbook/topology.ts'
 
 /** The parts of a backup set, in the order in which they are created. */
@@ -13,6 +14,8 @@ export interface DataPart {
   readonly name: string
   readonly file: string
   readonly how: 'copy' | 'dump'
+  /** The known database whose commands have made the file. The same ones restore it, whatever the playbook says by then. */
+  readonly database?: DatabaseName
   /** The host from which the data was read. */
   readonly host: string
   /** The unit of the `count` in the file's record, as a plural such as 'files'. Without a count, the file's size is used. */

@@ -9,6 +9,7 @@ import type { ServiceSpec } from './compose/spec.ts'
 export interface Service {
   readonly ID: string
   readonly CreatedAt?: string
+  readonly UpdatedAt?: string
   readonly Spec: ServiceSpec
   readonly UpdateStatus?: { readonly State?: string; readonly Message?: string }
   readonly JobStatus?: { readonly JobIteration?: { readonly Index?: number } }

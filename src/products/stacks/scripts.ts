@@ -396,6 +396,15 @@ for stack; do :; done
 [ $code = 0 ] || { printf '%s\\n' "$said" | tail -n 1 | end_release "$stack" failed; exit $code; }
 ${LET_UPDATE_BEGIN}`
 
+/** Prints the last lines of `$task` and of its health check, and ends with 1. */
+export const SHOW_FAILED_TASK = `[ "$task" != - ] || exit 1
+timeout 10 docker service logs --raw --tail 10 "$task" >&2
+for container in $(docker ps --all --quiet --filter "label=com.docker.swarm.task.id=$task"); do
+  docker inspect --format '{{with index .State "Health"}}{{range .Log}}{{if .ExitCode}}{{printf "health check: %.300q\\n" .Output}}{{end}}{{end}}{{end}}' \\
+    "$container" | grep . | tail -n 1 >&2
+done
+exit 1`
+
 /**
  * Argument: stack. Standard input: nothing, or a task's id and why its service has failed. Only a container's own host has its
  * health checks' output.
@@ -406,10 +415,4 @@ ${API}
 ${RECORDS}
 echo "$reason" >&2
 echo "$reason" | end_release "$1" failed
-[ "$task" != - ] || exit 1
-timeout 10 docker service logs --raw --tail 10 "$task" >&2
-for container in $(docker ps --all --quiet --filter "label=com.docker.swarm.task.id=$task"); do
-  docker inspect --format '{{with index .State "Health"}}{{range .Log}}{{if .ExitCode}}{{printf "health check: %.300q\\n" .Output}}{{end}}{{end}}{{end}}' \\
-    "$container" | grep . | tail -n 1 >&2
-done
-exit 1`
+${SHOW_FAILED_TASK}`

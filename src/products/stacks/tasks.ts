@@ -89,7 +89,7 @@ export const tasksFact: Fact<StackTasks> = {
   name: 'stack.tasks',
   subject: describeSubject,
   about:
-    "How far a stack's tasks are, read on a manager, args {stack, services}: null on a host that is no manager, or {services: {name: {state, ready, wanted, running, finished, older, error, …}}, ready, settled, failure, …}. state: running, finished, starting, failing, crash-looping or unplaceable. ready: all tasks have their service's present spec, and are healthy or have finished. failure: why the last deployment has failed. settled: it has failed, or the tasks have run for their `monitor` time.",
+    "How far a stack's tasks are, read on a manager, args {stack, services, isRestart}: null on a host that is no manager, or {services: {name: {state, ready, wanted, running, finished, older, error, …}}, ready, settled, failure, …}. state: running, finished, starting, failing, crash-looping or unplaceable. ready: all tasks have their service's present spec, and are healthy or have finished. failure: why the last deployment has failed. settled: it has failed, or the tasks have run for their `monitor` time. With isRestart, only crashes since a service's last change count.",
   scope: 'cluster',
   volatile: true,
   flickers: true,
@@ -153,6 +153,11 @@ function parseStackTasks(exit: Exit, args: Json | undefined): Required<StackTask
   const [, , timesLine = '', unfinishedLine, nodesLine = ''] = exit.stdout.split('\n')
   const [nowMs = 0, deployedMs = 0] = timesLine.split(' ').map(text => 1000 * (Number.parseFloat(text) || 0))
   const circumstances = { nowMs, deployedMs, nodes: listUsableNodes(parseJson(nodesLine)) }
+  // The swarm keeps the crashed tasks of a service that is scaled to 0. They say nothing about its next start.
+  const getCircumstances = ({ UpdatedAt }: Service) =>
+    getProperty(args, 'isRestart') === true && UpdatedAt
+      ? { ...circumstances, deployedMs: Date.parse(UpdatedAt) }
+      : circumstances
   const tasksByService = groupByKey(tasks, task => task.ServiceID)
   const prefix = `${requireStringArg(args, 'stack')}_`
   const servicesByName = new Map(apiServices.map(service => [service.Spec.Name.replace(prefix, ''), service]))
@@ -161,7 +166,7 @@ function parseStackTasks(exit: Exit, args: Json | undefined): Required<StackTask
   const services = names.map(name => {
     const service = servicesByName.get(name)
     const verdict = service
-      ? judgeService(service, tasksByService.get(service.ID) ?? [], circumstances)
+      ? judgeService(service, tasksByService.get(service.ID) ?? [], getCircumstances(service))
       : MISSING_SERVICE_VERDICT
     return { name, spec: service?.Spec, ...verdict }
   })

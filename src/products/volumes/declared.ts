@@ -80,7 +80,7 @@ function listMounts(topology: Topology, stack: StackSpec) {
 }
 
 export const isBackedUp = (decision: VolumeDecision | undefined): boolean =>
-  decision?.copy === true || decision?.dump !== undefined
+  (decision?.database ?? decision?.copy ?? decision?.dump) !== undefined
 
 /** Stands for the stack in a record that `docker stack rm` shall leave. */
 export const NO_STACK = '-'

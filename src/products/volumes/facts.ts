@@ -8,7 +8,8 @@ import type { Topology } from '../../playbook/topology.ts'
 import type { ServiceSpec, Texts } from '../stacks/compose/spec.ts'
 import type { Service, Task } from '../stacks/judge.ts'
 import { parseApiLines } from '../stacks/liveStack.ts'
-import { getRecordOwner, listTrackedVolumes } from './declared.ts'
+import { findDumpingUser, getRecordOwner, listTrackedVolumes, listVolumes, type Volume } from './declared.ts'
+import { listLoaderMounts, type LoaderVolumes } from './loaderMounts.ts'
 import { anonymousScript, copiesScript, HELD_LABEL, HOME_LABEL, usesScript } from './scripts.ts'
 
 /** A volume on one node. `born`: when it was created or replaced there, in Unix seconds. */
@@ -249,4 +250,36 @@ export const heldFact: Fact<{ readonly isStopped: boolean; readonly isReleased: 
 
 export function heldQuery(topology: Topology, manager: HostName, services: readonly string[]) {
   return factQuery(heldFact, manager, { ...buildUsesArgs(topology), services })
+}
+
+type DumperArgs = UsesArgs & LoaderVolumes & { readonly service: string }
+
+/** Both members are for scripts. */
+export const dumperFact: Fact<{ readonly replicas: string; readonly mounts: string }> = {
+  name: 'volume.dumper',
+  subject: args => `service ${(args as DumperArgs).service}`,
+  about:
+    "The deployed service that loads a volume's dump, with the args of `volume.uses` and {service, volume, staging, disposable}: null if there is none, or {replicas, mounts}. mounts: those of its loading copy, as JSON.",
+  scope: 'cluster',
+  volatile: true,
+  probe: args => usesFact.probe(args),
+  parse(exit, args) {
+    const swarm = parseSwarm(exit, args)
+    if (!swarm) return swarm
+    const spec = swarm.services.find(({ Spec }) => Spec.Name === (args as DumperArgs).service)?.Spec
+    if (!spec) return null
+    const mounts = listLoaderMounts(spec.TaskTemplate.ContainerSpec.Mounts ?? [], args as DumperArgs)
+    return { replicas: String(spec.Mode.Replicated?.Replicas ?? 1), mounts: JSON.stringify(mounts) }
+  },
+}
+
+export function dumperQuery(topology: Topology, manager: HostName, volume: Volume, staging = '') {
+  const disposable = listVolumes(topology).filter(({ decision }) => decision?.disposable)
+  return factQuery(dumperFact, manager, {
+    ...buildUsesArgs(topology),
+    service: findDumpingUser(volume)?.spec.Name ?? '',
+    volume: volume.name,
+    staging,
+    disposable: disposable.map(({ name }) => name),
+  })
 }

@@ -28,7 +28,7 @@ export const volumeStepKinds: readonly KindPage[] = [
     kind: 'volume.start',
     title: 'Start the services of a volume',
     when: 'After the copy or the restore.',
-    does: 'Gives the services their replicas back, on the node with their data, and waits until they are healthy.',
+    does: "Gives the services their replicas back, on the node with their data, and waits until they are healthy. If one keeps failing, it prints that task's last lines.",
     care: 'A constraint then holds them on that node, unless their own constraints name it.',
   },
   {
@@ -47,5 +47,19 @@ export const volumeStepKinds: readonly KindPage[] = [
     does: "Runs `count`, or else `dump`, in the service that clients use. Fails if that finds less than half of the backup's data.",
     care: 'Changes nothing.',
     printsResult: true,
+  },
+  {
+    kind: 'volume.trial',
+    title: 'Restore a volume on trial',
+    when: 'In `backup trial`, and after each backup with `backup.trial`.',
+    does: 'Checks for room, and fills the volume NAME.trial beside the live one. A dump is loaded by a copy of the service that reaches no other machine. That copy is restarted once, and its data is counted and checked. The verdict follows the run.',
+    care: "Stops no service, and writes to none of its volumes. The copy shares the node's processors, memory and disk with it.",
+  },
+  {
+    kind: 'volume.discard',
+    title: 'Remove what a trial has created',
+    when: 'After each trial, also if that fails or is stopped. After runbook was killed, `resume` runs it.',
+    does: "Prints the trial's verdict, and removes its service, network, volume and archive.",
+    care: 'Deletes only the copy.',
   },
 ]

@@ -2,14 +2,23 @@
 import { scriptCommand } from '../../os/scriptCall.ts'
 import { NO_UNDO, stepDefaults } from '../../os/steps.ts'
 import { groupByKey } from '../../plan/collections.ts'
+import { factQuery } from '../../plan/fact.ts'
 import type { Check, Command, HostName, Op, Step, Value } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { Texts } from '../stacks/compose/spec.ts'
 import { mayFinish } from '../stacks/judge.ts'
-import { tasksQuery } from '../stacks/tasks.ts'
+import { tasksFact, tasksQuery } from '../stacks/tasks.ts'
 import type { Volume, VolumeUser } from './declared.ts'
 import { heldQuery } from './facts.ts'
-import { HELD_LABEL, holdScript, recordScript, rehomeScript, releaseScript, startScript } from './scripts.ts'
+import {
+  HELD_LABEL,
+  holdScript,
+  recordScript,
+  rehomeScript,
+  releaseScript,
+  reportStartScript,
+  startScript,
+} from './scripts.ts'
 
 export function volumeScriptOp(
   on: HostName,
@@ -71,6 +80,23 @@ export function listReadyChecks(manager: HostName, services: readonly VolumeUser
   }))
 }
 
+/** Waits until the services run or one has failed, and then fails with that task's error and last lines. */
+function buildStartWaitOps(manager: HostName, services: readonly VolumeUser[]): readonly Op[] {
+  const withinSeconds = Math.max(...services.map(({ stack }) => stack.timeoutSeconds))
+  return [...groupByKey(services, ({ stack }) => stack.name)].flatMap(([stack, own]) => {
+    const query = factQuery(tasksFact, manager, {
+      stack,
+      services: own.map(({ key }) => key),
+      isRestart: true,
+    })
+    const stdin = { join: [{ fact: query, pick: 'failure' }, '\n'] }
+    return [
+      { await: [{ ...query, is: { settled: true } }], withinSeconds },
+      volumeScriptOp(manager, reportStartScript, 'report', [], { stdin }),
+    ]
+  })
+}
+
 interface Pause {
   readonly manager: HostName
   readonly section: string
@@ -111,7 +137,6 @@ export function pauseServices(topology: Topology, pause: Pause): readonly Step[]
     risk: 'interrupts',
     undo: NO_UNDO,
   }
-  const timeoutSeconds = Math.max(...services.map(({ stack }) => stack.timeoutSeconds))
   const start: Step = {
     ...common,
     id: `volume.start@${manager}:${name}`,
@@ -119,7 +144,7 @@ export function pauseServices(topology: Topology, pause: Pause): readonly Step[]
     title: `Start ${names.join(', ')}`,
     run: [
       volumeScriptOp(manager, startScript, 'start', names),
-      { await: listReadyChecks(manager, services), withinSeconds: timeoutSeconds },
+      ...buildStartWaitOps(manager, services),
       volumeScriptOp(manager, releaseScript, 'release', names),
     ],
     goal: [{ ...query, is: { isReleased: true } }],

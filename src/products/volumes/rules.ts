@@ -3,9 +3,10 @@ import { suggestName } from '../../plan/nearest.ts'
 import type { VolumeDecision } from '../../playbook/stacks.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { checkStacks } from '../stacks/rules.ts'
+import { findDumpCommands, isServer } from './databases.ts'
 import { findDumpingUser, isBackedUp, listVolumes, type Volume } from './declared.ts'
 
-const KINDS = ['copy', 'dump', 'elsewhere', 'disposable'] as const
+const KINDS = ['database', 'copy', 'dump', 'elsewhere', 'disposable'] as const
 /** The keys that make sense only beside another. */
 const COMPANIONS = { stop: 'copy', dump: 'load', load: 'dump', count: 'dump', service: 'dump' } as const
 
@@ -41,10 +42,14 @@ function findObjection(
   ]
 }
 
+const withoutDumpOptions = ({ count: _, service: __, ...rest }: VolumeDecision): VolumeDecision => rest
+
 function findContradiction(decision: VolumeDecision): Objection | undefined {
   const kinds = KINDS.filter(kind => decision[kind] !== undefined)
+  // A known server brings its own dump.
+  const keys = isServer(decision.database) ? withoutDumpOptions(decision) : decision
   const [key, companion] =
-    Object.entries(COMPANIONS).find(([given, required]) => given in decision && !(required in decision)) ?? []
+    Object.entries(COMPANIONS).find(([given, required]) => given in keys && !(required in keys)) ?? []
   if (kinds.length !== 1)
     return [`has ${kinds.join(' and ') || 'no decision'}`, `write exactly one of ${KINDS.join(', ')}`]
   return key === undefined
@@ -56,7 +61,7 @@ function findBackupObstacle(volume: Volume): Objection | undefined {
   const { decision, whyNotLocal, users } = volume
   if (isBackedUp(decision) && whyNotLocal)
     return [`${whyNotLocal}, so it cannot be backed up`, "write 'elsewhere' or 'disposable'"]
-  if (decision?.dump === undefined || findDumpingUser(volume)) return undefined
+  if (!findDumpCommands(decision) || findDumpingUser(volume)) return undefined
   return [
     'needs one replicated service in which to run its dump',
     `name it under 'service': ${users.map(({ key }) => key).join(', ')}`,

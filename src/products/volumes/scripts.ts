@@ -1,8 +1,7 @@
-// The shell scripts that find, copy and replace volumes on their nodes, and stop and start their services on a manager.
-import { RUN_USER_COMMAND, WARN_OF_CHANGES } from '../backupSets/dataScripts.ts'
+// The shell scripts that find and replace volumes on their nodes, and stop and start their services on a manager.
 import { SPARE_MB } from '../backupSets/scripts.ts'
 import { STACK_LABEL } from '../stacks/compose/spec.ts'
-import { API, SPECS } from '../stacks/scripts.ts'
+import { API, SHOW_FAILED_TASK, SPECS } from '../stacks/scripts.ts'
 import { NO_STACK } from './declared.ts'
 
 /** The label of the configs in which a swarm records where a volume lies. Its value is the volume's name. */
@@ -17,7 +16,7 @@ const RESTORED_MARK = 'runbook-restored'
  * - `find_volume NAME` sets `$data` to the volume's folder, or returns 1 if there is none.
  * - `await_unused NAME` waits until no container runs with the volume.
  */
-const VOLUMES = `${API}
+export const VOLUMES = `${API}
 fail() { echo "runbook: $*" >&2; exit 3; }
 find_volume() {
   answer=$(api --write-out ' %{http_code}' "http://localhost/volumes/$1") || exit
@@ -28,7 +27,11 @@ find_volume() {
   *) fail "volume $1 is no local volume: $answer" ;;
   esac
 }
-is_filled() { [ -n "$(find "$data" -mindepth 1 -print -quit 2>/dev/null)" ]; }
+is_filled() {
+  [ -d "$data" ] || return 1
+  first=$(find "$data" -mindepth 1 -print -quit) || [ -n "$first" ] || exit
+  [ -n "$first" ]
+}
 await_unused() {
   for _ in $(seq 120); do
     users=$(docker ps --format '{{.Names}}' --filter "volume=$1") || exit
@@ -39,7 +42,7 @@ await_unused() {
 }
 remove_volume() {
   await_unused "$1"
-  docker ps --all --quiet --filter "volume=$1" | xargs -r docker rm >/dev/null 2>&1
+  docker ps --all --quiet --filter "volume=$1" | xargs -r docker rm --volumes >/dev/null 2>&1
   ! find_volume "$1" || docker volume rm "$1" >/dev/null
 }`
 
@@ -56,7 +59,7 @@ for name; do
   echo "$name $born $state"
 done`
 
-const SERVICE_LABEL = 'com.docker.swarm.service.name'
+export const SERVICE_LABEL = 'com.docker.swarm.service.name'
 
 /** A template for `docker inspect`: a line about the container, then a line for each of its volumes. */
 const TASK_FORMAT = [
@@ -70,7 +73,7 @@ const TASK_FORMAT = [
  * with that label. A current task runs, or is the newest of its service.
  * Docker copies the image's files into a new volume before the start, and keeps their times. Those files do not count as written.
  */
-const ANONYMOUS = `list_anonymous() {
+export const ANONYMOUS = `list_anonymous() {
   containers=$(api --fail "http://localhost/containers/json?all=1&$(filter "$1")") || exit
   printf %s "$containers" | grep -q '"Name":"[0-9a-f]\\{64\\}"' || return 0
   containers=$(docker ps --all --quiet --filter "label=$1") || exit
@@ -85,7 +88,8 @@ END
     services="$services $service"
     printf '%s\\n' "$lines" | sed 1d | while IFS='|' read -r volume folder path; do
       case " $named " in *" $volume "*) continue ;; esac
-      written=$(find "$folder" -type f \\( -newermt "$created" -o -newerct "$started" \\) -print -quit 2>/dev/null)
+      written=$(find "$folder" -ignore_readdir_race -type f \\( -newermt "$created" -o -newerct "$started" \\) -print -quit 2>/dev/null) ||
+        [ ! -d "$folder" ] || written=unknown
       case $started in 0001-*) written= ;; esac
       if [ -n "$written" ]; then state=written; else state=unwritten; fi
       echo "$volume $stack $service $task $state $path"
@@ -150,7 +154,7 @@ done`
  * - `change_service FUNCTION` lets the function change `$spec` of the service `$name`, if there is one. `$held` is its label.
  * The constraint that pins a service is in capitals, which a swarm allows, so that it differs from the user's own.
  */
-const CHANGES = `${API}
+export const CHANGES = `${API}
 ${SPECS}
 add_members() { spec="\${spec%?},$1}"; }
 add_constraints() { add_members '"TaskTemplate":{"Placement":{"Constraints":'"$1"'}}'; }
@@ -204,152 +208,30 @@ export const releaseScript = `${CHANGES}
 release() { [ -n "$held" ] && spec=$(with_pin "$(cut_text "$spec" 's/,"${HELD_LABEL}":"[^"]*"//')" "\${held#* }"); }
 for name; do change_service release; done`
 
-/**
- * Arguments: service, volume, the volume that takes its place, host, seconds. `$LOGIN` is the registry's. Starts a copy of the service
- * that has no port and no network, so no client reaches it, and waits until it runs.
- */
-export const startLoaderScript = `${CHANGES}
-name=$1
-loader=$(name_loader)
-read_service "$name" || exit
-spec=$(cut_text "$spec" "s/\\"Source\\":\\"$2\\"/\\"Source\\":\\"$3\\"/g")
-add_constraints "[\\"node.hostname==$4\\"]"
-add_members '"Name":"'"$loader"'","Labels":null,"EndpointSpec":null,"Mode":{"Replicated":{"Replicas":1}}'
-add_members '"TaskTemplate":{"Networks":null,"RestartPolicy":{"Condition":"none"}}'
-answer=$(printf %s "$spec" | { printf 'header = "X-Registry-Auth: %s"\\n' "$(printenv LOGIN | base64 | tr -d '\\n' | tr +/ -_)" |
-  api --config - --header 'Content-Type: application/json' --data-binary @/dev/fd/3 http://localhost/services/create; } 3<&0) || exit
-case $answer in '{"message"'*) echo "Error response from daemon: $answer" >&2; exit 1 ;; esac
-deadline=$(($(date +%s) + $5))
-while state=$(docker service ps --no-trunc --format '{{.CurrentState}} {{.Error}}' "$loader") && [ "$(date +%s)" -lt $deadline ]; do
-  case $state in Running*) exit 0 ;; Failed* | Rejected* | Complete*) break ;; esac
-  sleep 1
-done
-timeout 10 docker service logs --raw --tail 10 "$loader" >&2
-echo "runbook: a copy of service $name does not come up with an empty volume on $4: $state" >&2
-exit 1`
+/** Standard input: the member `failure` of `stack.tasks`. */
+export const reportStartScript = `read -r task reason
+[ -n "$task" ] || exit 0
+echo "$reason" >&2
+${SHOW_FAILED_TASK}`
 
-/**
- * Arguments: volume, and 'stopped' if nothing may use it. Prints it as a tar archive, and counts what is no folder.
- * Times are kept in whole seconds, since fractions would cost 1 kB for each file. tar ends with 1 if a file has changed meanwhile.
- */
-export const copyScript = `${VOLUMES}
-${WARN_OF_CHANGES}
-find_volume "$1" || fail "there is no volume $1 on this host"
-[ -z "$2" ] || await_unused "$1"
-began=$(date +%s.%N)
-{
-  tally=$({
-    tar --create --format=posix --pax-option=delete=atime,delete=ctime,delete=mtime --numeric-owner --sparse \\
-      --xattrs --xattrs-include='*' --blocking-factor=128 --verbose --index-file=/dev/fd/4 --directory "$data" . 4>&1 >&3
-    echo "$?/"
-  } | awk '!/\\/$/ { files++ } { last = $0 } END { print last files + 0 }')
-} 3>&1
-case $tally in [01]/*) ;; *) exit 2 ;; esac
-warn_of_changes "volume $1" "$data" "$began"
-echo "count \${tally#*/}" >&2`
-
-const DUMP_END = 'runbook-dump-ends-here-5b1f0c7e'
-
-/**
- * Shell functions that run the user's commands in `$container`.
- * `print_dump COMMAND` fails unless the command has ended well and all its output has come. Once an `exec` has ended, the
- * engine waits only two seconds for a slow reader (moby's daemon/monitor.go). So a mark and padding follow the output.
- * `has_enough DUMP COUNT NUMBER` sets `$found` to the rows, or without COUNT to the size of a dump, and compares that with the backup's
- * NUMBER. A busy database changes between its count and its dump, so only a loss of half fails.
- */
-const IN_CONTAINER = `${VOLUMES}
-run_user='${RUN_USER_COMMAND}'
-find_container() {
-  container=$(docker ps --quiet --filter "volume=$1" --filter "label=${SERVICE_LABEL}\${2:+=$2}" | head -n 1)
-  [ -n "$container" ] || fail "no task\${2:+ of service $2} runs with volume $1 on this host"
-}
-run_inside() { docker exec --interactive "$container" sh -c "$run_user" sh "$1"; }
-print_dump() {
-  {
-    seen=$({
-      docker exec "$container" sh -c "$run_user"' && printf "\\n%s\\n%1048576s" "$2" "" || echo "the dump command ended with $?" >&2' sh "$1" ${DUMP_END} |
-        { sed '/^${DUMP_END}$/Q7'; echo $? >&4; cat >/dev/null; } | head -c -1 >&3
-    } 4>&1)
-  } 3>&1
-  [ "$seen" = 7 ]
-}
-count_rows() {
-  rows=$(run_inside "$1" </dev/null | tr -d ' \\t\\r\\n')
-  case $rows in '' | *[!0-9]*) echo "runbook: the count command has printed no number, which counts as 0" >&2; rows=0 ;; esac
-}
-has_enough() {
-  if [ -n "$2" ]; then count_rows "$2" && unit=rows; else rows=$(print_dump "$1" | wc -c) unit='bytes when dumped'; fi
-  found="$rows $unit"
-  [ $((rows * 2)) -ge "$3" ]
+/** `require_room WORK FOLDER MB …` fails unless each disk has the room for all its folders. */
+export const ROOM = `require_room() {
+  work=$1
+  shift
+  while [ $# -gt 0 ]; do echo "$2 $(df -Pm "$1" | sed 1d)" && shift 2; done | awk -v work="$work" '{ need[$7] += $1; free[$7] = $5 } END {
+    for (disk in need) if (free[disk] < need[disk] + ${SPARE_MB}) {
+      print "runbook: " work " needs " need[disk] " MB on " disk ", and ${SPARE_MB} MB to spare, but " free[disk] " MB are free" >"/dev/stderr"
+      exit 3
+    }
+  }'
 }`
-
-/** Arguments: volume, service, the dump command, and the count command or ''. */
-export const dumpScript = `${IN_CONTAINER}
-find_container "$1" "$2"
-[ -z "$4" ] || count_rows "$4"
-print_dump "$3" || fail "the dump of volume $1 has failed, or was cut off"
-[ -z "$4" ] || echo "count $rows" >&2`
 
 /** Arguments: the staging volume, the archive's path, its megabytes. Clears what an earlier attempt has left, and checks the room. */
 export const prepareScript = `${VOLUMES}
+${ROOM}
 remove_volume "$1" && rm -f "$2" && (umask 077 && mkdir -p "\${2%/*}") || exit
 root=$(docker info --format '{{.DockerRootDir}}') || exit
-disks=$(df -Pk "\${2%/*}" "$root") || exit
-printf '%s\\n' "$disks" | awk -v size="$3" 'NR > 1 { need[$6] += size; free[$6] = int($4 / 1024) } END {
-  for (disk in need) if (free[disk] < need[disk] + ${SPARE_MB}) {
-    print "runbook: the restore needs " need[disk] " MB on " disk ", and ${SPARE_MB} MB to spare, but " free[disk] " MB are free" >"/dev/stderr"
-    exit 3
-  }
-}'`
-
-/** Arguments: the staging volume, the archive, the number of its files, and the name to print. */
-export const unpackScript = `${VOLUMES}
-docker volume create "$1" >/dev/null && find_volume "$1" || exit
-tar --extract --file "$2" --directory "$data" --numeric-owner --same-owner --same-permissions --xattrs --xattrs-include='*' || exit
-rm -f "$2"
-files=$(find "$data" ! -type d -printf . | wc -c)
-[ "$files" = "$3" ] || fail "$4 has $files files, and the backup had $3"
-echo "$4: $files files, as in the backup"`
-
-/**
- * Arguments: the staging volume, the dump, its count, the name to print, then the commands: dump, load, and count or ''.
- * A server without a health check is ready when it can be dumped twice in a row, since it may restart while it sets itself up.
- */
-export const loadScript = `${IN_CONTAINER}
-${ANONYMOUS}
-find_container "$1"
-if [ -z "$(docker inspect --format '{{with index .State "Health"}}{{.Status}}{{end}}' "$container")" ]; then
-  good=0
-  for _ in $(seq 30); do
-    if print_dump "$5" >/dev/null 2>&1; then good=$((good + 1)); else good=0; fi
-    [ $good -lt 2 ] || break
-    sleep 2
-  done
-fi
-run_inside "$6" <"$2" >/dev/null || fail "the load command of $4 has failed"
-rm -f "$2"
-has_enough "$5" "$7" "$3" || fail "$4 has $found after the load, and the backup had $3"
-find_volume "$1" || fail "volume $1 is gone"
-[ -z "$(find "$data" ! -type d -print -quit)" ] || exit 0
-loader=$(docker inspect --format '{{index .Config.Labels "${SERVICE_LABEL}"}}' "$container")
-list_anonymous "${SERVICE_LABEL}=$loader" | sed -n 's/^.* written \\(.*\\)/runbook: the load has written to \\1, which is an anonymous volume/p' >&2
-fail "$4 has no file after the load. Mount it at the very path at which the service keeps its data"`
-
-/**
- * Arguments: volume, its service, the backup's count, the name to print, the dump command, the count command or '', and seconds.
- * Counts the restored data in the service that clients use. Without a health check, that may still be starting for so many seconds.
- */
-export const countScript = `${IN_CONTAINER}
-tasks=$(docker ps --all --quiet --filter "label=${SERVICE_LABEL}=$2") || exit
-[ -n "$tasks" ] || { echo "$4 was not counted in service $2, which is scaled to 0"; exit 0; }
-deadline=$(($(date +%s) + $7))
-until find_container "$1" "$2" && has_enough "$5" "$6" "$3"; do
-  health=$(docker inspect --format '{{with index .State "Health"}}{{.Status}}{{end}}' "$container")
-  [ "$health" != healthy ] && [ "$(date +%s)" -lt $deadline ] ||
-    fail "$4 has $found in service $2, and the backup had $3. Does the service keep its data in this volume? 'docker volume ls --filter name=.before-' lists what the restore has set aside"
-  sleep 2
-done
-echo "$4: $found in service $2; the backup had $3"`
+require_room 'the restore' "\${2%/*}" "$3" "$root" "$3"`
 
 /**
  * Arguments: volume, the staging volume, the stack, the id of the new copy. Renames folders only, so the volume is never half

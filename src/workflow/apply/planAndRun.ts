@@ -405,7 +405,7 @@ async function runPlan(
   }
   const code = await lockAndRun(playbook, report, { ...args, products }, job)
   if (code === exits.ok) await warnOfNewAnonymousVolumes(playbook, plan, hosts, io)
-  if (code === exits.ok) await concludeRun(origin, plan, io)
+  if (code === exits.ok) await concludeRun({ at, origin, plan }, io)
   const rollbackArgs = { ...args, runsDir: resolve(io.cwd, args.runsDir) }
   const isStopped =
     rollsBackIfInterrupted === true && (code === exits.interrupted || code === exits.terminated)

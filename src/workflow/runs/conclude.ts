@@ -9,7 +9,13 @@ import { findRecipeByName } from '../../procedures/recover/recipes.ts'
 import { listRegistryAccesses } from '../../products/inventory/facts.ts'
 import { loadValidPlaybook } from '../survey/load.ts'
 import { getWithoutAndOnlyFlagValues } from '../survey/onlyFlag.ts'
-import { type RunOrigin, suggestCommandAfterRollback, suggestCommandAfterRun } from './runFolder.ts'
+import {
+  readRunJournal,
+  type RunOrigin,
+  type StoredRun,
+  suggestCommandAfterRollback,
+  suggestCommandAfterRun,
+} from './runFolder.ts'
 
 function mayLoseImages({ by }: RunOrigin): boolean {
   return (
@@ -25,13 +31,20 @@ export function suggestCommandInSummary(origin: RunOrigin, plan: Plan): string {
 }
 
 /**
- * Looks at the result of a run whose steps have all ended well: the images after a restore or recovery, and each new backup.
- * @throws Quit 'failed' if images are missing
+ * Looks at the result of a run whose steps have all ended well: the images after a restore or recovery, each new backup, and a trial.
+ * @throws Quit 'failed' if images are missing, or a trial has failed
  */
-export async function concludeRun(origin: RunOrigin, plan: Plan, io: Io): Promise<void> {
+export async function concludeRun(
+  { at, origin, plan }: Pick<StoredRun, 'at' | 'origin' | 'plan'>,
+  io: Io,
+): Promise<void> {
   const { by } = origin
   const isCurrentFolder = resolve(io.cwd, origin.named) === origin.playbook
   const file = isCurrentFolder ? origin.named : origin.playbook
+  if (by?.verb === 'backup' && by.trial) {
+    const { concludeTrial } = await import('../backups/afterTrial.ts')
+    return concludeTrial(file, by.set, readRunJournal(at).events, io)
+  }
   const { without } = getWithoutAndOnlyFlagValues(plan)
   if (by?.verb === 'backup' || plan.steps.some(({ kind }) => kind === 'backup.inventory')) {
     const { concludeBackup } = await import('../backups/afterBackup.ts')

@@ -116,7 +116,7 @@ function adviseNewPlan(run: StartedRun, cwd: string): AdvisedCommand {
   const { id, file, runsDir } = getRunAddress(run, cwd)
   // Normally, suggest repeating the `apply` or `backup create` command. Use `resume --replan` for all other commands. Also
   // use it if steps may still be running, because it takes over the host locks that the failed run kept.
-  if (mayHaveStepsStillRunning(run) || (by !== undefined && by.verb !== 'backup'))
+  if (mayHaveStepsStillRunning(run) || (by !== undefined && (by.verb !== 'backup' || by.trial)))
     return { verb: 'resume', subject: id, flags: { runsDir, replan: true } }
   return by === undefined ? adviseApply(run, cwd) : { verb: 'backup create', file }
 }

@@ -59,7 +59,8 @@ export interface PlanInputs {
 export type PlanCommand =
   | { readonly verb: 'reset' | 'collect' }
   | { readonly verb: 'recover'; readonly recipe: string }
-  | { readonly verb: 'backup'; readonly set: string }
+  /** With `trial`, the run makes no set, but tries these volumes of it. */
+  | { readonly verb: 'backup'; readonly set: string; readonly trial?: readonly string[] }
   | {
       readonly verb: 'restore'
       readonly set: string

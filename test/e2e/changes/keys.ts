@@ -356,6 +356,7 @@ export const clusters: {
         backups,
       ],
       'backup.maxAgeHours': ['backup.maxAgeHours', 12, backups],
+      'backup.trial': ['backup.trial', true, backups],
       'backup.keep': ['backup.keep', 3, backups],
       'backup.swarmHost': ['backup.swarmHost', 'm2', backups],
       'backup.replica': ['backup.replica', 'd2', backups],

@@ -63,6 +63,7 @@ export const swarmWithStack: typeof plainSwarm = {
       ['web'],
       { silent: 'what a later plan leaves alone' },
     ],
+    'stacks.*.volumes.*.database': [CACHE, { database: 'redis' }, backups],
     'stacks.*.volumes.*.copy': [CACHE, { copy: true }, backups],
     'stacks.*.volumes.*.dump': [CACHE, { dump: 'a', load: 'b' }, backups],
     'stacks.*.volumes.*.elsewhere': [CACHE, { elsewhere: 'nightly snapshots of the NAS' }, backups],

@@ -52,7 +52,9 @@ it('asks for what the flags do not say, and again after a wrong answer', async (
   expect(await run('new --workers 0')).toBe(0)
   expect(answers).toEqual([])
   expect(shown.err.match(/ {2}expected /g)).toHaveLength(3)
-  expect(read('runbook.yml')).toMatch(/name: site\n[^]* {2}m3: 192\.0\.2\.3\n[^]*managers: \[m1, m2, m3\]\n$/)
+  expect(read('runbook.yml')).toMatch(
+    /name: site\n[^]* {2}m3: 192\.0\.2\.3\n[^]*managers: \[m1, m2, m3\]\n\n#/,
+  )
 })
 
 it.each([

@@ -105,7 +105,7 @@ describe('a plan', () => {
     const refused = await run(`apply FILE --yes${flags}`)
     expect([refused.code, refused.text]).toEqual([12, expect.stringContaining('RB1442')])
     expect(listOrders()).toEqual(ROWS)
-    edit('volumes.yml', /orders:\n( {8}.*\n)+/, 'orders: { disposable: true }\n')
+    edit('volumes.yml', 'database: postgresql', 'disposable: true')
     expect((await run(`plan FILE${flags}`)).text).not.toMatch(/RB144\d/)
   })
 
@@ -124,6 +124,8 @@ describe('a plan', () => {
   it.each([
     ['uploads: { copy: true }', 'upload: { copy: true }', "did you mean 'uploads'"],
     ['uploads: { copy: true }', 'uploads: { copy: true, disposable: true }', 'has copy and disposable'],
+    ['postgresql }', 'postgresql, load: psql }', "has 'load' without 'dump'"],
+    ['postgresql }', 'sqlite, count: wc }', "has 'count' without 'dump'"],
     ['uploads: { copy: true }', 'uploads: { dump: cat x }', "has 'dump' without 'load'"],
     ['uploads: { copy: true }', 'uploads: { dump: a, load: b, service: db }', "under 'service': web"],
   ])('of %s as %s is invalid', async (before, after, message) => {
@@ -138,7 +140,7 @@ describe('a volume with another name in the Compose file', () => {
   it('is refused, and keeps its data as the refusal says', async () => {
     await openShop()
     edit(COMPOSE, /orders:/g, 'sales:')
-    edit('volumes.yml', 'orders:\n', 'sales:\n')
+    edit('volumes.yml', 'orders: {', 'sales: {')
     const refused = await run('apply FILE --yes')
     expect([refused.code, refused.text]).toEqual([12, expect.stringMatching(/RB1448.*`name: shop_orders`/)])
     edit(COMPOSE, '  sales:\n', '  sales: { name: shop_orders }\n')
@@ -572,7 +574,7 @@ describe('data outside of its volume', () => {
     )
     expect(scripts.filter(name => /^(aside|hold)@/.test(name)).slice(0, 2)).toEqual(['aside@w1', 'hold@m1'])
     edit('volumes.yml', /accept: .*/, '')
-    edit('volumes.yml', /orders:\n( {8}.*\n)+/, 'orders: { copy: true, stop: true }\n')
+    edit('volumes.yml', 'database: postgresql', 'copy: true, stop: true')
     const backup = await run('backup create FILE --yes')
     expect([backup.code, backup.text]).toEqual([12, expect.stringContaining('RB1451')])
   })
@@ -591,7 +593,7 @@ describe('data outside of its volume', () => {
     await succeed('backup create FILE --yes')
     edit(COMPOSE, "postgresql/data']", "postgresql/data', '/srv/base:/var/lib/postgresql/data/base']")
     const { code, text } = await run('restore FILE --volume orders')
-    expect([code, text]).toEqual([12, expect.stringMatching(/RB1451.*could overwrite \/srv\/base/)])
+    expect([code, text]).toEqual([12, expect.stringMatching(/RB1451.*may have to write to \/srv\/base/)])
   })
 })
 

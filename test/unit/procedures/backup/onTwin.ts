@@ -71,6 +71,10 @@ export function wiped(topology: Topology, simulation: Simulation): Simulation {
 
 /** The products that restore what a simulation's store holds. */
 export function restoring(simulation: Simulation, only?: RestoreSource['only']): readonly Product[] {
+  return productsForRestore(describeStoredSet(simulation, only))
+}
+
+export function describeStoredSet(simulation: Simulation, only?: RestoreSource['only']): RestoreSource {
   const kept = simulation.shared['store'] as { readonly [name: string]: string }
   const set = parseBackupSet(kept[`${SET}/set.json`] ?? '')
   if (set === undefined) throw new Error('the store holds no set')
@@ -78,12 +82,12 @@ export function restoring(simulation: Simulation, only?: RestoreSource['only']):
     JSON.parse(kept[`${SET}/${file}.record.json`] ?? '{}') as Required<StoredRecord>
   const sha256 = Object.fromEntries(set.parts.map(part => [part, readRecord(archiveFileName(part)).sha256]))
   const data = (set.data ?? []).map(part => ({ ...readRecord(part.file), ...part }))
-  return productsForRestore({
+  return {
     set,
     store,
     sha256,
     data,
     spool: '/var/lib/runbook/backup',
     ...(only && { only }),
-  })
+  }
 }

@@ -1,15 +1,18 @@
 import { describe, expect, it } from 'vitest'
-import { getSwarms } from '../../../../src/models/state/docker.ts'
+import { getSwarms, readEngineState } from '../../../../src/models/state/docker.ts'
 import { findVolume, openVolumeAsClient } from '../../../../src/models/volumeUses.ts'
 import type { Product } from '../../../../src/compile/product.ts'
 import { filterStepsByKind } from '../../../../src/plan/dependencies.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
+import { productsForTrial } from '../../../../src/procedures/restore/trial.ts'
+import { parseVerdict } from '../../../../src/products/volumes/trialScripts.ts'
+import type { Simulation } from '../../../../src/twin/simulation.ts'
 import { faultKinds } from '../../../../src/twin/faults.ts'
 import { simulateRun, type SimulationSetup } from '../../../../src/twin/play.ts'
 import { addRows, listRows } from '../../../../src/workflow/sandbox/dataClient.ts'
 import { checkPlaybook } from '../../../../src/workflow/survey/load.ts'
 import { example, installExample } from '../../../simulation/sweep/examples.ts'
-import { creating, planned, restoring } from './onTwin.ts'
+import { creating, describeStoredSet, planned, restoring } from './onTwin.ts'
 
 async function openShop() {
   const { topology: written } = await checkPlaybook(
@@ -71,4 +74,33 @@ describe('after a fault at any call and a resume, no service stays stopped and t
       'done false true false kept',
     ])
   })
+})
+
+it('a fault at any call of a trial leaves the live volumes untouched, and after a resume nothing but its verdicts', async () => {
+  const { topology, stage: installed } = await openShop()
+  const backup = await planned(topology, installed, creating('volumes'))
+  const { simulation } = await simulateRun(backup.plan, installed, {})
+  addRows(simulation, 'shop_orders', ['late'])
+  const stage = { ...installed, simulation }
+  const source = describeStoredSet(simulation, { volumes: ['shop_orders', 'shop_uploads'] })
+  const { plan } = await planned(topology, stage, productsForTrial(source))
+  const describeNodes = (state: Simulation) => ({
+    stacks: Object.values(getSwarms(state)).map(({ stacks }) => stacks),
+    volumes: ['w1', 'w2'].map(host => readEngineState(state, host).volumes),
+    files: ['w1', 'w2'].map(host => Object.keys(state.hosts[host]?.files ?? {})),
+  })
+  const { calls } = await simulateRun(plan, stage, {})
+  expect(calls.count).toBeGreaterThan(15)
+  for (let at = 0; at < calls.count; at++)
+    for (const kind of calls.probes.has(at) ? (['refused', 'killed-before'] as const) : faultKinds) {
+      const { simulation: after, run, events } = await simulateRun(plan, stage, {}, { at, kind })
+      const counts = events.flatMap(
+        event => (event.kind === 'output' && parseVerdict(event.line)?.count) || [],
+      )
+      expect([run.outcome, new Set(counts), describeNodes(after)], `${kind} at ${at}`).toEqual([
+        'done',
+        new Set(['1 rows', '1 files']),
+        describeNodes(simulation),
+      ])
+    }
 })

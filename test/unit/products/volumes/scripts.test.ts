@@ -3,25 +3,14 @@ import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { exit } from '../../../../src/os/exit.ts'
+import { copyScript } from '../../../../src/products/volumes/copyScripts.ts'
+import { countScript, dumpScript, loadScript } from '../../../../src/products/volumes/dumpScripts.ts'
 import { anonymousFact } from '../../../../src/products/volumes/facts.ts'
 import * as scripts from '../../../../src/products/volumes/scripts.ts'
 import { findProgram, whyMissing } from '../../../support/programs.ts'
 import { type Bench, bench } from '../../procedures/sh.ts'
+import { ENGINE } from './engine.ts'
 
-/** An engine whose volumes are folders, whose containers are files, and whose image is the folder `image`. */
-const ENGINE = {
-  curl: `for url; do :; done
-case $url in
-*/containers/*) sed 's/|.*//; s/.*/"Name":"&"/' $BENCH/containers/* ;;
-*) if [ -d "$BENCH/volumes/\${url##*/}" ]; then echo '{"Driver":"local","Mountpoint":"'$BENCH/volumes/\${url##*/}/_data'"} 200'; else echo ' 404'; fi ;;
-esac`,
-  docker: `case $1 in
-ps) ls $BENCH/containers ;;
-volume) mkdir -p "$BENCH/volumes/$3/_data" ;;
-inspect) case $3 in *Health*) echo healthy ;; *Mounts*) cat "$BENCH/containers/$4" ;; *) echo loader ;; esac ;;
-exec) while [ "$1" != sh ]; do shift; done; cd $BENCH && PATH=$BENCH/image exec "$@" ;;
-esac`,
-}
 const [FIRST, SECOND] = ['a'.repeat(64), 'b'.repeat(64)]
 
 let sh: Bench
@@ -52,17 +41,17 @@ describe('a copy', () => {
   it('names the files that changed meanwhile, also after tar has read them', async () => {
     const data = join(sh.dir, 'volumes/db/_data')
     for (const name of ['n.db', 'still']) writeFileSync(join(data, name), 'old')
-    expect((await sh.run(scripts.copyScript, ['db', ''])).stderr).toBe('count 2\n')
+    expect((await sh.run(copyScript, ['db', ''])).stderr).toBe('count 2\n')
     const busyTar = `#!/bin/sh\n${findProgram('tar')} "$@" && sleep 0.05 && echo new >>${data}/n.db`
     writeFileSync(join(sh.dir, 'bin/tar'), busyTar, { mode: 0o755 })
-    const { code, stderr } = await sh.run(scripts.copyScript, ['db', ''])
+    const { code, stderr } = await sh.run(copyScript, ['db', ''])
     expect(code).toBe(0)
     expect(stderr).toMatch(/^warning\[RB1452\] volume db .*: \.\/n\.db\. .*stop: true.*dump'\ncount 2\n$/)
   })
 })
 
 describe.skipIf(whyMissing('busybox', 'dash'))('a dump that fails before a pipe', () => {
-  const dump = (command: string) => sh.run(scripts.dumpScript, ['db', 'shop_db', command, ''])
+  const dump = (command: string) => sh.run(dumpScript, ['db', 'shop_db', command, ''])
 
   it("fails in BusyBox's shell", async () => {
     installShell('busybox')
@@ -83,7 +72,16 @@ describe('a load', () => {
   const load = (file: string) => {
     writeFileSync(join(sh.dir, 'dump'), '5000\n')
     const commands = [`cat ${file}`, `cat >${file}`, `cat ${file}`]
-    return sh.run(scripts.loadScript, ['db', join(sh.dir, 'dump'), '5000', 'volume db', ...commands])
+    return sh.run(loadScript, [
+      'db',
+      join(sh.dir, 'dump'),
+      '5000',
+      'volume db',
+      ...commands,
+      'rows',
+      'true',
+      '9',
+    ])
   }
 
   it('fails if its rows have gone into an anonymous volume', async () => {
@@ -98,8 +96,31 @@ describe('a load', () => {
     ['', 'cat missing', 3, 'has 0 rows in service shop_db, and the backup had 5000'],
     ['printf %9s', '', 3, 'has 9 bytes when dumped in service shop_db'],
   ])('is counted in the real service: %s%s', async (dump, count, code, text) => {
-    const result = await sh.run(scripts.countScript, ['db', 'shop_db', '5000', 'volume db', dump, count, '9'])
+    const result = await sh.run(countScript, ['db', 'shop_db', '5000', 'volume db', dump, count, '9', 'rows'])
     expect([result.code, result.stdout + result.stderr]).toEqual([code, expect.stringContaining(text)])
+  })
+
+  it('is left uncounted only if the swarm has scaled the service to 0', async () => {
+    rmSync(join(sh.dir, 'containers/1'))
+    const count = (replicas: number) =>
+      sh.run(`REPLICAS=${replicas}\n${countScript}`, [
+        'db',
+        'shop_db',
+        '5',
+        'volume db',
+        '',
+        'echo 5',
+        '9',
+        'rows',
+      ])
+    expect(await count(0)).toMatchObject({
+      code: 0,
+      stdout: expect.stringContaining('scaled to 0') as string,
+    })
+    expect(await count(1)).toMatchObject({
+      code: 3,
+      stderr: expect.stringContaining('no task of service') as string,
+    })
   })
 })
 

@@ -1,0 +1,101 @@
+// The ops that fill a new volume from a backup set. A trial runs the same ones as a restore.
+import { CHANGED_DURING_COPY } from '../../findings/volumes.ts'
+import { getOwn } from '../../plan/collections.ts'
+import type { HostName, Op } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { ARCHIVE_TIMEOUT_SECONDS } from '../../products/backupSets/limits.ts'
+import type { StoredDataPart } from '../../products/backupSets/set.ts'
+import { buildJsonBody } from '../../products/docker/api.ts'
+import { getRegistryName } from '../../products/stacks/images.ts'
+import { unpackScript } from '../../products/volumes/copyScripts.ts'
+import { type DumpCommands, findDumpCommands } from '../../products/volumes/databases.ts'
+import { findDumpingUser, type Volume } from '../../products/volumes/declared.ts'
+import { checkScript, loadScript, startLoaderScript } from '../../products/volumes/dumpScripts.ts'
+import { dumperQuery } from '../../products/volumes/facts.ts'
+import { volumeScriptOp } from '../../products/volumes/ops.ts'
+import { TRIAL_SCRIPTS } from '../../products/volumes/trialScripts.ts'
+import { locateDataPart, type RestoreSource } from './steps.ts'
+
+/** A part of a set, and where it goes. */
+export interface Filling {
+  readonly volume: Volume
+  readonly part: StoredDataPart
+  readonly host: HostName
+  /** The new volume. */
+  readonly staging: string
+  /** The path of the part's file on the host. */
+  readonly archive: string
+  readonly isTrial?: true
+}
+
+export const WRITE_LOAD = "write 'dump' and 'load' for it, as the playbook in the set's papers.tar has them"
+
+/** Returns the commands that load a dump, and the count to expect. A set is loaded and counted as it was made. */
+export function findLoading(
+  { decision }: Volume,
+  { how, database, unit, count, bytes }: StoredDataPart,
+): (DumpCommands & { readonly expected: string }) | undefined {
+  // A known database's load would put another dump into the wrong place.
+  if (how === 'copy' || (decision?.database && !database)) return undefined
+  const commands = findDumpCommands(database === decision?.database ? decision : database && { database })
+  if (!commands) return undefined
+  if (unit === 'bytes') return { ...commands, count: '', expected: String(count) }
+  return { ...commands, expected: String(commands.count === '' ? bytes : count) }
+}
+
+export function canFill(volume: Volume, part: StoredDataPart): boolean {
+  return part.how === 'copy' || (findLoading(volume, part) && findDumpingUser(volume)) !== undefined
+}
+
+export function buildFillOps(
+  topology: Topology,
+  manager: HostName,
+  source: RestoreSource,
+  { volume, part, host, staging, archive, isTrial }: Filling,
+): readonly Op[] {
+  const long = { timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS }
+  const scripts = isTrial ? TRIAL_SCRIPTS : { unpack: unpackScript, load: loadScript, check: checkScript }
+  const { store } = source
+  const fetch = {
+    fetch: locateDataPart(source, part),
+    to: archive,
+    mode: '0600',
+    sha256: part.sha256,
+    store,
+    ...long,
+  }
+  const [user, loading] = [findDumpingUser(volume), findLoading(volume, part)]
+  if (!user || !loading) {
+    const changed = part.warnings?.includes(CHANGED_DURING_COPY) ? 'changed' : ''
+    const args = [staging, archive, String(part.count), part.name, part.unit, changed]
+    return [fetch, volumeScriptOp(host, scripts.unpack, 'unpack', args, long)]
+  }
+  const { logins, timeoutSeconds } = user.stack
+  const login = getOwn(logins, getRegistryName(user.spec.TaskTemplate.ContainerSpec.Image))
+  const env = {
+    LOGIN: login ? buildJsonBody(login) : '{}',
+    MOUNTS: { fact: dumperQuery(topology, manager, volume, staging), pick: 'mounts' },
+  }
+  const seconds = String(timeoutSeconds)
+  const start = volumeScriptOp(
+    manager,
+    startLoaderScript,
+    'loader',
+    [user.spec.Name, host, seconds, isTrial ? 'isolated' : ''],
+    {
+      env,
+      timeoutSeconds: timeoutSeconds + 60,
+    },
+  )
+  const { expected, dump, load, count, unit, ready, check } = loading
+  const args = [staging, archive, expected, part.name, dump, load, count, unit, ready, seconds]
+  // A load may take effect only with the next start. A restore by own commands leaves that start to the service itself.
+  const isRestarted = isTrial ?? part.database !== undefined
+  return [
+    fetch,
+    start,
+    volumeScriptOp(host, scripts.load, 'load', [...args, isRestarted ? 'stop' : ''], long),
+    ...(isRestarted ? [start] : []),
+    volumeScriptOp(host, scripts.check, 'check', [...args, check], long),
+  ]
+}

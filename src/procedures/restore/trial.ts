@@ -1,0 +1,140 @@
+// A trial restore: each volume of a set is restored beside the live one, checked, and removed again.
+import { disableProduct } from '../../compile/idle.ts'
+import type { Product } from '../../compile/product.ts'
+import { locateVolumes, readVolumeUses } from '../../diagnosis/volumes.ts'
+import { createFinding, type Finding } from '../../findings/finding.ts'
+import { NO_UNDO, stepDefaults } from '../../os/steps.ts'
+import { chainSteps } from '../../plan/dependencies.ts'
+import type { Facts } from '../../plan/fact.ts'
+import type { Step } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { describeDataPart } from '../../products/backupSets/assessment.ts'
+import {
+  findDumpingUser,
+  getVolumePath,
+  listDumpSecrets,
+  nameVolumeData,
+} from '../../products/volumes/declared.ts'
+import { volumeScriptOp } from '../../products/volumes/ops.ts'
+import {
+  beginScript,
+  discardScript,
+  removeLoaderScript,
+  verdictScript,
+} from '../../products/volumes/trialScripts.ts'
+import { pickStackManager } from '../apply/stacks/survey.ts'
+import { listVolumeQueries } from '../apply/volumes/converge.ts'
+import { products } from '../catalog/products.ts'
+import { volumes } from '../catalog/volumes.ts'
+import { buildFillOps, canFill, type Filling, WRITE_LOAD } from './fillVolume.ts'
+import type { RestoreSource } from './steps.ts'
+
+/** @param source its `only` names the volumes to try */
+export function productsForTrial(source: RestoreSource): readonly Product[] {
+  const trial: Product = {
+    ...disableProduct(volumes),
+    wanted: () => true,
+    listPlanningQueries: listVolumeQueries,
+    findings: (topology, facts) =>
+      listFillings(topology, facts, source).flatMap(filling => checkCanBeTried(topology, facts, filling)),
+    plays: {
+      converge({ topology, facts, after }) {
+        const fillings = listFillings(topology, facts, source)
+        return chainSteps(
+          after,
+          fillings.flatMap(filling => buildTrialSteps(topology, facts, source, filling)),
+        )
+      },
+    },
+  }
+  return products.map(product => (product === volumes ? trial : disableProduct(product)))
+}
+
+/** A volume is tried on its own node, which has its service's image and other mounts. */
+function listFillings(
+  topology: Topology,
+  facts: Facts,
+  { data = [], only, spool }: RestoreSource,
+): readonly Filling[] {
+  return locateVolumes(topology, facts).flatMap(located => {
+    const { volume, runsOn } = located
+    const part = data.find(({ name }) => name === nameVolumeData(volume))
+    if (!part || !only?.volumes.includes(volume.name)) return []
+    const nodes = [...runsOn, 'host' in located ? located.host : '', part.host]
+    const host = nodes.find(node => topology.docker.hosts.includes(node)) ?? pickStackManager(topology, facts)
+    const staging = `${volume.name}.trial`
+    return { volume, part, host, staging, archive: `${spool}/${staging}/${part.file}`, isTrial: true }
+  })
+}
+
+function checkCanBeTried(topology: Topology, facts: Facts, { volume, part }: Filling): Finding | [] {
+  const refuse = (why: string, help: string) =>
+    createFinding('RB1462', getVolumePath(volume), `${part.name} cannot be tried: ${why}`, help)
+  if (!canFill(volume, part)) return refuse('the set has a dump of it', WRITE_LOAD)
+  const service = findDumpingUser(volume)?.spec.Name ?? ''
+  if (part.how === 'copy' || readVolumeUses(topology, facts)?.services?.[service]) return []
+  return refuse(
+    `no manager shows service ${service}, which loads its dump`,
+    '`runbook status FILE` says what to do',
+  )
+}
+
+function buildTrialSteps(
+  topology: Topology,
+  facts: Facts,
+  source: RestoreSource,
+  filling: Filling,
+): readonly Step[] {
+  const { volume, part, host, staging, archive } = filling
+  const manager = pickStackManager(topology, facts)
+  const isDump = part.how === 'dump'
+  const service = findDumpingUser(volume)?.spec.Name ?? ''
+  const removeLoader = isDump ? [volumeScriptOp(manager, removeLoaderScript, 'unload', [service])] : []
+  const megabytes = String(Math.ceil(part.bytes / 1024 ** 2))
+  const group = `trial ${volume.name}`
+  const common = {
+    ...stepDefaults,
+    section: 'Trial',
+    host,
+    needs: [],
+    goal: [],
+    withinSeconds: 10,
+    undo: NO_UNDO,
+  }
+  const long = { timeoutSeconds: 3600 }
+  const trial: Step = {
+    ...common,
+    id: `volume.trial@${host}:${volume.name}`,
+    kind: 'volume.trial',
+    title: `Restore ${describeDataPart(part)} on trial, beside the live one`,
+    run: [
+      ...removeLoader,
+      volumeScriptOp(
+        host,
+        beginScript,
+        'begin',
+        [staging, archive, megabytes, isDump ? volume.name : ''],
+        long,
+      ),
+      ...buildFillOps(topology, manager, source, filling),
+    ],
+    within: [group],
+    takes: { p50Seconds: 60, p90Seconds: 1800 },
+    ...(isDump && { mayPrint: listDumpSecrets(topology, volume) }),
+  }
+  // The verdict is printed here, because the output of the step above may be withheld.
+  const discard: Step = {
+    ...common,
+    id: `volume.discard@${host}:${volume.name}`,
+    kind: 'volume.discard',
+    title: `Remove the trial's copy of ${part.name}`,
+    run: [
+      volumeScriptOp(host, verdictScript, 'verdict', [staging, archive]),
+      ...removeLoader,
+      volumeScriptOp(host, discardScript, 'discard', [staging, archive], long),
+    ],
+    cleanup: { group, part: 'always' },
+    takes: { p50Seconds: 5, p90Seconds: 60 },
+  }
+  return [trial, discard]
+}

@@ -1,0 +1,26 @@
+// The mounts of a loader: the copy of a service that loads a dump. It must write to nothing that the service itself uses.
+import type { Mount } from '../stacks/compose/spec.ts'
+
+export type LoaderVolumes = {
+  readonly volume: string
+  /** The volume that takes its place. */
+  readonly staging: string
+  readonly disposable: readonly string[]
+}
+
+/** The folders for sockets and logs. A server must write there, and a socket there would lead to the live server. */
+const SCRATCH_FOLDER = /^(\/var)?\/(run(?!\/secrets)|tmp|log)(\/|$)/
+
+/** Other mounts become read-only. If they are disposable, or for sockets and logs, an anonymous volume replaces them. */
+export function listLoaderMounts(
+  mounts: readonly Mount[],
+  { volume, staging, disposable }: LoaderVolumes,
+): readonly Mount[] {
+  return mounts.map(mount => {
+    const { Source, Target = '', ReadOnly } = mount
+    if (Source === volume) return { ...mount, Source: staging }
+    if (!Source || ReadOnly) return mount
+    const isScratch = disposable.includes(Source) || SCRATCH_FOLDER.test(Target)
+    return isScratch ? { Type: 'volume', Target } : { ...mount, ReadOnly: true }
+  })
+}

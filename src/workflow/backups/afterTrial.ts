@@ -1,0 +1,99 @@
+import { readBackupSummary } from '../../adapters/stores/sets.ts'
+import { Quit } from '../../adapters/terminal/exit.ts'
+import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import { TRIAL_FAILED } from '../../findings/volumes.ts'
+import type { BackupSet } from '../../products/backupSets/set.ts'
+import { describeFailedTrial, type Trial } from '../../products/backupSets/trials.ts'
+import { parseVerdict } from '../../products/volumes/trialScripts.ts'
+import type { Event } from '../../run/event.ts'
+import { sanitizeOutput } from '../../views/clean.ts'
+import { formatDuration } from '../../views/layout.ts'
+import { openBackups, quitOnStoreError } from './backups.ts'
+import { rememberTrials } from './rememberTrials.ts'
+
+const MAX_CAUSE_LENGTH = 600
+
+type Result = Trial & { readonly count: string | undefined }
+
+/**
+ * Reads the verdicts of a trial from its journal, remembers them, and says what they show.
+ * @throws Quit 'failed' if a volume did not come back
+ */
+export async function concludeTrial(
+  file: string,
+  setName: string,
+  events: readonly Event[],
+  io: Io,
+): Promise<void> {
+  const results = readResults(events)
+  const backups = await openBackups(file, io)
+  try {
+    const trials = Object.fromEntries([...results].map(([part, { count: _, ...trial }]) => [part, trial]))
+    await rememberTrials(backups, setName, trials, io)
+    for (const [part, { failure, seconds, count = '' }] of results)
+      if (failure === undefined)
+        io.err(`${part}: restored on trial in ${formatDuration(seconds)}, with ${count}\n`)
+    const { set } = await quitOnStoreError(readBackupSummary(backups.store, setName))
+    if (set) io.err(describeUntried(set, [...results.keys()]))
+  } finally {
+    await backups.sessions.closeAll()
+  }
+  const failures = [...results].flatMap(([part, { failure }]) =>
+    failure ? describeFailedTrial(part, failure) : [],
+  )
+  if (failures.length > 0)
+    throw new Quit(
+      'failed',
+      [`set ${setName} would not restore`, ...failures].join('\n  '),
+      `the live data is untouched. Remove the cause, and make a new backup\nnext: runbook explain ${TRIAL_FAILED}`,
+    )
+  io.err(`next: ${formatCommand({ verb: 'backup list', file })}\n`)
+}
+
+/** The cause of a failure is the last complaint of a script before its verdict. The journal has it with secrets masked. */
+function readResults(events: readonly Event[]): ReadonlyMap<string, Result> {
+  const results = new Map<string, Result>()
+  const causes = new Map<string, string>()
+  for (const event of events) {
+    if (event.kind !== 'output') continue
+    const [, cause] = /^runbook: (.*)/.exec(event.line) ?? []
+    const volume = event.step.replace(/^[^:]*:/, '')
+    if (cause !== undefined) causes.set(volume, sanitizeOutput(cause).slice(0, MAX_CAUSE_LENGTH))
+    const verdict = event.step.startsWith('volume.discard@') && parseVerdict(event.line)
+    if (!verdict) continue
+    const { part, seconds, count, hasPassed } = verdict
+    const failure =
+      causes.get(volume) ?? "its output is withheld, since the stack's secrets cannot be read here"
+    results.set(part, {
+      at: event.at,
+      seconds,
+      count,
+      ...(!hasPassed && { failure }),
+    })
+  }
+  return results
+}
+
+const shippedDrill = (name: string): string => `the drill ${name}.yml of \`runbook examples\` restores it`
+
+/** Names the parts of a set that a trial leaves out, each with the way to prove it. */
+export function describeUntried({ parts, data = [], registry }: BackupSet, tried: readonly string[]): string {
+  const ways = {
+    swarm: parts.includes('ucp')
+      ? shippedDrill('ucp-total-loss')
+      : 'practise `runbook restore` on spare hosts',
+    ucp: shippedDrill('ucp-total-loss'),
+    dtr: shippedDrill('dtr-total-loss'),
+    images: shippedDrill(registry ? 'registry-total-loss' : 'dtr-total-loss'),
+  }
+  const ofCluster = parts.flatMap(part => (part === 'papers' ? [] : `${part}; ${ways[part]}`))
+  const ofData = data
+    .filter(({ name }) => !tried.includes(name))
+    .map(({ name }) =>
+      name.startsWith('service ')
+        ? `${name}; \`runbook new drill --scenario service-loss\` writes its drill`
+        : name,
+    )
+  return [...ofData, ...ofCluster].map(text => `not tried: ${sanitizeOutput(text)}\n`).join('')
+}

@@ -1,0 +1,105 @@
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterEach, expect, it } from 'vitest'
+import { findVolume } from '../../../src/models/volumeUses.ts'
+import { addRows, listRows } from '../../../src/workflow/sandbox/dataClient.ts'
+import { type Operated, operateInstalled } from './operated.ts'
+
+let site: Operated
+afterEach(() => site.close())
+
+/** Shell scripts cannot run on simulated hosts, so these answers take the place of those of w1. */
+let answers: { [script: string]: { code: number; out?: string; err?: string } }
+
+async function openShop(): Promise<void> {
+  answers = {}
+  site = await operateInstalled('volumes', '', connect => async host => {
+    const session = await connect(host)
+    return {
+      ...session,
+      exec(line, options) {
+        const answer = host.name === 'w1' && answers[line.argv[3]?.replace('runbook-volume-', '') ?? '']
+        if (!answer) return session.exec(line, options)
+        const { code, out: stdout = '', err: stderr = '' } = answer
+        if (stdout) options.onLine('out', stdout)
+        if (stderr) options.onLine('err', stderr)
+        return Promise.resolve({ code, stdout, stderr })
+      },
+    }
+  })
+  addRows(site.simulation, 'shop_orders', ['tea', 'milk'])
+}
+
+function edit(before: string, after: string): void {
+  const path = join(site.folder, 'volumes.yml')
+  writeFileSync(path, readFileSync(path, 'utf8').replace(before, after))
+}
+
+async function type(code: number, command: string): Promise<string> {
+  const ended = await site.type(`runbook ${command.replace('FILE', 'volumes.yml')}`)
+  expect(ended.code, ended.text).toBe(code)
+  return ended.text
+}
+
+it('a trial follows each backup if the playbook asks for it, and names what it leaves out', async () => {
+  await openShop()
+  expect(await type(0, 'backup create FILE --yes')).not.toContain('on trial')
+  edit('backup:\n', 'backup:\n  trial: true\n')
+  const text = await type(0, 'backup create FILE --yes')
+  expect(text).toMatch(/volume shop_orders: restored on trial in 1s, with 2 rows.*not tried: swarm; practise/)
+  expect(await type(0, 'backup list FILE')).toContain('shop_orders: restored on trial')
+  expect(await type(0, 'backup trial FILE --volume orders --yes')).toContain('not tried: volume shop_uploads')
+})
+
+it('a volume that does not come back fails the trial with its cause, and the others are still tried', async () => {
+  await openShop()
+  await type(0, 'backup create FILE --yes')
+  answers = {
+    check: { code: 0, err: 'runbook: it has no table' },
+    verdict: { code: 0, out: 'failed 3 volume shop_orders' },
+  }
+  const text = await type(15, 'backup trial FILE --yes')
+  expect(text).toMatch(
+    /shop_uploads: restored on trial.*would not restore.*shop_orders failed: it has no table/,
+  )
+  expect(await type(0, 'backup list FILE')).toContain('it has no table')
+  answers = {}
+  await type(0, 'backup trial FILE --yes')
+  expect(await type(0, 'backup list FILE')).not.toContain('it has no table')
+})
+
+it.each(['resume', 'resume --replan'])(
+  'a trial that could not be made has no verdict, until %s',
+  async resume => {
+    await openShop()
+    await type(0, 'backup create FILE --yes')
+    answers = { check: { code: 1, err: 'Cannot connect to the Docker daemon' } }
+    await type(15, 'backup trial FILE --volume orders --yes')
+    expect(findVolume(site.simulation, 'w1', 'shop_orders.trial')).toBeUndefined()
+    expect(await type(0, 'backup list FILE')).not.toMatch(/failed|: restored on trial/)
+    answers = {}
+    expect(await type(0, `${resume} --yes`)).toContain('shop_orders: restored on trial')
+  },
+)
+
+it("a set is loaded as it was made, and never by a known database's commands if it has another dump", async () => {
+  await openShop()
+  await type(0, 'backup create FILE --backup known --yes')
+  edit('{ database: postgresql }', '{ dump: a, load: b }')
+  await type(0, 'backup create FILE --backup own --yes')
+  expect(await type(0, 'restore FILE --backup known --volume orders --dry-run')).toContain(
+    'loaded as postgresql',
+  )
+  edit('{ dump: a, load: b }', '{ database: postgresql }')
+  expect(await type(12, 'restore FILE --backup own --volume orders')).toContain("write 'dump' and 'load'")
+  expect(await type(12, 'backup trial FILE --backup own --yes')).toContain('RB1462')
+})
+
+it('a volume with SQLite is restored', async () => {
+  await openShop()
+  edit('postgresql }', 'sqlite }')
+  expect(await type(0, 'backup create FILE --yes')).toContain('volume shop_orders (2 rows)')
+  addRows(site.simulation, 'shop_orders', ['late'])
+  await type(0, 'restore FILE --volume orders')
+  expect(listRows(site.simulation, 'shop_orders')).toEqual(['tea', 'milk'])
+})

@@ -1,0 +1,1 @@
+create table entries (n integer primary key, note text);

@@ -1,0 +1,2 @@
+#!/bin/sh
+chown -R redis . && umask 077 && exec gosu redis "$@"

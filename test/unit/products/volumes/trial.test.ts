@@ -1,0 +1,183 @@
+// The scripts that copy, load and try a volume, with the real tar and sqlite3.
+import { execFileSync, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
+import { join } from 'node:path'
+import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { copyScript, snapshotScript, unpackScript } from '../../../../src/products/volumes/copyScripts.ts'
+import { loadScript } from '../../../../src/products/volumes/dumpScripts.ts'
+import { listLoaderMounts } from '../../../../src/products/volumes/loaderMounts.ts'
+import {
+  beginScript,
+  discardScript,
+  TRIAL_SCRIPTS,
+  verdictScript,
+} from '../../../../src/products/volumes/trialScripts.ts'
+import { findProgram, whyMissing } from '../../../support/programs.ts'
+import { type Bench, bench } from '../../procedures/sh.ts'
+import { ENGINE } from './engine.ts'
+
+let sh: Bench
+let archive: string
+const inBench = (path: string) => join(sh.dir, path)
+const live = (name: string) => inBench(`volumes/db/_data/${name}`)
+const tried = (name: string) => inBench(`volumes/db.trial/_data/${name}`)
+const begin = (megabytes = '1') => sh.run(beginScript, ['db.trial', archive, megabytes, 'db'])
+const readVerdict = async () => (await sh.run(verdictScript, ['db.trial', archive])).stdout
+
+beforeEach(async () => {
+  sh = bench(ENGINE)
+  archive = inBench('spool/db.trial/archive')
+  for (const folder of ['containers', 'image', 'volumes/db/_data/sub'])
+    mkdirSync(inBench(folder), { recursive: true })
+  await begin()
+})
+afterEach(() => sh.done())
+
+/** Runs a script that prints an archive, and returns its count. */
+async function capture(script: string): Promise<string> {
+  const { code, stderr } = await sh.run(`exec >${archive}\n${script}`, ['db', ''])
+  expect(code, stderr).toBe(0)
+  return /^count (\d+)$/m.exec(stderr)?.[1] ?? ''
+}
+const tryCopy = (count: string, unit: string, changed = '') =>
+  sh.run(TRIAL_SCRIPTS.unpack, ['db.trial', archive, count, 'volume db', unit, changed])
+
+it('a copy keeps times before 1970 and after 2242', async () => {
+  const years = ['1965', '2001', '2300']
+  for (const year of years) execFileSync('touch', ['-d', `${year}-06-01`, live(year)])
+  const count = await capture(copyScript)
+  expect((await sh.run(unpackScript, ['db.trial', archive, count, 'volume db', 'files'])).code).toBe(0)
+  expect(years.map(year => statSync(tried(year)).mtimeMs)).toEqual(
+    years.map(year => statSync(live(year)).mtimeMs),
+  )
+})
+
+it('a trial needs room, and removes only its own files', async () => {
+  writeFileSync(live('table'), 'rows')
+  await tryCopy(await capture(copyScript), 'files')
+  expect(await readVerdict()).toMatch(/^passed \d+ volume db: 1 files\n$/)
+  expect((await sh.run(discardScript, ['db.trial', archive])).code).toBe(0)
+  const { code, stderr } = await begin('999999999')
+  expect([code, stderr]).toEqual([3, expect.stringContaining('the trial needs 1999999998 MB on')])
+  expect([readdirSync(inBench('volumes')), readdirSync(inBench('spool'))]).toEqual([['db'], []])
+  expect(readFileSync(live('table'), 'utf8')).toBe('rows')
+})
+
+describe.skipIf(whyMissing('sqlite3'))('SQLite', () => {
+  const DATABASE = 'sub/-my [notes].db'
+  const ROWS =
+    'create table "a ""b" (n); create index i on "a ""b" (n); insert into "a ""b" select value from generate_series(1, 900);'
+  const ask = (file: string, sql: string) => execFileSync('sqlite3', [file, sql], { encoding: 'utf8' })
+
+  it('comes back with what is only in its log, without an open transaction, and with the other files', async () => {
+    writeFileSync(live('key'), 'k'.repeat(512))
+    const writer = spawn('sqlite3', [live(DATABASE)])
+    writer.stdin.write(
+      `.output /dev/null\npragma journal_mode = wal; ${ROWS} begin; delete from "a ""b";\n.output\nselect 1;\n`,
+    )
+    await once(writer.stdout, 'data')
+    const count = await capture(snapshotScript).finally(() => writer.stdin.end())
+    await once(writer, 'exit')
+    await tryCopy(count, 'rows')
+    expect(await readVerdict()).toMatch(/^passed \d+ volume db: 900 rows\n$/)
+    expect(readdirSync(tried(''), { recursive: true }).sort()).toEqual(['key', 'sub', DATABASE])
+    expect(ask(tried(DATABASE), 'pragma journal_mode; select sum(n) from "a ""b"')).toBe('wal\n405450\n')
+    expect(readdirSync(inBench('tmp'))).toEqual([])
+  })
+
+  it('fails its trial if an index is corrupt', async () => {
+    ask(
+      live(DATABASE),
+      `${ROWS} pragma writable_schema = on; update sqlite_master set sql = replace(sql, '(n)', '(-n)') where name = 'i'`,
+    )
+    const { code, stderr } = await tryCopy(await capture(snapshotScript), 'rows')
+    expect([code, stderr]).toEqual([0, expect.stringMatching(/is corrupt: row 1 missing from index i/)])
+    expect(await readVerdict()).toMatch(/^failed /)
+  })
+
+  it('fails its trial in a plain copy that changed meanwhile', async () => {
+    ask(live(DATABASE), ROWS)
+    expect((await tryCopy(await capture(copyScript), 'files', 'changed')).stderr).toContain(
+      `has a database (${DATABASE})`,
+    )
+  })
+
+  it('is not backed up from a volume without a database', async () => {
+    expect(await sh.run(snapshotScript, ['db'])).toMatchObject({ code: 3, stdout: '' })
+  })
+})
+
+describe('a load', () => {
+  beforeEach(() => {
+    for (const name of ['sh', 'cat']) symlinkSync(findProgram(name) ?? '', inBench(`image/${name}`))
+    writeFileSync(inBench('containers/1'), 'shop|shop_db|true\n')
+    mkdirSync(tried(''), { recursive: true })
+    writeFileSync(archive, '5000\n')
+  })
+  const run = (script: string, load = '', seconds = '9') =>
+    sh.run(script, [
+      'db.trial',
+      archive,
+      '5000',
+      'volume db',
+      '',
+      `cat >${tried('table')}; ${load}`,
+      `cat ${tried('table')}`,
+      'rows',
+      'true',
+      seconds,
+    ])
+
+  it('does not go to the temporary server of an entrypoint', async () => {
+    writeFileSync(inBench('processes'), 'bash\0entrypoint.sh\0postgres\0-c\0listen_addresses=\0-p\x005432\0')
+    expect((await run(loadScript, '', '0')).stderr).toContain('does not answer with an empty volume')
+    expect(existsSync(tried('table'))).toBe(false)
+  })
+
+  it.each([
+    ['role "reporter" does not exist', /^failed /],
+    ['role "postgres" already exists', /^passed \d+ volume db: 5000 rows/],
+  ])('that goes on after ERROR: %s', async (error, verdict) => {
+    const { stderr } = await run(TRIAL_SCRIPTS.load, `echo 'ERROR:  ${error}' >&2`)
+    await run(TRIAL_SCRIPTS.check)
+    expect(await readVerdict()).toMatch(verdict)
+    expect(stderr.includes('warning[RB1460]')).toBe(error.includes('reporter'))
+  })
+
+  it('fails its trial with the log of a service that does not start again', async () => {
+    await run(TRIAL_SCRIPTS.load)
+    writeFileSync(inBench('status'), 'exited\n')
+    writeFileSync(inBench('log'), 'FATAL: no such role\nshut down\n')
+    expect((await run(TRIAL_SCRIPTS.check)).stderr).toMatch(
+      /come up with the loaded data. Its log says: FATAL: no such role\n$/,
+    )
+    expect(await readVerdict()).toMatch(/^failed /)
+  })
+
+  it('can write to no other mount of its service', () => {
+    const mount = (Type: string, Source: string, Target: string) => ({ Type, Source, Target })
+    const mounts = [
+      mount('volume', 'db', '/data'),
+      mount('volume', 'wal', '/wal'),
+      mount('bind', '/srv/keys', '/run/secrets/keys'),
+      mount('bind', '/srv/sockets', '/var/run/postgresql'),
+      mount('volume', 'cache', '/cache'),
+    ]
+    expect(listLoaderMounts(mounts, { volume: 'db', staging: 'db.trial', disposable: ['cache'] })).toEqual([
+      mount('volume', 'db.trial', '/data'),
+      { ...mounts[1], ReadOnly: true },
+      { ...mounts[2], ReadOnly: true },
+      { Type: 'volume', Target: '/var/run/postgresql' },
+      { Type: 'volume', Target: '/cache' },
+    ])
+  })
+})
