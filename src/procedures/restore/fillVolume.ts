@@ -88,13 +88,25 @@ export function buildFillOps(
     },
   )
   const { expected, dump, load, count, unit, ready, check } = loading
-  const args = [staging, archive, expected, part.name, dump, load, count, unit, ready, seconds]
   // A load may take effect only with the next start. A restore by own commands leaves that start to the service itself.
   const isRestarted = isTrial ?? part.database !== undefined
+  const args = [
+    staging,
+    archive,
+    expected,
+    part.name,
+    dump,
+    load,
+    count,
+    unit,
+    ready,
+    seconds,
+    isRestarted ? 'restart' : '',
+  ]
   return [
     fetch,
     start,
-    volumeScriptOp(host, scripts.load, 'load', [...args, isRestarted ? 'stop' : ''], long),
+    volumeScriptOp(host, scripts.load, 'load', args, long),
     ...(isRestarted ? [start] : []),
     volumeScriptOp(host, scripts.check, 'check', [...args, check], long),
   ]

@@ -81,13 +81,13 @@ const TEMPORARY_SERVER = "listen_addresses=('')?( |$)|--skip-networkin[g]|entryp
 
 /**
  * The arguments of the scripts that work in a loader, and its shell functions.
- * - `await_loader WHEN` waits until the loader is healthy and its final server answers, since a health check may pass on the
- *   temporary one. Without `$ready` a dump is tried, and given up after a while, because it may fail on an empty volume.
+ * - `await_loader WHEN COMMAND` waits until the loader is healthy and its final server answers, since a health check may pass on the
+ *   temporary one. Without `$ready` the command is tried, and given up after a while, because it may fail on an empty volume.
  * - `spare_live_service` lets the kernel end the loader first if memory runs out, and refuses a socket that both share.
  * - `quote_errors` prints the first lines of its input that name an error, or else the last line.
  */
 const IN_LOADER = `${IN_CONTAINER}
-staging=$1 archive=$2 expected=$3 part=$4 dump=$5 load=$6 count=$7 unit=$8 ready=$9 seconds=\${10}
+staging=$1 archive=$2 expected=$3 part=$4 dump=$5 load=$6 count=$7 unit=$8 ready=$9 seconds=\${10} restart=\${11}
 quote_errors() {
   awk 'NF { last = $0 } tolower($0) ~ /error|fatal|denied/ && ++errors <= 2 { text = text (errors > 1 ? "; " : "") $0 }
     END { printf "%s%s", errors ? text : last, (errors > 2 ? "; and " errors - 2 " more" : "") }'
@@ -102,7 +102,7 @@ is_setting_up() {
   ! printf %s "$CONTAINER_ARGUMENTS" | names_temporary_server &&
     docker exec "$container" sh -c 'cat /proc/[0-9]*/cmdline' 2>/dev/null | names_temporary_server
 }
-answers() { run_inside "\${ready:-$dump}" </dev/null 2>"$archive.said" >/dev/null; }
+answers() { run_inside "\${ready:-$1}" </dev/null 2>"$archive.said" >/dev/null; }
 spare_live_service() {
   { echo 1000 >"/proc/$(inspect '{{.State.Pid}}')/oom_score_adj"; } 2>/dev/null
   socket=$(inspect '{{range .Mounts}}{{if not .RW}}{{println .Source}}{{end}}{{end}}' | while IFS= read -r folder; do
@@ -110,8 +110,9 @@ spare_live_service() {
   done | head -n 1)
   [ -z "$socket" ] || { echo "runbook: $part cannot be tried, since its load could reach a live server through $socket" >&2; exit 1; }
 }
+find_loader() { use_container "$(docker ps --latest --quiet --filter "volume=$staging")" || exit; }
 await_loader() {
-  use_container "$(docker ps --latest --quiet --filter "volume=$staging")" || exit
+  find_loader
   [ -z "$is_trial" ] || spare_live_service
   deadline=$(($(date +%s) + seconds)) refusals=0
   while :; do
@@ -122,7 +123,7 @@ await_loader() {
     *) fail_to_start "does not come up $1" ;;
     esac
     if [ -n "$patience" ] && ! is_setting_up; then
-      if answers && ! is_setting_up && answers; then return; fi
+      if answers "$2" && ! is_setting_up && answers "$2"; then return; fi
       refusals=$((refusals + 1))
       [ -n "$ready" ] || [ $refusals -lt $patience ] || return 0
     fi
@@ -135,9 +136,9 @@ trap 'rm -f "$archive.said"' EXIT`
 /** What `pg_dumpall` and its load always complain of. */
 const HARMLESS_ERRORS = 'ERROR: +((role|database) ".*" already exists|current user cannot be dropped)'
 
-/** Takes the arguments of `IN_LOADER`, and 'stop' if the loader is started again afterwards. Sets `$complaints`. */
+/** Takes the arguments of `IN_LOADER`. Stops the loader if a restart follows. Sets `$complaints`. */
 export const loadScript = `${IN_LOADER}
-await_loader 'with an empty volume'
+await_loader 'with an empty volume' "$dump"
 run_inside "$load" <"$archive" >/dev/null 2>"$archive.said"
 code=$?
 cat "$archive.said" >&2
@@ -152,11 +153,11 @@ if [ -z "$(find "$data" ! -type d -print -quit)" ]; then
   list_anonymous "${SERVICE_LABEL}=$loader" | sed -n 's/^.* written \\(.*\\)/runbook: the load has written to \\1, which is an anonymous volume/p' >&2
   fail "$part has no file after the load. Mount it at the very path at which the service keeps its data"
 fi
-[ -z "\${11}" ] || docker stop --time "$seconds" "$container" >/dev/null`
+[ -z "$restart" ] || docker stop --time "$seconds" "$container" >/dev/null`
 
 /** Takes the arguments of `IN_LOADER`. Counts the loaded data, and sets `$found`. */
 export const checkScript = `${IN_LOADER}
-await_loader 'with the loaded data'
+if [ -n "$restart" ]; then await_loader 'with the loaded data' "\${count:-$dump}"; else find_loader; fi
 has_enough "$dump" "$count" "$expected" "$unit" || fail "$part has $found after the load, and the backup had $expected"`
 
 /**

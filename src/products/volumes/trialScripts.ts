@@ -66,7 +66,7 @@ ${PASS}`),
 [ -z "$complaints" ] || fail "the load of $4 has skipped what failed: $complaints"`),
   check: asPartOfTrial(`${checkScript}
 measure "$2"
-[ -z "\${11}" ] || run_inside "\${11}" </dev/null >"$2.said" 2>&1 || fail "$4 fails its integrity check: $(quote_errors <"$2.said")"
+[ -z "\${12}" ] || run_inside "\${12}" </dev/null >"$2.said" 2>&1 || fail "$4 fails its integrity check: $(quote_errors <"$2.said")"
 ${PASS}`),
 }
 

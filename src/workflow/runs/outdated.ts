@@ -155,6 +155,8 @@ export function findRepeatedEnding(
     // The manager has taken its key. Only the other managers can tell why it is not back: they may have gone on without it.
     if (failure?.why === 'goal-not-met' && step.kind === 'docker.unlock')
       return { why: `${step.id} has not brought its manager back`, isPlanAtFault: false }
+    if (failure?.why === 'exit' && step.kind === 'volume.start' && attempt > 1)
+      return { why: `${step.id} would only start the same failing service again`, isPlanAtFault: false }
     if (failure?.why === 'diverged' && winds && !hasChanged)
       return { why: `${step.id} could not begin, even in a new plan`, isPlanAtFault: false }
   }

@@ -103,3 +103,18 @@ it('a volume with SQLite is restored', async () => {
   await type(0, 'restore FILE --volume orders')
   expect(listRows(site.simulation, 'shop_orders')).toEqual(['tea', 'milk'])
 })
+
+it('a service that fails after a restore is reported as in a deployment, and resume does not advise itself', async () => {
+  await openShop()
+  await type(0, 'backup create FILE --yes')
+  site.simulation.shared['images'] = {
+    'docker.io/library/postgres:17': 'crashing',
+    'postgres:17': 'crashing',
+  }
+  const text = await type(15, 'restore FILE --volume orders')
+  expect(text).toContain('service db keeps failing')
+  expect(text).not.toContain('{"')
+  const resumed = await site.type('runbook resume')
+  const status = await site.type('runbook status volumes.yml')
+  expect([...resumed.next, ...status.next].filter(line => /^runbook resume \S+$/.test(line))).toEqual([])
+})

@@ -18,11 +18,15 @@ const RECORDING = readFileSync(
   'utf8',
 )
 
-function judge(services: readonly string[], change: (recorded: Recorded) => unknown = () => undefined) {
+function judge(
+  services: readonly string[],
+  change: (recorded: Recorded) => unknown = () => undefined,
+  more = {},
+) {
   const recorded = JSON.parse(RECORDING) as Recorded
   change(recorded)
   const stdout = `${JSON.stringify(recorded.services)}\n${JSON.stringify(recorded.tasks)}\n${recorded.times}\n`
-  return tasksFact.parse({ code: 0, stdout, stderr: '' }, { stack: 'odd', services })
+  return tasksFact.parse({ code: 0, stdout, stderr: '' }, { stack: 'odd', services, ...more })
 }
 
 const findDns = ({ services }: Recorded) => services.find(({ Spec }) => Spec.Name === 'odd_dns')
@@ -53,6 +57,15 @@ it('a service that keeps crashing fails, but not while another is starting', () 
     settled: false,
     failure: '',
   })
+})
+
+it('crashes from before a restart by runbook are no crash loop', () => {
+  const restart = ({ services, times }: Recorded) => {
+    for (const service of services)
+      Object.assign(service, { UpdatedAt: new Date(Number.parseFloat(times) * 1000) })
+  }
+  expect(judge(['crash'], restart)?.failure).toContain('keeps failing')
+  expect(judge(['crash'], restart, { isRestart: true })).toMatchObject({ settled: false, failure: '' })
 })
 
 it('a service that has crashed while another came up gets one more try', () => {

@@ -135,6 +135,7 @@ describe('a load', () => {
       'rows',
       'true',
       seconds,
+      'restart',
     ])
 
   it('does not go to the temporary server of an entrypoint', async () => {
