@@ -1,6 +1,6 @@
 // The databases that a playbook names in one line. The commands follow the variables and entrypoints of the official images:
 // github.com/docker-library/{postgres,mysql,redis}, github.com/MariaDB/mariadb-docker and github.com/valkey-io/valkey-container.
-import type { DatabaseName, VolumeDecision } from '../../playbook/stacks.ts'
+import { isDatabaseServer, type VolumeDecision } from '../../playbook/stacks.ts'
 
 /** Shell commands that run in a service's container. `$CONTAINER_ARGUMENTS` has the container's arguments, one in each line. */
 export interface DumpCommands {
@@ -186,14 +186,10 @@ export const SQLITE = {
   check: `sqlite3 "$file" 'pragma integrity_check(3)'`,
 }
 
-export function isServer(database: DatabaseName | undefined): database is keyof typeof SERVERS {
-  return database !== undefined && database in SERVERS
-}
-
 /** Returns the commands of a known server, or else the decision's own. Undefined if the volume is not dumped. */
 export function findDumpCommands(decision: VolumeDecision | undefined): DumpCommands | undefined {
   const { database, dump, load = '', count } = decision ?? {}
-  if (isServer(database)) return { ...SERVERS[database], ...(count !== undefined && { count }) }
+  if (isDatabaseServer(database)) return { ...SERVERS[database], ...(count !== undefined && { count }) }
   if (dump === undefined) return undefined
   return { dump, load, count: count ?? '', unit: count ? 'rows' : 'bytes', ready: '', check: '' }
 }

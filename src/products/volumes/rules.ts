@@ -1,9 +1,8 @@
 import { createFinding, type Finding } from '../../findings/finding.ts'
 import { suggestName } from '../../plan/nearest.ts'
-import type { VolumeDecision } from '../../playbook/stacks.ts'
+import { isDatabaseServer, type VolumeDecision } from '../../playbook/stacks.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { checkStacks } from '../stacks/rules.ts'
-import { findDumpCommands, isServer } from './databases.ts'
 import { findDumpingUser, isBackedUp, listVolumes, type Volume } from './declared.ts'
 
 const KINDS = ['database', 'copy', 'dump', 'elsewhere', 'disposable'] as const
@@ -47,7 +46,7 @@ const withoutDumpOptions = ({ count: _, service: __, ...rest }: VolumeDecision):
 function findContradiction(decision: VolumeDecision): Objection | undefined {
   const kinds = KINDS.filter(kind => decision[kind] !== undefined)
   // A known server brings its own dump.
-  const keys = isServer(decision.database) ? withoutDumpOptions(decision) : decision
+  const keys = isDatabaseServer(decision.database) ? withoutDumpOptions(decision) : decision
   const [key, companion] =
     Object.entries(COMPANIONS).find(([given, required]) => given in keys && !(required in keys)) ?? []
   if (kinds.length !== 1)
@@ -61,7 +60,8 @@ function findBackupObstacle(volume: Volume): Objection | undefined {
   const { decision, whyNotLocal, users } = volume
   if (isBackedUp(decision) && whyNotLocal)
     return [`${whyNotLocal}, so it cannot be backed up`, "write 'elsewhere' or 'disposable'"]
-  if (!findDumpCommands(decision) || findDumpingUser(volume)) return undefined
+  const isDumped = decision?.dump !== undefined || isDatabaseServer(decision?.database)
+  if (!isDumped || findDumpingUser(volume)) return undefined
   return [
     'needs one replicated service in which to run its dump',
     `name it under 'service': ${users.map(({ key }) => key).join(', ')}`,
