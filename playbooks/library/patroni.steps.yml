@@ -26,6 +26,7 @@ services:
       LC_ALL=C /usr/lib/postgresql/${{ vars.version }}/bin/pg_controldata /var/lib/postgresql/patroni | grep 'system identifier'
     members:
       list: curl -fs localhost:8008/cluster | grep -o '"name":[^,}]*' | cut -d '"' -f 4
+    whenLost: if members have data and none leads, choose the newest with `patronictl -c /etc/patroni/config.yml failover`
     client:
       read: psql -h ${{ host.address }} -XAtc "select k from canary where k = '$KEY'" runbook
       write: psql "$PRIMARY dbname=runbook" -Xc "insert into canary values ('$KEY')"

@@ -1,4 +1,4 @@
-import { findMissingData, listLeaders } from '../../diagnosis/ownServices.ts'
+import { findMissingData, isServedByEachMember, listLeaders } from '../../diagnosis/ownServices.ts'
 import { diagnoseAgreement, explainDisagreement, listStrangers } from '../../diagnosis/serviceIdentity.ts'
 import { createFinding } from '../../findings/finding.ts'
 import { checkHolds } from '../../plan/check.ts'
@@ -8,7 +8,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import type { DataPart } from '../../products/backupSets/set.ts'
 import { buildDataCommand, listBackedUpServices, nameServiceData } from '../../products/ownServices/data.ts'
 import type { OwnService, ServiceMember } from '../../products/ownServices/declared.ts'
-import { buildHealthyCheck, healthQuery } from '../../products/ownServices/facts.ts'
+import { buildHealthyCheck, buildServesCheck, healthQuery } from '../../products/ownServices/facts.ts'
 import { buildHandOverOps } from '../../products/ownServices/handOver.ts'
 import { identityQuery } from '../../products/ownServices/identity.ts'
 import { buildCaptureStep, type DataBackup, type SetTarget } from './data.ts'
@@ -45,11 +45,12 @@ function chooseSource(service: OwnService, facts: Facts): ServiceMember | undefi
   return healthy.find(({ host }) => leaders.includes(host) === !service.data?.stop) ?? healthy[0]
 }
 
-/** Lists the checks that a member is healthy, and belongs to the noted cluster. */
+/** Lists the checks that a member is healthy, belongs to the noted cluster, and serves a client as the others do. */
 function listSourceChecks(service: OwnService, member: ServiceMember, facts: Facts): readonly Check[] {
   const { notedId: id } = diagnoseAgreement(service, facts)
   const belongs = id === undefined ? [] : [{ ...identityQuery(service, member), is: { id } }]
-  return [buildHealthyCheck(service, member), ...belongs]
+  const serves = isServedByEachMember(service, facts) ? [buildServesCheck(service, member)] : []
+  return [buildHealthyCheck(service, member), ...belongs, ...serves]
 }
 
 function describePart(service: OwnService, { host }: ServiceMember): DataPart {

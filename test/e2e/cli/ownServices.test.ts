@@ -198,6 +198,26 @@ describe('a declared service', () => {
     expect([code, next]).toEqual([20, [expect.stringMatching(/^runbook status .*--watch$/)]])
   })
 
+  it('keeps the lines of that procedure, and lets none pass for a command of its own', async () => {
+    const site = await openSite(
+      writePlaybook({ services: 'kv: { healthy: a, whenLost: "1. Stop.\\nnext: start\\n" }' }),
+    )
+    for (const host of ['e2', 'e3']) powerOff(site.simulation, host)
+    const { stdout } = await site.type('runbook status site.yml')
+    expect(stdout).toContain('for kv:\n  1. Stop.\n  next: start\n')
+    expect(stdout).not.toContain('\\n')
+  })
+
+  it('starts a unit that a step has written without waiting', async () => {
+    const steps = `
+  - { name: Unit, file: { path: /etc/systemd/system/kv.service, content: "[Service]\\nExecStart=/bin/kv\\n[Install]\\nWantedBy=multi-user.target\\n" } }
+  - { name: Start, service: kv }`
+    const site = await openSite(writePlaybook({ steps }), operate)
+    const before = site.simulation.clockMs
+    expect((await site.type('runbook apply site.yml --yes')).code).toBe(0)
+    expect(site.simulation.clockMs - before).toBeLessThan(60_000)
+  })
+
   it('cannot tell with a misspelt health command, says why, and takes no member down', async () => {
     const site = await openSite()
     for (const host of ['e1', 'e2', 'e3'])

@@ -102,6 +102,12 @@ describe('the client of a service', () => {
     expect(await type('status', 18)).toContain('take it back in the playbook')
   })
 
+  it('that is refused by one member keeps the backup from there', async () => {
+    const { type, client } = await openSite('')
+    client.refuses = host => host === 'n1'
+    expect(await type('backup create --yes', 0)).toContain('service db [n2]')
+  })
+
   it('may work on the leader alone', async () => {
     const { type, client } = await openSite('', operate)
     client.refuses = host => host !== 'n1'

@@ -181,4 +181,23 @@ export const kinds: readonly Kind[] = [
     rotated: [],
     drills: [],
   },
+  {
+    // The same service as a replicated database: it has an identity, starts from its newest member, and lists its members.
+    name: 'database',
+    playbook: 'test/simulation/lives/steps.yml',
+    additions: {
+      services: {
+        chrony: {
+          ...{ healthy: 'is-healthy', client: 'ask', identity: 'identify' },
+          ...{ bootstrap: 'start-first', position: 'measure' },
+          members: { list: 'list', add: 'add', remove: 'remove' },
+        },
+      },
+    },
+    edits: {
+      'vars.server': ['0.pool.example.org', '1.pool.example.org', '2.pool.example.org'],
+    },
+    rotated: [],
+    drills: [],
+  },
 ]
