@@ -14,11 +14,12 @@ services:
     # A crash can blank the id in grastate.dat. With databases beside it, that is "could not tell", and not "no data".
     identity: |
       { mariadb -Nse "show status like 'wsrep_local_state_uuid'"; cat /var/lib/mysql/grastate.dat; } |
-        grep -Eo '[0-9a-f-]{36}' | grep -m 1 '[1-9a-f]' || ! ls -d /var/lib/mysql/*/ | grep -qvE "/($OWN)/"
+        grep -Eo '[0-9a-f-]{36}' | grep -m 1 '[1-9a-f]' || ! ls -d /var/lib/mysql/*/ | grep -qvE "/($OWN)/\$"
     # After a crash only InnoDB knows the position.
     position: |
       sed -n 's/^seqno: *//p' /var/lib/mysql/grastate.dat 2>/dev/null | grep '^[0-9]' && exit
-      [ -n "$(ls -d /var/lib/mysql/*/ 2>/dev/null | grep -vE "/($OWN)/")" ] || exit 0
+      [ -n "$(ls -d /var/lib/mysql/*/ 2>/dev/null | grep -vE "/($OWN)/\$")" ] ||
+        grep -qs '^uuid:.*[1-9a-f]' /var/lib/mysql/grastate.dat || exit 0
       galera_recovery | sed 's/,.*//; s/.*://' | grep '^[0-9]' && exit
       echo 'this member has databases that belong to no cluster. To found one with them, run galera_new_cluster here' >&2
       exit 1

@@ -16,7 +16,7 @@ export const getPositionPath = (service: string): string => `/run/runbook-positi
 
 /** After the arguments of `SHELL_FUNCTIONS`, each script takes one that describes the service to simulated hosts. */
 const SCRIPTS = {
-  /** Arguments: `healthy` and `position`. Notes 'healthy', 'empty' or the position. */
+  /** Arguments: `healthy`, `position`, and `identity` or ''. Notes 'healthy', 'empty' or the position. */
   measure: `file="${getPositionPath('$name')}"
 rm -f "$file"
 if systemctl is-active --quiet $units && timeout -k 1 ${COMMAND_TIMEOUT_SECONDS} sh -c "$1" </dev/null >/dev/null 2>&1; then position=healthy
@@ -25,7 +25,9 @@ else
   position=$(run "$2" </dev/null) || fail "'position' of $name has failed, so no member was started"
   position=$(printf %s "$position" | tr -d ' \\t\\r\\n')
   case $position in
-  '') position=empty ;;
+  '') position=empty
+    id=$(timeout -k 1 ${COMMAND_TIMEOUT_SECONDS} sh -c "$3" </dev/null 2>/dev/null) || id=
+    [ -z "$id" ] || fail "'position' of $name prints nothing, although 'identity' shows that this member has data" ;;
   *[!0-9]* | ???????????????????*) fail "'position' of $name must print nothing, or a whole number of at most 18 digits" ;;
   esac
 fi
@@ -81,8 +83,8 @@ export function buildColdStartOps(service: OwnService): readonly Op[] {
   }))
   return [
     ...members.map(member => {
-      const { healthy = '', position = '' } = member.commands
-      return buildOp('measure', service, member, healthy, position)
+      const { healthy = '', position = '', identity = '' } = member.commands
+      return buildOp('measure', service, member, healthy, position, identity)
     }),
     ...members.map((member, i) =>
       buildOp('found', service, member, member.commands.bootstrap ?? '', String(i + 1), ...positions),

@@ -128,6 +128,16 @@ export const scenarios: { readonly [title: string]: Scenario } = {
     await sleep(20_000)
   },
 
+  // Galera often finds together again by itself. Here no member starts, so only `position` can tell the newest after the crash.
+  async 'a power cut of all, after which no member starts by itself'(at) {
+    const { site, database } = at
+    await onMembers(at, `systemctl disable ${database.units[0]}`)
+    await site.lab.host('n1').must(`systemctl stop ${database.units[0]}`)
+    await sleep(20_000)
+    await Promise.all(listMembers(site).map(host => host.kill()))
+    await Promise.all(listMembers(site).map(host => host.start()))
+  },
+
   async 'a split by hand is named, restarts nothing, and is not backed up'(at) {
     const { site, database } = at
     const n1 = site.lab.host('n1')
@@ -160,5 +170,17 @@ export const scenarios: { readonly [title: string]: Scenario } = {
     console.info(report)
     assert.match(report, new RegExp(`${at.database.name} loses its data[^]*RTO read +met[^]*RPO data +met`))
     await client.forgetAfter(length)
+  },
+
+  async 'a running member is replaced, and stays until --prune'(at) {
+    const { site, database } = at
+    const countActive = `systemctl is-active ${database.units.join(' ')} | grep -cx active; true`
+    site.addHost('n3', { roles: database.roles })
+    site.remove('hosts.n4.roles')
+    assert.match(await expectExit(at, 'apply', 0), /RB1429/)
+    assert.equal(await site.lab.host('n4').must(countActive), String(database.units.length))
+    await expectExit(at, 'apply', 0, '--prune')
+    assert.equal(await site.lab.host('n4').must(countActive), '0')
+    site.remove('hosts.n4')
   },
 }

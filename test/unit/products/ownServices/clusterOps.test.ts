@@ -13,12 +13,15 @@ writeFileSync(join(folder, 'systemctl'), '#!/bin/sh\n[ "$1" != is-active ] || [ 
 })
 
 /** Runs the scripts of a cold start in a real shell, and returns the hosts that ran `bootstrap`, or the first error. */
-function start(positions: readonly string[], healthyHost?: string): readonly string[] | string {
+function start(
+  positions: readonly string[],
+  { healthyHost = '', identity = ':' } = {},
+): readonly string[] | string {
   const members = positions.map((position, i) => ({
     host: `n${i + 1}`,
     address: '',
     env: {},
-    commands: { healthy: 'true', position, bootstrap: 'echo "$HOST" >>first' },
+    commands: { healthy: 'true', identity, position, bootstrap: 'echo "$HOST" >>first' },
   }))
   const settings = { path: [], units: ['db'], packages: [], withinSeconds: 1, otherHosts: [] }
   const service: OwnService = { ...settings, name: 'db', needs: 'majority', needed: 2, members }
@@ -53,7 +56,11 @@ it.each([
 })
 
 it('founds nothing if a member has become healthy', () => {
-  expect(start(['echo 9', ':', 'echo 1'], 'n3')).toEqual([])
+  expect(start(['echo 9', ':', 'echo 1'], { healthyHost: 'n3' })).toEqual([])
+})
+
+it('founds nothing if a member has an identity, and no position', () => {
+  expect(start([':', ':'], { identity: '[ "$HOST" = n1 ] || echo 7' })).toContain('this member has data')
 })
 
 it.each(['false', 'false | cat', 'echo -1', 'echo 9999999999999999999'])(
