@@ -339,7 +339,7 @@ rb_puts() {
   printf %b "$3" >"$rb_file"
   rb_bad=$?
   umask 022
-  [ ! -f "$1" ] || { chown --reference="$1" "$rb_file"; chcon --reference="$1" "$rb_file"; } 2>/dev/null
+  [ ! -f "$1" ] || { chown --reference="$1" "$rb_file" || chown "$(stat -L -c %u:%g "$1")" "$rb_file"; chcon --reference="$1" "$rb_file"; } 2>/dev/null
   if [ $rb_bad = 0 ] && chmod "$2" "$rb_file" && mv -f "$rb_file" "$1"; then
     rb_settle "$1"
     return 0

@@ -107,7 +107,7 @@ rb_open() {
     rb_bad=1
   else
     mkdir -p "${2%/*}/" && rm -f "$rb_file" && (umask 077 && : >"$rb_file") || rb_bad=1
-    [ ! -f "$rb_path" ] || { chown --reference="$rb_path" "$rb_file"; chcon --reference="$rb_path" "$rb_file"; } 2>/dev/null
+    [ ! -f "$rb_path" ] || { chown --reference="$rb_path" "$rb_file" || chown "$(stat -L -c %u:%g "$rb_path")" "$rb_file"; chcon --reference="$rb_path" "$rb_file"; } 2>/dev/null
     chmod "$3" "$rb_file" || rb_bad=1
   fi
   rb_mark e "$1" $rb_bad

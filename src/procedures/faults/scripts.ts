@@ -126,7 +126,7 @@ END
     echo "rm -f '$file'" >"$dir/undo"
     # The free space is rounded, so the last megabyte may be none.
     strike() {
-      fallocate -l "$((free - leave))M" "$file" 2>/dev/null || head -c "$((free - leave))M" /dev/zero >"$file" ||
+      fallocate -l "$((free - leave))M" "$file" 2>/dev/null || dd if=/dev/zero of="$file" bs=1048576 count=$((free - leave)) 2>/dev/null ||
         [ "$(free_mb "$1")" -le $((leave + 1)) ]
     } ;;
   expire-certificate)

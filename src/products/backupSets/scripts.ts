@@ -322,5 +322,6 @@ mkdir -p "$folder" && : >"$own" && ln -sfn "$own" "$folder/images.restored.kept"
 
 /** Extracts the swarm's unlock key, if any, from the backup's configuration archive (papers.tar). Arguments: FOLDER. */
 export const EXTRACT_UNLOCK_KEY = `umask 077
-tar -tf "$1/papers.tar" | grep -qx 'unlock-key' && { tar -C "$1" -xf "$1/papers.tar" unlock-key || exit; }
+names=$(tar -tf "$1/papers.tar") || exit
+if printf '%s\\n' "$names" | grep -qx 'unlock-key'; then tar -C "$1" -xf "$1/papers.tar" unlock-key || exit; fi
 rm -f "$1/papers.tar"`

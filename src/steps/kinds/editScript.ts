@@ -86,10 +86,12 @@ esac`
 /**
  * Shell script that edits one line of a file, or the block between the marker comments `begin` and `end`.
  * Each line is made a string, because awk would compare the lines '1' and '01' as equal numbers.
+ * grep is called by its path, because BusyBox's shell may prefer its own, which has no `-P`.
  */
 export const EDIT_LINES_SCRIPT = buildEditScript(`numbers() {
   [ -n "$1" ] || return 0
-  found=$(LC_ALL=C.UTF-8 grep -naP -e "$1" -- "$file") || [ $? = 1 ] || return 3
+  if [ -x /bin/grep ]; then grep=/bin/grep; else grep='grep'; fi
+  found=$(LC_ALL=C.UTF-8 $grep -naP -e "$1" -- "$file") || [ $? = 1 ] || return 3
   printf '%s\\n' "$found" | cut -d: -f1
 }
 hits=$(numbers "$match") || exit 3

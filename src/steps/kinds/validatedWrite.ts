@@ -25,7 +25,7 @@ exit 1`
 /** Moves a validated file into place and keeps the old owner and label. Arguments: temporary file, destination. */
 const REPLACE_SCRIPT = `part=$1 path=$2
 if [ -d "$path" ]; then echo "$path is a folder" >&2; exit 1; fi
-if [ -f "$path" ]; then mode=$(stat -c %a "$part") && chown --reference="$path" "$part" 2>/dev/null; chmod "$mode" "$part"; fi
+if [ -f "$path" ]; then mode=$(stat -c %a "$part") && chown "$(stat -L -c %u:%g "$path")" "$part" 2>/dev/null; chmod "$mode" "$part"; fi
 ${keepLabel('$path', '$part')}
 mv -f -- "$part" "$path" && dd if=/dev/null of="$path" conv=notrunc,fsync 2>/dev/null`
 
