@@ -1,4 +1,4 @@
-import { type ChildProcess, spawn } from 'node:child_process'
+import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { Duplex } from 'node:stream'
 import type { ShellSetup } from '../../../src/hosts/protocol/calls.ts'
 import type { HostLink } from '../../../src/hosts/protocol/link.ts'
@@ -14,6 +14,13 @@ export const SHELLS: readonly (readonly [string, readonly string[]])[] = (
     ['busybox', ['/bin/busybox', 'sh']],
   ] as const
 ).filter(([, [path]]) => whyMissing(path) === undefined)
+
+/** True for a shell that runs its own build of a program whatever PATH says, as that of busybox-static does. */
+export function prefersOwnPrograms([file = 'sh', ...flags]: readonly string[]): boolean {
+  return spawnSync(file, [...flags, '-c', 'PATH=/nowhere; command -v dd']).status === 0
+}
+
+export const NO_SPY = 'this shell ignores PATH, so no stand-in can see its calls of dd'
 
 /** A channel to a shell on this machine, as sshd would give it: pipes, no terminal, a session of its own. */
 function spawnShell(command: readonly string[]): {

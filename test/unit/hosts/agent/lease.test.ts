@@ -15,7 +15,7 @@ import { type AgentCall, encodeCall } from '../../../../src/hosts/protocol/calls
 import { deriveLeaseStateFromStatus } from '../../../../src/run/leaseState.ts'
 import { applyLeaseAction } from '../../../../src/twin/lease.ts'
 import type { HostLeaseState } from '../../../../src/twin/simulation.ts'
-import { SHELLS } from '../localShell.ts'
+import { NO_SPY, prefersOwnPrograms, SHELLS } from '../localShell.ts'
 
 const root = mkdtempSync(join(tmpdir(), 'runbook-custody-'))
 let home = ''
@@ -134,7 +134,8 @@ describe.each(SHELLS)('under %s', (_, command) => {
     expect((await lease(take('c', 2)))[0]).toMatchObject({ epoch: 3, nonce: 'c' })
   })
 
-  test('a frozen host and a run that is not over are on disk before it is said', async () => {
+  test('a frozen host and a run that is not over are on disk before it is said', async ({ skip }) => {
+    skip(prefersOwnPrograms(command), NO_SPY)
     const [bin, log] = [join(home, 'bin'), join(home, 'log-of-dd')]
     mkdirSync(bin, { recursive: true })
     writeFileSync(join(bin, 'dd'), `#!/bin/sh\necho "$*" >>${log}\nexec /bin/dd "$@"\n`, { mode: 0o755 })

@@ -19,7 +19,7 @@ import { cancelUnstartedJob } from '../../../../src/hosts/protocol/abort.ts'
 import { encodeCall, jobFolderName } from '../../../../src/hosts/protocol/calls.ts'
 import { createRemoteSession } from '../../../../src/hosts/protocol/remote.ts'
 import type { Session } from '../../../../src/hosts/session.ts'
-import { localLink, SHELLS } from '../localShell.ts'
+import { localLink, NO_SPY, prefersOwnPrograms, SHELLS } from '../localShell.ts'
 
 const run = `test-${randomBytes(6).toString('hex')}`
 const jobsFolder = userInfo().uid === 0 ? '/var/lib/runbook/jobs' : join(homedir(), '.runbook/jobs')
@@ -144,7 +144,8 @@ describe.each(SHELLS)('under %s', (name, command) => {
     )
   })
 
-  test('a file is on disk before it is said to be written, so that a loss of power cannot take it back', async () => {
+  test('a file is on disk before it is said to be written, so that a loss of power cannot take it back', async ({ skip }) => {
+    skip(prefersOwnPrograms(command), NO_SPY)
     const [bin, log] = [join(folder, `${name}-bin`), join(folder, `${name}-log-of-dd`)]
     mkdirSync(bin)
     writeFileSync(join(bin, 'dd'), `#!/bin/sh\necho "$*" >>${log}\nexec /bin/dd "$@"\n`, { mode: 0o755 })

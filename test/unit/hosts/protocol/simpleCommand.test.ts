@@ -69,9 +69,12 @@ describe.each(SHELLS)('%s', (name, command) => {
   const [file = '', ...flags] = command
 
   test('the shell’s built-ins and keywords are not taken for simple commands', () => {
-    const asked = { dash: '', bash: 'compgen -b; compgen -k', busybox: 'help' }[name] ?? ''
+    // The help of busybox-static also lists its programs.
+    const busybox = 'for word in $(help); do case $(type $word) in *builtin) echo $word ;; esac; done'
+    const asked = { dash: '', bash: 'compgen -b; compgen -k', busybox }[name] ?? ''
     const said = execFileSync(file, [...flags, '-c', asked], { encoding: 'utf8' })
-    const own = said.replace(/^Built-in commands:\n-+$/m, '').split(/\s+/)
+    const own = said.split(/\s+/)
+    if (name !== 'dash') expect(own).toContain('cd')
     const harmless = ['', 'echo', 'test', 'true', 'false']
     for (const word of [...own, 'chdir', 'exit', 'eval'])
       if (!harmless.includes(word)) expect(shell(`${word} a`), word).toBe(false)
