@@ -1,0 +1,105 @@
+import { spawnSync } from 'node:child_process'
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, it, onTestFinished } from 'vitest'
+import { showValue } from '../../../src/plan/show.ts'
+import type { Command, Op } from '../../../src/plan/step.ts'
+import { findProgram } from '../../support/programs.ts'
+
+/** A host script in a temporary folder. `/host` stands for that folder, which is also the working folder of the shell lines. */
+export interface Trial {
+  readonly command: Pick<Command, 'argv'>
+  /** Shell lines that make the starting state. `put PATH TEXT` writes a file. */
+  readonly given: string
+  /** Shell lines that all succeed if the script has done its work. Its output is in the file `out`. `has PATH TEXT` tests a file. */
+  readonly done: string
+  /** Texts that some file must still contain after any failure. */
+  readonly keeps?: readonly string[]
+  /** Calls, as NAME.NUMBER, whose failure the script ignores by design. */
+  readonly optional?: readonly string[]
+  /** Stand-ins, as shell scripts by name, for programs that need a daemon. */
+  readonly standIns?: { readonly [name: string]: string }
+}
+
+export const script = (text: string, ...args: readonly string[]): Trial['command'] => ({
+  argv: ['sh', '-c', text, 'runbook-test', ...args],
+})
+
+export function commandOf(op: Op | undefined): Command {
+  if (op === undefined || !('exec' in op)) throw new Error('this op runs no command')
+  return op.exec
+}
+
+/** The real programs whose calls are made to fail. So are those of the stand-ins. */
+const PROGRAMS = 'tar cp mv rm ln mkdir mktemp chown chmod find df sync awk sha256sum xargs'.split(' ')
+
+/** Only root can give a file away. Others can show only that the owner stays their own. */
+export const OWNER = process.getuid?.() === 0 ? 4321 : (process.getuid?.() ?? 0)
+if (OWNER !== 4321)
+  process.stderr.write('host scripts: foreign owners are not tried, since that needs root\n')
+
+const HELPERS = `set -e
+put() { mkdir -p "$(dirname "$1")" && echo "$2" >"$1"; }
+has() { [ "$(cat "$1")" = "$2" ]; }`
+
+/** Begins each program: notes the call as NAME.NUMBER, and fails the one that `$FAILING` names. */
+const COUNT_CALL = `#!/bin/sh
+n=1; while [ -e "$CALLS/\${0##*/}.$n" ]; do n=$((n + 1)); done; : >"$CALLS/\${0##*/}.$n"
+[ "\${0##*/}.$n" != "$FAILING" ] || { echo "$FAILING: Input/output error" >&2; exit 2; }`
+
+function runOnce(trial: Trial, folder: string, failing: string) {
+  const [host, calls] = [join(folder, 'host'), join(folder, 'calls')]
+  for (const path of [host, calls]) {
+    rmSync(path, { recursive: true, force: true })
+    mkdirSync(path)
+  }
+  const place = (text: string): string =>
+    text.replaceAll(/\/host\b|(?=\/var\/lib\/runbook|\/etc\/docker)/g, host)
+  const shell = (lines: string) =>
+    spawnSync('sh', ['-c', place(`${HELPERS}\n${lines}`)], { cwd: host, encoding: 'utf8' })
+  expect(shell(trial.given)).toMatchObject({ status: 0 })
+  const PATH = `${join(folder, 'bin')}:${process.env['PATH'] ?? ''}`
+  const env = { PATH, HOME: host, TMPDIR: host, HOST: host, CALLS: calls, FAILING: failing }
+  const argv = trial.command.argv.map(word => place(showValue(word)))
+  const { status, stderr } = spawnSync('sh', ['-c', '"$@" >out', 'sh', ...argv], {
+    cwd: host,
+    env,
+    input: '',
+  })
+  return {
+    isSuccess: status === 0,
+    stderr: String(stderr),
+    isDone: () => shell(trial.done).status === 0,
+    lost: (trial.keeps ?? []).filter(text => shell(`grep -rqF '${text}' .`).status !== 0),
+    calls: readdirSync(calls),
+  }
+}
+
+/**
+ * Runs a script undisturbed, then once for each call that it makes, with that call failing.
+ * It may fail then, but it may neither report success for work that is not done, nor lose data.
+ */
+export function tryWithEachFailure(title: string, trial: Trial): void {
+  it(`${title}, or fails and loses nothing`, () => {
+    const folder = mkdtempSync(join(tmpdir(), 'runbook-script-'))
+    onTestFinished(() => rmSync(folder, { recursive: true }))
+    mkdirSync(join(folder, 'bin'))
+    const real = PROGRAMS.map(name => [name, `exec ${findProgram(name)} "$@"`] as const)
+    for (const [name, text] of [...real, ...Object.entries(trial.standIns ?? {})])
+      writeFileSync(join(folder, 'bin', name), `${COUNT_CALL}\n${text}\n`, { mode: 0o755 })
+
+    const undisturbed = runOnce(trial, folder, '')
+    expect([undisturbed.isSuccess, undisturbed.isDone()], undisturbed.stderr).toEqual([true, true])
+    expect(undisturbed.calls).not.toEqual([])
+    const wrongs = undisturbed.calls.flatMap(call => {
+      const { isSuccess, isDone, lost } = runOnce(trial, folder, call)
+      const falseSuccess =
+        isSuccess && !trial.optional?.includes(call) && !isDone()
+          ? [`${call} fails, and the script reports success`]
+          : []
+      return [...falseSuccess, ...lost.map(text => `${call} fails, and '${text}' is lost`)]
+    })
+    expect(wrongs).toEqual([])
+  })
+}
