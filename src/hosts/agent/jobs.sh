@@ -136,7 +136,10 @@ rb_read() {
   rb_bad=0 rb_size=0
   if [ -f "$2" ]; then
     rb_length "$2"
-    dd if="$2" bs=65536 skip="$3" count="$4" 2>/dev/null || rb_bad=1
+    # Without this flag, the dd of uutils 0.0.30 drops what follows a block's last line break. Not every dd has the flag.
+    rb_whole=iflag=fullblock
+    dd $rb_whole count=0 </dev/null >/dev/null 2>&1 || rb_whole=
+    dd $rb_whole if="$2" bs=65536 skip="$3" count="$4" 2>/dev/null || rb_bad=1
   else
     rb_bad=2
   fi
