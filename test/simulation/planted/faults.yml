@@ -467,3 +467,43 @@
   wrong: "const isWell = machineState === 'ok'"
   test: status/unfinishedRun.test.ts
   title: does not call hosts ok
+
+- name: a fatal error of tar is taken for a copy of a volume
+  area: restore
+  blind: true
+  right: case $tally in [01]/*)
+  wrong: case $tally in [012]/*)
+  test: hostScripts/volumes.test.ts
+  title: a volume is copied
+
+- name: a restored volume loses its owners
+  area: restore
+  blind: true
+  right: --numeric-owner --same-owner
+  wrong: --numeric-owner --no-same-owner
+  test: hostScripts/volumes.test.ts
+  title: is unpacked with its owners
+
+- name: a restored copy that is older than the record passes for the recorded one
+  area: restore
+  blind: true
+  right: copy.isRestored === true && copy.born > born
+  wrong: copy.isRestored === true
+  test: cli/dataSources.test.ts
+  title: only if it is later
+
+- name: a dump is taken from a follower although the leader is healthy
+  area: restore
+  blind: true
+  right: leaders.includes(host) === !service.data?.stop
+  wrong: leaders.includes(host) !== !service.data?.stop
+  test: cli/dataSources.test.ts
+  title: from its leader
+
+- name: a restored manager's volumes are barred after its swarm has started
+  area: restore
+  blind: true
+  right: '[...bar, ...step.run]'
+  wrong: '[...step.run, ...bar]'
+  test: cli/dataSources.test.ts
+  title: before its restored swarm
