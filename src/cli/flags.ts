@@ -141,8 +141,9 @@ export const flags = {
   'virtual-ip': stringFlag('The address that several load balancers share'),
   nfs: stringFlag('The NFS export that several replicas share: HOST:/PATH or nfs://HOST/PATH'),
   domain: stringFlag("The DNS domain for the cluster's public names"),
+  system: stringFlag("The hosts' system: debian, ubuntu, rhel (also its rebuilds) or amazon"),
   docker: stringFlag(
-    'The version of Docker Engine: 26.1, 29 or 20.10 for a swarm; 29 or 19.03 for dtr, which also chooses UCP and DTR',
+    'The version of Docker Engine: 26.1, 29 or 20.10 for a swarm on Debian; 29 or 19.03 for dtr, which also chooses UCP and DTR',
   ),
   user: stringFlag('The SSH user; any user but root needs passwordless sudo'),
   scenario: stringFlag('The failure that the drill practises, such as dtr-replica-loss'),

@@ -21,6 +21,7 @@ export const newVerb = defineVerb({
     'virtual-ip',
     'nfs',
     'domain',
+    'system',
     'docker',
     'user',
     'playbook',

@@ -1,6 +1,6 @@
 import { formatInlineYaml } from '../../playbook/inlineYaml.ts'
 import { type Ask, buildAddressQuestion, buildKeyQuestion } from './questions.ts'
-import { askVersions, DTR_OFFERS, SWARM_OFFERS } from './versions.ts'
+import { askSystem, askVersions, DTR_OFFERS, type Offer } from './versions.ts'
 
 type Hosts = { readonly [name: string]: string }
 
@@ -32,17 +32,17 @@ export const PLAYBOOK_KINDS = {
   },
   registry: {
     about: 'the open-source registry, which needs no licence',
-    flags: REGISTRY_FLAGS,
+    flags: ['system', ...REGISTRY_FLAGS],
     askParts: askRegistry,
   },
   swarm: {
     about: 'a swarm of plain Docker Engines',
-    flags: ['managers', 'workers', 'docker'],
+    flags: ['managers', 'workers', 'system', 'docker'],
     askParts: askSwarm,
   },
   steps: {
     about: 'your own steps on any servers: packages, files, services',
-    flags: ['hosts'],
+    flags: ['hosts', 'system'],
     askParts: askSteps,
   },
   service: {
@@ -83,7 +83,7 @@ async function askDtr(ask: Ask): Promise<Parts> {
   const balancer = await askBalancer(names, ask)
   const offer = await askVersions(DTR_OFFERS, ask)
   const sections = [
-    formatSection('docker', { version: offer.docker, install: offer.install }, offer.todo),
+    formatEngine(offer),
     formatSection(
       'ucp',
       { version: offer.ucp, ...listNodes(managers, workers), adminPassword: 'env:UCP_ADMIN_PASSWORD' },
@@ -107,11 +107,14 @@ async function askRegistry(ask: Ask): Promise<Parts> {
     { registry: { name: `registry.${await askDomain(ask)}`, port: 443 } },
     ask,
   )
-  const registry = { hosts: Object.keys(members), version: '2.8', secret: 'env:REGISTRY_SECRET' }
+  const { hasRegistryPackage, engines } = await askSystem(ask)
+  const program = hasRegistryPackage ? { version: '2.8' } : { version: '3', image: 'registry:3' }
+  const registry = { hosts: Object.keys(members), ...program, secret: 'env:REGISTRY_SECRET' }
+  const engine = hasRegistryPackage ? [] : [formatEngine(await askVersions(engines, ask))]
   const todo = 'TODO add `certificates` and `users`; `runbook explain registry` shows how'
   return {
     hosts: { ...members, ...balancer.hosts },
-    sections: [formatSection('registry', registry, todo), storage, ...balancer.sections],
+    sections: [...engine, formatSection('registry', registry, todo), storage, ...balancer.sections],
   }
 }
 
@@ -125,11 +128,11 @@ const STACK_EXAMPLE = `# To deploy a Compose file and back up its database:
 async function askSwarm(ask: Ask): Promise<Parts> {
   const managers = await askHosts('managers', ask)
   const workers = await askHosts('workers', ask)
-  const { docker: version, install, todo } = await askVersions(SWARM_OFFERS, ask)
+  const { engines } = await askSystem(ask)
   return {
     hosts: { ...managers, ...workers },
     sections: [
-      formatSection('docker', { version, install }, todo),
+      formatEngine(await askVersions(engines, ask)),
       formatSection('swarm', listNodes(managers, workers)),
       STACK_EXAMPLE,
     ],
@@ -137,15 +140,17 @@ async function askSwarm(ask: Ask): Promise<Parts> {
 }
 
 async function askSteps(ask: Ask): Promise<Parts> {
+  const hosts = await askHosts('hosts', ask)
+  const { webRoot } = await askSystem(ask)
   const steps = `# \`runbook explain steps\` lists the kinds of steps.
 steps:
   - name: Web server
     package: nginx
   - name: Front page
-    file: { path: /var/www/html/index.html, content: "It works.\\n" }
+    file: { path: ${webRoot}/index.html, content: "It works.\\n" }
   - name: Web service
     service: nginx`
-  return { hosts: await askHosts('hosts', ask), sections: [steps] }
+  return { hosts, sections: [steps] }
 }
 
 async function askService(ask: Ask): Promise<Parts> {
@@ -232,6 +237,10 @@ async function askBalancer(names: object, ask: Ask): Promise<Parts> {
     hosts,
     sections: [formatSection('loadBalancer', { kind: 'haproxy', hosts: balancers, ...shared, ...names })],
   }
+}
+
+function formatEngine({ docker: version, install, todo }: Offer): string {
+  return formatSection('docker', { version, install }, todo)
 }
 
 function listNodes(managers: Hosts, workers: Hosts): object {

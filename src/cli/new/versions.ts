@@ -1,7 +1,7 @@
 // The versions that `runbook new` offers, those that have support first.
-import type { Ask } from './questions.ts'
+import { type Ask, askChoice } from './questions.ts'
 
-interface Offer {
+export interface Offer {
   readonly docker: string
   readonly about: string
   readonly install: object
@@ -11,7 +11,7 @@ interface Offer {
 const DEBIAN_PACKAGE = { manager: 'apt', packages: ['docker.io'] }
 const NAME_SOURCE = 'TODO name your package source, or delete `install` if Docker is there'
 
-export const SWARM_OFFERS: readonly Offer[] = [
+const DEBIAN_OFFERS: readonly Offer[] = [
   { docker: '26.1', about: 'the package of Debian 13', install: DEBIAN_PACKAGE },
   {
     docker: '29',
@@ -30,6 +30,62 @@ export const SWARM_OFFERS: readonly Offer[] = [
     todo: "TODO name the version of your distribution's package",
   },
 ]
+
+const DOCKER_RHEL_SOURCE = `[docker-ce-stable]
+name=Docker CE
+baseurl=https://download.docker.com/linux/rhel/$releasever/$basearch/stable
+gpgcheck=1
+gpgkey=https://download.docker.com/linux/rhel/gpg`
+
+interface System {
+  readonly about: string
+  readonly engines: readonly Offer[]
+  readonly hasRegistryPackage: boolean
+  /** The folder that the package nginx serves. */
+  readonly webRoot: string
+}
+
+const DEBIAN_FAMILY = { hasRegistryPackage: true, webRoot: '/var/www/html' }
+const RED_HAT_FAMILY = { hasRegistryPackage: false, webRoot: '/usr/share/nginx/html' }
+
+const SYSTEMS = {
+  debian: { ...DEBIAN_FAMILY, about: 'Debian 12 or 13', engines: DEBIAN_OFFERS },
+  ubuntu: {
+    ...DEBIAN_FAMILY,
+    about: 'Ubuntu 22.04 to 26.04',
+    engines: [{ docker: '29', about: "Ubuntu's package", install: DEBIAN_PACKAGE }],
+  },
+  rhel: {
+    ...RED_HAT_FAMILY,
+    about: 'RHEL 8 to 10, or a rebuild such as Rocky or AlmaLinux',
+    engines: [
+      {
+        docker: '29',
+        about: "Docker's own packages",
+        install: {
+          manager: 'dnf',
+          packages: ['docker-ce', 'docker-ce-cli', 'containerd.io'],
+          source: DOCKER_RHEL_SOURCE,
+        },
+        todo: 'TODO remove podman and runc from the hosts. RHEL 10 also needs kernel-modules-extra',
+      },
+    ],
+  },
+  amazon: {
+    ...RED_HAT_FAMILY,
+    about: 'Amazon Linux 2023',
+    engines: [
+      { docker: '25.0', about: "Amazon's package", install: { manager: 'dnf', packages: ['docker'] } },
+    ],
+  },
+} satisfies { readonly [name: string]: System }
+
+export async function askSystem(ask: Ask): Promise<System> {
+  const options = Object.entries(SYSTEMS).map(
+    ([name, { about }]) => [name as keyof typeof SYSTEMS, about] as const,
+  )
+  return SYSTEMS[await askChoice(ask, 'system', 'Which system do the hosts have?', options)]
+}
 
 export const DTR_OFFERS: readonly (Offer & { readonly ucp: string; readonly dtr: string })[] = [
   {
@@ -67,10 +123,12 @@ export async function askVersions<One extends Offer>(offers: readonly One[], ask
     intro: offers.map(({ docker, about }) => `  ${docker.padEnd(5)}  ${about}\n`).join(''),
     text: 'Docker Engine',
     fallback: versions[0] ?? '',
-    unattended: {
-      answer: oldest,
-      note: `Docker Engine ${oldest} is the default without questions; for a newer one, give ${others.join(' or ')}`,
-    },
+    ...(others.length > 0 && {
+      unattended: {
+        answer: oldest,
+        note: `Docker Engine ${oldest} is the default without questions; for a newer one, give ${others.join(' or ')}`,
+      },
+    }),
     expected: `one of ${versions.join(', ')}`,
     accepts: typed => versions.includes(typed),
   })
