@@ -22,6 +22,7 @@ const longLabFiles = {
   migrate: ['migrateAnywhere'],
   swarm: ['swarm'],
   today: ['today'],
+  systems: ['systems'],
   stacks: ['stacks'],
   'broken-releases': ['stackReleases'],
   pipelines: ['stackPipelines'],
@@ -64,7 +65,7 @@ export const longLabPaths = Object.values(longLabFiles).flat().map(toLabPath)
 export const extendedIds: readonly string[] = Object.entries({
   sim: 'sweep-changes states memory team killed-drill',
   external: 'ansible ansible-projects',
-  lab: `standins registry changes migrate compose library own-steps ansible families advice anyHost scale total-loss
+  lab: `standins registry changes migrate compose library own-steps ansible families systems advice anyHost scale total-loss
     autolock store releases paper drills faults life terraform pipelines release-day broken-releases databases`,
 }).flatMap(([group, names]) => names.split(/\s+/).map(name => `${group}/${name}`))
 

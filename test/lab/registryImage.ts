@@ -6,7 +6,7 @@ export const registryImage = '127.0.0.1:5001/registry:2.8'
  * @param root the folder that contains usr/bin/docker-registry
  */
 export const offerImageScript = (root: string): string => `set -e
-mkdir -p /tmp/root/bin && cd /tmp/root && cp ${root}/usr/bin/docker-registry bin/registry
+mkdir -p /srv/image/bin && cd /srv/image && cp ${root}/usr/bin/docker-registry bin/registry
 ldd bin/registry | grep -o '/[^ ]*' | while read -r one; do cp --parents -L "$one" .; done
 tar -c . | docker import --change 'ENTRYPOINT ["/bin/registry"]' - lab/registry >/dev/null
 printf 'version: 0.1\\nstorage: { inmemory: {} }\\nhttp: { addr: "127.0.0.1:5001" }\\n' >/srv/offer.yml

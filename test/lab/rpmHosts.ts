@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { downloadFromDebian } from './archive.ts'
 import { must } from './command.ts'
@@ -73,9 +73,34 @@ const systems = {
 export async function chooseManager(upper: string, manager: RpmManager): Promise<void> {
   const { osRelease, lacks } = systems[manager]
   writeFileSync(join(upper, 'etc/os-release'), osRelease)
+  if (manager === 'dnf') harden(upper)
   for (const path of lacks.map(name => join(upper, name))) {
     mkdirSync(dirname(path), { recursive: true })
     // overlayfs hides the lower file behind a character device 0/0.
     await must(['mknod', path, 'c', '0', '0'])
   }
+}
+
+const HARDENED_MOUNTS = `[Unit]
+Description=Mount options of the CIS benchmark and the STIG
+DefaultDependencies=no
+Before=sysinit.target
+[Service]
+Type=oneshot
+ExecStart=/bin/sh -ec 'for at in /var/tmp /home; do mount --bind $$at $$at; done; \\
+  for at in /tmp /dev/shm /var/tmp /home; do mount -o remount,bind,noexec,nosuid,nodev $$at; done'
+`
+
+/** Red Hat's own `secure_path`, which has no /usr/local, and what the benchmarks add. */
+const HARDENED_SUDOERS = `Defaults secure_path=/sbin:/bin:/usr/sbin:/usr/bin
+Defaults use_pty, logfile=/var/log/sudo.log, timestamp_timeout=0, umask=0077, umask_override
+`
+
+function harden(upper: string): void {
+  const units = join(upper, 'etc/systemd/system')
+  for (const folder of [join(units, 'sysinit.target.wants'), join(upper, 'etc/sudoers.d')])
+    mkdirSync(folder, { recursive: true })
+  writeFileSync(join(units, 'lab-mounts.service'), HARDENED_MOUNTS)
+  symlinkSync('../lab-mounts.service', join(units, 'sysinit.target.wants/lab-mounts.service'))
+  writeFileSync(join(upper, 'etc/sudoers.d/hardened'), HARDENED_SUDOERS, { mode: 0o440 })
 }

@@ -81,4 +81,5 @@ pivot_root . mnt/old
 cd /
 umount -l /mnt/old
 # systemd 256 and 257 want to be told that control groups of version 1 are meant; in a container they read it here.
-exec env -i container=lab SYSTEMD_CGROUP_ENABLE_LEGACY_FORCE=1 /sbin/init SYSTEMD_CGROUP_ENABLE_LEGACY_FORCE=1 < /dev/null > /dev/null 2>&1
+# The env of uutils 0.0.30 would fork, and stay process 1 itself.
+exec busybox env -i container=lab SYSTEMD_CGROUP_ENABLE_LEGACY_FORCE=1 /sbin/init SYSTEMD_CGROUP_ENABLE_LEGACY_FORCE=1 < /dev/null > /dev/null 2>&1

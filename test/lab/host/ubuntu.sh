@@ -19,7 +19,7 @@ chroot "$root" systemctl enable ssh.socket
 # Ubuntu's hook for apt makes needrestart restart services without asking.
 echo "\$nrconf{restart} = 'a';" >"$root/etc/needrestart/conf.d/lab.conf"
 printf 'APT::Periodic::%s "1";\n' Update-Package-Lists Unattended-Upgrade >"$root/etc/apt/apt.conf.d/20auto-upgrades"
-echo 'Unattended-Upgrade::Origins-Pattern:: "label=lab-security";' >"$root/etc/apt/apt.conf.d/51lab"
+echo 'Unattended-Upgrade::Origins-Pattern:: "origin=*";' >"$root/etc/apt/apt.conf.d/51lab"
 
 rm "$root/etc/os-release"
 printf 'ID=ubuntu\nID_LIKE=debian\nVERSION_ID="26.04"\nVERSION_CODENAME=resolute\n' >"$root/etc/os-release"
