@@ -144,7 +144,9 @@ describe.each(SHELLS)('under %s', (name, command) => {
     )
   })
 
-  test('a file is on disk before it is said to be written, so that a loss of power cannot take it back', async ({ skip }) => {
+  test('a file is on disk before it is said to be written, so that a loss of power cannot take it back', async ({
+    skip,
+  }) => {
     skip(prefersOwnPrograms(command), NO_SPY)
     const [bin, log] = [join(folder, `${name}-bin`), join(folder, `${name}-log-of-dd`)]
     mkdirSync(bin)
