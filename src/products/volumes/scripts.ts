@@ -218,7 +218,7 @@ ${SHOW_FAILED_TASK}`
 export const ROOM = `require_room() {
   work=$1
   shift
-  while [ $# -gt 0 ]; do echo "$2 $(df -Pm "$1" | sed 1d)" && shift 2; done | awk -v work="$work" '{ need[$7] += $1; free[$7] = $5 } END {
+  while [ $# -gt 0 ]; do echo "$2 $(df -Pk "$1" | sed 1d)" && shift 2; done | awk -v work="$work" '{ need[$7] += $1; free[$7] = int($5 / 1024) } END {
     for (disk in need) if (free[disk] < need[disk] + ${SPARE_MB}) {
       print "runbook: " work " needs " need[disk] " MB on " disk ", and ${SPARE_MB} MB to spare, but " free[disk] " MB are free" >"/dev/stderr"
       exit 3

@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
 import { FREE_MB } from '../../../../src/os/diskSpace.ts'
@@ -31,6 +32,11 @@ it('prints free megabytes in digits, and fails if df does', () => {
   const free = (df: string) => run(['sh', '-c', `${FREE_MB}\nfree_mb /`], { df })
   expect(free(`printf 'Filesystem\\nefs 9 9 9007199254739968\\n'`).stdout).toBe('8796093022207\n')
   expect(free('exit 1').code).toBe(1)
+})
+
+it('gives df no option -m, which that of uutils lacks', () => {
+  const found = spawnSync('grep', ['-rnE', String.raw`\bdf -[A-Za-z]*m\b`, 'src'], { encoding: 'utf8' })
+  expect(found).toMatchObject({ status: 1, stdout: '' })
 })
 
 function checkMachine(stdout: string, more: string): readonly string[] {
