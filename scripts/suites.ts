@@ -28,6 +28,7 @@ const longLabFiles = {
   pipelines: ['stackPipelines'],
   volumes: ['volumes'],
   databases: ['databases'],
+  folders: ['folders'],
   'release-day': ['releaseDay'],
   compose: ['composeEdits'],
   terraform: ['terraform'],
@@ -66,7 +67,7 @@ export const extendedIds: readonly string[] = Object.entries({
   sim: 'sweep-changes states memory team killed-drill',
   external: 'ansible ansible-projects',
   lab: `standins registry changes migrate compose library own-steps ansible families systems advice anyHost scale total-loss
-    autolock store releases paper drills faults life terraform pipelines release-day broken-releases databases`,
+    autolock store releases paper drills faults life terraform pipelines release-day broken-releases databases folders`,
 }).flatMap(([group, names]) => names.split(/\s+/).map(name => `${group}/${name}`))
 
 const labTests = 'vitest run --config vitest.lab.config.ts'

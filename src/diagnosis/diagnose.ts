@@ -39,7 +39,7 @@ import { isDtrStorageFailing } from './storage.ts'
 import { diagnoseSwarm } from './swarm.ts'
 import { hasEvenManagerCount } from './swarmHealth.ts'
 import { listStoppedUcpContainers } from './ucpNodes.ts'
-import { listHiddenDataBesideBackups, locateVolumes } from './volumes.ts'
+import { listHiddenDataBesideBackups, listUncountedVolumes, locateVolumes } from './volumes.ts'
 
 /** The states that need more than the hosts' facts: the plan of `apply`, the backup store, the record and the connections. */
 interface Surroundings extends Pick<Diagnosis, 'data' | 'hasDrift' | 'loginHelp'> {
@@ -115,6 +115,7 @@ export function diagnose(look: RecoveryContext, { record, ...surroundings }: Sur
       one.is === 'stranded' ? { name: one.volume.name, host: one.host } : [],
     )[0],
     hasHiddenData: listHiddenDataBesideBackups(topology, facts).length > 0,
+    isVolumeUncounted: listUncountedVolumes(look.topology, facts).length > 0,
     isVolumeLost: volumes.some(({ is }) => is === 'lost'),
     servicesWithoutQuorum: listServicesWithoutQuorum(context),
     splitAdvice: adviseOnSplitService(context),

@@ -83,6 +83,8 @@ export interface Diagnosis {
   /** A volume whose service runs on another node than its data. */
   readonly strandedVolume: { readonly name: string; readonly host: HostName } | undefined
   readonly isVolumeLost: boolean
+  /** True if a restore has not found a volume's data in its service. */
+  readonly isVolumeUncounted: boolean
   /** 'required': `apply` is refused without a new backup. 'marked': a new backup would be marked again. */
   readonly backup: 'unused' | 'fresh' | 'due' | 'marked' | 'failedTrial' | 'required' | 'unknown'
   /** True if a service with a backed-up volume keeps data in an anonymous one. */

@@ -1,6 +1,6 @@
 /** The one table from a diagnosis to what a person should do. */
 import { NOT_ONE_CLUSTER } from '../findings/ownServices.ts'
-import { ANONYMOUS_DATA, DATA_LOST } from '../findings/volumes.ts'
+import { ANONYMOUS_DATA, DATA_LOST, TRIAL_FAILED } from '../findings/volumes.ts'
 import type { Diagnosis } from './diagnosis.ts'
 import { introduceLines } from './ownServices.ts'
 import type { RecipeName } from './recipeName.ts'
@@ -307,6 +307,11 @@ const remedies: readonly Remedy[] = [
   },
   { ...bringDataBack, when: needsPerson },
   {
+    when: d => d.isVolumeUncounted,
+    say: () =>
+      'look at the restored data in its service. If it is lacking, correct the mount and restore again. If it is there, make a backup',
+  },
+  {
     when: d => d.hasHiddenData,
     repair: () => ({ verb: 'explain', code: ANONYMOUS_DATA }),
     say: () => 'move the data from the anonymous volume into a named one, before its service restarts',
@@ -318,6 +323,7 @@ const remedies: readonly Remedy[] = [
   },
   {
     when: d => d.backup === 'failedTrial' && d.data.is === 'intact',
+    repair: () => ({ verb: 'explain', code: TRIAL_FAILED }),
     say: () => 'correct what the trial restore names, then make a backup and try it',
   },
   {

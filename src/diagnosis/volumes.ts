@@ -5,6 +5,7 @@ import { ANONYMOUS_DATA } from '../findings/volumes.ts'
 import { type Facts, lookUpAnswer } from '../plan/fact.ts'
 import type { HostName } from '../plan/step.ts'
 import type { Topology } from '../playbook/topology.ts'
+import { findDumpCommands } from '../products/volumes/databases.ts'
 import { isBackedUp, listTrackedVolumes, type Volume } from '../products/volumes/declared.ts'
 import {
   anonymousQuery,
@@ -94,6 +95,13 @@ function describeLoss({ decision }: Volume, record: Home, copy: Copy | null | un
 
 export function locateVolumes(topology: Topology, facts: Facts) {
   return listTrackedVolumes(topology).map(volume => ({ volume, ...locateVolume(topology, facts, volume) }))
+}
+
+/** Lists the volumes whose restore has ended without finding the data in their service. */
+export function listUncountedVolumes(topology: Topology, facts: Facts): readonly string[] {
+  return locateVolumes(topology, facts).flatMap(one =>
+    'copy' in one && one.copy?.isUncounted && findDumpCommands(one.volume.decision) ? one.volume.name : [],
+  )
 }
 
 export function listHomesOfBackedUpVolumes(topology: Topology, facts: Facts): readonly HostName[] {

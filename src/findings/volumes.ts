@@ -11,7 +11,7 @@ export const volumeRulesPages = {
   RB1440: {
     severity: 'error',
     title: "A volume's decision cannot be carried out",
-    why: "Each entry under a stack's `volumes` names a volume that a service mounts, and has exactly one of `database`, `copy`, `dump`, `elsewhere` and `disposable`. Only a local volume that lies on one node can be copied or dumped.",
+    why: "Each entry under a stack's `volumes` names a volume or the path of a bind mount that a service has, and has exactly one of `database`, `copy`, `dump`, `elsewhere` and `disposable`. Only a local volume that lies on one node can be copied or dumped.",
     fix: 'Correct the entry. For a volume with a driver, or with a copy on each node, write `elsewhere` or `disposable`.',
   },
 } as const satisfies Pages
@@ -21,7 +21,7 @@ export const volumePages = {
     severity: 'warning',
     acceptable: true,
     title: 'A service may start on a node without its data',
-    why: 'A local volume lies on one node, and the swarm does not know which. After a release, a crash or a reboot it may start the service on any node that fits, and Docker creates an empty volume there.',
+    why: 'A local volume lies on one node, and the swarm does not know which. After a release, a crash or a reboot it may start the service on any node that fits, and Docker creates an empty volume there. A service with a backed-up volume and one replica is pinned by runbook, and gets no warning.',
     fix: "Add the constraint that the warning names, which restarts nothing. If the data is not worth keeping, write `disposable: true` under the stack's `volumes`.",
     sources: ['https://docs.docker.com/engine/swarm/services/'],
   },

@@ -1,4 +1,5 @@
 // The volumes that simulated tasks use. Tasks follow from the services, so a volume is stored only once something acts on it.
+import { mayHoldData, nameMount } from '../products/volumes/folders.ts'
 import type { Simulation } from '../twin/simulation.ts'
 import { listTasks } from './stackTasks.ts'
 import {
@@ -32,8 +33,10 @@ export function listVolumeUses(simulation: Simulation) {
           if (!host) return []
           const { volumeRemovedMs = 0 } = readEngineState(simulation, host)
           const bornMs = Math.max(service.createdMs ?? 0, node.joinedMs, volumeRemovedMs)
-          return (Spec.ContainerSpec.Mounts ?? []).flatMap(({ Type, Source: name }) =>
-            Type === 'volume' && name ? { name, host, bornMs, service, isServing: State === 'running' } : [],
+          return (Spec.ContainerSpec.Mounts ?? []).flatMap(mount =>
+            mayHoldData(mount)
+              ? { name: nameMount(mount), host, bornMs, service, isServing: State === 'running' }
+              : [],
           )
         }),
       ),

@@ -79,6 +79,12 @@ function withVerdict({ simulation, host, args }: Call, unit = '', result: Exit):
   return result
 }
 
+function noteCount({ simulation, host, args: [name = ''] }: Call, isEnough: boolean): void {
+  const volume = readEngineState(simulation, host).volumes[name]
+  if (isEnough) delete volume?.isUncounted
+  else if (volume) volume.isUncounted = true
+}
+
 function discardTrial({ simulation, host, args: [staging = '', archive = ''] }: Call): Exit {
   Reflect.deleteProperty(ensureEngineState(simulation, host).volumes, staging)
   for (const path of [archive, `${archive}.verdict`])
@@ -90,9 +96,9 @@ const nodeScripts: { readonly [name: string]: (call: Call) => Exit } = {
   copies: ({ simulation, host, args }) =>
     exitWithLines(
       args.flatMap(name => {
-        const { files, bornMs = 0, restoredBy } = findVolume(simulation, host, name) ?? {}
+        const { files, bornMs = 0, restoredBy, isUncounted } = findVolume(simulation, host, name) ?? {}
         return files
-          ? `${name} ${Math.floor(bornMs / 1000)} ${Object.keys(files).length > 0 ? 'filled' : 'empty'}${restoredBy === undefined ? '' : ' restored'}`
+          ? `${name} ${Math.floor(bornMs / 1000)} ${Object.keys(files).length > 0 ? 'filled' : 'empty'}${restoredBy === undefined ? '' : ' restored'}${isUncounted ? ' uncounted' : ''}`
           : []
       }),
     ),
@@ -112,6 +118,7 @@ const nodeScripts: { readonly [name: string]: (call: Call) => Exit } = {
     const [name = '', service, , count] = call.args
     const { files } = (isInUse(call, name) && findVolume(call.simulation, call.host, name)) || {}
     if (!files) return fail(`no task of service ${service ?? ''} runs with volume ${name} on this host`)
+    noteCount(call, true)
     return exit(0, `${JSON.stringify(files)}\n`, count ? `count ${countIn(files, 'rows')}\n` : '')
   },
   // Simulated images have no VOLUME.
@@ -127,6 +134,7 @@ const nodeScripts: { readonly [name: string]: (call: Call) => Exit } = {
       ? [countIn(files, 'rows'), counted]
       : [JSON.stringify(files).length + 1, 'bytes when dumped']
     const result = `${found} ${unit} in service ${service}`
+    noteCount(call, found * 2 >= Number(expected))
     if (found * 2 < Number(expected)) return fail(`${partName} has ${result}, and the backup had ${expected}`)
     return exit(0, `${partName}: ${result}; the backup had ${expected}\n`)
   },

@@ -6,12 +6,16 @@ import { fitsNode } from '../../procedures/apply/volumes/placement.ts'
 import { listPublishedPorts } from '../../products/stacks/allServices.ts'
 import { readDeclaredStack } from '../../products/stacks/declared.ts'
 import { isBackedUp, listVolumes } from '../../products/volumes/declared.ts'
+import { isFolder } from '../../products/volumes/folders.ts'
 import { writeDeclarePhase, writeDrillHead, writeFaultAndDetectPhases } from './drillParts.ts'
 
 /** Finds a backed-up volume that the playbook ties to one worker, a database first, and guesses its application's address. */
 export function findVolumeToLose(topology: Topology) {
   const { managers: [manager = ''] = [], workers = [] } = (topology.backup && getClusterSpec(topology)) ?? {}
-  const volumes = listVolumes(topology).filter(({ decision }) => isBackedUp(decision))
+  // The drill's fault takes only Docker's own data away.
+  const volumes = listVolumes(topology).filter(
+    ({ name, decision }) => isBackedUp(decision) && !isFolder(name),
+  )
   return volumes
     .toSorted((a, b) => Number(a.decision?.copy === true) - Number(b.decision?.copy === true))
     .flatMap(({ name, stack, users }) => {

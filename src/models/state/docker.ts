@@ -36,6 +36,7 @@ export interface EngineState {
       bornMs?: number
       /** The id that a restore gave this copy, and the digest of its files at that time. */
       restoredBy?: string
+      isUncounted?: true
     }
   }
   /** The time at which a volume was last removed by hand. One that a task creates later is not older. */

@@ -1708,7 +1708,7 @@ export interface StackSection {
     [k: string]: StackLogin
   }
   /**
-   * What becomes of the data in each volume, by its key in the Compose files. Backups lack a volume that is not listed, and say so.
+   * What becomes of the data in each volume, by its key in the Compose files, or for a bind mount by its path on the node. Backups lack a volume that is not listed, and say so.
    */
   volumes?: {
     [k: string]: StackVolume

@@ -21,6 +21,7 @@ import {
   type Volume,
 } from '../../products/volumes/declared.ts'
 import type { Copy, Home } from '../../products/volumes/facts.ts'
+import { toPlainName } from '../../products/volumes/folders.ts'
 import {
   buildRecordOp,
   listReadyChecks,
@@ -102,7 +103,7 @@ function describePart({ volume, host, copy: { born }, doubt }: Source): DataPart
   const commands = findDumpCommands(volume.decision)
   return {
     name: nameVolumeData(volume),
-    file: `volume-${volume.name}.${commands ? 'dump' : 'tar'}`,
+    file: `volume-${toPlainName(volume.name)}.${commands ? 'dump' : 'tar'}`,
     how: commands ? 'dump' : 'copy',
     ...(database && { database }),
     host,

@@ -15,6 +15,7 @@ import {
   listDumpSecrets,
   nameVolumeData,
 } from '../../products/volumes/declared.ts'
+import { toPlainName } from '../../products/volumes/folders.ts'
 import { volumeScriptOp } from '../../products/volumes/ops.ts'
 import {
   beginScript,
@@ -62,7 +63,7 @@ function listFillings(
     if (!part || !only?.volumes.includes(volume.name)) return []
     const nodes = [...runsOn, 'host' in located ? located.host : '', part.host]
     const host = nodes.find(node => topology.docker.hosts.includes(node)) ?? pickStackManager(topology, facts)
-    const staging = `${volume.name}.trial`
+    const staging = `${toPlainName(volume.name)}.trial`
     return { volume, part, host, staging, archive: `${spool}/${staging}/${part.file}`, isTrial: true }
   })
 }

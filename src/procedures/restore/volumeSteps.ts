@@ -10,6 +10,7 @@ import { ARCHIVE_TIMEOUT_SECONDS } from '../../products/backupSets/limits.ts'
 import { findDumpingUser, getRecordOwner, listDumpSecrets } from '../../products/volumes/declared.ts'
 import { countScript } from '../../products/volumes/dumpScripts.ts'
 import { copiesFact, dumperQuery, usesQuery } from '../../products/volumes/facts.ts'
+import { toPlainName } from '../../products/volumes/folders.ts'
 import {
   buildHoldOp,
   buildRehomeOp,
@@ -114,7 +115,7 @@ function buildRestoreStep(
 ): Step {
   const { located, volume, part, host } = target
   const { name, stack } = volume
-  const [staging, archive] = [`${name}.restoring`, `${restoreFolderOf(source)}/${part.file}`]
+  const [staging, archive] = [`${toPlainName(name)}.restoring`, `${restoreFolderOf(source)}/${part.file}`]
   const hold = buildHoldOp(manager, listStoppedServices([target]))
   // The same set may be restored again, so the record before this restore is part of its id.
   const restore = digest([source.set.set, host, located.record?.restore ?? '']).slice(0, 12)

@@ -9,6 +9,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import type { StoredDataPart } from '../../products/backupSets/set.ts'
 import { nodesQuery } from '../../products/stacks/nodes.ts'
 import { findDumpingUser, getVolumePath, nameVolumeData } from '../../products/volumes/declared.ts'
+import { nameMount } from '../../products/volumes/folders.ts'
 import { listServicesToHold } from '../../products/volumes/ops.ts'
 import { listPlannedNodes } from '../apply/stacks/placement.ts'
 import { pickStackManager } from '../apply/stacks/survey.ts'
@@ -108,8 +109,8 @@ export function chooseVolumeTargets(topology: Topology, facts: Facts, source: Re
 function checkInnerMounts({ volume, part }: VolumeTarget): readonly Finding[] {
   if (part.how !== 'dump') return []
   const mounts = findDumpingUser(volume)?.spec.TaskTemplate.ContainerSpec.Mounts ?? []
-  const folder = mounts.find(({ Source }) => Source === volume.name)?.Target?.replace(/\/?$/, '/')
-  const shared = mounts.filter(({ Source, ReadOnly }) => Source && Source !== volume.name && !ReadOnly)
+  const folder = mounts.find(mount => nameMount(mount) === volume.name)?.Target?.replace(/\/?$/, '/')
+  const shared = mounts.filter(mount => ![volume.name, ''].includes(nameMount(mount)) && !mount.ReadOnly)
   const inner = shared.filter(({ Target }) => folder && Target?.startsWith(folder))
   return inner.map(({ Source = '', Target = '' }) =>
     createFinding(

@@ -15,6 +15,7 @@ import { nodesQuery } from '../../products/stacks/nodes.ts'
 import { tasksQuery } from '../../products/stacks/tasks.ts'
 import { buildWaitStep } from '../../products/stacks/wait.ts'
 import { getVolumePath } from '../../products/volumes/declared.ts'
+import { isFolder } from '../../products/volumes/folders.ts'
 import { buildHeldLabel, volumeScriptOp } from '../../products/volumes/ops.ts'
 import { barScript } from '../../products/volumes/scripts.ts'
 import { convergeStacks } from '../apply/stacks/converge.ts'
@@ -102,7 +103,7 @@ export function stopServicesFirst(
   // The restored manager starts its tasks at once.
   const manager = { name: source.set.swarm.host, role: 'manager' }
   const barred = chooseVolumeTargets(topology, facts, source).targets.flatMap(({ volume }) =>
-    volume.users.some(user => fitsNode(user, manager)) ? volume.name : [],
+    !isFolder(volume.name) && volume.users.some(user => fitsNode(user, manager)) ? volume.name : [],
   )
   const bar = barred.length > 0 ? [volumeScriptOp(manager.name, barScript, 'bar', barred)] : []
   const rest = steps.map(step => {

@@ -4,6 +4,7 @@ import { isSwarmStateOnAnyHost } from '../../diagnosis/swarm.ts'
 import {
   listHiddenDataBesideBackups,
   listHostsWithData,
+  listUncountedVolumes,
   locateVolume,
   locateVolumes,
   readVolumeUses,
@@ -41,11 +42,17 @@ function judgeVolume(topology: Topology, facts: Facts, volume: Volume): ReturnTy
 }
 
 export function listVolumeStatusRows(topology: Topology, facts: Facts): readonly StatusRow[] {
-  return listHiddenDataBesideBackups(topology, facts).map(({ service, path }) => ({
+  const ofHiddenData = listHiddenDataBesideBackups(topology, facts).map(({ service, path }): StatusRow => ({
     item: `service ${service}`,
     state: 'degraded',
     detail: `keeps ${path} in an anonymous volume`,
   }))
+  const ofRestores = listUncountedVolumes(topology, facts).map((name): StatusRow => ({
+    item: `volume ${name}`,
+    state: 'degraded',
+    detail: 'was restored, but its service has not shown the data of the backup',
+  }))
+  return [...ofHiddenData, ...ofRestores]
 }
 
 export function listVolumeProblems(topology: Topology, facts: Facts): readonly Problem[] {

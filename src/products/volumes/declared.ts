@@ -1,10 +1,11 @@
-// The named volumes of the stacks, with the playbook's decision on each.
+// The named volumes and bind mounts of the stacks, with the playbook's decision on each.
 import { getOrCompute } from '../../plan/cached.ts'
 import { getOwn, groupByKey } from '../../plan/collections.ts'
 import type { StackSpec, VolumeDecision } from '../../playbook/stacks.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { ServiceSpec } from '../stacks/compose/spec.ts'
 import { listStackSecrets, readComposeFiles } from '../stacks/declared.ts'
+import { explainUnfitFolder, isFolder, mayHoldData, nameMount } from './folders.ts'
 
 /** A service that mounts a volume. */
 export interface VolumeUser {
@@ -15,7 +16,7 @@ export interface VolumeUser {
 }
 
 export interface Volume {
-  /** Docker's name, such as 'shop_orders'. */
+  /** Docker's name, such as 'shop_orders', or the path of a bind mount. */
   readonly name: string
   /** The stack with the decision on the volume, or else the first that mounts it. `key` is its name in that stack's Compose files. */
   readonly stack: StackSpec
@@ -43,11 +44,11 @@ type Mount = ReturnType<typeof listMounts>[number]
 /** Merges all mounts of one volume into its description. */
 function mergeMounts(mounts: readonly Mount[]): Volume | [] {
   const decidingMount = mounts.find(({ decision }) => decision) ?? mounts[0]
-  if (!decidingMount) return []
+  if (!decidingMount || !(decidingMount.decision ?? mounts.some(({ holdsData }) => holdsData))) return []
   const { name, stack, key, decision, external } = decidingMount
   const users = [...new Map(mounts.map(({ user }) => [user.spec.Name, user])).values()]
-  const whyNotLocal = explainWhyNotLocal(mounts)
-  // Without a decision, an external volume may have any driver, and replicas may each want their own copy.
+  const whyNotLocal = explainUnfitFolder(name) ?? explainWhyNotLocal(mounts)
+  // Without a decision, an external volume may have any driver, a folder may be shared, and replicas may each want their own copy.
   const hasOneCopy = !external && users.every(({ spec }) => (spec.Mode.Replicated?.Replicas ?? 1) <= 1)
   const isTracked = !whyNotLocal && !decision?.disposable && (hasOneCopy || isBackedUp(decision))
   return { name, stack, key, decision, users, whyNotLocal, isTracked }
@@ -64,14 +65,18 @@ function listMounts(topology: Topology, stack: StackSpec) {
   const reading = stack.files.length > 0 && readComposeFiles(topology, stack)
   if (!reading || !('stack' in reading)) return []
   return reading.stack.services.flatMap(({ name: service, spec }) =>
-    (spec.TaskTemplate.ContainerSpec.Mounts ?? []).flatMap(({ Type, Source, VolumeOptions }) => {
-      const volume = reading.stack.volumes.find(({ name }) => Type === 'volume' && name === Source)
+    (spec.TaskTemplate.ContainerSpec.Mounts ?? []).flatMap(mount => {
+      const name = nameMount(mount)
+      const volume = isFolder(name)
+        ? { name, key: name, external: true }
+        : reading.stack.volumes.find(declared => declared.name === name)
       if (!volume) return []
-      const { Name: driver = 'local', Options: options } = VolumeOptions?.DriverConfig ?? {}
+      const { Name: driver = 'local', Options: options } = mount.VolumeOptions?.DriverConfig ?? {}
       return {
         ...volume,
         stack,
         decision: getOwn(stack.volumes ?? {}, volume.key),
+        holdsData: mayHoldData(mount),
         hasDriver: driver !== 'local' || options !== undefined,
         user: { stack, key: service, spec },
       }

@@ -35,6 +35,7 @@ count_rows() {
   rows=$(run_inside "$1" </dev/null | tr -d ' \\t\\r\\n')
   case $rows in '' | *[!0-9]*) echo "runbook: the count command has printed no number, which counts as 0" >&2; rows=0 ;; esac
 }
+note_count() { ! find_volume "$1" || [ ! -e "$mark" ] || chmod "$2" "$mark"; }
 has_enough() {
   if [ -n "$2" ]; then count_rows "$2" && found="$rows $4"; else rows=$(print_dump "$1" | wc -c) found="$rows bytes when dumped"; fi
   [ $((rows * 2)) -ge "$3" ]
@@ -45,6 +46,7 @@ export const dumpScript = `${IN_CONTAINER}
 find_container "$1" "$2"
 [ -z "$4" ] || count_rows "$4"
 print_dump "$3" || fail "the dump of volume $1 has failed, or was cut off"
+note_count "$1" a-x
 [ -z "$4" ] || echo "count $rows" >&2`
 
 /**
@@ -168,9 +170,11 @@ has_enough "$dump" "$count" "$expected" "$unit" || fail "$part has $found after 
 export const countScript = `${IN_CONTAINER}
 [ "$REPLICAS" != 0 ] || { echo "$4 was not counted in service $2, which is scaled to 0"; exit 0; }
 deadline=$(($(date +%s) + $7))
+note_count "$1" u+x
 until find_container "$1" "$2" && has_enough "$5" "$6" "$3" "$8"; do
   [ "$(read_health)" != healthy ] && [ "$(date +%s)" -lt $deadline ] ||
     fail "$4 has $found in service $2, and the backup had $3. Does the service keep its data in this volume? 'docker volume ls --filter name=.before-' lists what the restore has set aside"
   sleep 2
 done
+note_count "$1" a-x
 echo "$4: $found in service $2; the backup had $3"`

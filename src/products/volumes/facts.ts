@@ -9,6 +9,7 @@ import type { ServiceSpec, Texts } from '../stacks/compose/spec.ts'
 import type { Service, Task } from '../stacks/judge.ts'
 import { parseApiLines } from '../stacks/liveStack.ts'
 import { findDumpingUser, getRecordOwner, listTrackedVolumes, listVolumes, type Volume } from './declared.ts'
+import { mayHoldData, nameMount } from './folders.ts'
 import { listLoaderMounts, type LoaderVolumes } from './loaderMounts.ts'
 import { anonymousScript, copiesScript, HELD_LABEL, HOME_LABEL, usesScript } from './scripts.ts'
 
@@ -18,23 +19,26 @@ export type Copy = {
   readonly born: number
   readonly isFilled: boolean
   readonly isRestored?: true
+  /** True if its service did not show the restored data, and no dump was made since. */
+  readonly isUncounted?: true
 }
 
 export const copiesFact: Fact<readonly Copy[]> = {
   name: 'volume.copies',
   about:
-    'Those of the named volumes that a host has, args [names]: null without Docker, or [{name, born, isFilled, isRestored}].',
+    'Those of the named volumes that a host has, args [names]: null without Docker, or [{name, born, isFilled, isRestored, isUncounted}].',
   scope: 'cluster',
   probe: args => scriptCommand(copiesScript, 'runbook-volume-copies', args as readonly string[]),
   parse(exit) {
     if (isProgramMissing(exit, 'docker')) return null
     if (exit.code !== 0) return undefined
-    const lines = [...exit.stdout.matchAll(/^(\S+) (\d+) (filled|empty)( restored)?$/gm)]
-    return lines.map(([, name = '', born, state, restored]) => ({
+    const lines = [...exit.stdout.matchAll(/^(\S+) (\d+) (filled|empty)( restored)?( uncounted)?$/gm)]
+    return lines.map(([, name = '', born, state, restored, uncounted]) => ({
       name,
       born: Number(born),
       isFilled: state === 'filled',
       ...(restored !== undefined && { isRestored: true as const }),
+      ...(uncounted !== undefined && { isUncounted: true as const }),
     }))
   },
 }
@@ -157,8 +161,8 @@ function parseHome({ CreatedAt, Spec }: ApiConfig): Home {
 const isHeld = ({ Labels }: ServiceSpec): boolean => Labels?.[HELD_LABEL] !== undefined
 
 export function describeService({ TaskTemplate: { Placement, ContainerSpec } }: ServiceSpec) {
-  const mounts = (ContainerSpec.Mounts ?? []).flatMap(({ Type, Source, Target }) =>
-    Type === 'volume' && Source ? [[Target ?? '', Source] as const] : [],
+  const mounts = (ContainerSpec.Mounts ?? []).flatMap(mount =>
+    mayHoldData(mount) ? [[mount.Target ?? '', nameMount(mount)] as const] : [],
   )
   return { constraints: Placement?.Constraints ?? [], mounts: Object.fromEntries(mounts) }
 }
@@ -176,7 +180,7 @@ export const usesFact: Fact<VolumeUses> = {
     const volumes = Object.entries((args as UsesArgs).volumes).map(([name, stack]) => {
       const record = swarm.configs.find(({ Spec }) => Spec.Labels[HOME_LABEL] === name)
       const mountingTasks = swarm.tasks.filter(({ Spec }) =>
-        Spec.ContainerSpec.Mounts?.some(({ Source }) => Source === name),
+        Spec.ContainerSpec.Mounts?.some(mount => nameMount(mount) === name),
       )
       const runsOn = [...new Set(mountingTasks.map(({ host }) => host))].sort()
       return { name, stack, home: record ? parseHome(record) : null, runsOn }

@@ -1,5 +1,6 @@
 // The mounts of a loader: the copy of a service that loads a dump. It must write to nothing that the service itself uses.
 import type { Mount } from '../stacks/compose/spec.ts'
+import { nameMount } from './folders.ts'
 
 export type LoaderVolumes = {
   readonly volume: string
@@ -18,9 +19,10 @@ export function listLoaderMounts(
 ): readonly Mount[] {
   return mounts.map(mount => {
     const { Source, Target = '', ReadOnly } = mount
-    if (Source === volume) return { ...mount, Source: staging }
+    if (nameMount(mount) === volume)
+      return { ...(mount.Type === 'volume' && mount), Type: 'volume', Source: staging, Target }
     if (!Source || ReadOnly) return mount
-    const isScratch = disposable.includes(Source) || SCRATCH_FOLDER.test(Target)
+    const isScratch = disposable.includes(nameMount(mount)) || SCRATCH_FOLDER.test(Target)
     return isScratch ? { Type: 'volume', Target } : { ...mount, ReadOnly: true }
   })
 }

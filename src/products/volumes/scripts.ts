@@ -9,16 +9,26 @@ export const HOME_LABEL = 'runbook.volume'
 /** The label of a service that runbook has stopped. Its value is `REPLICAS HOST`: how it starts again. */
 export const HELD_LABEL = 'runbook.held'
 
-/** The file beside a volume's data that tells a restored copy from one that a task has created. It goes with the volume. */
+/**
+ * The file beside a volume's data that tells a restored copy from one that a task has created. It goes with the volume.
+ * It is executable while the service has not shown the restored data: a second file would change the time of the volume's birth.
+ */
 const RESTORED_MARK = 'runbook-restored'
+/** Where the marks of bind mounts lie. */
+const FOLDER_MARKS = '/var/lib/runbook/restored-folders'
 
 /**
- * - `find_volume NAME` sets `$data` to the volume's folder, or returns 1 if there is none.
+ * - `find_volume NAME` sets `$data` to the volume's folder and `$mark` to the path of its mark, or returns 1 if there is none.
  * - `await_unused NAME` waits until no container runs with the volume.
  */
 export const VOLUMES = `${API}
 fail() { echo "runbook: $*" >&2; exit 3; }
 find_volume() {
+  case $1 in /*)
+    data=$(readlink -m "$1") mark=${FOLDER_MARKS}/$(echo "$1" | cksum | cut -d ' ' -f 1)
+    [ -e "$data" ]
+    return ;;
+  esac
   answer=$(api --write-out ' %{http_code}' "http://localhost/volumes/$1") || exit
   case $answer in
   *' 404') return 1 ;;
@@ -26,6 +36,7 @@ find_volume() {
   *'"Driver":"local"'*' 200') data=$(printf %s "$answer" | sed -n 's/.*"Mountpoint":"\\([^"]*\\)".*/\\1/p') ;;
   *) fail "volume $1 is no local volume: $answer" ;;
   esac
+  mark=\${data%/*}/${RESTORED_MARK}
 }
 is_filled() {
   [ -d "$data" ] || return 1
@@ -47,15 +58,20 @@ remove_volume() {
 }`
 
 /**
- * Arguments: the volumes. Prints `NAME BORN filled|empty [restored]` for each that this host has. The folder around the data changes
- * only when the volume is created or replaced, so its time tells one copy from another.
+ * Arguments: the volumes. Prints `NAME BORN filled|empty [restored [uncounted]]` for each that this host has. The folder around the data changes
+ * only when the volume is created or replaced, so its time tells one copy from another. For a bind mount its own birth time does.
  */
 export const copiesScript = `${VOLUMES}
 for name; do
-  find_volume "$name" && [ -d "$data" ] || continue
-  born=$(stat -c %Y "\${data%/*}") || exit
+  find_volume "$name" && [ -e "$data" ] || continue
+  case $name in /*) born=$(stat -c %W "$data") ;; *) born=$(stat -c %Y "\${data%/*}") ;; esac || exit
   if is_filled; then state=filled; else state=empty; fi
-  [ ! -e "\${data%/*}/${RESTORED_MARK}" ] || state="$state restored"
+  # A folder's mark outlives it.
+  case $name in /*) since=$born ;; *) since=0 ;; esac
+  if [ -e "$mark" ] && [ "$(stat -c %Y "$mark")" -ge "$since" ]; then
+    state="$state restored"
+    [ ! -x "$mark" ] || state="$state uncounted"
+  fi
   echo "$name $born $state"
 done`
 
@@ -234,26 +250,52 @@ root=$(docker info --format '{{.DockerRootDir}}') || exit
 require_room 'the restore' "\${2%/*}" "$3" "$root" "$3"`
 
 /**
+ * Shell functions that put `$staged` in the place of `$live`. A bind mount's data first goes to its own disk. A mount point
+ * cannot be renamed, so its entries are.
+ */
+const SWAPS = `swap_volume() {
+  if is_filled; then
+    docker volume create "$1" >/dev/null && find_volume "$1" && mv -T "$live" "$data" || exit
+    echo "what it replaces is now volume $1"
+  fi
+  mv -T "$staged" "$live" || exit
+}
+move_entries() { find "$1" -mindepth 1 -maxdepth 1 ! -name '.runbook-*' -exec mv -t "$2" {} +; }
+swap_folder() {
+  if mountpoint -q "$live"; then new=$live/.runbook-restoring; else new=$live.restoring; fi
+  mkdir -p ${FOLDER_MARKS} && rm -rf "$new" && mv -T "$staged" "$new" && sync -f "$new" || { rm -rf "$new"; exit 1; }
+  aside=$live.before-$time
+  if mountpoint -q "$live"; then
+    old=$live/.runbook-before-$time
+    mkdir "$old" && chmod --reference="$live" "$old" && chown --reference="$live" "$old" && move_entries "$live" "$old" || exit
+    move_entries "$new" "$live" && chown --reference="$new" "$live" && chmod --reference="$new" "$live" && rmdir "$new" || exit
+    mv -T "$old" "$aside" || exit
+  else
+    mv -T "$live" "$aside" && mv -T "$new" "$live" || exit
+  fi
+  rmdir "$aside" 2>/dev/null || echo "what it replaces is now $aside"
+}`
+
+/**
  * Arguments: volume, the staging volume, the stack, the id of the new copy. Renames folders only, so the volume is never half
  * restored. A copy with that id, which an interrupted attempt has put there, stays if nothing in it has changed since.
  */
 export const swapScript = `${VOLUMES}
+${SWAPS}
 await_unused "$2"
 find_volume "$2" && [ -d "$data" ] || fail "volume $2 is gone"
 staged=$data
 sync -f "$staged" || exit
 await_unused "$1"
-find_volume "$1" || { docker volume create --label "${STACK_LABEL}=$3" "$1" >/dev/null && find_volume "$1"; } || exit
-live=$data
-mark=\${live%/*}/${RESTORED_MARK}
+case $1 in
+/*) find_volume "$1" || mkdir -p "$data" ;;
+*) find_volume "$1" || { docker volume create --label "${STACK_LABEL}=$3" "$1" >/dev/null && find_volume "$1"; } ;;
+esac || exit
+live=$data live_mark=$mark time=$(date -u +%Y%m%dT%H%M%SZ)
 if [ "$(cat "$mark" 2>/dev/null)" = "$4" ] && changed=$(find "$live" -cnewer "$mark" -print -quit) && [ -z "$changed" ]; then
   remove_volume "$2"
   exit
 fi
-if is_filled; then
-  aside=$1.before-$(date -u +%Y%m%dT%H%M%SZ)
-  docker volume create "$aside" >/dev/null && find_volume "$aside" && mv -T "$live" "$data" || exit
-  echo "what it replaces is now volume $aside"
-fi
-mv -T "$staged" "$live" && echo "$4" >"$mark" && sync -f "$live" || exit
+case $1 in /*) swap_folder ;; *) swap_volume "$1.before-$time" ;; esac
+echo "$4" >"$live_mark" && chmod a-x "$live_mark" && sync -f "$live" || exit
 remove_volume "$2"`

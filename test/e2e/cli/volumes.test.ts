@@ -524,6 +524,68 @@ describe('a restore', () => {
   })
 })
 
+describe('a bind mount', () => {
+  const mountFolder = () =>
+    edit(COMPOSE, "'uploads:/usr/share/nginx/html'", "'/srv/html/:/html', '/run/a.sock:/a', '/srv/ca:/ca:ro'")
+
+  it('is named if it is writable and has no decision, and refuses nothing', async () => {
+    await openShop()
+    mountFolder()
+    edit('volumes.yml', / +uploads: .*\n/, '')
+    await succeed('apply FILE --yes')
+    expect(await succeed('backup create FILE --yes')).toContain('not in the backup: volume /srv/html next:')
+    expect(await succeed('status FILE')).toContain('does NOT cover volume /srv/html')
+  })
+
+  it('is backed up, tried, missed and restored', async () => {
+    await openShop()
+    mountFolder()
+    edit('volumes.yml', 'uploads:', '/srv/html:')
+    expect((await run('apply FILE --yes')).code).toBe(0)
+    addRows(site.simulation, '/srv/html', ['page'])
+    await succeed('backup create FILE --yes')
+    expect(await succeed('backup trial FILE --yes')).toContain('volume /srv/html: restored on trial')
+    site.reinstall(['w2'])
+    expect((await run('apply FILE --yes')).text).toContain('volume /srv/html is gone from w2')
+    await followStatus()
+    expect(listRows(site.simulation, '/srv/html')).toEqual(['page'])
+  })
+
+  it.each(['/etc', '/srv/my files'])('cannot be backed up at %s', async path => {
+    await openShop()
+    edit(COMPOSE, 'uploads:/usr', `${path}:/usr`)
+    edit('volumes.yml', 'uploads:', `${path}:`)
+    expect(await run('plan FILE')).toMatchObject({
+      code: 10,
+      text: expect.stringContaining('RB1440') as string,
+    })
+  })
+})
+
+it('is at risk after a restore whose count has failed, until a backup has measured the data', async () => {
+  let isEmptying = false
+  await openShop(connect => async host => {
+    const session = await connect(host)
+    return {
+      ...session,
+      exec(line, options) {
+        if (isEmptying && line.argv[3] === 'runbook-volume-count')
+          Object.assign(readEngineState(site.simulation, 'w1').volumes['shop_orders'] ?? {}, {
+            files: { setup: '' },
+          })
+        return session.exec(line, options)
+      },
+    }
+  })
+  await succeed('backup create FILE --yes')
+  isEmptying = true
+  expect((await run('restore FILE --volume orders')).code).toBe(15)
+  expect((await run('status FILE')).text).toMatch(/AT RISK.*its service has not shown the data/)
+  addRows(site.simulation, 'shop_orders', ROWS)
+  await succeed('backup create FILE --yes')
+  await succeed('status FILE')
+})
+
 describe('data outside of its volume', () => {
   /** Lets w1 report an anonymous volume of the database, and lists the volume scripts that change a host. */
   async function openShopWithAnonymousVolume(path: string, hasAppeared = () => true): Promise<string[]> {

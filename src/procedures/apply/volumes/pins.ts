@@ -1,5 +1,5 @@
 // Holds each service with a backed-up volume on the node with its data, so that it waits for that node and never starts empty.
-import { listHostsWithData } from '../../../diagnosis/volumes.ts'
+import { findCopy, listHostsWithData, listNodeHosts } from '../../../diagnosis/volumes.ts'
 import { NO_UNDO } from '../../../os/steps.ts'
 import { getOwn } from '../../../plan/collections.ts'
 import type { Facts } from '../../../plan/fact.ts'
@@ -11,10 +11,21 @@ import { namesNode } from '../../../products/stacks/pin.ts'
 import { pinScript, WHERE_IT_RUNS } from '../../../products/stacks/scripts.ts'
 import { stackStepDefaults } from '../../../products/stacks/wait.ts'
 import { isBackedUp } from '../../../products/volumes/declared.ts'
+import { isFolder } from '../../../products/volumes/folders.ts'
 import { surveyStacks } from '../stacks/survey.ts'
-import { canBePinned, fitsNode, foreseeVolumes } from './placement.ts'
+import { canBePinned, fitsNode, foreseeVolumes, type Located } from './placement.ts'
 
 type Pin = ReturnType<typeof choosePins>[number]
+
+/** Without a record, a worker may have outlived its managers. And a task starts only where its bind mount's folder exists. */
+function listHomes(topology: Topology, facts: Facts, located: Located): readonly HostName[] {
+  const { volume } = located
+  if (located.is !== 'none') return located.is === 'home' ? [located.host] : []
+  const withData = listHostsWithData(topology, facts, volume)
+  if (withData.length > 0 || !isFolder(volume.name)) return withData
+  const withFolder = listNodeHosts(topology).filter(host => findCopy(topology, facts, volume, host))
+  return withFolder.length === 1 ? withFolder : []
+}
 
 /** Gives each service its pin as `host`, if its node is known, and tells whether a step has to set it. */
 function choosePins(topology: Topology, facts: Facts) {
@@ -28,16 +39,7 @@ function choosePins(topology: Topology, facts: Facts) {
         located.volume.users.some(one => one.spec.Name === spec.Name),
       )
       const kept = own.filter(({ isGivenUp }) => !isGivenUp).map(({ located }) => located)
-      // Without a swarm there is no record, but a worker may have outlived its managers.
-      const homes = new Set(
-        kept.flatMap(one =>
-          one.is === 'home'
-            ? one.host
-            : one.is === 'none'
-              ? listHostsWithData(topology, facts, one.volume)
-              : [],
-        ),
-      )
+      const homes = new Set(kept.flatMap(one => listHomes(topology, facts, one)))
       const isOpen = own.length > 0 && homes.size === 0 && kept.every(({ is }) => is === 'none')
       const [home] = homes.size === 1 && canBePinned(spec) ? homes : []
       const wanted = home ?? (kept.length > 0 && !namesNode(spec) ? live : undefined)

@@ -17,10 +17,11 @@ import type { ServiceSpec } from '../../../products/stacks/compose/spec.ts'
 import { namesNode } from '../../../products/stacks/pin.ts'
 import { getVolumePath, isBackedUp, type VolumeUser } from '../../../products/volumes/declared.ts'
 import { describeService } from '../../../products/volumes/facts.ts'
+import { isFolder } from '../../../products/volumes/folders.ts'
 import { listPlannedNodes } from '../stacks/placement.ts'
 import { pickStackManager } from '../stacks/survey.ts'
 
-type Located = ReturnType<typeof locateVolumes>[number]
+export type Located = ReturnType<typeof locateVolumes>[number]
 type PlannedNode = NonNullable<ReturnType<typeof listPlannedNodes>>[number]
 type Uses = ReturnType<typeof readVolumeUses>
 
@@ -152,7 +153,9 @@ function reportRenaming({ volume, is }: Located, uses: Uses): Finding | undefine
         'RB1448',
         getVolumePath(volume),
         `service ${key} would get the empty volume ${name} at ${path}, in place of ${old}`,
-        `to keep the data, write \`name: ${old}\` under volumes.${volume.key} in the Compose file`,
+        isFolder(name) || isFolder(old)
+          ? `copy the data to ${name} first, while no client writes`
+          : `to keep the data, write \`name: ${old}\` under volumes.${volume.key} in the Compose file`,
       )
       return isBackedUp(volume.decision) ? finding : { ...finding, severity: 'warning' as const }
     }),

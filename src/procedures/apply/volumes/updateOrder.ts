@@ -2,6 +2,7 @@ import { createFinding, type Finding } from '../../../findings/finding.ts'
 import type { Facts } from '../../../plan/fact.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { getVolumePath, listTrackedVolumes, type VolumeUser } from '../../../products/volumes/declared.ts'
+import { nameMount } from '../../../products/volumes/folders.ts'
 import { surveyStacks } from '../stacks/survey.ts'
 
 /** Warns of each service whose old and new task would write to one volume at the same time. */
@@ -10,7 +11,7 @@ export function checkUpdateOrders(topology: Topology, facts: Facts): readonly Fi
     volume.users.flatMap(user => {
       const { TaskTemplate, UpdateConfig, RollbackConfig } = user.spec
       const mounts = TaskTemplate.ContainerSpec.Mounts ?? []
-      const isWriter = mounts.some(({ Source, ReadOnly }) => Source === volume.name && !ReadOnly)
+      const isWriter = mounts.some(mount => nameMount(mount) === volume.name && !mount.ReadOnly)
       const settings = Object.entries({ update_config: UpdateConfig, rollback_config: RollbackConfig })
       const startingFirst = settings
         .filter(([, config]) => config?.Order === 'start-first')

@@ -1,0 +1,37 @@
+// A bind mount counts as a volume whose name is its path on the node.
+import { posix } from 'node:path'
+import { digest } from '../../plan/canonical.ts'
+import type { Mount } from '../stacks/compose/spec.ts'
+
+/** Paths that services mount to reach the host itself, and which hold no application's data. */
+const SYSTEM_PATH =
+  /^\/$|^\/(dev|proc|sys|run|tmp|var\/(run|tmp|log|lib\/docker))(\/|$)|^\/etc\/(localtime|timezone)$|\.sock$/
+
+/** Folders that a restore must not replace. */
+const SYSTEM_FOLDER = /^\/(bin|boot|dev|etc|lib|proc|run|sys|usr|var|var\/lib(\/docker|\/runbook)?)?$/
+
+export function explainUnfitFolder(path: string): string | undefined {
+  if (SYSTEM_FOLDER.test(path)) return "belongs to the node's system"
+  return isFolder(path) && /[^\w./@+-]/.test(path) ? 'has a special character in its path' : undefined
+}
+
+export const isFolder = (name: string): boolean => name.startsWith('/')
+
+/** Returns the name of the volume that a mount stands for, or '' if it has none. */
+export function nameMount({ Type, Source = '' }: Mount): string {
+  if (Type === 'bind') return posix.normalize(Source).replace(/(.)\/$/, '$1')
+  return Type === 'volume' ? Source : ''
+}
+
+export function mayHoldData(mount: Mount): boolean {
+  return mount.Type === 'bind'
+    ? !mount.ReadOnly && !SYSTEM_PATH.test(nameMount(mount))
+    : nameMount(mount) !== ''
+}
+
+/** Returns a volume's name in a form that suits files, and Docker's volumes. */
+export function toPlainName(name: string): string {
+  return isFolder(name)
+    ? `${name.slice(1).replaceAll(/\W/g, '_').slice(-40)}-${digest(name).slice(0, 6)}`.replace(/^[_-]+/, '')
+    : name
+}
