@@ -83,4 +83,4 @@ steps:
             create table if not exists canary as select 'runbook-status'::text as k;
             alter role :"owner" login password :'password';
           unless:
-            argv: [sh, -c, 'PGPASSWORD=$PASSWORD psql -wX -U "$2" -c "select 1" "$1"', sh, "${{ item.name }}", "${{ item.owner }}"]
+            argv: [sh, -c, 'PGPASSWORD=$PASSWORD PGTARGETSESSIONATTRS=any psql -wX -h localhost -U "$2" -c "select 1" "$1"', sh, "${{ item.name }}", "${{ item.owner }}"]

@@ -2,8 +2,10 @@ import { emptyProduct } from '../../compile/idle.ts'
 import type { Product } from '../../compile/product.ts'
 import { buildServiceQuorum } from '../../diagnosis/ownServices.ts'
 import { serviceClusterModel } from '../../models/serviceCluster.ts'
+import { diagnoseMembership } from '../../diagnosis/serviceRoster.ts'
 import { ownServicesModel } from '../../models/ownServices.ts'
 import { serviceDataModel } from '../../models/serviceData.ts'
+import type { Facts } from '../../plan/fact.ts'
 import type { FactRef } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { dataFact, serviceDataQuery, listBackedUpServices } from '../../products/ownServices/data.ts'
@@ -29,11 +31,13 @@ import {
   listServiceProblems,
 } from '../ownServices/status.ts'
 
-function listServiceQueries(topology: Topology, service: OwnService): readonly FactRef[] {
+function listServiceQueries(topology: Topology, service: OwnService, facts: Facts): readonly FactRef[] {
+  const { former = [] } = diagnoseMembership(service, facts) ?? {}
   const needsData = listBackedUpServices(topology).includes(service) || hasCommand(service, 'members.add')
   return [
     ...listReplyQueries(service, 'leader'),
     ...listReplyQueries(service, 'client.read'),
+    ...former.flatMap(({ running }) => running ?? []),
     ...service.members.flatMap(member => [
       healthQuery(service, member),
       ...(needsData ? [serviceDataQuery(service, member)] : []),
@@ -49,8 +53,8 @@ export const ownServices: Product = {
   wanted: topology => topology.services !== undefined,
   followsOwnSteps: true,
   facts: [healthFact, replyFact, dataFact, identityFact, rosterFact],
-  listPlanningQueries: topology =>
-    listOwnServices(topology).flatMap(service => listServiceQueries(topology, service)),
+  listPlanningQueries: (topology, facts = new Map()) =>
+    listOwnServices(topology).flatMap(service => listServiceQueries(topology, service, facts)),
   plays: { converge: convergeServices },
   quorums: (topology, facts) => listOwnServices(topology).map(service => buildServiceQuorum(service, facts)),
   listMembers: listServiceMembers,

@@ -48,6 +48,15 @@ export function planMemberChanges({ prune }: Topology, service: OwnService, fact
   // A single member has no way to grow but through a moment without a quorum.
   const mayAdd = size === 1 || up + emptied.length >= countNeededMembers(quorum, size + 1)
   const remove = (member: FormerMember): Step => buildRemoveStep(service, peer, member, facts)
+  // The member may have been the leader, so its removal ends when the others are healthy again.
+  const awaitHealth = {
+    await: service.members.map(member => buildHealthyCheck(service, member)),
+    withinSeconds: service.withinSeconds,
+  }
+  const removeLast = (member: FormerMember): Step => {
+    const step = remove(member)
+    return { ...step, run: [...step.run, awaitHealth] }
+  }
   const add = (member: ServiceMember): Step => buildAddStep(service, peer, member, facts)
   return {
     first: [
@@ -55,7 +64,7 @@ export function planMemberChanges({ prune }: Topology, service: OwnService, fact
       ...emptied.flatMap(member => [buildForgetStep(service, peer, member), add(member)]),
       ...newcomers.map(add),
     ],
-    last: leaving.filter(member => !leavingFirst.includes(member)).map(remove),
+    last: leaving.filter(member => !leavingFirst.includes(member)).map(removeLast),
     findings: [
       ...staying.map(member => reportFormerMember(service, member)),
       ...(newcomers[0] && !mayAdd ? [refuseNewcomer(service, newcomers[0], staying)] : []),
@@ -98,7 +107,7 @@ function buildForgetStep(service: OwnService, peer: ServiceMember, member: Servi
 function buildRemoveStep(service: OwnService, peer: ServiceMember, former: FormerMember, facts: Facts): Step {
   const { word, host, running } = former
   const command = peer.commands['members.remove']
-  const units = running && checkHolds(running, facts) ? service.units : []
+  const units = running && lookUpAnswer(running, facts) ? service.units : []
   const isOff = { active: false, enabled: false }
   return buildServiceStep(service, peer.host, {
     id: `service.remove@${peer.host}:${service.name}:${word}`,

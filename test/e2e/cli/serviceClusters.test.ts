@@ -204,6 +204,14 @@ describe('members', () => {
     expect(getOsState(simulation, 'n3').services['db']).toMatchObject({ active: false, enabled: false })
   })
 
+  it('that need no command to leave are stopped by --prune', async () => {
+    const keys = 'needs: one, members: { list: db-list }'
+    const { type, edit, simulation } = await openSite(keys)
+    edit(writePlaybook(keys, ['n1', 'n2']))
+    await type('apply --yes --prune', 0)
+    expect(getOsState(simulation, 'n3').services['db']).toMatchObject({ active: false, enabled: false })
+  })
+
   it('that are gone leave before one joins, as status advises', async () => {
     const { type, edit, events, simulation } = await openSite(VOTING)
     powerOff(simulation, 'n3')
