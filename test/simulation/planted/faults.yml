@@ -363,8 +363,8 @@
 - name: incomplete sets count towards keep, so good backups are pruned
   area: deletions
   blind: true
-  right: return set.missing.length === 0 && !isMarked(set)
-  wrong: return !isMarked(set)
+  right: return set.missing.length === 0 && explainFlaw(set)
+  wrong: return explainFlaw(set)
   test: pruning.test.ts
   title: does not count towards `keep` a set
 
