@@ -9,8 +9,10 @@ import {
   isMarked,
   isSoundSet,
 } from '../../diagnosis/soundSets.ts'
+import { canFill } from '../../procedures/restore/fillVolume.ts'
 import type { RestoreSource } from '../../procedures/restore/steps.ts'
 import type { StoredDataPart } from '../../products/backupSets/set.ts'
+import { listVolumes, nameVolumeData } from '../../products/volumes/declared.ts'
 import { ignoreStoreError } from '../../run/store.ts'
 import { listAssessedSets } from './assessedSets.ts'
 import { type CheckOptions, findBackupProblems, type OpenBackups, openBackups } from './backups.ts'
@@ -48,7 +50,10 @@ export async function withDataOfLaterSets(
     const wanted = { parts: [part.name], isAlone: true }
     const newest = chooseSetWithData(topology, sets, wanted)
     const later = laterSets.find(set => set === newest)
-    if (!later) {
+    const copy = later?.data.find(({ name }) => name === part.name)
+    const volume = listVolumes(topology).find(one => nameVolumeData(one) === part.name)
+    // The playbook may no longer have the commands that load the later dump.
+    if (!later || !copy || (volume && !canFill(volume, copy))) {
       data.push(part)
       continue
     }
@@ -61,8 +66,7 @@ export async function withDataOfLaterSets(
         `the later set ${later.name} has a newer copy of ${part.name}, but cannot be used; \`${verify}\` says why`,
       )
     }
-    const copy = isUsable && later.data.find(({ name }) => name === part.name)
-    data.push(copy ? { ...copy, laterSet: later.name } : part)
+    data.push(isUsable ? { ...copy, laterSet: later.name } : part)
   }
   return { ...source, data }
 }

@@ -73,6 +73,19 @@ it('restores each volume from the newest copy that has not failed its trial', as
   expect(listRows(site.simulation, 'shop_uploads')).toEqual(['first', 'second'])
 })
 
+it('takes no later dump that the playbook can no longer load', async () => {
+  const file = join(site.folder, 'volumes.yml')
+  const playbook = readFileSync(file, 'utf8')
+  await backUp('first')
+  writeFileSync(file, playbook.replace('database: postgresql', 'dump: own-dump, load: own-load'))
+  await backUp('second')
+  await noteTrial('second', 'uploads', 'cut off')
+  writeFileSync(file, playbook)
+  site.reinstall(['w1'])
+  expect((await run('restore --set first')).code).toBe(0)
+  expect(listRows(site.simulation, 'shop_orders')).toEqual(['first'])
+})
+
 it('never prunes the last set that has passed', async () => {
   const file = join(site.folder, 'volumes.yml')
   writeFileSync(file, readFileSync(file, 'utf8').replace('backups }', 'backups }\n  keep: 1'))

@@ -156,6 +156,19 @@ describe('a swap that is made again', () => {
     expect(readSetAside()).toEqual(['newer'])
   })
 
+  it('leaves a copy that is uncounted from a count that fails until one that passes', async () => {
+    const count = () =>
+      sh.run(`REPLICAS=1\n${countScript}`, ['app', 'web', '5', 'app', '', 'echo 5', '0', 'rows'])
+    const describeCopy = async () => (await sh.run(scripts.copiesScript, ['app'])).stdout
+    const before = await describeCopy()
+    expect((await count()).code).toBe(3)
+    expect(await describeCopy()).toBe(before.replace('restored', 'restored uncounted'))
+    installShell('dash')
+    writeFileSync(join(sh.dir, 'containers/1'), '')
+    expect((await count()).code).toBe(0)
+    expect(await describeCopy()).toMatch(/ filled restored\n$/)
+  })
+
   it('sets aside the copy of another restore', async () => {
     await swap('second')
     expect(readSetAside()).toEqual(['of the set'])
