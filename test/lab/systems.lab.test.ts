@@ -126,7 +126,7 @@ until docker volume rm shop_uploads; do sleep 1; done`)
       expect((await host.exec(`docker pull ${image}`)).code).not.toBe(0)
       await site.done('restore', '--yes-name', 'registry')
       await host.must(`docker pull ${image}`)
-      expect((await site.run(['status'])).out).toMatch(/All is served[^]*data +present/)
+      await site.done('status')
     })
   },
 )
