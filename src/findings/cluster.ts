@@ -218,6 +218,7 @@ export const clusterPages = {
     fix: 'Find out who owns the services, and move them to another cluster before the reset.',
   },
   RB0840: {
+    followsFrom: 'RB1210',
     title: 'A host belongs to another swarm',
     severity: 'error',
     blocks: ['apply', 'restore', 'recover'],
@@ -325,7 +326,6 @@ export const clusterPages = {
   },
   RB1210: {
     title: "The swarm's only managers are hosts that the playbook no longer lists as managers",
-    causes: ['RB0822', 'RB0824', 'RB0840'],
     severity: 'error',
     blocks: ['apply', 'restore', 'recover'],
     means: 'dataElsewhere',

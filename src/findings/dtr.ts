@@ -180,6 +180,7 @@ export const dtrPages = {
     ],
   },
   RB0885: {
+    followsFrom: 'RB0888',
     title: 'DTR replicas cannot be added or removed while a replica is unhealthy',
     severity: 'error',
     blocks: ['apply', 'restore', 'recover'],
@@ -211,7 +212,6 @@ export const dtrPages = {
   },
   RB0888: {
     title: 'DTR is installed, but none of its replicas is listed in the playbook',
-    causes: ['RB0885'],
     severity: 'error',
     blocks: ['apply', 'restore', 'recover'],
     why: 'DTR is already installed, and installing it again could create a second, separate registry. To add replicas instead, list at least one existing replica under `dtr.replicas`.',

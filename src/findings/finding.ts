@@ -29,9 +29,12 @@ export function means({ code }: Pick<StoredFinding, 'code'>, meaning: Meaning): 
 }
 
 export function withoutFollowingErrors(findings: readonly Finding[]): readonly Finding[] {
-  const errors = findings.filter(({ severity }) => severity === 'error')
-  const following = new Set(errors.flatMap(({ code }) => getPage(code).causes ?? []))
-  return findings.filter(({ code, severity }) => severity !== 'error' || !following.has(code))
+  const errorCodes = new Set<string | undefined>(
+    findings.flatMap(({ code, severity }) => (severity === 'error' ? code : [])),
+  )
+  return findings.filter(
+    ({ code, severity }) => severity !== 'error' || !errorCodes.has(getPage(code).followsFrom),
+  )
 }
 
 /** Keeps those findings of `apply` that concern other work too. Without a list on its page, a finding may only warn of it. */

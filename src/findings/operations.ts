@@ -6,6 +6,7 @@ const startEnginesAdvice =
 /** The pages about single operations: a start after a shutdown, an upgrade of engines, a test push, a garbage collection, a migration. */
 export const operationsPages = {
   RB0824: {
+    followsFrom: 'RB1210',
     title: 'An engine upgrade would make the swarm or the registry lose quorum',
     severity: 'error',
     blocks: ['apply', 'restore'],

@@ -67,8 +67,8 @@ export interface Page {
    */
   readonly blocks?: readonly Work[]
   readonly means?: Meaning
-  /** Errors that only follow from this one, and whose help would mislead. They are left out beside it. */
-  readonly causes?: readonly `RB${number}`[]
+  /** Beside that error, this one is left out: it only follows from it, and its help would mislead. */
+  readonly followsFrom?: `RB${number}`
   readonly why: string
   readonly fix: string
   /** True if a playbook may downgrade this error or warning to a note, by listing its code and a reason under `accept:`. */

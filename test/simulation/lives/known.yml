@@ -912,3 +912,9 @@ an untied service waits for its node during an upgrade:
 a service of an earlier version is pinned by the next apply:
   - 'volumes: set stacks.store.variables.ORDERS_ON "node.role == worker"; apply; without-pins; apply; reschedule w2 store_orders'
   - apply 0 stack.pin; never RB1444
+a refusal of new managers does not also advise to leave the swarm by force:
+  - 'swarm-ha: set swarm.managers ["m1"]; apply --prune; set swarm.managers ["m3","m4","m5"]; apply --prune'
+  - apply 12 RB1210; never RB0840
+a refusal of new replicas names only its cause:
+  - 'dtr-ha: set dtr.replicas [{"host":"d1"}]; follow-advice; set dtr.replicas [{"host":"d3"},{"host":"d4"},{"host":"d5"}]; apply'
+  - apply 12 RB0888; never RB0885
