@@ -15,6 +15,7 @@ read -r name kb unit </proc/meminfo; echo "memoryKb=$kb"
 while read -r name kb uid unit; do if [ "$name" = Uid: ]; then echo "uid=$uid"; break; fi; done </proc/self/status
 if command -v curl >/dev/null; then echo curl=yes; else echo curl=no; fi
 for name in ${GNU_TOOLS.join(' ')}; do
+  # shellcheck disable=SC3013 # dash, bash and BusyBox have -ef, and so has POSIX since 2024
   if ! command -v $name >/dev/null || [ /bin/$name -ef /bin/busybox ] || [ /usr/bin/$name -ef /bin/busybox ]; then echo "$name=no"; fi
 done
 if [ -e /etc/apparmor.d/curl ] && grep -qsx 'curl (enforce)' /sys/kernel/security/apparmor/profiles; then

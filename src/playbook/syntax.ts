@@ -1,4 +1,5 @@
 import { type Document, isAlias, isCollection, isPair, visit, type YAMLError } from 'yaml'
+import { hasHiddenSpace, HIDDEN_SPACE_HELP } from '../plan/hiddenSpace.ts'
 import { type Lines, offsetToPosition } from './lines.ts'
 import type { Range } from './placed.ts'
 import type { Problem } from './problem.ts'
@@ -38,7 +39,7 @@ export function findSyntaxProblems(document: Document, text: string, lines: Line
       const message = `invalid YAML: '${bare}' needs quotes, as it stands in brackets`
       return [{ code: 'RB0106', message, help: `write "${bare}"`, range }]
     }
-    const help = hasHiddenSpace(text, range) ? HIDDEN_SPACE_HELP : suggestFixForYamlError(error)
+    const help = hasHiddenSpace(text, range.start) ? HIDDEN_SPACE_HELP : suggestFixForYamlError(error)
     return [{ code: 'RB0106', message: `invalid YAML: ${lowerFirst(error.message)}`, help, range }]
   })
 }
@@ -102,14 +103,6 @@ function suggestFixForYamlError(error: YAMLError): string {
     BAD_INDENT: 'indent entries of the same level by the same number of spaces',
   }
   return helps[error.code] ?? 'look at this line and the one above it'
-}
-
-export const HIDDEN_SPACE_HELP =
-  'a no-break or invisible space stands in this line, as in text copied from a web page: type it anew'
-
-export function hasHiddenSpace(text: string, { start }: Pick<Range, 'start'>): boolean {
-  const line = text.slice(text.lastIndexOf('\n', start - 1) + 1).split('\n', 1)
-  return /[\u00A0\u2000-\u200D\u202F\u3000\uFEFF]/.test(line.join())
 }
 
 function isUnclosed(error: YAMLError): boolean {

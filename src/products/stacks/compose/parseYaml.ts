@@ -11,7 +11,7 @@ import {
   visit,
   type YAMLError,
 } from 'yaml'
-import { hasHiddenSpace, HIDDEN_SPACE_HELP } from '../../../playbook/syntax.ts'
+import { hasHiddenSpace, HIDDEN_SPACE_HELP } from '../../../plan/hiddenSpace.ts'
 import { isMapping, type Path, refuse } from './refusal.ts'
 
 export interface ParsedYaml {
@@ -46,7 +46,7 @@ export function parseComposeYaml(text: string, client: number): ParsedYaml {
 
 function describeYamlError({ code, message, pos: [start] }: YAMLError, text: string): string {
   if (code === 'RESOURCE_EXHAUSTION') return TOO_DEEP
-  return `yaml: ${hasHiddenSpace(text, { start }) ? HIDDEN_SPACE_HELP : message}`
+  return `yaml: ${hasHiddenSpace(text, start) ? HIDDEN_SPACE_HELP : message}`
 }
 
 function parseLines(text: string, client: number): ParsedYaml {
