@@ -175,12 +175,13 @@ export const scenarios: { readonly [title: string]: Scenario } = {
   async 'a running member is replaced, and stays until --prune'(at) {
     const { site, database } = at
     const countActive = `systemctl is-active ${database.units.join(' ')} | grep -cx active; true`
-    site.addHost('n3', { roles: database.roles })
-    site.remove('hosts.n4.roles')
+    const [old, spare] = listMembers(site).some(({ name }) => name === 'n4') ? ['n4', 'n3'] : ['n3', 'n4']
+    site.addHost(spare, { roles: database.roles })
+    site.remove(`hosts.${old}.roles`)
     assert.match(await expectExit(at, 'apply', 0), /RB1429/)
-    assert.equal(await site.lab.host('n4').must(countActive), String(database.units.length))
+    assert.equal(await site.lab.host(old).must(countActive), String(database.units.length))
     await expectExit(at, 'apply', 0, '--prune')
-    assert.equal(await site.lab.host('n4').must(countActive), '0')
-    site.remove('hosts.n4')
+    assert.equal(await site.lab.host(old).must(countActive), '0')
+    site.remove(`hosts.${old}`)
   },
 }
