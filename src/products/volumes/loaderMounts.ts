@@ -21,7 +21,8 @@ export function listLoaderMounts(
     const { Source, Target = '', ReadOnly } = mount
     if (nameMount(mount) === volume)
       return { ...(mount.Type === 'volume' && mount), Type: 'volume', Source: staging, Target }
-    if (!Source || ReadOnly) return mount
+    // A socket, such as Docker's, takes commands even if it is read-only.
+    if (!Source || (ReadOnly && !Target.endsWith('.sock'))) return mount
     const isScratch = disposable.includes(nameMount(mount)) || SCRATCH_FOLDER.test(Target)
     return isScratch ? { Type: 'volume', Target } : { ...mount, ReadOnly: true }
   })

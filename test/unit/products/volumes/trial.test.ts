@@ -172,6 +172,7 @@ describe('a load', () => {
       mount('bind', '/srv/keys', '/run/secrets/keys'),
       mount('bind', '/srv/sockets', '/var/run/postgresql'),
       mount('volume', 'cache', '/cache'),
+      { ...mount('bind', '/run/docker.sock', '/run/docker.sock'), ReadOnly: true },
     ]
     expect(listLoaderMounts(mounts, { volume: 'db', staging: 'db.trial', disposable: ['cache'] })).toEqual([
       mount('volume', 'db.trial', '/data'),
@@ -179,6 +180,7 @@ describe('a load', () => {
       { ...mounts[2], ReadOnly: true },
       { Type: 'volume', Target: '/var/run/postgresql' },
       { Type: 'volume', Target: '/cache' },
+      { Type: 'volume', Target: '/run/docker.sock' },
     ])
   })
 })
