@@ -39,10 +39,6 @@ export interface StackSpec {
 
 export type DatabaseName = 'postgresql' | 'mariadb' | 'mysql' | 'redis' | 'valkey' | 'sqlite'
 
-export function isDatabaseServer(name: DatabaseName | undefined): name is Exclude<DatabaseName, 'sqlite'> {
-  return name !== undefined && name !== 'sqlite'
-}
-
 /** The rules allow exactly one of `copy`, `dump`, `elsewhere` and `disposable`. Commands are shell lines. */
 export interface VolumeDecision {
   readonly database?: DatabaseName

@@ -1,6 +1,7 @@
 // The databases that a playbook names in one line. The commands follow the variables and entrypoints of the official images:
 // github.com/docker-library/{postgres,mysql,redis}, github.com/MariaDB/mariadb-docker and github.com/valkey-io/valkey-container.
-import { isDatabaseServer, type VolumeDecision } from '../../playbook/stacks.ts'
+import type { VolumeDecision } from '../../playbook/stacks.ts'
+import { isDatabaseServer } from './declared.ts'
 
 /** Shell commands that run in a service's container. `$CONTAINER_ARGUMENTS` has the container's arguments, one in each line. */
 export interface DumpCommands {

@@ -1,7 +1,7 @@
 // The named volumes and bind mounts of the stacks, with the playbook's decision on each.
 import { getOrCompute } from '../../plan/cached.ts'
 import { getOwn, groupByKey } from '../../plan/collections.ts'
-import type { StackSpec, VolumeDecision } from '../../playbook/stacks.ts'
+import type { DatabaseName, StackSpec, VolumeDecision } from '../../playbook/stacks.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { ServiceSpec } from '../stacks/compose/spec.ts'
 import { listStackSecrets, readComposeFiles } from '../stacks/declared.ts'
@@ -82,6 +82,10 @@ function listMounts(topology: Topology, stack: StackSpec) {
       }
     }),
   )
+}
+
+export function isDatabaseServer(name: DatabaseName | undefined): name is Exclude<DatabaseName, 'sqlite'> {
+  return name !== undefined && name !== 'sqlite'
 }
 
 export const isBackedUp = (decision: VolumeDecision | undefined): boolean =>

@@ -1,9 +1,9 @@
 import { createFinding, type Finding } from '../../findings/finding.ts'
 import { suggestName } from '../../plan/nearest.ts'
-import { isDatabaseServer, type VolumeDecision } from '../../playbook/stacks.ts'
+import type { VolumeDecision } from '../../playbook/stacks.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { checkStacks } from '../stacks/rules.ts'
-import { findDumpingUser, isBackedUp, listVolumes, type Volume } from './declared.ts'
+import { findDumpingUser, isBackedUp, isDatabaseServer, listVolumes, type Volume } from './declared.ts'
 
 const KINDS = ['database', 'copy', 'dump', 'elsewhere', 'disposable'] as const
 /** The keys that make sense only beside another. */
