@@ -14,6 +14,8 @@ import { rememberTrials } from './rememberTrials.ts'
 
 const MAX_CAUSE_LENGTH = 600
 
+const withSingular = (count: string): string => count.replace(/^(1 \w+)s$/, '$1')
+
 type Result = Trial & { readonly count: string | undefined }
 
 /**
@@ -33,7 +35,7 @@ export async function concludeTrial(
     await rememberTrials(backups, setName, trials, io)
     for (const [part, { failure, seconds, count = '' }] of results)
       if (failure === undefined)
-        io.err(`${part}: restored on trial in ${formatDuration(seconds)}, with ${count}\n`)
+        io.err(`${part}: restored on trial in ${formatDuration(seconds)}, with ${withSingular(count)}\n`)
     const { set } = await quitOnStoreError(readBackupSummary(backups.store, setName))
     if (set) io.err(describeUntried(set, [...results.keys()]))
   } finally {
