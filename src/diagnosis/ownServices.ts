@@ -87,9 +87,15 @@ export function listLeaders(service: OwnService, facts: Facts): readonly string[
  */
 export function isServedByEachMember(service: OwnService, facts: Facts): boolean {
   const leaders = service.members.length > 1 ? listLeaders(service, facts) : []
-  return listReplyQueries(service, 'client.read').some(
+  const serving = listReplyQueries(service, 'client.read').filter(
     query => lookUpAnswer(query, facts)?.passes === true && !leaders.includes(query.host),
   )
+  return serving.length > (mayHaveUnnamedLeader(service) ? 1 : 0)
+}
+
+/** True if the service says nothing of its members' roles, so that one member alone may serve the client. */
+export function mayHaveUnnamedLeader(service: OwnService): boolean {
+  return service.members.length > 1 && !hasCommand(service, 'leader') && !hasCommand(service, 'identity')
 }
 
 /** Says whether `bootstrap` has to start the service. If enough members run with their data, `healthy` may be wrong instead. */

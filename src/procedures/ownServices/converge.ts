@@ -1,5 +1,5 @@
 import type { StepPlanner } from '../../compile/product.ts'
-import { isServedByEachMember } from '../../diagnosis/ownServices.ts'
+import { isServedByEachMember, mayHaveUnnamedLeader } from '../../diagnosis/ownServices.ts'
 import { diagnoseMembership } from '../../diagnosis/serviceRoster.ts'
 import { createFinding, type Finding } from '../../findings/finding.ts'
 import { NO_UNDO } from '../../os/steps.ts'
@@ -45,9 +45,11 @@ export const convergeServices: StepPlanner = ({ topology, facts, after }) =>
 export const awaitServiceClients: StepPlanner = ({ topology, facts, after }) =>
   listOwnServices(topology).flatMap(service => {
     if (!hasCommand(service, 'client.read')) return []
-    const mayNeedLeader =
-      hasCommand(service, 'leader') && !isBeforeFirstQuery(facts) && !isServedByEachMember(service, facts)
-    const buildCheck = mayNeedLeader ? buildLeaderServesCheck : buildServesCheck
+    const mayNeedLeader = !isBeforeFirstQuery(facts) && !isServedByEachMember(service, facts)
+    // No check says "on any member", so `apply` asks those after its steps.
+    if (mayNeedLeader && mayHaveUnnamedLeader(service)) return []
+    const buildCheck =
+      mayNeedLeader && hasCommand(service, 'leader') ? buildLeaderServesCheck : buildServesCheck
     return listAwaitedMembers(topology, service, facts).map(member => {
       const title = `Wait until ${service.name} answers a client on ${member.host}`
       return buildWaitStep(service, buildCheck(service, member), {

@@ -114,6 +114,16 @@ describe('the client of a service', () => {
     await type('apply --yes', 0)
     await type('apply --yes --set size=2', 0)
   })
+
+  it('may work on one member alone if no leader is declared, but must work there', async () => {
+    const { type, client, edit } = await openSite('', operate)
+    edit(writePlaybook('withinSeconds: 5').replace('leader: db-leads, identity: db-id, ', ''))
+    client.refuses = () => true
+    expect(await type('apply --yes', 15)).toContain('no member of db answers a client')
+    client.refuses = host => host !== 'n2'
+    await type('apply --yes --set size=2', 0)
+    expect(await type('status --set size=2', 18)).not.toContain('serves no client')
+  })
 })
 
 describe('members that disagree', () => {
