@@ -16,12 +16,12 @@ backup: { to: { directory: backups } }
 const STACKS = 'stacks: { blog: { files: [blog.yml], volumes: { data: { dump: dump, load: load } } } }\n'
 const GIVE_UP = 'recover swarm-manager-loss wiki.yml --without m1'
 
-async function openWiki() {
+async function openWiki(stacks = STACKS) {
   const site = await operate('wiki', PLAYBOOK)
   onTestFinished(site.close)
   // As in a sandbox.
   site.simulation.shared['hasUnknownLabels'] = true
-  appendFileSync(join(site.folder, 'wiki.yml'), STACKS)
+  appendFileSync(join(site.folder, 'wiki.yml'), stacks)
   const place = (constraints: string) =>
     writeFileSync(
       join(site.folder, 'blog.yml'),
@@ -56,7 +56,7 @@ async function loseDatabaseNode() {
 }
 
 it('a volume without data is advised onto a worker', async () => {
-  const { place, succeed } = await openWiki()
+  const { place, succeed } = await openWiki('stacks: { blog: { files: [blog.yml] } }\n')
   place('')
   expect(await succeed('plan wiki.yml')).toMatch(/RB1441.*`node\.hostname == w1`/)
 })
