@@ -65,13 +65,13 @@ export async function reportStatus(look: Look, options: ReportOptions = {}): Pro
   const isServed = ['ok', 'at risk'].includes((applied ?? written).verdict) && written.verdict !== 'data lost'
   if (!isServed) return { ...written, unapplied }
   const { recipes = [], services } = applied ?? written
-  const { silent } = look.diagnosis
-  const canEditWait =
-    usedHosts(look.playbook.topology).some(host => silent.includes(host)) && !unapplied.some(isMemberKey)
-  // A recovery that only the edited playbook calls for would carry out a part of the edit.
+  // While a host is away the edit waits, unless it is about members, and so does a recovery that would carry out a part of it.
   const mayAdvise = (repair: Repair): boolean =>
-    repair.verb === 'recover' ? recipes.includes(repair.recipe) : repair.verb !== 'apply' || !canEditWait
-  const report = await reportLook({ ...look, mayAdvise }, options)
+    repair.verb === 'recover'
+      ? recipes.includes(repair.recipe)
+      : repair.verb !== 'apply' || unapplied.some(isMemberKey)
+  const isHostAway = usedHosts(look.playbook.topology).some(host => look.diagnosis.silent.includes(host))
+  const report = isHostAway ? await reportLook({ ...look, mayAdvise }, options) : written
   return { ...report, verdict: 'at risk', services, unapplied }
 }
 

@@ -523,7 +523,7 @@ a recovery that would wait at a stopped cluster is not resumed:
   - 'dtr-ha: next-run host-dies 7 0; storage-down; follow-advice; stop-engines'
   - abandon 0; never resume 15 dtr.restart
 own steps read the unlock key before they restart one of two managers:
-  - 'swarm-ha: power-off m2; own-steps 2; set swarm.autolock true; follow-advice'
+  - 'swarm-ha: without-record; power-off m2; own-steps 2; set swarm.autolock true; follow-advice'
   - apply --without m2 0 swarm.autolock step.service@m3; never swarm-locked
 a run that would start a replica on a stopped engine gets a new plan:
   - 'dtr-ha: stop-replica d2; next-run hangs 0 0; apply; stop-engines'
@@ -870,9 +870,9 @@ a replica is replaced before a pending upgrade:
 a recovery takes the playbook's replacement for a host that is gone:
   - 'swarm-ha: power-off m3; set swarm.managers ["m1","m2","m4"]; follow-advice'
   - never RB1280
-no recipe is advised toward the record while all managers of the playbook are off:
+a recovery goes through the applied managers while all those of the playbook are off:
   - 'dtr-ha: set ucp.managers ["m1"]; power-off d3; power-off m1; follow-advice'
-  - never recover
+  - recover dc-loss 0 RB1280; never recover 12
 a volume of a new swarm is not restored from before the reset:
   - 'volumes: days-pass 1; days-pass 1; days-pass 1; days-pass 1; days-pass 1; days-pass 1; days-pass 1; days-pass 1; days-pass 1; days-pass 1; days-pass 1; days-pass 1; days-pass 1; days-pass 1; days-pass 1; days-pass 1; days-pass 1; days-pass 1; days-pass 1; days-pass 1; days-pass 1; days-pass 1; backup create; reset; delete-volume w2 store_uploads; follow-advice; restore --volume store_uploads'
   - backup create 0; never backup RB1443
@@ -914,7 +914,7 @@ a service of an earlier version is pinned by the next apply:
   - apply 0 stack.pin; never RB1444
 a refusal of new managers does not also advise to leave the swarm by force:
   - 'swarm-ha: set swarm.managers ["m1"]; apply --prune; set swarm.managers ["m3","m4","m5"]; apply --prune'
-  - apply 12 RB1210; never RB0840
+  - apply 12 RB1210; never apply RB0840
 a refusal of new replicas names only its cause:
   - 'dtr-ha: set dtr.replicas [{"host":"d1"}]; follow-advice; set dtr.replicas [{"host":"d3"},{"host":"d4"},{"host":"d5"}]; apply'
-  - apply 12 RB0888; never RB0885
+  - apply 12 RB0888; never apply RB0885
