@@ -42,6 +42,10 @@ const quickLoading = {
       const json = JSON.stringify(JSON.parse(readFileSync(path, 'utf8')))
       return { contents: `export default JSON.parse(${JSON.stringify(json)})`, loader: 'js' }
     })
+    // Files travel through runbook's own agent, so ssh2's largest module is never used.
+    build.onLoad({ filter: /ssh2\/lib\/protocol\/SFTP\.js$/ }, () => ({
+      contents: 'module.exports = { SFTP: class {} }',
+    }))
     // runbook uses no HTTP agent of ssh2, and they would load Node's HTTP and TLS for every login.
     build.onLoad({ filter: /ssh2\/lib\/http-agents\.js$/ }, () => ({ contents: 'module.exports = {}' }))
   },

@@ -212,7 +212,6 @@ function listRepairRisks(context: RecoveryContext, candidates: readonly Survivor
 
 export const majorityLoss: Recipe = defineRecoveryRecipe({
   name: 'dtr-majority-loss',
-  mayLoseImages: true,
   title: 'DTR has lost its quorum, but one replica and its data have survived',
   when: 'Every replica that answers does so with an error, or none does; a host that answers still holds the database of one.',
   ladder: [

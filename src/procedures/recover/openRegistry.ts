@@ -129,7 +129,6 @@ export const memberLoss: Recipe = defineRecoveryRecipe({
 
 export const openRegistryStorageLoss: Recipe = defineRecoveryRecipe({
   name: 'registry-storage-loss',
-  mayLoseImages: true,
   title: 'The storage of the open-source registry is lost, unreachable or not writable',
   when: 'Members answer that they do not reach their storage, or hosts that look into it are refused.',
   ladder: [

@@ -19,8 +19,6 @@ export interface Recipe {
    * runbook never suggests it, because hosts that have lost everything look just like new hosts that await installation.
    */
   readonly restores?: true
-  /** True if the loss or its repair can cost images. The recovery then ends by comparing the registry with its inventory. */
-  readonly mayLoseImages?: true
   /** Recovery procedures that are part of this one. They are not suggested separately when this one matches. */
   readonly includes?: readonly RecipeName[]
   /** Returns the errors and warnings against running this recovery procedure; empty if it suits the state of the hosts. */

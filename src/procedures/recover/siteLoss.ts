@@ -65,7 +65,6 @@ function planDtrRecovery(lostHosts: readonly HostName[]): StepPlanner {
 
 export const siteLoss: Recipe = defineRecoveryRecipe({
   name: 'dc-loss',
-  mayLoseImages: true,
   title: 'One site (data centre) is lost, and the cluster continues at another site',
   when: 'The hosts of a site are gone (`--without SITE`), and with them managers and members of the registry, a majority of either or not.',
   ladder: [

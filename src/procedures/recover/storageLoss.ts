@@ -40,7 +40,6 @@ function planRestartsOfUnhealthyReplicas(lostHosts: readonly HostName[]): StepPl
 
 export const storageLoss: Recipe = defineRecoveryRecipe({
   name: 'storage-loss',
-  mayLoseImages: true,
   title: "The registry's storage is lost, unreachable or not writable",
   when: 'Replicas answer that they do not reach their storage, or hosts that look into it are refused. All replicas are unhealthy at once: no replica is removed for it.',
   ladder: [

@@ -2,10 +2,10 @@ import { resolve } from 'node:path'
 import { Quit } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
+import { RECIPES_THAT_MAY_LOSE_IMAGES } from '../../diagnosis/recipeName.ts'
 import { Unreachable } from '../../hosts/session.ts'
 import { isUndo } from '../../plan/reversible.ts'
 import type { Plan } from '../../plan/step.ts'
-import { findRecipeByName } from '../../procedures/recover/recipes.ts'
 import { listRegistryAccesses } from '../../products/inventory/facts.ts'
 import { loadValidPlaybook } from '../survey/load.ts'
 import { getWithoutAndOnlyFlagValues } from '../survey/onlyFlag.ts'
@@ -20,7 +20,7 @@ import {
 function mayLoseImages({ by }: RunOrigin): boolean {
   return (
     (by?.verb === 'restore' && !by.only) ||
-    (by?.verb === 'recover' && findRecipeByName(by.recipe)?.mayLoseImages === true)
+    (by?.verb === 'recover' && RECIPES_THAT_MAY_LOSE_IMAGES.includes(by.recipe))
   )
 }
 
