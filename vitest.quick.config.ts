@@ -9,11 +9,11 @@ const slowFiles = {
   e2e: 'installed',
   'e2e/changes': '*',
   'e2e/cli': `abort advice back backRegistry backupSilent bundle codeCache collect completion
-    documents drillStop editInOutage encodings engines examples exec explainPages facts freeze
+    documents drillStop encodings engines examples exec explainPages facts freeze
     hangingLogins hostsFrom importAnsible inventory incidents init journalFull knownLoss loadedCode log lostImages mayFail mcp monitoring
     migrateLastPush noInput only onlyProducts pins plainArgs process1 record recover rehearse
     reset roundTrips sandbox serviceClusters setOptions soundSets spellings stackPlacement start update
-    urlPasswords wake without`,
+    twoFaults urlPasswords wake without`,
   'e2e/cli/ci': 'recipes reviews',
   'e2e/defects': 'launchpad',
   'e2e/released': 'files plans records resume sandbox scripts team',

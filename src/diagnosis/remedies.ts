@@ -91,7 +91,8 @@ const giveUpSite: Omit<Remedy, 'when'> = {
 
 const replaceManager: Omit<Remedy, 'when'> = {
   repair: recoverSwarm('manager-loss'),
-  say: () => 'take the lost manager out of the swarm',
+  say: d =>
+    d.silent.length > 0 ? 'take the lost manager out of the swarm' : 'start the manager, or set it up again',
   givesUp: true,
 }
 
@@ -154,8 +155,12 @@ const remedies: readonly Remedy[] = [
     say: d => `make room on ${d.fullDisks.join(', ')}: \`docker system df\` there says what fills the disk`,
   },
   // Other failures can be told only once the cluster runs.
-  // Without some hosts, the rest of an `apply` may only wait for their services.
-  { ...startCluster, when: d => startCluster.when(d) && d.silent.length === 0, repair: apply },
+  // The rest of an `apply` would wait for the services of silent hosts, or be refused for a lost volume.
+  {
+    ...startCluster,
+    when: d => startCluster.when(d) && d.silent.length === 0 && !d.isVolumeLost,
+    repair: apply,
+  },
   { ...startCluster, repair: recover('power-cut'), isLast: 'always' },
 
   // The swarm first: DTR needs a working UCP, and hosts that are its nodes.
@@ -276,7 +281,10 @@ const remedies: readonly Remedy[] = [
   {
     when: d => d.nodes.isReplicaHostLost,
     repair: recover('dtr-node-loss'),
-    say: () => 'take the host of the lost replica out of the cluster',
+    say: d =>
+      d.silent.length > 0
+        ? 'take the host of the lost replica out of the cluster'
+        : "set the replica's host up again",
     givesUp: true,
   },
   { ...replaceManager, when: d => d.nodes.isManagerLost },

@@ -114,13 +114,14 @@ function explainChangedWait(rest: RestOfRun, due: readonly Step[]): string | und
   return changed && `a new plan would wait for something else in this step: ${changed.title}`
 }
 
-/** The check that remains where a new plan proves nothing: without a leader, the run would wait for engines that it never starts. */
+/** The check that remains where a new plan proves nothing: the run would need an engine that it never starts. */
 function explainStoppedEngine(
   { steps, begun }: RestOfRun,
   { swarm, enginesToStart }: Diagnosis,
 ): string | undefined {
-  if (swarm === 'healthy' || swarm === 'degraded') return undefined
+  const hasLeader = swarm === 'healthy' || swarm === 'degraded'
+  const needed = enginesToStart.filter(engine => !hasLeader || steps.some(({ host }) => host === engine))
   const starting = [...begun, ...steps.filter(({ kind }) => kind === 'docker.start')]
-  const stopped = enginesToStart.find(engine => !starting.some(({ host }) => host === engine))
+  const stopped = needed.find(engine => !starting.some(({ host }) => host === engine))
   return stopped && `Docker is stopped on ${stopped}, and the run would not start it`
 }

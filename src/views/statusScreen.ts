@@ -122,12 +122,18 @@ function renderCauses(causes: readonly Cause[], room: number, columns: number): 
   return lines
 }
 
-function listNotices({ run, freeze, unapplied }: StatusReport): readonly string[] {
+function listNotices({ run, freeze, unapplied, next }: StatusReport): readonly string[] {
+  const isRestoreNext = /^runbook restore (?!.*--volume)/.test(next[0] ?? '')
+  const mayApplyEdit = isRestoreNext && unapplied?.some(key => !key.startsWith('stacks.'))
   const state = run?.interrupted ? 'is unfinished, and locks the hosts' : 'is in progress'
   return [
     ...(run ? [`Run ${run.id} (${run.by}, ${formatUtcTime(run.since)}) ${state}.`] : []),
     ...(freeze ? [`Frozen by ${freeze.by} since ${formatUtcTime(freeze.since)}: ${freeze.reason}`] : []),
-    ...(unapplied ? [`Edited, and not yet applied: ${unapplied.join(', ')}.`] : []),
+    ...(unapplied
+      ? [
+          `Edited, and not yet applied: ${unapplied.join(', ')}.${mayApplyEdit ? ' The restore follows the edit.' : ''}`,
+        ]
+      : []),
   ]
 }
 
@@ -157,7 +163,7 @@ function renderRows(report: StatusReport, room: number, paint: Paint): readonly 
     return state === 'served' ? text : (state === 'down' ? paint.red : paint.yellow)(text)
   })
   const hidden = ranked.slice(shown.length)
-  const more = `${hidden.length} more, ${hidden.filter(({ state }) => state === 'served').length} of them served`
+  const more = `${hidden.length} ${shown.length > 0 ? 'more' : 'services'}, ${hidden.filter(({ state }) => state === 'served').length} of them served`
   return [...lines, ...(hidden.length > 0 ? [`  ${more}`] : []), ...dataLines]
 }
 

@@ -1,9 +1,11 @@
 import type { Holding, Problem } from '../../compile/offer.ts'
 import type { StatusRow } from '../../compile/product.ts'
+import { diagnoseHost } from '../../diagnosis/hosts.ts'
 import { isSwarmStateOnAnyHost } from '../../diagnosis/swarm.ts'
 import {
   listHiddenDataBesideBackups,
   listHostsWithData,
+  listNodeHosts,
   listUncountedVolumes,
   locateVolume,
   locateVolumes,
@@ -36,7 +38,10 @@ function judgeVolume(topology: Topology, facts: Facts, volume: Volume): ReturnTy
   const copies = listHostsWithData(topology, facts, volume).length
   if (located.is === 'lost' || located.is === 'stranded') return 'lost'
   const isManagedElsewhere = !readVolumeUses(topology, facts) && isSwarmStateOnAnyHost(topology, facts)
-  if (located.is === 'none' && copies === 0 && !isManagedElsewhere) return 'absent'
+  const mayLieUnseen = listNodeHosts(topology).some(host =>
+    ['unknown', 'stopped'].includes(diagnoseHost(facts, host).engine),
+  )
+  if (located.is === 'none' && copies === 0 && !isManagedElsewhere && !mayLieUnseen) return 'absent'
   // Without a record, nothing tells which of two copies is the real one.
   return located.is === 'home' && located.copy && (located.record ?? copies <= 1) ? 'there' : 'unknown'
 }

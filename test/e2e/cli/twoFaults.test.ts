@@ -56,3 +56,26 @@ it("only starts a stopped engine while another service's node is away", async ()
   expect(next).toEqual(['runbook recover power-cut volumes.yml --without w1 --dry-run'])
   expect((await site.type('runbook recover power-cut volumes.yml --without w1 --yes')).code).toBe(0)
 })
+
+async function openBackedUpVolumes() {
+  const site = await operateInstalled('volumes', '')
+  onTestFinished(site.close)
+  expect((await site.type('runbook backup create volumes.yml --yes')).code).toBe(0)
+  return site
+}
+
+it('calls no volume lost whose node is only off, also when the swarm is lost', async () => {
+  const site = await openBackedUpVolumes()
+  site.reinstall(['m1'])
+  powerOff(site.simulation, 'w2')
+  expect((await site.type('runbook status volumes.yml')).text).toContain("Gone: the swarm's state. ")
+})
+
+it('only starts a stopped engine while a lost volume would refuse the rest of an apply', async () => {
+  const site = await openBackedUpVolumes()
+  site.reinstall(['w1'])
+  stopService(site.simulation, 'w2', 'docker')
+  site.simulation.clockMs += 60_000
+  const { next } = await site.type('runbook status volumes.yml')
+  expect(next).toEqual(['runbook recover power-cut volumes.yml --dry-run'])
+})
