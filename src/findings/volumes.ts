@@ -6,6 +6,7 @@ export const CHANGED_DURING_COPY = 'RB1452'
 export const UNCHECKED_PIPE = 'RB1453'
 export const LOAD_COMPLAINED = 'RB1460'
 export const TRIAL_FAILED = 'RB1461'
+export const COPY_HAS_LESS = 'RB1463'
 
 export const volumeRulesPages = {
   RB1440: {
@@ -143,5 +144,11 @@ export const volumePages = {
     title: 'A volume cannot be tried',
     why: "A dump is loaded by a copy of its deployed service. Unless the set was made with `database`, that needs the playbook's `load`.",
     fix: 'Do what the message says, or name the other volumes with `--volume`.',
+  },
+  RB1463: {
+    severity: 'warning',
+    title: "A trial's copy is empty, or has less data than the live service",
+    why: 'The set loads, but may not have all data: `dump` may leave out a database, or the volume may be mounted at the wrong path. The service may also have grown since the backup.',
+    fix: 'Write `database` in place of your own commands, or correct them or the mount. Then make a new backup.',
   },
 } as const satisfies HostPages

@@ -7,6 +7,7 @@ import { ARCHIVE_TIMEOUT_SECONDS } from '../../products/backupSets/limits.ts'
 import type { StoredDataPart } from '../../products/backupSets/set.ts'
 import { buildJsonBody } from '../../products/docker/api.ts'
 import { getRegistryName } from '../../products/stacks/images.ts'
+import { buildComparisonEnv } from '../../products/volumes/compareWithLive.ts'
 import { unpackScript } from '../../products/volumes/copyScripts.ts'
 import { type DumpCommands, findDumpCommands } from '../../products/volumes/databases.ts'
 import { findDumpingUser, type Volume } from '../../products/volumes/declared.ts'
@@ -28,7 +29,8 @@ export interface Filling {
   readonly isTrial?: true
 }
 
-export const WRITE_LOAD = "write 'dump' and 'load' for it, as the playbook in the set's papers.tar has them"
+export const WRITE_LOAD =
+  "for this set, write a 'dump' and a 'load' that suit it. The playbook in its papers.tar has those that made it"
 
 /** Returns the commands that load a dump, and the count to expect. A set is loaded and counted as it was made. */
 export function findLoading(
@@ -64,11 +66,16 @@ export function buildFillOps(
     store,
     ...long,
   }
+  const hasOwnDump = part.how === 'dump' && part.database === undefined
+  const comparing = {
+    ...long,
+    ...(isTrial && { env: buildComparisonEnv(volume.name, source.keptAt, hasOwnDump) }),
+  }
   const [user, loading] = [findDumpingUser(volume), findLoading(volume, part)]
   if (!user || !loading) {
     const changed = part.warnings?.includes(CHANGED_DURING_COPY) ? 'changed' : ''
     const args = [staging, archive, String(part.count), part.name, part.unit, changed]
-    return [fetch, volumeScriptOp(host, scripts.unpack, 'unpack', args, long)]
+    return [fetch, volumeScriptOp(host, scripts.unpack, 'unpack', args, comparing)]
   }
   const { logins, timeoutSeconds } = user.stack
   const login = getOwn(logins, getRegistryName(user.spec.TaskTemplate.ContainerSpec.Image))
@@ -108,6 +115,6 @@ export function buildFillOps(
     start,
     volumeScriptOp(host, scripts.load, 'load', args, long),
     ...(isRestarted ? [start] : []),
-    volumeScriptOp(host, scripts.check, 'check', [...args, check], long),
+    volumeScriptOp(host, scripts.check, 'check', [...args, check], comparing),
   ]
 }

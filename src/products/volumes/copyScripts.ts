@@ -35,7 +35,7 @@ warn_of_changes "volume $1" "$data" "$began"
 echo "count $files" >&2`
 
 /** `list_sqlite FOLDER` prints the paths of the SQLite databases below it. Their size is a multiple of 512, so few files are read. */
-const SQLITE_FILES = `list_sqlite() {
+export const SQLITE_FILES = `list_sqlite() {
   find "$1" -type f -size +0 -printf '%s %P\\n' 2>/dev/null | awk '$1 % 512 == 0 { sub(/^[0-9]+ /, ""); print }' | while IFS= read -r path; do
     [ "$(head -c 15 "$1/$path" 2>/dev/null | tr -d '\\0')" != 'SQLite format 3' ] || printf '%s\\n' "$path"
   done

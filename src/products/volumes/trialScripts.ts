@@ -1,5 +1,6 @@
 // The shell scripts of a trial restore. They fill a volume as a restore does, but data that does not come back is a verdict, and
 // no failed step: the other volumes are still tried. All take the trial's volume and its archive first. Notes lie beside that archive.
+import { COMPARE_DATABASE, COMPARE_EMPTY_COPY } from './compareWithLive.ts'
 import { unpackScript } from './copyScripts.ts'
 import { SQLITE } from './databases.ts'
 import { checkScript, loadScript } from './dumpScripts.ts'
@@ -51,6 +52,8 @@ const SERVER_FILES = '-name PG_VERSION -o -name ibdata1'
 export const TRIAL_SCRIPTS = {
   unpack: asPartOfTrial(`${unpackScript}
 measure "$2"
+${COMPARE_EMPTY_COPY}
+[ "$found $5" != '0 files' ] || compare_empty_copy "$4"
 found="$found $5"
 if [ -n "$6" ]; then
   database=$({ find "$data" \\( ${SERVER_FILES} \\) -printf '%P\\n' && list_sqlite "$data"; } | sort | tail -n 1)
@@ -67,6 +70,8 @@ ${PASS}`),
   check: asPartOfTrial(`${checkScript}
 measure "$2"
 [ -z "\${12}" ] || run_inside "\${12}" </dev/null >"$2.said" 2>&1 || fail "$4 fails its integrity check: $(quote_errors <"$2.said")"
+${COMPARE_DATABASE}
+compare_database "$4"
 ${PASS}`),
 }
 

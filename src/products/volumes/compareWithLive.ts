@@ -1,0 +1,62 @@
+// Holds a trial's copy against the live service. A backup's own count comes from the commands that made it, and shares their mistakes.
+import { COPY_HAS_LESS } from '../../findings/volumes.ts'
+import { SQLITE_FILES } from './copyScripts.ts'
+import { findDumpCommands } from './databases.ts'
+
+/** Up to this age of a set, growth cannot explain why the live service has twice its data. */
+const FRESH_SECONDS = 3600
+
+/** The variables of the shell functions below. @param keptAt the time of the set, in RFC 3339 format */
+export function buildComparisonEnv(volume: string, keptAt: string | undefined, hasOwnDump: boolean) {
+  const counts = (['postgresql', 'mariadb', 'redis'] as const).map(database => [
+    `COUNT_${database}`,
+    findDumpCommands({ database })?.count ?? '',
+  ])
+  return {
+    LIVE: volume,
+    FRESH_UNTIL: String(Math.floor(Date.parse(keptAt ?? '') / 1000) + FRESH_SECONDS || 0),
+    ...(hasOwnDump && (Object.fromEntries(counts) as Record<string, string>)),
+  }
+}
+
+/** `compare_database PART` counts all data of a known database in the loader and in the live service, if own commands have dumped it. */
+export const COMPARE_DATABASE = `${SQLITE_FILES}
+has_file() { [ -n "$(find "$data" -maxdepth 3 -name "$1" -print -quit 2>/dev/null)" ]; }
+count_all() (
+  find_volume "$1" || exit
+  sqlite3() { command sqlite3 -readonly -cmd '.timeout 10000' "$@"; }
+  if [ "$kind" = sqlite ]; then count_sqlite "$data" && echo "$rows" && exit; fi
+  for id in $(docker ps --quiet --filter "volume=$1"); do
+    use_container "$id" && run_inside "$(printenv "COUNT_$kind")" </dev/null && exit
+  done
+) 2>/dev/null
+compare_database() {
+  [ -n "\${COUNT_redis:-}" ] && find_volume "$LIVE" || return 0
+  if has_file PG_VERSION; then kind=postgresql
+  elif has_file ibdata1; then kind=mariadb
+  elif has_file '*.rdb' || has_file '*.aof'; then kind=redis
+  else kind=sqlite
+  fi
+  in_live=$(count_all "$LIVE") in_copy=$(count_all "$staging")
+  case $in_live:$in_copy in :* | *: | *[!0-9:]*) return 0 ;; esac
+  [ $((in_copy * 10 + 100)) -lt $((in_live * 9)) ] || return 0
+  words="$1 has $in_copy rows or keys in all, and the live service has $in_live. Does 'dump' leave some out? 'database: $kind' takes all"
+  [ $((in_copy * 2)) -ge "$in_live" ] || [ "$(date +%s)" -gt "$FRESH_UNTIL" ] || fail "$words"
+  echo "warning[${COPY_HAS_LESS}] $words" >&2
+}`
+
+/**
+ * `compare_empty_copy PART` warns of an empty copy. It fails if a service has written files into its container beside the volume's
+ * mount, below a name that begins with the same three letters: that is a mistyped path.
+ */
+export const COMPARE_EMPTY_COPY = `compare_empty_copy() {
+  for id in $(docker ps --quiet --filter "volume=$LIVE"); do
+    target=$(docker inspect --format "{{range .Mounts}}{{if eq (or .Name .Source) \\"$LIVE\\"}}{{.Destination}}{{end}}{{end}}" "$id")
+    beginning=\${target%/*}/$(printf %.3s "\${target##*/}")
+    stray=$(docker diff "$id" | sed -n 's/^A //p' | while IFS= read -r path; do
+      case $path in "$target"/*) ;; "$beginning"*/*) printf '%s\\n' "$path" && break ;; esac
+    done)
+    [ -z "$target" ] || [ -z "$stray" ] || fail "$1 is empty at $target, while its service has written $stray, which is in no volume"
+  done
+  echo "warning[${COPY_HAS_LESS}] $1 is empty. If its service has data, that lies outside of the volume" >&2
+}`
