@@ -61,12 +61,13 @@ it.skipIf(noSshd !== undefined)(
 
 const noRoot = noSshd ?? (userInfo().uid === 0 ? undefined : 'only root reboots')
 
-/** The host is down for a second, and then starting for another. */
+/** The host is down for a moment, and then starting. With the file `hold`, it goes down only after six queries that find `abandoned`. */
 const reboots = `case $1 in
-  is-system-running) cat $root/state ;;
+  is-system-running) cat $root/state
+    if [ -e $root/abandoned ] && echo >>$root/abandoned && [ $(wc -l <$root/abandoned) -ge 6 ]; then rm -f $root/hold; fi ;;
   reboot) echo reboot >>$root/calls
     echo stopping >$root/state
-    setsid sh -c "sleep 2; rm -r /run/runbook/owed/$name; echo starting >$root/state; sleep 2; echo running >$root/state" >/dev/null 2>&1 & ;;
+    setsid sh -c "while [ -e $root/hold ]; do sleep 0.1; done; sleep 2; rm -r /run/runbook/owed/$name; echo starting >$root/state; sleep 2; echo running >$root/state" >/dev/null 2>&1 & ;;
 esac
 `
 
@@ -96,8 +97,10 @@ it.skipIf(noRoot !== undefined)(
 
       // The same, and somebody else begins anew while the host is on its way.
       rmSync(`${root}/grub`)
+      writeFileSync(`${root}/hold`, '')
       await host.killWhen(() => host.calls() !== 'reboot\n', mine, 'apply', 'site.yml', '-y')
       expect(await host.run(mine, 'abandon', '-y')).toMatchObject({ code: 0 })
+      writeFileSync(`${root}/abandoned`, '')
       const again = await host.run(host.desk('other', steps), 'apply', 'site.yml', '-y')
       expect([again.code, host.calls()], again.said).toEqual([0, 'reboot\nreboot\n'])
       expect(readFileSync(`${root}/state`, 'utf8')).toBe('running\n')
