@@ -90,7 +90,10 @@ export function findLostReplicaHosts({ topology, facts, lost }: RecoveryContext)
 }
 
 /** Returns the workers without a replica that the swarm lists as down, and whose host is empty or has its engine stopped. */
-export function findWorkersToSetUp({ topology, facts }: RecoveryContext): readonly HostName[] {
+export function findWorkersToSetUp(context: RecoveryContext): readonly HostName[] {
+  const { topology, facts } = context
+  // A worker may still follow managers that were given up, so `site-rejoin` starts it.
+  if (findRemovedManagers(context).some(host => !reportsNoSwarm(facts, host))) return []
   const { nodes, downNodes } = diagnoseSwarm(topology, facts)
   return (getClusterSpec(topology)?.workers ?? []).filter(
     host =>

@@ -56,7 +56,7 @@ export const losses: readonly Loss[] = [
       rebuilt(simulation, bare, 'w2')
       simulation.clockMs += 60_000
     },
-    does: ['docker.install@w2', 'ucp.strike@m1', 'images.pull@w2', 'ucp.joinWorker@w2'],
+    does: ['docker.install@w2', 'images.pull@w2', 'ucp.strike@m1', 'ucp.joinWorker@w2'],
   },
   {
     what: 'a manager that is locked',
