@@ -16,6 +16,6 @@ export function sayRemedies(look: RecoveryContext): string {
   const diagnosis = diagnoseHosts(look)
   const remedies = listRemedies(diagnosis)
   return remedies
-    .map(one => [one.say(diagnosis), ...Object.values(one.repair?.(diagnosis) ?? {})].join(' '))
+    .map(one => [one.say(diagnosis), ...Object.values<unknown>(one.repair?.(diagnosis) ?? {})].join(' '))
     .join('\n')
 }
