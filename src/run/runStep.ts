@@ -99,6 +99,7 @@ export async function runStep(step: Step, before: StepRun, context: StepContext)
     if (!isMidStep && !step.requires.every(check => checkHolds(check, cache.latest()))) {
       await awaitIdleHosts(step, context)
       if (goalHolds(step, cache)) {
+        await awaitFinalProof(step, context)
         recordSkipped()
         return
       }
