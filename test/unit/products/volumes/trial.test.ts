@@ -111,6 +111,22 @@ describe.skipIf(whyMissing('sqlite3'))('SQLite', () => {
     )
   })
 
+  it.each([
+    ['fails', '9999999999', /^failed /],
+    ['of an older set only warns', '0', /^passed /],
+  ])('whose own dump has left most rows out %s', async (_, FRESH_UNTIL, verdict) => {
+    for (const name of ['sh', 'echo']) symlinkSync(findProgram(name) ?? '', inBench(`image/${name}`))
+    writeFileSync(inBench('containers/1'), 'shop|shop_db|true\n')
+    mkdirSync(tried('sub'), { recursive: true })
+    ask(live(DATABASE), ROWS)
+    ask(tried(DATABASE), `${ROWS} delete from "a ""b" where n > 100`)
+    const args = ['db.trial', archive, '1', 'volume db', '', '', 'echo 1', 'rows', 'true', '9', 'restart', '']
+    const variables = `export LIVE=db FRESH_UNTIL=${FRESH_UNTIL} COUNT_redis=unused`
+    const { stderr } = await sh.run(`${variables}\n${TRIAL_SCRIPTS.check}`, args)
+    expect(stderr).toContain('has 100 rows or keys in all, and the live service has 900')
+    expect(await readVerdict()).toMatch(verdict)
+  })
+
   it('is not backed up from a volume without a database', async () => {
     expect(await sh.run(snapshotScript, ['db'])).toMatchObject({ code: 3, stdout: '' })
   })
