@@ -918,3 +918,6 @@ a refusal of new managers does not also advise to leave the swarm by force:
 a refusal of new replicas names only its cause:
   - 'dtr-ha: set dtr.replicas [{"host":"d1"}]; follow-advice; set dtr.replicas [{"host":"d3"},{"host":"d4"},{"host":"d5"}]; apply'
   - apply 12 RB0888; never apply RB0885
+a stopped member that returns with a new secret is announced as interrupting:
+  - 'registry-ha: stop r3 docker-registry; rotate REGISTRY_SECRET; apply'
+  - apply 0 RB1058 registry.member@r3

@@ -91,6 +91,9 @@ export function buildMemberStep(context: Context, spec: RegistrySpec, turn: Memb
     current?.state === 'out' &&
     previous === undefined &&
     [serves, getsClients].some(test => spec.hosts.filter(test).join() === host)
+  // A member that is out comes first, and returns with a secret or storage that those in service do not have yet.
+  const returnsIncompatible =
+    previous === undefined && order.some(one => one.state === 'serving' && hasIncompatibleSettings(spec, one))
   const takesOverClients = previous === undefined && listFormerMembersInCharge(topology, facts).length > 0
   return {
     ...stepDefaults,
@@ -132,7 +135,9 @@ export function buildMemberStep(context: Context, spec: RegistrySpec, turn: Memb
         : balancers.inService),
     ],
     ...(current?.state !== 'done' && balancers.leaves.length > 0 && { leaves: balancers.leaves }),
-    ...((interruptsClients || servesAlone || takesOverClients) && { risk: 'interrupts' }),
+    ...((interruptsClients || servesAlone || returnsIncompatible || takesOverClients) && {
+      risk: 'interrupts',
+    }),
     withinSeconds: 30,
     takes: { p50Seconds: RESTART_SECONDS, p90Seconds: 90 },
   }
