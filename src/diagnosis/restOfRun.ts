@@ -116,10 +116,11 @@ function explainChangedWait(rest: RestOfRun, due: readonly Step[]): string | und
 
 /** The check that remains where a new plan proves nothing: the run would need an engine that it never starts. */
 function explainStoppedEngine(
-  { steps, begun }: RestOfRun,
+  { steps, begun, needsJournal }: RestOfRun,
   { swarm, enginesToStart }: Diagnosis,
 ): string | undefined {
   const hasLeader = swarm === 'healthy' || swarm === 'degraded'
+  if (hasLeader && needsJournal) return undefined
   const needed = enginesToStart.filter(engine => !hasLeader || steps.some(({ host }) => host === engine))
   const starting = [...begun, ...steps.filter(({ kind }) => kind === 'docker.start')]
   const stopped = needed.find(engine => !starting.some(({ host }) => host === engine))
