@@ -29,7 +29,8 @@ services:
     configs: [{ source: mariadb, target: /docker-entrypoint-initdb.d/01.sql }]
     volumes: ['stock:/var/lib/mysql']
     ports: [{ target: 3306, published: 3306, mode: host }]
-    healthcheck: { test: [CMD, healthcheck.sh, --connect, --innodb_initialized], interval: 3s, start_period: 45s }
+    healthcheck:
+      { test: [CMD, healthcheck.sh, --connect, --innodb_initialized], interval: 3s, start_period: 45s }
 
   redis:
     <<: *on-w1
