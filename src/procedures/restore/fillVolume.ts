@@ -30,7 +30,7 @@ export interface Filling {
 }
 
 export const WRITE_LOAD =
-  "for this set, write a 'dump' and a 'load' that suit it. The playbook in its papers.tar has those that made it"
+  "write 'dump' and 'load' that suit this set. The playbook in its papers.tar has those that made it"
 
 /** Returns the commands that load a dump, and the count to expect. A set is loaded and counted as it was made. */
 export function findLoading(
