@@ -1,4 +1,4 @@
-/** One decision for each volume and service: is its data there, and if not, which copy is the newest sound one? */
+/** Decides for each volume and service whether its data is missing, and which copy is the newest sound one. */
 import { isAccepted } from '../compile/accept.ts'
 import { DATA_LOST } from '../findings/volumes.ts'
 import type { Facts } from '../plan/fact.ts'
@@ -19,7 +19,7 @@ export interface MissingData {
   readonly part: string
   readonly path: readonly (string | number)[]
   readonly code: typeof DATA_LOST | 'RB1427'
-  /** Such as 'volume shop_orders is gone from w1'. */
+  /** The sign of the loss, such as 'volume shop_orders is gone from w1'. */
   readonly symptom: string
   /** True if a set is likely to have it, so that a plan is refused while the store cannot be read. */
   readonly needsStore: boolean

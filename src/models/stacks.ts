@@ -163,7 +163,7 @@ const scripts: { readonly [name: string]: (call: Call) => Exit } = {
     const stack = ensureStackState(swarm, name)
     for (const service of env['REMOVED']?.split(' ') ?? []) Reflect.deleteProperty(stack.services, service)
     const specs = readKeptSpecs(stack, release).filter(({ Name }) => updated.includes(Name))
-    updateServices(stack, keepReplicasAndPins(stack, specs, env), false, simulation)
+    updateServices(stack, keepLiveSettings(stack, specs, env), false, simulation)
     return exit(0)
   },
   remove: ({ swarm, args }) => {
@@ -230,7 +230,7 @@ const scripts: { readonly [name: string]: (call: Call) => Exit } = {
       endRelease(stack, 'undone', { text: '', run, createdMs: simulation.clockMs })
       updateServices(
         stack,
-        keepReplicasAndPins(stack, Object.values(JSON.parse(saved) as ServiceSpec[]), env),
+        keepLiveSettings(stack, Object.values(JSON.parse(saved) as ServiceSpec[]), env),
         true,
         simulation,
       )
@@ -274,7 +274,7 @@ function keepPin(live: SimulatedService | undefined, spec: ServiceSpec): Service
   return host === undefined ? spec : withPin(spec, host)
 }
 
-function keepReplicasAndPins({ services }: SimulatedStack, specs: readonly ServiceSpec[], env: Call['env']) {
+function keepLiveSettings({ services }: SimulatedStack, specs: readonly ServiceSpec[], env: Call['env']) {
   return specs
     .map(spec => keepPin(services[spec.Name], spec))
     .map(spec =>

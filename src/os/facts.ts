@@ -34,7 +34,7 @@ export const machineFact: Fact<{
   readonly curl: boolean
   /** True if runbook's commands run as root on the host. */
   readonly root: boolean
-  /** Those of `GNU_TOOLS` that are missing, or BusyBox's. */
+  /** The programs of `GNU_TOOLS` that are missing, or are BusyBox's. */
   readonly lacks?: readonly string[]
   /** Set if AppArmor keeps curl from Docker's socket. */
   readonly curlConfined?: true

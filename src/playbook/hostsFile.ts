@@ -143,7 +143,7 @@ function readOutputs(document: JsonMap, names: readonly string[], section: Hosts
   }
 }
 
-/** One host of an output. In a list it has no name, and `key` is its place. */
+/** A host's entry in a Terraform output. An entry of a list has no name, and `key` is its place. */
 interface OutputEntry {
   readonly key: string
   readonly name?: HostName

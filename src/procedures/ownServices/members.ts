@@ -56,7 +56,7 @@ export function describeMembers(service: OwnService, facts: Facts): readonly Mem
       returnSeconds: withinSeconds,
       isLeader: leaders.includes(member.host),
       handOver: hasQuorum ? buildHandOverOps(service, member) : [],
-      // Where one member is healthy, each of the others can become so on its own.
+      // A member can become healthy on its own once another one is healthy.
       isMissed: state.up > 0 && (isDown || describeRefusal(service, member, facts) !== undefined),
       ...(doubt && { doubt }),
     }))

@@ -1,4 +1,4 @@
-/** Which cluster a member belongs to, and which one the last `apply` saw there. Only a digest of the command's output is kept. */
+/** The identity of a member's cluster, as it is now and as the last `apply` noted it. Only a digest of the command's output is kept. */
 import { scriptCommand } from '../../os/scriptCall.ts'
 import { getProperty, requireStringArg } from '../../os/text.ts'
 import { type Fact, factQuery } from '../../plan/fact.ts'

@@ -41,7 +41,7 @@ const OTHER_ROLES = "from pg_roles where rolname <> current_user and rolname !~ 
 const postgresql: DumpCommands = {
   dump: `${POSTGRESQL}
 pg_dumpall --no-password --clean --if-exists`,
-  // What init scripts have created goes first. The superuser exists already, so its line is left out.
+  // The load first drops what init scripts have created. The superuser exists already, so its line is left out.
   load: `${POSTGRESQL}
 others="from pg_database where datname not in ('postgres', 'template0', 'template1')"
 run_each "select format('alter database %I is_template false', datname), format('drop database %I', datname) $others"

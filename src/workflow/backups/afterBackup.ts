@@ -20,7 +20,7 @@ import type { Connection } from '../survey/hostSessions.ts'
 import { createLoss, readNotedLoss, writeLossNote } from '../survey/knownLoss.ts'
 import { type AssessedSet, listAssessedSets, readInventory, saveAssessment } from './assessedSets.ts'
 import { openBackups, type OpenBackups, quitOnStoreError } from './backups.ts'
-import { noteMarksAndCaveats } from './hostRecords.ts'
+import { noteAssessment } from './hostRecords.ts'
 import { withHostsAfterRun } from './registryHosts.ts'
 
 /**
@@ -87,7 +87,7 @@ async function assessNewSets(
       await writeLossNote(topology, knownLoss.facts, loss, connection, io)
     }
     if (isNewest && marks)
-      await noteMarksAndCaveats(topology, name, { marks, caveats: listCaveats(data) }, connection, io)
+      await noteAssessment(topology, name, { marks, caveats: listCaveats(data) }, connection, io)
     await saveAssessment(store, name, assessment)
     if (reason !== undefined) io.err(formatMarkWarning(name, reason, isMarkedForData === true))
   }

@@ -16,7 +16,7 @@ import { withHostsAfterRun } from './registryHosts.ts'
 /** Takes all records of one host, and returns those to write. */
 type RecordChange = (records: readonly BackupRecord[]) => readonly BackupRecord[]
 
-export function noteMarksAndCaveats(
+export function noteAssessment(
   topology: Topology,
   set: string,
   { marks, caveats }: { readonly marks: readonly Mark[]; readonly caveats: readonly Caveat[] },
