@@ -5,7 +5,6 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { readResults, renderResults, runAllSuites, selectSuites } from '../../scripts/runAllSuites.ts'
 import { extendedIds, type Suite, suites } from '../../scripts/suites.ts'
-import { slowPatterns } from '../../vitest.quick.config.ts'
 import { hideEarlierSigintListeners } from '../support/ownSignals.ts'
 
 describe('the table of suites', () => {
@@ -33,10 +32,6 @@ describe('the table of suites', () => {
     expect(stderr).toMatch(/no suite 'swep'[^]*names: sweep, /)
     expect(status).toBe(64)
   })
-})
-
-it('leaves out of `npm test` only files that exist', () => {
-  expect(slowPatterns.filter(pattern => !existsSync(pattern.replace('*.test.ts', '')))).toEqual([])
 })
 
 describe('test:all', () => {

@@ -138,7 +138,7 @@ export const clusters: {
       'dtr.moveImages': [
         'dtr.moveImages',
         true,
-        { silent: 'it counts when the storage changes; test/unit/products/dtr/move.test.ts tries that' },
+        { silent: 'it counts when the storage changes; test/unit/products/dtr/move.slow.test.ts tries that' },
       ],
       'storage(nfs).kind': ['storage', { kind: 'path', path: '/mnt/dtr' }, 'RB0858'],
       'storage(nfs).url': ['storage.url', 'nfs://198.51.100.41/export/dtr', 'RB0858'],

@@ -76,14 +76,14 @@ export const registryKeys: {
     'registry.redirect': [
       'registry.redirect',
       true,
-      { silent: 'a file system has no redirects; test/unit/products/registry/config.test.ts tries S3' },
+      { silent: 'a file system has no redirects; test/unit/products/registry/config.slow.test.ts tries S3' },
     ],
     'registry.moveImages': [
       'registry.moveImages',
       true,
       {
         silent:
-          'it counts when the storage changes; test/unit/products/registry/storageChange.test.ts tries that',
+          'it counts when the storage changes; test/unit/products/registry/storageChange.slow.test.ts tries that',
       },
     ],
     'registry.mirrorOf.username': mirror,

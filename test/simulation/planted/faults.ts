@@ -38,7 +38,7 @@ export function findSourcePath({ name, right }: Fault): string {
 
 export function findTestPath({ name, test, title }: Extract<Fault, { test: string }>): string {
   const paths = tests.flatMap(([path, text]) =>
-    path.endsWith(`/${test}`) && text.includes(title) ? path : [],
+    path.replace('.slow.', '.').endsWith(`/${test}`) && text.includes(title) ? path : [],
   )
   return requireOnePath(paths, `the test of "${name}"`)
 }

@@ -1,7 +1,7 @@
 # Faults that `npm run test:sim planted` puts into a copy of the program, one at a time.
 #   right, wrong   a text that occurs once in src/, and its replacement
 #   blind          chosen by somebody who had not seen the tests
-#   test, title    the test that finds it: the end of a file's path, and a part of a title as that file spells it
+#   test, title    the test that finds it: the end of a file's path (without .slow), and a part of a title as that file spells it
 #   life, rule     or a life of ../lives/known.yml, and the rule that it breaks with the fault
 
 - name: the registry may move to a storage without its images

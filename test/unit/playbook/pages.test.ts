@@ -7,7 +7,7 @@ const all = listPages().filter(({ code }) => code in readerPages || code in rule
 const codes = all.map(({ code }) => code)
 /** Of the file as a whole; test/unit/playbook/read.test.ts has one of each. */
 const ofFiles = ['RB0101', 'RB0102', 'RB0103', 'RB0104']
-/** These need a git repository; test/e2e/cli/update.test.ts has one of each. */
+/** These need a git repository; test/e2e/cli/update.slow.test.ts has one of each. */
 const ofRepositories = ['RB0240', 'RB0241', 'RB0242', 'RB0243']
 
 it('every code has one page, which says why and what to do', () => {

@@ -11,7 +11,7 @@ import type { SavedPlan } from '../../../src/plan/saved.ts'
 import { noSshd, type Sshd, startSshd } from '../../unit/hosts/sshd.ts'
 import { captureIo } from './captureIo.ts'
 
-if (noSshd !== undefined) process.stdout.write(`test/e2e/cli/pins.test.ts is skipped: ${noSshd}\n`)
+if (noSshd !== undefined) process.stdout.write(`test/e2e/cli/pins.slow.test.ts is skipped: ${noSshd}\n`)
 
 let folder = ''
 let servers: Sshd[] = []

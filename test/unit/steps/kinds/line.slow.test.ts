@@ -183,7 +183,7 @@ describe('lines of a file', () => {
     expect(editedFact.parse(runReal(editedFact.probe(args)), args)).toEqual({ mode: '0644', text: 'a\nb\n' })
   })
 
-  /** `RUNS=500 npx vitest run test/unit/steps/kinds/line.test.ts` for more. */
+  /** `RUNS=500 npx vitest run test/unit/steps/kinds/line.slow.test.ts` for more. */
   it('are the same on pretended hosts', () => {
     const word = fc.constantFrom('a', 'b', '#a', '', '[s]', '[t]', '# BEGIN n', '# END n')
     const some = fc.record({

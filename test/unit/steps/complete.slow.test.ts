@@ -5,7 +5,7 @@ import type { ActionSpec, StepSpec } from '../../../src/playbook/steps.ts'
 import { ownMachine } from './ownMachine.ts'
 import { step } from './toy.ts'
 
-/** `SEEDS=500 npx vitest run test/unit/steps/complete.test.ts` for more, at half a second of processor time each; `SEED=n` for one. */
+/** `SEEDS=500 npx vitest run test/unit/steps/complete.slow.test.ts` for more, at half a second of processor time each; `SEED=n` for one. */
 const seeds = process.env['SEED'] === undefined ? Number(process.env['SEEDS'] ?? 20) : 1
 const first = Number(process.env['SEED'] ?? 1)
 

@@ -11,7 +11,8 @@ import { connectSsh } from '../../../../src/hosts/login/ssh.ts'
 import type { Host } from '../../../../src/plan/step.ts'
 import { noSshd, type Sshd, startSshd } from '../sshd.ts'
 
-if (noSshd !== undefined) process.stdout.write(`test/unit/hosts/login/master.test.ts is skipped: ${noSshd}\n`)
+if (noSshd !== undefined)
+  process.stdout.write(`test/unit/hosts/login/master.slow.test.ts is skipped: ${noSshd}\n`)
 
 const run = `test-${randomBytes(6).toString('hex')}`
 const jobsFolder = userInfo().uid === 0 ? '/var/lib/runbook/jobs' : join(homedir(), '.runbook/jobs')
@@ -258,7 +259,7 @@ describe.skipIf(noSshd !== undefined)("this machine's ssh as the transport", { t
   const root = userInfo().uid === 0
   if (!root)
     process.stdout.write(
-      'test/unit/hosts/login/master.test.ts: the password is skipped: only root can make users\n',
+      'test/unit/hosts/login/master.slow.test.ts: the password is skipped: only root can make users\n',
     )
   test.skipIf(!root)(
     'a password goes by ssh’s own question, is on no command line, and only to its host',
