@@ -56,8 +56,8 @@ export function listBackupRecordQueries(topology: Topology) {
 /** Queries the other hosts if the plan prunes, since the managers that are about to leave may have the only records. */
 export function listFormerManagerRecordQueries(topology: Topology) {
   const managers = getClusterSpec(topology)?.managers
-  const others =
-    managers && topology.prune ? lockableHosts(topology).filter(host => !managers.includes(host)) : []
+  if (!managers || !topology.prune) return []
+  const others = lockableHosts(topology).filter(host => !managers.includes(host))
   return others.map(host => factQuery(backupSetsFact, host))
 }
 
@@ -120,7 +120,8 @@ export function listBackupFlaws(topology: Topology, facts: Facts): readonly Back
 }
 
 function listDeclaredVolumes(topology: Topology): readonly string[] {
-  return listTrackedVolumes(topology).flatMap(one => (isBackedUp(one.decision) ? nameVolumeData(one) : []))
+  const backedUp = listTrackedVolumes(topology).filter(volume => isBackedUp(volume.decision))
+  return backedUp.map(nameVolumeData)
 }
 
 function listDeclaredParts(topology: Topology): readonly string[] {
@@ -129,8 +130,14 @@ function listDeclaredParts(topology: Topology): readonly string[] {
 
 /** Lists the last trial of a part in each set, newest set first. A host that was away has an earlier result, or none. */
 function listTrials(records: readonly BackupRecord[], part: string) {
-  const trials = records.flatMap(({ set, trials }) => (trials?.[part] ? { set, ...trials[part] } : []))
-  return trials.filter(({ set, at }) => !trials.some(other => other.set === set && other.at > at))
+  const trials = records.flatMap(record => {
+    const trial = record.trials?.[part]
+    if (!trial) return []
+    return { set: record.set, ...trial }
+  })
+  const wasRepeated = (trial: { set: string; at: string }): boolean =>
+    trials.some(other => other.set === trial.set && other.at > trial.at)
+  return trials.filter(trial => !wasRepeated(trial))
 }
 
 /** A failure stands until that set or a later one passes. A later set that was not tried proves nothing. */
@@ -196,10 +203,10 @@ export function listSwarmIds(topology: Topology, facts: Facts): readonly string[
 /** Returns the name of the newest complete backup that includes DTR and was made of the swarm that runs now. */
 export function findNewestDtrBackupOfThisSwarm(topology: Topology, facts: Facts): string | undefined {
   const swarmIds = listSwarmIds(topology, facts)
-  return listBackupRecords(topology, facts)?.find(
-    record =>
-      record.complete && includesDtr(record) && record.swarm !== undefined && swarmIds.includes(record.swarm),
-  )?.set
+  const isOfThisSwarm = ({ swarm }: BackupRecord): boolean => swarm !== undefined && swarmIds.includes(swarm)
+  const records = listBackupRecords(topology, facts) ?? []
+  const newest = records.find(record => record.complete && includesDtr(record) && isOfThisSwarm(record))
+  return newest?.set
 }
 
 /** Returns the backup's version, such as 'UCP 3.2.6', if another version runs now. Such a backup cannot be restored. */
@@ -235,16 +242,14 @@ function findDepartedMember(
 ): string | undefined {
   const spec = getClusterSpec(topology)
   const nodes = spec ? listSwarmNodes(spec, facts) : []
-  const managers = [
-    ...(spec?.managers ?? []),
-    ...nodes.flatMap(node => (node.role === 'manager' ? node.hostname : [])),
-  ]
+  const managerNodes = nodes.filter(node => node.role === 'manager')
+  const managers = [...(spec?.managers ?? []), ...managerNodes.map(node => node.hostname)]
   if (manager !== undefined && nodes.length > 0 && !managers.includes(manager)) return `manager ${manager}`
   const dtrTopology = asDtrTopology(topology)
   if (replica === undefined || !dtrTopology) return undefined
   const { members } = readDtrMembership(dtrTopology, facts)
-  const hasLeft =
-    members.length > 0 && ![...members, ...dtrTopology.dtr.replicas].some(({ id }) => id === replica)
+  const knownIds = [...members, ...dtrTopology.dtr.replicas].map(({ id }) => id)
+  const hasLeft = members.length > 0 && !knownIds.includes(replica)
   return hasLeft ? `replica ${replica}` : undefined
 }
 

@@ -50,12 +50,7 @@ interface Surroundings extends Pick<Diagnosis, 'data' | 'hasDrift' | 'loginHelp'
 export function diagnose(look: RecoveryContext, { record, ...surroundings }: Surroundings): Diagnosis {
   const context = withoutNewcomers(look)
   const { topology, facts, lost } = context
-  const swarm = getSwarmHealth(context)
-  const hasRebuiltManager = findNodesToRemove(topology, facts).some(
-    ({ manager, why }) => manager && why === 'rebuilt',
-  )
-  const { halted, nodes } = diagnoseSwarm(topology, facts)
-  const { loadBalancer: balancers } = topology
+  const { nodes } = diagnoseSwarm(topology, facts)
   const { managers = [], workers = [] } = getClusterSpec(topology) ?? {}
   const { diagnosis: ofDtr, membership } = assessDtr(context) ?? {}
   const { givenUp: recorded = [] } = record ?? {}
@@ -68,6 +63,7 @@ export function diagnose(look: RecoveryContext, { record, ...surroundings }: Sur
       ? listHostsWithoutMember(context)
       : recorded.filter(host => topology.roles['dtr']?.includes(host))
   const volumes = locateVolumes(look.topology, facts)
+  const isVolumeMissing = volumes.some(({ is }) => is === 'lost' || is === 'none')
   return {
     ...surroundings,
     silent: lost,
@@ -78,26 +74,9 @@ export function diagnose(look: RecoveryContext, { record, ...surroundings }: Sur
     section: getClusterSectionName(topology),
     isAsleep: isClusterAsleep(context),
     enginesToStart: findEnginesToStart(topology, context.facts).map(({ host }) => host),
-    swarm: !getClusterSpec(topology)
-      ? 'unused'
-      : needsNewManagerCluster(context) || swarm === 'lost'
-        ? 'noQuorum'
-        : swarm,
-    nodes: {
-      areLocked: findLockedManagers(context).length > 0,
-      inError: halted.filter(host => getHalt(facts, host) === 'error'),
-      areReconnecting: halted.some(host => getHalt(facts, host) === 'pending'),
-      isSiteLost: isSiteLost(context),
-      isManagerLost: hasRebuiltManager || findLostManagers(context).length > 0,
-      isWorkerDown: findWorkersToSetUp(context).length > 0,
-      isReplicaHostLost: findLostReplicaHosts(context).length > 0,
-      areRemovedBack:
-        findRemovedManagers(context).length + findRemovedWorkersStillConnected(context).length > 0,
-    },
-    ucpStarts: (topology.ucp?.managers ?? []).flatMap(host => {
-      const names = listStoppedUcpContainers(host, facts)
-      return names.length === 0 ? [] : `on ${host}: docker start ${names.join(' ')}`
-    }),
+    swarm: diagnoseSwarmQuorum(context),
+    nodes: diagnoseNodes(context),
+    ucpStarts: listUcpStartCommands(context),
     dtr: diagnoseDtr(context),
     mayDtrLackQuorum: mayDtrLackQuorum(context),
     hasStrayReplica: (ofDtr?.leftoverIds.length ?? 0) > 0,
@@ -107,13 +86,8 @@ export function diagnose(look: RecoveryContext, { record, ...surroundings }: Sur
     isStorageFull: isStorageFull(topology, facts),
     registry: diagnoseOpenRegistry(context),
     balancer: diagnoseBalancers(context),
-    isDtrCutOff:
-      balancers?.kind !== 'external' &&
-      !!balancers?.dtr &&
-      balancers.hosts.every(host => lost.includes(host)),
-    strandedVolume: volumes.flatMap(one =>
-      one.is === 'stranded' ? { name: one.volume.name, host: one.host } : [],
-    )[0],
+    isDtrCutOff: areDtrBalancersLost(context),
+    strandedVolume: findStrandedVolume(volumes),
     hasHiddenData: listHiddenDataBesideBackups(topology, facts).length > 0,
     isVolumeUncounted: listUncountedVolumes(look.topology, facts).length > 0,
     isVolumeLost: volumes.some(({ is }) => is === 'lost'),
@@ -121,16 +95,59 @@ export function diagnose(look: RecoveryContext, { record, ...surroundings }: Sur
     splitAdvice: adviseOnSplitService(context),
     hasDeadFormerMember: hasDeadFormerMember(context),
     isClientLockedOut: isClientLockedOut(context),
-    backup: diagnoseBackup(
-      context,
-      volumes.some(({ is }) => is === 'lost' || is === 'none'),
-    ),
+    backup: diagnoseBackup(context, isVolumeMissing),
   }
 }
 
 /** Leaves out the members that have never joined, so that they do not count as lost. */
 export function withoutNewcomers(look: RecoveryContext): RecoveryContext {
   return { ...look, topology: withoutUninstalledRegistryHosts(withoutUnjoinedMembers(look), look.facts) }
+}
+
+function diagnoseSwarmQuorum(context: RecoveryContext): Diagnosis['swarm'] {
+  if (!getClusterSpec(context.topology)) return 'unused'
+  const health = getSwarmHealth(context)
+  return health === 'lost' || needsNewManagerCluster(context) ? 'noQuorum' : health
+}
+
+function diagnoseNodes(context: RecoveryContext): Diagnosis['nodes'] {
+  const { topology, facts } = context
+  const { halted } = diagnoseSwarm(topology, facts)
+  const hasRebuiltManager = findNodesToRemove(topology, facts).some(
+    node => node.manager && node.why === 'rebuilt',
+  )
+  const removedNodes = [...findRemovedManagers(context), ...findRemovedWorkersStillConnected(context)]
+  return {
+    areLocked: findLockedManagers(context).length > 0,
+    inError: halted.filter(host => getHalt(facts, host) === 'error'),
+    areReconnecting: halted.some(host => getHalt(facts, host) === 'pending'),
+    isSiteLost: isSiteLost(context),
+    isManagerLost: hasRebuiltManager || findLostManagers(context).length > 0,
+    isWorkerDown: findWorkersToSetUp(context).length > 0,
+    isReplicaHostLost: findLostReplicaHosts(context).length > 0,
+    areRemovedBack: removedNodes.length > 0,
+  }
+}
+
+function listUcpStartCommands({ topology, facts }: RecoveryContext): readonly string[] {
+  const commands: string[] = []
+  for (const host of topology.ucp?.managers ?? []) {
+    const containers = listStoppedUcpContainers(host, facts)
+    if (containers.length > 0) commands.push(`on ${host}: docker start ${containers.join(' ')}`)
+  }
+  return commands
+}
+
+function areDtrBalancersLost({ topology, lost }: RecoveryContext): boolean {
+  const { loadBalancer } = topology
+  if (loadBalancer?.kind === 'external' || !loadBalancer?.dtr) return false
+  return loadBalancer.hosts.every(host => lost.includes(host))
+}
+
+function findStrandedVolume(volumes: ReturnType<typeof locateVolumes>): Diagnosis['strandedVolume'] {
+  for (const located of volumes)
+    if (located.is === 'stranded') return { name: located.volume.name, host: located.host }
+  return undefined
 }
 
 function diagnoseDtr(context: RecoveryContext): Diagnosis['dtr'] {

@@ -86,9 +86,12 @@ export function chooseWaysBack<Set extends ListedSet>(
   const restoreTogether = (all: readonly MissingData[], isAlone: boolean, candidates = sets) => {
     const wanted = { parts: all.map(({ part }) => part), isAlone, swarmIds }
     const source = chooseSetWithData(topology, candidates, wanted)
-    const found = all.filter(({ part }) => source?.data.some(({ name, doubt }) => name === part && !doubt))
+    if (!source) return []
+    const soundParts = source.data.filter(copy => !copy.doubt).map(copy => copy.name)
+    const found = all.filter(({ part }) => soundParts.includes(part))
     const volumes = found.flatMap(({ volume }) => volume?.name ?? [])
-    return source ? found.map(one => ({ ...one, source, wanted, ...(isAlone && { volumes }) })) : []
+    const wayBack = { source, wanted, ...(isAlone && { volumes }) }
+    return found.map(data => ({ ...data, ...wayBack }))
   }
   const restoreVolumes = (all: readonly MissingData[]) => {
     const alone = all.flatMap(one => restoreTogether([one], true))
@@ -105,12 +108,13 @@ export function chooseWaysBack<Set extends ListedSet>(
     const withData = sets.filter(({ data }) => data.some(({ name, count }) => name === part && count > 0))
     return restoreTogether(services, false, withData).filter(one => one.part === part)
   }
+  const lostVolumes = missing.filter(({ volume, isUnseen }) => volume && !isUnseen)
+  const unseenVolumes = missing.filter(({ isUnseen }) => isUnseen)
+  // A damaged set is no reason to give up a host that may come back.
+  const isUndamaged = ({ source, wanted }: WayBack<Set>) => explainDamage(source, wanted) === undefined
   return [
-    ...restoreVolumes(missing.filter(({ volume, isUnseen }) => volume && !isUnseen)),
-    // A damaged set is no reason to give up a host that may come back.
-    ...restoreVolumes(missing.filter(({ isUnseen }) => isUnseen)).filter(
-      ({ source, wanted }) => explainDamage(source, wanted) === undefined,
-    ),
+    ...restoreVolumes(lostVolumes),
+    ...restoreVolumes(unseenVolumes).filter(isUndamaged),
     ...services.flatMap(restoreService),
   ]
 }

@@ -26,15 +26,15 @@ export function assessDtr({ topology, facts }: RecoveryContext) {
 /** Estimates the size of a DTR that cannot list its members. A host that is not in the swarm, or was given up, has no member. */
 export function countPossibleDtrMembers(context: RecoveryContext): number {
   const { ucp, dtr } = context.topology
-  const nodes = (ucp ? listSwarmNodes(ucp, context.facts) : []).map(({ hostname }) => hostname)
   const installed = assessDtr(context)?.membership.installed ?? []
-  const hosts = new Set(
-    [...(dtr?.replicas ?? []), ...installed.filter(({ containers }) => containers > 0)].map(
-      ({ host }) => host,
-    ),
-  )
+  const withContainers = installed.filter(replica => replica.containers > 0)
+  const replicas = [...(dtr?.replicas ?? []), ...withContainers]
+  const hosts = new Set(replicas.map(replica => replica.host))
   for (const { host } of findDroppedReplicasAtRest(context.topology, context.facts)) hosts.delete(host)
-  return [...hosts].filter(host => nodes.length === 0 || nodes.includes(host)).length
+  const nodes = ucp ? listSwarmNodes(ucp, context.facts) : []
+  if (nodes.length === 0) return hosts.size
+  const swarmHosts = nodes.map(node => node.hostname)
+  return [...hosts].filter(host => swarmHosts.includes(host)).length
 }
 
 /** Returns DTR's unhealthy members that the playbook neither lists nor marks for removal. */
@@ -57,9 +57,9 @@ export function withoutUnjoinedMembers(context: RecoveryContext): Topology {
   const nodes = spec ? listSwarmNodes(spec, facts) : []
   const isNewManager = (host: HostName): boolean => {
     const node = nodes.find(node => node.hostname === host)
-    return node === undefined
-      ? nodes.length > 0 && (reportsNoSwarm(facts, host) || diagnoseHost(facts, host).is === 'joining')
-      : node.role === 'worker' && classifyNodeState(node) === 'up'
+    if (node) return node.role === 'worker' && classifyNodeState(node) === 'up'
+    if (nodes.length === 0) return false
+    return reportsNoSwarm(facts, host) || diagnoseHost(facts, host).is === 'joining'
   }
   const { membership } = assessDtr(context) ?? {}
   const isNewReplica = ({ id, host }: ReplicaSpec): boolean =>
@@ -67,25 +67,29 @@ export function withoutUnjoinedMembers(context: RecoveryContext): Topology {
     !membership.members.some(member => member.id === id) &&
     !membership.installed.some(replica => replica.host === host) &&
     lookUpAnswer(dtrReplicaQuery({ host }), facts) !== undefined
+  const keepJoined = (hosts: readonly HostName[]) => hosts.filter(host => !isNewManager(host))
+  const replicas = dtr?.replicas.filter(replica => !isNewReplica(replica)) ?? []
   return {
     ...topology,
-    ...(ucp && { ucp: { ...ucp, managers: ucp.managers.filter(host => !isNewManager(host)) } }),
-    ...(swarm && { swarm: { ...swarm, managers: swarm.managers.filter(host => !isNewManager(host)) } }),
-    ...(dtr && { dtr: { ...dtr, replicas: dtr.replicas.filter(replica => !isNewReplica(replica)) } }),
+    ...(ucp && { ucp: { ...ucp, managers: keepJoined(ucp.managers) } }),
+    ...(swarm && { swarm: { ...swarm, managers: keepJoined(swarm.managers) } }),
+    ...(dtr && { dtr: { ...dtr, replicas } }),
   }
 }
 
 /** Returns the managers that are declared lost, or that the swarm lists as down or not at all. Halted managers do not count. */
 export function findLostManagers({ topology, facts, lost }: RecoveryContext): readonly HostName[] {
   const { nodes, downManagers } = diagnoseSwarm(topology, facts)
-  const managers = nodes.length > 0 ? (getClusterSpec(topology)?.managers ?? []) : []
+  if (nodes.length === 0) return []
+  const managers = getClusterSpec(topology)?.managers ?? []
   return managers.filter(host => lost.includes(host) || downManagers.includes(host))
 }
 
 /** Returns the DTR replica hosts that are declared lost, or that the swarm lists as down or not at all. */
 export function findLostReplicaHosts({ topology, facts, lost }: RecoveryContext): readonly HostName[] {
   const { nodes, downNodes } = diagnoseSwarm(topology, facts)
-  const hosts = nodes.length > 0 ? (topology.dtr?.replicas ?? []).map(({ host }) => host) : []
+  if (nodes.length === 0 || !topology.dtr) return []
+  const hosts = topology.dtr.replicas.map(replica => replica.host)
   return hosts.filter(host => lost.includes(host) || downNodes.includes(host))
 }
 
@@ -95,13 +99,13 @@ export function findWorkersToSetUp(context: RecoveryContext): readonly HostName[
   // A worker may still follow managers that were given up, so `site-rejoin` starts it.
   if (findRemovedManagers(context).some(host => !reportsNoSwarm(facts, host))) return []
   const { nodes, downNodes } = diagnoseSwarm(topology, facts)
-  return (getClusterSpec(topology)?.workers ?? []).filter(
-    host =>
-      downNodes.includes(host) &&
-      nodes.some(({ hostname }) => hostname === host) &&
-      !topology.roles['dtr']?.includes(host) &&
-      (reportsNoSwarm(facts, host) || isEngineStopped(facts, host)),
-  )
+  const workers = getClusterSpec(topology)?.workers ?? []
+  const swarmHosts = nodes.map(node => node.hostname)
+  const replicaHosts = topology.roles['dtr'] ?? []
+  return workers
+    .filter(host => swarmHosts.includes(host) && downNodes.includes(host))
+    .filter(host => !replicaHosts.includes(host))
+    .filter(host => reportsNoSwarm(facts, host) || isEngineStopped(facts, host))
 }
 
 /** Returns the playbook's hosts that the swarm no longer lists, or has given up as managers. Skips hosts that are lost, locked, failed or stuck in a join. */
@@ -109,15 +113,13 @@ function findNodesMissingFromSwarm({ topology, facts, lost }: RecoveryContext, r
   const spec = getClusterSpec(topology)
   const listedHosts = spec ? listSwarmNodes(spec, facts).map(node => node.hostname) : []
   if (!spec || listedHosts.length === 0) return []
-  return spec[role].filter(
-    host =>
-      !lost.includes(host) &&
-      (!listedHosts.includes(host) ||
-        wasGivenUp(facts, host) ||
-        findGivenUpManagersAtRest(topology, facts).includes(host)) &&
-      getHalt(facts, host) === undefined &&
-      diagnoseHost(facts, host).is !== 'joining',
-  )
+  const isRemoved = (host: HostName): boolean =>
+    !listedHosts.includes(host) ||
+    wasGivenUp(facts, host) ||
+    findGivenUpManagersAtRest(topology, facts).includes(host)
+  const isStuck = (host: HostName): boolean =>
+    getHalt(facts, host) !== undefined || diagnoseHost(facts, host).is === 'joining'
+  return spec[role].filter(host => !lost.includes(host) && isRemoved(host) && !isStuck(host))
 }
 
 export function findRemovedManagers(context: RecoveryContext): readonly HostName[] {

@@ -36,8 +36,11 @@ export interface ClusterRecord {
   readonly givenUp?: readonly HostName[]
 }
 
-/** The copy on each host that has answered: null if it has none, or why it cannot be used. */
-export type RecordCopies = ReadonlyMap<HostName, ClusterRecord | null | 'damaged' | 'from a later version'>
+/** A host's copy of the record: null if it has none, or why it cannot be used. */
+type RecordCopy = ClusterRecord | null | 'damaged' | 'from a later version'
+
+/** The copy on each host that has answered. */
+export type RecordCopies = ReadonlyMap<HostName, RecordCopy>
 
 export const getRecordPath = (cluster: string): string => `/var/lib/runbook/applied.${cluster}.json`
 
@@ -56,7 +59,7 @@ export function sealRecord(record: ClusterRecord): object {
   return { format: FORMAT, record, sha256: digest(record) }
 }
 
-function parseRecord(text: string): NonNullable<ReturnType<RecordCopies['get']>> {
+function parseRecord(text: string): RecordCopy {
   const [format, record, sha256] = ['format', 'record', 'sha256'].map(key =>
     getProperty(parseJson(text), key),
   )
@@ -67,11 +70,13 @@ function parseRecord(text: string): NonNullable<ReturnType<RecordCopies['get']>>
 }
 
 export function readRecordCopies(cluster: string, hosts: readonly HostName[], facts: Facts): RecordCopies {
-  const answers = listRecordQueries(cluster, hosts).map(
-    query => [query.host, lookUpAnswer(query, facts)] as const,
-  )
-  const known = answers.filter(([, file]) => file !== undefined)
-  return new Map(known.map(([host, file]) => [host, file ? parseRecord(file.text) : null]))
+  const copies = new Map<HostName, RecordCopy>()
+  for (const query of listRecordQueries(cluster, hosts)) {
+    const file = lookUpAnswer(query, facts)
+    if (file === undefined) continue
+    copies.set(query.host, file === null ? null : parseRecord(file.text))
+  }
+  return copies
 }
 
 const isRecord = (copy: unknown): copy is ClusterRecord => isObject(copy)
@@ -87,10 +92,11 @@ export function findNewestRecord(copies: RecordCopies): ClusterRecord | undefine
 export function findAppliedEdition(copies: RecordCopies): Edition | undefined {
   const newest = findNewestRecord(copies)
   if (!newest?.applied || newest.begun) return undefined
-  const equalCopies = [...copies.values()].filter(
-    copy => isRecord(copy) && digest(copy.applied ?? null) === digest(newest.applied ?? null),
-  )
-  return equalCopies.length >= Math.min(2, copies.size) ? newest.applied : undefined
+  const newestDigest = digest(newest.applied)
+  const records = [...copies.values()].filter(isRecord)
+  const agreeing = records.filter(record => digest(record.applied ?? null) === newestDigest)
+  const requiredCount = Math.min(2, copies.size)
+  return agreeing.length >= requiredCount ? newest.applied : undefined
 }
 
 /** Lists the keys that differ, such as 'loadBalancer.kind'. A section that only one side has is listed by its name. */
@@ -116,8 +122,9 @@ export function isRecorded(record: ClusterRecord | undefined, sections: ClusterS
 
 /** Returns the record for the time of a run. Only a whole `apply` gives a cluster its first one. */
 export function withRunBegun(record: ClusterRecord | undefined, edition: Edition, nowMs: number) {
-  if (isRecorded(record, edition.sections) || (!record?.applied && !record?.begun && !edition.isWhole))
-    return record
+  if (isRecorded(record, edition.sections)) return record
+  const isFirstRun = !record?.applied && !record?.begun
+  if (isFirstRun && !edition.isWhole) return record
   return { ...record, revision: revise(record, nowMs), begun: edition }
 }
 
@@ -140,12 +147,11 @@ const JOINS = /^((swarm|ucp)\.(joinManager|rejoin)|dtr\.join)$/
 
 /** Lists the members that a plan drops from their group while it leaves their hosts out. */
 export function listHostsGivenUpBy({ steps, without }: Plan, { roles }: Topology): readonly HostName[] {
-  const has = (kinds: RegExp): boolean => steps.some(({ kind }) => kinds.test(kind))
-  const members = [
-    ...((has(DROPS_MANAGER) && roles['manager']) || []),
-    ...((has(DROPS_REPLICA) && roles['dtr']) || []),
-  ]
-  return without?.hosts.filter(host => members.includes(host)) ?? []
+  const members: HostName[] = []
+  if (steps.some(step => DROPS_MANAGER.test(step.kind))) members.push(...(roles['manager'] ?? []))
+  if (steps.some(step => DROPS_REPLICA.test(step.kind))) members.push(...(roles['dtr'] ?? []))
+  const excludedHosts = without?.hosts ?? []
+  return excludedHosts.filter(host => members.includes(host))
 }
 
 export function withHostsGivenUp(

@@ -38,10 +38,11 @@ export function explainFailedTrial(
   { trials }: ListedSet,
   parts: readonly string[] = Object.keys(trials),
 ): string | undefined {
-  return parts.flatMap(part => {
+  for (const part of parts) {
     const failure = trials[part]?.failure
-    return failure === undefined ? [] : describeFailedTrial(part, failure)
-  })[0]
+    if (failure !== undefined) return describeFailedTrial(part, failure)
+  }
+  return undefined
 }
 
 /** True unless one of these parts is marked, or has failed its trial. */

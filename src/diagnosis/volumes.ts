@@ -55,9 +55,10 @@ export function listHostsWithData(topology: Topology, facts: Facts, volume: Volu
 export function readVolumeUses(topology: Topology, facts: Facts) {
   const managers = (getClusterSpec(topology)?.managers ?? []).filter(host => !wasGivenUp(facts, host))
   const answers = managers.map(host => lookUpAnswer(usesQuery(topology, host), facts))
-  return (
-    answers.find(Boolean) ?? (answers.includes(null) || areManagersEmpty(topology, facts) ? null : undefined)
-  )
+  const uses = answers.find(Boolean)
+  if (uses) return uses
+  const hasNoSwarm = answers.includes(null) || areManagersEmpty(topology, facts)
+  return hasNoSwarm ? null : undefined
 }
 
 export function locateVolume(topology: Topology, facts: Facts, volume: Volume): Whereabouts {
@@ -72,7 +73,7 @@ export function locateVolume(topology: Topology, facts: Facts, volume: Volume): 
   const { host } = record
   const copy = findCopy(topology, facts, volume, host)
   const hasLeft = !Object.hasOwn(topology.hosts, host) && !runsOn.includes(host)
-  const why = hasLeft ? `lay on ${host}, which has left the playbook` : describeLoss(volume, record, copy)
+  const why = hasLeft ? `lay on ${host}, which has left the playbook` : explainLoss(volume, record, copy)
   if (why !== undefined) return { is: 'lost', host, why, runsOn, record }
   if (runsOn.length > 1 && runsOn.includes(host)) return { is: 'spread', runsOn, record }
   const is = runsOn.length === 0 || runsOn.includes(host) ? 'home' : 'stranded'
@@ -84,13 +85,15 @@ export function continuesCopy(copy: Copy, born: number): boolean {
   return copy.born === born || (copy.isRestored === true && copy.born > born)
 }
 
-function describeLoss({ decision }: Volume, record: Home, copy: Copy | null | undefined): string | undefined {
+function explainLoss({ decision }: Volume, record: Home, copy: Copy | null | undefined): string | undefined {
   const { host, born, since, wasFilled } = record
-  if (!copy) return copy === null ? `is gone from ${host}` : undefined
+  if (copy === undefined) return undefined
+  if (copy === null) return `is gone from ${host}`
   const isNewerThanRecord = !copy.isRestored && copy.born > since + CLOCK_SKEW_SECONDS
-  if (born === undefined ? isNewerThanRecord : !continuesCopy(copy, born))
-    return `was created anew on ${host}`
-  return isBackedUp(decision) && wasFilled && !copy.isFilled ? `has become empty on ${host}` : undefined
+  const isRecreated = born === undefined ? isNewerThanRecord : !continuesCopy(copy, born)
+  if (isRecreated) return `was created anew on ${host}`
+  if (isBackedUp(decision) && wasFilled && !copy.isFilled) return `has become empty on ${host}`
+  return undefined
 }
 
 export function locateVolumes(topology: Topology, facts: Facts) {
@@ -99,15 +102,16 @@ export function locateVolumes(topology: Topology, facts: Facts) {
 
 /** Lists the volumes whose restore has ended without finding the data in their service. */
 export function listUncountedVolumes(topology: Topology, facts: Facts): readonly string[] {
-  return locateVolumes(topology, facts).flatMap(one =>
-    'copy' in one && one.copy?.isUncounted && findDumpCommands(one.volume.decision) ? one.volume.name : [],
+  const uncounted = locateVolumes(topology, facts).filter(
+    located => 'copy' in located && located.copy?.isUncounted,
   )
+  const databases = uncounted.filter(({ volume }) => findDumpCommands(volume.decision))
+  return databases.map(({ volume }) => volume.name)
 }
 
 export function listHomesOfBackedUpVolumes(topology: Topology, facts: Facts): readonly HostName[] {
-  return locateVolumes(topology, facts).flatMap(located =>
-    'copy' in located && isBackedUp(located.volume.decision) ? located.host : [],
-  )
+  const backedUp = locateVolumes(topology, facts).filter(({ volume }) => isBackedUp(volume.decision))
+  return backedUp.filter(located => 'copy' in located).map(located => located.host)
 }
 
 interface MissingVolume {
@@ -123,12 +127,11 @@ export function listMissingVolumes(topology: Topology, facts: Facts): readonly M
   return locateVolumes(topology, facts).flatMap((located): MissingVolume | [] => {
     const { volume } = located
     if (located.is === 'lost') return { volume, host: located.host, why: located.why }
-    const haveAllAnswered = listNodeHosts(topology).every(
-      host => findCopy(topology, facts, volume, host) !== undefined,
-    )
-    return located.is === 'none' && haveAllAnswered && isBackedUp(volume.decision)
-      ? { volume, host: undefined, why: 'is on no node' }
-      : []
+    if (located.is !== 'none' || !isBackedUp(volume.decision)) return []
+    const copies = listNodeHosts(topology).map(host => findCopy(topology, facts, volume, host))
+    const haveAllAnswered = !copies.includes(undefined)
+    if (!haveAllAnswered) return []
+    return { volume, host: undefined, why: 'is on no node' }
   })
 }
 

@@ -41,7 +41,10 @@ export const balancerLoss: Recipe = defineRecoveryRecipe({
   applies: ({ topology, facts, lost }) => {
     const state = diagnoseBalancers({ topology, facts, lost })
     if (state === 'unused') return refuseRecovery('lb-loss', 'the playbook has no balancer', ['loadBalancer'])
-    const cutOff = findWhyClientsWouldBeCutOff(topology, facts) ?? findWhyLoginsWouldFail(topology, facts)
+    const cutOff =
+      explainWhyClientsWouldBeCutOff(topology, facts) ??
+      explainWhyPortWouldNotAnswer(topology, facts) ??
+      explainWhyLoginsWouldFail(topology, facts)
     if (cutOff !== undefined) return refuseRecovery('lb-loss', cutOff, ['loadBalancer'])
     if (state === 'broken') return []
     const reason =
@@ -68,12 +71,10 @@ export const balancerLoss: Recipe = defineRecoveryRecipe({
 })
 
 function listMemberQueries(topology: Topology) {
-  return [
-    ...listPools(topology).flatMap(pool =>
-      listServingChecks(topology, pool).map(({ is: _, ...query }) => query),
-    ),
-    ...(topology.registry?.hosts.map(endpointQuery) ?? []),
-  ]
+  const checks = listPools(topology).flatMap(pool => listServingChecks(topology, pool))
+  const servingQueries = checks.map(({ is: _expected, ...query }) => query)
+  const registryHosts = topology.registry?.hosts ?? []
+  return [...servingQueries, ...registryHosts.map(endpointQuery)]
 }
 
 /** Lists, for each member that the playbook has in a pool, the check that the member serves. */
@@ -85,29 +86,31 @@ function listServingChecks({ ucp, dtr, registry }: Topology, { product, name }: 
 }
 
 /** The recipe loads the playbook's servers. After an edit that no `apply` has carried out, none of them may serve. */
-function findWhyClientsWouldBeCutOff(topology: Topology, facts: Facts): string | undefined {
+function explainWhyClientsWouldBeCutOff(topology: Topology, facts: Facts): string | undefined {
   const { registry } = topology
-  const unservedPools = listPools(topology).filter(
-    pool => !listServingChecks(topology, pool).some(check => checkHolds(check, facts)),
-  )
-  const former = new Set([
-    ...(registry && unservedPools.some(({ product }) => product === 'registry')
-      ? listEarlierMembers(topology, registry, facts).filter(host => !registry.hosts.includes(host))
-      : []),
-    ...unservedPools.flatMap(pool => listServersLeftInCharge(topology, facts, pool)),
-  ])
-  if (former.size > 0)
-    return `no member in the playbook serves clients, and they would be cut off from ${[...former].join(', ')}`
+  const isServed = (pool: Pool): boolean =>
+    listServingChecks(topology, pool).some(check => checkHolds(check, facts))
+  const unservedPools = listPools(topology).filter(pool => !isServed(pool))
+  const formerMembers = unservedPools.flatMap(pool => listServersLeftInCharge(topology, facts, pool))
+  if (registry && unservedPools.some(pool => pool.product === 'registry')) {
+    const earlierMembers = listEarlierMembers(topology, registry, facts)
+    formerMembers.unshift(...earlierMembers.filter(host => !registry.hosts.includes(host)))
+  }
+  if (formerMembers.length === 0) return undefined
+  const hosts = [...new Set(formerMembers)].join(', ')
+  return `no member in the playbook serves clients, and they would be cut off from ${hosts}`
+}
+
+function explainWhyPortWouldNotAnswer({ registry }: Topology, facts: Facts): string | undefined {
   if (!registry) return undefined
   const [port, scheme] = [registry.port, getUrlScheme(registry)]
   // `status` has only the answers to the queries of `apply`.
-  const running = registry.hosts.flatMap(
-    host =>
-      lookUpAnswer(runningQuery(registry, host), facts) ?? lookUpAnswer(endpointQuery(host), facts) ?? [],
-  )
-  return running.length > 0 && !running.some(member => member.port === port && member.scheme === scheme)
-    ? `no member answers ${scheme} on port ${port}, to which the balancers would send clients`
-    : undefined
+  const findEndpoint = (host: string) =>
+    lookUpAnswer(runningQuery(registry, host), facts) ?? lookUpAnswer(endpointQuery(host), facts)
+  const endpoints = registry.hosts.flatMap(host => findEndpoint(host) ?? [])
+  if (endpoints.length === 0) return undefined
+  if (endpoints.some(endpoint => endpoint.port === port && endpoint.scheme === scheme)) return undefined
+  return `no member answers ${scheme} on port ${port}, to which the balancers would send clients`
 }
 
 /** Asks where DTR checks logins only if they may be at stake, since that needs the administrator's password. */
@@ -115,26 +118,22 @@ function listLoginQueries(topology: Topology, facts: Facts) {
   const dtrTopology = asDtrTopology(topology)
   if (!dtrTopology || listServersInBalancers(topology, facts, 'ucp_https').length === 0) return []
   const isAtStake = isBalancedNameDown(topology, facts) || listManagerCas(dtrTopology, facts).length > 1
-  return [
-    ...listRouteOpenChecks(topology),
-    ...listManagerCaQueries(dtrTopology),
-    ...(isAtStake ? dtrTopology.dtr.replicas.map(replica => loginAddressQuery(dtrTopology, replica)) : []),
-  ]
+  const queries = [...listRouteOpenChecks(topology), ...listManagerCaQueries(dtrTopology)]
+  if (!isAtStake) return queries
+  return [...queries, ...dtrTopology.dtr.replicas.map(replica => loginAddressQuery(dtrTopology, replica))]
 }
 
 /** `apply` moves DTR's logins off the balancers before such a change, and this recipe does not. */
-function findWhyLoginsWouldFail(topology: Topology, facts: Facts): string | undefined {
+function explainWhyLoginsWouldFail(topology: Topology, facts: Facts): string | undefined {
   const dtrTopology = asDtrTopology(topology)
   const current = dtrTopology && readLoginAddress(dtrTopology, facts)
   if (!dtrTopology || !current || current.manager !== undefined) return undefined
-  if (
-    current.at !== getBalancedAddress(topology) &&
-    findDangerToLoginAddress(dtrTopology, facts) === 'closes'
-  )
+  const isAddressChanged = current.at !== getBalancedAddress(topology)
+  if (isAddressChanged && findDangerToLoginAddress(dtrTopology, facts) === 'closes')
     return `DTR checks logins at ${current.at}, and the balancers would close that port`
   const balanced = listServersInBalancers(topology, facts, 'ucp_https')
   const added = dtrTopology.ucp.managers.filter(host => !balanced.includes(host))
-  return balanced.length > 0 && added.length > 0 && listManagerCas(dtrTopology, facts).length > 1
-    ? `the balancers would send DTR's logins to ${added.join(', ')} too, but the managers have different CAs, and DTR trusts only one`
-    : undefined
+  if (balanced.length === 0 || added.length === 0) return undefined
+  if (listManagerCas(dtrTopology, facts).length <= 1) return undefined
+  return `the balancers would send DTR's logins to ${added.join(', ')} too, but the managers have different CAs, and DTR trusts only one`
 }

@@ -54,7 +54,7 @@ function repairUnhealthyMembers(
       const unhealthy = [...members.uninstalled, ...members.unresponsive, ...members.withoutStorage]
       const needed = [
         ...unhealthy,
-        ...findDrainedOrIncompatibleHosts(withoutLostHosts(topology, lost), facts),
+        ...listDrainedOrIncompatibleHosts(withoutLostHosts(topology, lost), facts),
       ]
       return filterStepsKeepingDependencies(steps, ({ host }) => needed.includes(host))
     },
@@ -76,16 +76,14 @@ function letBalancersFollow(idle: RecipePart, lost: readonly HostName[]): Recipe
 /** True if the members get another scheme than they have, and balancers are left that have to follow. */
 function mustBalancersFollow(topology: Topology, facts: Facts): boolean {
   const { registry, loadBalancer } = topology
-  const hasBalancerHosts =
-    loadBalancer !== undefined && 'hosts' in loadBalancer && loadBalancer.hosts.length > 0
-  return (
-    registry !== undefined &&
-    hasBalancerHosts &&
-    listRegistryHostsInRestartOrder(topology, registry, facts).some(member => hasOldScheme(registry, member))
-  )
+  if (!registry || !loadBalancer) return false
+  const hasBalancerHosts = 'hosts' in loadBalancer && loadBalancer.hosts.length > 0
+  if (!hasBalancerHosts) return false
+  const members = listRegistryHostsInRestartOrder(topology, registry, facts)
+  return members.some(member => hasOldScheme(registry, member))
 }
 
-function findDrainedOrIncompatibleHosts(topology: Topology, facts: Facts): readonly HostName[] {
+function listDrainedOrIncompatibleHosts(topology: Topology, facts: Facts): readonly HostName[] {
   const { registry } = topology
   if (!registry) return []
   return listRegistryHostsInRestartOrder(topology, registry, facts)

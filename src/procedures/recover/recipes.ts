@@ -58,21 +58,17 @@ const ucpRecipes = [lockedManagers, managerLoss, quorumLoss, managersTotalLoss]
 const plainSwarmRecipes = [lockedSwarm, swarmManagerLoss, swarmQuorumLoss, swarmTotalLoss]
 const openRegistryRecipes = [memberLoss, openRegistryStorageLoss, openRegistryTotalLoss]
 
-export function listRecoveryRecipesForTopology({
-  swarm,
-  ucp,
-  registry,
-  stacks,
-  services,
-}: Topology): readonly Recipe[] {
-  if (!swarm && !ucp && (registry ?? services))
-    return [...(registry ? [balancerLoss, ...openRegistryRecipes] : []), ...(services ? [serviceLoss] : [])]
-  const unfit = [
-    ...(swarm ? ucpRecipes : plainSwarmRecipes),
-    ...(registry ? [] : openRegistryRecipes),
-    ...(stacks ? [] : [volumeLoss]),
-    ...(services ? [] : [serviceLoss]),
-  ]
+export function listRecoveryRecipesForTopology(topology: Topology): readonly Recipe[] {
+  const { swarm, ucp, registry, stacks, services } = topology
+  if (!swarm && !ucp && (registry ?? services)) {
+    const fitting = registry ? [balancerLoss, ...openRegistryRecipes] : []
+    if (services) fitting.push(serviceLoss)
+    return fitting
+  }
+  const unfit = swarm ? [...ucpRecipes] : [...plainSwarmRecipes]
+  if (!registry) unfit.push(...openRegistryRecipes)
+  if (!stacks) unfit.push(volumeLoss)
+  if (!services) unfit.push(serviceLoss)
   return recipes.filter(recipe => !unfit.includes(recipe))
 }
 
@@ -95,10 +91,10 @@ export function findApplicableRecoveryRecipes(
   look: RecoveryContext,
   diagnosis: Diagnosis,
 ): readonly Recipe[] {
-  const named = listRemedies(diagnosis).flatMap(remedy => {
-    const repair = remedy.repair?.(diagnosis)
-    return (repair?.verb === 'recover' && findRecipeByName(repair.recipe)) || []
-  })
+  const repairs = listRemedies(diagnosis).map(remedy => remedy.repair?.(diagnosis))
+  const recoveries = repairs.filter(repair => repair?.verb === 'recover')
+  const named = recoveries.flatMap(repair => findRecipeByName(repair.recipe) ?? [])
   const fitting = [...new Set(named)].filter(recipe => doesRecipeFit(recipe, look))
-  return fitting.filter(({ name }) => !fitting.some(other => other.includes?.includes(name)))
+  const includedNames = fitting.flatMap(recipe => recipe.includes ?? [])
+  return fitting.filter(recipe => !includedNames.includes(recipe.name))
 }

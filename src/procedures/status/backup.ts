@@ -13,10 +13,9 @@ import { describeNewestBackup } from '../backup/backupRequired.ts'
 function isInstalled(topology: Topology, facts: Facts): boolean {
   const { registry } = topology
   const managers = getClusterSpec(topology)?.managers
-  return managers
-    ? managers.some(host => isActiveNode(facts, host))
-    : (registry?.hosts.some(host => lookUpAnswer(registryMemberQuery(registry, host), facts)) ??
-        listBackedUpServices(topology).some(service => diagnoseOwnService(service, facts).up > 0))
+  if (managers) return managers.some(host => isActiveNode(facts, host))
+  if (registry) return registry.hosts.some(host => lookUpAnswer(registryMemberQuery(registry, host), facts))
+  return listBackedUpServices(topology).some(service => diagnoseOwnService(service, facts).up > 0)
 }
 
 export function buildBackupStatusRows(topology: Topology, facts: Facts): readonly StatusRow[] {
@@ -24,7 +23,8 @@ export function buildBackupStatusRows(topology: Topology, facts: Facts): readonl
   const { is: rating, summary } = describeNewestBackup(topology, facts)
   const flaws = listBackupFlaws(topology, facts).map(({ text }) => text)
   if (flaws.length > 0) return [{ item: 'backup', state: 'degraded', detail: flaws.join('; ') }]
-  const state = rating === 'fresh' ? 'ok' : rating === 'unknown' ? 'unknown' : 'degraded'
+  if (rating === 'fresh') return [{ item: 'backup', state: 'ok', detail: summary }]
+  const state = rating === 'unknown' ? 'unknown' : 'degraded'
   return [{ item: 'backup', state, detail: summary }]
 }
 

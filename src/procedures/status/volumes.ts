@@ -42,8 +42,10 @@ function judgeVolume(topology: Topology, facts: Facts, volume: Volume): ReturnTy
     ['unknown', 'stopped'].includes(diagnoseHost(facts, host).engine),
   )
   if (located.is === 'none' && copies === 0 && !isManagedElsewhere && !mayLieUnseen) return 'absent'
+  if (located.is !== 'home' || !located.copy) return 'unknown'
   // Without a record, nothing tells which of two copies is the real one.
-  return located.is === 'home' && located.copy && (located.record ?? copies <= 1) ? 'there' : 'unknown'
+  const isAmbiguous = !located.record && copies > 1
+  return isAmbiguous ? 'unknown' : 'there'
 }
 
 export function listVolumeStatusRows(topology: Topology, facts: Facts): readonly StatusRow[] {

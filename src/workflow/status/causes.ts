@@ -6,7 +6,13 @@ import type { Topology } from '../../playbook/topology.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { groupBy } from '../../views/lists.ts'
-import { type Advice, type Cause, chooseAdvice, type MachineReport } from '../../views/status.ts'
+import {
+  type Advice,
+  type Cause,
+  chooseAdvice,
+  type MachineReport,
+  type ReportedFinding,
+} from '../../views/status.ts'
 import { readMissingFacts } from '../survey/knownLoss.ts'
 import { isLoginRefused, type Look } from './look.ts'
 
@@ -32,7 +38,7 @@ export async function findCauses(
   const downtimes = queries.flatMap(query => Object.entries(lookUpAnswer(query, answers) ?? {}))
   return groupBy(problems, ({ text }) => text).map(group => {
     const hosts = group.flatMap(({ host }) => host ?? []).sort()
-    const seconds = downtimes.flatMap(([host, time]) => (hosts.includes(host) ? time : []))
+    const seconds = downtimes.filter(([host]) => hosts.includes(host)).map(([, time]) => time)
     return {
       problem: sanitizeOutput(group[0].text),
       hosts,
@@ -49,38 +55,41 @@ function chooseProblems(
   { findings, rows }: MachineReport,
   advice: readonly Advice[],
 ): readonly Problem[] {
-  const listErrors = (isWanted: (code: string) => boolean): readonly Problem[] =>
-    findings.flatMap(({ severity, code, message }) =>
-      severity === 'error' && isWanted(code) ? { text: `${message} (${code})` } : [],
-    )
+  const errors = findings.filter(({ severity }) => severity === 'error')
+  const losses = look.losses.map(({ finding }) => finding)
+  const lossCodes: readonly string[] = [IMAGES_LOST, ...losses.map(({ code }) => code)]
   const advisedCommands = chooseAdvice(advice).flatMap(({ next }) => next)
+  const isAdvised = ({ code }: ReportedFinding) => advisedCommands.some(command => command.endsWith(code))
+  const repeatsLoss = ({ text }: Problem) => losses.some(({ message }) => message.startsWith(text))
   const causes = [
-    ...listErrors(code => look.losses.some(({ finding }) => finding.code === code) || code === IMAGES_LOST),
+    ...errors.filter(({ code }) => lossCodes.includes(code)).map(errorToProblem),
     ...listUnreachableHostProblems(look),
-    ...listErrors(code => advisedCommands.some(command => command.endsWith(code))),
-    ...productProblems.filter(
-      ({ text, isSymptom }) =>
-        !isSymptom && !look.losses.some(({ finding }) => finding.message.startsWith(text)),
-    ),
+    ...errors.filter(isAdvised).map(errorToProblem),
+    ...productProblems.filter(problem => !problem.isSymptom && !repeatsLoss(problem)),
   ]
-  const rowProblems = rows.flatMap(({ item, host, state, detail }): Problem | [] =>
-    state === 'ok' ? [] : { ...(host !== undefined && { host }), text: `${item}: ${detail}` },
-  )
+  const symptoms = productProblems.filter(problem => problem.isSymptom)
   const isExplained = causes.some(({ host }) => host !== undefined) || look.diagnosis.data.is === 'lost'
-  const problems = isExplained
-    ? causes
-    : [...productProblems.filter(({ isSymptom }) => isSymptom), ...causes, ...listErrors(() => true)]
-  return problems.length > 0 ? problems : rowProblems
+  const problems = isExplained ? causes : [...symptoms, ...causes, ...errors.map(errorToProblem)]
+  if (problems.length > 0) return problems
+  return rows.filter(row => row.state !== 'ok').map(rowToProblem)
+}
+
+function errorToProblem({ code, message }: ReportedFinding): Problem {
+  return { text: `${message} (${code})` }
+}
+
+function rowToProblem({ item, host, detail }: MachineReport['rows'][number]): Problem {
+  const text = `${item}: ${detail}`
+  return host === undefined ? { text } : { host, text }
 }
 
 function listUnreachableHostProblems({ unreachable, diagnosis }: Look): readonly Problem[] {
   const [firstError] = unreachable.values()
   return [...unreachable].map(([host, error]) => {
     if (isLoginRefused(error)) return { host, text: `runs, but SSH fails: ${dropHostLabel(error)}` }
-    return {
-      host,
-      text: diagnosis.areAllSilent && firstError ? `no answer (${dropHostLabel(firstError)})` : 'no answer',
-    }
+    if (diagnosis.areAllSilent && firstError)
+      return { host, text: `no answer (${dropHostLabel(firstError)})` }
+    return { host, text: 'no answer' }
   })
 }
 

@@ -107,8 +107,10 @@ export function listDrift({ plan, facts }: Pick<Survey, 'plan' | 'facts'>): Stat
     const followsDeployment = step?.kind === 'stack.wait' && after !== undefined
     const isAlreadyDone = will === 'hold'
     const followsOtherStep = followsDeployment || changedBy !== undefined || because !== undefined
-    const isNoDrift =
-      isAlreadyDone || followsOtherStep || step?.kind === 'service.wait' || step?.kind === 'service.answer'
-    return isNoDrift || step === undefined || step.opaque ? [] : [{ step: id, title: step.title, will }]
+    if (isAlreadyDone || followsOtherStep || step === undefined) return []
+    const runsEveryTime =
+      step.opaque === true || step.kind === 'service.wait' || step.kind === 'service.answer'
+    if (runsEveryTime) return []
+    return { step: id, title: step.title, will }
   })
 }

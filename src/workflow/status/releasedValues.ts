@@ -23,15 +23,19 @@ export function listAssignmentsOfReleases({ playbook, survey }: Look): readonly 
 
 /** Lists the stacks that `apply` would release anew because their files or variables were edited, as 'stacks.NAME'. */
 export function listEditedStacks({ playbook, survey }: Look): readonly string[] {
-  return surveyStacks(playbook.topology, survey.facts)
-    .filter(({ present, services }) => present && present.fingerprint !== fingerprintSpecs(services))
-    .filter(({ services }) => services.some(({ difference }) => difference?.changes.length))
-    .map(({ spec }) => `stacks.${spec.name}`)
+  const edited = surveyStacks(playbook.topology, survey.facts).filter(({ present, services }) => {
+    if (!present || present.fingerprint === fingerprintSpecs(services)) return false
+    return services.some(service => service.difference?.changes.length)
+  })
+  return edited.map(stack => `stacks.${stack.spec.name}`)
 }
 
 /** True if a release has other values than the playbook, or if no manager tells. */
 export function mayApplyUndoRelease({ playbook, survey }: Look): boolean {
-  return surveyStacks(playbook.topology, survey.facts).some(({ written, releases, present }) =>
-    releases ? listReleasedVariables(written, present).length > 0 : Object.keys(written.variables).length > 0,
-  )
+  return surveyStacks(playbook.topology, survey.facts).some(({ written, releases, present }) => {
+    const doubtfulVariables = releases
+      ? listReleasedVariables(written, present)
+      : Object.keys(written.variables)
+    return doubtfulVariables.length > 0
+  })
 }

@@ -92,10 +92,6 @@ async function reportLook(look: Look, options: ReportOptions): Promise<StatusRep
   const isWell = machineState === 'ok' && runOrClusterAdvice.run?.interrupted !== true
   const hostsState = diagnosis.areAllSilent ? 'silent' : isWell ? 'well' : 'unwell'
   const verdict = reachVerdict(services, data, hostsState)
-  const backup = topology.backup && rateNewestBackup(topology, facts)
-  const backupFlaws = listBackupFlaws(topology, facts)
-  const backupCaveats = listBackupCaveats(topology, facts).map(one => ({ ...one, text: describeCaveat(one) }))
-  const backupTrials = listPassedTrials(topology, facts, Date.parse(machines.at))
   const advice =
     runOrClusterAdvice.advice.length === 0 && verdict === 'ok'
       ? adviseDrill(overdue)
@@ -112,14 +108,24 @@ async function reportLook(look: Look, options: ReportOptions): Promise<StatusRep
     services,
     data,
     causes: verdict === 'ok' ? [] : await findCauses(look, machines, advice),
-    ...(backup && { backup }),
-    ...(backup && backupFlaws.length > 0 && { backupFlaws }),
-    ...(backup && backupCaveats.length > 0 && { backupCaveats }),
-    ...(backup && backupTrials.length > 0 && { backupTrials }),
+    ...reportBackups(look, Date.parse(machines.at)),
     ...describeFreeze(look),
     ...(overdue.length > 0 && { overdue }),
     advice,
     next: advice.flatMap(({ next }) => next),
+  }
+}
+
+function reportBackups({ playbook: { topology }, facts }: Look, nowMs: number) {
+  if (!topology.backup) return {}
+  const backupFlaws = listBackupFlaws(topology, facts)
+  const backupCaveats = listBackupCaveats(topology, facts).map(one => ({ ...one, text: describeCaveat(one) }))
+  const backupTrials = listPassedTrials(topology, facts, nowMs)
+  return {
+    backup: rateNewestBackup(topology, facts),
+    ...(backupFlaws.length > 0 && { backupFlaws }),
+    ...(backupCaveats.length > 0 && { backupCaveats }),
+    ...(backupTrials.length > 0 && { backupTrials }),
   }
 }
 
@@ -158,7 +164,9 @@ function adviseDrill(overdue: readonly OverdueDrill[]): readonly Advice[] {
 
 function quoteAdvice({ say, next, givesUp }: Advice): string {
   const condition = givesUp ? `if ${givesUp.join(', ')} will not come back, ` : ''
-  return `${condition}${say}${next.length === 0 ? '' : `: \`${next.at(-1) ?? ''}\``}`
+  const command = next.at(-1)
+  if (command === undefined) return `${condition}${say}`
+  return `${condition}${say}: \`${command}\``
 }
 
 function describeFreeze({ survey }: Look): Pick<StatusReport, 'freeze'> {
@@ -167,8 +175,8 @@ function describeFreeze({ survey }: Look): Pick<StatusReport, 'freeze'> {
   )
   const { holder } = leases.find(({ state }) => state === 'frozen') ?? {}
   if (!holder) return {}
-  const [by = '', since = '', reason = ''] = [holder.who, holder.since, holder.reason ?? ''].map(
-    sanitizeOutput,
-  )
+  const by = sanitizeOutput(holder.who)
+  const since = sanitizeOutput(holder.since)
+  const reason = sanitizeOutput(holder.reason ?? '')
   return { freeze: { by, since, reason } }
 }

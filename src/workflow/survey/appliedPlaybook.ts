@@ -101,18 +101,19 @@ function noteEditsLeftOut(applied: Edition, edits: readonly string[]): Finding {
 
 function listLocalReferences(value: unknown): readonly string[] {
   if (typeof value !== 'object' || value === null) return []
-  return Object.entries(value).flatMap(([key, member]) =>
-    (key === 'secret' || key === 'file') && typeof member === 'string'
-      ? [`${key} ${member}`]
-      : listLocalReferences(member),
-  )
+  return Object.entries(value).flatMap(([key, member]) => {
+    const isReferenceKey = key === 'secret' || key === 'file'
+    if (isReferenceKey && typeof member === 'string') return `${key} ${member}`
+    return listLocalReferences(member)
+  })
 }
 
 /** True if the playbook has taken a role from a lost host. That edit is part of the repair. */
 function isLostHostReplaced(applied: Topology, written: Topology, lost: readonly HostName[]): boolean {
-  return Object.entries(applied.roles).some(([role, hosts]) =>
-    hosts.some(host => lost.includes(host) && !written.roles[role]?.includes(host)),
-  )
+  return Object.entries(applied.roles).some(([role, appliedHosts]) => {
+    const writtenHosts = written.roles[role] ?? []
+    return appliedHosts.some(host => lost.includes(host) && !writtenHosts.includes(host))
+  })
 }
 
 const describeRun = ({ at, by }: Edition): string => `on ${formatUtcTime(at)} by ${by}`
@@ -121,13 +122,15 @@ const describeRun = ({ at, by }: Edition): string => `on ${formatUtcTime(at)} by
 export function checkRecord(playbook: ValidPlaybook, survey: FirstRound): readonly Finding[] {
   const copies = getRecordCopies(playbook, survey)
   const path = getRecordPath(playbook.topology.name)
-  const unusable = [...copies].flatMap(([host, copy]) =>
-    typeof copy === 'string'
-      ? [createFinding('RB1282', [], `${path} is ${copy}, and is not used`, undefined, host)]
-      : [],
-  )
-  const { applied, begun = applied } = findNewestRecord(copies) ?? {}
-  return [...unusable, ...(begun ? checkCommitIsNotOlder(playbook, begun) : [])]
+  const findings: Finding[] = []
+  for (const [host, copy] of copies) {
+    if (typeof copy !== 'string') continue
+    findings.push(createFinding('RB1282', [], `${path} is ${copy}, and is not used`, undefined, host))
+  }
+  const record = findNewestRecord(copies)
+  const lastEdition = record?.begun ?? record?.applied
+  if (lastEdition) findings.push(...checkCommitIsNotOlder(playbook, lastEdition))
+  return findings
 }
 
 function checkCommitIsNotOlder({ cluster, folder }: ValidPlaybook, edition: Edition): readonly Finding[] {

@@ -5,6 +5,7 @@ import type { Io } from '../../adapters/terminal/io.ts'
 import type { Product } from '../../compile/product.ts'
 import { listRecordKeepers, listRecordQueries } from '../../diagnosis/record.ts'
 import type { PinnedHostKeys } from '../../hosts/login/pins.ts'
+import type { Unreachable } from '../../hosts/session.ts'
 import type { FactRef } from '../../plan/step.ts'
 import { openSessions, type Sessions, type World } from '../../run/world.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
@@ -153,7 +154,7 @@ async function collectHostKeys(
   onUnreadKey: (host: string) => void,
 ): Promise<PinnedHostKeys> {
   const queriedHosts = [...new Set(refs.map(ref => ref.host))].filter(host => !unreachable.has(host)).sort()
-  const keys = await Promise.all(
+  const entries = await Promise.all(
     queriedHosts.map(async host => {
       const session = await sessions.to(host).catch(() => undefined)
       const key = await session?.hostKey?.().catch(() => undefined)
@@ -161,7 +162,8 @@ async function collectHostKeys(
       return [host, key] as const
     }),
   )
-  return Object.fromEntries(keys.flatMap(([host, key]) => (key === undefined ? [] : [[host, key]])))
+  const knownEntries = entries.filter((entry): entry is [string, string] => entry[1] !== undefined)
+  return Object.fromEntries(knownEntries)
 }
 
 /** Throws if a required host is unreachable. The error lists those hosts and may suggest excluding them with `--without`. */
@@ -176,17 +178,7 @@ export function requireReachable(
   const hasEnough =
     only?.products && only.hosts.some(host => !seen.unreachable.has(host) && !tolerated.includes(host))
   if (errors.length === 0 || hasEnough) return
-  // Group identical errors, such as those of all hosts behind one failing jump host.
-  const failures = [...seen.unreachable].flatMap(([host, error]) =>
-    errors.includes(error) ? { host, error } : [],
-  )
-  const list = groupBy(failures, ({ error }) => `${error.message}\n${error.help}`)
-    .flatMap(group => [
-      `  ${prefixWithHost(group[0].error.host, sanitizeOutput(group[0].error.message))}`,
-      ...(group.length > 1 ? [`    the same applies to ${group.map(({ host }) => host).join(', ')}`] : []),
-      `    = help: ${sanitizeOutput(group[0].error.help)}`,
-    ])
-    .join('\n')
+  const failures = [...seen.unreachable].filter(([, error]) => errors.includes(error))
   const excluded = [...(playbook?.without ?? []), ...errors.map(error => error.host)]
   const hasHostsLeft =
     playbook !== undefined && Object.keys(playbook.topology.hosts).some(host => !excluded.includes(host))
@@ -195,11 +187,27 @@ export function requireReachable(
     only === undefined
       ? excluded
       : excluded.filter(host => only.hosts.includes(host) || errors.some(error => error.host === host))
+  const subject = errors.length === 1 ? 'a host' : `${errors.length} hosts`
+  const pronoun = suggested.length === 1 ? 'it' : 'them'
+  const withoutHelp = `; --without ${suggested.join(',')} goes on with what does not need ${pronoun}`
   throw new Quit(
     'unreachable',
-    `${errors.length === 1 ? 'a host' : `${errors.length} hosts`} could not be asked\n${list}`,
-    `nothing was changed${hasHostsLeft ? `; --without ${suggested.join(',')} goes on with what does not need ${suggested.length === 1 ? 'it' : 'them'}` : fallbackHelp}`,
+    `${subject} could not be asked\n${formatConnectionFailures(failures)}`,
+    `nothing was changed${hasHostsLeft ? withoutHelp : fallbackHelp}`,
   )
+}
+
+/** Groups identical errors, such as those of all hosts behind one failing jump host. */
+function formatConnectionFailures(failures: readonly (readonly [string, Unreachable])[]): string {
+  const lines: string[] = []
+  for (const group of groupBy(failures, ([, error]) => `${error.message}\n${error.help}`)) {
+    const [, error] = group[0]
+    const hosts = group.map(([host]) => host)
+    lines.push(`  ${prefixWithHost(error.host, sanitizeOutput(error.message))}`)
+    if (hosts.length > 1) lines.push(`    the same applies to ${hosts.join(', ')}`)
+    lines.push(`    = help: ${sanitizeOutput(error.help)}`)
+  }
+  return lines.join('\n')
 }
 
 const MAX_REPEATED_FINDINGS = 10
@@ -209,19 +217,18 @@ export function requireNoErrorFindings(surveyed: Pick<Survey, 'findings'>): void
   const errors = surveyed.findings.filter(finding => finding.severity === 'error')
   if (errors.length === 0) return
   const codes = [...new Set(errors.map(finding => finding.code))]
-  const more = errors.length - MAX_REPEATED_FINDINGS
+  const headline = errors.length === 1 ? 'a rule says no' : `${errors.length} rules say no`
+  const lines = [`${headline}: ${codes.join(', ')}`]
+  for (const { message, host, help } of errors.slice(0, MAX_REPEATED_FINDINGS)) {
+    const place = host === undefined ? '' : ` (${host})`
+    lines.push(`  ${sanitizeOutput(message)}${place}`)
+    if (help !== undefined) lines.push(`    = help: ${sanitizeOutput(help)}`)
+  }
+  const omittedCount = errors.length - MAX_REPEATED_FINDINGS
+  if (omittedCount > 0) lines.push(`  and ${omittedCount} more, among the findings of the plan`)
   throw new Quit(
     'refused',
-    [
-      `${errors.length === 1 ? 'a rule says no' : `${errors.length} rules say no`}: ${codes.join(', ')}`,
-      ...errors
-        .slice(0, MAX_REPEATED_FINDINGS)
-        .flatMap(({ message, host, help }) => [
-          `  ${sanitizeOutput(message)}${host === undefined ? '' : ` (${host})`}`,
-          ...(help === undefined ? [] : [`    = help: ${sanitizeOutput(help)}`]),
-        ]),
-      ...(more > 0 ? [`  and ${more} more, among the findings of the plan`] : []),
-    ].join('\n'),
+    lines.join('\n'),
     `nothing was changed; \`runbook explain ${codes[0] ?? ''}\` says why`,
   )
 }
