@@ -21,7 +21,7 @@ const KEYS_SCRIPT_NAME = 'runbook-step-keys'
  */
 const KEYS_SCRIPT = `how=$1 name=$2 keys=$3
 user=$(getent passwd "$name")
-case $? in 0) ;; 2) echo none; exit ;; *) exit 3 ;; esac
+case $? in 0) ;; 2) echo none; [ "$how" = look ]; exit ;; *) exit 3 ;; esac
 home=\${user%:*}
 home=\${home##*:}
 as() { if [ "$(id -un)" = "$name" ]; then "$@"; else runuser -u "$name" -- "$@"; fi; }

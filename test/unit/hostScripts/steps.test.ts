@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto'
 import { showValue } from '../../../src/plan/show.ts'
+import { draftAuthorizedKeys } from '../../../src/steps/kinds/authorizedKeys.ts'
 import { buildFetchOp } from '../../../src/steps/kinds/download.ts'
 import type { HostContext } from '../../../src/steps/kinds/stepKind.ts'
 import { draftExtraction } from '../../../src/steps/kinds/unpack.ts'
@@ -70,4 +71,12 @@ tryWithEachFailure('an edit is undone', {
   given: `put app/file new; put ${note}/before old; sha256sum <app/file >${note}/after`,
   done: 'has app/file old',
   keeps: ['old'],
+})
+
+tryWithEachFailure('a key is added to authorized_keys', {
+  command: commandOf(draftAuthorizedKeys('m1', 'ann', ['ssh-ed25519 AAAAnew'], []).op),
+  standIns: { getent: 'echo "ann:x:1:1::$HOST:/bin/sh"', runuser: 'shift 3; exec "$@"' },
+  given: "put .ssh/authorized_keys 'ssh-ed25519 AAAAold'",
+  done: 'grep -q AAAAold .ssh/authorized_keys; grep -q AAAAnew .ssh/authorized_keys',
+  keeps: ['AAAAold'],
 })
