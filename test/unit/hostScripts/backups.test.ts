@@ -35,6 +35,29 @@ tryWithEachFailure("the swarm's state is put back, without what was there", {
   keeps: ['entries'],
 })
 
+tryWithEachFailure("a plain swarm's state is put back, without what was there", {
+  command: script(scripts.RESTORE_PLAIN_SWARM, '/host/set', '192.0.2.1'),
+  standIns: engine,
+  given:
+    'put swarm/wal entries; mkdir set; tar -cf set/swarm.tar swarm; rm -r swarm; put root/swarm/stale old',
+  done: 'has root/swarm/wal entries; [ ! -e root/swarm/stale ]; [ ! -e set/.restoring ]',
+  keeps: ['entries'],
+})
+
+tryWithEachFailure('the backup that UCP writes itself is moved into the set', {
+  command: script(scripts.BACK_UP_UCP_BY_API, '443', '/host/set'),
+  standIns: {
+    chown: '',
+    curl: `case $* in
+*/auth/login) echo '{"auth_token": "t"} 200' ;;
+*POST*) echo archive >$HOST/set/ucp/ucp.tar; echo '{"id": "1"}' ;;
+*) echo '{"backupState": "SUCCESS"}' ;;
+esac`,
+  },
+  given: 'put /etc/group nogroup:x; put set/ucp/ucp.tar unfinished',
+  done: 'has set/ucp.tar archive; [ $(stat -c %a set/ucp.tar) = 600 ]',
+})
+
 tryWithEachFailure("the swarm's papers are archived", {
   command: script(scripts.ARCHIVE_SWARM_CONFIG, '/host/set'),
   standIns: engine,

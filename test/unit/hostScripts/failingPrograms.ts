@@ -39,6 +39,9 @@ export const OWNER = process.getuid?.() === 0 ? 4321 : (process.getuid?.() ?? 0)
 if (OWNER !== 4321)
   process.stderr.write('host scripts: foreign owners are not tried, since that needs root\n')
 
+/** Where the temporary folder is put in: for `/host`, and before the system's folders, so that no script changes this machine. */
+const HOST_PATH = /\/host\b|(?<![\w/.}])(?=\/(?:etc|run|var\/lib|usr\/libexec|usr\/local\/sbin)\/)/g
+
 const HELPERS = `set -e
 put() { mkdir -p "$(dirname "$1")" && echo "$2" >"$1"; }
 has() { [ "$(cat "$1")" = "$2" ]; }`
@@ -54,8 +57,7 @@ function runOnce(trial: Trial, folder: string, failing: string) {
     rmSync(path, { recursive: true, force: true })
     mkdirSync(path)
   }
-  const place = (text: string): string =>
-    text.replaceAll(/\/host\b|(?=\/var\/lib\/runbook|\/etc\/docker)/g, host)
+  const place = (text: string): string => text.replaceAll(HOST_PATH, host)
   const shell = (lines: string) =>
     spawnSync('sh', ['-c', place(`${HELPERS}\n${lines}`)], { cwd: host, encoding: 'utf8' })
   expect(shell(trial.given)).toMatchObject({ status: 0 })
