@@ -15,7 +15,7 @@ export const lockVerb = defineVerb({
     },
   },
   description:
-    'Show, release or break the lock that a run holds on the hosts, or freeze the hosts so that no run can change them',
+    'Show, release or break the lock of a run on the hosts, or freeze the hosts so that no run can change them',
   positionals: {
     what: { describe: 'What to do', choices: ['status', 'freeze', 'release', 'break'] },
     file: { describe: 'The playbook' },

@@ -79,7 +79,7 @@ const applyPlaybook: Remedy = {
   repair: apply,
   say: d =>
     listStates(d).some(isMissing)
-      ? 'apply the playbook. That installs anew: if these hosts held data, restore a backup instead'
+      ? 'apply the playbook. That installs anew: if these hosts had data, restore a backup instead'
       : 'apply the playbook, to bring the hosts in line with it',
 }
 

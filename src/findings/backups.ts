@@ -60,7 +60,7 @@ export const backupsPages = {
     severity: 'error',
     title: 'Images are lost',
     acceptable: true,
-    why: "The registry lists tags whose manifests or layers are missing, its storage was wiped, or it has lost most tags of the last backup. The registry's hosts keep a note of the loss until the images are back, or the playbook accepts it. A backup of this state is marked: `restore` takes it only with --set, and no older set is pruned for it.",
+    why: "The registry lists tags whose manifests or layers are missing, its storage was wiped, or it has lost most tags of the last backup. The registry's hosts keep a note of the loss until the images are back, or the playbook accepts it. A backup of this state is marked: `restore` takes it only with --backup, and no older set is pruned for it.",
     fix: 'If the storage is only not mounted, mount it. If a backup has the images, restore it: `runbook status FILE` names the set, and newer tags stay. Otherwise push the images again. If they are gone for good, accept the finding, run `runbook apply FILE`, make a backup, and delete that entry: it would hide the next loss.',
   },
   RB1124: {

@@ -25,7 +25,7 @@ export const clusterPages = {
   RB0542: {
     severity: 'warning',
     title: 'Rejoining a manager that was given up discards its old swarm state',
-    why: 'Managers that were given up can form a second swarm while they run together, and accept writes. Without a leader among them, runbook cannot list what they hold.',
+    why: 'Managers that were given up can form a second swarm while they run together, and accept writes. Without a leader among them, runbook cannot list what they have.',
     fix: 'If their engines stayed off, or no client reached them, nothing is lost. Otherwise copy /var/lib/docker/swarm from one of them before you confirm the plan.',
     sources: swarmAdminGuide,
   },
@@ -42,7 +42,7 @@ export const clusterPages = {
     severity: 'error',
     blocks: ['apply', 'restore', 'recover'],
     acceptable: true,
-    why: "The disk that holds /var is nearly full. Below 4 GB free, Kubernetes evicts pods from a manager, and runbook warns. Below 200 MB, runbook reports an error, because UCP's databases cannot write to a full disk.",
+    why: "The disk with /var is nearly full. Below 4 GB free, Kubernetes evicts pods from a manager, and runbook warns. Below 200 MB, runbook reports an error, because UCP's databases cannot write to a full disk.",
     fix: 'Make room: old images (`docker image prune`), container logs, other files under /var. If a plan must go on first, accept the finding.',
     sources: ['https://github.com/docker/docs/commits/main/ee/ucp/admin/install/system-requirements.md'],
   },
@@ -65,7 +65,7 @@ export const clusterPages = {
     title: 'The swarm on a host is in an error state',
     severity: 'error',
     blocks: ['apply', 'restore'],
-    why: "Docker is running on the host but cannot start swarm mode. Either its Raft log is unreadable, or its certificate has expired. runbook does not remove or rejoin the host, because it may hold the only copy of the swarm's data.",
+    why: "Docker is running on the host but cannot start swarm mode. Either its Raft log is unreadable, or its certificate has expired. runbook does not remove or rejoin the host, because it may have the only copy of the swarm's data.",
     fix: 'See `journalctl -u docker` on the host, fix the cause, and restart the engine. Until then `--without HOST` leaves the host out of a plan. If the host cannot be repaired and the other managers have quorum, remove it: `runbook recover ucp-manager-loss FILE --without HOST` (without UCP: `swarm-manager-loss`).',
   },
   RB0812: {

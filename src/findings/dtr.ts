@@ -41,7 +41,7 @@ export const dtrPages = {
     title: 'The host has containers or volumes of a different DTR replica',
     severity: 'error',
     blocks: ['apply', 'restore', 'recover'],
-    why: "A host can run only one DTR replica, and this host has containers or volumes of another one. A new replica would conflict with them over ports. runbook does not delete them, because they may hold the only copy of DTR's metadata.",
+    why: "A host can run only one DTR replica, and this host has containers or volumes of another one. A new replica would conflict with them over ports. runbook does not delete them, because they may have the only copy of DTR's metadata.",
     fix: 'To keep it, write its id in the playbook. To drop it, destroy that id on its host (after `remove`, if the database still knows it).',
   },
   RB0851: {
@@ -101,7 +101,7 @@ export const dtrPages = {
     severity: 'error',
     blocks: ['apply', 'restore', 'repairStorage'],
     why: 'From DTR 2.6 on, switching to another storage erases all image tags, unless DTR is told that the images were copied (--storage-migrated or keep_metadata).',
-    fix: 'To stay, set the storage that the registry currently uses in the playbook. To move: write `moveImages: true` under `dtr`, and `apply` copies the images, holds pushes for the last copy, compares and switches. That works between folders and exports, and between one of them and an S3 bucket with access keys. Otherwise: make the registry read-only, copy everything it has mounted at /storage, run `runbook backup create FILE`, then accept this finding, giving where and when you copied as the reason. apply switches and keeps the tags. If both storages are folders, it first checks that every file is there, and afterwards that images that were complete still are. In an object store, missing files only show after the switch.',
+    fix: 'To stay, set the storage that the registry currently uses in the playbook. To move: write `moveImages: true` under `dtr`, and `apply` copies the images, pauses pushes for the last copy, compares and switches. That works between folders and exports, and between one of them and an S3 bucket with access keys. Otherwise: make the registry read-only, copy everything it has mounted at /storage, run `runbook backup create FILE`, then accept this finding, giving where and when you copied as the reason. apply switches and keeps the tags. If both storages are folders, it first checks that every file is there, and afterwards that images that were complete still are. In an object store, missing files only show after the switch.',
     acceptable: true,
     sources: [
       'https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/reconfigure.md',
@@ -328,7 +328,7 @@ export const dtrPages = {
     title: "DTR's logins depend on one manager",
     severity: 'warning',
     acceptable: true,
-    why: "DTR checks every login at one address of UCP. If that is a manager's own address, pushes and private pulls fail while that manager is down, although every quorum holds. `runbook apply` points DTR at UCP's balanced name, but only if there is one and every replica can use it.",
+    why: "DTR checks every login at one address of UCP. If that is a manager's own address, pushes and private pulls fail while that manager is down, although no quorum is lost. `runbook apply` points DTR at UCP's balanced name, but only if there is one and every replica can use it.",
     fix: "Set 'loadBalancer.ucp'. Its name must be in DNS, since containers do not read the host's /etc/hosts, and in UCP's certificate. Every replica must reach its port, and the balancer must pass TLS through. Then run apply. If DTR does not say which address it uses, run by hand, with UCP's CA in CA: docker run --rm -e UCP_USERNAME -e UCP_PASSWORD DTR_IMAGE reconfigure --ucp-url https://NAME:PORT --ucp-ca \"$CA\" --existing-replica-id ID.",
     sources: ['https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/reconfigure.md'],
   },

@@ -10,7 +10,7 @@ export const hostsPages = {
     blocks: ['apply', 'restore', 'recover'],
     acceptable: true,
     title: 'A certificate chain does not reach its certificate authority',
-    why: `The \`cert\` file must hold the server certificate followed by its intermediate certificates, in order, forming a chain to a CA in \`ca\`. Without the intermediates, Docker fails with "certificate signed by unknown authority". ${WARNING_ONLY_NOTE}`,
+    why: `The \`cert\` file must contain the server certificate followed by its intermediate certificates, in order, forming a chain to a CA in \`ca\`. Without the intermediates, Docker fails with "certificate signed by unknown authority". ${WARNING_ONLY_NOTE}`,
     fix: 'In the `cert` file, put the server certificate first, then each intermediate certificate after the one it signed. Put the root certificate into `ca`.',
     sources: [
       'https://github.com/docker/docs/commits/main/ee/ucp/admin/configure/use-your-own-tls-certificates.md',

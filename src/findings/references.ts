@@ -48,7 +48,7 @@ export const referencesPages = {
   RB0208: {
     severity: 'error',
     title: 'sudo needs a password, but none is given',
-    why: 'The playbook sets `sudo: password`, but does not name the secret that holds the sudo password.',
+    why: 'The playbook sets `sudo: password`, but does not name the secret with the sudo password.',
     fix: 'Add `sudoPassword: env:NAME`.',
   },
   RB0211: {

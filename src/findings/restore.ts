@@ -82,6 +82,6 @@ export const restorePages = {
     acceptable: true,
     title: 'The storage from before a restore may have newer images',
     why: 'A backup was restored into a new storage while its own was away. The images that were pushed after that backup are only in the former storage. Only `status` reports this, and looks for the export for two seconds each time.',
-    fix: 'With both storages mounted, `cp -an OLD/docker NEW/` adds the missing files and replaces none, so a tag that both have keeps its present image. Then rename OLD/docker. If the former storage or its images are given up, accept this code, which also ends the looking.',
+    fix: 'With both storages mounted, `cp -an OLD/docker NEW/` adds the missing files and replaces none, so a tag that both have keeps its present image. Then rename OLD/docker. To go on without the images in the former storage, accept this code, which also ends the looking.',
   },
 } satisfies Pages

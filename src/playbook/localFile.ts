@@ -80,14 +80,14 @@ function findContentProblem(text: string, file: string, kind: LocalFileKind): Un
   })
   const hasPrivateKey = /-----BEGIN [A-Z ]*PRIVATE KEY-----/.test(text)
   if (kind === 'text') {
-    const fault = 'holds a private key, but files that a step copies are not treated as secrets'
+    const fault = 'contains a private key, but files that a step copies are not treated as secrets'
     return hasPrivateKey ? problem(fault, `write: content: \${{ secret("file:${file}") }}`) : undefined
   }
   if (text.trim() === '') return problem('is empty', `put the ${kind} in it`)
   if (kind === 'license') return undefined
   if (hasPrivateKey)
     return problem(
-      'holds a private key, but is not treated as a secret when it is sent to hosts',
+      'contains a private key, but is not treated as a secret when it is sent to hosts',
       kind === 'certificate'
         ? "keep the key in a file of its own and name it under 'key'"
         : 'export the public key',

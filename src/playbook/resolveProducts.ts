@@ -162,7 +162,7 @@ function chooseImageRepository(
   if (repository === undefined) return expected
   if (isVendorImageRepository(repository) && repository.replace(/^(index\.)?docker\.io\//, '') !== expected) {
     const help = `${product} ${version} is in '${expected}'; delete 'repository' to use that default`
-    report('RB0404', [product, 'repository'], `'${repository}' does not hold ${product}:${version}`, help)
+    report('RB0404', [product, 'repository'], `'${repository}' does not have ${product}:${version}`, help)
   }
   return repository
 }

@@ -31,7 +31,7 @@ export const errorHints: readonly ErrorHint[] = [
   },
   {
     pattern: /non-overlapping IPv4 address pool|all predefined address pools have been fully subnetted/,
-    hint: 'Docker has no free subnet for a network: unused networks hold them all (`docker network prune`), or a route of the host, often a VPN\'s, covers them (`ip route`). "default-address-pools" in /etc/docker/daemon.json names others',
+    hint: 'Docker has no free subnet for a network: unused networks take them all (`docker network prune`), or a route of the host, often a VPN\'s, covers them (`ip route`). "default-address-pools" in /etc/docker/daemon.json names others',
   },
   {
     pattern: /failed to mark.*invalid checksum digest format/,
@@ -79,7 +79,7 @@ export const errorHints: readonly ErrorHint[] = [
   },
   {
     pattern: /required ports are blocked/,
-    hint: 'another program uses these ports (`ss -lntp` on the host shows which), or a firewall blocks them. On Red Hat and CentOS, a missing or outdated container-selinux package causes the same error',
+    hint: 'another program uses these ports (`ss -lntp` on the host shows which), or a firewall blocks them. On Red Hat and CentOS, a missing or old container-selinux package causes the same error',
   },
   {
     // Docker's address manager prints these words alone. For a port they follow `bind`, or stand in brackets.

@@ -44,7 +44,7 @@ export function toFailure(error: unknown, step: Step): Failure {
     return { why: 'unreachable', host: error.host, detail: error.message, help: error.help }
   }
   if (error instanceof Fenced) {
-    const help = 'see who holds the lock with `runbook lock status FILE`; do not start this run again blindly'
+    const help = 'see who has the lock with `runbook lock status FILE`; do not start this run again blindly'
     return { why: 'fenced', host: error.host, detail: error.message, help }
   }
   if (error instanceof UnboundValueError) {

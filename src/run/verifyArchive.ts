@@ -81,10 +81,10 @@ export async function verifyArchive(
     )
   if (wrong.length === 0) {
     if (entries < proof.atLeast)
-      wrong.push(`${name} holds ${entries} files, and at least ${proof.atLeast} belong in it`)
+      wrong.push(`${name} has ${entries} files, and at least ${proof.atLeast} belong in it`)
     for (const entry of proof.entries) {
       const pattern = new RegExp(entry)
-      if (!names.some(path => pattern.test(path))) wrong.push(`${name} holds no file like ${entry}`)
+      if (!names.some(path => pattern.test(path))) wrong.push(`${name} has no file like ${entry}`)
     }
   }
   return { bytes: size, sha256, entries, wrong, warnings }

@@ -55,7 +55,7 @@ export async function sendDueNotices(
         : Math.min(FIRST_RETRY_SECONDS * 2 ** (tries - 1), LONGEST_RETRY_SECONDS)
     if (problem !== null)
       log(
-        `"${notice.subject}" could not be sent: ${problem}; ${waitSeconds === null ? 'giving up' : `next try in ${waitSeconds} s`}\n`,
+        `"${notice.subject}" could not be sent: ${problem}; ${waitSeconds === null ? 'no further try' : `next try in ${waitSeconds} s`}\n`,
       )
     // Keep the row after delivery. If the same notification is queued again, its id already exists and it is not resent.
     await database.query(

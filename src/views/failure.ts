@@ -14,7 +14,7 @@ export function describeFailure(failure: Failure): string {
     case 'interrupted':
       return failure.refused ? failure.detail : `interrupted on ${failure.host}: ${failure.detail}`
     case 'fenced':
-      return `${failure.host} is held by somebody else: ${failure.detail}`
+      return `${failure.host} is locked by somebody else: ${failure.detail}`
     case 'diverged':
       return `not where the plan left it: ${failure.detail}`
     case 'goal-not-met':

@@ -22,7 +22,7 @@ export function renderPlanJunit(rawReport: PlanReport, { playbook, places }: Rep
     return [
       `  <testcase classname="${escapeXml(step.kind)}" name="${escapeXml(`${step.id} ${step.title}`)}">`,
       will === 'hold'
-        ? '   <skipped message="already holds"/>'
+        ? '   <skipped message="already done"/>'
         : `   <system-out>${escapeXml(`${will === 'run' ? 'will run' : may}, ${details}`)}</system-out>`,
       '  </testcase>',
     ]

@@ -189,9 +189,9 @@ export function describeSatisfiedSteps({ plan }: PlanReport): string {
   const stepCount = plan.steps.length
   const skippedCount = plan.without?.left.length ?? 0
   if (skippedCount === 0)
-    return stepCount === 1 ? 'the one step already holds' : `all ${stepCount} steps already hold`
+    return stepCount === 1 ? 'the one step is already done' : `all ${stepCount} steps are already done`
   const excludedHosts = listMissingHosts(plan)
-  return `${stepCount} steps already hold, ${skippedCount} skipped${excludedHosts.length === 0 ? '' : ` (excluded: ${excludedHosts.join(', ')})`}`
+  return `${stepCount} steps are already done, ${skippedCount} skipped${excludedHosts.length === 0 ? '' : ` (excluded: ${excludedHosts.join(', ')})`}`
 }
 
 /** Returns a sentence about the steps that the printed plan omits: satisfied steps, and steps on excluded hosts. */
@@ -206,7 +206,7 @@ export function describeOmittedStepCounts(report: PlanReport): string {
   const skippedCount = without?.left.length ?? 0
   const excludedHosts = listMissingHosts(report.plan).join(', ')
   const parts: string[] = []
-  if (satisfiedCount > 0) parts.push(pluralize(satisfiedCount, 'step already holds', 'steps already hold'))
+  if (satisfiedCount > 0) parts.push(pluralize(satisfiedCount, 'step is already done', 'steps are already done'))
   if (skippedCount > 0 && excludedHosts !== '')
     parts.push(`${skippedCount} skipped (excluded: ${excludedHosts})`)
   return pending.size === 0 || parts.length === 0 || report.unseen ? '' : `${parts.join(', ')}.`
@@ -242,7 +242,7 @@ export function buildRiskRows(report: PlanReport): readonly RiskRow[] {
 
 function describeSafeguard({ requires, goal }: Step): string {
   if (requires.length === 0) return goal.length === 0 ? 'none' : 'goal is checked afterwards'
-  return `begins only after ${requires.length === 1 ? 'its condition' : `${requires.length} conditions`} held`
+  return `begins only after ${requires.length === 1 ? 'its condition' : `${requires.length} conditions`} passed`
 }
 
 function describeStepRiskToQuorum(report: PlanReport, step: Step): string | undefined {

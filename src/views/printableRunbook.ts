@@ -25,7 +25,7 @@ export function renderPrintableRunbook(rawReport: PlanReport, facts: FactDefinit
     '',
     `Plan \`${report.digest}\`. ${escapeMarkdown(overview.describePlanSource(report))}. ${pluralize(pending.length, 'step')}.`,
     '',
-    'Do the steps in this order, one at a time. Look first: a step whose end already holds is done. Stop when something is not',
+    'Do the steps in this order, one at a time. Look first: a step whose goal is already reached is done. Stop when something is not',
     'as it says. `secret://…` is a secret to fetch from where it is kept; `fact://…` is what the question of that name answers.',
     'On each host where you are root, first type `mkdir -p -m 700 /var/lib/runbook`: steps keep their records there.',
     '',

@@ -74,7 +74,7 @@ export function renderStatusMetrics(report: StatusReport, hosts: readonly string
     ]),
     gauge(
       'verdict',
-      '1 for the verdict that holds, 0 for the others.',
+      '1 for the current verdict, 0 for the others.',
       Object.keys(PLUGIN_CODES).map(verdict => [{ verdict }, verdict === report.verdict]),
     ),
     gauge(

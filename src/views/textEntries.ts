@@ -89,7 +89,7 @@ export function renderStepText(rawReport: PlanReport, position: number, paint: P
   const step = report.plan.steps[position - 1]
   if (step === undefined) return ''
   const programs = new ShellPrograms()
-  const forecasts = { run: 'will run', hold: 'already holds', depend: 'may run' }
+  const forecasts = { run: 'will run', hold: 'already done', depend: 'may run' }
   const risk = rateRisk(step, report.describer)
   const status = [
     forecasts[findStepForecast(report.outlooks, step.id)?.will ?? 'depend'],

@@ -292,7 +292,7 @@ describe.skipIf(reason !== undefined)('a swarm with a stack that 62d1fbdd has bu
     putInPlaybook(releases.second)
     await loseSwarm()
     const [restore = ''] =
-      /(?<=next: runbook )restore stack\.yml --set \S+/.exec(await type('status stack.yml', 18)) ?? []
+      /(?<=next: runbook )restore stack\.yml --backup \S+/.exec(await type('status stack.yml', 18)) ?? []
     expect(await type('apply stack.yml --yes', 12)).toContain('RB1120')
     await type(`${restore} --yes-name stack`)
     expect(await askShop(site)).toBe('200 shop\n')

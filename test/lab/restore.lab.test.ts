@@ -93,7 +93,7 @@ describe.skipIf(reason !== undefined)('a restore from a set of before everything
     expect(made.out + made.err).not.toContain(adminPassword)
     for (const host of ['m1', 'm2', 'm3', 'd1']) await healthy(lab, host)
     const listed = await runbook(directory, ['backup', 'list', 'lab.yml'])
-    expect(listed.out).toMatch(/^before .*papers swarm ucp dtr images\n {2}complete/m)
+    expect(listed.out).toMatch(/^before .*playbook\+keys swarm ucp dtr images\n {2}complete/m)
     const proven = await runbook(directory, ['backup', 'verify', 'lab.yml'])
     expect(proven.code, whyFailed(proven)).toBe(0)
     say('the set is made')

@@ -33,7 +33,7 @@ export async function readSecretAge(path: string, { env, folder }: SecretSources
     const text = bytes.toString('latin1').trimStart()
     const plain = await decrypter.decrypt(text.startsWith(ARMOR) ? armor.decode(text) : bytes)
     const value = decodeText(plain).replace(/\r?\n$/, '')
-    return value === '' ? { error: `${file} holds nothing` } : { value }
+    return value === '' ? { error: `${file} is empty` } : { value }
   } catch (error) {
     return { error: `${file} cannot be decrypted: ${describeDecryptError(error)}` }
   }

@@ -25,18 +25,18 @@ export async function abandon(args: AbandonArgs, io: Io): Promise<number> {
   const storedRun = await loadOrFetchRun('abandon', args, resolve(io.cwd, args.runsDir), io)
   const { at: runFolder, origin, plan } = storedRun
   rememberSetValues(origin.playbook, origin.named, origin.set)
-  if (!args.yes) await requireConfirmation(`Give up run ${runFolder.id}? Nothing it did is undone.`, io)
+  if (!args.yes) await requireConfirmation(`Abandon run ${runFolder.id}? Nothing it did is undone.`, io)
   const { freed: freedHosts, untold: unreachable } = await releaseRun(storedRun, 'abandoned', io)
   markAbandoned(runFolder)
   if (unreachable.length === 0) discardRun(runFolder)
   io.out(
-    `${runFolder.id} is given up; ${freedHosts === 1 ? '1 host it held is' : `${freedHosts} hosts it held are`} free\n`,
+    `${runFolder.id} is abandoned; ${freedHosts === 1 ? '1 host is' : `${freedHosts} hosts are`} unlocked\n`,
   )
   if (plan.steps.some(({ cleanup }) => cleanup))
     for (const line of describeCleanup(plan, replayJournal(storedRun))) io.err(`${line}\n`)
   for (const failure of unreachable)
     io.err(
-      `could not reach ${failure.host} to release its lock; if that host comes back, give the run up again\n`,
+      `could not reach ${failure.host} to release its lock; if that host comes back, abandon the run again\n`,
     )
   // Only `plan` can look at the part of the cluster that an `apply` had chosen.
   const flags = origin.by === undefined && plan.only ? getWithoutAndOnlyFlagValues(plan) : undefined

@@ -174,7 +174,6 @@ async function listBackupSets(args: BackupArgs, io: Io): Promise<number> {
     const { name } = opened.playbook.topology
     for (const backupSet of backupSets)
       io.out(formatBackupSet(backupSet, name, opened.spec.maxAgeSeconds, io))
-    if (backupSets.length > 0) io.err("papers: the playbook, with the cluster's certificates and keys\n")
     return exits.ok
   } finally {
     await opened.sessions.closeAll()
@@ -194,7 +193,8 @@ function formatBackupSet(
   const state = missing.length > 0 ? `incomplete: ${missing.join('; ')}` : completeState
   const clusterNote =
     manifest === undefined || manifest.cluster === cluster ? '' : `, of ${sanitizeOutput(manifest.cluster)}`
-  const contents = manifest === undefined ? '' : ` ${manifest.parts.join(' ')}${clusterNote}`
+  const partNames = manifest?.parts.map(part => (part === 'papers' ? 'playbook+keys' : part))
+  const contents = partNames === undefined ? '' : ` ${partNames.join(' ')}${clusterNote}`
   const tags = assessment?.tags === undefined ? '' : `; tags: ${formatCount(assessment.tags)}`
   const ofData = data.length === 0 ? '' : `\n  ${sanitizeOutput(data.map(describeDataPart).join(', '))}`
   const mark = assessment?.marked === undefined ? '' : `\n  marked: ${sanitizeOutput(assessment.marked)}`

@@ -96,13 +96,13 @@ export async function drillResume(args: DrillArgs & { readonly drill?: string },
   if (state.ended === 'done') {
     const freed = await releaseLocksOfDrill({ at, record }, io).catch((error: unknown) => {
       if (!(error instanceof Quit)) throw error
-      io.err(`could not look for locks that the drill still holds: ${error.message}\n`)
+      io.err(`could not look for locks that the drill still has: ${error.message}\n`)
       return 0
     })
     if (args.json === true) io.out(renderSavedDrill({ at, record, journal: past }, 'json'))
     else
       io.out(
-        `${at.id} is done already${freed === 0 ? '' : `; hosts that it still held are free: ${freed}`}\n`,
+        `${at.id} is done already${freed === 0 ? '' : `; hosts that it still locked are free: ${freed}`}\n`,
       )
     return exits.ok
   }

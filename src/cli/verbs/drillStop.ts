@@ -68,7 +68,7 @@ export async function drillStop(args: { readonly file: string }, io: Io): Promis
       )
     }
     io.err(
-      `nothing else was done. A drill that was cut short: runbook drill resume; or, to give it up: ${formatCommand({ verb: 'lock break', file: playbook })} --reason WHY\n`,
+      `nothing else was done. A drill that was cut short: runbook drill resume; or, to abandon it: ${formatCommand({ verb: 'lock break', file: playbook })} --reason WHY\n`,
     )
     if (run.outcome !== 'done') return exits.failed
     return unansweredHosts.length > 0 ? exits.unreachable : exits.ok

@@ -112,6 +112,6 @@ function requireFitForSshConfig(host: InventoryHost): InventoryHost {
     /\p{Cc}/u.test(text),
   )
   if (unfit === undefined) return host
-  const message = `${host.name}: an ssh_config cannot hold ${JSON.stringify(unfit)}, which has a line break or another control character`
+  const message = `${host.name}: an ssh_config cannot contain ${JSON.stringify(unfit)}, which has a line break or another control character`
   throw new Quit('invalid', message, 'correct the value in the playbook')
 }

@@ -28,7 +28,7 @@ export async function replanRun(args: ReplanArgs, run: StoredRun, io: Io): Promi
     // A migration has `--back` for giving up, and a reset is left to its own advice.
     const hasOwnAdvice = origin.by?.verb === 'migrate' || origin.by?.verb === 'reset'
     if (!(error instanceof Quit) || error.exit !== 'refused' || hasOwnAdvice) throw error
-    const help = `nothing was changed. Give the run up, which frees its hosts for the repair:\nnext: runbook abandon ${runArgument}`
+    const help = `nothing was changed. Abandon the run, which frees its hosts for the repair:\nnext: runbook abandon ${runArgument}`
     throw new Quit('refused', error.message, help)
   })
 }

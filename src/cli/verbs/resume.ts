@@ -165,7 +165,7 @@ async function concludeFinishedRun(run: StoredRun, { output }: ResumeArgs, io: I
   const { at, plan, origin } = run
   const { freed, untold: unreachable } = await releaseRun(run, 'ok', io)
   const print = output === 'json' ? io.err : io.out
-  print(`${at.id} is done already${freed === 0 ? '' : `; hosts that it still held are free: ${freed}`}\n`)
+  print(`${at.id} is done already${freed === 0 ? '' : `; hosts that it still locked are free: ${freed}`}\n`)
   for (const failure of unreachable) io.err(`could not reach ${failure.host} to release its lock\n`)
   await concludeRun(run, io)
   const next = suggestCommandInSummary(origin, plan)

@@ -42,7 +42,7 @@ export function completePlaybook(
       ? [
           todo(
             ['steps'],
-            'the values of set_fact, include_vars and commands that only read hold whichever tags are chosen',
+            'the values of set_fact, include_vars and commands that only read apply whichever tags are chosen',
           ),
         ]
       : []),

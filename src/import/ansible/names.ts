@@ -158,7 +158,7 @@ function storeAsPlaybookVariable(
 function splitTextWithSecret(name: string, converted: Converted): CelValue {
   if ('pieces' in converted) return converted
   if (!('json' in converted) || typeof converted.json !== 'string')
-    throw new UnsupportedError(`'${name}' has a secret within a longer text, which a variable cannot hold`)
+    throw new UnsupportedError(`'${name}' has a secret within a longer text, which a variable cannot contain`)
   const pieces = splitExpressions(converted.json, []).map((piece): CelValue =>
     typeof piece === 'string'
       ? createLiteral(piece)

@@ -65,7 +65,7 @@ const readFind: Reader = (args, context) => {
       : ['-name', pattern]
   const matchAny = (patterns: readonly string[] = []): readonly string[] => {
     if (patterns.some(pattern => context.scope.listValuesOf(pattern).some(Array.isArray)))
-      throw new UnsupportedError('a variable holds a list of patterns')
+      throw new UnsupportedError('a variable contains a list of patterns')
     return ['(', ...patterns.flatMap(pattern => [...matchOne(pattern), '-o']), '-false', ')']
   }
   const type = args.choice('file_type') ?? 'file'

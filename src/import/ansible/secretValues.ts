@@ -77,7 +77,7 @@ export function hasUrlPassword(text: string): boolean {
 }
 
 export function rejectUrlPassword(text: string): void {
-  if (hasUrlPassword(text)) throw new UnsupportedError(`a URL holds a password, and ${SECRET_NOT_COPIED}`)
+  if (hasUrlPassword(text)) throw new UnsupportedError(`a URL contains a password, and ${SECRET_NOT_COPIED}`)
 }
 
 /** Hides the passwords of URLs in all strings of a value, such as names, remarks and lines of the report. */

@@ -103,7 +103,7 @@ export function convertValue(value: Json, scope: Scope, path: readonly string[])
   return Object.fromEntries(
     Object.entries(value).map(([key, item]) => {
       rejectUrlPassword(key)
-      if (key.includes('{{')) throw new UnsupportedError(`the key '${key}' holds an expression`)
+      if (key.includes('{{')) throw new UnsupportedError(`the key '${key}' contains an expression`)
       return [key, convertValue(item, scope, [...path, key])]
     }),
   )

@@ -21,7 +21,7 @@ export function warnOfInstallAfterReset(loss: Loss, set: string): Finding {
     severity: 'warning',
     path: ['backup'],
     message: `${symptom}, ${loss.isStorageEmptied ? 'although `runbook reset` left it alone' : 'because `runbook reset` removed it'}. apply makes a new, empty ${nameLostPart(loss)}`,
-    help: `to bring back the old one instead, run \`runbook restore FILE --set ${set}\``,
+    help: `to bring back the old one instead, run \`runbook restore FILE --backup ${set}\``,
   }
 }
 

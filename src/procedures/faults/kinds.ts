@@ -52,7 +52,7 @@ export const drillKindPages: readonly KindPage[] = [
     'drill.cutStorage',
     'Cut a host off from the image storage',
     'A fault has `do: cut-storage`.',
-    'Drops all packets between the host and the server that holds the images: of the NFS export, the mounted path or the object store. Undone by removing the iptables chain.',
+    'Drops all packets between the host and the server with the images: of the NFS export, the mounted path or the object store. Undone by removing the iptables chain.',
   ),
   buildFaultPage(
     'drill.slowStorage',

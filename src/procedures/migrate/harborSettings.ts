@@ -241,7 +241,7 @@ function convertGrants(
         .filter(([, rank]) => rank > lowest)
         .map(([name, rank]) => `${ACCESS_LEVELS[rank] ?? ''} on ${name}`)
       if (lost.length > 0)
-        reportUnmigrated(`${holder}: ${lost.join(', ')}; the role would hold for all of project ${project}`)
+        reportUnmigrated(`${holder}: ${lost.join(', ')}; the role would apply to all of project ${project}`)
       return role === undefined ? [] : [{ holder, isGroup, role, reason: [...through].sort().join(', ') }]
     })
 }

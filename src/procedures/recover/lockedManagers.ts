@@ -49,7 +49,7 @@ function lockedManagersRecipe(section: ClusterSection): Recipe {
     ladder: [
       'a manager is at work: it tells the key, and the others are unlocked with it',
       `if no manager is running: the key comes from \`${section}.unlockKey\` of the playbook, or is asked at the terminal`,
-      'nobody has the key: each backup set holds it (papers.tar); without one, the managers have to be given up (`--without`)',
+      'nobody has the key: each backup set has it, in the file papers.tar; without one, the managers have to be given up (`--without`)',
     ],
     source: 'https://docs.docker.com/engine/swarm/swarm_manager_locking/',
     applies: context => {

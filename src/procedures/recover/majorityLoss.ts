@@ -178,7 +178,7 @@ export function checkRepairPreconditions(
   if (checkReplicaPorts(dtrTopology, assessment, facts).length > 0)
     return refuseRecovery(recipe, 'no replica listens on its port in the playbook', path)
   if (candidates.length === 0) {
-    const message = 'no host that answers holds the database of a replica'
+    const message = 'no host that answers has the database of a replica'
     const help = 'bring one back with its disk; else dtr-total-loss restores a backup'
     return [createFinding('RB0864', path, message, help)]
   }
@@ -196,7 +196,7 @@ function listRepairRisks(context: RecoveryContext, candidates: readonly Survivor
     findings.push(createFinding('RB0863', path, message, help))
   }
   if (isNewestSurvivorAmbiguous(candidates)) {
-    const message = `${formatHostList(candidates.map(({ replica }) => replica.host))} hold the database, and which of them is newest could not be told: ${candidates[0]?.replica.host ?? ''} is kept`
+    const message = `${formatHostList(candidates.map(({ replica }) => replica.host))} have the database, and which of them is newest could not be told: ${candidates[0]?.replica.host ?? ''} is kept`
     const help =
       'compare the newest files in /var/lib/docker/volumes/dtr-rethink-ID/_data, ignoring log_file and metadata; exclude a host with --without HOST'
     findings.push(createFinding('RB0867', path, message, help))
@@ -213,7 +213,7 @@ function listRepairRisks(context: RecoveryContext, candidates: readonly Survivor
 export const majorityLoss: Recipe = defineRecoveryRecipe({
   name: 'dtr-majority-loss',
   title: 'DTR has lost its quorum, but one replica and its data have survived',
-  when: 'Every replica that answers does so with an error, or none does; a host that answers still holds the database of one.',
+  when: 'Every replica that answers does so with an error, or none does; a host that answers still has the database of one.',
   ladder: [
     'bring nodes back: engine, network, disk; with a quorum nothing is lost (`runbook apply`)',
     'keep the survivor with the newest data: when its database files were last written decides; equal to the minute, one that runs, then the order of the playbook',

@@ -17,9 +17,9 @@ import { rankSurvivorsByLastWrite } from './survivor.ts'
 export const dtrTotalLoss: Recipe = defineRecoveryRecipe({
   name: 'dtr-total-loss',
   title: 'All DTR replicas are lost, so the registry must be restored from a backup',
-  when: 'Swarm and UCP stand, and no host holds the database of a replica. The hosts cannot tell this from a registry that never was.',
+  when: 'Swarm and UCP stand, and no host has the database of a replica. The hosts cannot tell this from a registry that never was.',
   ladder: [
-    'look for a disk that still holds volumes dtr-rethink-ID: then it is dtr-majority-loss',
+    'look for a disk that still has volumes dtr-rethink-ID: then it is dtr-majority-loss',
     'restore the registry from the newest complete set: metadata into a new replica of the same id and version, images, then joins (`runbook restore`)',
     'the vulnerability database is downloaded again; new backups',
   ],
@@ -40,7 +40,7 @@ export const dtrTotalLoss: Recipe = defineRecoveryRecipe({
     )
     const isDtrWorking = ['healthy', 'degraded'].includes(assessment.diagnosis.verdict)
     if (survivorHosts.length === 0 && !isDtrWorking) return []
-    const reason = `${formatHostList(survivorHosts)} hold the database of a replica`
+    const reason = `${formatHostList(survivorHosts)} have the database of a replica`
     return refuseRecovery('dtr-total-loss', reason, ['dtr'])
   },
   parts: lostHosts => [

@@ -63,7 +63,7 @@ export function checkPlaybookFitsBackup(
   const hadUcp = set.parts.includes('ucp')
   if (!spec || hadUcp !== (ucp !== undefined)) {
     const message = `set ${set.set} is of a swarm ${hadUcp ? 'with' : 'without'} UCP, and the playbook declares ${!spec ? 'none' : `one ${ucp ? 'with' : 'without'} it`}`
-    const help = 'restore with the playbook stored in the backup set (papers.tar)'
+    const help = 'restore with the playbook that the backup set has in its file papers.tar'
     return [createFinding('RB0531', [], message, help)]
   }
   const path = [getClusterSectionName(topology), 'managers']

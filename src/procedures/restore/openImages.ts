@@ -60,7 +60,7 @@ export function checkRegistryRestore(
   if (source.set.addresses) return []
   if (isRegistryOnly && (!topology.registry || getClusterSpec(topology))) {
     const message = `set ${set} is of an open registry alone, and the playbook declares ${topology.registry ? 'a swarm too' : 'none'}`
-    const help = 'restore with the playbook stored in the backup set (papers.tar)'
+    const help = 'restore with the playbook that the backup set has in its file papers.tar'
     return [createFinding('RB0531', ['registry'], message, help)]
   }
   if (!registry || !topology.registry) return []

@@ -112,7 +112,7 @@ export function listNodeProblems(topology: Topology, facts: Facts): readonly Pro
     if (engine === 'none') return 'Docker Engine is not installed'
     if (engine === 'stopped') return 'Docker Engine is stopped'
     if (halt) return swarmOutageLabels[halt]
-    if (swarm.givenUp.includes(host) && is !== 'empty') return 'given up by the swarm'
+    if (swarm.givenUp.includes(host) && is !== 'empty') return 'removed from the swarm by a recovery'
     if (is === 'empty' && [...managers, ...workers].includes(host))
       return 'in no swarm, like a new or wiped host'
     return swarm.downNodes.includes(host) ? 'no contact with the swarm' : undefined

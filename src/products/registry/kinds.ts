@@ -44,7 +44,7 @@ export const registryStepKinds: readonly KindPage[] = [
     title: 'Have a member take pushes into the old storage again',
     when: 'A move to a new storage has failed or was stopped while pushes were refused, before any member switched.',
     does: 'Takes the host out of the load balancer, restarts its registry as it was before the move, and puts it back.',
-    care: '`runbook resume` holds pushes again, and copies what has come in since.',
+    care: '`runbook resume` pauses pushes again, and copies what has come in since.',
   },
   {
     kind: 'registry.collect',

@@ -10,7 +10,7 @@ export const volumeStepKinds: readonly KindPage[] = [
   },
   {
     kind: 'volume.forget',
-    title: 'Give up the data of a volume',
+    title: 'Go on without the data of a volume',
     when: 'The playbook accepts that a volume is lost, or that its service leaves it behind.',
     does: "Removes the swarm's record of where the volume lies. The next deployment or backup records the copy that is then in use.",
     care: 'Deletes no data. `status` no longer reports the loss.',
@@ -29,7 +29,7 @@ export const volumeStepKinds: readonly KindPage[] = [
     title: 'Start the services of a volume',
     when: 'After the copy or the restore.',
     does: "Gives the services their replicas back, on the node with their data, and waits until they are healthy. If one keeps failing, it prints that task's last lines.",
-    care: 'A constraint then holds them on that node, unless their own constraints name it.',
+    care: 'A constraint then keeps them on that node, unless their own constraints name it.',
   },
   {
     kind: 'volume.restore',

@@ -35,7 +35,7 @@ export function splitExpressions(text: Interpolated, path: KeyPath): readonly Te
         'RB0904',
         path,
         `'\${{' without '}}' in '${abbreviateSource(text.slice(open))}'`,
-        'a text that shall hold \'${{\' is written ${{ "${{" }}',
+        'a text that shall contain \'${{\' is written ${{ "${{" }}',
       )
     pieces.push({ expression: text.slice(open + 3, close).trim() })
     position = close + 2

@@ -146,7 +146,7 @@ export function renderTemplate(
   machineStandIns?: { readonly [name: string]: DeferredValue },
 ): Value {
   if (template.includes('\0'))
-    throw new StepError('RB0908', path, `template '${file}' is no text: it holds a NUL`)
+    throw new StepError('RB0908', path, `template '${file}' is no text: it contains a NUL`)
   const reservedName = BUILT_IN_NAMES.find(name => Object.hasOwn(variables, name))
   if (reservedName !== undefined)
     throw new StepError(

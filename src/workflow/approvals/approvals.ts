@@ -179,7 +179,7 @@ export function findRequiredApprovals(
     if (!isCi(io.env) || !existsSync(join(dirname(resolve(io.cwd, playbook)), RULES_FILE))) return undefined
     throw new Quit(
       'unanswered',
-      `there are rules in ${RULES_FILE}, and nobody said of which branch they hold`,
+      `there are rules in ${RULES_FILE}, and nobody said of which branch they apply`,
       '--approvals-from origin/main, or RUNBOOK_APPROVALS_FROM; nothing was changed',
     )
   }

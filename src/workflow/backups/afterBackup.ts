@@ -101,7 +101,7 @@ export function formatMarkWarning(setName: string, reason: string, isMarkedForDa
     : [IMAGES_LOST, 'images', 'that they are gone']
   return (
     `warning[${code}] set ${setName} is marked, because ${sanitizeOutput(reason)}\n` +
-    `  \`restore\` takes it only with --set, and it replaces no older set\n` +
+    `  \`restore\` takes it only with --backup, and it replaces no older set\n` +
     `  = help: \`runbook explain ${code}\` shows how to bring the ${subject} back, or to accept ${loss}\n`
   )
 }

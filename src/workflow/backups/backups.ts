@@ -215,7 +215,7 @@ export async function verifyBackupForRestore(
     other => other.name !== summary.name && explainDamage(other, wanted) === undefined,
   )
   const nextBest = chooseSet(playbook.topology, usableSets, wanted)
-  const choice = nextBest ? `the next best with --set ${nextBest.name}` : 'one with --set NAME'
+  const choice = nextBest ? `the next best with --backup ${nextBest.name}` : 'one with --backup NAME'
   throw new Quit(
     'refused',
     `set ${summary.name} is refused, and nothing was touched\n${problems.map(({ text }) => `  ${text}`).join('\n')}`,
@@ -277,7 +277,7 @@ export async function findNamedOrBestSet(
   for (const newer of allSets.slice(0, best ? allSets.indexOf(best) : 0)) {
     const reason = explainFlaw(newer, wanted)
     if (reason !== undefined)
-      log(`the newer set ${newer.name} is taken only with --set, because ${sanitizeOutput(reason)}`)
+      log(`the newer set ${newer.name} is taken only with --backup, because ${sanitizeOutput(reason)}`)
   }
   const found = listed.find(set => set.name === best?.name)
   if (found) return found

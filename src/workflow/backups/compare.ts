@@ -185,7 +185,7 @@ function adviseOnLostTags(set: BackupSet | undefined, wasRestored: boolean, file
     return `set ${set.set} has no copy of the images. It says where they are kept: ${images.where}. Put them back into the storage from there`
   if (wasRestored)
     return `\`${formatCommand({ verb: 'status', file })}\` says whether a restore can bring back more. ${generalAdvice}`
-  return `\`${formatCommand({ verb: 'restore', file, flags: { set: set.set } })}\` may bring them back. ${generalAdvice}`
+  return `\`${formatCommand({ verb: 'restore', file, flags: { backup: set.set } })}\` may bring them back. ${generalAdvice}`
 }
 
 async function readExpectation(

@@ -61,7 +61,7 @@ export async function withDataOfLaterSets(
     badFilesBySet.set(later, badFiles)
     const isUsable = !badFiles.some(badFile => isFileNeeded(later, badFile, wanted))
     if (!isUsable) {
-      const verify = formatCommand({ verb: 'backup verify', file, flags: { set: later.name } })
+      const verify = formatCommand({ verb: 'backup verify', file, flags: { backup: later.name } })
       log?.(
         `the later set ${later.name} has a newer copy of ${part.name}, but cannot be used; \`${verify}\` says why`,
       )

@@ -230,6 +230,6 @@ function chooseWayBack(
     )
   }
   if (!images) return adviseManualRepair(NO_BACKUP_HELP)
-  const restore = formatCommand({ verb: 'restore', file, flags: { set } })
+  const restore = formatCommand({ verb: 'restore', file, flags: { backup: set } })
   return { help: `set ${set} has the images: run \`${restore}\``, wayBack: { set } }
 }

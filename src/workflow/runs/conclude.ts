@@ -81,7 +81,7 @@ export async function concludeRun(
       `Set ${laterSet} was made after a loss, and may have images that were pushed since. Add them too.\n`,
     )
   const next = laterSet
-    ? formatCommand({ verb: 'restore', file, flags: { set: laterSet } })
+    ? formatCommand({ verb: 'restore', file, flags: { backup: laterSet } })
     : suggestCommandAfterRun(origin)
   io.err(`next: ${next}\n`)
 }

@@ -207,7 +207,7 @@ function suggestHowToUnlockHost({ host, state, holder }: HostLease): string {
   if (!isAbandoned)
     return `wait with --lock-timeout 10m; a lock that is not renewed for ${STALE_SECONDS} s is stale; for details: runbook lock status FILE`
   if (isExecId(runId))
-    return 'a `runbook exec` was killed while it held the lock: check that its command has ended on the host, then runbook lock break FILE --reason WHY'
+    return 'a `runbook exec` was killed while it had the lock: check that its command has ended on the host, then runbook lock break FILE --reason WHY'
   if (holder?.drill === true)
     return `that drill is unfinished. Run one of: runbook drill resume ${runId} | runbook drill stop FILE, then runbook lock break FILE --reason WHY`
   // The lock does not tell in which folder the run began, nor whether it can still be resumed. `status` finds out both.
@@ -271,7 +271,7 @@ export async function releaseLocks(
   )
   if (alive) {
     const help = 'stop that run first, or wait until its lock expires'
-    throw new Quit('locked', `${formatLease(alive)}\nthe run that holds this lock is still active`, help)
+    throw new Quit('locked', `${formatLease(alive)}\nthe run that has this lock is still active`, help)
   }
   // To release the locks of an interrupted run, this process must first acquire them.
   const lockedHosts = runLeases.map(lease => lease.host)

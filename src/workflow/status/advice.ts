@@ -178,7 +178,7 @@ function toCommands(
     case 'recover':
       return [{ verb, subject: repair.recipe, file, flags: { without, 'dry-run': true } }]
     case 'restore':
-      return [{ verb, file, assignments, flags: { set: repair.set, volume: repair.volumes } }]
+      return [{ verb, file, assignments, flags: { backup: repair.set, volume: repair.volumes } }]
     case 'explain':
       return [{ verb, subject: repair.code }]
     default:

@@ -133,8 +133,8 @@ const RUN_ADVICE: { readonly [state in RunState['is']]: string } = {
   finished: 'let the run release its hosts',
   resumedElsewhere: 'resume the run from its newer copy',
   outdated: 'finish the run with a new plan',
-  replaced: 'give the run up',
-  toAbandon: 'give the run up',
+  replaced: 'abandon the run',
+  toAbandon: 'abandon the run',
   waiting: 'bring the hosts back',
   drill: 'finish the run',
   withoutCopy: "find the run's journal",
@@ -149,8 +149,8 @@ function describeChoices(state: RunState, address: RunAddress): string {
   if (state.is === 'withoutCopy' || (state.is === 'drill' && !state.hasJournal))
     return ` Its journal is not here. If it is nowhere else, check with ps that no host still runs its commands, then \`${lockBreak}\`.`
   if (state.is === 'waiting')
-    return ` Resume it when all its hosts are back. If one is gone for good, give the run up with ${abandon}.`
-  return state.is === 'resumable' ? ` Resume it, or give it up with ${abandon}.` : ''
+    return ` Resume it when all its hosts are back. If one is gone for good, abandon the run with ${abandon}.`
+  return state.is === 'resumable' ? ` Resume it, or abandon it with ${abandon}.` : ''
 }
 
 async function readDrillSigns(folder: string, { survey, world, sessions }: RunLook): Promise<RunSigns> {
@@ -198,7 +198,7 @@ async function readSignsOfRun(run: StoredRun, look: StoppedRunLook, io: Io): Pro
     ...hostSigns,
     ...readFolderSigns(run),
     givenUp: isAbandoned(run.at)
-      ? 'it was given up while a host did not answer'
+      ? 'it was abandoned while a host did not answer'
       : gone && `the run needs ${gone}, which does not answer and has left the playbook`,
     isDispensable: isDispensable(run, silentHosts),
     futile:

@@ -53,7 +53,7 @@ function reportLoss(
   facts: Facts,
 ): Restorable {
   const { part, path, code, symptom, volume, isUnseen, survivors, source, wanted, volumes } = loss
-  const restore = `\`${formatCommand({ verb: 'restore', file, flags: { set: source.name, volume: volumes } })}\``
+  const restore = `\`${formatCommand({ verb: 'restore', file, flags: { backup: source.name, volume: volumes } })}\``
   const edit = isUnseen && volume && adviseOtherNode(topology, facts, volume)
   const help = survivors
     ? `${survivors}. Otherwise ${restore} goes back to the backup`

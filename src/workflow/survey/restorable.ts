@@ -71,7 +71,7 @@ export function withoutDamagedWayBack(restorable: Restorable, file: string, want
   const { finding, data, source } = restorable
   const damage = source && explainDamage(source, wanted)
   if (!source || damage === undefined || data.is !== 'lost') return restorable
-  const verify = formatCommand({ verb: 'backup verify', file, flags: { set: source.name } })
+  const verify = formatCommand({ verb: 'backup verify', file, flags: { backup: source.name } })
   const help = `put back the files of set ${source.name} from another copy, then run \`${verify}\`. No other set has the data, and ${damage}`
   return { finding: { ...finding, help }, data: { ...data, wayBack: { explain: SET_DAMAGED, help } } }
 }
@@ -168,7 +168,7 @@ function judgeLoss(
     ({ set: backupSet }) => backupSet && loss.isRestorableFrom(backupSet),
   )
   if (newest === undefined) return undefined
-  const restore = formatCommand({ verb: 'restore', file, flags: { set: newest.name } })
+  const restore = formatCommand({ verb: 'restore', file, flags: { backup: newest.name } })
   const mismatches = newest.set ? findRestoreBlockers(topology, newest.set, facts) : []
   const report = reportRestorableBackup(loss, newest, restore, mismatches)
   const wayBack = mismatches[0]

@@ -166,7 +166,7 @@ it('lists it, and proves it', async () => {
   expect(seen.out).toMatch(/^ok +backup +backup first is complete and verified,$/m)
   expect(seen.code).toBe(0)
   const listed = await cluster.run(io => backup(list, io))
-  expect(listed.out).toMatch(/^first .* papers swarm ucp dtr images\n {2}complete/m)
+  expect(listed.out).toMatch(/^first .* playbook\+keys swarm ucp dtr images\n {2}complete/m)
   const json = await cluster.run(io => backup({ ...list, json: true }, io))
   expect(JSON.parse(json.out)).toMatchObject({ sets: [{ set: 'first', complete: true, missing: [] }] })
   const proven = await cluster.run(io => backup(verify, io))

@@ -142,7 +142,7 @@ describe.skipIf(whyMissing('ssh', 'ansible-inventory'))('runbook inventory', () 
     )
   })
 
-  it('keeps texts as they are for ssh, and refuses a line break that an ssh_config cannot hold', async () => {
+  it('keeps texts as they are for ssh, and refuses a line break that an ssh_config cannot contain', async () => {
     const host = {
       address: 'x',
       user: 'a "b" {{ c }}',
@@ -156,7 +156,7 @@ describe.skipIf(whyMissing('ssh', 'ansible-inventory'))('runbook inventory', () 
       identityFiles: [host.identityFile],
     })
     const broken = writePlaybook({ hosts: { a: { address: 'x', user: 'a\n  ProxyCommand x' } } })
-    await expect(print(broken, '--format', 'ssh')).rejects.toThrow('a: an ssh_config cannot hold')
+    await expect(print(broken, '--format', 'ssh')).rejects.toThrow('a: an ssh_config cannot contain')
   })
 
   it('has jump hosts, and no reference to a secret', async () => {

@@ -81,7 +81,7 @@ ${more}`,
   it('outlasts pushes, apply and backups, and ends by a restore that overwrites no newer tag', async () => {
     const site = await backUpAndWipe()
     push(site, ['app:2', 'app:3', 'app:latest'], 'second')
-    const restore = ['runbook restore own.yml --set good']
+    const restore = ['runbook restore own.yml --backup good']
     expect(await expectLoss(site, /1 of 3 tags of set good cannot be pulled: app:1/)).toEqual(restore)
     expect((await succeed(site, 'apply --yes')).text).toContain('warning[RB1122]')
     await succeed(site, 'backup create --set later --yes')
@@ -197,7 +197,7 @@ it("a wipe of DTR's storage is not hidden by apply, nor by more new tags than th
   await succeed(site, 'apply --yes')
   push(Array.from({ length: 20 }, (_, i) => `b/new:${i}`))
   expect(await expectLoss(site, /a\/old:1 \(a layer is missing\)/)).toEqual([
-    'runbook restore dtr-ha.yml --set good',
+    'runbook restore dtr-ha.yml --backup good',
   ])
   await succeed(site, 'restore')
   expect((await site.type('runbook status dtr-ha.yml --verbose')).text).not.toMatch(/RB112[23]/)

@@ -103,7 +103,7 @@ describe('the images of DTR', { timeout: 240_000 }, () => {
       '1 of 3 tags that were tried cannot be pulled: team/app:2 (a layer is missing)',
     )
     expect(status.text).not.toMatch(/DTR healthy/)
-    expect(status).toMatchObject({ code: 18, next: ['runbook restore minimal.yml --set good'] })
+    expect(status).toMatchObject({ code: 18, next: ['runbook restore minimal.yml --backup good'] })
 
     const backup = await succeed(site, 'runbook backup create minimal.yml --set later --yes')
     expect(backup.text).toContain('set later is marked, because 1 of 3 tags cannot be pulled: team/app:2')
@@ -111,7 +111,7 @@ describe('the images of DTR', { timeout: 240_000 }, () => {
     expect((await site.type('runbook backup list minimal.yml')).text).toContain('marked: 1 of 3 tags')
 
     const restore = await succeed(site, 'runbook restore minimal.yml')
-    expect(restore.text).toContain('the newer set later is taken only with --set')
+    expect(restore.text).toContain('the newer set later is taken only with --backup')
     expect(restore.text).toContain('3 of 3 tags can be pulled (compared with set good)')
     loseLayers(site, ['team/web:1'])
     await succeed(site, 'runbook restore minimal.yml')

@@ -70,7 +70,7 @@ describe('an assistant beside a cluster', () => {
     }
     const said: { [tool: string]: string } = {}
     for (const { name } of mcpTools) said[name] = (await assistant.call(name, given[name])).text
-    expect(said['plan']).toContain('already hold')
+    expect(said['plan']).toContain('already done')
     expect(said['status']).toContain('healthy')
     expect(said['explain']).toContain('RB0312')
     expect(Object.values(said).join()).not.toMatch(/canary|Pa55/)

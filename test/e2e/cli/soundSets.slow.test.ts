@@ -115,7 +115,7 @@ describe('a damaged set', () => {
     reinstall(['w1'])
     expect(await run(`${verb} --set second`)).toMatchObject({ code: 12 })
     const { next } = await run('status')
-    expect(next).toEqual(['runbook restore volumes.yml --set first'])
+    expect(next).toEqual(['runbook restore volumes.yml --backup first'])
     expect(await type(next[0] ?? '')).toMatchObject({ code: 0 })
     expect(listRows(simulation, 'shop_orders')).toEqual(ROWS)
   })
@@ -165,7 +165,7 @@ describe('a damaged set', () => {
     reinstall(['e1', 'e2', 'e3'])
     const refused = await run('restore')
     expect(refused.code).toBe(12)
-    expect(refused.text).toMatch(/does not remember.*next best with --set first/)
+    expect(refused.text).toMatch(/does not remember.*next best with --backup first/)
     await succeed('restore --set first')
   })
 

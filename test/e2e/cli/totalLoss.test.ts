@@ -17,7 +17,7 @@ function loseEverything({ simulation, topology }: Operated): void {
 /** Checks that plan, apply, status and recover all name the same restore, types it, and checks that nothing is left to do. */
 async function expectRestoreAdvised(site: Operated, code: string, recipe: string): Promise<void> {
   const file = `${site.topology.name}.yml`
-  const restore = `runbook restore ${file} --set good`
+  const restore = `runbook restore ${file} --backup good`
   const refused = await site.type(`runbook apply ${file} --yes`)
   expect(refused.text).toContain(`a rule says no: ${code}`)
   expect(refused.text).toContain(`to restore the backup, run \`${restore}\``)
@@ -115,7 +115,7 @@ describe('the open registry, with its sets in a bucket', () => {
     await site.type('runbook backup create registry-ha.yml --set newer --yes')
     setSimulatedStore(site.simulation, EXPORT, { files: {} })
     const { next } = await site.type('runbook status registry-ha.yml')
-    expect(next).toEqual(['runbook restore registry-ha.yml --set newer'])
+    expect(next).toEqual(['runbook restore registry-ha.yml --backup newer'])
     site.reinstall(['r3'])
     const recipe = await site.type('runbook recover registry-member-loss registry-ha.yml --yes')
     expect(recipe.text).toContain('a rule says no: RB1120')

@@ -68,7 +68,7 @@ it('restores each volume from the newest copy that has not failed its trial', as
   site.reinstall(['m1', 'w1', 'w2'])
   const { code, text } = await run('restore')
   expect(code, text).toBe(0)
-  expect(text).toContain('the newer set second is taken only with --set, because the trial restore of')
+  expect(text).toContain('the newer set second is taken only with --backup, because the trial restore of')
   expect(listRows(site.simulation, 'shop_orders')).toEqual(['first'])
   expect(listRows(site.simulation, 'shop_uploads')).toEqual(['first', 'second'])
 })

@@ -207,7 +207,7 @@ describe('on what was built', () => {
     const before = serializeSimulationWithoutJobsAndTimestamps(cluster.simulation)
     const seen = await run(io => apply(applyArgs, io))
     expect(seen.code).toBe(0)
-    expect(seen.out).toMatch(/no changes, all \d+ steps already hold[^]*done, 0 changes/)
+    expect(seen.out).toMatch(/no changes, all \d+ steps are already done[^]*done, 0 changes/)
     expect(serializeSimulationWithoutJobsAndTimestamps(cluster.simulation)).toBe(before)
   })
 
@@ -259,7 +259,7 @@ describe('on what was built', () => {
     const away: Partial<Io> = { env: {} }
     const args = { ...planArgs, offline: true, from: 'snapshot.json', out: 'from.json' }
     const seen = await run(io => plan(args, { ...io, ...away }))
-    expect(seen.out).toMatch(/no changes, all \d+ steps already hold\n[^]*as seen /)
+    expect(seen.out).toMatch(/no changes, all \d+ steps are already done\n[^]*as seen /)
     expect(seen.code).toBe(0)
     await run(io => plan({ ...planArgs, out: 'now.json' }, io))
     await run(io =>

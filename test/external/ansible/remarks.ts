@@ -65,7 +65,7 @@ const REMARKS: readonly (readonly [remark: RegExp, aspect: RegExp, situation?: R
     /ours\.list[^]*8000(?![^]*filename)/,
   ],
   [/^the key gets a file in/, /^\/etc\/apt\/trusted\.gpg\.d\//],
-  [/^the file holds this source alone/, /^\/etc\/yum\.repos\.d\/ours\.repo /, /theirs/],
+  [/^the file has this source alone/, /^\/etc\/yum\.repos\.d\/ours\.repo /, /theirs/],
   [/^with a quote or backslash in the name/, /^second run$/],
   [/^all keys of the file are imported/, /^second run$/],
   [/^all keys of the file are imported/, /^packages$/, /--import[^]*both\.asc/],

@@ -486,7 +486,7 @@ describe('plays', () => {
       '\uFEFF---\r\n- hosts: all\r\n  tasks:\r\n  - name: A\r\n    shell: |\r\n      id\r\n      who\r\n'
     expect(stepsOf(made(text))).toMatchObject([{ name: 'A', command: { shell: 'id\nwho' } }])
     expect(importPlays('- apt: name=x\n', options)).toMatchObject({
-      message: expect.stringContaining('this file holds tasks') as string,
+      message: expect.stringContaining('this file has tasks') as string,
     })
     expect(importPlays('- hosts: all\n  vars:\n    a: {{ b }}\n', options)).toEqual({
       line: 3,

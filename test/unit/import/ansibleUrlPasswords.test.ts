@@ -53,7 +53,7 @@ it('hides it in names and remarks, and names a copied file that has one', () => 
     'site.yml': `- { name: "Use ${URL}", hosts: w1, tasks: [{ name: "Ask ${URL}", command: up }, { copy: { src: a, dest: /a } }] }`,
     'files/a': URL,
   })
-  expect(todos.join()).toContain("a URL in 'a' holds a password")
+  expect(todos.join()).toContain("a URL in 'a' contains a password")
 })
 
 it('keeps URLs whose password is a variable or an example, and those without one', () => {

@@ -44,7 +44,7 @@ describe('planMarkdown', () => {
 
   it('says in one line that nothing changes', () => {
     expect(renderPlanMarkdown(report(built), { playbook: 'site.yml' })).toMatch(
-      /^### ⚪ runbook plan · site: no changes, all 5 steps already hold\n/,
+      /^### ⚪ runbook plan · site: no changes, all 5 steps are already done\n/,
     )
   })
 

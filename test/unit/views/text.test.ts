@@ -49,14 +49,14 @@ describe('planText', () => {
   })
 
   it('says what it comes to in the first line', () => {
-    expect(renderPlanText(report(built)).split('\n')[0]).toBe('site: no changes, all 5 steps already hold')
+    expect(renderPlanText(report(built)).split('\n')[0]).toBe('site: no changes, all 5 steps are already done')
     expect(renderPlanText(report(bare))).toMatch(/^site: 4 changes \(\+1 if needed\) on 4 hosts/)
   })
 
   it('does not say that nothing is to change where the playbook is refused', () => {
     const refused = { ...finding, finding: { ...finding.finding, severity: 'error' as const } }
     expect(renderPlanText(report(built, { findings: [refused] })).split('\n')[0]).toBe(
-      'site: refused (RB0312), all 5 steps already hold',
+      'site: refused (RB0312), all 5 steps are already done',
     )
     expect(renderPlanText(report(built, { findings: [finding] }))).toMatch(/^site: no changes,/)
   })

@@ -40,7 +40,7 @@ export function checkStep(
       : value
   if (JSON.stringify(step, hideAllowed).includes('secret(\\"env:'))
     throw new UnsupportedError(
-      "a secret would be visible here: only a file's content, a password, and a command's env and stdin can hold one",
+      "a secret would be visible here: only a file's content, a password, and a command's env and stdin can contain one",
     )
   const passesEnv = isCommandModule(call) || (typeof step.command === 'object' && 'env' in step.command)
   if (env !== undefined && !passesEnv) scope.warn("'environment' applies only to commands here")

@@ -225,7 +225,7 @@ export function convertModuleCall(
     const choose = (key: CelValue): CelValue | undefined => {
       const name = stringifyValue(key.constant)
       if (name.startsWith('stdout') && STARTS_SWARM.test(line))
-        throw new UnsupportedError(`'${register}' holds ${SWARM_SECRET}`)
+        throw new UnsupportedError(`'${register}' contains ${SWARM_SECRET}`)
       return hasSucceeded && /^(failed|rc)$/.test(name) ? undefined : kept?.member?.(key)
     }
     assignResult(createFilledMap(key => choose(key) ?? plain.member?.(key) ?? plain))

@@ -104,7 +104,7 @@ export function importPlays(text: string, options: PlayImportOptions): ImportedP
   if (isOfTasks)
     return {
       line: 1,
-      message: "this file holds tasks without 'hosts': import the playbook that includes it instead",
+      message: "this file has tasks without 'hosts': import the playbook that includes it instead",
     }
   const plays = new PlayConverter(options)
   const steps = plays.convertPlays({ source, path: [] }, { files: options.beside, imports: [] })

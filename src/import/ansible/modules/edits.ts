@@ -72,7 +72,7 @@ function readInsertPosition(
   const mayExpandToBofOrEof = (text: string | undefined): boolean =>
     text?.includes('${{') === true && listPossibleTexts(text, task).some(value => /^[BE]OF$/.test(value))
   if (mayExpandToBofOrEof(after) || mayExpandToBofOrEof(before))
-    throw new UnsupportedError("a variable holds 'BOF' or 'EOF'")
+    throw new UnsupportedError("a variable contains 'BOF' or 'EOF'")
   if (before === 'BOF' || (after === 'BOF' && unit === 'line')) return { insertAt: 'start' }
   return omitUndefined({
     insertAfter: checkLinePattern(after === 'EOF' ? undefined : after, task),

@@ -104,7 +104,7 @@ const convertCopy: ModuleConverter = (args, task) => {
     throw new UnsupportedError(`'${source.name}' is encrypted, and is not opened`)
   if (hasUrlPassword(text))
     task.scope.warn(
-      `a URL in '${source.name}' holds a password, which plans show: write content: \${{ secret("file:${source.path}") }}`,
+      `a URL in '${source.name}' contains a password, which plans show: write content: \${{ secret("file:${source.path}") }}`,
       'differs',
     )
   const path = resolveCopyDestination(destination, source.name, task)

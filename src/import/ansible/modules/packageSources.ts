@@ -130,7 +130,7 @@ function convertYumRepository(args: ModuleArgs, task: TaskContext): ConvertedTas
   const mode = given ?? '0644'
   if (given === undefined && state !== 'absent')
     task.scope.warn('no mode is given, and Ansible keeps that of an existing file: here it becomes 0644')
-  task.scope.warn('the file holds this source alone: Ansible keeps other sources in it')
+  task.scope.warn('the file has this source alone: Ansible keeps other sources in it')
   return {
     file: state === 'absent' ? { path, state } : { path, content: `[${id}]\n${lines.join('')}\n`, mode },
   }

@@ -98,7 +98,7 @@ const convertCron: ModuleConverter = (args, task) => {
   task.scope.warn(
     file === undefined
       ? "the job has a file in /etc/cron.d instead of a line in the user's crontab: where Ansible has run, take that line out"
-      : "the file in /etc/cron.d holds this job alone, without Ansible's comment: other jobs in it are removed",
+      : "the file in /etc/cron.d has this job alone, without Ansible's comment: other jobs in it are removed",
   )
   if (state === 'absent') return { cron: { name, state } }
   if (job === undefined) throw new UnsupportedError("there is no 'job'")

@@ -62,7 +62,7 @@ function reportAddressConflictsOnHost(
   if (survey?.used && !mayBeHeldByBalancer && !mayBeHeldByFormer) {
     const message = `another machine in the network of ${host} already has ${address.ip}`
     const help =
-      'if a former balancer has it, run `runbook apply FILE --prune`. Otherwise take a free address, or wait a minute if it was given up just now'
+      'if a former balancer has it, run `runbook apply FILE --prune`. Otherwise take a free address, or wait a minute if it was released just now'
     findings.push(createFinding('RB0635', path, message, help))
   }
   // If the host has the shared IP address without keepalived, someone has set it as a static address.
@@ -98,7 +98,7 @@ function reportFormerBalancers(topology: Topology, spec: ManagedSpec, facts: Fac
         : 'stop keepalived there: systemctl disable --now keepalived. If the host is gone for good, accept RB0639'
       if (hasSharedAddress(spec))
         return createFinding('RB0639', path, `${state}: it would claim the address too`, help)
-      const message = `${state}: clients of that address may reach its outdated configuration`
+      const message = `${state}: clients of that address may reach its old configuration`
       return { ...createFinding('RB0639', path, message, help), severity: 'warning' }
     })
 }

@@ -48,7 +48,7 @@ export function findMoveObstacle(
   )
   const names = [...unready.map(({ host }) => host), ...unlisted].join(', ')
   if (names === '') return undefined
-  return `pushes to ${names} cannot be held. Apply the playbook with the previous 'storage' first, then change the storage alone`
+  return `pushes to ${names} cannot be paused. Apply the playbook with the previous 'storage' first, then change the storage alone`
 }
 
 /** Returns the move that the playbook asks for, if one is due and possible. */

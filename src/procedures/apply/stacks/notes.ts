@@ -60,9 +60,9 @@ function describeDip({
       `  healthy tasks: ${atOnce} fewer meanwhile, and ${2 * atOnce} or more fewer if the new ones fail`,
     ]
   if (!hasHealthCheck(spec))
-    return ['  healthy tasks: fewer if the new ones fail, since no health check holds the old ones']
+    return ['  healthy tasks: fewer if the new ones fail, since no health check keeps the old ones running']
   return progress?.ready === false && mayRunOutOfPlaces(spec)
-    ? ['  healthy tasks: fewer if those of the last update hold the spare places']
+    ? ['  healthy tasks: fewer if those of the last update take the spare places']
     : []
 }
 

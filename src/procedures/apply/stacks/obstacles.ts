@@ -33,7 +33,7 @@ export function checkSparePlaces(stack: StackSurvey): readonly Finding[] {
   const open = listOpenNodes(stack)
   return stack.services.flatMap(({ name, declaredSpec, difference }) => {
     if (open.length === 0 || difference?.restarts === false || !lacksSparePlace(declaredSpec, open)) return []
-    const message = `${difference ? 'this update' : 'the next update'} of service ${name} of stack ${stack.spec.name} will find no place: with start-first, the old tasks still hold their host port or max_replicas_per_node`
+    const message = `${difference ? 'this update' : 'the next update'} of service ${name} of stack ${stack.spec.name} will find no place: with start-first, the old tasks still use their host port or max_replicas_per_node`
     const help = `use \`order: stop-first\`${declaredSpec.Mode.Global ? '' : ', or add a node that fits'}`
     return createFinding('RB1326', ['stacks', stack.spec.name], message, help)
   })

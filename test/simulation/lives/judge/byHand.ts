@@ -73,7 +73,7 @@ const requests: readonly Request[] = [
   },
   {
     answer: 'makes the playbook fit a backup',
-    pattern: /first make the playbook fit the backup.*?--set ([\w-]+)/g,
+    pattern: /first make the playbook fit the backup.*?--backup ([\w-]+)/g,
     act: fitPlaybookToBackup,
   },
   {

@@ -58,7 +58,7 @@ describe('age:', () => {
   })
   it.each([
     ['others.age', /none of the age identities can decrypt it/],
-    ['empty.age', /holds nothing/],
+    ['empty.age', /is empty/],
     ['broken.age', /cannot be decrypted/],
     ['cut.age', /cannot be decrypted/],
     ['missing.age', /there is no file/],

@@ -32,7 +32,7 @@ it('of the registry: when no host holds a database any more; the hosts alone poi
 
 it('of the registry: not while a disk still holds one', async () => {
   const seen = await cluster.look(wiped(['d1', 'd2', 'd3'], false), dtrTotalLoss.products([]))
-  expect(errors(seen)).toContainEqual(expect.stringMatching(/^RB0862 .*d1, d2, d3 hold the database/))
+  expect(errors(seen)).toContainEqual(expect.stringMatching(/^RB0862 .*d1, d2, d3 have the database/))
 })
 
 it('of the managers: when none is left, not while one stands', async () => {

@@ -155,8 +155,8 @@ it('writes a private file that widens no right, and names what has no counterpar
     notMigrated:
       - "dev/api: promotion to prod/api; Harbor has no promotions"
       - "dev/web: is public, but project dev also has private repositories"
-      - "bob: read-write on dev/api; the role would hold for all of project dev"
-      - "cat: admin on dev/web; the role would hold for all of project dev"
+      - "bob: read-write on dev/api; the role would apply to all of project dev"
+      - "cat: admin on dev/web; the role would apply to all of project dev"
       - "robot: deleting tags in project dev; in Harbor that needs the role maintainer"
       - "dev/web: pruning of tags where tag matches ^x+$"
       - "dev/api: webhook PROMOTION to hooks.invalid; Harbor has no such event"
