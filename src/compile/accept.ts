@@ -2,13 +2,21 @@ import type { Finding } from '../findings/finding.ts'
 import { type Code, getPage } from '../findings/registry.ts'
 import type { Acceptance, Topology } from '../playbook/topology.ts'
 
-/** Returns the playbook's entry under `accept` for a code. */
-export function findAcceptance({ accepts }: Topology, code: Code): Acceptance | undefined {
-  return accepts?.find(entry => entry.code === code)
+/** Returns the playbook's entry under `accept` for a code. An entry that names a volume or host counts only for that `data`. */
+export function findAcceptance(
+  { accepts }: Topology,
+  code: Code,
+  data?: Finding['data'],
+): Acceptance | undefined {
+  return accepts?.find(entry => {
+    const coversVolume = entry.volume === undefined || entry.volume === data?.volume
+    const coversHost = entry.host === undefined || entry.host === data?.host
+    return entry.code === code && coversVolume && coversHost
+  })
 }
 
-export function isAccepted(topology: Topology, code: Code): boolean {
-  return findAcceptance(topology, code) !== undefined
+export function isAccepted(topology: Topology, code: Code, data?: Finding['data']): boolean {
+  return findAcceptance(topology, code, data) !== undefined
 }
 
 /**
@@ -20,7 +28,7 @@ export function downgradeAcceptedFindings(
   findings: readonly Finding[],
 ): readonly Finding[] {
   return findings.map(finding => {
-    const accepted = findAcceptance(topology, finding.code)
+    const accepted = findAcceptance(topology, finding.code, finding.data)
     if (accepted === undefined || getPage(finding.code).acceptable !== true || finding.severity === 'note')
       return finding
     return { ...finding, severity: 'note', message: `${finding.message} (accepted: ${accepted.reason})` }

@@ -73,6 +73,8 @@ export interface Page {
   readonly fix: string
   /** True if a playbook may downgrade this error or warning to a note, by listing its code and a reason under `accept:`. */
   readonly acceptable?: true
+  /** True if an entry under `accept:` may be limited to one volume or host. Each such finding must have `data`. */
+  readonly acceptablePerVolume?: true
   /** References for the rule: public URLs, or titles of documents that have none. */
   readonly sources?: readonly string[]
 }

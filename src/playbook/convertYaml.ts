@@ -170,7 +170,12 @@ function convertScalar(node: Node, range: Range, text: string, report: Report): 
   }
   if (typeof value === 'string' && value.includes('\0')) {
     const help = `delete it ("\\0"); a file with such content is sent as it is by 'file.source'`
-    report('RB0119', range, 'this text contains a NUL character, which no command, path or name can carry', help)
+    report(
+      'RB0119',
+      range,
+      'this text contains a NUL character, which no command, path or name can carry',
+      help,
+    )
   }
   return leafNode(value, range)
 }

@@ -143,6 +143,10 @@ export interface AbsentSpec {
 export interface Acceptance {
   readonly code: string
   readonly reason: string
+  /** Limits the entry to the findings about this volume, by Docker's name. */
+  readonly volume?: string
+  /** Limits the entry to the findings about data on this host. */
+  readonly host?: string
 }
 
 /** Products with published end-of-support dates, named by their playbook section. */

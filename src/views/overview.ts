@@ -206,7 +206,8 @@ export function describeOmittedStepCounts(report: PlanReport): string {
   const skippedCount = without?.left.length ?? 0
   const excludedHosts = listMissingHosts(report.plan).join(', ')
   const parts: string[] = []
-  if (satisfiedCount > 0) parts.push(pluralize(satisfiedCount, 'step is already done', 'steps are already done'))
+  if (satisfiedCount > 0)
+    parts.push(pluralize(satisfiedCount, 'step is already done', 'steps are already done'))
   if (skippedCount > 0 && excludedHosts !== '')
     parts.push(`${skippedCount} skipped (excluded: ${excludedHosts})`)
   return pending.size === 0 || parts.length === 0 || report.unseen ? '' : `${parts.join(', ')}.`

@@ -47,12 +47,14 @@ function renderCodePage(page: RulePage, width: number): string {
   return `${code} (${severity}): ${title}\n\n${wrapParagraphs(why, width)}\n\nWhat to do: ${wrapParagraphs(fix, width, 12)}\n\n${renderHowToAcceptFinding(page, width)}\n${renderSources(sources)}`
 }
 
-function renderHowToAcceptFinding({ code, severity, acceptable }: RulePage, width: number): string {
+function renderHowToAcceptFinding(page: RulePage, width: number): string {
+  const { code, severity, acceptable, acceptablePerVolume } = page
   if (severity === 'note')
     return wrapParagraphs('This finding is only a note, so it needs no `accept` entry.', width)
   if (acceptable !== true) return wrapParagraphs('This finding cannot be waived with `accept`.', width)
   const instruction = 'If this is intended, accept the finding in the playbook, with your reason:'
-  return `${wrapParagraphs(instruction, width)}\n\naccept:\n  - code: ${code}\n    reason: why this is intended`
+  const scope = acceptablePerVolume ? '\n    volume: NAME # or host: NAME; with neither, all volumes' : ''
+  return `${wrapParagraphs(instruction, width)}\n\naccept:\n  - code: ${code}${scope}\n    reason: why this is intended`
 }
 
 /** Lists the sources one per line, unwrapped so that URLs stay clickable. */

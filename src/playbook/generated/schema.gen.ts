@@ -16,7 +16,7 @@ export type StorageSection =
  */
 export type LoadBalancerSection = ManagedBalancer | ExternalBalancer
 /**
- * One address for all balancers. One of them holds it; another takes it over when that one or its host fails (keepalived, VRRP). The names that clients use lead to it.
+ * One address for all balancers. One of them has it; another takes it over when that one or its host fails (keepalived, VRRP). The names that clients use lead to it.
  */
 export type VirtualAddress =
   | {
@@ -662,7 +662,7 @@ export type MountAction =
        */
       type?: string
       /**
-       * Mount options for /etc/fstab. What is mounted already is remounted with them; those that cannot change that way, such as the version of NFS, hold from the next start on. May contain `${{ … }}`.
+       * Mount options for /etc/fstab. What is mounted already is remounted with them; those that cannot change that way, such as the version of NFS, apply from the next start on. May contain `${{ … }}`.
        */
       options?: string
     }
@@ -869,7 +869,7 @@ export interface HostSpec {
    */
   roles?: string[]
   /**
-   * Site, zone or room that can fail as a whole. You are warned if one site holds a majority.
+   * Site, zone or room that can fail as a whole. You are warned if one site has a majority.
    */
   site?: string
   /**
@@ -1180,7 +1180,7 @@ export interface SwarmSection {
    */
   defaultAddrPoolMaskLength?: number
   /**
-   * Whether managers wait for a key whenever their engine restarts. Default: as it is. Any manager at work tells the key (`docker swarm unlock-key`), and backups hold it.
+   * Whether managers wait for a key whenever their engine restarts. Default: as it is. Any manager at work tells the key (`docker swarm unlock-key`), and backups contain it.
    */
   autolock?: boolean
   /**
@@ -2520,6 +2520,14 @@ export interface Acceptance {
    * Why, for the next reader.
    */
   reason: string
+  /**
+   * For RB1442: accepts it only for this volume, named as in the finding.
+   */
+  volume?: string
+  /**
+   * For RB1442: accepts it only for the volumes on this host.
+   */
+  host?: string
 }
 /**
  * When support of a version ends, where the vendor has moved the date or runbook knows none: product and line (UCP or MKE, DTR or MSR, Docker or MCR), and the day. `status` tells it.

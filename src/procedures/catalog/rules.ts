@@ -1,7 +1,8 @@
 import { downgradeAcceptedFindings } from '../../compile/accept.ts'
 import { type Finding, createFinding } from '../../findings/finding.ts'
+import type { Page } from '../../findings/page.ts'
 import { expressionRulePages, getPage, hostPages, isCode, rulePages } from '../../findings/registry.ts'
-import type { Topology } from '../../playbook/topology.ts'
+import type { Acceptance, Topology } from '../../playbook/topology.ts'
 import { checkBalancerSpec } from '../../products/balancer/rules.ts'
 import { checkDockerSpec } from '../../products/docker/rules.ts'
 import { checkDtrSpec } from '../../products/dtr/rules.ts'
@@ -11,6 +12,7 @@ import { checkStacks } from '../../products/stacks/rules.ts'
 import { listStorageRuleFindings } from '../../products/storage/rules.ts'
 import { checkSwarmSpec } from '../../products/swarm/rules.ts'
 import { checkUcpSpec } from '../../products/ucp/rules.ts'
+import { listVolumes } from '../../products/volumes/declared.ts'
 import { checkVolumeDecisions } from '../../products/volumes/rules.ts'
 import { checkBackupSpec } from '../backup/rules.ts'
 
@@ -37,8 +39,9 @@ export function checkPlaybookRules(
   return [...downgradeAcceptedFindings(topology, findings), ...checkAcceptances(topology, findings)]
 }
 
-function checkAcceptances({ accepts = [] }: Topology, findings: readonly Finding[]): readonly Finding[] {
-  return accepts.flatMap(({ code }, i) => {
+function checkAcceptances(topology: Topology, findings: readonly Finding[]): readonly Finding[] {
+  return (topology.accepts ?? []).flatMap((entry, i) => {
+    const { code } = entry
     const path = ['accept', i, 'code']
     const page = isCode(code) ? getPage(code) : undefined
     if (page?.acceptable !== true) {
@@ -48,8 +51,28 @@ function checkAcceptances({ accepts = [] }: Topology, findings: readonly Finding
           : `there is no rule ${code} that could be accepted`
       return [createFinding('RB0209', path, message, 'delete the entry')]
     }
+    if (entry.volume !== undefined || entry.host !== undefined)
+      return checkLimitedAcceptance(topology, entry, page, ['accept', i])
     if (code in hostPages || findings.some(finding => finding.code === code)) return []
     const message = `${code} is accepted in the playbook, but is no longer reported`
     return [createFinding('RB0210', path, message, 'delete the entry')]
   })
+}
+
+/** Checks an entry that names a volume or host. The host is not checked, since it may have left the playbook. */
+function checkLimitedAcceptance(
+  topology: Topology,
+  { code, volume }: Acceptance,
+  page: Page,
+  path: Finding['path'],
+): readonly Finding[] {
+  if (!page.acceptablePerVolume) {
+    const message = `${code} cannot be accepted for one volume or host`
+    return [createFinding('RB0209', path, message, "delete 'volume' and 'host' to accept it for all")]
+  }
+  const names = listVolumes(topology).map(({ name }) => name)
+  if (volume === undefined || names.includes(volume)) return []
+  const message = `${code} is accepted for volume ${volume}, which no stack has`
+  const help = names.length > 0 ? `write one of: ${names.join(', ')}` : 'delete the entry'
+  return [createFinding('RB0210', [...path, 'volume'], message, help)]
 }

@@ -2,10 +2,11 @@ import { downgradeAcceptedFindings } from '../../compile/accept.ts'
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import { diagnoseHost } from '../../diagnosis/hosts.ts'
 import { findNodesToRemove } from '../../diagnosis/nodesToRemove.ts'
-import { createFinding, type Finding } from '../../findings/finding.ts'
+import type { Finding } from '../../findings/finding.ts'
 import { listVolumesOnHosts } from '../../procedures/apply/volumes/otherNode.ts'
+import { createPartingFinding } from '../../procedures/apply/volumes/placement.ts'
 import { isRemoval } from '../../procedures/removals.ts'
-import { getVolumePath, isBackedUp, listTrackedVolumes } from '../../products/volumes/declared.ts'
+import { isBackedUp, listTrackedVolumes } from '../../products/volumes/declared.ts'
 import { usesQuery } from '../../products/volumes/facts.ts'
 import type { Connection } from './hostSessions.ts'
 import { readMissingFacts } from './knownLoss.ts'
@@ -35,7 +36,7 @@ export async function warnOfGivenUpVolumes(
     const help = isBackedUp(volume.decision)
       ? `do not wipe ${host} until the data is back. \`runbook status FILE\` says how to restore it on another node`
       : `the volume is in no backup of runbook; copy it from the disk of ${host} before you wipe that`
-    return { ...createFinding('RB1442', getVolumePath(volume), message, help), severity: 'warning' }
+    return { ...createPartingFinding(volume, host, message, help), severity: 'warning' }
   })
   const isReported = ({ code, path }: Finding): boolean =>
     findings.some(other => other.code === code && other.path.join() === path.join())

@@ -186,6 +186,16 @@ export const clusters: {
       'absent.replicas': ['absent', { replicas: ['0000000000d3'] }, 'RB0878'],
       'absent.nodes': ['absent', { nodes: ['w2'] }, 'RB0214'],
       'accept[].code': ['accept', [{ code: 'RB0319', reason: 'two sites' }], { silent: 'what is known' }],
+      'accept[].volume': [
+        'accept',
+        [{ code: 'RB1442', volume: 'shop_orders', reason: 'test data' }],
+        { silent: 'what is known' },
+      ],
+      'accept[].host': [
+        'accept',
+        [{ code: 'RB1442', host: 'd1', reason: 'test data' }],
+        { silent: 'what is known' },
+      ],
       'accept[].reason': ['accept', [{ code: 'RB0326', reason: 'until May' }], { silent: 'what is known' }],
       'docker.upgrade.through[].version': [
         'docker.upgrade',

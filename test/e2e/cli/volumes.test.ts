@@ -122,6 +122,33 @@ describe('a plan', () => {
   })
 
   it.each([
+    ['volume: shop_orders', 0],
+    ['host: w1', 0],
+    ['volume: shop_uploads', 12],
+    ['host: w2', 12],
+    ['volume: shop_orders, host: w2', 12],
+  ])('with RB1442 accepted for %s, a drain of the database ends with %i', async (scope, code) => {
+    await openShop()
+    edit('volumes.yml', 'swarm:\n', 'swarm:\n  nodes: { w1: { availability: drain } }\n')
+    untieDatabase()
+    addToPlaybook(`accept: [{ code: RB1442, ${scope}, reason: test data }]\n`)
+    const plan = await run('plan FILE')
+    expect([plan.code, plan.text.includes('Go on without the data')]).toEqual([code, code === 0])
+  })
+
+  it.each([
+    ['RB1442, volume: orders', 0, 'write one of: shop_'],
+    ['RB1443, volume: shop_orders', 10, 'RB1443 cannot be accepted for one volume or host'],
+  ])('tells what is wrong with accepting %s', async (entry, code, message) => {
+    await openShop()
+    addToPlaybook(`accept: [{ code: ${entry}, reason: test data }]\n`)
+    expect(await run('validate FILE')).toMatchObject({
+      code,
+      text: expect.stringContaining(message) as string,
+    })
+  })
+
+  it.each([
     ['uploads: { copy: true }', 'upload: { copy: true }', "did you mean 'uploads'"],
     ['uploads: { copy: true }', 'uploads: { copy: true, disposable: true }', 'has copy and disposable'],
     ['postgresql }', 'postgresql, load: psql }', "has 'load' without 'dump'"],

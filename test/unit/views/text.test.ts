@@ -49,7 +49,9 @@ describe('planText', () => {
   })
 
   it('says what it comes to in the first line', () => {
-    expect(renderPlanText(report(built)).split('\n')[0]).toBe('site: no changes, all 5 steps are already done')
+    expect(renderPlanText(report(built)).split('\n')[0]).toBe(
+      'site: no changes, all 5 steps are already done',
+    )
     expect(renderPlanText(report(bare))).toMatch(/^site: 4 changes \(\+1 if needed\) on 4 hosts/)
   })
 

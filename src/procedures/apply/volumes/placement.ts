@@ -15,7 +15,12 @@ import type { Topology } from '../../../playbook/topology.ts'
 import { meetsConstraints, type PlacementNode } from '../../../products/stacks/compose/placement.ts'
 import type { ServiceSpec } from '../../../products/stacks/compose/spec.ts'
 import { namesNode } from '../../../products/stacks/pin.ts'
-import { getVolumePath, isBackedUp, type VolumeUser } from '../../../products/volumes/declared.ts'
+import {
+  getVolumePath,
+  isBackedUp,
+  type Volume,
+  type VolumeUser,
+} from '../../../products/volumes/declared.ts'
 import { describeService } from '../../../products/volumes/facts.ts'
 import { isFolder } from '../../../products/volumes/folders.ts'
 import { listPlannedNodes } from '../stacks/placement.ts'
@@ -85,10 +90,16 @@ export function foreseeVolumes(topology: Topology, facts: Facts): readonly Volum
       reportRenaming(located, uses) ??
       reportBlindStart(located, uses) ??
       (roamer && warnOfMove(located, roamer, places, listHostsWithData(topology, facts, volume)))
-    const isGivenUp = loss !== undefined && isAccepted(topology, loss.code)
+    const isGivenUp = loss !== undefined && isAccepted(topology, loss.code, loss.data)
     const staysOn = isGivenUp || (located.is === 'stranded' && roamer) ? undefined : home
     return { located, finding, staysOn, isGivenUp }
   })
+}
+
+/** Creates RB1442, which a playbook can accept for this volume or this host alone. */
+export function createPartingFinding(volume: Volume, host: HostName, message: string, help: string): Finding {
+  const finding = createFinding('RB1442', getVolumePath(volume), message, help)
+  return { ...finding, data: { volume: volume.name, host } }
 }
 
 const adviseConstraint = (host: HostName): string =>
@@ -100,9 +111,9 @@ function reportUnseenHome(topology: Topology, located: Located): Finding | undef
   if (!('copy' in located) || located.copy || !isBackedUp(volume.decision)) return undefined
   const { host } = located
   if (topology.only?.stacks || listNodeHosts(topology).includes(host)) return undefined
-  return createFinding(
-    'RB1442',
-    getVolumePath(volume),
+  return createPartingFinding(
+    volume,
+    host,
     `volume ${volume.name} lies on ${host}, which is no longer a manager or worker in the playbook, and whose engine does not answer`,
     `list ${host} as a worker again. If it is gone for good, delete it under 'hosts'; \`runbook status FILE\` then names the backup`,
   )
@@ -135,11 +146,11 @@ function reportDrainedHome(topology: Topology, located: Located): Finding | unde
   if (located.is !== 'home' || !isBackedUp(volume.decision) || topology.only?.stacks) return undefined
   const { host } = located
   if (topology.swarm?.nodes?.[host]?.availability !== 'drain') return undefined
-  return createFinding(
-    'RB1442',
-    getVolumePath(volume),
+  return createPartingFinding(
+    volume,
+    host,
     `volume ${volume.name} lies on ${host}, and its service is down for as long as that node is drained`,
-    `keep ${host} active, or move the data to another node first. To drain ${host} all the same, accept RB1442`,
+    `keep ${host} active, or move the data to another node first. To drain ${host} all the same, accept RB1442 with \`host: ${host}\``,
   )
 }
 
@@ -203,9 +214,9 @@ function reportParting(
   const untied =
     runsOn.length > 0 && volume.users.find(one => uses?.services?.[one.spec.Name] && mayMoveNow(one))
   if (!isLeaving && !roamer && cause && untied && fitsNode(user, node))
-    return createFinding(
-      'RB1442',
-      getVolumePath(volume),
+    return createPartingFinding(
+      volume,
+      host,
       `service ${untied.key} would leave volume ${volume.name} behind: ${host} ${cause} before the service is tied to it`,
       `tie it first: \`runbook apply FILE --only ${untied.stack.name}\``,
     )
@@ -217,9 +228,9 @@ function reportParting(
   const move = isBackedUp(volume.decision)
     ? `move the data first, while no client writes: \`runbook backup create FILE\`, then \`runbook restore FILE --volume ${volume.name} --to ${target}\``
     : `give the volume a decision under stacks.${volume.stack.name}.volumes: with \`copy\` or \`dump\` it can be moved, with \`disposable\` it is left behind`
-  return createFinding(
-    'RB1442',
-    getVolumePath(volume),
+  return createPartingFinding(
+    volume,
+    host,
     `service ${user.key} would lose the data of volume ${volume.name}, which lies on ${host}: that node ${isLeaving ? 'is removed' : cause || ''}`,
     isLeaving || !fitsNode(user, node)
       ? move

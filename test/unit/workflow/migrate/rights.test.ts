@@ -90,7 +90,9 @@ function readRoles(): object {
 it('gives only the roles that also hold for the repositories beside --only', async () => {
   await importFile({})
   harbor.list('/repositories').push({ name: 'pay/web' }, { name: 'pay/ledger' })
-  expect(await exportFile({ only: ['pay/web'] })).toContain('kim: read-write on pay/web; the role would apply')
+  expect(await exportFile({ only: ['pay/web'] })).toContain(
+    'kim: read-write on pay/web; the role would apply',
+  )
   await importFile()
   expect(readRoles()).toEqual({ ann: 1, bob: 3 })
 })
