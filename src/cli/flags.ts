@@ -264,9 +264,9 @@ const LIST_FLAGS: readonly FlagName[] = [
 
 /** Finds a comma-separated flag such as `--only` that was given twice. The parser would silently drop the first value. */
 export function findRepeatedListFlag(argv: readonly string[]): FlagName | undefined {
-  return LIST_FLAGS.find(
-    name => argv.filter(arg => arg === `--${name}` || arg.startsWith(`--${name}=`)).length > 1,
-  )
+  const flagsWithoutValues = argv.map(arg => arg.split('=')[0])
+  const countUses = (name: FlagName) => flagsWithoutValues.filter(flag => flag === `--${name}`).length
+  return LIST_FLAGS.find(name => countUses(name) > 1)
 }
 
 /** Joins the values of repeated `--tags`, `--skip-tags` and `--volume`, as Ansible and Docker do. The parser would keep only the last. */

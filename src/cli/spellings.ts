@@ -100,7 +100,8 @@ function spellJson(part: Part, typed: TypedCommand): readonly string[] | undefin
   const jsonFlag = findJsonFlag(typed)
   if (jsonFlag === undefined || part.flag === jsonFlag) return undefined
   if (part.flag === 'format' && part.value === 'text') return []
-  return isJsonFlag(part) ? [jsonFlag === 'json' ? '--json' : `--${jsonFlag}=json`] : undefined
+  if (!isJsonFlag(part)) return undefined
+  return jsonFlag === 'json' ? ['--json'] : [`--${jsonFlag}=json`]
 }
 
 function spellFlag({ flag, words: [first = '', ...rest] }: Part, { entry }: TypedCommand): readonly string[] {

@@ -33,9 +33,10 @@ export function listCommandsBelow(parent?: Command): readonly Command[] {
   if (parent === undefined) return verbTable.map(entry => ({ name: getCommandName(entry), entry }))
   const { name, entry, action } = parent
   if (action !== undefined) return []
+  const { subcommands = [], actions = {} } = entry
   return [
-    ...(entry.subcommands ?? []).map(below => ({ name: `${name} ${getCommandName(below)}`, entry: below })),
-    ...Object.keys(entry.actions ?? {}).map(word => ({ name: `${name} ${word}`, entry, action: word })),
+    ...subcommands.map(subcommand => ({ name: `${name} ${getCommandName(subcommand)}`, entry: subcommand })),
+    ...Object.keys(actions).map(word => ({ name: `${name} ${word}`, entry, action: word })),
   ]
 }
 
@@ -116,9 +117,8 @@ export function splitParts(words: readonly string[], entry?: VerbEntry): readonl
 
 /** Lists the ways to type a flag, the preferred one first. */
 export function listSpellings(name: string, { preferred, alias }: Flag): readonly string[] {
-  return [
-    ...(preferred === undefined ? [] : [`--${preferred}`]),
-    `--${name}`,
-    ...(alias === undefined ? [] : [`-${alias}`]),
-  ]
+  const spellings = [`--${name}`]
+  if (preferred !== undefined) spellings.unshift(`--${preferred}`)
+  if (alias !== undefined) spellings.push(`-${alias}`)
+  return spellings
 }

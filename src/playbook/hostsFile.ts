@@ -288,11 +288,10 @@ function warnOfProxyOptions(
   hostvars: JsonMap,
   file: string,
 ): readonly UnlocatedProblem[] {
+  const isProxyOption = ([variable, value]: [string, Json]): boolean =>
+    /^ansible_ssh_\w*args$/.test(variable) && /proxy|(^|\s)-[JF]/i.test(unwrapText(value) ?? '')
   const hasProxy = (name: HostName): boolean =>
-    Object.entries(asMap(getOwn(hostvars, name))).some(
-      ([variable, value]) =>
-        /^ansible_ssh_\w*args$/.test(variable) && /proxy|(^|\s)-[JF]/i.test(unwrapText(value) ?? ''),
-    )
+    Object.entries(asMap(getOwn(hostvars, name))).some(isProxyOption)
   const names = Object.keys(hosts).filter(name => hosts[name]?.['jump'] === undefined && hasProxy(name))
   if (names.length === 0) return []
   const message = `in '${file}', the options for ssh ('ansible_ssh_common_args') of ${names.join(', ')} are not used`
@@ -366,8 +365,10 @@ function looksLikeToken(text: string): boolean {
 
 /** True for a long word that keeps changing between capitals, small letters and digits. */
 function isRandomWord(word: string): boolean {
-  const count = (pattern: RegExp): number => word.match(pattern)?.length ?? 0
-  return word.length >= 16 && count(/[A-Z]+/g) >= 3 && count(/[a-z]+/g) >= 3 && count(/\d+/g) >= 2
+  const upperCaseRuns = word.match(/[A-Z]+/g) ?? []
+  const lowerCaseRuns = word.match(/[a-z]+/g) ?? []
+  const digitRuns = word.match(/\d+/g) ?? []
+  return word.length >= 16 && upperCaseRuns.length >= 3 && lowerCaseRuns.length >= 3 && digitRuns.length >= 2
 }
 
 function asMap(value: Json | undefined): JsonMap {

@@ -129,24 +129,21 @@ function resolveRoles({ hosts, ucp, swarm, dtr, registry, loadBalancer }: Playbo
   const cluster = ucp ?? swarm
   const replicas = unique((dtr?.replicas ?? []).map(({ host }) => host))
   const managers = unique(cluster?.managers ?? [])
+  // DTR hosts join the swarm as workers, unless they are also listed as managers (which is reported as an error).
+  const joiningHosts = cluster ? unique([...(cluster.workers ?? []), ...replicas]) : []
+  const hasOwnBalancers = loadBalancer !== undefined && loadBalancer.kind !== 'external'
   const roles: { [role: string]: HostName[] } = {
     manager: managers,
-    // DTR hosts join the swarm as workers, unless they are also listed as managers (which is reported as an error).
-    worker:
-      cluster === undefined
-        ? []
-        : unique([...(cluster.workers ?? []), ...replicas]).filter(host => !managers.includes(host)),
+    worker: joiningHosts.filter(host => !managers.includes(host)),
     dtr: replicas,
     ...(registry !== undefined && { registry: unique(registry.hosts) }),
-    loadBalancer:
-      loadBalancer === undefined || loadBalancer.kind === 'external' ? [] : unique(loadBalancer.hosts),
+    loadBalancer: hasOwnBalancers ? unique(loadBalancer.hosts) : [],
   }
-  const customRoles = Object.entries(hosts).flatMap(([name, host]) =>
-    (host.roles ?? []).map(role => ({ name, role })),
-  )
-  for (const role of unique(customRoles.map(entry => entry.role)).sort()) {
+  const customRoles = unique(Object.values(hosts).flatMap(host => host.roles ?? []))
+  for (const role of customRoles.sort()) {
     if (Object.hasOwn(roles, role)) continue
-    roles[role] = unique(customRoles.filter(entry => entry.role === role).map(entry => entry.name)).sort()
+    const members = Object.keys(hosts).filter(name => hosts[name]?.roles?.includes(role))
+    roles[role] = members.sort()
   }
   return roles
 }
@@ -154,20 +151,19 @@ function resolveRoles({ hosts, ucp, swarm, dtr, registry, loadBalancer }: Playbo
 const DEFAULT_CONNECT_SECONDS = 15
 
 function buildSshSpec(playbook: Playbook, ssh: SshDefaults): SshSpec {
-  const unsetKeysByHost = Object.entries(playbook.hosts)
-    .map(([name, host]) => {
-      const settings = { ...ssh, ...host }
-      return [name, (['user', 'port'] as const).filter(key => settings[key] === undefined)] as const
-    })
-    .filter(([, unsetKeys]) => unsetKeys.length > 0)
-    .sort(([a], [b]) => (a < b ? -1 : 1))
+  const unsetKeysByHost = new Map<HostName, ('user' | 'port')[]>()
+  for (const name of Object.keys(playbook.hosts).sort()) {
+    const settings = { ...ssh, ...playbook.hosts[name] }
+    const unsetKeys = (['user', 'port'] as const).filter(key => settings[key] === undefined)
+    if (unsetKeys.length > 0) unsetKeysByHost.set(name, unsetKeys)
+  }
   return {
     transport: ssh.transport ?? 'ssh2',
     ...(ssh.knownHosts !== undefined && { knownHostsFiles: ssh.knownHosts }),
     ...(ssh.hostKeys !== undefined && { hostKeys: ssh.hostKeys }),
     connectTimeoutSeconds: ssh.connectTimeoutSeconds ?? DEFAULT_CONNECT_SECONDS,
     ...(ssh.passphrase !== undefined && { passphrase: { secret: ssh.passphrase } }),
-    ...(unsetKeysByHost.length > 0 && { open: Object.fromEntries(unsetKeysByHost) }),
+    ...(unsetKeysByHost.size > 0 && { open: Object.fromEntries(unsetKeysByHost) }),
   }
 }
 

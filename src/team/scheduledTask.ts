@@ -120,19 +120,19 @@ function describeCluster(planJson: string): NonNullable<ScheduleResult['cluster'
 function describePendingSteps(planJson: string): readonly string[] {
   const { plan, facts } = readSavedPlan(planJson)
   const titles = new Map(plan.steps.map(step => [step.id, step.title]))
-  return forecastPlan(plan, new Map(Object.entries(facts))).flatMap(({ step, will: forecast }) =>
-    forecast === 'hold'
-      ? []
-      : [`${forecast === 'run' ? 'would run' : 'may run'}: ${titles.get(step) ?? step}`],
-  )
+  const forecasts = forecastPlan(plan, new Map(Object.entries(facts)))
+  const pending = forecasts.filter(forecast => forecast.will !== 'hold')
+  return pending.map(forecast => {
+    const label = forecast.will === 'run' ? 'would run' : 'may run'
+    return `${label}: ${titles.get(forecast.step) ?? forecast.step}`
+  })
 }
 
 function listUnmetDrillPreconditions(drillReportJson: string): readonly string[] {
   try {
     const { guards } = JSON.parse(drillReportJson) as DrillReport
-    return guards.flatMap(({ guard, ok }) =>
-      ok === true ? [] : [`${guard}: ${ok === null ? 'not told' : 'no'}`],
-    )
+    const unmet = guards.filter(({ ok }) => ok !== true)
+    return unmet.map(({ guard, ok }) => (ok === null ? `${guard}: not told` : `${guard}: no`))
   } catch {
     // The output is not JSON if the drill was rejected before it started, so there are no failed checks to list.
     return []

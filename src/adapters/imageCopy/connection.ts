@@ -219,13 +219,16 @@ function noResponseError(
 ): RegistryError {
   const { message, code = '' } = error as NodeJS.ErrnoException
   const isByName = members.length === 0 || asked.host !== new URL(url).host
-  const certificateHelp = `the server's certificate has to be for ${asked.hostname}, and signed by ${isByName ? 'a public authority or by the one in --ca FILE' : "the 'ca' of its playbook"}`
+  const signer = isByName ? 'a public authority or by the one in --ca FILE' : "the 'ca' of its playbook"
+  const certificateHelp = `the server's certificate has to be for ${asked.hostname}, and signed by ${signer}`
   const networkHelp = isByName
     ? 'check the URL, DNS, firewalls and the variables https_proxy and no_proxy'
     : "check that the registry's hosts are running, and that no firewall blocks these addresses from this machine"
+  const addresses = isByName ? '' : ` (${members.join(', ')})`
+  const isCertificateError = /CERT|SELF_SIGNED|ALTNAME|UNABLE_TO/.test(code)
   return new RegistryError(
-    `${describeServer(asked, url)} does not answer${isByName ? '' : ` (${members.join(', ')})`}: ${message === '' ? code : message}`,
-    /CERT|SELF_SIGNED|ALTNAME|UNABLE_TO/.test(code) ? certificateHelp : networkHelp,
+    `${describeServer(asked, url)} does not answer${addresses}: ${message === '' ? code : message}`,
+    isCertificateError ? certificateHelp : networkHelp,
     { isGeneral, isDown: isConnectionFailure(error) },
   )
 }

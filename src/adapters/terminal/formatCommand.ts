@@ -9,14 +9,16 @@ export const formatFlagName = (option: string): string =>
 /** Prints an advised command. A playbook is followed by the `--set` values with which it was loaded. */
 export function formatCommand(command: AdvisedCommand): string {
   const { verb, subject, file, omitsSet = false, assignments = [], flags = {} } = command
-  const operands = [subject, file].flatMap(operand => (operand === undefined ? [] : quote(operand)))
+  const operands = [subject, file].filter(operand => operand !== undefined).map(operand => quote(operand))
   const takesSet = COMMANDS_WITH_SET.some(name => `${verb} `.startsWith(`${name} `))
-  const set = takesSet && !omitsSet && file !== undefined ? [...getSetValues(file), ...assignments] : []
-  const options = Object.entries(flags).flatMap(([name, value]) => {
-    if (typeof value === 'boolean' || value === undefined) return value === true ? formatFlagName(name) : []
-    return String(value) === '' ? [] : `${formatFlagName(name)} ${quote(String(value))}`
-  })
-  return ['runbook', verb, ...operands, ...set.map(value => `--set ${quote(value)}`), ...options].join(' ')
+  const setValues = takesSet && !omitsSet && file !== undefined ? [...getSetValues(file), ...assignments] : []
+  const words = ['runbook', verb, ...operands, ...setValues.map(value => `--set ${quote(value)}`)]
+  for (const [name, value] of Object.entries(flags)) {
+    if (value === undefined || value === false || String(value) === '') continue
+    words.push(formatFlagName(name))
+    if (value !== true) words.push(quote(String(value)))
+  }
+  return words.join(' ')
 }
 
 /** Completes the commands of a help text that was written without the playbook's path, such as `runbook apply FILE`. */

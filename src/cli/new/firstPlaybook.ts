@@ -185,10 +185,11 @@ async function askHosts(
   count = GROUPS[flag].count,
 ): Promise<Hosts> {
   const { text, offset, least } = GROUPS[flag]
-  const listAddresses = (answer: string): readonly string[] =>
-    /^\d$/.test(answer)
-      ? Array.from({ length: Number(answer) }, (_, i) => `${EXAMPLE_NETWORK}${offset + i + 1}`)
-      : answer.split(/[\s,]+/).filter(address => address !== '')
+  const listAddresses = (answer: string): readonly string[] => {
+    const isCount = /^\d$/.test(answer)
+    if (!isCount) return answer.split(/[\s,]+/).filter(address => address !== '')
+    return Array.from({ length: Number(answer) }, (_, i) => `${EXAMPLE_NETWORK}${offset + i + 1}`)
+  }
   const question = buildAddressQuestion(
     `${text} (how many, or their addresses)`,
     String(count),
@@ -256,7 +257,9 @@ function formatSection(name: string, keys: object, comment?: string): string {
   const lines = Object.entries(keys).map(([key, value]: [string, object]) => {
     const inline = formatInlineYaml(value)
     const isInline = inline.length <= MAX_INLINE_LENGTH || !inline.startsWith('{')
-    return (isInline ? `${key}: ${inline}` : formatSection(key, value)).replaceAll(/^/gm, '  ')
+    const entry = isInline ? `${key}: ${inline}` : formatSection(key, value)
+    return entry.replaceAll(/^/gm, '  ')
   })
-  return [...(comment === undefined ? [] : [`# ${comment}`]), `${name}:`, ...lines].join('\n')
+  const section = [`${name}:`, ...lines].join('\n')
+  return comment === undefined ? section : `# ${comment}\n${section}`
 }

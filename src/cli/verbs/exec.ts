@@ -262,8 +262,10 @@ function printResults(results: Results, line: string, { redact }: World, json: b
 
 function getWorstExitCode(resultsByHost: Results): number {
   const results = [...resultsByHost.values()]
-  if (results.some(result => !(result instanceof Unreachable) && result.code === undefined))
-    return exits.inDoubt
-  if (results.some(result => result instanceof Unreachable)) return exits.unreachable
-  return Math.max(0, ...results.map(result => (result instanceof Unreachable ? 0 : (result.code ?? 0))))
+  const answers = results.filter(
+    (result): result is Exclude<typeof result, Unreachable> => !(result instanceof Unreachable),
+  )
+  if (answers.some(answer => answer.code === undefined)) return exits.inDoubt
+  if (answers.length < results.length) return exits.unreachable
+  return Math.max(0, ...answers.map(answer => answer.code ?? 0))
 }

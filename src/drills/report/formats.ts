@@ -16,7 +16,9 @@ export function renderDrillSummary(unescapedReport: DrillReport, paint: Paint): 
   const report = escapeStringsDeep(unescapedReport)
   const labelWidth = Math.max(...report.objectives.map(result => result.objective.length), 14)
   const objectives = report.objectives.map(result => {
-    const line = `  ${result.objective.padEnd(labelWidth)}  ${formatObjectiveStatus(result.met).padEnd(8)}  ${formatSeconds(result.seconds)}, target ${formatSeconds(result.targetSeconds)}`
+    const label = result.objective.padEnd(labelWidth)
+    const status = formatObjectiveStatus(result.met).padEnd(8)
+    const line = `  ${label}  ${status}  ${formatSeconds(result.seconds)}, target ${formatSeconds(result.targetSeconds)}`
     if (result.met === null) return paint.yellow(line)
     return result.met ? paint.green(line) : paint.red(line)
   })
@@ -107,8 +109,10 @@ export function renderDrillCsv(report: DrillReport): string {
 function formatCsvCell(value: string | number | boolean | null): string {
   if (value === null) return ''
   const text = String(value)
-  const formulaSafeText = typeof value === 'string' && /^[=+\-@\t]/.test(text) ? `'${text}` : text
-  return /[",\r\n]/.test(formulaSafeText) ? `"${formulaSafeText.replaceAll('"', '""')}"` : formulaSafeText
+  const looksLikeFormula = typeof value === 'string' && /^[=+\-@\t]/.test(text)
+  const safeText = looksLikeFormula ? `'${text}` : text
+  const needsQuotes = /[",\r\n]/.test(safeText)
+  return needsQuotes ? `"${safeText.replaceAll('"', '""')}"` : safeText
 }
 
 function escapeXml(text: string): string {

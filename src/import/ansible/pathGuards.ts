@@ -65,16 +65,12 @@ function findPathGuard({ command }: OwnStep): PathGuard | undefined {
   if (path === undefined) return undefined
   const folder = /^--chdir=(.*)/.exec(String(argv[1]))?.[1]
   const line = argv.map(String).join(' ').replaceAll(path, PATH_WORD)
-  const commandsWithPath = splitIntoCommands(line).filter(words =>
-    words.some(word => word === PATH_WORD || (folder !== undefined && `${folder}/${word}` === path)),
-  )
-  return creates === undefined
-    ? {
-        key: 'removes',
-        path,
-        isGoal: commandsWithPath.some(words => words.some(word => REMOVING_PROGRAM.test(word))),
-      }
-    : { key: 'creates', path, isGoal: commandsWithPath.length > 0 }
+  const namesPath = (word: string) =>
+    word === PATH_WORD || (folder !== undefined && `${folder}/${word}` === path)
+  const commandsWithPath = splitIntoCommands(line).filter(words => words.some(namesPath))
+  if (creates !== undefined) return { key: 'creates', path, isGoal: commandsWithPath.length > 0 }
+  const removesPath = commandsWithPath.flat().some(word => REMOVING_PROGRAM.test(word))
+  return { key: 'removes', path, isGoal: removesPath }
 }
 
 function splitIntoCommands(line: string): readonly (readonly string[])[] {

@@ -52,13 +52,12 @@ export function listDtrMigrationQueries(
   dtrTopology: DtrTopology,
   { way, servers: takeoverServers, target }: Handover,
 ): readonly FactRef[] {
-  return [
-    ...dtrTopology.dtr.replicas.map(({ host }) => cutoverMarkerQuery(host)),
-    ...(way !== 'copy' && takeoverServers
-      ? dtrTopology.topology.docker.hosts.map(host => answeredByQuery(dtrTopology, host))
-      : []),
-    ...(way === 'back' ? [queryImagesUsedBySwarmServices(dtrTopology, target.url)] : []),
-  ]
+  const queries: FactRef[] = dtrTopology.dtr.replicas.map(({ host }) => cutoverMarkerQuery(host))
+  const engineHosts = dtrTopology.topology.docker.hosts
+  if (way !== 'copy' && takeoverServers)
+    queries.push(...engineHosts.map(host => answeredByQuery(dtrTopology, host)))
+  if (way === 'back') queries.push(queryImagesUsedBySwarmServices(dtrTopology, target.url))
+  return queries
 }
 
 /**
@@ -258,16 +257,11 @@ function planNameSwitch(context: Context, dtrTopology: DtrTopology, handover: Ha
 }
 
 /** Formats the target URL and flags of a migration as on the command line. Migrating back requires the same ones. */
-function formatMigrationTargetArgs({
-  target,
-  selection: { map },
-  servers: takeoverServers,
-}: Handover): string {
-  return [
-    target.url,
-    ...(map ? [`--map ${map.join(',')}`] : []),
-    ...(takeoverServers ? ['--keep-name'] : []),
-  ].join(' ')
+function formatMigrationTargetArgs({ target, selection, servers: takeoverServers }: Handover): string {
+  const args = [target.url]
+  if (selection.map) args.push(`--map ${selection.map.join(',')}`)
+  if (takeoverServers) args.push('--keep-name')
+  return args.join(' ')
 }
 
 function listCutoverMarkers({ dtr }: DtrTopology, facts: Facts): readonly CutoverMarker[] {

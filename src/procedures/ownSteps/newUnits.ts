@@ -9,7 +9,7 @@ export function allowStartByPackage(step: Step, { services = [] }: Topology, fac
     isFact(check.fact, 'os.service') &&
     lookUpAnswer(check, facts) === null &&
     services.some(({ units }) => units.includes(requireStringArg(check.args, 'name')))
-  return step.kind === 'step.service' && step.goal.length > 0 && step.goal.every(isOfNewUnit)
-    ? { ...step, mayFollow: { checks: step.goal, hosts: [step.host], atOnce: true } }
-    : step
+  const isAboutNewUnit = step.kind === 'step.service' && step.goal.length > 0 && step.goal.every(isOfNewUnit)
+  if (!isAboutNewUnit) return step
+  return { ...step, mayFollow: { checks: step.goal, hosts: [step.host], atOnce: true } }
 }

@@ -344,20 +344,20 @@ function addReturn(
   waits: readonly Op[],
 ): Partial<Step> {
   const { id, kind, run, undo, takes } = step
-  const up = [...members].flatMap(({ up: checks = [], isMissed }) =>
-    checks.filter(
-      check => isMissed === true || (id !== first.id && checkHolds(check, surroundings.expected)),
-    ),
-  )
+  const isFirstStep = id === first.id
+  const upChecks = [...members].flatMap(({ up = [], isMissed }) => {
+    if (isMissed) return up
+    return up.filter(check => !isFirstStep && checkHolds(check, surroundings.expected))
+  })
   // The rollback of a restart leaves a stopped unit stopped. A member that the run has made fail must come back, though.
   const units = kind === 'step.service' ? dropDuplicates([...members].map(({ livesOn }) => livesOn.unit)) : []
   const starts = units.map(unit => buildStartOp(unit, 300))
   return {
-    ...(up.length > 0 && { afterwards: dropDuplicates(up) }),
+    ...(upChecks.length > 0 && { afterwards: dropDuplicates(upChecks) }),
     ...(waits.length > 0 && {
       run: [...run, ...waits],
       takes: { p50Seconds: takes.p50Seconds + 10, p90Seconds: takes.p90Seconds + 60 },
-      ...(undo && id === first.id && { undo: { ...undo, run: [...undo.run, ...starts, ...waits] } }),
+      ...(undo && isFirstStep && { undo: { ...undo, run: [...undo.run, ...starts, ...waits] } }),
     }),
   }
 }

@@ -117,13 +117,15 @@ export function listStartsOfStoppedPeers(
     groups.includes(group?.name ?? '') &&
     !isMissed &&
     contradictsExpectedJson(running.is, expected.get(factKey(running)))
-  return steps.flatMap(({ step, disruptions, mayRun }) => {
-    const effects = (membersByHost.get(step.host) ?? [])
-      .filter(isStoppedPeer)
-      .flatMap(({ livesOn }) => disruptions.map(disruption => findEffect(disruption, livesOn, expected)))
+  const starts = steps.filter(({ step, disruptions, mayRun }) => {
+    const stoppedPeers = membersByHost.get(step.host)?.filter(isStoppedPeer) ?? []
+    const effects = stoppedPeers.flatMap(({ livesOn }) =>
+      disruptions.map(disruption => findEffect(disruption, livesOn, expected)),
+    )
     const isStart = effects.includes('start') || effects.includes('restart')
-    return isStart && !step.cleanup && mayRun() ? step : []
+    return isStart && !step.cleanup && mayRun()
   })
+  return starts.map(({ step }) => step)
 }
 
 /** True if the disruption starts or restarts the member's unit by its name. */
@@ -134,13 +136,13 @@ export function startsUnitOf({ livesOn }: Member, disruption: Disruption): boole
 
 /** True if the last of the steps that start or stop a member's unit stops it. */
 export function isLeftStopped(entries: readonly ExpandedEntry[], { host, livesOn }: Member): boolean {
-  const last = entries
-    .flatMap(({ steps, disruptions }) =>
-      steps.flatMap(step => (step.host === host && !step.cleanup ? (disruptions?.get(step.id) ?? []) : [])),
-    )
-    .map(disruption => findEffect(disruption, livesOn, new Map()))
-    .findLast(effect => effect !== undefined && effect !== 'try-restart')
-  return last === 'stop' || last === 'disable'
+  const disruptionsOfHost = entries.flatMap(({ steps, disruptions }) => {
+    const stepsOfHost = steps.filter(step => step.host === host && !step.cleanup)
+    return stepsOfHost.flatMap(step => disruptions?.get(step.id) ?? [])
+  })
+  const effects = disruptionsOfHost.map(disruption => findEffect(disruption, livesOn, new Map()))
+  const lastEffect = effects.findLast(effect => effect !== undefined && effect !== 'try-restart')
+  return lastEffect === 'stop' || lastEffect === 'disable'
 }
 
 /**
@@ -152,11 +154,13 @@ export function listHostsThatMayGoDown(
   members: readonly Member[],
 ): ReadonlySet<HostName> {
   const membersByHost = groupByKey(members, ({ host }) => host)
-  const takesDown = (disruption: Disruption, host: HostName): boolean =>
-    (disruption.unless === undefined || getMember(disruption.unless.is, 'version') !== undefined) &&
-    (membersByHost.get(host) ?? []).some(
-      ({ livesOn }) => (findEffect(disruption, livesOn, new Map()) ?? 'start') !== 'start',
-    )
+  const takesDown = (disruption: Disruption, host: HostName): boolean => {
+    const isUnconditional = disruption.unless === undefined
+    if (!isUnconditional && getMember(disruption.unless.is, 'version') === undefined) return false
+    const membersOfHost = membersByHost.get(host) ?? []
+    const effects = membersOfHost.map(({ livesOn }) => findEffect(disruption, livesOn, new Map()))
+    return effects.some(effect => effect !== undefined && effect !== 'start')
+  }
   const steps = entries.flatMap(({ steps: all, disruptions }) =>
     all.filter(({ id, host }) => disruptions?.get(id)?.some(disruption => takesDown(disruption, host))),
   )

@@ -60,7 +60,7 @@ export function validatePlaybookSteps(topology: Topology): readonly Finding[] {
   const steps = topology.steps ?? []
   if (steps.length === 0 || !hasStepTools()) return []
   const entries = listStepEntries(steps)
-  const nameErrors = [...findInvalidNames(topology), ...reportExpressionsMissingDollar(entries, topology)]
+  const nameErrors = [...checkVariableNames(topology), ...reportExpressionsMissingDollar(entries, topology)]
   if (nameErrors.length > 0) return nameErrors
   const factErrors = validatePlaybookFactDefinitions(topology)
   if (factErrors.length > 0) return factErrors.map(error => toFinding(error))
@@ -87,14 +87,14 @@ export function validatePlaybookSteps(topology: Topology): readonly Finding[] {
     ...findHostIndependentVariableErrors(topology).filter(
       finding => !expansion.findings.some(other => findingKey(other) === findingKey(finding)),
     ),
-    ...getOrCompute(conflictCache, expansion, () => findConflictingSteps(expansion)),
+    ...getOrCompute(conflictCache, expansion, () => checkStepConflicts(expansion)),
   ]
 }
 
 const conflictCache = new WeakMap<Expansion, readonly Finding[]>()
 
 /** Reports steps that undo each other on every apply. Conditional steps may apply to different hosts, and a cleanup is meant to undo. */
-function findConflictingSteps({ selectedEntries: expanded, undecided }: Expansion): readonly Finding[] {
+function checkStepConflicts({ selectedEntries: expanded, undecided }: Expansion): readonly Finding[] {
   const undecidedPaths = new Set(undecided.map(({ path }) => pathKey(path)))
   const unconditional = expanded.filter(
     entry =>
@@ -162,20 +162,24 @@ function reportExpressionsMissingDollar(
   })
 }
 
-function findInvalidNames({ vars = {}, hostVars = {}, facts = {} }: Topology): readonly Finding[] {
+function checkVariableNames({ vars = {}, hostVars = {}, facts = {} }: Topology): readonly Finding[] {
   const sections: readonly (readonly [KeyPath, object])[] = [
     [['facts'], facts],
     [['vars'], vars],
     ...Object.entries(hostVars).map(([host, values]) => [['hosts', host, 'vars'], values] as const),
   ]
-  return sections.flatMap(([path, values]) =>
-    Object.keys(values)
-      .filter(name => !/^[A-Za-z_][A-Za-z0-9_]*$/.test(name))
-      .map(name => {
-        const message = `'${name}' cannot be the name of a ${path[0] === 'facts' ? 'fact' : 'variable'}`
-        return createFinding('RB0907', [...path, name], message, 'letters, digits and _')
-      }),
-  )
+  return sections.flatMap(([path, values]) => {
+    const noun = path[0] === 'facts' ? 'fact' : 'variable'
+    const invalidNames = Object.keys(values).filter(name => !/^[A-Za-z_][A-Za-z0-9_]*$/.test(name))
+    return invalidNames.map(name =>
+      createFinding(
+        'RB0907',
+        [...path, name],
+        `'${name}' cannot be the name of a ${noun}`,
+        'letters, digits and _',
+      ),
+    )
+  })
 }
 
 /** Reports variables that are invalid on every host. Host-specific failures are reported where a step uses the variable. */
@@ -228,8 +232,8 @@ export function checkStepsAgainstFacts(topology: Topology, facts: Facts): readon
 
 function warnOfNewStepConflicts(withoutFacts: Expansion, withFacts: Expansion): readonly Finding[] {
   if (withoutFacts.undecided.length === 0) return []
-  const reported = new Set(findConflictingSteps(withoutFacts).map(findingKey))
-  return findConflictingSteps(withFacts)
+  const reported = new Set(checkStepConflicts(withoutFacts).map(findingKey))
+  return checkStepConflicts(withFacts)
     .filter(finding => !reported.has(findingKey(finding)))
     .map(finding => ({ ...finding, severity: 'warning' }))
 }
@@ -256,12 +260,10 @@ function checkUnitCanBeEnabled(
 }
 
 function isUnitFileWritten(unit: string, host: string, expanded: readonly ExpandedEntry[]): boolean {
-  const file = `/etc/systemd/system/${unit.includes('.') ? unit : `${unit}.service`}`
-  return expanded.some(({ steps }) =>
-    steps.some(
-      step => step.host === host && step.goal.some(({ args }) => getProperty(args, 'path') === file),
-    ),
-  )
+  const fileName = unit.includes('.') ? unit : `${unit}.service`
+  const stepsOfHost = expanded.flatMap(entry => entry.steps).filter(step => step.host === host)
+  const goals = stepsOfHost.flatMap(step => step.goal)
+  return goals.some(goal => getProperty(goal.args, 'path') === `/etc/systemd/system/${fileName}`)
 }
 
 /** Reports a step whose id, which is derived from its name, would be empty or the same as another step's id. */
@@ -408,9 +410,8 @@ function listNonTemplateStrings(value: unknown, path: KeyPath): readonly (readon
   if (typeof value === 'string') return [[value, path]]
   if (typeof value !== 'object' || value === null) return []
   if (Array.isArray(value)) return value.flatMap((child, i) => listNonTemplateStrings(child, [...path, i]))
-  const isTemplateBody = (key: string): boolean =>
-    path[0] === 'template' && path.length === 1 && (key === 'text' || key === 'candidates')
-  return Object.entries(value).flatMap(([key, child]) =>
-    isTemplateBody(key) ? [] : listNonTemplateStrings(child, [...path, key]),
-  )
+  const isTemplate = path.length === 1 && path[0] === 'template'
+  const bodyKeys = isTemplate ? ['text', 'candidates'] : []
+  const otherEntries = Object.entries(value).filter(([key]) => !bodyKeys.includes(key))
+  return otherEntries.flatMap(([key, child]) => listNonTemplateStrings(child, [...path, key]))
 }

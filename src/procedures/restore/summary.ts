@@ -26,37 +26,44 @@ export function summarizeRestore(
   source: RestoreSource,
   pending: readonly Step[],
 ): readonly string[] {
-  const { set, data = [], only } = source
-  const { parts, images } = set
-  const fetched = pending.flatMap(({ run }) => run.flatMap(op => ('fetch' in op ? op.fetch : [])))
-  const inSet = [
-    ...PARTS.filter(
-      ({ part }) => parts.includes(part) || (part === 'images' && images?.kind === 'snapshot'),
-    ).map(({ data, kinds }) => ({
-      name: data,
-      isRestored: pending.some(({ kind }) => kinds.includes(kind)),
-    })),
-    ...data.map(part => {
-      const isRestored = fetched.includes(locateDataPart(source, part))
-      return { name: isRestored ? describeDataPart(part) : part.name, isRestored }
-    }),
-  ]
-  const list = (isListed: boolean) =>
-    inSet.flatMap(({ name, isRestored }) => (isRestored === isListed ? name : [])).join('; ')
+  const { set, only } = source
+  const contents = listContents(source, pending)
+  const restored = contents.filter(({ isRestored }) => isRestored).map(({ name }) => name)
+  const untouched = contents.filter(({ isRestored }) => !isRestored).map(({ name }) => name)
   // A surviving worker leaves its swarm only if the set does not know it, which the plan's own lines say.
-  const deletions = pending.flatMap(step =>
-    isJoinStep(step) ? [] : listDeletions(step).map(data => `${data} (${step.host})`),
+  const deletions = pending
+    .filter(step => !isJoinStep(step))
+    .flatMap(step => listDeletions(step).map(data => `${data} (${step.host})`))
+  const notes = pending.flatMap(step => step.notes ?? [])
+  const replaced = [...deletions, ...notes.filter(note => note.includes(SET_ASIDE))]
+  const missing = [...listDataOutsideBackups(topology, set)]
+  if (set.images?.kind === 'elsewhere') missing.unshift(`the images (${set.images.where})`)
+  const lines = [
+    `comes back: ${restored.join('; ') || 'nothing'}`,
+    `is replaced: ${replaced.join('; ') || 'no data that the hosts still have'}`,
+    ...notes.filter(note => note.startsWith(LEFT_BEHIND)),
+  ]
+  if (untouched.length > 0) lines.push(`stays as it is: ${untouched.join('; ')}`)
+  if (missing.length > 0 && !only) lines.push(`is not in the set: ${missing.join('; ')}`)
+  return lines
+}
+
+/** Names each part of the set, and says whether a pending step restores it. */
+function listContents(source: RestoreSource, pending: readonly Step[]) {
+  const { set, data = [] } = source
+  const hasSnapshot = set.images?.kind === 'snapshot'
+  const partsInSet = PARTS.filter(
+    ({ part }) => set.parts.includes(part) || (part === 'images' && hasSnapshot),
   )
-  const setAside = pending.flatMap(({ notes = [] }) => notes.filter(note => note.includes(SET_ASIDE)))
-  const missing = [
-    ...(images?.kind === 'elsewhere' ? [`the images (${images.where})`] : []),
-    ...listDataOutsideBackups(topology, set),
-  ]
-  return [
-    `comes back: ${list(true) || 'nothing'}`,
-    `is replaced: ${[...deletions, ...setAside].join('; ') || 'no data that the hosts still have'}`,
-    ...pending.flatMap(({ notes = [] }) => notes.filter(note => note.startsWith(LEFT_BEHIND))),
-    ...(list(false) === '' ? [] : [`stays as it is: ${list(false)}`]),
-    ...(missing.length === 0 || only ? [] : [`is not in the set: ${missing.join('; ')}`]),
-  ]
+  const clusterContents = partsInSet.map(({ data: name, kinds }) => {
+    const isRestored = pending.some(step => kinds.includes(step.kind))
+    return { name, isRestored }
+  })
+  const fetchOps = pending.flatMap(step => step.run).filter(op => 'fetch' in op)
+  const fetchedFiles = fetchOps.map(op => op.fetch)
+  const dataContents = data.map(part => {
+    const isRestored = fetchedFiles.includes(locateDataPart(source, part))
+    return { name: isRestored ? describeDataPart(part) : part.name, isRestored }
+  })
+  return [...clusterContents, ...dataContents]
 }

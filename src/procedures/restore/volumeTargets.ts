@@ -144,12 +144,10 @@ function isMissing(
 function listPlaces(topology: Topology, facts: Facts, { volume }: Located, source: RestoreSource) {
   const manager = pickStackManager(topology, facts)
   const planned = (listPlannedNodes(topology, facts, manager) ?? []).filter(({ closed }) => !closed)
-  const listFitting = (nodes: readonly Parameters<typeof fitsNode>[1][]): readonly HostName[] =>
-    nodes
-      .filter(
-        node => topology.docker.hosts.includes(node.name) && volume.users.every(user => fitsNode(user, node)),
-      )
-      .map(({ name }) => name)
+  const listFitting = (nodes: readonly Parameters<typeof fitsNode>[1][]): readonly HostName[] => {
+    const fitting = nodes.filter(node => volume.users.every(user => fitsNode(user, node)))
+    return fitting.map(node => node.name).filter(host => topology.docker.hosts.includes(host))
+  }
   if (!source.only) return listFitting(planned)
   const active = (lookUpAnswer(nodesQuery(manager), facts) ?? [])
     .filter(({ hostname, availability }) => availability === 'active' && isActiveNode(facts, hostname))

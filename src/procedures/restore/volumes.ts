@@ -102,9 +102,10 @@ export function stopServicesFirst(
   const mustWait = ({ needs }: Step): boolean => !swarm || needs.includes(swarm.id)
   // The restored manager starts its tasks at once.
   const manager = { name: source.set.swarm.host, role: 'manager' }
-  const barred = chooseVolumeTargets(topology, facts, source).targets.flatMap(({ volume }) =>
-    !isFolder(volume.name) && volume.users.some(user => fitsNode(user, manager)) ? volume.name : [],
-  )
+  const barred = chooseVolumeTargets(topology, facts, source)
+    .targets.map(({ volume }) => volume)
+    .filter(volume => !isFolder(volume.name) && volume.users.some(user => fitsNode(user, manager)))
+    .map(volume => volume.name)
   const bar = barred.length > 0 ? [volumeScriptOp(manager.name, barScript, 'bar', barred)] : []
   const rest = steps.map(step => {
     if (step === swarm) return { ...step, run: [...bar, ...step.run] }
@@ -171,11 +172,10 @@ function listStacksKeepingRelease(
   const running = lookUpAnswer(allServicesQuery(pickStackManager(topology, facts)), facts)
   const { targets } = chooseVolumeTargets(topology, facts, source)
   const users = [...targets.flatMap(({ volume }) => volume.users), ...listPartedUsers(topology, facts)]
-  return (topology.stacks ?? []).filter(
-    ({ name }) =>
-      users.some(({ stack }) => stack.name === name) &&
-      running?.some(({ stack }) => stack === name) !== false,
-  )
+  const usingStacks = users.map(user => user.stack.name)
+  const candidates = (topology.stacks ?? []).filter(stack => usingStacks.includes(stack.name))
+  if (!running) return candidates
+  return candidates.filter(stack => running.some(service => service.stack === stack.name))
 }
 
 /** Names the services that end up with another image than the backup had, or than the playbook has. */
@@ -184,16 +184,16 @@ function warnOfOtherRelease(topology: Topology, facts: Facts, source: RestoreSou
   const running = lookUpAnswer(allServicesQuery(pickStackManager(topology, facts)), facts)
   const keeping = listStacksKeepingRelease(topology, facts, source).map(({ name }) => name)
   const isSwarmLost = running === null || readVolumeUses(topology, facts) === null
+  const withoutDigest = (image: string | undefined) => image?.split('@')[0]
   return surveyStacks(topology, facts).flatMap(({ spec: { name: stack }, services }) => {
     const isKept = keeping.includes(stack)
     const differences = services.flatMap(({ name, image: declared }) => {
-      const [before] = getOwn(backedUp, `${stack}_${name}`)?.split('@') ?? []
-      const [other] =
-        (isSwarmLost ? declared : running?.find(one => one.name === `${stack}_${name}`)?.image)?.split('@') ??
-        []
-      return before && other && before !== other
-        ? `${name} had ${before}, ${isSwarmLost ? 'the playbook has' : 'and now has'} ${other}`
-        : []
+      const fullName = `${stack}_${name}`
+      const next = isSwarmLost ? declared : running?.find(service => service.name === fullName)?.image
+      const before = withoutDigest(getOwn(backedUp, fullName))
+      const after = withoutDigest(next)
+      if (!before || !after || before === after) return []
+      return `${name} had ${before}, ${isSwarmLost ? 'the playbook has' : 'and now has'} ${after}`
     })
     if (differences.length === 0 || !(isKept || isSwarmLost)) return []
     const outcome = !isSwarmLost

@@ -153,15 +153,14 @@ export function listSetFiles(
   set: BackupSet,
   passphrase?: { readonly secret: string },
 ): readonly { readonly file: string; readonly proof: ArchiveCriteria }[] {
-  return [
-    { file: 'set.json', proof: expectedSetFields },
-    ...set.parts.map(part => ({
-      file: archiveFileName(part),
-      proof: expectedArchiveContents(part, set, passphrase),
-    })),
-    ...(set.data ?? []).map(({ file }) => ({ file, proof: anyBytes })),
-    ...(set.inventory ? [{ file: INVENTORY_FILE, proof: expectedInventoryLines }] : []),
-  ]
+  const archives = set.parts.map(part => ({
+    file: archiveFileName(part),
+    proof: expectedArchiveContents(part, set, passphrase),
+  }))
+  const dataFiles = set.data?.map(({ file }) => ({ file, proof: anyBytes })) ?? []
+  const files = [{ file: 'set.json', proof: expectedSetFields }, ...archives, ...dataFiles]
+  if (set.inventory) files.push({ file: INVENTORY_FILE, proof: expectedInventoryLines })
+  return files
 }
 
 const anyBytes: ArchiveCriteria = { form: 'bytes', entries: [], atLeast: 0 }

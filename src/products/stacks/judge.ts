@@ -229,9 +229,9 @@ function groupBySlot(spec: ServiceSpec, tasks: readonly Task[], { nodes }: Circu
   )
   const isWanted = ({ DesiredState, NodeID }: Task): boolean =>
     DesiredState !== 'remove' && (!isGlobal || fittingNodes?.some(({ id }) => id === NodeID) !== false)
-  return [...groupByKey(tasks, task => String(isGlobal ? task.NodeID : (task.Slot ?? 0))).values()].filter(
-    slot => slot.some(isLive) || slot.every(isWanted),
-  )
+  const getSlotKey = (task: Task): string => String(isGlobal ? task.NodeID : (task.Slot ?? 0))
+  const slots = [...groupByKey(tasks, getSlotKey).values()]
+  return slots.filter(slot => slot.some(isLive) || slot.every(isWanted))
 }
 
 /** @param tasks the newest first */

@@ -73,9 +73,11 @@ export const versionsFact: Fact<{ readonly missing: readonly string[] }> = {
 }
 
 export function listUpgradeQueries({ steps = [] }: Topology): readonly FactRef[] {
-  const hosts = listStepEntries(steps).flatMap(({ spec: { actions, hosts: stepHosts } }) =>
-    actions.some(action => action.kind === 'package' && wantsUpgrade(action)) ? stepHosts : [],
+  const specs = listStepEntries(steps).map(entry => entry.spec)
+  const upgrading = specs.filter(spec =>
+    spec.actions.some(action => action.kind === 'package' && wantsUpgrade(action)),
   )
+  const hosts = upgrading.flatMap(spec => spec.hosts)
   return [...new Set(hosts)].sort().map(host => ({ fact: upgradesFact.name, host }))
 }
 
@@ -119,16 +121,16 @@ export function draftUpgrade(
   )
   if (newer.length === 0) return { goal: [{ fact: upgradesFact.name, host, is: {} }], run: [] }
   const packages = newer.map(({ name, to }) => `${name}=${to}`)
-  const words = newer.map(
-    ({ from }, i) => `${packages[i] ?? ''} ${from === null ? '(new)' : `instead of ${from}`}`,
-  )
+  const words = newer.map(({ name, from, to }) => {
+    const replaced = from === null ? '(new)' : `instead of ${from}`
+    return `${name}=${to} ${replaced}`
+  })
+  const disruptedPackages = restarts ? ['*'] : newer.map(({ name }) => name)
   const command = scriptCommand(UPGRADE_SCRIPT, UPGRADE_SCRIPT_NAME, words)
   return {
     goal: [{ fact: versionsFact.name, host, args: { packages }, is: { missing: [] } }],
     run: [{ exec: { ...command, ...(restarts && { env: WITH_NEEDRESTART }) }, timeoutSeconds: 3_600 }],
-    disruptions: (restarts ? ['*'] : newer.map(({ name }) => name)).map(name =>
-      disruptPackage(name, 'try-restart'),
-    ),
+    disruptions: disruptedPackages.map(name => disruptPackage(name, 'try-restart')),
     ...(restarts && { risk: 'interrupts' }),
   }
 }

@@ -80,14 +80,19 @@ export function hasAnyGitHostingAccount(rules: ApprovalRules): boolean {
 
 /** True if two entries in approvals.yml are the same person, because they share an SSH key or an account. */
 export function isSamePerson(rules: ApprovalRules, a: string, b: string): boolean {
-  const listIdentities = (person: string): readonly string[] => [
-    ...listPublicKeys(rules, person).map(key => key.split(' ', 2).join(' ')),
-    ...forgeNames.flatMap(forge => {
-      const account = getKeysAndAccountsOfPerson(rules, person)[forge]
-      return account === undefined ? [] : [`${forge} ${lowerCaseAccountName(account)}`]
-    }),
-  ]
-  return a === b || listIdentities(a).some(identity => listIdentities(b).includes(identity))
+  if (a === b) return true
+  const identitiesOfB = listIdentities(rules, b)
+  return listIdentities(rules, a).some(identity => identitiesOfB.includes(identity))
+}
+
+function listIdentities(rules: ApprovalRules, person: string): readonly string[] {
+  const withoutComment = (key: string): string => key.split(' ', 2).join(' ')
+  const identities = listPublicKeys(rules, person).map(withoutComment)
+  for (const forge of forgeNames) {
+    const account = getKeysAndAccountsOfPerson(rules, person)[forge]
+    if (account !== undefined) identities.push(`${forge} ${lowerCaseAccountName(account)}`)
+  }
+  return identities
 }
 
 /** Lower-cases account names. Numeric ids stay numbers, so that an account named '42' is not mistaken for id 42. */

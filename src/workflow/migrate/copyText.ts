@@ -72,12 +72,10 @@ const formatImageFailure = ({ image, why }: SkippedImage): string => `${image}: 
 
 export function formatTitledList(heading: string, lines: readonly string[]): readonly string[] {
   if (lines.length === 0) return []
-  const omitted = lines.length - MAX_NAMES_SHOWN
-  return [
-    `${heading}:`,
-    ...lines.slice(0, MAX_NAMES_SHOWN).map(line => `  ${line}`),
-    ...(omitted > 0 ? [`  and ${omitted} more; --json lists them all`] : []),
-  ]
+  const shown = lines.slice(0, MAX_NAMES_SHOWN)
+  const omittedCount = lines.length - shown.length
+  if (omittedCount > 0) shown.push(`and ${omittedCount} more; --json lists them all`)
+  return [`${heading}:`, ...shown.map(line => `  ${line}`)]
 }
 
 /** Joins lines for display, escaping any control characters that came from other programs. */

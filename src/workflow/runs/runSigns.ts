@@ -95,7 +95,7 @@ export async function readHostSigns(run: StoredRun, connection: RunConnection): 
     silentHosts: hosts.filter(host => !leases.some(lease => lease.host === host)),
     overtaken: await findLaterRun(run, leases, sessions),
     rebuilt:
-      (await findRebuiltHost(run, leases, connection)) ?? (await findRebuiltPeer(run, leases, connection)),
+      (await findRebuiltHost(run, leases, connection)) ?? (await explainRebuiltPeer(run, leases, connection)),
   }
 }
 
@@ -205,7 +205,7 @@ async function findRebuiltHost(
 }
 
 /** Describes a reinstalled host that a half-done step on another host would ask in vain, such as a manager that it waits for. */
-async function findRebuiltPeer(
+async function explainRebuiltPeer(
   run: StoredRun,
   leases: readonly HostLease[],
   { world, sessions }: RunConnection,
@@ -213,21 +213,21 @@ async function findRebuiltPeer(
   const { steps } = replayJournal(run)
   const questions = listUnfinishedSteps(run)
     .filter(({ id }) => steps.get(id)?.touched)
-    .flatMap(step =>
-      [...step.run.flatMap(op => ('await' in op ? op.await : [])), ...step.goal]
-        .filter(({ host, is }) => host !== step.host && is !== null && hasNewDisk(host, leases))
-        .map(check => ({ step, check })),
-    )
+    .flatMap(step => {
+      const awaited = step.run.filter(op => 'await' in op).flatMap(op => op.await)
+      const ofPeers = [...awaited, ...step.goal].filter(
+        check => check.host !== step.host && check.is !== null,
+      )
+      return ofPeers.filter(check => hasNewDisk(check.host, leases)).map(check => ({ step, check }))
+    })
   const { facts } = await readFactsFromHosts(
     questions.map(({ check }) => check),
     world,
     sessions,
   )
   const futile = questions.find(({ check }) => facts.get(factKey(check)) === null)
-  return (
-    futile &&
-    `${futile.check.host} has no record of run ${run.at.id} and seems to be reinstalled: step ${futile.step.id} would wait for it in vain`
-  )
+  if (!futile) return undefined
+  return `${futile.check.host} has no record of run ${run.at.id} and seems to be reinstalled: step ${futile.step.id} would wait for it in vain`
 }
 
 /**

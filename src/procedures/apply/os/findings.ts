@@ -17,11 +17,12 @@ export function listOsPreflightQueries(topology: Topology, facts: Facts = new Ma
   const hosts = usedHosts(topology)
   const comparesClocks = hosts.length > 1 && getClusterSpec(topology) !== undefined
   const engineHosts = new Set(topology.docker.hosts)
-  const perHost = hosts.flatMap(host => [
-    machineQuery(host),
-    ...(comparesClocks ? [factQuery(clockFact, host)] : []),
-    ...(engineHosts.has(host) ? [factQuery(diskFact, host, { path: ENGINE_DATA_PATH })] : []),
-  ])
+  const perHost: FactRef[] = []
+  for (const host of hosts) {
+    perHost.push(machineQuery(host))
+    if (comparesClocks) perHost.push(factQuery(clockFact, host))
+    if (engineHosts.has(host)) perHost.push(factQuery(diskFact, host, { path: ENGINE_DATA_PATH }))
+  }
   return [
     ...perHost,
     ...listCgroupQueries(topology),
@@ -42,7 +43,7 @@ export function checkOperatingSystems(topology: Topology, facts: Facts): readonl
     ...findMissingCurl(topology, facts),
     ...checkCurlIsUnconfined(topology, facts),
     ...checkBackupTools(topology, facts),
-    ...findNonRootLogins(topology, facts),
+    ...checkLoginsAreRoot(topology, facts),
     ...checkCgroupSupport(topology, facts),
     ...findPackagingProblems(topology, facts),
     ...findClosedPorts(topology, facts),
@@ -83,7 +84,7 @@ function checkBackupTools({ backup, docker, registry }: Topology, facts: Facts):
   })
 }
 
-function findNonRootLogins(topology: Topology, facts: Facts): readonly Finding[] {
+function checkLoginsAreRoot(topology: Topology, facts: Facts): readonly Finding[] {
   return topology.docker.hosts
     .filter(host => lookUpAnswer(machineQuery(host), facts)?.root === false)
     .map(host => ({

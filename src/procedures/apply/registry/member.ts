@@ -181,17 +181,15 @@ function buildInstallFilesOps(
 ): readonly Op[] {
   const { users, version, image } = spec
   const isOtherVersion = lookUpAnswer(registryMemberQuery(spec, host), facts)?.asWanted === false
-  return [
-    ...(isOtherVersion && image === undefined ? [buildInstallOp(version)] : []),
-    ...memberFiles(topology, spec, host).map(({ path, mode, content }) => ({ write: path, content, mode })),
-    ...(users === undefined
-      ? []
-      : [
-          registryScriptOp(setUsersScript, 'set-users', [registryPaths.users, ...Object.keys(users)], {
-            stdin: passwordLines(users),
-          }),
-        ]),
-  ]
+  const ops: Op[] = []
+  if (isOtherVersion && image === undefined) ops.push(buildInstallOp(version))
+  for (const { path, mode, content } of memberFiles(topology, spec, host))
+    ops.push({ write: path, content, mode })
+  if (users !== undefined) {
+    const args = [registryPaths.users, ...Object.keys(users)]
+    ops.push(registryScriptOp(setUsersScript, 'set-users', args, { stdin: passwordLines(users) }))
+  }
+  return ops
 }
 
 /** @param endpoint the port and scheme to push to, if not the playbook's */

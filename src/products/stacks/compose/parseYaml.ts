@@ -136,13 +136,16 @@ const getRange = (node: unknown): readonly number[] => (isNode(node) ? node.rang
 /** Gives an unquoted value its type. `0440` is octal, and `22:22` is a text. */
 function resolvePlain(text: string, client: number): unknown {
   if (/^(|~|null|Null|NULL)$/.test(text)) return null
-  if (/^(true|True|TRUE)$/.test(text) || (client < 28 && /^(y|Y|yes|Yes|YES|on|On|ON)$/.test(text)))
-    return true
-  if (/^(false|False|FALSE)$/.test(text) || (client < 28 && /^(n|N|no|No|NO|off|Off|OFF)$/.test(text)))
-    return false
+  if (/^(true|True|TRUE)$/.test(text)) return true
+  if (/^(false|False|FALSE)$/.test(text)) return false
+  const readsYesAndNo = client < 28
+  if (readsYesAndNo && /^(y|Y|yes|Yes|YES|on|On|ON)$/.test(text)) return true
+  if (readsYesAndNo && /^(n|N|no|No|NO|off|Off|OFF)$/.test(text)) return false
   const [, sign, digits = ''] = /^([-+]?)([\d.][\w.+-]*)$/.exec(text) ?? []
-  const number = Number(digits.replaceAll('_', '').replace(/^0([0-7]+)$/, '0o$1') || NaN)
+  const withOctalPrefix = digits.replaceAll('_', '').replace(/^0([0-7]+)$/, '0o$1')
+  const number = Number(withOctalPrefix || NaN)
   // Go keeps all digits of a long whole number, and so does a text.
-  if (!Number.isFinite(number) || (/^\d+$/.test(digits) && !Number.isSafeInteger(number))) return text
+  const wouldLoseDigits = /^\d+$/.test(digits) && !Number.isSafeInteger(number)
+  if (!Number.isFinite(number) || wouldLoseDigits) return text
   return sign === '-' ? -number : number
 }
