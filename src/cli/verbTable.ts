@@ -281,7 +281,7 @@ export const verbTable: readonly VerbEntry[] = [
   defineVerb({
     usage: 'abort [run] [step]',
     description:
-      'Kill the commands that a run is executing on its hosts. Nothing is undone, so the interrupted steps may be half done (in doubt)',
+      'Kill the commands that a run is executing on its hosts: TERM, then KILL after ten seconds. Nothing is undone, so the interrupted steps may be half done (in doubt)',
     positionals: { ...runId, step: { describe: "Kill only this step's command; by default all" } },
     flags: ['runs-dir', 'reason', 'yes'],
     load: async () => (await import('./verbs/abort.ts')).abort,

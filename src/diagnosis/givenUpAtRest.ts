@@ -1,6 +1,9 @@
 /**
  * Finds the members that a recovery has given up, on hosts whose engine is stopped. Docker would start them with their old
  * state, and together they could form a second swarm or a second DTR.
+ *
+ * Dropped replicas are recognized by their last writes: DTR must have written for a minute after they stopped. A minority
+ * that is missed is started, but cannot form a majority.
  */
 import { getClusterSpec } from '../compile/clusterSpec.ts'
 import { type Facts, lookUpAnswer } from '../plan/fact.ts'

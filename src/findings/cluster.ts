@@ -9,7 +9,7 @@ export const clusterPages = {
     blocks: ['recover'],
     title: 'Managers that were given up have formed a second swarm with its own data',
     acceptable: true,
-    why: 'Managers that were given up have returned together and elected a leader among themselves. Clients may have written to this second swarm. Two swarms cannot be merged, so rejoining these managers discards those writes.',
+    why: 'Managers that were given up have returned together and elected a leader among themselves. Clients may have written to this second swarm. Two swarms cannot be merged, so rejoining these managers discards those writes. runbook compares the services, configs, secrets and networks of the two swarms, by name only.',
     fix: 'Create what you still need in the swarm that goes on. Then run `docker swarm leave --force` on each host of the second swarm, or accept the finding, and run `runbook recover site-rejoin FILE`. To keep the second swarm instead, make the managers of the other one leave.',
     sources: swarmAdminGuide,
   },
@@ -25,7 +25,7 @@ export const clusterPages = {
   RB0542: {
     severity: 'warning',
     title: 'Rejoining a manager that was given up discards its old swarm state',
-    why: 'Managers that were given up can form a second swarm while they run together, and accept writes. Without a leader among them, runbook cannot list what they have.',
+    why: 'Managers that were given up can form a second swarm while they run together, and accept writes. Without a leader among them, runbook cannot list what they have. It recognizes such a manager because the other nodes no longer list it, so one of those must run.',
     fix: 'If their engines stayed off, or no client reached them, nothing is lost. Otherwise copy /var/lib/docker/swarm from one of them before you confirm the plan.',
     sources: swarmAdminGuide,
   },

@@ -44,7 +44,7 @@ export const recoveryPages = {
   RB0867: {
     severity: 'warning',
     title: 'runbook cannot tell which surviving cluster member has the newest data',
-    why: 'The repair keeps the data of only one cluster member, normally the one that wrote its database last. The timestamps on the surviving hosts do not show which member that is. runbook therefore keeps a running member, or else the first one in the playbook.',
+    why: "The repair keeps the data of only one cluster member, normally the one that wrote its database last. The timestamps on the surviving hosts do not show which member that is. runbook therefore keeps a running member, or else the first one in the playbook. They are read to the minute, by each host's own clock.",
     fix: 'If it matters, compare them by hand: the newest file below /var/lib/docker/volumes/dtr-rethink-ID/_data. Exclude the hosts that should not be chosen with `--without`.',
   },
   RB1127: {
@@ -57,7 +57,7 @@ export const recoveryPages = {
   RB1280: {
     severity: 'note',
     title: 'The repair leaves out an edit that was never applied',
-    why: 'The hosts keep a record of the cluster sections that were last applied. A recovery or a collection plans toward that record, so that it repairs what is there and changes nothing else.',
+    why: 'The hosts keep a record of the cluster sections that were last applied. A recovery or a collection plans toward that record, so that it repairs what is there and changes nothing else. So does a drill, and a backup that the edit would refuse. The record is /var/lib/runbook/applied.NAME.json. It has the sections `docker`, `ucp`, `swarm`, `dtr`, `registry` and `loadBalancer`, with secrets as references. Addresses, logins, `storage`, stacks, own steps and the contents of files always come from the playbook. So do the lists of members, if the edit replaces a host that does not answer, or deletes one from `hosts`. A repair follows the whole playbook, and may carry out a part of the edit, if: (1) the edit drops a file or secret that the record needs; (2) the repair toward the record is refused, or has nothing to do; (3) the last change has failed, was rolled back, or was made with `--only`; (4) there is no record yet. An `apply` of version 0.3.0 or earlier does not update the record. `restore` and `drill plan` always follow the playbook.',
     fix: 'Nothing needs fixing. `runbook apply FILE` carries the edit out afterwards.',
   },
   RB1281: {

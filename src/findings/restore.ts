@@ -74,7 +74,7 @@ export const restorePages = {
   RB0552: {
     severity: 'warning',
     title: 'The backup was made of another storage than the playbook names',
-    why: 'The restore fills the storage in the playbook with the images of the backup. If the earlier storage has survived, it also has the images that were pushed since.',
+    why: 'The restore fills the storage in the playbook with the images of the backup. If the earlier storage has survived, it also has the images that were pushed since. The restore is refused while that NFS export answers and has images (RB1057).',
     fix: 'If the earlier storage is gone, go on: `status` then asks about an NFS export until you accept RB0560. Otherwise name it under `storage` and run `runbook apply FILE`.',
   },
   RB0560: {

@@ -22,7 +22,7 @@ export const volumePages = {
     severity: 'warning',
     acceptable: true,
     title: 'A service may start on a node without its data',
-    why: 'A local volume lies on one node, and the swarm does not know which. After a release, a crash or a reboot it may start the service on any node that fits, and Docker creates an empty volume there. A service with a backed-up volume and one replica is pinned by runbook, and gets no warning.',
+    why: 'A local volume lies on one node, and the swarm does not know which. After a release, a crash or a reboot it may start the service on any node that fits, and Docker creates an empty volume there. A service with a backed-up volume and one replica is pinned by runbook, and gets no warning. That pin is the constraint `NODE.HOSTNAME==HOST`. Deployments and rollbacks keep it, and `restore --to` moves it.',
     fix: "Add the constraint that the warning names, which restarts nothing. If the data is not worth keeping, write `disposable: true` under the stack's `volumes`.",
     sources: ['https://docs.docker.com/engine/swarm/services/'],
   },
@@ -40,8 +40,8 @@ export const volumePages = {
     blocks: ['apply'],
     acceptable: true,
     title: "An application's data is lost",
-    why: 'The swarm records where each volume lies. It is gone from that node, or was created anew or emptied there. A backup set is marked if it has such a volume, or less than a tenth of the data that the last set had, or lacks a volume of that set. `apply` is refused while a set has the data, since the service would go on with an empty volume.',
-    fix: 'Run `runbook status FILE`, which names the set to restore. For data that shrank, restore the last set without a mark: `runbook restore FILE --volume NAME`, or `--service NAME`. To go on with what is there, accept this code for one `apply` and one `backup create`.',
+    why: "The swarm records where each volume lies. It is gone from that node, or was created anew or emptied there. A backup set is marked if it has such a volume, or less than a tenth of the data that the last set had, or lacks a volume of that set. `apply` is refused while a set has the data, since the service would go on with an empty volume. The record of a backed-up volume outlives `docker stack rm`. After a marked set, `status` says 'at risk' until the data is restored, or a later set has it whole.",
+    fix: 'Run `runbook status FILE`, which names the set to restore. For data that shrank, restore the last set without a mark: `runbook restore FILE --volume NAME`, or `--service NAME`. To go on with what is there, accept this code for one `apply` and one `backup create`. Then delete the entry: it would hide the next loss.',
   },
   RB1444: {
     severity: 'error',
@@ -93,7 +93,7 @@ export const volumePages = {
     severity: 'warning',
     acceptable: true,
     title: 'A service keeps data in an anonymous volume',
-    why: 'Where an image has a `VOLUME` and the service mounts nothing at exactly that path, each task gets a new anonymous volume. A named volume one folder above stays empty. The swarm deletes the anonymous volume with its task. Only files that the task has written count, and /tmp, /var/tmp, /run and /var/run do not.',
+    why: 'Where an image has a `VOLUME` and the service mounts nothing at exactly that path, each task gets a new anonymous volume. A named volume one folder above stays empty. The swarm deletes the anonymous volume with its task. Only files that the task has written count, and /tmp, /var/tmp, /run and /var/run do not. Such volumes are seen only on the nodes that a command asks, and `apply --only STACK` asks no worker.',
     fix: 'Move the data before the next deployment. On the node, find the container with `docker ps --all`: after a restart, the data is in an earlier one. Run `docker pause CONTAINER` and `docker volume create STACK_NEW`. Then copy: `docker cp CONTAINER:PATH - | tar -x --strip-components=1 --numeric-owner -C "$(docker volume inspect -f {{.Mountpoint}} STACK_NEW)"`. In the Compose file, mount the volume NEW at PATH. Give NEW the `copy` or `dump` in the playbook, then run `apply` and `backup create`. If the data is not worth keeping, mount a `disposable` volume at PATH, or accept this code.',
     sources: ['https://github.com/moby/moby/issues/37517'],
   },
@@ -136,7 +136,7 @@ export const volumePages = {
     severity: 'error',
     blocks: [],
     title: 'A volume did not come back in a trial restore',
-    why: 'Its checksum is right, but its dump could not be loaded, its service did not start again with the data, or the data was missing or corrupt. The message names the cause, and output.log of the run has all lines. The live data is untouched.',
+    why: 'Its checksum is right, but its dump could not be loaded, its service did not start again with the data, or the data was missing or corrupt. The message names the cause, and output.log of the run has all lines. The live data is untouched. A `copy` also fails if it has a database that changed meanwhile. `status` reports the failure until that set or a later one passes. `restore` takes the volume from an older set, and warns if it has to use this copy.',
     fix: 'For PostgreSQL, MariaDB, MySQL, Redis, Valkey and SQLite, write `database: NAME` in place of your own commands or `copy`. Mount the volume at the very path at which the image keeps its data. A health check must pass without other services. Then run `runbook backup create FILE` and `runbook backup trial FILE`. If you have changed only `load` or the service, the trial alone will do.',
   },
   RB1462: {
@@ -149,7 +149,7 @@ export const volumePages = {
   RB1463: {
     severity: 'warning',
     title: "A trial's copy is empty, or has less data than the live service",
-    why: 'The set loads, but may not have all data: `dump` may leave out a database, or the volume may be mounted at the wrong path. The service may also have grown since the backup.',
+    why: "The set loads, but may not have all data: `dump` may leave out a database, or the volume may be mounted at the wrong path. The service may also have grown since the backup. If your own `dump` has dumped a known database, the trial counts all data in the copy and in the live service. A tenth less warns, and less than half fails while the set is under an hour old. That needs the official image's login. An empty `copy` fails if the service has filled a folder with a similar name beside the mount.",
     fix: 'Write `database` in place of your own commands, or correct them or the mount. Then make a new backup.',
   },
 } as const satisfies HostPages

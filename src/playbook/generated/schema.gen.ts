@@ -820,7 +820,7 @@ export interface SshDefaults {
    */
   passphrase?: string
   /**
-   * Time limit for opening a connection.
+   * Time limit for opening a connection. Unless this is set, `status` counts a host as unreachable if it accepts no TCP connection within 2.5 s; not so behind a jump host, or with `transport: openssh`.
    */
   connectTimeoutSeconds?: number
   /**
@@ -1733,23 +1733,23 @@ export interface StackLogin {
   password: string
 }
 /**
- * Exactly one of `database`, `copy`, `dump`, `elsewhere` and `disposable`.
+ * Exactly one of `database`, `copy`, `dump`, `elsewhere` and `disposable`. A bind mount is named by its path, of letters, digits and `_ . / @ + -`; for a single file, mount its folder. A writable one without a decision is reported, unless it is a socket or lies in /dev, /proc, /run, /sys, /tmp or /var/log.
  */
 export interface StackVolume {
   /**
-   * The database that keeps its files in the volume. A server is dumped in its container, with all its databases and users, and with the login from the official image's variables. For `sqlite`, the node needs `sqlite3`.
+   * The database that keeps its files in the volume. A server is dumped in its container, with all its databases and users, and with the login from the official image's variables. For `sqlite`, the node needs `sqlite3`. In a restore, the image's init scripts run first, and the dump replaces their data. In MariaDB and MySQL, the local root and the health check's user get their passwords from the image.
    */
   database?: 'postgresql' | 'mariadb' | 'mysql' | 'redis' | 'valkey' | 'sqlite'
   /**
-   * Stream the volume's files into each backup set. Without `stop`, a file that changes meanwhile may be torn.
+   * Stream the volume's files into each backup set. Without `stop`, a file that changes meanwhile may be torn. Keeps owners, modes, times (in whole seconds, from 1970 to 2242), links, sparse files and extended attributes, but no sockets. The node needs GNU tar.
    */
   copy?: true
   /**
-   * With `copy`: stop the volume's services during the copy.
+   * With `copy`: stop the volume's services during the copy. They start again after a failure or Ctrl-C; if runbook is killed, `resume` starts them.
    */
   stop?: boolean
   /**
-   * A shell command that runs in the service's container, and prints the data on standard output.
+   * A shell command that runs in the service's container, and prints the data on standard output. If it fails, prints nothing or is cut off, the set stays incomplete. A pipe fails with any of its parts. The stack's secrets are masked in its messages; if runbook cannot read one without a prompt, all messages are withheld.
    */
   dump?: string
   /**
@@ -1949,7 +1949,7 @@ export interface ServiceData {
   disposable?: true
 }
 /**
- * A bucket in Amazon S3 or a compatible store.
+ * A bucket in Amazon S3 or a compatible store. The keys need s3:ListBucket, GetObject, PutObject and AbortMultipartUpload; without DeleteObject, `keep` only warns. With versioning or Object Lock, `keep` only hides old sets: a lifecycle rule for noncurrent versions frees the space. A file may have 5 TiB; above 80 GB, it takes about 1/3000 of its size in memory. Uploads are retried for five minutes, and downloads continue where they stopped.
  */
 export interface Bucket {
   /**
@@ -1977,7 +1977,7 @@ export interface Bucket {
    */
   secretKey: string
   /**
-   * Session token that belongs to temporary keys. A reference like `secretKey`, never the secret itself.
+   * Session token that belongs to temporary keys. A reference like `secretKey`, never the secret itself. The keys must outlast the backup.
    */
   sessionToken?: string
   /**
@@ -2000,7 +2000,7 @@ export interface BackupSection {
    */
   trial?: boolean
   /**
-   * How many complete sets to keep. `backup create` removes older ones after making a new one. Default: all.
+   * How many complete sets to keep. `backup create` removes older ones after making a new one. Default: all. Only sets of the same swarm are removed, so clusters can share a store; delete those of a reset or lost cluster yourself.
    */
   keep?: number
   /**
@@ -2012,11 +2012,11 @@ export interface BackupSection {
    */
   replica?: string
   /**
-   * Passphrase for UCP's own encryption of its archive (OpenPGP), at least 12 characters. Needs UCP 3.2 or later, where it is passed through the API. Default: not encrypted by UCP. A reference, never the secret itself: `env:NAME` (environment variable), `file:PATH` (relative to the playbook; a final line break is dropped), `age:PATH` (file encrypted with age to one of your identities), `cmd:COMMAND` (output of a password manager, run without a shell) or `prompt:QUESTION` (asked at the terminal).
+   * Passphrase for UCP's own encryption of its archive (OpenPGP), at least 12 characters. Needs UCP 3.2 or later, where it is passed through the API. A restore needs `gpg` on the controller, which decrypts the archive so that the passphrase is on no host's command line. Default: not encrypted by UCP. A reference, never the secret itself: `env:NAME` (environment variable), `file:PATH` (relative to the playbook; a final line break is dropped), `age:PATH` (file encrypted with age to one of your identities), `cmd:COMMAND` (output of a password manager, run without a shell) or `prompt:QUESTION` (asked at the terminal).
    */
   passphrase?: string
   /**
-   * Folder on the hosts for archives until they are in the store. It needs room for the largest one.
+   * Folder on the hosts for archives until they are in the store. It needs room for the largest one. From there they are streamed through the controller, in about 120 MB of memory, or 220 MB with a bucket.
    */
   spool?: string
   images?: BackupImages
@@ -2046,7 +2046,7 @@ export interface BackupHost {
   path: string
 }
 /**
- * Encrypt each archive with age before it leaves this machine. Archives contain private keys and the unlock key.
+ * Encrypt each archive with age before it leaves this machine. Archives contain private keys and the unlock key. The key is tested before a backup starts.
  */
 export interface BackupEncryption {
   /**

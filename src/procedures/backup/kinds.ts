@@ -39,7 +39,7 @@ export const backupStepKinds: readonly KindPage[] = [
     title: "List the registry's tags, and check that each can be pulled",
     when: '`runbook backup create FILE`, before the registry is archived.',
     does: "Lists all repositories and tags with the playbook's login, and reads the manifests of each tag and the first byte of every layer. The list goes into the set as inventory.txt. `restore` compares the registry with it.",
-    care: 'Only reads. Tags that cannot be pulled do not fail the step: they mark the set (RB1123).',
+    care: 'Only reads. Tags that cannot be pulled do not fail the step: they mark the set (RB1123). It finds missing files, but not damaged content.',
     sources: ['https://github.com/opencontainers/distribution-spec/blob/main/spec.md'],
   },
   {

@@ -35,8 +35,8 @@ export const volumeStepKinds: readonly KindPage[] = [
     kind: 'volume.restore',
     title: 'Restore a volume',
     when: 'The volume is lost, or `--volume` names it.',
-    does: 'Fills a new volume on the node: unpacks the copy, or loads the dump in a copy of the service that no client reaches. Counts the result, and only then puts it in the place of the old volume.',
-    care: 'What it replaces stays on the node as the volume NAME.before-TIME, until you remove it. The node needs room for the archive and for the new volume.',
+    does: "Fills a new volume on the node: unpacks the copy, or loads the dump in a copy of the service that no client reaches. Counts the result, and only then puts it in the place of the old volume. A copy must have all its files. A dump must reach half its count, because a database changes while it is dumped. The load waits for the image's init scripts and its final server. Meanwhile the service's other mounts are read-only, or empty if they are `disposable` or lie in /run, /tmp or /var/log.",
+    care: 'What it replaces stays on the node as the volume NAME.before-TIME, until you remove it. The node needs room for the archive and for the new volume. A folder is kept as PATH.before-TIME. If a volume was moved after the backup, and goes back to its earlier node, the newer copy there is used. No node with an intact volume is drained or upgraded.',
     permanent: true,
     printsResult: true,
   },
@@ -45,7 +45,7 @@ export const volumeStepKinds: readonly KindPage[] = [
     title: 'Count the restored data in its service',
     when: 'After a dump was loaded and its service has started.',
     does: "Runs `count`, or else `dump`, in the service that clients use. Fails if that finds less than half of the backup's data.",
-    care: 'Changes nothing.',
+    care: "Changes nothing. After a failure, `status` says 'at risk' until the next restore or backup.",
     printsResult: true,
   },
   {
@@ -53,7 +53,7 @@ export const volumeStepKinds: readonly KindPage[] = [
     title: 'Restore a volume on trial',
     when: 'In `backup trial`, and after each backup with `backup.trial`.',
     does: 'Checks for room, and fills the volume NAME.trial beside the live one. A dump is loaded by a copy of the service that reaches no other machine. That copy is restarted once, and its data is counted and checked. The verdict follows the run.',
-    care: "Stops no service, and writes to none of its volumes. The copy shares the node's processors, memory and disk with it.",
+    care: "Stops no service, and writes to none of its volumes. The copy shares the node's processors, memory and disk with it. The node needs room for the archive and a second copy, and 1 GB to spare.",
   },
   {
     kind: 'volume.discard',
