@@ -5,7 +5,7 @@
 export const ENGINE = {
   curl: `for url; do :; done
 case $url in
-*/containers/*) sed 's/|.*//; s/.*/"Name":"&"/' $BENCH/containers/* ;;
+*/containers/*) sed 's/|.*//; s/.*/"com.docker.stack.namespace":"shop","Name":"&"/' $BENCH/containers/* ;;
 *) if [ -d "$BENCH/volumes/\${url##*/}" ]; then echo '{"Driver":"local","Mountpoint":"'$BENCH/volumes/\${url##*/}/_data'"} 200'; else echo ' 404'; fi ;;
 esac`,
   docker: `case $1 in
