@@ -16,9 +16,8 @@ export function createEffectPredictor(check: Check, laterStep: Step): (effects: 
   if (check.fact === PENDING_MARKERS_FACT || laterStep.requires.some(({ fact }) => fact === check.fact))
     return () => 'none'
   const argv = getMember(check.args, 'argv')
-  const path = getCheckedPath(check)
-  // A check with a path is normally about a file. The exception is a mount step, whose path is a mount point.
-  const isFileCheck = path !== undefined && laterStep.touches?.paths?.includes(path) !== true
+  const path = findCheckedFile(check, laterStep)
+  const isFileCheck = path !== undefined
   return effects => {
     const { touches } = effects
     if (touches === undefined || touches.facts?.includes(check.fact) === true) return 'may'
@@ -33,6 +32,13 @@ export function createEffectPredictor(check: Check, laterStep: Step): (effects: 
       : mayChangeSetting(effects, check, laterStep)
     return mayChange || mayStepChangeCheckedPackageOrAccount(effects, check) ? 'may' : 'none'
   }
+}
+
+/** Returns the file that a check is about. A mount step's path is a mount point, and a command may read any file. */
+export function findCheckedFile(check: Check, step: Step): string | undefined {
+  const path = getCheckedPath(check)
+  const isCommand = Array.isArray(getMember(check.args, 'argv'))
+  return path === undefined || isCommand || step.touches?.paths?.includes(path) ? undefined : path
 }
 
 /** True if the step may change the outcome of a read-only command. A command with unknown inputs depends on everything. */

@@ -1,9 +1,10 @@
 import { getOrCompute } from './cached.ts'
 import { canonicalJson } from './canonical.ts'
 import { contradictsExpectedJson, checkHolds } from './check.ts'
-import { type Effects, computeEffects, isPlaybookAction } from './effects.ts'
+import { EffectLog } from './effectLog.ts'
+import { computeEffects, isPlaybookAction } from './effects.ts'
 import { factKey, type Facts } from './fact.ts'
-import { createEffectPredictor } from './influence.ts'
+import { createEffectPredictor, findCheckedFile } from './influence.ts'
 import { factsAfterChecksPass, updateFactsAsIfChecksPass } from './assumeChecks.ts'
 import { type Margin, computeQuorumMargins } from './quorum.ts'
 import type { Check, HostName, Json, Plan, Step, StepId } from './step.ts'
@@ -110,7 +111,7 @@ function containsRuntimeValue(value: Json | undefined): boolean {
 
 /** Tracks how the steps that will run affect the checks of later user-defined steps. */
 class EffectTracker {
-  readonly #effectsByHost = new Map<HostName, Effects[]>()
+  readonly #effectsByHost = new Map<HostName, EffectLog>()
   /**
    * For each host query: how many of the host's changes came before the last step that checks this query.
    * That step leaves the result in a known state, so only the changes after it still matter.
@@ -126,10 +127,11 @@ class EffectTracker {
     const changedBy = new Set<StepId>()
     for (const check of step.goal) {
       const key = factKey(check)
-      const effects = this.#effectsByHost.get(check.host) ?? []
+      const start = this.#changeCountWhenVerified.get(key) ?? 0
+      const effects = this.#effectsByHost.get(check.host)?.listFrom(start, findCheckedFile(check, step)) ?? []
       const predictEffect = createEffectPredictor(check, step)
       let possibleCauses: StepId[] = []
-      for (const effect of effects.slice(this.#changeCountWhenVerified.get(key) ?? 0)) {
+      for (const effect of effects) {
         const verdict = predictEffect(effect)
         if (verdict === 'may') possibleCauses.push(effect.step.id)
         if (verdict !== 'makes' && verdict !== 'breaks') continue
@@ -144,7 +146,7 @@ class EffectTracker {
 
   add(step: Step, isActive: boolean): void {
     for (const [host, effects] of isActive ? computeEffects(step) : [])
-      getOrCompute(this.#effectsByHost, host, () => []).push(effects)
+      getOrCompute(this.#effectsByHost, host, () => new EffectLog()).add(effects)
     // Once this step has run, its checks pass, whatever earlier steps did to the host.
     // Remember how many changes came so far, so that they are skipped when another step has the same check.
     for (const check of step.goal)
