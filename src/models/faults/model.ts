@@ -56,11 +56,18 @@ function getHostFaults(simulation: Simulation, host: string): { [id: string]: Si
   return (simulation.hosts[host]?.state['drill'] ?? {}) as unknown as { [id: string]: SimulatedFault }
 }
 
+/** Simulations in which no drill has struck. Their commands need not look at the timers of every host. */
+const withoutFaults = new WeakSet<Simulation['hosts']>()
+
 function undoExpiredFaults(simulation: Simulation): void {
-  for (const host of Object.keys(simulation.hosts))
-    for (const fault of Object.values(getHostFaults(simulation, host)))
-      if (fault.state === 'on' && fault.undoMs <= simulation.clockMs)
-        undoFault(simulation, host, fault, 'timer')
+  if (withoutFaults.has(simulation.hosts)) return
+  const faults = Object.keys(simulation.hosts).flatMap(host =>
+    Object.values(getHostFaults(simulation, host)).map(fault => ({ host, fault })),
+  )
+  if (faults.length === 0) withoutFaults.add(simulation.hosts)
+  for (const { host, fault } of faults)
+    if (fault.state === 'on' && fault.undoMs <= simulation.clockMs)
+      undoFault(simulation, host, fault, 'timer')
 }
 
 function simulateListFaults(simulation: Simulation, host: string): Exit {
@@ -96,6 +103,7 @@ function simulateInjectScript(
       undoMs: laterSimulation.clockMs + Number(seconds) * 1000,
       kept,
     }
+    withoutFaults.delete(laterSimulation.hosts)
     const state = laterSimulation.hosts[host]?.state
     if (state)
       state['drill'] = {

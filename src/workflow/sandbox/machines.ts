@@ -10,12 +10,13 @@ import { getMachineKey, type Machine, type SandboxHosts } from './state.ts'
 export function addMachines(hosts: SandboxHosts, topology: Topology, playbook?: string): void {
   const { simulation, machines } = hosts
   const bare = createBareSimulation(topology)
+  const ids = new Set(Object.values(machines).map(({ id }) => id))
   for (const host of Object.values(topology.hosts)) {
     const { name, site } = host
     const [known, fresh] = [machines[getMachineKey(host)], bare.hosts[name]]
     if (fresh === undefined) continue
-    const isNameTaken = Object.values(machines).some(({ id }) => id === name)
-    const id = known?.id ?? (isNameTaken ? `${name}-${Object.keys(machines).length}` : name)
+    const id = known?.id ?? (ids.has(name) ? `${name}-${ids.size}` : name)
+    ids.add(id)
     getOsState(bare, name).hostname = id
     Reflect.deleteProperty(machines, getMachineKey(host))
     machines[getMachineKey(host)] = { id, name, site, playbook, fresh }
