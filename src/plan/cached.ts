@@ -15,6 +15,17 @@ export function getOrCompute<Key, Value>(
   return value
 }
 
+/** Caches a pure function of two objects by their identities. Callers share its results, so they must not change them. */
+export function cacheByPair<First extends object, Second extends object, Value>(
+  compute: (first: First, second: Second) => Value,
+): (first: First, second: Second) => Value {
+  const cache = new WeakMap<First, WeakMap<Second, Value>>()
+  return (first, second) => {
+    const values = getOrCompute(cache, first, () => new WeakMap())
+    return getOrCompute(values, second, () => compute(first, second))
+  }
+}
+
 const MAX_CACHED_TEXTS = 500
 
 /** Caches a pure function of a text. Callers share its results, so they must not change them. */

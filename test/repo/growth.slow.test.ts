@@ -7,8 +7,13 @@ import { collectFindings } from '../../src/compile/compile.ts'
 import { products } from '../../src/procedures/catalog/products.ts'
 import { loadStepTools } from '../../src/steps/language/interpreters.ts'
 import type { ValidPlaybook } from '../../src/workflow/survey/load.ts'
-import { compilePlanOffline } from '../../src/workflow/survey/survey.ts'
-import { createSimulatedHosts, planAgainstSimulatedHosts } from '../../src/workflow/plans/rehearsal.ts'
+import { compilePlanOffline, surveyHosts } from '../../src/workflow/survey/survey.ts'
+import {
+  createSimulatedHosts,
+  createSimulatedPlanningEnvironment,
+  planAgainstSimulatedHosts,
+} from '../../src/workflow/plans/rehearsal.ts'
+import { addMachines } from '../../src/workflow/sandbox/machines.ts'
 import { canonicalJson } from '../../src/plan/canonical.ts'
 import type { Fact } from '../../src/plan/fact.ts'
 import { forecastPlan } from '../../src/plan/preview.ts'
@@ -20,7 +25,7 @@ import { openJournal } from '../../src/run/journal.ts'
 import { readFactsFromHosts } from '../../src/run/observe.ts'
 import { createRedact } from '../../src/run/redact.ts'
 import { trackStepsInDoubt } from '../../src/run/schedule.ts'
-import type { World } from '../../src/run/world.ts'
+import { openSessions, type World } from '../../src/run/world.ts'
 import { renderPlanHtml } from '../../src/views/html.ts'
 import { createLogView } from '../../src/views/lines.ts'
 import { renderPlanMarkdown } from '../../src/views/markdown.ts'
@@ -175,6 +180,62 @@ it('more simulated hosts are asked without writing out all of them for each', as
 
 it('a plan of more steps is previewed with work that grows as they do', async () => {
   expect(await growth(size => forecastPlan(planOf(size, 8), new Map()), 100)).toBeLessThan(LINEAR)
+})
+
+const load = (text: string, files: { readonly [name: string]: string } = {}): ValidPlaybook => {
+  const { topology, diagnostics } = readPlaybook(text, 'x.yml', name => Buffer.from(files[name] ?? ''))
+  if (topology === undefined) throw new Error(JSON.stringify(diagnostics))
+  const secret = () => 'made-up'
+  return { topology, digest: 'd', folder: '/', without: [], secret } as unknown as ValidPlaybook
+}
+
+function loadFileSteps(hosts: number, steps: number): ValidPlaybook {
+  const listed = numbers(hosts).map(i => `  h${i}: { address: 198.51.${i >> 8}.${i & 255} }`)
+  const files = numbers(steps).map(i => `  - { name: f${i}, file: { path: /srv/f${i}, content: x } }`)
+  return load(['runbook: 1', 'name: growth', 'hosts:', ...listed, 'steps:', ...files].join('\n'))
+}
+
+it('more files on one host are previewed with work that grows as they do', async () => {
+  const plans = new Map(
+    [4, 100, 400].map(size => [size, compilePlanOffline(loadFileSteps(1, size).topology, 'd', products)]),
+  )
+  const preview = (size: number): void => {
+    const { plan, facts } = plans.get(size) ?? expect.unreachable()
+    expect(forecastPlan(plan, facts)).toHaveLength(size)
+  }
+  expect(await growth(preview, 100)).toBeLessThan(LINEAR)
+})
+
+it('the hosts of a sandbox are made with work that grows as they do', async () => {
+  const make = async (size: number): Promise<void> => {
+    const playbook = loadFileSteps(size, 1)
+    const { simulation } = await createSimulatedHosts(playbook, playbook)
+    addMachines({ simulation, machines: {}, commands: {} }, playbook.topology)
+  }
+  expect(await growth(make, 64)).toBeLessThan(LINEAR)
+})
+
+it('more stacks with volumes are planned with work that grows as they do, in as many rounds', async () => {
+  const compose =
+    "version: '3.8'\nservices: { db: { image: db, volumes: ['data:/data'] } }\nvolumes: { data: {} }"
+  const measure = async (size: number) => {
+    const stacks = numbers(size).map(i => `  s${i}: { files: [c.yml], volumes: { data: { copy: true } } }`)
+    const head = ['runbook: 1', 'name: growth', 'hosts: { m: 198.51.100.1 }', 'swarm: { managers: [m] }']
+    const docker = "docker: { version: '26.1', install: { manager: apt, packages: [docker.io] } }"
+    const text = [...head, docker, 'backup: { to: { directory: b } }', 'stacks:', ...stacks].join('\n')
+    const [applied, playbook] = [load(text, { 'c.yml': compose }), load(text, { 'c.yml': compose })]
+    const { simulation } = await createSimulatedHosts(applied, applied)
+    const world = createSimulatedPlanningEnvironment(playbook, simulation)
+    const session = await openSessions(world.hosts, world.connect).to('m')
+    const probe = vi.spyOn(session, 'probe')
+    const sessions = { to: () => Promise.resolve(session), closeAll: () => Promise.resolve() }
+    const work = await operations(() => surveyHosts(playbook.topology, 'd', products, world, sessions))
+    return { work, rounds: probe.mock.calls.length }
+  }
+  const [, few, many] = [await measure(1), await measure(8), await measure(32)]
+  expect(many.rounds).toBe(few.rounds)
+  expect(many.work / few.work).toBeLessThan(LINEAR)
+  expect(many.work / 32, 'for each stack').toBeLessThan(10_000)
 })
 
 it('a forecast is worked out once for the same plan and facts, and an outline once for the same report', async () => {

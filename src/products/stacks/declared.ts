@@ -69,6 +69,18 @@ export function formatPlaceholder(variable: string): string {
 
 export const splitAtPlaceholders = (text: string): readonly string[] => text.split(/‹secret:\w+›/)
 
+const originalsByFiles = new WeakMap<StackSpec['files'], Map<string, StackSpec>>()
+const originalsBySpec = new WeakMap<StackSpec, StackSpec>()
+
+/** Returns the first spec that was seen with the same services. Plans copy specs, and what is read from them is cached by identity. */
+export function findOriginalSpec(spec: StackSpec): StackSpec {
+  return getOrCompute(originalsBySpec, spec, () => {
+    const { files, pins, keepsReleasedValues, ...settings } = spec
+    const originals = getOrCompute(originalsByFiles, files, () => new Map())
+    return getOrCompute(originals, JSON.stringify(settings), () => spec)
+  })
+}
+
 const readingsBySpec = new WeakMap<StackSpec, ReturnType<typeof readStack>>()
 
 /** Reads the files as the manager's Docker client does. If its version is unknown, tries that of the engine, then the latest. */
@@ -88,7 +100,7 @@ export function readComposeFiles({ docker }: Topology, spec: StackSpec): ReturnT
       directory: getComposeFolder(spec.name),
       client,
     })
-  return getOrCompute(readingsBySpec, spec, () => {
+  return getOrCompute(readingsBySpec, findOriginalSpec(spec), () => {
     const reading = readAsClient(spec.client ?? assumeClient(docker))
     if ('stack' in reading || spec.client !== undefined || !mayHaveLaterClient(docker)) return reading
     const latestReading = readAsClient(LATEST_CLIENT)
@@ -105,7 +117,7 @@ const stacksBySpec = new WeakMap<StackSpec, DeclaredStack>()
 
 /** @throws if Docker would refuse the Compose files, which the rules report first */
 export function readDeclaredStack(topology: Topology, spec: StackSpec): DeclaredStack {
-  return getOrCompute(stacksBySpec, spec, () => {
+  return getOrCompute(stacksBySpec, findOriginalSpec(spec), () => {
     const reading = readComposeFiles(topology, spec)
     if (!('stack' in reading)) throw new Error(`the Compose files of stack ${spec.name} are not valid`)
     const { stack, ...selection } = selectServices(spec, reading.stack)

@@ -1,6 +1,7 @@
 // Compares a stack on the swarm with the playbook, for its step, its findings and `status`.
 import { getClusterSpec } from '../../../compile/clusterSpec.ts'
 import { pickPrimaryManager } from '../../../diagnosis/primaryManager.ts'
+import { cacheByPair, getOrCompute } from '../../../plan/cached.ts'
 import { getOwn } from '../../../plan/collections.ts'
 import { type Facts, lookUpAnswer } from '../../../plan/fact.ts'
 import type { HostName } from '../../../plan/step.ts'
@@ -22,7 +23,7 @@ import { adaptToClient } from './client.ts'
 import { resolveStack } from './keptValues.ts'
 import { listPlannedNodes } from './placement.ts'
 
-export type StackSurvey = ReturnType<typeof surveyStack>
+export type StackSurvey = ReturnType<typeof buildStackSurvey>
 export type ServiceSurvey = ReturnType<typeof surveyService>
 
 export function pickStackManager(topology: Topology, facts: Facts): HostName {
@@ -68,7 +69,17 @@ export function surveyService(service: ServiceState, { keep }: StackSpec, nodes:
   return { ...service, difference, isEvicting, undoDifference }
 }
 
-export function surveyStack(topology: Topology, facts: Facts, written: StackSpec) {
+const getSurveyCache = cacheByPair(
+  (_topology: Topology, _facts: Facts) => new WeakMap<StackSpec, StackSurvey>(),
+)
+
+export function surveyStack(topology: Topology, facts: Facts, written: StackSpec): StackSurvey {
+  return getOrCompute(getSurveyCache(topology, facts), written, () =>
+    buildStackSurvey(topology, facts, written),
+  )
+}
+
+function buildStackSurvey(topology: Topology, facts: Facts, written: StackSpec) {
   const manager = pickStackManager(topology, facts)
   const releases = lookUpAnswer(releasesQuery(written.name, manager), facts)
   const present = findPresentRelease(releases)

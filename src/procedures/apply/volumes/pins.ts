@@ -1,6 +1,7 @@
 // Holds each service with a backed-up volume on the node with its data, so that it waits for that node and never starts empty.
 import { findCopy, listHostsWithData, listNodeHosts } from '../../../diagnosis/volumes.ts'
 import { NO_UNDO } from '../../../os/steps.ts'
+import { cacheByPair } from '../../../plan/cached.ts'
 import { getOwn } from '../../../plan/collections.ts'
 import type { Facts } from '../../../plan/fact.ts'
 import type { HostName, Json, Step } from '../../../plan/step.ts'
@@ -28,7 +29,7 @@ function listHomes(topology: Topology, facts: Facts, located: Located): readonly
 }
 
 /** Gives each service its pin as `host`, if its node is known, and tells whether a step has to set it. */
-function choosePins(topology: Topology, facts: Facts) {
+const choosePins = cacheByPair((topology: Topology, facts: Facts) => {
   const outlooks = foreseeVolumes(topology, facts).filter(({ located }) =>
     isBackedUp(located.volume.decision),
   )
@@ -52,10 +53,10 @@ function choosePins(topology: Topology, facts: Facts) {
       return { stack, key, name: spec.Name, live, host, isEarly, isLate }
     }),
   )
-}
+})
 
 /** Adds the pins to the stacks, so that a deployment keeps them. A service that a restore stops gets its pin when it starts. */
-export function withPins(topology: Topology, facts: Facts): Topology {
+export const withPins = cacheByPair((topology: Topology, facts: Facts): Topology => {
   const pins = choosePins(topology, facts)
   if (!pins.some(({ host }) => host)) return topology
   const stacks = (topology.stacks ?? []).map(stack => {
@@ -64,7 +65,7 @@ export function withPins(topology: Topology, facts: Facts): Topology {
     return entries.length > 0 ? { ...stack, pins: Object.fromEntries(entries) } : stack
   })
   return { ...topology, stacks }
-}
+})
 
 /** Builds the step before the deployments. */
 export function buildEarlyPinStep(topology: Topology, facts: Facts): readonly Step[] {

@@ -32,6 +32,7 @@ const CONTAINER_WORDS: Texts = {
 }
 
 export function describeChanges(before: ServiceSpec, after: ServiceSpec): Change[] {
+  if (canonicalJson([before]) === canonicalJson([after])) return []
   const [old, next] = [listMembers(before), listMembers(after)]
   return Object.keys({ ...next, ...old }).flatMap(name => {
     const [from = { value: undefined }, to = { value: undefined }] = [old[name], next[name]]
