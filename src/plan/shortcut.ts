@@ -8,6 +8,13 @@ export interface HttpResponse {
   readonly body: string
 }
 
+interface ShortcutContext {
+  /** The lines that the `curl` command printed before the first response. */
+  readonly preface: string
+  /** The variables of the query's command, with the values of secrets. */
+  readonly env: { readonly [name: string]: string }
+}
+
 /**
  * A faster way to answer a host query: send HTTP requests instead of running the query's command.
  * If the requests fail, the command runs after all.
@@ -18,10 +25,12 @@ export interface Shortcut {
   readonly curl: readonly string[]
   /** Empty if the `curl` command adds URLs that only the host knows. `toExit` then gets all responses. */
   readonly urls: readonly string[]
-  /** True if the HTTP requests are faster only when combined with those of other queries. */
-  readonly onlyIfShared?: true
+  /** Number of queries that must share the `curl` command for it to be faster. Defaults to 1. */
+  readonly fewestQueries?: number
+  /** True if the `curl` command needs none of the query's variables, so that queries with different ones can share it. */
+  readonly ignoresEnv?: true
   /** Converts the HTTP responses to the output of the query's command. Returns undefined to have that command run instead. */
-  toExit(responses: readonly HttpResponse[]): Exit | undefined
+  toExit(responses: readonly HttpResponse[], context: ShortcutContext): Exit | undefined
   /** Builds the query's result when curl's wrapper script printed a message instead of HTTP responses. */
   toExitWithoutResponses?(stdout: string): Exit | undefined
 }

@@ -6,6 +6,7 @@ import type { FactRef, HostName, Json } from '../plan/step.ts'
 import { resolveCommandPlaceholders, type LateFactReader, UnboundValueError } from './bind.ts'
 import type { Sessions, World } from './world.ts'
 import { getOrCompute } from '../plan/cached.ts'
+import { groupByKey } from '../plan/collections.ts'
 
 /** Result of querying hosts. A query without an entry in `facts` gave no usable answer. */
 export interface Observed {
@@ -52,9 +53,10 @@ export async function readFactsFromHosts(
     for (const [host, error] of observed.unreachable) unreachable.set(host, error)
     return getQueryResultOrThrow(observed, ref, pick)
   }
-  const prepare = async (ref: FactRef): Promise<readonly FactQuery[]> => {
+  const prepare = async ([ref, wider]: readonly [FactRef, FactRef]): Promise<readonly FactQuery[]> => {
     try {
-      return [await buildFactQuery(ref, world, isNested ? rejectLateFact : readFact)]
+      const query = await buildFactQuery(wider, world, isNested ? rejectLateFact : readFact)
+      return [wider === ref ? query : { ...query, ref, key: factKey(ref) }]
     } catch (error) {
       if (!(error instanceof UnboundValueError)) throw error
       failureReasons.set(factKey(ref), error.message)
@@ -65,7 +67,7 @@ export async function readFactsFromHosts(
     [...byHost].map(async ([host, hostRefs]) => {
       try {
         // Build all commands first, so that their secrets are registered for masking before any output arrives.
-        const queries = (await Promise.all(hostRefs.map(prepare))).flat()
+        const queries = (await Promise.all([...widenQueries(hostRefs, world)].map(prepare))).flat()
         if (queries.length === 0) return
         const session = await sessions.to(host)
         // Queries that need the same command share one execution of that command.
@@ -109,6 +111,17 @@ export async function readFactsFromHosts(
     // A query for the argument of another may have gone to a further host.
     unreachable: inOrderOf([...byHost.keys(), ...[...unreachable.keys()].sort()], unreachable),
   }
+}
+
+/** Maps each query to the one whose command is run for it. That is the query itself, unless its fact lets queries share a command. */
+function widenQueries(refs: readonly FactRef[], { facts }: World): ReadonlyMap<FactRef, FactRef> {
+  const wider = new Map(refs.map(ref => [ref, ref]))
+  const candidates = refs.filter(ref => facts.get(ref.fact)?.widenQueries !== undefined)
+  for (const [name, own] of groupByKey(candidates, ref => ref.fact)) {
+    const widerArgs = facts.get(name)?.widenQueries?.(own.map(({ args }) => args ?? null)) ?? []
+    for (const [i, ref] of own.entries()) wider.set(ref, { ...ref, args: widerArgs[i] ?? null })
+  }
+  return wider
 }
 
 /** Returns the entries of the map that have one of the keys, in the order of the keys. */

@@ -3,8 +3,9 @@ import type { HttpResponse } from '../../plan/shortcut.ts'
 import type { CommandLine } from '../session.ts'
 import { getOrCompute } from '../../plan/cached.ts'
 
-/** Timeout of a curl call that combines several queries. After a timeout, each query runs separately. */
-export const SHORTCUT_SECONDS = 5
+/** Timeout of a curl call that combines several queries, for every `URLS_PER_TIMEOUT`. After a timeout, each query runs separately. */
+const SHORTCUT_SECONDS = 5
+const URLS_PER_TIMEOUT = 50
 
 /** Separator printed after each HTTP response. This control character cannot occur in a header or in JSON. */
 const END_MARK = '\n\u0002'
@@ -14,6 +15,7 @@ export interface CombinedCurlRequest {
   readonly line: CommandLine
   readonly urls: readonly string[]
   readonly members: readonly CommandLine[]
+  readonly seconds: number
 }
 
 /** Combines HTTP queries to the same server, with the same credentials, into one curl call. */
@@ -21,37 +23,48 @@ export function combineHttpQueries(lines: readonly CommandLine[]): readonly Comb
   const groups = new Map<string, CommandLine[]>()
   for (const line of lines) {
     if (line.shortcut === undefined) continue
-    const key = JSON.stringify([line.shortcut.curl, line.stdin, line.env])
+    const key = JSON.stringify([line.shortcut.curl, line.stdin, getCurlEnv(line)])
     getOrCompute(groups, key, () => []).push(line)
   }
   const worthwhile = [...groups.values()].filter(
-    members => members.length > 1 || !members[0]?.shortcut?.onlyIfShared,
+    members => members.length >= (members[0]?.shortcut?.fewestQueries ?? 1),
   )
   return worthwhile.map(members => {
-    const [{ shortcut, stdin, env }] = members as [CommandLine]
+    const [first] = members as [CommandLine]
+    const { shortcut, stdin } = first
     const urls = [...new Set(members.flatMap(member => member.shortcut?.urls ?? []))]
     const argv = [
       ...(shortcut?.curl ?? []),
       ...['--silent', '--show-error', '--globoff', '--include', '--max-time', String(SHORTCUT_SECONDS)],
       ...['--write-out', `${END_MARK}%{url_effective}\n`, ...urls],
     ]
-    return { line: { argv, env, ...(stdin !== undefined && { stdin }) }, urls, members }
+    const seconds = SHORTCUT_SECONDS * Math.max(1, Math.ceil(urls.length / URLS_PER_TIMEOUT))
+    return {
+      line: { argv, env: getCurlEnv(first), ...(stdin !== undefined && { stdin }) },
+      urls,
+      members,
+      seconds,
+    }
   })
 }
+
+const getCurlEnv = ({ shortcut, env }: CommandLine): CommandLine['env'] => (shortcut?.ignoresEnv ? {} : env)
 
 /** Splits the output of a multi-URL curl call into a result per query. An unanswered query gets undefined. */
 export function splitCurlOutputIntoQueryResults(
   { members }: CombinedCurlRequest,
   exit: Exit,
 ): readonly (Exit | undefined)[] {
+  const preface = exit.stdout.slice(0, Math.max(0, exit.stdout.search(/^HTTP\//m)))
   // Require an empty stderr as well as exit code 0. With several URLs, curl's exit code reflects only the last URL.
-  const responses = exit.code === 0 && exit.stderr === '' ? parseCurlResponses(exit.stdout) : undefined
-  return members.map(({ shortcut }) => {
+  const responses =
+    exit.code === 0 && exit.stderr === '' ? parseCurlResponses(exit.stdout.slice(preface.length)) : undefined
+  return members.map(({ shortcut, env }) => {
     const urls = shortcut?.urls ?? []
     const own =
       urls.length === 0 ? responses : urls.map(url => responses?.find(response => response.url === url))
     return own?.every(response => response !== undefined)
-      ? shortcut?.toExit(own)
+      ? shortcut?.toExit(own, { preface, env })
       : shortcut?.toExitWithoutResponses?.(exit.stdout)
   })
 }

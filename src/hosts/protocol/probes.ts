@@ -2,11 +2,10 @@ import type { Exit } from '../../plan/fact.ts'
 import { parseLease } from '../agent/lease.ts'
 import { type CommandLine, type ProbeOptions, TIMED_OUT } from '../session.ts'
 import type { AgentCall } from './calls.ts'
-import { createOutputBuffer } from './collect.ts'
+import { createOutputBuffer, MAX_OUTPUT_BYTES } from './collect.ts'
 import {
   type CombinedCurlRequest,
   combineHttpQueries,
-  SHORTCUT_SECONDS,
   splitCurlOutputIntoQueryResults,
 } from './httpAnswers.ts'
 import type { HostLink } from './link.ts'
@@ -25,6 +24,8 @@ interface CallGroup {
   readonly split: (exits: readonly Exit[]) => readonly (Exit | undefined)[]
 }
 
+/** A combined curl call prints the answers to many queries. */
+const MAX_JOINT_BYTES = 16 * MAX_OUTPUT_BYTES
 const KILLED_CODE = 137
 const UNANSWERED: Exit = { code: undefined, stdout: '', stderr: '' }
 
@@ -88,7 +89,7 @@ function buildCombinedCurlCallWithFallbacks(request: CombinedCurlRequest, timeou
   return {
     lines: request.members,
     calls: [
-      { call: 'joint', id: 0, seconds: SHORTCUT_SECONDS, line: request.line },
+      { call: 'joint', id: 0, seconds: request.seconds, line: request.line },
       ...request.members.map(line => buildCall('fallback', line, timeoutMs)),
     ],
     split: ([combinedExit, ...fallbackExits]) =>
@@ -156,9 +157,12 @@ async function sendProbes(
     onLease === undefined ? [] : [{ call: 'lease', id: calls.length, act: { verb: 'look' } }]
   // Extend the timeout for each curl call that merges several queries.
   // Without the extension, a slow curl call would leave the other commands too little time.
-  const jointMs = calls.filter(({ call }) => call === 'joint').length * SHORTCUT_SECONDS * 1000
+  const jointMs = calls.reduce((ms, { call, seconds }) => (call === 'joint' ? ms + 1000 * seconds : ms), 0)
   return link.use(async shell => {
-    const outputs = calls.map(() => ({ out: createOutputBuffer(), err: createOutputBuffer() }))
+    const outputs = calls.map(({ call }) => ({
+      out: createOutputBuffer(call === 'joint' ? MAX_JOINT_BYTES : MAX_OUTPUT_BYTES),
+      err: createOutputBuffer(),
+    }))
     const leaseOutput = createOutputBuffer()
     const ends = new Map<number, readonly string[]>()
     const result = await shell.ask(

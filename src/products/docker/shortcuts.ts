@@ -103,7 +103,7 @@ export function listTasksViaApi(nodeId: string): Shortcut {
       return `${requireStringField(service, 'Spec.Name', serviceId)}|${state}`
     }),
   )
-  return { ...shortcut, onlyIfShared: true }
+  return { ...shortcut, fewestQueries: 2 }
 }
 
 export function readJoinTokenViaApi(role: string): Shortcut {

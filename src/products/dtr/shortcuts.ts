@@ -68,7 +68,7 @@ function buildDtrApiShortcut(
   return {
     curl: ['curl', '--insecure', '--config', '-'],
     urls: paths.map(path => `https://127.0.0.1:${port}${path}`),
-    onlyIfShared: true,
+    fewestQueries: 2,
     toExit(responses) {
       const stdout = formatStdout(responses)
       return stdout === undefined ? undefined : { code: 0, stdout, stderr: '' }

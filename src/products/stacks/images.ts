@@ -46,6 +46,17 @@ export const imagesFact: Fact<Lookups> = {
     const env = Object.values(logins).map((login, i) => [`LOGIN_${i}`, buildJsonBody(login)] as const)
     return { ...scriptCommand(imagesScript, 'runbook-stack-images', pairs), env: Object.fromEntries(env) }
   },
+  // The stacks with the same logins have their images looked up together.
+  widenQueries(allArgs) {
+    const queries = allArgs as readonly ImagesArgs[]
+    const getLogins = ({ logins }: ImagesArgs): string => JSON.stringify(logins)
+    const widest = new Map<string, ImagesArgs>()
+    for (const [key, group] of groupByKey(queries, getLogins)) {
+      const images = [...new Set(group.flatMap(query => query.images))].sort()
+      widest.set(key, { images, logins: group[0]?.logins ?? {} })
+    }
+    return queries.map(query => widest.get(getLogins(query)) ?? query)
+  },
   parse(exit, args, masked = text => text) {
     if (isProgramMissing(exit, 'docker')) return null
     const [digests, problems]: [Record<string, string>, Record<string, string>] = [{}, {}]

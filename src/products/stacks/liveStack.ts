@@ -18,9 +18,16 @@ import {
 import { type ApiNetwork, type NetworkSettings, readNetworkSettings } from './compose/network.ts'
 import { compareValues } from './compose/service.ts'
 import { PIN, type ServiceSpec, STACK_LABEL, type Texts } from './compose/spec.ts'
-import { formatPlaceholder, identifyObject, readDeclaredStack, splitAtPlaceholders } from './declared.ts'
+import {
+  findOriginalSpec,
+  formatPlaceholder,
+  identifyObject,
+  readDeclaredStack,
+  splitAtPlaceholders,
+} from './declared.ts'
 import { findPin } from './pin.ts'
 import { ownedScript, servicesScript } from './scripts.ts'
+import { servicesShortcut } from './shortcuts.ts'
 
 export type LiveStack = Json & {
   /** A secret with the wanted content is named without its generation. */
@@ -84,6 +91,7 @@ export const servicesFact: Fact<LiveStack> = {
         ...Object.fromEntries(secrets.map(({ id, content }) => [`SECRET_${id}`, content])),
         ...toVariablesEnv(variables),
       },
+      shortcut: servicesShortcut(stack, Object.keys(variables)),
     }
   },
   parse(exit, args) {
@@ -201,7 +209,7 @@ function fitsTemplate(value: unknown, template: string): boolean {
 const argsCache = new WeakMap<StackSpec, ServicesArgs>()
 
 export function servicesQuery(topology: Topology, spec: StackSpec, manager: HostName): TypedQuery<LiveStack> {
-  const args = getOrCompute(argsCache, spec, () => {
+  const args = getOrCompute(argsCache, findOriginalSpec(spec), () => {
     const { services, secrets, configs, receipt, marks, secretVariables } = readDeclaredStack(topology, spec)
     const placeholders = Object.keys(secretVariables).map(formatPlaceholder)
     const scaled = services.filter(({ name }) => spec.keep?.replicas?.includes(name))

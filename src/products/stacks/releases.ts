@@ -9,6 +9,7 @@ import type { Texts } from './compose/spec.ts'
 import { stackScriptOp } from './deployOps.ts'
 import { parseApiLines } from './liveStack.ts'
 import { beginScript, releasesScript, RUN_LABEL } from './scripts.ts'
+import { releasesShortcut } from './shortcuts.ts'
 
 /** The images and variables that a release deploys. */
 export type ReleaseContent = {
@@ -85,7 +86,13 @@ export const releasesFact: Fact<readonly Release[]> = {
   about:
     'The releases that the swarm keeps of args {stack}, the newest first, read on a manager: [{number, at, operator, run, outcome, images, variables, given, …}]; null on a host that is no manager. outcome: unfinished, done, failed or undone.',
   scope: 'cluster',
-  probe: args => scriptCommand(releasesScript, 'runbook-stack-releases', [requireStringArg(args, 'stack')]),
+  probe(args) {
+    const stack = requireStringArg(args, 'stack')
+    return {
+      ...scriptCommand(releasesScript, 'runbook-stack-releases', [stack]),
+      shortcut: releasesShortcut(stack),
+    }
+  },
   parse: parseReleases,
 }
 

@@ -22,6 +22,7 @@ import {
 import { parseApiLines } from './liveStack.ts'
 import { listUsableNodes } from './nodes.ts'
 import { tasksScript } from './scripts.ts'
+import { tasksShortcut } from './shortcuts.ts'
 
 /** The progress of one service. Members that earlier versions did not save are optional. */
 export type Progress = {
@@ -96,7 +97,10 @@ export const tasksFact: Fact<StackTasks> = {
   probe(args) {
     const stack = requireStringArg(args, 'stack')
     const undoRecords = dirname(nameUndoRecord('stack', stack, null))
-    return scriptCommand(tasksScript, 'runbook-stack-tasks', [stack, getStackFolder(stack), undoRecords])
+    return {
+      ...scriptCommand(tasksScript, 'runbook-stack-tasks', [stack, getStackFolder(stack), undoRecords]),
+      shortcut: tasksShortcut(stack, undoRecords),
+    }
   },
   parse: parseStackTasks,
   reason(answer) {

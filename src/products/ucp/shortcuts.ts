@@ -67,7 +67,7 @@ export function readUcpConfigSectionViaApi(port: string, section: string): Short
   return {
     curl: ['sh', '-c', CURL_AS_ADMIN_SCRIPT, 'runbook-ucp-api', port, '-H', 'Accept: application/toml'],
     urls: [`https://127.0.0.1:${port}/api/ucp/config-toml`],
-    onlyIfShared: true,
+    fewestQueries: 2,
     toExit: ([response]) =>
       response?.status === 200
         ? { code: 0, stdout: extractSectionAndPodCidr(response.body, section), stderr: '' }

@@ -1,6 +1,7 @@
 // The facts about volumes: the copies that a node has, and what the swarm does with them.
 import { scriptCommand } from '../../os/scriptCall.ts'
 import { isProgramMissing } from '../../os/text.ts'
+import { getOrCompute } from '../../plan/cached.ts'
 import { groupByKey } from '../../plan/collections.ts'
 import { type Exit, type Fact, factKey, factQuery } from '../../plan/fact.ts'
 import type { HostName, Json } from '../../plan/step.ts'
@@ -8,6 +9,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import type { ServiceSpec, Texts } from '../stacks/compose/spec.ts'
 import type { Service, Task } from '../stacks/judge.ts'
 import { parseApiLines } from '../stacks/liveStack.ts'
+import { formatListPath, listTaskPaths, printAnswersShortcut } from '../stacks/shortcuts.ts'
 import { findDumpingUser, getRecordOwner, listTrackedVolumes, listVolumes, type Volume } from './declared.ts'
 import { mayHoldData, nameMount } from './folders.ts'
 import { listLoaderMounts, type LoaderVolumes } from './loaderMounts.ts'
@@ -43,8 +45,14 @@ export const copiesFact: Fact<readonly Copy[]> = {
   },
 }
 
+/** The queries about all volumes are looked up for each volume. With the same arguments, their long keys are built once. */
+const copiesArgsCache = new WeakMap<Topology, readonly string[]>()
+const usesArgsCache = new WeakMap<Topology, UsesArgs>()
+
 export function volumeCopiesQuery(topology: Topology, host: HostName) {
-  const names = listTrackedVolumes(topology).map(({ name }) => name)
+  const names = getOrCompute(copiesArgsCache, topology, () =>
+    listTrackedVolumes(topology).map(({ name }) => name),
+  )
   return factQuery(copiesFact, host, names)
 }
 
@@ -173,7 +181,14 @@ export const usesFact: Fact<VolumeUses> = {
   about:
     "Where the stacks' volumes lie and are used, read on a manager, args {volumes, stacks}: null on a host that is no manager, or {volumes: {name: {home, runsOn}}, held, services, unrecorded}. home: the swarm's record, as null or {host, since, born, wasFilled, restore}. held: the services that runbook has stopped.",
   scope: 'cluster',
-  probe: args => scriptCommand(usesScript, 'runbook-volume-uses', (args as UsesArgs).stacks),
+  probe(args) {
+    const { stacks } = args as UsesArgs
+    const paths = ['nodes', formatListPath('configs', HOME_LABEL), ...stacks.flatMap(listTaskPaths)]
+    return {
+      ...scriptCommand(usesScript, 'runbook-volume-uses', stacks),
+      shortcut: printAnswersShortcut(paths),
+    }
+  },
   parse(exit, args) {
     const swarm = parseSwarm(exit, args)
     if (!swarm) return swarm
@@ -207,7 +222,11 @@ function buildUsesArgs(topology: Topology): UsesArgs {
 }
 
 export function usesQuery(topology: Topology, manager: HostName) {
-  return factQuery(usesFact, manager, buildUsesArgs(topology))
+  return factQuery(
+    usesFact,
+    manager,
+    getOrCompute(usesArgsCache, topology, () => buildUsesArgs(topology)),
+  )
 }
 
 export const straysFact: Fact<readonly string[]> = {

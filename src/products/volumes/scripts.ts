@@ -62,7 +62,11 @@ remove_volume() {
  * only when the volume is created or replaced, so its time tells one copy from another. For a bind mount its own birth time does.
  */
 export const copiesScript = `${VOLUMES}
+urls=
+for name; do case $name in /*) ;; *) urls="$urls http://localhost/volumes/$name" ;; esac; done
+[ -z "$urls" ] || statuses=$(api --write-out '<%{url_effective} %{http_code}>' $urls) || exit
 for name; do
+  case $statuses in *"<http://localhost/volumes/$name 404>"*) continue ;; esac
   find_volume "$name" && [ -e "$data" ] || continue
   case $name in /*) born=$(stat -c %W "$data") ;; *) born=$(stat -c %Y "\${data%/*}") ;; esac || exit
   if is_filled; then state=filled; else state=empty; fi
@@ -113,10 +117,14 @@ END
   done
 }`
 
-/** Arguments: the stacks. Prints the anonymous volumes of their tasks on this host. */
+/** Arguments: the stacks. Prints the anonymous volumes of their tasks on this host. One request tells which stacks have any. */
 export const anonymousScript = `${VOLUMES}
 ${ANONYMOUS}
-for stack; do list_anonymous "${STACK_LABEL}=$stack"; done`
+all=$(api --fail "http://localhost/containers/json?all=1&$(filter ${STACK_LABEL})") || exit
+owners=$(printf '%s\\n' "$all" | sed 's/{"Id":"/\\n/g' | sed -n '/"Name":"[0-9a-f]\\{64\\}"/p') || exit
+for stack; do
+  case $owners in *"\\"${STACK_LABEL}\\":\\"$stack\\""*) list_anonymous "${STACK_LABEL}=$stack" ;; esac
+done`
 
 /**
  * Arguments: the services that are about to be stopped. Moves the data of their anonymous volumes into named ones, which the swarm

@@ -1,0 +1,118 @@
+// The queries about many stacks share one `curl`. Each shortcut prints what its script in `scripts.ts` would have printed.
+import { createHash } from 'node:crypto'
+import { getProperty, parseJson, stringOrEmpty } from '../../os/text.ts'
+import type { Exit } from '../../plan/fact.ts'
+import type { HttpResponse, Shortcut } from '../../plan/shortcut.ts'
+import { UNDO_RECORD_FUNCTIONS } from '../../steps/kinds/undoRecord.ts'
+import { filterParameter } from '../docker/engineApi.ts'
+import { STACK_LABEL, type Texts } from './compose/spec.ts'
+import { getStackFolder } from './declared.ts'
+import { API, OWNER_LABEL, RELEASE_LABEL } from './scripts.ts'
+
+/**
+ * Before the responses, prints what `tasksScript` reads on the host, for all stacks. The time comes first, so that a slow
+ * request cannot make a task seem to have run longer.
+ */
+const SHARED_CURL = `${API}
+${UNDO_RECORD_FUNCTIONS}
+echo "now $(date +%s.%N)"
+for file in ${getStackFolder('*')}/deployed; do read -r time 2>/dev/null <"$file" && echo "$file $time"; done
+open_note ''
+for file in "$note"*/*/unfinished; do file=\${file#"$note"}; echo "\${file%%/*} unfinished"; done
+api --fail-early "$@"`
+
+/** The scripts are as quick for a stack or two, and do not send the configs' contents over the network. */
+const FEWEST_QUERIES = 8
+const CURL_HTTP_ERROR = 22
+
+function createShortcut(paths: readonly string[], toExit: Shortcut['toExit']): Shortcut {
+  return {
+    curl: ['sh', '-c', SHARED_CURL, 'runbook-stacks-api'],
+    urls: paths.map(path => `http://localhost/${path}`),
+    fewestQueries: FEWEST_QUERIES,
+    ignoresEnv: true,
+    toExit,
+  }
+}
+
+export const formatListPath = (kind: string, ...label: readonly string[]): string =>
+  `${kind}?${filterParameter({ label })}`
+
+export const listTaskPaths = (stack: string): readonly string[] =>
+  ['services', 'tasks'].map(kind => formatListPath(kind, `${STACK_LABEL}=${stack}`))
+
+function print(responses: readonly HttpResponse[], lines: readonly string[] = []): Exit {
+  const bodies = responses.map(({ body }) => body.trimEnd())
+  return { code: 0, stdout: [...bodies, ...lines, ''].join('\n'), stderr: '' }
+}
+
+/** Replaces a script that only prints the answers to these paths. */
+export function printAnswersShortcut(paths: readonly string[]): Shortcut {
+  return createShortcut(paths, responses => print(responses))
+}
+
+export function releasesShortcut(stack: string): Shortcut {
+  return printAnswersShortcut([formatListPath('configs', `${RELEASE_LABEL}=${stack}`)])
+}
+
+export function tasksShortcut(stack: string, undoRecords: string): Shortcut {
+  return createShortcut([...listTaskPaths(stack), 'nodes'], (responses, { preface }) => {
+    const lines = preface.split('\n')
+    const readValue = (name: string): string =>
+      lines.find(line => line.startsWith(`${name} `))?.slice(name.length + 1) ?? ''
+    const times = `${readValue('now')} ${readValue(`${getStackFolder(stack)}/deployed`)}`
+    const [answers, nodes] = [responses.slice(0, 2), responses[2]?.body.trimEnd() ?? '']
+    const isGlobal = answers.some(({ body }) => body.includes('"Mode":{"Global'))
+    return print(answers, [times, readValue(undoRecords), ...(isGlobal ? [nodes] : [])])
+  })
+}
+
+export function servicesShortcut(stack: string, variables: readonly string[]): Shortcut {
+  const label = `${STACK_LABEL}=${stack}`
+  const paths = [
+    ...[formatListPath('services', label), 'networks'],
+    ...['networks/host?scope=swarm', 'networks/bridge?scope=swarm'],
+    ...[formatListPath('secrets', label), formatListPath('configs', label, OWNER_LABEL)],
+  ]
+  return createShortcut(paths, (responses, { env }) => {
+    const [answers, lists] = [responses.slice(0, 4), responses.slice(4)]
+    const failed = lists.find(({ status }) => status !== 200)
+    if (failed) {
+      const stderr = stringOrEmpty(getProperty(parseJson(failed.body), 'message'))
+      return { ...print(answers), code: CURL_HTTP_ERROR, stderr }
+    }
+    const [secrets, configs] = lists.map(parseSpecs)
+    if (!secrets || !configs) return undefined
+    const encode = (name: string): string =>
+      Buffer.from(printEnv(env[`RUNBOOK_VAR_${name}`])).toString('base64')
+    return print(answers, [
+      ...secrets.flatMap(secret => describeSecret(secret, env) ?? []),
+      ...configs.map(({ Name }) => `config ${Name}`),
+      ...variables.map(name => `variable ${name} ${encode(name)}`),
+    ])
+  })
+}
+
+interface ObjectSpec {
+  readonly Name: string
+  readonly Labels?: Texts
+}
+
+function parseSpecs({ body }: HttpResponse): readonly ObjectSpec[] | undefined {
+  const objects = parseJson(body)
+  return Array.isArray(objects) ? (objects as { Spec: ObjectSpec }[]).map(({ Spec }) => Spec) : undefined
+}
+
+const printEnv = (value: string | undefined): string => (value === undefined ? '' : `${value}\n`)
+
+/** Does what `list_secrets` does for one secret. Undefined if runbook has not created it. */
+function describeSecret({ Name, Labels = {} }: ObjectSpec, env: Texts): string | undefined {
+  const { 'runbook.check': check, 'runbook.id': id } = Labels
+  if (check === undefined || id === undefined) return undefined
+  const salt = check.replace(/:[^:]*$/, '')
+  const sign = (text: string | undefined): string =>
+    `${salt}:${createHash('sha256').update(salt).update(printEnv(text)).digest('hex')}`
+  const content = env[`SECRET_${id}`]
+  const trimmed = salt.startsWith('x') ? content : content?.replace(/\r?\n*$/, '')
+  return `secret ${Name} ${id} ${check === sign(content) || check === sign(trimmed) ? 'same' : 'other'}`
+}
