@@ -187,6 +187,7 @@ export interface ImageCopy {
  * One operation of a step, such as running a command or writing a file. Its less obvious fields:
  * - `on`: the host to run on, if not the step's own, such as a load balancer.
  * - `failsOn`: a regular expression for output lines that mean failure despite exit code 0.
+ * - `outdatedCode`: the exit code that says that a value read for the command is outdated. It is read anew, and the command repeated.
  * - `replaces`: the file that a temporary file will replace after validation. Plans show the diff for that file.
  * - `answer`: a JSON schema for the user's reply to a prompt. The reply `false` stops the step.
  * - `shows`: the prompt with its values that are known only during the run. `ask` has placeholders for them.
@@ -197,6 +198,7 @@ export type Op =
       readonly on?: HostName
       readonly timeoutSeconds: number
       readonly failsOn?: string
+      readonly outdatedCode?: number
     }
   | {
       readonly write: string

@@ -101,6 +101,8 @@ export type Event = { readonly at: string } & (
       readonly op: number
       readonly host: HostName
       readonly shown: string
+      /** How often the command has found its values outdated before. */
+      readonly repeat?: number
     }
   | {
       readonly kind: 'output'

@@ -21,7 +21,12 @@ export interface OpPosition {
   readonly wasInterrupted: boolean
   /** True if the interrupted command may be sent again, in case the host never started it. */
   readonly mayResend?: boolean
+  /** How often the command has found its values outdated. A resume counts anew, and gets the same answers from the same jobs. */
+  readonly repeat?: number
 }
+
+const MAX_REPEATS = 4
+const REPEAT_DELAY_MS = 1000
 
 /**
  * Runs one operation of a step. The operation is recorded in the journal before anything is sent to a host.
@@ -82,7 +87,8 @@ async function runEffect(
     'exec' in op
       ? await prepareRemoteCommandJob(step, op, position, context)
       : await prepareFileWrite(op, context)
-  record({ kind: 'op-started', step: step.id, op: position.op, host, shown })
+  const { repeat = 0 } = position
+  record({ kind: 'op-started', step: step.id, op: position.op, host, shown, ...(repeat > 0 && { repeat }) })
   const output: string[] = []
   let fatal: string | undefined
   let listening = true
@@ -132,6 +138,10 @@ async function runEffect(
     throw new StepFailed({ why: 'fatal-line', ...location, line: fatal, lastLines: output })
   }
   record({ kind: 'op-ended', step: step.id, op: position.op, code: exit.code })
+  if ('exec' in op && exit.code === op.outdatedCode && repeat < MAX_REPEATS) {
+    await context.unlessBroken(world.clock.sleep(REPEAT_DELAY_MS))
+    return runEffect(step, op, { ...position, repeat: repeat + 1 }, context)
+  }
   if (exit.code !== 0) throw new StepFailed({ why: 'exit', ...location, code: exit.code, lastLines: output })
   return undefined
 }
@@ -149,7 +159,7 @@ async function prepareRemoteCommandJob(
   context: StepContext,
 ): Promise<PreparedOperation> {
   const line = await resolveCommandPlaceholders(op.exec, context.world, createHostQueryReader(context))
-  const job = jobName(context.runId, step, position.attempt, position.op)
+  const job = jobName(context.runId, step, position.attempt, position.op, position.repeat)
   const timeoutMs = op.timeoutSeconds * 1000
   const mayStartAgain = position.mayResend === true && context.continued.has(op.on ?? step.host)
   const attachOnly = position.wasInterrupted && !mayStartAgain
@@ -161,8 +171,8 @@ async function prepareRemoteCommandJob(
 }
 
 /** Returns the name of the background job that runs a command. A resume reuses the name, and a retry gets a new one. */
-export function jobName(runId: string, step: Step, attempt: number, op: number): string {
-  return `${runId}.${step.id}.${attempt}.${op}`
+export function jobName(runId: string, step: Step, attempt: number, op: number, repeat = 0): string {
+  return `${runId}.${step.id}.${attempt}.${op}${repeat > 0 ? `-${repeat}` : ''}`
 }
 
 /** File writes are atomic, so a write with an unknown result is simply repeated. */

@@ -61,9 +61,14 @@ export function listPossiblyStartedCommands(
   return run.plan.steps.flatMap(step => {
     const { open: unfinishedIndex, sent: wasSentInBatch, attempt = 0 } = steps.get(step.id) ?? {}
     const firstIndex = wasSentInBatch ? 0 : (unfinishedIndex ?? Infinity)
+    const started =
+      unfinishedIndex === undefined
+        ? undefined
+        : run.past.events.findLast(event => event.kind === 'op-started' && event.step === step.id)
     return step.run.flatMap((op, index) => {
       if (index < firstIndex || !('exec' in op)) return []
-      const job = jobName(run.at.id, step, wasSentInBatch ? attempt + 1 : attempt, index)
+      const repeat = started?.kind === 'op-started' && started.op === index ? started.repeat : 0
+      const job = jobName(run.at.id, step, wasSentInBatch ? attempt + 1 : attempt, index, repeat)
       return [{ step, op: index, host: op.on ?? step.host, job, shown: showOp(op) }]
     })
   })

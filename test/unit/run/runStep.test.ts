@@ -224,6 +224,36 @@ describe('an op that ends badly', () => {
     expect(effects(a)).toEqual(['exec R.web.join@a.1.0', 'attach R.web.join@a.1.0'])
   })
 
+  it('is repeated alone, with its values read anew, if it finds them outdated', async () => {
+    const inputs: (string | undefined)[] = []
+    const a = scripted({ exec: ({ stdin }) => (inputs.push(stdin) === 2 ? bad(75) : ok()) })
+    a.show = () => (inputs.length < 3 ? null : up)
+    a.token = () => ok(`token-${inputs.length}-secret`)
+    const stdin = { fact: { fact: 'web.token', host: 'a' }, pick: 'token' }
+    const step = withOps({}, exec('first'), {
+      exec: { argv: ['web'], stdin },
+      timeoutSeconds: 1,
+      outdatedCode: 75,
+    })
+    const played = await go(planOf(step), setting({ a }))
+    expect(only(played)).toMatchObject({ state: 'done', attempt: 1 })
+    expect(inputs).toEqual([undefined, 'token-1-secret', 'token-2-secret'])
+    expect(effects(a)).toEqual(['exec R.web.join@a.1.0', 'exec R.web.join@a.1.1', 'exec R.web.join@a.1.1-1'])
+
+    // Killed during the repeat: the resume finds its job, and starts none.
+    const b = scripted({ exec: (_, { job }) => (job.endsWith('-1') ? ((b.show = () => up), ok()) : bad(75)) })
+    const past = played.events.slice(0, played.events.findLastIndex(({ kind }) => kind === 'op-started') + 1)
+    expect(only(await go(planOf(step), setting({ a: b }), { past })).state).toBe('done')
+    expect(effects(b)).toEqual(['attach R.web.join@a.1.1', 'attach R.web.join@a.1.1-1'])
+  })
+
+  it('fails if its values are outdated five times', async () => {
+    const a = scripted({ exec: () => bad(75) })
+    const step = withOps({}, { exec: { argv: ['web'] }, timeoutSeconds: 1, outdatedCode: 75 })
+    expect(only(await go(planOf(step), setting({ a }))).failure).toMatchObject({ why: 'exit', code: 75 })
+    expect(effects(a)).toHaveLength(5)
+  })
+
   it('is tried again as often as its step says', async () => {
     let calls = 0
     const a = scripted({ exec: () => (++calls < 3 ? bad(1) : ok()) })
