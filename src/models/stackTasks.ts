@@ -23,13 +23,14 @@ const getBehaviour = (spec: ServiceSpec, simulation: Simulation): string =>
 const isSame = (a: object, b: object): boolean => canonicalJson(a) === canonicalJson(b)
 
 /**
- * True if only the service's own labels or its placement change, and the tasks' nodes still fit. A swarm then restarts none
+ * True if only the service's own labels, its `UpdateConfig` or its placement change, and the tasks' nodes still fit. A swarm then restarts none
  * (swarmkit's `IsTaskDirty`).
  */
 function keepsTasks(old: SimulatedService, spec: ServiceSpec, simulation: Simulation): boolean {
   const Placement = spec.TaskTemplate.Placement ?? {}
   const placed = { ...old.spec, TaskTemplate: { ...old.spec.TaskTemplate, Placement } }
-  if (old.kept || old.endedOn || old.update || !isSame({ ...placed, Labels: {} }, { ...spec, Labels: {} }))
+  const ignored = { Labels: {}, UpdateConfig: {} }
+  if (old.kept || old.endedOn || old.update || !isSame({ ...placed, ...ignored }, { ...spec, ...ignored }))
     return false
   return Object.values(getSwarms(simulation)).every(swarm => {
     const listNodes = (one: ServiceSpec) =>

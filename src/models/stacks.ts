@@ -7,17 +7,18 @@ import { parseScriptCall } from '../os/scriptCall.ts'
 import { canonicalJson, digest } from '../plan/canonical.ts'
 import { mapValues } from '../plan/collections.ts'
 import type { Exit } from '../plan/fact.ts'
-import { changeContainer, changeReplicas } from '../products/stacks/comparable.ts'
+import { changeContainer } from '../products/stacks/comparable.ts'
 import { readStack } from '../products/stacks/compose/readStack.ts'
 import { type ServiceSpec, STACK_LABEL } from '../products/stacks/compose/spec.ts'
 import { mayFinish } from '../products/stacks/judge.ts'
-import { findPin, withPin } from '../products/stacks/pin.ts'
-import { OWNER_LABEL, WHERE_IT_RUNS } from '../products/stacks/scripts.ts'
+import { END_OF_SAVED, OWNER_LABEL } from '../products/stacks/scripts.ts'
 import { getMutableSimulatedHostState, readSimulatedHostState } from '../steps/kinds/simulatedState.ts'
 import type { CommandModel, SimulatedHost, Simulation } from '../twin/simulation.ts'
 import { daemonUnreachable } from './docker/errors.ts'
 import { commandNotFound } from './docker/model.ts'
 import { rejectUnlessActiveManager } from './docker/swarm.ts'
+import { withTodaysInput } from './releasedScripts.ts'
+import { getVersion, sendRequests, splitLines } from './serviceRequests.ts'
 import { beginRelease, endRelease, listRecordConfigs, readKeptSpecs } from './stackReleases.ts'
 import { getImages, listTasks, updateService } from './stackTasks.ts'
 import {
@@ -38,7 +39,7 @@ interface Call extends Pick<CommandLine, 'stdin' | 'env'> {
   readonly simulation: Simulation
 }
 
-export const stacksModel: CommandModel = (line, host, simulation) => {
+export const stacksModel: CommandModel = (line, host, simulation, within) => {
   const { name = '', args = [] } = parseScriptCall(line) ?? {}
   if (!name.startsWith('runbook-stack-')) return undefined
   if (getEngineVersion(simulation, host) === undefined) return commandNotFound('docker')
@@ -53,7 +54,7 @@ export const stacksModel: CommandModel = (line, host, simulation) => {
   const rejection = rejectUnlessActiveManager(host, simulation)
   if (rejection || !swarm) return rejection
   const files = simulation.hosts[host]?.files ?? {}
-  const call = { ...line, args, host, files, swarm, simulation }
+  const call = { ...withTodaysInput(line, swarm, within), args, host, files, swarm, simulation }
   return scripts[name.replace('runbook-stack-', '')]?.(call)
 }
 
@@ -80,6 +81,8 @@ const listServices = (stacks: readonly SimulatedStack[]): string =>
     stacks.flatMap(({ services }) => Object.values(services).map(({ spec }) => ({ Spec: spec }))),
   )
 
+const send = ({ stdin = '', swarm, simulation }: Call): Exit => sendRequests(stdin, swarm, simulation)
+
 const scripts: { readonly [name: string]: (call: Call) => Exit } = {
   owned: ({ swarm, args: [playbook] }) => {
     const owned = Object.entries(swarm.stacks ?? {}).filter(([, { objects }]) =>
@@ -104,23 +107,8 @@ const scripts: { readonly [name: string]: (call: Call) => Exit } = {
       ),
     ])
   },
-  tasks: ({ swarm, simulation, host, args: [name, , records = ''] }) => {
-    const { services, deployedMs = 0 } = readStackState(swarm, name)
-    const notes = Object.entries(readSimulatedHostState(simulation, host).undo ?? {})
-    return exitWithLines([
-      JSON.stringify(
-        Object.entries(services).map(([ID, { spec, update, createdMs }]) => ({
-          ID,
-          ...(createdMs !== undefined && { CreatedAt: new Date(createdMs).toISOString() }),
-          Spec: spec,
-          ...(update && { UpdateStatus: { State: update, Message: 'early termination of a task' } }),
-        })),
-      ),
-      JSON.stringify(Object.values(services).flatMap(service => listTasks(service, swarm, simulation))),
-      [simulation.clockMs, deployedMs].map(ms => Math.floor(ms / 1000)).join(' '),
-      notes.some(([note, { unfinished }]) => unfinished && dirname(note) === records) ? 'unfinished' : '',
-    ])
-  },
+  tasks: describeTasks,
+  specs: call => exit(0, `${printSavedSpecs(call)}\n${END_OF_SAVED}\n${describeTasks(call, true).stdout}`),
   all: ({ swarm }) => exitWithLines([listServices(Object.values(swarm.stacks ?? {})), listNetworks(swarm)]),
   nodes: ({ swarm }) => {
     const nodes = Object.entries(swarm.nodes).map(([ID, { hostname, role, availability, labels }]) => ({
@@ -159,12 +147,9 @@ const scripts: { readonly [name: string]: (call: Call) => Exit } = {
     return exit(0)
   },
   kept: describeKeptRelease,
-  return: ({ swarm, simulation, env, args: [name, , release, ...updated] }) => {
-    const stack = ensureStackState(swarm, name)
-    for (const service of env['REMOVED']?.split(' ') ?? []) Reflect.deleteProperty(stack.services, service)
-    const specs = readKeptSpecs(stack, release).filter(({ Name }) => updated.includes(Name))
-    updateServices(stack, keepLiveSettings(stack, specs, env), false, simulation)
-    return exit(0)
+  return: call => {
+    ensureStackState(call.swarm, call.args[0]).deployedMs = call.simulation.clockMs
+    return send(call)
   },
   remove: ({ swarm, args }) => {
     for (const { objects } of Object.values(swarm.stacks ?? {}))
@@ -188,61 +173,79 @@ const scripts: { readonly [name: string]: (call: Call) => Exit } = {
     )
     return exit(0)
   },
-  revert: ({ swarm, simulation, env }) => {
-    for (const [services, name] of findServices(swarm, env['REVERTS'])) {
-      const spec = services[name]?.kept?.spec
-      if (spec) services[name] = updateService(services[name], keepPin(services[name], spec), simulation)
-    }
+  revert: send,
+  unjam: send,
+  pin: send,
+  'own-config': send,
+  revive: ({ swarm, simulation, stdin = '' }) => {
+    const names = splitLines(stdin, 3).map(([, name = '']) => name)
+    for (const { services } of Object.values(swarm.stacks ?? {}))
+      for (const [name, { spec }] of Object.entries(services))
+        if (names.includes(name)) services[name] = updateService(undefined, spec, simulation)
     return exit(0)
   },
-  pin: ({ swarm, simulation, args }) => {
-    for (const [services, name] of findServices(swarm, args.join(' '))) {
-      const [service, host] = [services[name], args[args.indexOf(name) + 1]]
-      if (!service) continue
-      const { NodeID = '' } = listTasks(service, swarm, simulation)[0] ?? {}
-      const spec = withPin(service.spec, host === WHERE_IT_RUNS ? swarm.nodes[NodeID]?.hostname : host)
-      const { createdMs } = service
-      // A task stays on its node when its pin is taken off.
-      const firstOn = swarm.nodes[NodeID]?.hostname ?? service.firstOn
-      const updated = updateService({ ...service, ...(firstOn && { firstOn }) }, spec, simulation)
-      services[name] = {
-        ...updated,
-        ...(createdMs !== undefined && { createdMs }),
-        ...(firstOn && { firstOn }),
-      }
-    }
-    return exit(0)
-  },
-  // A simulated update takes no time, so none jams.
-  unjam: () => exit(0),
-  revive: ({ swarm, simulation, env }) => {
-    for (const [services, name] of findServices(swarm, env['REVIVALS'])) {
-      const spec = services[name]?.spec
-      if (spec) services[name] = updateService(undefined, spec, simulation)
-    }
-    return exit(0)
-  },
-  undo: ({ swarm, simulation, host, env, args: [note = '', name = ''] }) => {
-    const { text: saved, run = '' } = getMutableSimulatedHostState(simulation, host).undo?.[note] ?? {}
+  undo: call => {
+    const {
+      swarm,
+      simulation,
+      host,
+      args: [note = '', name = ''],
+    } = call
+    const { text: saved, run = '' } = readSimulatedHostState(simulation, host).undo?.[note] ?? {}
     if (saved === '{}') Reflect.deleteProperty(swarm.stacks ?? {}, name)
     else if (saved !== undefined) {
       const stack = ensureStackState(swarm, name)
       endRelease(stack, 'undone', { text: '', run, createdMs: simulation.clockMs })
-      updateServices(
-        stack,
-        keepLiveSettings(stack, Object.values(JSON.parse(saved) as ServiceSpec[]), env),
-        true,
-        simulation,
-      )
+      stack.deployedMs = simulation.clockMs
     }
-    return exit(0)
+    return send(call)
   },
-  'drop-note': ({ simulation, host, args: [note = ''] }) => {
-    const { undo = {} } = getMutableSimulatedHostState(simulation, host)
+  'drop-note': call => {
+    const sent = send(call)
+    const { undo = {} } = getMutableSimulatedHostState(call.simulation, call.host)
     for (const name of Object.keys(undo))
-      if (dirname(name) === dirname(note)) Reflect.deleteProperty(undo, name)
-    return exit(0)
+      if (sent.code === 0 && dirname(name) === dirname(call.args[0] ?? '')) Reflect.deleteProperty(undo, name)
+    return sent
   },
+}
+
+function describeTasks(
+  { swarm, simulation, host, args: [name, , records = ''] }: Call,
+  isForChange = false,
+): Exit {
+  const { services, deployedMs = 0 } = readStackState(swarm, name)
+  const notes = Object.entries(readSimulatedHostState(simulation, host).undo ?? {})
+  const describe = ([ID, service]: [string, SimulatedService]) => ({
+    ID,
+    ...(service.createdMs !== undefined && { CreatedAt: new Date(service.createdMs).toISOString() }),
+    Spec: service.spec,
+    ...(isForChange && { Version: getVersion(service), PreviousSpec: service.kept?.spec }),
+    ...(service.update && {
+      UpdateStatus: { State: service.update, Message: 'early termination of a task' },
+    }),
+  })
+  return exitWithLines([
+    JSON.stringify(Object.entries(services).map(describe)),
+    JSON.stringify(Object.values(services).flatMap(service => listTasks(service, swarm, simulation))),
+    [simulation.clockMs, deployedMs].map(ms => Math.floor(ms / 1000)).join(' '),
+    notes.some(([note, { unfinished }]) => unfinished && dirname(note) === records) ? 'unfinished' : '',
+  ])
+}
+
+function printSavedSpecs({
+  swarm,
+  simulation,
+  host,
+  args: [name = '', , , note = '', release],
+}: Call): string {
+  const records = release ? listRecordConfigs(name, readStackState(swarm, name)) : []
+  const { text = '{}' } = readSimulatedHostState(simulation, host).undo?.[note] ?? {}
+  return [
+    ...records.filter(({ Spec }) => Spec.Name.endsWith(`_release_${release}_done`)),
+    ...Object.values(JSON.parse(text) as ServiceSpec[]),
+  ]
+    .map(saved => JSON.stringify(saved))
+    .join('\n')
 }
 
 /** A simulated swarm has whatever a stack declares as external, so only runbook's own secrets and configs can be gone. */
@@ -269,34 +272,10 @@ function describeKeptRelease({ swarm, args: [name = '', release = ''] }: Call): 
   ])
 }
 
-function keepPin(live: SimulatedService | undefined, spec: ServiceSpec): ServiceSpec {
-  const host = live && findPin(live.spec)
-  return host === undefined ? spec : withPin(spec, host)
-}
-
-function keepLiveSettings({ services }: SimulatedStack, specs: readonly ServiceSpec[], env: Call['env']) {
-  return specs
-    .map(spec => keepPin(services[spec.Name], spec))
-    .map(spec =>
-      env['SCALED']?.split(' ').includes(spec.Name)
-        ? changeReplicas(spec, services[spec.Name]?.spec.Mode.Replicated?.Replicas)
-        : spec,
-    )
-}
-
-/** Finds the services that a script's variable names, each with the services of its stack. */
-function findServices({ stacks = {} }: SimulatedSwarm, words = '') {
-  const names = words.split(' ').map(word => word.split('=')[0])
-  return Object.values(stacks).flatMap(({ services }) =>
-    Object.keys(services).flatMap(name => (names.includes(name) ? [[services, name] as const] : [])),
-  )
-}
-
-function saveSpecs({ swarm, simulation, host, env, args: [note = '', stack, run = ''] }: Call): Exit {
+function saveSpecs({ simulation, host, env, stdin = '', args: [note = '', , run = ''] }: Call): Exit {
   const state = getMutableSimulatedHostState(simulation, host)
-  const reverted = findServices(swarm, env['REVERTS']).map(([, name]) => name)
-  const specs = mapValues(readStackState(swarm, stack).services, ({ spec, kept }, name) =>
-    kept && reverted.includes(name) ? kept.spec : spec,
+  const specs = Object.fromEntries(
+    splitLines(stdin, 2).map(([name = '', spec = '']) => [name, JSON.parse(spec) as ServiceSpec]),
   )
   const notes = Object.entries(state.undo ?? {})
   const isOfStack = ([name]: (typeof notes)[number]): boolean => dirname(name) === dirname(note)

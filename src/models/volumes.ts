@@ -4,15 +4,14 @@ import { exit, exitWithLines } from '../os/exit.ts'
 import { parseScriptCall } from '../os/scriptCall.ts'
 import { digest } from '../plan/canonical.ts'
 import type { Exit } from '../plan/fact.ts'
-import { changeReplicas } from '../products/stacks/comparable.ts'
-import type { ServiceSpec } from '../products/stacks/compose/spec.ts'
-import { withPin } from '../products/stacks/pin.ts'
 import { NO_STACK } from '../products/volumes/declared.ts'
-import { HELD_LABEL, HOME_LABEL } from '../products/volumes/scripts.ts'
+import { HOME_LABEL } from '../products/volumes/scripts.ts'
 import type { CommandModel, Simulation } from '../twin/simulation.ts'
 import { daemonUnreachable } from './docker/errors.ts'
 import { commandNotFound } from './docker/model.ts'
 import { rejectUnlessActiveManager } from './docker/swarm.ts'
+import { withTodaysInput } from './releasedScripts.ts'
+import { findService, getVersion, sendRequests } from './serviceRequests.ts'
 import { listTasks } from './stackTasks.ts'
 import {
   ensureEngineState,
@@ -23,7 +22,6 @@ import {
   readEngineState,
   type SimulatedSwarm,
 } from './state/docker.ts'
-import type { SimulatedService } from './state/stacks.ts'
 import { packTextTar, unpackTextTar } from './state/textTar.ts'
 import { createUsedVolumes, findVolume, listVolumeUses, newVolume } from './volumeUses.ts'
 
@@ -33,7 +31,7 @@ interface Call extends Pick<CommandLine, 'stdin' | 'env'> {
   readonly simulation: Simulation
 }
 
-export const volumesModel: CommandModel = (line, host, simulation) => {
+export const volumesModel: CommandModel = (line, host, simulation, within) => {
   const { name = '', args = [] } = parseScriptCall(line) ?? {}
   if (!name.startsWith('runbook-volume-')) return undefined
   if (getEngineVersion(simulation, host) === undefined) return commandNotFound('docker')
@@ -42,7 +40,9 @@ export const volumesModel: CommandModel = (line, host, simulation) => {
   const onNode = nodeScripts[script]
   if (onNode) return onNode(call)
   const swarm = findSwarmOfHost(simulation, host)?.swarm
-  return rejectUnlessActiveManager(host, simulation) ?? (swarm && managerScripts[script]?.(call, swarm))
+  const rejection = rejectUnlessActiveManager(host, simulation)
+  if (rejection || !swarm) return rejection
+  return managerScripts[script]?.({ ...call, ...withTodaysInput(line, swarm, within) }, swarm)
 }
 
 const fail = (text: string): Exit => exit(3, '', `runbook: ${text}\n`)
@@ -166,27 +166,10 @@ const nodeScripts: { readonly [name: string]: (call: Call) => Exit } = {
   },
 }
 
-function findService({ stacks = {} }: SimulatedSwarm, name = ''): SimulatedService | undefined {
-  return Object.values(stacks).find(({ services }) => name in services)?.services[name]
-}
-
-function changeConstraints(spec: ServiceSpec, constraints: readonly string[]): ServiceSpec {
-  const { Constraints: _, ...placement } = spec.TaskTemplate.Placement ?? {}
-  const Placement = { ...placement, ...(constraints.length > 0 && { Constraints: constraints }) }
-  return { ...spec, TaskTemplate: { ...spec.TaskTemplate, Placement } }
-}
-
-/** Changes the named services that runbook has stopped. */
-function changeHeldServices(
-  { args }: Call,
-  swarm: SimulatedSwarm,
-  change: (service: SimulatedService, replicas: number, host: string) => void,
-): Exit {
-  for (const service of args.flatMap(name => findService(swarm, name) ?? [])) {
-    const [replicas, host] = service.spec.Labels?.[HELD_LABEL]?.split(' ') ?? []
-    if (host !== undefined) change(service, Number(replicas), host)
-  }
-  return exit(0)
+function changeServices({ simulation, args, stdin = '' }: Call, swarm: SimulatedSwarm): Exit {
+  for (const name of args) delete findService(swarm, name)?.hasLoader
+  createUsedVolumes(simulation)
+  return sendRequests(stdin, swarm, simulation)
 }
 
 const managerScripts: { readonly [name: string]: (call: Call, swarm: SimulatedSwarm) => Exit } = {
@@ -209,12 +192,14 @@ const managerScripts: { readonly [name: string]: (call: Call, swarm: SimulatedSw
     const ofStacks = args.flatMap(stack => {
       const services = Object.values(swarm.stacks?.[stack]?.services ?? {})
       return [
-        services.map(({ spec }) => ({ ID: spec.Name, Spec: spec })),
+        services.map(one => ({ ID: one.spec.Name, Version: getVersion(one), Spec: one.spec })),
         services.flatMap(service => listTasks(service, swarm, simulation)),
       ]
     })
     return exitWithLines([nodes, configs, ...ofStacks].map(answer => JSON.stringify(answer)))
   },
+  specs: (call, swarm) =>
+    exit(0, `${managerScripts['uses']?.({ ...call, args: call.args.slice(1) }, swarm).stdout}loader\n`),
   record: ({ simulation, stdin = '' }, swarm) => {
     const stacks = (swarm.stacks ??= {})
     createUsedVolumes(simulation)
@@ -234,37 +219,16 @@ const managerScripts: { readonly [name: string]: (call: Call, swarm: SimulatedSw
     }
     return exit(0)
   },
-  hold: ({ simulation, args }, swarm) => {
-    createUsedVolumes(simulation)
-    for (let i = 0; i < args.length; i += 3) {
-      const [service, host = '', constraints] = [findService(swarm, args[i]), args[i + 1], args[i + 2]]
-      if (!service) continue
-      const { Labels, Mode } = service.spec
-      const replicas = Labels?.[HELD_LABEL]?.split(' ')[0] ?? Mode.Replicated?.Replicas ?? 1
-      const spec = {
-        ...withPin(changeReplicas(service.spec, 0), undefined),
-        Labels: { ...Labels, [HELD_LABEL]: `${replicas} ${host}` },
-      }
-      service.spec = constraints ? changeConstraints(spec, JSON.parse(constraints) as string[]) : spec
-      delete service.hasLoader
-      delete service.kept
-      delete service.endedOn
-    }
-    return exit(0)
+  hold: changeServices,
+  start: changeServices,
+  release: changeServices,
+  rehome: (call, swarm) => {
+    const held = changeServices(call, swarm)
+    return (
+      (held.code === 0 && managerScripts['record']?.({ ...call, stdin: call.env['RECORD'] ?? '' }, swarm)) ||
+      held
+    )
   },
-  rehome: (call, swarm) =>
-    (managerScripts['hold']?.(call, swarm) && managerScripts['record']?.(call, swarm)) ?? exit(1),
-  start: (call, swarm) =>
-    changeHeldServices(call, swarm, (service, replicas, host) => {
-      if (!service.spec.Mode.Replicated?.Replicas) service.changedMs = call.simulation.clockMs
-      service.spec = withPin(changeReplicas(service.spec, replicas), host)
-      service.firstOn = host
-    }),
-  release: (call, swarm) =>
-    changeHeldServices(call, swarm, service => {
-      const { [HELD_LABEL]: _, ...Labels } = service.spec.Labels ?? {}
-      service.spec = { ...service.spec, Labels }
-    }),
   report: ({ stdin = '' }) => (stdin.trim() === '' ? exit(0) : exit(1, '', stdin.replace(/^\S+ /, ''))),
   loader: ({ args: [name] }, swarm) => {
     const service = findService(swarm, name)

@@ -77,8 +77,6 @@ const INTENDED = [
   ...['ARCHIVE_REGISTRY_IMAGES', 'RESTART_SCRIPT'].map(name => `${name} SC2115`),
   // The variable holds NAME=VALUE.
   ...['PRINT_UPSTREAM_AUTH', 'REQUIRE_UPSTREAM'].map(name => `${name} SC2163`),
-  // The question mark is part of a URL.
-  'undoScript SC2125',
 ]
 
 /** Unused variables are loop counters or belong to shared functions, and `a= b=` empties two variables. */

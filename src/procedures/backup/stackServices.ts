@@ -5,7 +5,7 @@ import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
 import type { FactRef, HostName, Op, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { getSwarmField } from '../../products/docker/engineState.ts'
-import { stackScriptOp } from '../../products/stacks/deployOps.ts'
+import { buildChangeOp } from '../../products/stacks/changes.ts'
 import { reviveScript } from '../../products/stacks/scripts.ts'
 import { tasksQuery } from '../../products/stacks/tasks.ts'
 import { buildWaitStep } from '../../products/stacks/wait.ts'
@@ -34,10 +34,6 @@ export function planEngineStop(topology: Topology, facts: Facts, manager: HostNa
       .map(([name, { older = 0, ready }]) => ({ name, ready, isRevived: older === 0 }))
     return { spec, fragile, isUntold: answer === undefined && node !== '' }
   })
-  const revived = stacks.flatMap(({ spec, fragile }) =>
-    fragile.flatMap(({ name, isRevived }) => (isRevived ? `${spec.name}_${name}` : [])),
-  )
-  const env = { REVIVALS: revived.join(' ') }
   return {
     findings: stacks.flatMap(({ spec, fragile, isUntold }) => {
       const warn = (message: string, help: string) =>
@@ -61,7 +57,13 @@ export function planEngineStop(topology: Topology, facts: Facts, manager: HostNa
         ),
       )
     }),
-    revivals: revived.length > 0 ? [stackScriptOp(reviveScript, 'revive', [], { env })] : [],
+    revivals: stacks.flatMap(({ spec, fragile }) => {
+      const names = fragile.flatMap(({ name, isRevived }) => (isRevived ? `${spec.name}_${name}` : []))
+      const query = tasksQuery(spec.name, manager)
+      return names.length > 0
+        ? buildChangeOp(query, { change: 'revive', names }, { script: reviveScript })
+        : []
+    }),
     waits: stacks.flatMap(({ spec, fragile }) => {
       const names = fragile.flatMap(({ name, ready }) => (ready ? name : []))
       const step = buildWaitStep(spec, tasksQuery(spec.name, manager, names))

@@ -2,6 +2,7 @@ import { emptyProduct } from '../../compile/idle.ts'
 import type { Product } from '../../compile/product.ts'
 import { stacksModel } from '../../models/stacks.ts'
 import { allServicesFact } from '../../products/stacks/allServices.ts'
+import { stackRequestsFact } from '../../products/stacks/changes.ts'
 import { absentFact } from '../../products/stacks/external.ts'
 import { imagesFact } from '../../products/stacks/images.ts'
 import { keptReleaseFact } from '../../products/stacks/keptRelease.ts'
@@ -37,6 +38,7 @@ export const stacks: Product = {
     releasesFact,
     otherValuesFact,
     keptReleaseFact,
+    stackRequestsFact,
   ],
   listPlanningQueries: listStackQueries,
   plays: { converge: withPinsFirst(withRecordOfVolumes(convergeStacks)) },

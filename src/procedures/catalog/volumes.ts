@@ -1,6 +1,7 @@
 import { emptyProduct } from '../../compile/idle.ts'
 import type { Product } from '../../compile/product.ts'
 import { volumesModel } from '../../models/volumes.ts'
+import { volumeRequestsFact } from '../../products/volumes/changes.ts'
 import {
   anonymousFact,
   copiesFact,
@@ -22,7 +23,7 @@ export const volumes: Product = {
   ...emptyProduct,
   name: 'volumes',
   wanted: topology => topology.stacks !== undefined,
-  facts: [copiesFact, anonymousFact, usesFact, straysFact, heldFact, dumperFact],
+  facts: [copiesFact, anonymousFact, usesFact, straysFact, heldFact, dumperFact, volumeRequestsFact],
   listPlanningQueries: (topology, facts) => [
     ...listVolumeQueries(topology, facts),
     ...listAnonymousQueries(topology),

@@ -7,12 +7,12 @@ import { ARCHIVE_TIMEOUT_SECONDS } from '../../products/backupSets/limits.ts'
 import type { StoredDataPart } from '../../products/backupSets/set.ts'
 import { buildJsonBody } from '../../products/docker/api.ts'
 import { getRegistryName } from '../../products/stacks/images.ts'
+import { readRequests } from '../../products/volumes/changes.ts'
 import { buildComparisonEnv } from '../../products/volumes/compareWithLive.ts'
 import { unpackScript } from '../../products/volumes/copyScripts.ts'
 import { type DumpCommands, findDumpCommands } from '../../products/volumes/databases.ts'
-import { findDumpingUser, type Volume } from '../../products/volumes/declared.ts'
+import { findDumpingUser, listVolumes, type Volume } from '../../products/volumes/declared.ts'
 import { checkScript, loadScript, startLoaderScript } from '../../products/volumes/dumpScripts.ts'
-import { dumperQuery } from '../../products/volumes/facts.ts'
 import { volumeScriptOp } from '../../products/volumes/ops.ts'
 import { TRIAL_SCRIPTS } from '../../products/volumes/trialScripts.ts'
 import { locateDataPart, type RestoreSource } from './steps.ts'
@@ -79,9 +79,10 @@ export function buildFillOps(
   }
   const { logins, timeoutSeconds } = user.stack
   const login = getOwn(logins, getRegistryName(user.spec.TaskTemplate.ContainerSpec.Image))
-  const env = {
-    LOGIN: login ? buildJsonBody(login) : '{}',
-    MOUNTS: { fact: dumperQuery(topology, manager, volume, staging), pick: 'mounts' },
+  const disposable = listVolumes(topology).flatMap(({ name, decision }) => (decision?.disposable ? name : []))
+  const loader = {
+    ...({ change: 'loader', stack: user.stack.name, service: user.spec.Name } as const),
+    ...{ host, isIsolated: isTrial === true, volume: volume.name, staging, disposable },
   }
   const seconds = String(timeoutSeconds)
   const start = volumeScriptOp(
@@ -90,7 +91,8 @@ export function buildFillOps(
     'loader',
     [user.spec.Name, host, seconds, isTrial ? 'isolated' : ''],
     {
-      env,
+      env: { LOGIN: login ? buildJsonBody(login) : '{}' },
+      stdin: readRequests(manager, [loader]),
       timeoutSeconds: timeoutSeconds + 60,
     },
   )

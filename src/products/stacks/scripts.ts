@@ -5,24 +5,20 @@ import { SOCKET_CURL } from '../docker/engineApi.ts'
 import { IS_LOCAL_IMAGE } from '../docker/localImage.ts'
 import { getMessagePattern } from '../dockerMessages.ts'
 import { STACK_LABEL } from './compose/spec.ts'
-import { PINS } from './pin.ts'
 
 /** The label of the secrets and configs that runbook has created. Its value is the playbook's name. */
 export const OWNER_LABEL = 'runbook.playbook'
 
-/** The commands of `sed` that cut a service's spec out of its JSON. */
-const CUT_SPEC = 's/,"PreviousSpec":{.*//; s/,"Endpoint":{.*//; s/^.*"UpdatedAt":"[^"]*","Spec"://'
-
 /**
  * Services are read from the Engine API, because `docker service inspect` adds defaults that the swarm does not store.
- * `list_specs KIND LABEL` prints the spec of each service, secret or config with that label in a line, faster than Docker's client starts.
+ * `list_specs KIND LABEL` prints each secret or config with that label in a line, from its name on, faster than Docker's client starts.
  */
 export const API = `command -v docker >/dev/null || exit 127
 api() { ${SOCKET_CURL} --silent --show-error --globoff "$@"; }
 filter() { printf 'filters=%%7B%%22label%%22%%3A%%5B%%22%s%%22%%5D%%7D' "$1"; }
 list_specs() {
   objects=$(api --fail "http://localhost/$1s?$(filter "$2")") || return
-  printf '%s\\n' "$objects" | sed 's/{"ID":"[a-z0-9]*","Version":{/\\n/g' | sed '/"Spec":/!d; ${CUT_SPEC}'
+  printf '%s\\n' "$objects" | sed 's/"Spec":{"Name":/\\n{"Name":/g' | sed 1d
 }
 list_names() { specs=$(list_specs "$@") && printf %s "$specs" | cut -d '"' -f 4; }`
 
@@ -107,59 +103,52 @@ while [ $# -gt 0 ]; do
 done
 wait`
 
+export const END_OF_SAVED = '--'
+
+/** Arguments: those of `tasksScript`, then an undo record or '', and a kept release or ''. First prints what that has saved. */
+export const specsScript = `${API}
+${UNDO_RECORD_FUNCTIONS}
+open_note "$4"
+[ -z "$4" ] || for file in "$note"/*.json; do [ ! -e "$file" ] || cat -- "$file" || exit; done
+[ -z "$5" ] || api --fail "http://localhost/configs/$1_release_$5_done" || exit
+printf '\\n%s\\n' ${END_OF_SAVED}
+${tasksScript}`
+
+/** Gives the swarm time to begin an update, so that the old tasks do not pass for the new ones. */
+export const LET_UPDATE_BEGIN = 'sleep 1'
+
+/** A script ends with this code if a service has changed since its request was made. */
+export const OUTDATED_CODE = 75
+
 /**
- * Shell functions for a service's spec as the swarm stores it. `read_service NAME` sets `$spec`, `$version` and `$update`.
- * `revert_spec TASK` then turns `$spec` into the spec that this task runs with. `post_spec PATH` sends `$spec`.
- * `keep_number KEY` copies a number from `$spec` to `$saved`, and `keep_replicas` the replicas of a service in `$SCALED`.
- * `post_update_config MEMBERS` sends `$spec` for the service `$name` with that `UpdateConfig`, if it has another.
- * Quotes within JSON strings are escaped, so no value can pass for one of the keys at which the texts are cut.
+ * `send_requests` carries out the lines of its input, and exits if one fails: `update NAME VERSION SPEC`, `create NAME - SPEC`,
+ * `remove NAME`, `say TEXT`, and `await NAME` for the end of an update, five minutes at most.
+ * Docker's client is no way to send a spec: it would sort the constraints, and so make them differ from the Compose file.
  */
-export const SPECS = `${PINS}
-cut_text() { printf '%s\\n' "$1" | sed "$2"; }
-read_service() {
-  service=$(api --fail "http://localhost/services/$1") || return
-  spec=$(cut_text "$service" '${CUT_SPEC}')
-  version=$(cut_text "$service" 's/},"CreatedAt":.*//; s/.*"Index"://')
-  update=$(cut_text "$service" '/"UpdateStatus":{"State":"/!d; s/.*"UpdateStatus":{"State":"//; s/".*//')
-}
-revert_spec() {
-  task=$(api --fail "http://localhost/tasks/$1") || return
-  template=$(cut_text "$task" 's/,"ServiceID":".*//; s/^.*"Spec":{"ContainerSpec":/{"ContainerSpec":/')
-  case $service in *',"PreviousSpec":{'*) spec=$(cut_text "$service" 's/.*,"PreviousSpec":{/{/; s/,"Endpoint":{.*//') ;; esac
-  spec=$(cut_text "$spec" 's/"TaskTemplate":{.*/"TaskTemplate":/')$template$(cut_text "$spec" 's/.*,"Mode":{/,"Mode":{/')
-  spec=$(keep_pin "$(cut_text "$service" '${CUT_SPEC}')" "$spec")
-}
+export const SEND_REQUESTS = `${API}
 post_spec() {
   answer=$(printf %s "$spec" | api --header 'Content-Type: application/json' --data-binary @- "http://localhost/services/$1") || return
-  case $answer in '{"message"'*) echo "Error response from daemon: $name: $answer" >&2; return 1 ;; esac
+  case $answer in '{"message"'*) echo "Error response from daemon: $name: $answer" >&2 ;; *) return 0 ;; esac
+  case $answer in *'${getMessagePattern('updateConflict').source}'*) return ${OUTDATED_CODE} ;; *) return 1 ;; esac
 }
-cut_update_config() { cut_text "$1" 's/.*"UpdateConfig":{//; s/}.*//'; }
-set_update_config() { cut_text "$1" 's/"UpdateConfig":{[^}]*/"UpdateConfig":{'"$2/"; }
-post_update_config() {
-  [ "$(cut_update_config "$spec")" != "$1" ] || return 0
-  spec=$(set_update_config "$spec" "$1") && post_spec "$name/update?version=$version"
-}
-keep_number() {
-  number=$(cut_text "$spec" "/$1/!d; s/.*$1\\([0-9]*\\).*/\\1/")
-  [ -z "$number" ] || saved=$(cut_text "$saved" "s/$1[0-9]*/$1$number/")
-}
-keep_replicas() { case " $SCALED " in *" $name "*) keep_number '"Replicated":{"Replicas":' ;; esac; }`
-
-export const WHERE_IT_RUNS = '.'
-
-/** Arguments: `SERVICE HOST` for each service to pin. An empty HOST takes the pin off. */
-export const pinScript = `${API}
-${SPECS}
-while [ $# -gt 0 ]; do
-  name=$1 host=$2
-  shift 2
-  [ "$host" != ${WHERE_IT_RUNS} ] || host=$(docker service ps --filter desired-state=running --format '{{.Node}}' "$name" | head -n 1)
-  for try in 1 2 3 4 5; do
-    read_service "$name" && spec=$(with_pin "$spec" "$host") || exit
-    ! post_spec "$name/update?version=$version" || break
-    [ $try != 5 ] && sleep 1 || exit
+is_updating() { api --fail "http://localhost/services/$name" | grep -qE '"UpdateStatus":[{]"State":"(updating|rollback_started)"'; }
+send_requests() {
+  deadline=
+  while read -r verb name version spec; do
+    case $verb in
+    update) post_spec "$name/update?version=$version" ;;
+    create) post_spec create ;;
+    remove) docker service rm "$name" ;;
+    say) echo "$name $version $spec" ;;
+    await)
+      [ -n "$deadline" ] || { deadline=$(($(date +%s) + 300)) && ${LET_UPDATE_BEGIN}; }
+      while is_updating && [ "$(date +%s)" -lt $deadline ]; do sleep 1; done ;;
+    esac || exit
   done
-done`
+}`
+
+export const sendScript = `${SEND_REQUESTS}
+send_requests`
 
 /** The label of the configs in which a swarm keeps a stack's releases. Its value is the stack's name. */
 export const RELEASE_LABEL = 'runbook.release'
@@ -179,14 +168,13 @@ export const RECORDS = `list_records() {
 }
 has_record_of_run() { case $configs in *"\\"${RUN_LABEL}\\":\\"$1\\""*) ;; *) return 1 ;; esac; }
 create_record() {
-  {
-    printf '{"Name":"%s","Labels":{"${STACK_LABEL}":"%s","${RELEASE_LABEL}":"%s","${RUN_LABEL}":"%s"},"Data":"' "$1_release_$2" "$1" "$1" "$3"
-    gzip | base64 | tr -d '\\n'
-    echo '"}'
-  } | api --fail --header 'Content-Type: application/json' --data-binary @- http://localhost/configs/create >/dev/null
+  data=$(gzip | base64 | tr -d '\\n') && printf %s "$data" | base64 -d | gzip -t || return
+  printf '{"Name":"%s","Labels":{"${STACK_LABEL}":"%s","${RELEASE_LABEL}":"%s","${RUN_LABEL}":"%s"},"Data":"%s"}' "$1_release_$2" "$1" "$1" "$3" "$data" |
+    api --fail --header 'Content-Type: application/json' --data-binary @- http://localhost/configs/create >/dev/null
 }
 end_release() (
-  list_records "$1" && [ -n "$last" ] || exit 0
+  list_records "$1" || { echo "the swarm has not recorded that the release is $2" >&2; exit 0; }
+  [ -n "$last" ] || exit 0
   case $2:$(echo "$titles" | sed -n "s/.*_release_\${last}_//p") in
   *:*undone* | failed:?* | done:*done*) exit 0 ;;
   undone:*done*) has_record_of_run "$3" || exit 0 ;;
@@ -228,14 +216,11 @@ docker secret ls --format '{{.ID}} {{.Name}}' && docker config ls --format '{{.I
 /**
  * Arguments: undo record, stack, run. Saves the specs of the release that last ran, once in a run, and marks the new release as
  * unfinished. If the release before is unfinished too and `$UNREADY` is set, that release's record is kept and copied.
- * `$REVERTS` is the member of `stack.tasks`.
+ * Standard input: `SERVICE SPEC` in each line.
  */
-export const noteScript = `${API}
-${UNDO_RECORD_FUNCTIONS}
-${SPECS}
+export const noteScript = `${UNDO_RECORD_FUNCTIONS}
 open_note "$1"
 [ "$(cat "$note/run" 2>/dev/null)" != "$3" ] || exit 0
-specs=$(list_specs service "${STACK_LABEL}=$2") || exit
 run=$3 records=\${note%/*}
 umask 077
 rm -rf -- "$records.new" && mkdir -p -- "$records.new" || exit
@@ -245,74 +230,52 @@ if [ -n "$UNREADY" ] && [ -e "$1" ] && [ -e "\${1%/*}/unfinished" ]; then
   cp -- "$@" "$records.new" || exit
   outdated=$note
 else
-  printf %s "$specs" | awk -F '"' -v folder="$records.new" '{ file = folder "/" $4 ".json"; print >file; close(file) }' || exit
-  for revert in $REVERTS; do
-    name=\${revert%=*}
-    read_service "$name" && revert_spec "\${revert#*=}" && printf '%s\\n' "$spec" >"$records.new/$name.json" || exit
-  done
+  while read -r name spec; do printf '%s\\n' "$spec" >"$records.new/$name.json" || exit; done
   outdated=$records
 fi
 echo "$run" >"$records.new/run" && : >"$records.new/unfinished" || exit
 rm -rf -- "$outdated" && mkdir -p -- "$records" && mv -- "$records.new" "$note"`
 
-/** Arguments: undo record, stack, run. Notes that the release has come up, and records its specs, one in each line. */
+/** Arguments: undo record, stack, run. Notes that the release has come up, and records its specs: the lines of standard input. */
 export const finishScript = `${API}
 ${UNDO_RECORD_FUNCTIONS}
 ${RECORDS}
-specs=$(list_specs service "${STACK_LABEL}=$2") || exit
-printf '%s\\n' "$specs" | end_release "$2" 'done' "$3"
+end_release "$2" 'done' "$3"
 open_note "$1"
 rm -f -- "\${note%/*}"/*/unfinished`
 
-/** Gives the swarm time to begin an update, so that the old tasks do not pass for the new ones. */
-export const LET_UPDATE_BEGIN = 'sleep 1'
-
 /**
- * Starts new tasks for those of the services in `$REVIVALS` that the swarm has given up, and leaves the others running.
+ * Starts new tasks in place of those that the swarm has given up, and leaves the others running. Standard input: an `update` for each service.
  * A swarm refills such slots only during a rollback (`UpdatableTasksInSlot`), so the service is rolled back to the spec that it has.
  * The update before that makes this spec the previous one, and the update after it clears the state of the rollback.
+ * A rollback takes back whatever came between, so only the first request is bound to the version that was read.
  * After a restart of the engine, the swarm must first notice that the containers on this host are gone.
  */
-export const reviveScript = `${API}
-${SPECS}
+export const reviveScript = `${SEND_REQUESTS}
 lists_lost_task() {
   for task in $(docker service ps --quiet --no-trunc --filter desired-state=running --filter node=self "$name"); do
     [ -n "$(docker ps --quiet --filter "label=com.docker.swarm.task.id=$task")" ] || return 0
   done
   return 1
 }
-for name in $REVIVALS; do
-  for _ in $(seq 30); do lists_lost_task || break; sleep 1; done
-  for flag in '' '&rollback=previous' ''; do
-    read_service "$name" && post_spec "$name/update?version=$version$flag" || exit
+post_again() {
+  for _ in 1 2 3 4 5; do
     ${LET_UPDATE_BEGIN}
+    version=$(docker service inspect --format '{{.Version.Index}}' "$name") && post_spec "$name/update?version=$version$1" && return
   done
+}
+while read -r _ name version spec; do
+  for _ in $(seq 30); do lists_lost_task || break; sleep 1; done
+  post_spec "$name/update?version=$version" || exit
+  post_again '&rollback=previous' && post_again '' || exit 1
+  ${LET_UPDATE_BEGIN}
   echo "Started the ended tasks of $name again"
 done`
 
-/**
- * Arguments: stack, its folder, a kept release, then the services that get their specs of that release. Those in `$REMOVED` go
- * first, which frees their ports. `ForceUpdate` stays, since another value would restart the tasks of an unchanged service.
- */
-export const returnScript = `${API}
-${SPECS}
-specs=$(api --fail "http://localhost/configs/$1_release_$3_done" | sed 's/.*"Data":"//; s/".*//' | base64 -d | gzip -d) || exit
-names=$(list_names service "${STACK_LABEL}=$1") || exit
+/** Arguments: stack, its folder. Sends the requests that return the stack to a kept release. */
+export const returnScript = `${SEND_REQUESTS}
 mkdir -p -- "$2" && date +%s >"$2/deployed" || exit
-shift 3
-for name in $REMOVED; do ! echo "$names" | grep -qxF "$name" || docker service rm "$name" || exit; done
-for name; do
-  saved=$(printf '%s\\n' "$specs" | grep "^{\\"Name\\":\\"$name\\",") || exit
-  path=create
-  if echo "$names" | grep -qxF "$name"; then
-    read_service "$name" || exit
-    keep_number '"ForceUpdate":'
-    keep_replicas
-    saved=$(keep_pin "$spec" "$saved")
-    path="$name/update?version=$version"
-  fi
-  spec=$saved && post_spec "$path" || exit
-done
+send_requests
 ${LET_UPDATE_BEGIN}`
 
 /**

@@ -1,10 +1,10 @@
 import { stepDefaults } from '../../os/steps.ts'
 import type { Op, Step } from '../../plan/step.ts'
 import type { StackSpec } from '../../playbook/stacks.ts'
+import { buildChangeOp } from './changes.ts'
 import { stackScriptOp } from './deployOps.ts'
-import { reportScript } from './scripts.ts'
+import { reportScript, sendScript } from './scripts.ts'
 import { buildReadyCheck, type tasksQuery } from './tasks.ts'
-import { unjamScript } from './undoScripts.ts'
 
 type TasksQuery = ReturnType<typeof tasksQuery>
 
@@ -30,10 +30,7 @@ function buildSettleOp({ timeoutSeconds }: StackSpec, query: TasksQuery): Op {
 
 /** Waits until a release's tasks run or cannot, and then finishes the updates that are jammed. */
 export function buildUnjamOps(spec: StackSpec, query: TasksQuery): readonly Op[] {
-  return [
-    buildSettleOp(spec, query),
-    stackScriptOp(unjamScript, 'unjam', [], { env: { JAMS: { fact: query, pick: 'jams' } } }),
-  ]
+  return [buildSettleOp(spec, query), buildChangeOp(query, { change: 'unjam' }, { script: sendScript })]
 }
 
 /** Waits until a release's tasks run or a service has failed, and then fails with that task's error and last lines. */

@@ -1,7 +1,8 @@
 // The shell scripts that dump a volume in its service, and load the dump in a loader: a copy of that service which no client reaches.
 import { LOAD_COMPLAINED } from '../../findings/volumes.ts'
 import { RUN_USER_COMMAND } from '../backupSets/dataScripts.ts'
-import { ANONYMOUS, CHANGES, SERVICE_LABEL, VOLUMES } from './scripts.ts'
+import { API } from '../stacks/scripts.ts'
+import { ANONYMOUS, LOADER_NAME, SERVICE_LABEL, VOLUMES } from './scripts.ts'
 
 const DUMP_END = 'runbook-dump-ends-here-5b1f0c7e'
 
@@ -50,23 +51,16 @@ note_count "$1" a-x
 [ -z "$4" ] || echo "count $rows" >&2`
 
 /**
- * Arguments: service, host, seconds, and 'isolated' if the loader shall not reach other machines either. `$MOUNTS` are the loader's,
+ * Arguments: service, host, seconds, and 'isolated' if the loader shall not reach other machines either. Standard input is its spec,
  * and `$LOGIN` is the registry's. Replaces an earlier loader, and waits until the new one has a container.
- * Go's decoder would merge a list into the earlier one, unless that is set to null first.
  */
-export const startLoaderScript = `${CHANGES}
+export const startLoaderScript = `${API}
+${LOADER_NAME}
 name=$1
+read -r spec || { echo "runbook: there is no service $name" >&2; exit 1; }
 loader=$(name_loader)
-api --output /dev/null --request DELETE "http://localhost/services/$loader" && read_service "$name" || exit
-networks=null
-if [ -n "$4" ]; then
-  docker network inspect "$loader" >/dev/null 2>&1 || docker network create --driver overlay --internal "$loader" >/dev/null || exit
-  networks='[{"Target":"'"$loader"'"}]'
-fi
-add_members '"Labels":null,"EndpointSpec":null,"TaskTemplate":{"Networks":null,"ContainerSpec":{"Labels":null,"Mounts":null}}'
-add_members '"Name":"'"$loader"'","Mode":{"Replicated":{"Replicas":1}}'
-add_members '"TaskTemplate":{"Networks":'"$networks"',"ContainerSpec":{"Mounts":'"$MOUNTS"'},"RestartPolicy":{"Condition":"none"}}'
-add_constraints "[\\"node.hostname==$2\\"]"
+api --output /dev/null --request DELETE "http://localhost/services/$loader" || exit
+[ -z "$4" ] || docker network inspect "$loader" >/dev/null 2>&1 || docker network create --driver overlay --internal "$loader" >/dev/null || exit
 answer=$(printf %s "$spec" | { printf 'header = "X-Registry-Auth: %s"\\n' "$(printenv LOGIN | base64 | tr -d '\\n' | tr +/ -_)" |
   api --config - --header 'Content-Type: application/json' --data-binary @/dev/fd/3 http://localhost/services/create; } 3<&0) || exit
 case $answer in '{"message"'*) echo "Error response from daemon: $answer" >&2; exit 1 ;; esac

@@ -10,7 +10,7 @@ import type { ServiceSpec, Texts } from '../stacks/compose/spec.ts'
 import type { Service, Task } from '../stacks/judge.ts'
 import { parseApiLines } from '../stacks/liveStack.ts'
 import { formatListPath, listTaskPaths, printAnswersShortcut } from '../stacks/shortcuts.ts'
-import { findDumpingUser, getRecordOwner, listTrackedVolumes, listVolumes, type Volume } from './declared.ts'
+import { findDumpingUser, getRecordOwner, listTrackedVolumes, type Volume } from './declared.ts'
 import { mayHoldData, nameMount } from './folders.ts'
 import { listLoaderMounts, type LoaderVolumes } from './loaderMounts.ts'
 import { anonymousScript, copiesScript, HELD_LABEL, HOME_LABEL, usesScript } from './scripts.ts'
@@ -277,7 +277,7 @@ export function heldQuery(topology: Topology, manager: HostName, services: reado
 
 type DumperArgs = UsesArgs & LoaderVolumes & { readonly service: string }
 
-/** Both members are for scripts. */
+/** Both members are for scripts. Only the journals of earlier versions ask for `mounts`. */
 export const dumperFact: Fact<{ readonly replicas: string; readonly mounts: string }> = {
   name: 'volume.dumper',
   subject: args => `service ${(args as DumperArgs).service}`,
@@ -296,13 +296,12 @@ export const dumperFact: Fact<{ readonly replicas: string; readonly mounts: stri
   },
 }
 
-export function dumperQuery(topology: Topology, manager: HostName, volume: Volume, staging = '') {
-  const disposable = listVolumes(topology).filter(({ decision }) => decision?.disposable)
+export function dumperQuery(topology: Topology, manager: HostName, volume: Volume) {
   return factQuery(dumperFact, manager, {
     ...buildUsesArgs(topology),
     service: findDumpingUser(volume)?.spec.Name ?? '',
     volume: volume.name,
-    staging,
-    disposable: disposable.map(({ name }) => name),
+    staging: '',
+    disposable: [],
   })
 }

@@ -7,18 +7,12 @@ import type { Check, Command, HostName, Op, Step, Value } from '../../plan/step.
 import type { Topology } from '../../playbook/topology.ts'
 import type { Texts } from '../stacks/compose/spec.ts'
 import { mayFinish } from '../stacks/judge.ts'
+import { OUTDATED_CODE } from '../stacks/scripts.ts'
 import { tasksFact, tasksQuery } from '../stacks/tasks.ts'
+import { readRequests, type ServiceChange } from './changes.ts'
 import type { Volume, VolumeUser } from './declared.ts'
 import { heldQuery } from './facts.ts'
-import {
-  HELD_LABEL,
-  holdScript,
-  recordScript,
-  rehomeScript,
-  releaseScript,
-  reportStartScript,
-  startScript,
-} from './scripts.ts'
+import { changeScript, HELD_LABEL, recordScript, rehomeScript, reportStartScript } from './scripts.ts'
 
 export function volumeScriptOp(
   on: HostName,
@@ -50,23 +44,32 @@ export function buildHeldLabel({ spec, host }: Held): Texts {
   return { [HELD_LABEL]: `${spec.Mode.Replicated?.Replicas ?? 1} ${host}` }
 }
 
+function buildChangeOp(
+  manager: HostName,
+  name: string,
+  changes: readonly ServiceChange[],
+  record?: Value,
+): Op {
+  const input = { stdin: readRequests(manager, changes), ...(record && { env: { RECORD: record } }) }
+  const services = changes.map(({ service }) => service)
+  const op = volumeScriptOp(manager, record ? rehomeScript : changeScript, name, services, input)
+  return { ...op, outdatedCode: OUTDATED_CODE }
+}
+
+const toHold = ({ stack, spec, host }: Held) =>
+  ({ change: 'hold', stack: stack.name, service: spec.Name, host }) as const
+
 export function buildHoldOp(manager: HostName, services: readonly Held[]): Op {
-  return volumeScriptOp(
-    manager,
-    holdScript,
-    'hold',
-    services.flatMap(({ spec, host }) => [spec.Name, host, '']),
-  )
+  return buildChangeOp(manager, 'hold', services.map(toHold))
 }
 
 /** Records a volume's new home, and leads its stopped services there, with the constraints of the Compose files. */
 export function buildRehomeOp(manager: HostName, services: readonly Held[], record: Value): Op {
-  const args = services.flatMap(({ spec, host }) => [
-    spec.Name,
-    host,
-    JSON.stringify(spec.TaskTemplate.Placement?.Constraints ?? []),
-  ])
-  return volumeScriptOp(manager, rehomeScript, 'rehome', args, { stdin: record })
+  const changes = services.map(held => ({
+    ...toHold(held),
+    constraints: held.spec.TaskTemplate.Placement?.Constraints ?? [],
+  }))
+  return buildChangeOp(manager, 'rehome', changes, record)
 }
 
 export function listReadyChecks(manager: HostName, services: readonly VolumeUser[]): readonly Check[] {
@@ -137,16 +140,18 @@ export function pauseServices(topology: Topology, pause: Pause): readonly Step[]
     risk: 'interrupts',
     undo: NO_UNDO,
   }
+  const buildOp = (change: 'start' | 'release'): Op =>
+    buildChangeOp(
+      manager,
+      change,
+      services.map(({ stack, spec }) => ({ change, stack: stack.name, service: spec.Name })),
+    )
   const start: Step = {
     ...common,
     id: `volume.start@${manager}:${name}`,
     kind: 'volume.start',
     title: `Start ${names.join(', ')}`,
-    run: [
-      volumeScriptOp(manager, startScript, 'start', names),
-      ...buildStartWaitOps(manager, services),
-      volumeScriptOp(manager, releaseScript, 'release', names),
-    ],
+    run: [buildOp('start'), ...buildStartWaitOps(manager, services), buildOp('release')],
     goal: [{ ...query, is: { isReleased: true } }],
     withinSeconds: 10,
     ...(group === undefined ? { undo: NO_UNDO } : { cleanup: { group, part: 'always' } }),

@@ -1,7 +1,7 @@
 // The shell scripts that find and replace volumes on their nodes, and stop and start their services on a manager.
 import { SPARE_MB } from '../backupSets/scripts.ts'
 import { STACK_LABEL } from '../stacks/compose/spec.ts'
-import { API, SHOW_FAILED_TASK, SPECS } from '../stacks/scripts.ts'
+import { API, SEND_REQUESTS, SHOW_FAILED_TASK } from '../stacks/scripts.ts'
 import { NO_STACK } from './declared.ts'
 
 /** The label of the configs in which a swarm records where a volume lies. Its value is the volume's name. */
@@ -172,65 +172,27 @@ for name; do
   find_volume "$name" || { docker volume create "$name" >/dev/null && find_volume "$name" && rmdir "$data"; } || exit
 done`
 
-/**
- * Shell functions that change a service's spec. Docker's client would sort its constraints, and so make it differ from the Compose file.
- * - `add_members JSON` appends members to `$spec`. Go's decoder merges a repeated key into the earlier one (encoding/json).
- * - `change_service FUNCTION` lets the function change `$spec` of the service `$name`, if there is one. `$held` is its label.
- * The constraint that pins a service is in capitals, which a swarm allows, so that it differs from the user's own.
- */
-export const CHANGES = `${API}
-${SPECS}
-add_members() { spec="\${spec%?},$1}"; }
-add_constraints() { add_members '"TaskTemplate":{"Placement":{"Constraints":'"$1"'}}'; }
-name_loader() { echo "runbook-loader-$(echo "$name" | cksum | cut -d ' ' -f 1)"; }
-change_service() {
-  api --output /dev/null --request DELETE "http://localhost/services/$(name_loader)" || exit
-  status=$(api --output /dev/null --write-out '%{http_code}' "http://localhost/services/$name") || exit
-  [ "$status" != 404 ] || return 0
-  for _ in 1 2 3 4 5; do
-    read_service "$name" || exit
-    spec=$(with_pin "$spec" '')
-    held=$(cut_text "$spec" '/"${HELD_LABEL}":"/!d; s/.*"${HELD_LABEL}":"//; s/".*//')
-    "$1" || return 0
-    ! post_spec "$name/update?version=$version" || return 0
-    sleep 1
-  done
-  exit 1
-}`
+/** `name_loader` prints the name of the loader of the service `$name`. */
+export const LOADER_NAME = `name_loader() { echo "runbook-loader-$(echo "$name" | cksum | cut -d ' ' -f 1)"; }`
 
-/** Arguments: `SERVICE HOST CONSTRAINTS` for each service to stop: where it shall start again, and as JSON its new constraints, or ''. */
-export const holdScript = `${CHANGES}
-hold() {
-  replicas=\${held%% *}
-  [ -n "$held" ] || replicas=$(cut_text "$spec" 's/.*"Replicated":{"Replicas":\\([0-9]*\\).*/\\1/')
-  add_members '"Mode":{"Replicated":{"Replicas":0}},"Labels":{"${HELD_LABEL}":"'"$replicas $host"'"}'
-  [ -z "$constraints" ] || add_constraints "$constraints"
-}
-while [ $# -gt 0 ]; do
-  name=$1 host=$2 constraints=$3
-  shift 3
-  change_service hold
-done`
+/** Arguments: a service, then those of `usesScript`. Prints the name of the service's loader last. */
+export const userSpecsScript = `${LOADER_NAME}
+name=$1
+shift
+${usesScript} || exit
+name_loader`
 
-/** Takes the arguments of `holdScript` and the input of `recordScript`. As one job, no interruption comes between the two. */
-export const rehomeScript = `(
-${holdScript}
-) </dev/null || exit
-${recordScript}`
+/** Arguments: the services to stop or start. Removes their loaders, and sends the requests on standard input. */
+export const changeScript = `${SEND_REQUESTS}
+${LOADER_NAME}
+for name; do api --output /dev/null --request DELETE "http://localhost/services/$(name_loader)" || exit; done
+send_requests`
 
-/** Arguments: the stopped services. Starts each, pinned to the host with its data. */
-export const startScript = `${CHANGES}
-start() {
-  [ -n "$held" ] || return 1
-  spec=$(with_pin "$spec" "\${held#* }")
-  add_members '"Mode":{"Replicated":{"Replicas":'"\${held%% *}"'}}'
-}
-for name; do change_service start; done`
-
-/** Arguments: the started services. Takes the label off, which restarts no task. The pin stays. */
-export const releaseScript = `${CHANGES}
-release() { [ -n "$held" ] && spec=$(with_pin "$(cut_text "$spec" 's/,"${HELD_LABEL}":"[^"]*"//')" "\${held#* }"); }
-for name; do change_service release; done`
+/** Does what `changeScript` does, then `recordScript` with `$RECORD`. As one job, no interruption comes between the two. */
+export const rehomeScript = `${changeScript}
+printf %s "$RECORD" | (
+${recordScript}
+)`
 
 /** Standard input: the member `failure` of `stack.tasks`. */
 export const reportStartScript = `read -r task reason

@@ -1,13 +1,15 @@
 // The shell scripts of a trial restore. They fill a volume as a restore does, but data that does not come back is a verdict, and
 // no failed step: the other volumes are still tried. All take the trial's volume and its archive first. Notes lie beside that archive.
+import { API } from '../stacks/scripts.ts'
 import { COMPARE_DATABASE, COMPARE_EMPTY_COPY } from './compareWithLive.ts'
 import { unpackScript } from './copyScripts.ts'
 import { SQLITE } from './databases.ts'
 import { checkScript, loadScript } from './dumpScripts.ts'
-import { CHANGES, ROOM, VOLUMES } from './scripts.ts'
+import { LOADER_NAME, ROOM, VOLUMES } from './scripts.ts'
 
 /** Argument: the service. Removes its loader, and that loader's network, which is in use until the swarm has told the task to end. */
-export const removeLoaderScript = `${CHANGES}
+export const removeLoaderScript = `${API}
+${LOADER_NAME}
 name=$1
 loader=$(name_loader)
 api --output /dev/null --request DELETE "http://localhost/services/$loader" || exit

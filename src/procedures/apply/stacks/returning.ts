@@ -5,8 +5,8 @@ import { type Facts, lookUpAnswer } from '../../../plan/fact.ts'
 import type { FactRef } from '../../../plan/step.ts'
 import type { StackSpec } from '../../../playbook/stacks.ts'
 import type { Topology } from '../../../playbook/topology.ts'
+import { buildChangeOp } from '../../../products/stacks/changes.ts'
 import { getStackFolder } from '../../../products/stacks/declared.ts'
-import { stackScriptOp } from '../../../products/stacks/deployOps.ts'
 import { isJob } from '../../../products/stacks/judge.ts'
 import { keptReleaseQuery } from '../../../products/stacks/keptRelease.ts'
 import { findPreviousRelease, releasesQuery } from '../../../products/stacks/releases.ts'
@@ -62,13 +62,14 @@ export function planReturn(
     service => !isJob(service.wanted.spec) || describeService(service).length > 0,
   )
   const toFullName = (name: string): string => `${spec.name}_${name}`
-  const args = [
-    spec.name,
-    getStackFolder(spec.name),
-    String(release.number),
-    ...updated.map(({ name }) => toFullName(name)),
-  ]
-  const env = { REMOVED: removed.map(toFullName).join(' '), SCALED: listScaledServices(spec) }
+  const change = {
+    change: 'return',
+    release: String(release.number),
+    names: updated.map(({ name }) => toFullName(name)),
+    removed: removed.map(toFullName),
+    scaled: listScaledServices(spec),
+  } as const
+  const call = { script: returnScript, args: [spec.name, getStackFolder(spec.name)] }
   return {
     ...{ spec, manager, tasks, releases, services, removed },
     tasksQuery: tasksQuery(spec.name, manager),
@@ -83,7 +84,7 @@ export function planReturn(
     requires: [],
     goal: [{ ...query, is: { isDeployed: true } }],
     isGoalMet: answer.isDeployed,
-    ops: [stackScriptOp(returnScript, 'return', args, { env })],
+    ops: [buildChangeOp(tasksQuery(spec.name, manager), change, call)],
     values: { variables: release.variables, given: release.given, returnsTo: release.number },
   }
 }

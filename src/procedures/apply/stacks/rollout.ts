@@ -3,15 +3,15 @@ import { digest } from '../../../plan/canonical.ts'
 import { mapValues } from '../../../plan/collections.ts'
 import type { Change, Check, HostName, Op, Step, Value } from '../../../plan/step.ts'
 import type { StackSpec } from '../../../playbook/stacks.ts'
+import { buildChangeOp } from '../../../products/stacks/changes.ts'
 import { type ComparableService, withDigest } from '../../../products/stacks/comparable.ts'
 import { getTasksPerNode } from '../../../products/stacks/compose/placement.ts'
 import { getStackFolder } from '../../../products/stacks/declared.ts'
-import { stackScriptOp } from '../../../products/stacks/deployOps.ts'
 import { startsFirst } from '../../../products/stacks/judge.ts'
 import { buildBeginOp, type Release, type ReleaseContent } from '../../../products/stacks/releases.ts'
-import { finishScript, noteScript, reviveScript } from '../../../products/stacks/scripts.ts'
+import { finishScript, noteScript, reviveScript, sendScript } from '../../../products/stacks/scripts.ts'
 import { buildReleaseCheck, tasksQuery } from '../../../products/stacks/tasks.ts'
-import { dropNoteScript, revertScript, undoScript } from '../../../products/stacks/undoScripts.ts'
+import { dropNoteScript, undoScript } from '../../../products/stacks/undoScripts.ts'
 import {
   buildReleaseWaitOps,
   buildUnjamOps,
@@ -64,9 +64,9 @@ export const fingerprintSpecs = (services: readonly ServiceSurvey[]): string =>
 export const nameDeployStep = ({ name }: StackSpec, manager: HostName): string =>
   `stack.deploy@${manager}:${name}`
 
-/** Lists the full names of the services whose replicas are left to an autoscaler, for scripts. */
-export function listScaledServices({ name, keep }: StackSpec): string {
-  return (keep?.replicas ?? []).map(service => `${name}_${service}`).join(' ')
+/** Lists the full names of the services whose replicas are left to an autoscaler. */
+export function listScaledServices({ name, keep }: StackSpec): readonly string[] {
+  return (keep?.replicas ?? []).map(service => `${name}_${service}`)
 }
 
 /**
@@ -105,11 +105,14 @@ export function buildRolloutSteps(rollout: Rollout): readonly Step[] {
   const images = services.map(
     ({ name, wanted }) => [name, withDigest(wanted).TaskTemplate.ContainerSpec.Image] as const,
   )
-  const pick = (member: 'reverts' | 'busy' | 'revivals'): Value => ({ fact: query, pick: member })
-  const recordArgs = [undoRecord, spec.name, { run: 'id' }] as const
+  const args = [undoRecord, spec.name, { run: 'id' }] as const
   const buildNoteOp = (UNREADY: Value) =>
-    stackScriptOp(noteScript, 'note', recordArgs, { env: { UNREADY, REVERTS: pick('reverts') } })
-  const finishOps = [...buildReleaseWaitOps(spec, query), stackScriptOp(finishScript, 'finish', recordArgs)]
+    buildChangeOp(query, { change: 'note' }, { script: noteScript, args, env: { UNREADY } })
+  const finishOps = [
+    ...buildReleaseWaitOps(spec, query),
+    buildChangeOp(query, { change: 'finish' }, { script: finishScript, args }),
+  ]
+  const ownConfigOp = buildChangeOp(query, { change: 'own-config' }, { script: sendScript })
   const mayJam = services.some(({ wanted }) => startsFirst(wanted.spec) || getTasksPerNode(wanted.spec))
   const finished = buildReleaseCheck(query, { ready: true, isUnfinished: false })
   const common = {
@@ -136,10 +139,13 @@ export function buildRolloutSteps(rollout: Rollout): readonly Step[] {
         fingerprint: fingerprintSpecs(services),
         ...rollout.values,
       }),
-      stackScriptOp(revertScript, 'revert', [], { env: { REVERTS: pick('reverts'), BUSY: pick('busy') } }),
+      buildChangeOp(query, { change: 'revert' }, { script: sendScript }),
+      ownConfigOp,
       ...rollout.ops,
-      stackScriptOp(reviveScript, 'revive', [], { env: { REVIVALS: pick('revivals') } }),
-      ...(spec.stopped ? [] : [...(mayJam ? buildUnjamOps(spec, query) : []), ...finishOps]),
+      buildChangeOp(query, { change: 'revive' }, { script: reviveScript }),
+      ...(spec.stopped
+        ? []
+        : [...(mayJam ? [...buildUnjamOps(spec, query), ownConfigOp] : []), ...finishOps]),
     ],
     goal: [
       ...rollout.goal,
@@ -185,12 +191,18 @@ function buildUndo({ spec, manager, before }: Rollout, undoRecord: string): Chan
   const query = tasksQuery(spec.name, manager, awaited)
   return {
     run: [
-      stackScriptOp(undoScript, 'undo', [undoRecord, spec.name, getStackFolder(spec.name)], {
-        env: { SCALED: listScaledServices(spec), CROWDED: { fact: query, pick: 'crowded' } },
-      }),
+      buildChangeOp(
+        query,
+        { change: 'undo', note: undoRecord, scaled: listScaledServices(spec) },
+        { script: undoScript, args: [undoRecord, spec.name, getStackFolder(spec.name)] },
+      ),
       ...buildUnjamOps(spec, query),
       ...buildReleaseWaitOps(spec, query),
-      stackScriptOp(dropNoteScript, 'drop-note', [undoRecord]),
+      buildChangeOp(
+        query,
+        { change: 'own-config' },
+        { script: dropNoteScript, name: 'drop-note', args: [undoRecord] },
+      ),
     ],
     goal: [{ fact: undoableFact.name, host: manager, args: { note: undoRecord }, is: false }],
     withinSeconds: 5,

@@ -9,8 +9,9 @@ import type { Topology } from '../../../playbook/topology.ts'
 import { PIN } from '../../../products/stacks/compose/spec.ts'
 import { stackScriptOp } from '../../../products/stacks/deployOps.ts'
 import { namesNode } from '../../../products/stacks/pin.ts'
-import { pinScript, WHERE_IT_RUNS } from '../../../products/stacks/scripts.ts'
+import { OUTDATED_CODE, sendScript } from '../../../products/stacks/scripts.ts'
 import { stackStepDefaults } from '../../../products/stacks/wait.ts'
+import { readRequests, WHERE_IT_RUNS } from '../../../products/volumes/changes.ts'
 import { isBackedUp } from '../../../products/volumes/declared.ts'
 import { isFolder } from '../../../products/volumes/folders.ts'
 import { surveyStacks } from '../stacks/survey.ts'
@@ -90,6 +91,10 @@ function buildPinStep(name: string, pins: readonly Pin[], getHost: (pin: Pin) =>
       : [`pin ${pin.name} to ${host}`, { constraint: PIN + host }]
   }
   const { manager } = first.stack
+  const changes = pins.map(
+    pin => ({ change: 'pin', stack: pin.stack.spec.name, service: pin.name, host: getHost(pin) }) as const,
+  )
+  const send = stackScriptOp(sendScript, 'pin', [], { stdin: readRequests(manager, changes) })
   return [
     {
       ...stackStepDefaults,
@@ -97,13 +102,7 @@ function buildPinStep(name: string, pins: readonly Pin[], getHost: (pin: Pin) =>
       kind: 'stack.pin',
       title: `Without a restart, ${pins.map(pin => describe(pin)[0]).join(', ')}`,
       host: manager,
-      run: [
-        stackScriptOp(
-          pinScript,
-          'pin',
-          pins.flatMap(pin => [pin.name, getHost(pin)]),
-        ),
-      ],
+      run: [{ ...send, outdatedCode: OUTDATED_CODE }],
       goal: pins.map(pin => ({
         ...pin.stack.queries.services,
         is: { pins: { [pin.key]: describe(pin)[1] } },

@@ -42,6 +42,7 @@ interface TaskSpec {
   readonly Placement?: Placement
   readonly Networks?: readonly { readonly Target: string; readonly Aliases?: readonly string[] }[]
   readonly LogDriver?: object
+  readonly ForceUpdate?: number
 }
 
 export interface Placement {

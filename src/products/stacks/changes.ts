@@ -1,0 +1,243 @@
+// The changes that runbook itself makes to the specs of a stack. A plan holds a change as the args of a fact, which applies it to
+// the specs as they are just before the command. So no spec is in a plan, a journal or an argument.
+import { scriptCommand } from '../../os/scriptCall.ts'
+import { type Fact, factQuery } from '../../plan/fact.ts'
+import type { Command, FactRef, Op, Value } from '../../plan/step.ts'
+import { changeReplicas } from './comparable.ts'
+import { PIN, type ServiceSpec } from './compose/spec.ts'
+import { stackScriptOp } from './deployOps.ts'
+import type { Task } from './judge.ts'
+import { keepPin } from './pin.ts'
+import { type ApiConfig, unzipConfigData } from './releases.ts'
+import { END_OF_SAVED, OUTDATED_CODE, specsScript } from './scripts.ts'
+import {
+  applyPatch,
+  formatSpec,
+  parseExactly,
+  requestSpec,
+  type StoredService,
+  toLines,
+} from './specPatch.ts'
+import { tasksFact } from './tasks.ts'
+
+export type StackChange = {
+  readonly change: keyof typeof CHANGES
+  /** The undo record or the kept release that has the specs to go back to. */
+  readonly note?: string
+  readonly release?: string
+  /** The services to change, where the state of their tasks does not decide that. */
+  readonly names?: readonly string[]
+  readonly removed?: readonly string[]
+  /** The services whose replicas are left to an autoscaler. */
+  readonly scaled?: readonly string[]
+}
+
+interface StackNow {
+  readonly services: ReadonlyMap<string, StoredService>
+  readonly tasks: readonly Task[]
+  readonly saved: readonly ServiceSpec[]
+  readonly isReady: (name: string) => boolean
+  /** The lists of `stack.tasks`, each service with what follows its `=`. */
+  readonly list: (member: 'reverts' | 'busy' | 'jams' | 'crowded' | 'revivals') => Map<string, string>
+}
+
+/** The label of a service whose `UpdateConfig` runbook has changed for one update. It lists the words that were replaced. */
+const SUSPENDED_LABEL = 'runbook.suspended'
+
+function withOwnUpdateConfig(spec: ServiceSpec): ServiceSpec {
+  const words = spec.Labels?.[SUSPENDED_LABEL]?.split(' ')
+  if (!words) return spec
+  const UpdateConfig = {
+    ...(words.includes('start-first') && { Order: 'start-first' }),
+    ...(words.includes('rollback') && { FailureAction: 'rollback' }),
+  }
+  return applyPatch(spec, { UpdateConfig, Labels: { [SUSPENDED_LABEL]: null } })
+}
+
+/**
+ * Keeps the swarm from answering a failure with a rollback, which would bring the broken release again.
+ * The order stop-first needs no spare place, and leaves no surplus task.
+ */
+function withSafeUpdateConfig(spec: ServiceSpec, isStopFirst = true): ServiceSpec {
+  const own = withOwnUpdateConfig(spec)
+  const stopsFirst = isStopFirst && own.UpdateConfig?.Order === 'start-first'
+  const pauses = own.UpdateConfig?.FailureAction === 'rollback'
+  const words = [...(stopsFirst ? ['start-first'] : []), ...(pauses ? ['rollback'] : [])].join(' ')
+  const UpdateConfig = {
+    ...(stopsFirst && { Order: 'stop-first' }),
+    ...(pauses && { FailureAction: 'pause' }),
+  }
+  return words === '' ? own : applyPatch(own, { UpdateConfig, Labels: { [SUSPENDED_LABEL]: words } })
+}
+
+/** Returns the spec that a service's healthy tasks run with, if it needs a revert. */
+function findRevertedSpec({ Spec, PreviousSpec = Spec }: StoredService, { tasks, list }: StackNow) {
+  const id = list('reverts').get(Spec.Name)
+  const task = tasks.find(({ ID }) => ID === id)
+  return task && keepPin(Spec, { ...PreviousSpec, TaskTemplate: task.Spec })
+}
+
+/** Gives a saved spec the pin of the live service, and the replicas if an autoscaler sets them. */
+function keepLiveSettings({ Spec }: StoredService, saved: ServiceSpec, { scaled }: StackChange): ServiceSpec {
+  const replicas = scaled?.includes(Spec.Name) ? Spec.Mode.Replicated?.Replicas : undefined
+  return keepPin(Spec, changeReplicas(saved, replicas))
+}
+
+/** A service with the label may be one that an earlier attempt has changed. */
+function awaitUpdates({ services }: StackNow, names: readonly string[]): readonly string[] {
+  return [...services].flatMap(([name, { Spec }]) =>
+    names.includes(name) || Spec.Labels?.[SUSPENDED_LABEL] ? `await ${name}` : [],
+  )
+}
+
+const omitUpdateConfig = (spec: ServiceSpec): string =>
+  formatSpec(applyPatch(withOwnUpdateConfig(spec), { UpdateConfig: null }))
+
+const mapServices = ({ services }: StackNow, toLine: (live: StoredService) => string | readonly string[]) =>
+  [...services.values()].flatMap(toLine)
+
+const CHANGES = {
+  /** The specs of the release that last ran, for an undo record. */
+  note: (now: StackNow) =>
+    mapServices(now, live => {
+      const spec = withOwnUpdateConfig(findRevertedSpec(live, now) ?? live.Spec)
+      return `${spec.Name} ${formatSpec(spec)}`
+    }),
+
+  finish: (now: StackNow) => mapServices(now, ({ Spec }) => formatSpec(withOwnUpdateConfig(Spec))),
+
+  /**
+   * A swarm updates tasks in any order, so a second broken release would stop a healthy task while the first still keeps one
+   * down. The deployment goes on if the earlier release does not come up either, since it may be the repair.
+   */
+  revert: (now: StackNow) => [
+    ...mapServices(now, live => {
+      const spec = findRevertedSpec(live, now)
+      if (!spec) return []
+      return [
+        requestSpec(live, withSafeUpdateConfig(spec)),
+        `say Returning ${spec.Name} to the release that last ran`,
+      ]
+    }),
+    ...[...now.list('busy').keys()].map(name => `say Waiting for the swarm to finish its update of ${name}`),
+    ...awaitUpdates(now, [...now.list('reverts').keys(), ...now.list('busy').keys()]),
+  ],
+
+  /**
+   * Another update looks at all slots anew, and stops their surplus tasks. The swarm no longer places a pending task once its
+   * service has changed (`noSuitableNode`), so then all tasks are replaced.
+   */
+  unjam: (now: StackNow) => [
+    ...mapServices(now, live => {
+      const { Name, TaskTemplate } = live.Spec
+      const jam = now.list('jams').get(Name)
+      if (jam === undefined) return []
+      const patch =
+        jam === 'pending' ? { TaskTemplate: { ForceUpdate: (TaskTemplate.ForceUpdate ?? 0) + 1 } } : {}
+      return [
+        requestSpec(live, withSafeUpdateConfig(applyPatch(live.Spec, patch))),
+        `say Finishing the update of ${Name} with stop-first, since the swarm does not go on`,
+      ]
+    }),
+    ...awaitUpdates(now, [...now.list('jams').keys()]),
+  ],
+
+  /** Any update would set a paused one going, which stops one more task, and would hide that the swarm has rolled back. */
+  'own-config': (now: StackNow) =>
+    mapServices(now, live => {
+      const [own, state = ''] = [withOwnUpdateConfig(live.Spec), live.UpdateStatus?.State]
+      const mustStay = state.startsWith('rollback') || (state === 'paused' && !now.isReady(own.Name))
+      return own === live.Spec || mustStay ? [] : requestSpec(live, own)
+    }),
+
+  revive: (now: StackNow, { names = [...now.list('revivals').keys()] }: StackChange) =>
+    mapServices(now, live => (names.includes(live.Spec.Name) ? requestSpec(live, live.Spec) : [])),
+
+  /** Removals come first, which frees their ports. Another `ForceUpdate` would restart the tasks of an unchanged service. */
+  return: ({ services, saved }: StackNow, change: StackChange) => [
+    ...(change.removed ?? []).flatMap(name => (services.has(name) ? `remove ${name}` : [])),
+    ...saved
+      .filter(({ Name }) => change.names?.includes(Name))
+      .map(spec => {
+        const live = services.get(spec.Name)
+        if (!live) return requestSpec(live, spec)
+        const TaskTemplate = { ForceUpdate: live.Spec.TaskTemplate.ForceUpdate ?? null }
+        return requestSpec(live, applyPatch(keepLiveSettings(live, spec, change), { TaskTemplate }))
+      }),
+  ],
+
+  /** A paused update to the saved spec stays paused, since it would stop one more task. Without saved specs, `undoScript` decides. */
+  undo: ({ services, saved, list }: StackNow, change: StackChange) => [
+    ...[...services.keys()].flatMap(name =>
+      saved.length === 0 || saved.some(({ Name }) => Name === name) ? [] : `remove ${name}`,
+    ),
+    ...saved.flatMap(earlier => {
+      const live = services.get(earlier.Name)
+      const spec = live ? keepLiveSettings(live, earlier, change) : earlier
+      const isPaused = live?.UpdateStatus?.State === 'paused'
+      if (isPaused && omitUpdateConfig(live.Spec) === omitUpdateConfig(spec)) return []
+      return requestSpec(live, withSafeUpdateConfig(spec, list('crowded').has(spec.Name)))
+    }),
+  ],
+}
+
+/** Earlier versions appended a pin to a saved spec as a second `TaskTemplate`, for Go's decoder to merge. */
+const APPENDED_PIN = new RegExp(
+  `,("TaskTemplate":\\{"Placement":\\{"Constraints":\\["${PIN}[^"]*"\\]\\}\\})\\}$`,
+)
+
+function parseSavedSpec(line: string): ServiceSpec {
+  const [, appended = ''] = APPENDED_PIN.exec(line) ?? []
+  return applyPatch(
+    parseExactly(line.replace(APPENDED_PIN, '}')) as ServiceSpec,
+    JSON.parse(`{${appended}}`) as object,
+  )
+}
+
+export const stackRequestsFact: Fact<{ readonly lines: string }> = {
+  name: 'stack.requests',
+  about:
+    "What a script sends to change a stack's services, made from their present specs, with the args of `stack.tasks` and {change, note, release, names, removed, scaled}: null on a host that is no manager, or {lines}. It is read just before the script runs, and never stored.",
+  scope: 'cluster',
+  volatile: true,
+  probe(args) {
+    const { note = '', release = '' } = args as StackChange
+    const tasksArgs = tasksFact.probe(args).argv.slice(4)
+    return scriptCommand(specsScript, 'runbook-stack-specs', [...tasksArgs, note, release])
+  },
+  parse(exit, args) {
+    const change = args as StackChange & { readonly stack: string }
+    const lines = exit.stdout.split('\n')
+    const end = lines.indexOf(END_OF_SAVED)
+    const verdict = tasksFact.parse({ ...exit, stdout: lines.slice(end + 1).join('\n') }, args)
+    if (!verdict) return verdict
+    const [services, tasks] = lines.slice(end + 1, end + 3).map(parseExactly) as [StoredService[], Task[]]
+    const savedText = lines.slice(0, end).join('\n')
+    const saved = change.release ? unzipConfigData(JSON.parse(savedText) as ApiConfig) : savedText
+    const splitWord = (word: string) => [...word.split('='), ''].slice(0, 2) as [string, string]
+    const now: StackNow = {
+      services: new Map(services.map(service => [service.Spec.Name, service])),
+      tasks,
+      saved: saved.split('\n').filter(Boolean).map(parseSavedSpec),
+      isReady: name => verdict.services[name.replace(`${change.stack}_`, '')]?.ready === true,
+      list: member => new Map(verdict[member]?.match(/\S+/g)?.map(splitWord)),
+    }
+    return toLines(CHANGES[change.change](now, change))
+  },
+}
+
+interface ScriptCall extends Pick<Command, 'env'> {
+  readonly script: string
+  readonly name?: string
+  readonly args?: readonly Value[]
+}
+
+/** Builds the op whose script gets the lines of a change. @param tasks the query of the services to judge */
+export function buildChangeOp(tasks: FactRef, change: StackChange, call: ScriptCall): Op {
+  const { script, name = change.change, args = [], ...input } = call
+  const fact = factQuery(stackRequestsFact, tasks.host, { ...(tasks.args as object), ...change })
+  return {
+    ...stackScriptOp(script, name, args, { ...input, stdin: { fact, pick: 'lines' } }),
+    outdatedCode: OUTDATED_CODE,
+  }
+}

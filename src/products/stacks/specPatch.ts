@@ -1,0 +1,43 @@
+// Changes a service's spec as data, and words the requests that bring it to the swarm. `SEND_REQUESTS` carries them out.
+import type { Json } from '../../plan/step.ts'
+import type { ServiceSpec } from './compose/spec.ts'
+import type { Service } from './judge.ts'
+
+export interface StoredService extends Service {
+  readonly Version: { readonly Index: number }
+  readonly PreviousSpec?: ServiceSpec
+}
+
+const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g
+const LARGE_INTEGER = /^-?\d{16,}$/
+const WRAPPED_INTEGER = /\{"digits":\["(-?\d+)"\]\}/g
+
+/** Parses JSON, but wraps the integers that a JavaScript number would round, such as a long time in nanoseconds. */
+export function parseExactly(text: string): unknown {
+  const wrap = (token: string): string => (LARGE_INTEGER.test(token) ? `{"digits":["${token}"]}` : token)
+  return JSON.parse(text.replace(STRING_OR_NUMBER, wrap))
+}
+
+export const formatSpec = (spec: ServiceSpec): string => JSON.stringify(spec).replace(WRAPPED_INTEGER, '$1')
+
+/** Applies a JSON merge patch (RFC 7386): objects are merged, null removes a member, and anything else replaces it. */
+export const applyPatch = (spec: ServiceSpec, patch: object): ServiceSpec => merge(spec, patch) as ServiceSpec
+
+const isObject = (value: unknown): value is { readonly [key: string]: Json } =>
+  typeof value === 'object' && value !== null && !Array.isArray(value)
+
+function merge(target: unknown, patch: unknown): unknown {
+  if (!isObject(patch)) return patch
+  const members = new Map<string, unknown>(isObject(target) ? Object.entries(target) : [])
+  for (const [key, value] of Object.entries(patch))
+    if (value === null) members.delete(key)
+    else members.set(key, merge(members.get(key), value))
+  return Object.fromEntries(members)
+}
+
+/** Gives a service a spec, unless it has changed since it was read as `live`. Creates it if there was none. */
+export function requestSpec(live: StoredService | undefined, spec: ServiceSpec): string {
+  return `${live ? 'update' : 'create'} ${spec.Name} ${live?.Version.Index ?? '-'} ${formatSpec(spec)}`
+}
+
+export const toLines = (lines: readonly string[]) => ({ lines: lines.map(line => `${line}\n`).join('') })
