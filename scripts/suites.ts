@@ -85,7 +85,7 @@ export const suites: readonly Suite[] = [
     runsAlone: true,
   },
   { id: 'packed', command: '.ci/packed', needsBuild: true },
-  { id: 'from-git', command: '.ci/from-git --tutorial' },
+  { id: 'from-git', command: '.ci/from-git' },
 
   { id: 'sim/sweep', command: `${bundled} test/simulation/sweep/sweep.ts` },
   { id: 'sim/sweep-changes', command: `${bundled} test/simulation/sweep/sweep.ts --all` },

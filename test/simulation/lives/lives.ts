@@ -3,7 +3,7 @@ import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import { kinds } from './kinds.ts'
 import type { Life } from './life.ts'
-import { listChanges, type OpenList, readOpenList, writeOpenList } from './openList.ts'
+import { listChanges, type OpenList, readOpenList, withoutLongLives, writeOpenList } from './openList.ts'
 import {
   getCpuSeconds,
   getSeedOfDay,
@@ -24,6 +24,7 @@ const { values } = parseArgs({
     seed: { type: 'string', default: '1' },
     kind: { type: 'string' },
     ci: { type: 'boolean' },
+    short: { type: 'boolean' },
     update: { type: 'boolean' },
     replay: { type: 'string', multiple: true },
     story: { type: 'boolean' },
@@ -99,7 +100,7 @@ async function play(name: string): Promise<Life> {
 
 /** Plays CI's lives, and compares their faults with the open list. Returns true if the list is right, or was made so. */
 async function playCiLives(): Promise<boolean> {
-  const listed = readOpenList()
+  const listed = values.short && !values.update ? withoutLongLives(readOpenList()) : readOpenList()
   const regular = [...Object.keys(knownLives), ...DRAWN_IN_CI, ...[...listed.values()].flat()]
   const shortest = new Map([...listed].map(([fault, [name = '']]) => [fault, name]))
   const played = new Map<string, Life>()

@@ -15,6 +15,16 @@ export function readOpenList(): OpenList {
   return new Map(Object.entries((parse(readFileSync(path, 'utf8')) ?? {}) as { [fault: string]: string[] }))
 }
 
+/** The few lives above this length take a third of the time of all, and show only that a listed fault is still there. */
+const MOST_EVENTS_OF_SHORT_LIFE = 15
+
+/** A life that is named by a title or a seed stays, since CI plays it anyway. */
+export function withoutLongLives(list: OpenList): OpenList {
+  const isShort = (life: string): boolean => life.split('; ').length <= MOST_EVENTS_OF_SHORT_LIFE
+  const shortened = [...list].map(([fault, lives]) => [fault, lives.filter(isShort)] as const)
+  return new Map(shortened.filter(([, lives]) => lives.length > 0))
+}
+
 export function writeOpenList(list: OpenList): void {
   const sorted = new Map([...list].sort(([a], [b]) => (a < b ? -1 : 1)))
   writeFileSync(path, HEAD + stringify(sorted, { lineWidth: 0, singleQuote: true }))
