@@ -80,12 +80,12 @@ function selectProducts(topology: Topology, products: readonly Product[]): reado
  * own (such as the time).
  */
 export function withoutVolatileOrSecretFacts(products: readonly Product[], facts: Facts): Facts {
-  const unstableNames = new Set(
-    products.flatMap(product =>
-      product.facts.filter(fact => fact.volatile ?? fact.secret).map(fact => fact.name),
-    ),
-  )
-  const stableKeys = [...facts.keys()].filter(key => !unstableNames.has(key.slice(0, key.indexOf('@'))))
+  const unstableFacts = products
+    .flatMap(product => product.facts)
+    .filter(fact => fact.volatile ?? fact.secret)
+  const unstableNames = new Set(unstableFacts.map(fact => fact.name))
+  const getFactName = (key: string): string => key.slice(0, key.indexOf('@'))
+  const stableKeys = [...facts.keys()].filter(key => !unstableNames.has(getFactName(key)))
   return new Map(stableKeys.map(key => [key, facts.get(key) ?? null]))
 }
 

@@ -10,19 +10,19 @@ import { diagnoseBalancers, findBalancersToStart } from './balancer.ts'
 import type { Diagnosis } from './diagnosis.ts'
 import { getHalt } from './hosts.ts'
 import {
-  findRemovedManagers,
-  findRemovedWorkersStillConnected,
-  findReplicaHostsMissingFromDtr,
+  listRemovedManagers,
+  listRemovedWorkersStillConnected,
+  listReplicaHostsMissingFromDtr,
   getSwarmHealth,
-  findLostManagers,
+  listLostManagers,
   listHostsWithoutMember,
-  findLostReplicaHosts,
+  listLostReplicaHosts,
   withoutUnjoinedMembers,
   assessDtr,
   countPossibleDtrMembers,
   needsNewManagerCluster,
-  findLockedManagers,
-  findWorkersToSetUp,
+  listLockedManagers,
+  listWorkersToSetUp,
 } from './lostMembers.ts'
 import { findNodesToRemove } from './nodesToRemove.ts'
 import {
@@ -81,7 +81,7 @@ export function diagnose(look: RecoveryContext, { record, ...surroundings }: Sur
     mayDtrLackQuorum: mayDtrLackQuorum(context),
     hasStrayReplica: (ofDtr?.leftoverIds.length ?? 0) > 0,
     hasEvenGroup: ofDtr?.hasEvenReplicaCount === true || hasEvenManagerCount(topology, facts),
-    isRemovedReplicaBack: findReplicaHostsMissingFromDtr(context).length > 0,
+    isRemovedReplicaBack: listReplicaHostsMissingFromDtr(context).length > 0,
     isDtrStorageFailing: isDtrStorageFailing(context),
     isStorageFull: isStorageFull(topology, facts),
     registry: diagnoseOpenRegistry(context),
@@ -116,15 +116,15 @@ function diagnoseNodes(context: RecoveryContext): Diagnosis['nodes'] {
   const hasRebuiltManager = findNodesToRemove(topology, facts).some(
     node => node.manager && node.why === 'rebuilt',
   )
-  const removedNodes = [...findRemovedManagers(context), ...findRemovedWorkersStillConnected(context)]
+  const removedNodes = [...listRemovedManagers(context), ...listRemovedWorkersStillConnected(context)]
   return {
-    areLocked: findLockedManagers(context).length > 0,
+    areLocked: listLockedManagers(context).length > 0,
     inError: halted.filter(host => getHalt(facts, host) === 'error'),
     areReconnecting: halted.some(host => getHalt(facts, host) === 'pending'),
     isSiteLost: isSiteLost(context),
-    isManagerLost: hasRebuiltManager || findLostManagers(context).length > 0,
-    isWorkerDown: findWorkersToSetUp(context).length > 0,
-    isReplicaHostLost: findLostReplicaHosts(context).length > 0,
+    isManagerLost: hasRebuiltManager || listLostManagers(context).length > 0,
+    isWorkerDown: listWorkersToSetUp(context).length > 0,
+    isReplicaHostLost: listLostReplicaHosts(context).length > 0,
     areRemovedBack: removedNodes.length > 0,
   }
 }

@@ -38,7 +38,7 @@ export function countPossibleDtrMembers(context: RecoveryContext): number {
 }
 
 /** Returns DTR's unhealthy members that the playbook neither lists nor marks for removal. */
-export function findUnhealthyUnlistedReplicas(context: RecoveryContext): readonly ObservedMember[] {
+export function listUnhealthyUnlistedReplicas(context: RecoveryContext): readonly ObservedMember[] {
   const { dtr, absent } = context.topology
   const knownIds = [...(dtr?.replicas.map(({ id }) => id) ?? []), ...(absent?.replicas ?? [])]
   const members = assessDtr(context)?.membership.members ?? []
@@ -78,7 +78,7 @@ export function withoutUnjoinedMembers(context: RecoveryContext): Topology {
 }
 
 /** Returns the managers that are declared lost, or that the swarm lists as down or not at all. Halted managers do not count. */
-export function findLostManagers({ topology, facts, lost }: RecoveryContext): readonly HostName[] {
+export function listLostManagers({ topology, facts, lost }: RecoveryContext): readonly HostName[] {
   const { nodes, downManagers } = diagnoseSwarm(topology, facts)
   if (nodes.length === 0) return []
   const managers = getClusterSpec(topology)?.managers ?? []
@@ -86,7 +86,7 @@ export function findLostManagers({ topology, facts, lost }: RecoveryContext): re
 }
 
 /** Returns the DTR replica hosts that are declared lost, or that the swarm lists as down or not at all. */
-export function findLostReplicaHosts({ topology, facts, lost }: RecoveryContext): readonly HostName[] {
+export function listLostReplicaHosts({ topology, facts, lost }: RecoveryContext): readonly HostName[] {
   const { nodes, downNodes } = diagnoseSwarm(topology, facts)
   if (nodes.length === 0 || !topology.dtr) return []
   const hosts = topology.dtr.replicas.map(replica => replica.host)
@@ -94,10 +94,10 @@ export function findLostReplicaHosts({ topology, facts, lost }: RecoveryContext)
 }
 
 /** Returns the workers without a replica that the swarm lists as down, and whose host is empty or has its engine stopped. */
-export function findWorkersToSetUp(context: RecoveryContext): readonly HostName[] {
+export function listWorkersToSetUp(context: RecoveryContext): readonly HostName[] {
   const { topology, facts } = context
   // A worker may still follow managers that were given up, so `site-rejoin` starts it.
-  if (findRemovedManagers(context).some(host => !reportsNoSwarm(facts, host))) return []
+  if (listRemovedManagers(context).some(host => !reportsNoSwarm(facts, host))) return []
   const { nodes, downNodes } = diagnoseSwarm(topology, facts)
   const workers = getClusterSpec(topology)?.workers ?? []
   const swarmHosts = nodes.map(node => node.hostname)
@@ -109,7 +109,7 @@ export function findWorkersToSetUp(context: RecoveryContext): readonly HostName[
 }
 
 /** Returns the playbook's hosts that the swarm no longer lists, or has given up as managers. Skips hosts that are lost, locked, failed or stuck in a join. */
-function findNodesMissingFromSwarm({ topology, facts, lost }: RecoveryContext, role: 'managers' | 'workers') {
+function listNodesMissingFromSwarm({ topology, facts, lost }: RecoveryContext, role: 'managers' | 'workers') {
   const spec = getClusterSpec(topology)
   const listedHosts = spec ? listSwarmNodes(spec, facts).map(node => node.hostname) : []
   if (!spec || listedHosts.length === 0) return []
@@ -122,8 +122,8 @@ function findNodesMissingFromSwarm({ topology, facts, lost }: RecoveryContext, r
   return spec[role].filter(host => !lost.includes(host) && isRemoved(host) && !isStuck(host))
 }
 
-export function findRemovedManagers(context: RecoveryContext): readonly HostName[] {
-  return findNodesMissingFromSwarm(context, 'managers')
+export function listRemovedManagers(context: RecoveryContext): readonly HostName[] {
+  return listNodesMissingFromSwarm(context, 'managers')
 }
 
 /** True if the host follows one of the playbook's managers, or only hosts of the playbook that are no managers any more. */
@@ -135,9 +135,9 @@ export function isConnectedToPlaybookManager(topology: Topology, host: HostName,
   )
 }
 
-export function findRemovedWorkersStillConnected(context: RecoveryContext): readonly HostName[] {
+export function listRemovedWorkersStillConnected(context: RecoveryContext): readonly HostName[] {
   const { topology, facts } = context
-  return findNodesMissingFromSwarm(context, 'workers').filter(host =>
+  return listNodesMissingFromSwarm(context, 'workers').filter(host =>
     isConnectedToPlaybookManager(topology, host, facts),
   )
 }
@@ -151,7 +151,7 @@ export function listHostsWithoutMember(context: RecoveryContext): readonly HostN
   return dropped.map(({ host }) => host)
 }
 
-export function findReplicaHostsMissingFromDtr(context: RecoveryContext): readonly HostName[] {
+export function listReplicaHostsMissingFromDtr(context: RecoveryContext): readonly HostName[] {
   return listHostsWithoutMember(context).filter(host => !context.lost.includes(host))
 }
 
@@ -161,6 +161,6 @@ export function needsNewManagerCluster(context: RecoveryContext): boolean {
 }
 
 /** Returns the managers that Docker's autolock has locked. Skips hosts that this swarm does not list: they may be in another swarm. */
-export function findLockedManagers({ topology, facts, lost }: RecoveryContext): readonly HostName[] {
+export function listLockedManagers({ topology, facts, lost }: RecoveryContext): readonly HostName[] {
   return diagnoseSwarm(topology, facts).locked.filter(host => !lost.includes(host))
 }

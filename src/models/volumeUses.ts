@@ -8,7 +8,9 @@ import {
   findHostByHostname,
   getSwarms,
   readEngineState,
+  type SimulatedSwarm,
 } from './state/docker.ts'
+import type { SimulatedService } from './state/stacks.ts'
 
 type SimulatedVolume = EngineState['volumes'][string]
 
@@ -21,26 +23,25 @@ export const newVolume = (bornMs: number): SimulatedVolume => ({
 })
 
 export function listVolumeUses(simulation: Simulation) {
-  return Object.values(getSwarms(simulation)).flatMap(swarm =>
-    Object.values(swarm.stacks ?? {})
-      .flatMap(({ services }) => Object.values(services))
-      .filter(({ spec }) => spec.TaskTemplate.ContainerSpec.Mounts)
-      .flatMap(service =>
-        listTasks(service, swarm, simulation).flatMap(({ NodeID = '', Status: { State }, Spec }) => {
-          const node = swarm.nodes[NodeID]
-          const host =
-            node && ['starting', 'running'].includes(State) && findHostByHostname(simulation, node.hostname)
-          if (!host) return []
-          const { volumeRemovedMs = 0 } = readEngineState(simulation, host)
-          const bornMs = Math.max(service.createdMs ?? 0, node.joinedMs, volumeRemovedMs)
-          return (Spec.ContainerSpec.Mounts ?? []).flatMap(mount =>
-            mayHoldData(mount)
-              ? { name: nameMount(mount), host, bornMs, service, isServing: State === 'running' }
-              : [],
-          )
-        }),
-      ),
-  )
+  return Object.values(getSwarms(simulation)).flatMap(swarm => {
+    const services = Object.values(swarm.stacks ?? {}).flatMap(stack => Object.values(stack.services))
+    const withMounts = services.filter(({ spec }) => spec.TaskTemplate.ContainerSpec.Mounts)
+    return withMounts.flatMap(service => listUsesOfService(service, swarm, simulation))
+  })
+}
+
+function listUsesOfService(service: SimulatedService, swarm: SimulatedSwarm, simulation: Simulation) {
+  return listTasks(service, swarm, simulation).flatMap(({ NodeID = '', Status: { State }, Spec }) => {
+    const node = swarm.nodes[NodeID]
+    if (!node || !['starting', 'running'].includes(State)) return []
+    const host = findHostByHostname(simulation, node.hostname)
+    if (!host) return []
+    const { volumeRemovedMs = 0 } = readEngineState(simulation, host)
+    const bornMs = Math.max(service.createdMs ?? 0, node.joinedMs, volumeRemovedMs)
+    const dataMounts = Spec.ContainerSpec.Mounts?.filter(mayHoldData) ?? []
+    const isServing = State === 'running'
+    return dataMounts.map(mount => ({ name: nameMount(mount), host, bornMs, service, isServing }))
+  })
 }
 
 export function findVolume(simulation: Simulation, host: string, name: string): SimulatedVolume | undefined {

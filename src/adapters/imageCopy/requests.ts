@@ -47,12 +47,14 @@ export function createStatusCheckingRequester(
 /** Returns the URL at which a request is to be repeated. Only a blob, which its digest protects, may leave HTTPS. */
 function findRedirect(request: RegistryRequest, from: URL, reply: RegistryResponse): string | undefined {
   const isRead = request.method === 'GET' || request.method === 'HEAD'
-  const statuses = isRead ? [301, 302, 303, 307, 308] : hasStreamBody(request) ? [] : [307, 308]
+  if (!isRead && hasStreamBody(request)) return undefined
+  const statuses = isRead ? [301, 302, 303, 307, 308] : [307, 308]
   const location = reply.headers.get('location')
   if (!statuses.includes(reply.status) || location === null || !URL.canParse(location, from.href))
     return undefined
   const to = new URL(location, from)
-  const mayLeaveTls = from.protocol === 'http:' || (isRead && /\/blobs\/\w+:/.test(request.at))
+  const isBlobDownload = isRead && /\/blobs\/\w+:/.test(request.at)
+  const mayLeaveTls = from.protocol === 'http:' || isBlobDownload
   return to.protocol === 'https:' || mayLeaveTls ? to.href : undefined
 }
 

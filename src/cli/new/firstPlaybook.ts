@@ -61,16 +61,11 @@ export async function askPlaybook(kind: keyof typeof PLAYBOOK_KINDS, ask: Ask): 
   const { hosts, sections } = await PLAYBOOK_KINDS[kind].askParts(ask)
   const user = await ask('user', buildKeyQuestion('SSH user', 'root', 'ssh.user', 'the name of a user'))
   const hasExamples = Object.values(hosts).some(address => address.startsWith(EXAMPLE_NETWORK))
-  return `${[
-    `runbook: 1\nname: ${formatInlineYaml(name)}`,
-    formatSection('ssh', { user, ...(user !== 'root' && { sudo: 'nopasswd' }) }),
-    formatSection(
-      'hosts',
-      hosts,
-      hasExamples ? `TODO replace the example addresses (${EXAMPLE_NETWORK}x)` : undefined,
-    ),
-    ...sections,
-  ].join('\n\n')}\n`
+  const todo = hasExamples ? `TODO replace the example addresses (${EXAMPLE_NETWORK}x)` : undefined
+  const ssh = user === 'root' ? { user } : { user, sudo: 'nopasswd' }
+  const head = `runbook: 1\nname: ${formatInlineYaml(name)}`
+  const paragraphs = [head, formatSection('ssh', ssh), formatSection('hosts', hosts, todo), ...sections]
+  return `${paragraphs.join('\n\n')}\n`
 }
 
 async function askDtr(ask: Ask): Promise<Parts> {

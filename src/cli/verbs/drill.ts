@@ -274,29 +274,28 @@ export function describeRemainingFaults(
   events: readonly Event[],
 ): string {
   const { faults, off } = computeDrillState(events)
-  const activeFaults = faults.map(({ fault, host }) => `${fault} on ${host}`).join(', ')
-  const next = [
-    ...(outcome === 'stopped' || outcome === 'failed' ? [`runbook drill resume ${id}`] : []),
-    ...(outcome === 'stopped' || faults.length > 0 ? [formatCommand({ verb: 'drill stop', file })] : []),
-    ...(off.length > 0
-      ? [formatCommand({ verb: 'recover', subject: 'site-rejoin', file: playbook.file })]
-      : []),
-  ]
-  return [
-    ...(activeFaults === '' ? [] : [`still on, until undone by its timer: ${activeFaults}\n`]),
-    ...(activeFaults !== '' &&
-    events.some(event => event.kind === 'step-started' && startsNewCluster(event.step))
-      ? [
-          `a recovery had started to drop members, and undoing the faults does not bring them back; \`${formatCommand({ verb: 'drill stop', file })}\` lists them, and shows how to restore them if that recovery failed\n`,
-        ]
-      : []),
-    ...(off.length > 0
-      ? [
-          `a recovery went on without ${off.join(', ')}: what was broken there stays off, since old members together could form a second cluster\n`,
-        ]
-      : []),
-    ...next.map(command => `next: ${command}\n`),
-  ].join('')
+  const stopCommand = formatCommand({ verb: 'drill stop', file })
+  const lines: string[] = []
+  if (faults.length > 0) {
+    const activeFaults = faults.map(({ fault, host }) => `${fault} on ${host}`)
+    lines.push(`still on, until undone by its timer: ${activeFaults.join(', ')}`)
+    const hasRecoveryBegun = events.some(
+      event => event.kind === 'step-started' && startsNewCluster(event.step),
+    )
+    if (hasRecoveryBegun)
+      lines.push(
+        `a recovery had started to drop members, and undoing the faults does not bring them back; \`${stopCommand}\` lists them, and shows how to restore them if that recovery failed`,
+      )
+  }
+  if (off.length > 0)
+    lines.push(
+      `a recovery went on without ${off.join(', ')}: what was broken there stays off, since old members together could form a second cluster`,
+    )
+  if (outcome === 'stopped' || outcome === 'failed') lines.push(`next: runbook drill resume ${id}`)
+  if (outcome === 'stopped' || faults.length > 0) lines.push(`next: ${stopCommand}`)
+  if (off.length > 0)
+    lines.push(`next: ${formatCommand({ verb: 'recover', subject: 'site-rejoin', file: playbook.file })}`)
+  return lines.map(line => `${line}\n`).join('')
 }
 
 function getDrillExitCode(

@@ -23,28 +23,28 @@ export function explain(args: { readonly what: string }, io: Io): number {
   const stepKindPage = kindPages.find(candidate => candidate.kind === args.what)
   const factPage = factPages.find(candidate => candidate.name === args.what)
   // Print every matching help page, because different kinds of topic can have the same name.
-  const renderedPages = [
-    ...(codePage === undefined ? [] : [renderCodePage(codePage, columns)]),
-    ...(stepKindPage === undefined ? [] : [renderStepKindPage(stepKindPage, columns)]),
-    ...(factPage === undefined ? [] : [renderFactPage(factPage, columns)]),
-    ...renderExitCodes(args.what, columns),
-    ...renderKeyPages(args.what, columns),
-  ]
+  const renderedPages: string[] = []
+  if (codePage) renderedPages.push(renderCodePage(codePage, columns))
+  if (stepKindPage) renderedPages.push(renderStepKindPage(stepKindPage, columns))
+  if (factPage) renderedPages.push(renderFactPage(factPage, columns))
+  renderedPages.push(...renderExitCodes(args.what, columns), ...renderKeyPages(args.what, columns))
   if (renderedPages.length === 0) throw createUnknownTopicError(args.what)
   io.out(renderedPages.join('\n'))
   return exits.ok
 }
 
 function renderExitCodes(topic: string, width: number): readonly string[] {
-  const lines = Object.entries(exits)
-    .filter(([, code]) => topic === String(code) || /^exit(-codes?)?$/.test(topic))
-    .flatMap(([name, code]) => wrapText(`exit code ${code}: ${exitMeanings[name as ExitName]}`, width, '  '))
-  return lines.length === 0 ? [] : [`${lines.join('\n')}\n`]
+  const wantsAll = ['exit', 'exit-code', 'exit-codes'].includes(topic)
+  const wantedExits = Object.entries(exits).filter(([, code]) => wantsAll || topic === String(code))
+  if (wantedExits.length === 0) return []
+  const sentences = wantedExits.map(([name, code]) => `exit code ${code}: ${exitMeanings[name as ExitName]}`)
+  const lines = sentences.flatMap(sentence => wrapText(sentence, width, '  '))
+  return [`${lines.join('\n')}\n`]
 }
 
 function renderCodePage(page: RulePage, width: number): string {
   const { code, title, severity, why, fix, sources } = page
-  return `${code} (${severity}): ${title}\n\n${wrapParagraphs(why, width)}\n\nWhat to do: ${wrapParagraphs(fix, width, 12)}\n\n${renderHowToAcceptFinding(page, width)}\n${renderSources(sources)}`
+  return `${code} (${severity}): ${title}\n\n${wrapParagraphs(why, width)}\n\nWhat to do: ${wrapParagraphs(fix, width, 12)}\n\n${renderHowToAcceptFinding(page, width)}\n${renderList('Sources', sources)}`
 }
 
 function renderHowToAcceptFinding(page: RulePage, width: number): string {
@@ -58,8 +58,10 @@ function renderHowToAcceptFinding(page: RulePage, width: number): string {
 }
 
 /** Lists the sources one per line, unwrapped so that URLs stay clickable. */
-function renderSources(sources: readonly string[] = []): string {
-  return sources.length === 0 ? '' : `\nSources\n${sources.map(source => `  ${source}\n`).join('')}`
+function renderList(heading: string, lines: readonly string[] = []): string {
+  if (lines.length === 0) return ''
+  const indented = lines.map(line => `  ${line}\n`)
+  return `\n${heading}\n${indented.join('')}`
 }
 
 function renderStepKindPage({ kind, title, when, does, care, sources }: KindPage, width: number): string {
@@ -68,12 +70,10 @@ function renderStepKindPage({ kind, title, when, does, care, sources }: KindPage
   )
   const exampleSteps = planExamplePlaybookSteps().filter(step => step.kind === kind)
   const example = exampleSteps.slice(0, 1).map(step => renderExampleStep(step, exampleSteps.length, width))
-  return `${[...paragraphs, ...example].join('\n\n')}\n${renderSources(sources)}`
+  return `${[...paragraphs, ...example].join('\n\n')}\n${renderList('Sources', sources)}`
 }
 
 function renderExampleStep(step: Step, occurrences: number, width: number): string {
-  const list = (name: string, lines: readonly string[]): string =>
-    lines.length === 0 ? '' : `\n${name}\n${lines.map(line => `  ${line}\n`).join('')}`
   const wrapOps = (ops: Step['run']) => ops.flatMap(op => wrapCommand(showOp(op), width - 2))
   const risks = {
     none: 'interrupts nobody',
@@ -85,10 +85,10 @@ function renderExampleStep(step: Step, occurrences: number, width: number): stri
     `${step.id}: ${step.title} (section ${step.section})\n`,
     `Risk: ${risks[rateRisk(step, stepDescriber)]}. In doubt about how it ended: ${step.inDoubt === 'ask' ? 'a person must look' : 'it is safe to repeat'}.\n`,
     `Takes about ${step.takes.p50Seconds} s, ${step.takes.p90Seconds} s when slow.\n`,
-    list('Only where', step.requires.map(showCheck)),
-    list('Runs', wrapOps(step.run)),
-    list('Done when', [...step.goal.map(showCheck), `(within ${step.withinSeconds} s)`]),
-    list('Undone by', step.undo === undefined ? ['nothing'] : wrapOps(step.undo.run)),
+    renderList('Only where', step.requires.map(showCheck)),
+    renderList('Runs', wrapOps(step.run)),
+    renderList('Done when', [...step.goal.map(showCheck), `(within ${step.withinSeconds} s)`]),
+    renderList('Undone by', step.undo === undefined ? ['nothing'] : wrapOps(step.undo.run)),
   ]
     .join('')
     .trimEnd()

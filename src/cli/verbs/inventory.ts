@@ -86,25 +86,25 @@ function listInheritedSettings(
   const isDefault = (file: string): boolean =>
     /(^~|\/)\/?\.ssh\/(id_[a-z\d]+(_sk)?|known_hosts2?)$/.test(file)
   const dropIfDefault = (files: readonly string[]): readonly string[] => (files.every(isDefault) ? [] : files)
-  return [
-    ...listSettings({
-      HostName: config.hostname,
-      HostKeyAlias: config.hostKeyAlias,
-      ...(jump === undefined && { ProxyJump: config.proxyJump, ProxyCommand: config.proxyCommand }),
-      ...(knownHostsFiles === undefined && { UserKnownHostsFile: dropIfDefault(config.userKnownHostsFiles) }),
-    }),
-    ...dropIfDefault(identityFile === undefined ? config.identityFiles : []).map(
-      file => ['IdentityFile', file] as const,
-    ),
-  ]
+  const settings = listSettings({
+    HostName: config.hostname,
+    HostKeyAlias: config.hostKeyAlias,
+    ...(jump === undefined && { ProxyJump: config.proxyJump, ProxyCommand: config.proxyCommand }),
+    ...(knownHostsFiles === undefined && { UserKnownHostsFile: dropIfDefault(config.userKnownHostsFiles) }),
+  })
+  if (identityFile !== undefined) return settings
+  const identityFiles = dropIfDefault(config.identityFiles)
+  return [...settings, ...identityFiles.map(file => ['IdentityFile', file] as const)]
 }
 
 function listSettings(settings: {
   readonly [name: string]: string | readonly string[] | undefined
 }): InventoryHost['settings'] {
-  return Object.entries(settings).flatMap(([name, value = []]) =>
-    value.length === 0 ? [] : [[name, ...[value].flat()] as const],
-  )
+  return Object.entries(settings).flatMap(([name, value = []]) => {
+    if (value.length === 0) return []
+    const values = typeof value === 'string' ? [value] : value
+    return [[name, ...values] as const]
+  })
 }
 
 function requireFitForSshConfig(host: InventoryHost): InventoryHost {

@@ -12,7 +12,7 @@ import { concludeRun, suggestCommandInSummary } from '../../workflow/runs/conclu
 import type { DisplayFlags } from '../../workflow/runs/display.ts'
 import { loadOrFetchRun } from '../../workflow/runs/fetchRun.ts'
 import { releaseRun } from '../../workflow/runs/lock.ts'
-import { findLostData, noteLossBeforeResume } from '../../workflow/runs/lostData.ts'
+import { explainLostData, noteLossBeforeResume } from '../../workflow/runs/lostData.ts'
 import {
   findMovedBranches,
   hasPlaybookChanged,
@@ -34,7 +34,7 @@ import {
 } from '../../workflow/runs/runFolder.ts'
 import { runLocked, listHostsToLock } from '../../workflow/runs/runLocked.ts'
 import { createRunRefusal } from '../../workflow/runs/runRefusal.ts'
-import { readFolderSigns, findEditedSteps, readHostSigns } from '../../workflow/runs/runSigns.ts'
+import { readFolderSigns, explainEditedSteps, readHostSigns } from '../../workflow/runs/runSigns.ts'
 import { createRemedyConsultant } from './consult.ts'
 import { replanRun, createNewPlanTrial } from './replan.ts'
 
@@ -80,8 +80,8 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
   if (judgeRun(folderSigns).is === 'finished') return concludeFinishedRun(storedRun, args, io)
   await requireResumable(storedRun, folderSigns, io)
   const isEdited = await hasPlaybookChanged(storedRun, io)
-  if (isEdited) await requireResumable(storedRun, { edited: await findEditedSteps(storedRun, io) }, io)
-  await requireResumable(storedRun, { lostData: await findLostData(storedRun, io) }, io)
+  if (isEdited) await requireResumable(storedRun, { edited: await explainEditedSteps(storedRun, io) }, io)
+  await requireResumable(storedRun, { lostData: await explainLostData(storedRun, io) }, io)
   await loadToolsToRun(plan)
   // A collection that fails must not leave the registry read-only.
   const onFailure = origin.by?.verb === 'collect' && !plan.steps.some(isUndo) ? 'rollback' : args.onFailure

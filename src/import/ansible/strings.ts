@@ -161,9 +161,10 @@ function joinNodes(nodes: readonly TemplateNode[], scope: Scope): CelValue {
 }
 
 function concatenateAsText(parts: readonly CelValue[], scope: Scope): CelValue {
-  const isText = (part: CelValue): boolean =>
-    (/^vars\.\w+$/.test(part.cel) ? scope.kindOf(part) : part.kind) === 'text'
-  return concatenateCelStrings(
-    parts.map(requireOperand).map(part => (isText(part) ? part : createCall('text', [part], 'text'))),
-  )
+  const toText = (part: CelValue): CelValue => {
+    const isVariable = /^vars\.\w+$/.test(part.cel)
+    const kind = isVariable ? scope.kindOf(part) : part.kind
+    return kind === 'text' ? part : createCall('text', [part], 'text')
+  }
+  return concatenateCelStrings(parts.map(requireOperand).map(toText))
 }

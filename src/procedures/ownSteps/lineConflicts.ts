@@ -9,7 +9,7 @@ import { compileLinePattern } from '../../steps/language/pattern.ts'
 import type { ExpandedEntry } from './expand.ts'
 
 /** Reports edits that undo each other, or that change a file which another step overwrites. */
-export function findLineConflicts(expanded: readonly ExpandedEntry[]): readonly Finding[] {
+export function checkLineConflicts(expanded: readonly ExpandedEntry[]): readonly Finding[] {
   const edits = expanded.flatMap(entry =>
     entry.steps.flatMap(({ host, goal }) =>
       goal.flatMap(check =>

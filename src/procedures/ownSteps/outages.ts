@@ -111,10 +111,11 @@ export function listStartsOfStoppedPeers(
   { first, members, surroundings: { expected, membersByHost } }: Outage,
   steps: readonly DisruptingStep[],
 ): readonly Step[] {
-  const groups = [...members].flatMap(({ group }) => (group?.isSetUpByOwnSteps ? group.name : []))
+  const groups = [...members].flatMap(member => member.group ?? [])
+  const ownGroupNames = groups.filter(group => group.isSetUpByOwnSteps).map(group => group.name)
   const isStoppedPeer = ({ host, group, running, isMissed }: Member): boolean =>
     host !== first.host &&
-    groups.includes(group?.name ?? '') &&
+    ownGroupNames.includes(group?.name ?? '') &&
     !isMissed &&
     contradictsExpectedJson(running.is, expected.get(factKey(running)))
   const starts = steps.filter(({ step, disruptions, mayRun }) => {

@@ -31,7 +31,7 @@ const PATH_FACTS: ReadonlySet<string> = new Set<FactName>([
  * Reports steps that set different attributes on one path, or that remove what another step creates. These are only warnings,
  * because a temporary file may be created and removed on purpose.
  */
-export function findPathConflicts(expanded: readonly ExpandedEntry[]): readonly Finding[] {
+export function checkPathConflicts(expanded: readonly ExpandedEntry[]): readonly Finding[] {
   const goals = expanded.flatMap(listPathGoals)
   const attributeConflicts = findAttributeConflicts([...goals, ...listInheritedPermissions(goals)])
   return [...attributeConflicts, ...findRemovalConflicts(goals)].map(finding => ({

@@ -49,7 +49,7 @@ export function createPlaybookStepsProduct(products: readonly Product[]): Produc
     status: () => [],
     rules: topology => [
       ...validatePlaybookSteps(topology),
-      ...(hasStepTools() ? findStepOrderingErrors(topology, placeSteps) : []),
+      ...(hasStepTools() ? checkStepOrder(topology, placeSteps) : []),
     ],
     findings(topology, facts) {
       const placement = placeSteps(topology, facts)
@@ -111,7 +111,7 @@ function listBuiltInStepKinds(topology: Topology, products: readonly Product[]):
   )
 }
 
-function findStepOrderingErrors(
+function checkStepOrder(
   topology: Topology,
   placeSteps: (topology: Topology, facts: Facts) => Placement,
 ): readonly Finding[] {

@@ -3,6 +3,7 @@ import type { Code } from '../../findings/registry.ts'
 import { serviceFact } from '../../os/facts.ts'
 import { getProperty, requireStringArg } from '../../os/text.ts'
 import { getOrCompute } from '../../plan/cached.ts'
+import { groupByKey } from '../../plan/collections.ts'
 import { lookUpAnswer, factQuery, type Facts, isFact } from '../../plan/fact.ts'
 import { isPlaceholderCommand } from '../../plan/placeholder.ts'
 import type { Check } from '../../plan/step.ts'
@@ -41,11 +42,11 @@ import {
   expandSteps,
 } from './expand.ts'
 import { findInactiveFirewalls } from './firewalls.ts'
-import { findLineConflicts } from './lineConflicts.ts'
+import { checkLineConflicts } from './lineConflicts.ts'
 import { findMissingDollarSign, createNameResolver } from './missingDollar.ts'
 import { validateOnChange } from './onChange.ts'
-import { findPathConflicts } from './pathConflicts.ts'
-import { findSettingConflicts } from './settingConflicts.ts'
+import { checkPathConflicts } from './pathConflicts.ts'
+import { checkSettingConflicts } from './settingConflicts.ts'
 
 /** Secrets are allowed only under these keys of a step, because other users of the host cannot see their values. */
 const KEYS_ALLOWING_SECRETS: readonly RegExp[] = [
@@ -75,16 +76,16 @@ export function validatePlaybookSteps(topology: Topology): readonly Finding[] {
     ...entries.flatMap(({ spec, path }) => validateStepShape(spec, path)),
     ...groups.flatMap(({ spec, path }) => rejectStepOnlyKeysOnGroup(spec, path)),
     ...groups.flatMap(group => validateDrain(group, topology)),
-    ...findIdCollisions([
+    ...checkIdsAreUnique([
       ...expansion.selectedEntries,
       ...(topology.only ? [] : expansion.unselectedEntries),
     ]),
     ...entries.flatMap(entry => validateOnChange(entry, entries)),
     ...entries.flatMap(reportUnderstatedRiskOfDeletion),
-    ...findUrlPasswords(expansion.selectedEntries),
+    ...checkUrlPasswords(expansion.selectedEntries),
     ...typeErrors,
     ...expansionErrors,
-    ...findHostIndependentVariableErrors(topology).filter(
+    ...checkHostIndependentVariables(topology).filter(
       finding => !expansion.findings.some(other => findingKey(other) === findingKey(finding)),
     ),
     ...getOrCompute(conflictCache, expansion, () => checkStepConflicts(expansion)),
@@ -103,17 +104,16 @@ function checkStepConflicts({ selectedEntries: expanded, undecided }: Expansion)
       entry.steps.every(({ onlyFor, given }) => !onlyFor && !given),
   )
   const conflicts = [
-    ...findContentConflicts(unconditional),
-    ...findLineConflicts(unconditional),
-    ...findPathConflicts(unconditional),
-    ...findSettingConflicts(unconditional),
+    ...checkContentConflicts(unconditional),
+    ...checkLineConflicts(unconditional),
+    ...checkPathConflicts(unconditional),
+    ...checkSettingConflicts(unconditional),
   ]
   // Steps that disagree on a file's content often disagree on its mode too. Report each step once.
-  const reported = new Set<string>()
-  return conflicts.filter(finding => !reported.has(findingKey(finding)) && reported.add(findingKey(finding)))
+  return [...groupByKey(conflicts, findingKey).values()].flatMap(([first]) => first ?? [])
 }
 
-function findContentConflicts(expanded: readonly ExpandedEntry[]): readonly Finding[] {
+function checkContentConflicts(expanded: readonly ExpandedEntry[]): readonly Finding[] {
   const firstWriteByFile = new Map<string, { readonly entry: ExpandedEntry; readonly text: string }>()
   const findings = new Map<ExpandedEntry, Finding>()
   for (const entry of expanded)
@@ -183,7 +183,7 @@ function checkVariableNames({ vars = {}, hostVars = {}, facts = {} }: Topology):
 }
 
 /** Reports variables that are invalid on every host. Host-specific failures are reported where a step uses the variable. */
-function findHostIndependentVariableErrors(topology: Topology): readonly Finding[] {
+function checkHostIndependentVariables(topology: Topology): readonly Finding[] {
   if (!listVarSets(topology).some(hasExpression)) return []
   const scopes = new HostScopes(topology, new Map(), host => resolveHostFacts(topology, host, new Map()))
   const findingsByPath = new Map<string, Finding>()
@@ -267,7 +267,7 @@ function isUnitFileWritten(unit: string, host: string, expanded: readonly Expand
 }
 
 /** Reports a step whose id, which is derived from its name, would be empty or the same as another step's id. */
-function findIdCollisions(expanded: readonly ExpandedEntry[]): readonly Finding[] {
+function checkIdsAreUnique(expanded: readonly ExpandedEntry[]): readonly Finding[] {
   const bySlug = new Map<string, ExpandedEntry>()
   const reported = new Set<StepSpec>()
   return expanded.flatMap(entry => {
@@ -302,7 +302,7 @@ function findIdCollisions(expanded: readonly ExpandedEntry[]): readonly Finding[
   })
 }
 
-function findUrlPasswords(expanded: readonly ExpandedEntry[]): readonly Finding[] {
+function checkUrlPasswords(expanded: readonly ExpandedEntry[]): readonly Finding[] {
   return expanded
     .filter(({ steps }) => steps.some(step => listUrlPasswords(step).length > 0))
     .map(({ name, path }) => {

@@ -36,7 +36,7 @@ const SETTINGS: { readonly [fact: string]: SettingReader } = {
 }
 
 /** Reports steps that want opposite states of one setting. These are warnings, because a service may be stopped for a while on purpose. */
-export function findSettingConflicts(expanded: readonly ExpandedEntry[]): readonly Finding[] {
+export function checkSettingConflicts(expanded: readonly ExpandedEntry[]): readonly Finding[] {
   const earlier = new Map<string, { readonly entry: ExpandedEntry; readonly wanted: Json }[]>()
   const findings = new Map<ExpandedEntry, Finding>()
   for (const entry of expanded)

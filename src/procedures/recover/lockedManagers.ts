@@ -1,6 +1,6 @@
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import type { StepPlanner } from '../../compile/product.ts'
-import { findLockedManagers } from '../../diagnosis/lostMembers.ts'
+import { listLockedManagers } from '../../diagnosis/lostMembers.ts'
 import { findSwarmUnlockKey } from '../../diagnosis/unlockKey.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import type { HostName, Step, Value } from '../../plan/step.ts'
@@ -23,7 +23,7 @@ function planUnlockManagers(lost: readonly HostName[]): StepPlanner {
     const unlockKeyOf = (host: HostName): Value =>
       findSwarmUnlockKey(topology, facts, host) ??
       (unlockKey ? { join: [unlockKey, '\n'] } : UNLOCK_KEY_PROMPT)
-    return findLockedManagers({ topology, facts, lost }).map((host): Step => ({
+    return listLockedManagers({ topology, facts, lost }).map((host): Step => ({
       ...stepDefaults,
       id: `docker.unlock@${host}`,
       kind: 'docker.unlock',
@@ -54,7 +54,7 @@ function lockedManagersRecipe(section: ClusterSection): Recipe {
     source: 'https://docs.docker.com/engine/swarm/swarm_manager_locking/',
     applies: context => {
       const mismatch = refuseRecoveryForOtherClusterKind(context, section, name)
-      return mismatch.length > 0 || findLockedManagers(context).length > 0
+      return mismatch.length > 0 || listLockedManagers(context).length > 0
         ? mismatch
         : refuseRecovery(name, 'no manager says that it is locked', [section, 'managers'])
     },

@@ -114,19 +114,18 @@ export function buildDtrRepairPart(
   }
 }
 
-function findHostsToStartForDtrQuorum(context: RecoveryContext): readonly HostName[] {
+function listHostsToStartForDtrQuorum(context: RecoveryContext): readonly HostName[] {
   const dtrTopology = asDtrTopology(withoutLostHosts(context.topology, context.lost))
   const { facts } = context
   if (!dtrTopology) return []
   const replicaCount = countPossibleDtrMembers(context)
-  const running = dtrTopology.dtr.replicas.filter(replica => getReplicaRunState(replica, facts) === 'running')
+  const { replicas } = dtrTopology.dtr
+  const running = replicas.filter(replica => getReplicaRunState(replica, facts) === 'running')
   const nodes = listSwarmNodes(dtrTopology.ucp, facts).map(({ hostname }) => hostname)
-  const startable = dtrTopology.dtr.replicas
-    .filter(({ host }) => nodes.length === 0 || nodes.includes(host))
-    .filter(
-      replica =>
-        getReplicaRunState(replica, facts) === 'stopped' || mayHaveReplicaAtRest(facts, replica.host),
-    )
+  const inSwarm = replicas.filter(({ host }) => nodes.length === 0 || nodes.includes(host))
+  const startable = inSwarm.filter(
+    replica => getReplicaRunState(replica, facts) === 'stopped' || mayHaveReplicaAtRest(facts, replica.host),
+  )
   const wouldHaveQuorum = running.length + startable.length > replicaCount / 2
   return wouldHaveQuorum ? startable.map(({ host }) => host) : []
 }
@@ -187,7 +186,7 @@ export function checkRepairPreconditions(
 
 function listRepairRisks(context: RecoveryContext, candidates: readonly Survivor[]): readonly Finding[] {
   const { topology, lost } = context
-  const startable = findHostsToStartForDtrQuorum(context)
+  const startable = listHostsToStartForDtrQuorum(context)
   const gone = lost.filter(host => topology.dtr?.replicas.some(replica => replica.host === host))
   const findings: Finding[] = []
   if (startable.length > 0) {

@@ -1,5 +1,5 @@
 import { reportsNoSwarm } from '../../diagnosis/hosts.ts'
-import { findRemovedManagers, findLostManagers, getSwarmHealth } from '../../diagnosis/lostMembers.ts'
+import { listRemovedManagers, listLostManagers, getSwarmHealth } from '../../diagnosis/lostMembers.ts'
 import { findNodesToRemove } from '../../diagnosis/nodesToRemove.ts'
 import { checkSwarmOutages } from '../apply/swarm/nodeFindings.ts'
 import { reuseApplySteps, hostSetupKinds } from './applySteps.ts'
@@ -32,7 +32,7 @@ function managerLossRecipe(section: ClusterSection): Recipe {
         return refuseRecovery(name, `no manager sees a leader: that is ${section}-quorum-loss`, path)
       if (state === 'absent') return refuseRecovery(name, 'there is no swarm', path)
       if (state === 'unknown') return refuseRecovery(name, 'no manager reports its state', path)
-      const removed = findRemovedManagers(context).filter(host => !reportsNoSwarm(context.facts, host))
+      const removed = listRemovedManagers(context).filter(host => !reportsNoSwarm(context.facts, host))
       if (removed.length > 0) {
         const reason = `${formatHostList(removed)} ${removed.length === 1 ? 'was' : 'were'} struck off: that is site-rejoin`
         return refuseRecovery(name, reason, path)
@@ -40,7 +40,7 @@ function managerLossRecipe(section: ClusterSection): Recipe {
       const hasRebuiltManager = findNodesToRemove(context.topology, context.facts).some(
         ({ manager, why }) => manager && why === 'rebuilt',
       )
-      if (hasRebuiltManager || findLostManagers(context).length > 0) return []
+      if (hasRebuiltManager || listLostManagers(context).length > 0) return []
       const outages = checkSwarmOutages(context.topology, context.facts)
       return outages.length > 0 ? outages : refuseRecovery(name, 'every manager is there and reachable', path)
     },

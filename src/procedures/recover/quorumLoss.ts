@@ -9,7 +9,7 @@ import {
   getHalt,
   isEngineStopped,
 } from '../../diagnosis/hosts.ts'
-import { getSwarmHealth, findLockedManagers } from '../../diagnosis/lostMembers.ts'
+import { getSwarmHealth, listLockedManagers } from '../../diagnosis/lostMembers.ts'
 import { holdsNoSwarmState } from '../../diagnosis/orphans.ts'
 import { isWorkerOf } from '../../diagnosis/peers.ts'
 import type { RecoveryContext } from '../../diagnosis/recoveryContext.ts'
@@ -155,7 +155,7 @@ export function checkNewClusterPreconditions(
     ({ host }) => host !== undefined && allManagers.includes(host) && !lost.includes(host),
   )
   if (outages.length > 0) return outages
-  const locked = findLockedManagers(context)
+  const locked = listLockedManagers(context)
   if (locked.length > 0) return refuseRecovery(recipe, `${formatHostList(locked)} can be unlocked`, path)
   const survivingManagers = findSurvivingManagers(context)
   if (survivingManagers.length === 0) {

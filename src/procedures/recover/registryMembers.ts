@@ -1,8 +1,8 @@
 import { describeDtrHealthVerdict } from '../../diagnosis/dtrVerdict.ts'
 import {
-  findLostReplicaHosts,
+  listLostReplicaHosts,
   assessDtr,
-  findUnhealthyUnlistedReplicas,
+  listUnhealthyUnlistedReplicas,
   withoutUnjoinedMembers,
 } from '../../diagnosis/lostMembers.ts'
 import type { RecoveryContext } from '../../diagnosis/recoveryContext.ts'
@@ -43,7 +43,7 @@ function refuseWhileUnlistedReplicaIsUnhealthy(
   name: Recipe['name'],
   context: RecoveryContext,
 ): readonly Finding[] {
-  return findUnhealthyUnlistedReplicas(context).flatMap(({ id }) =>
+  return listUnhealthyUnlistedReplicas(context).flatMap(({ id }) =>
     refuseRecovery(
       name,
       `replica ${id} is unhealthy and not in the playbook: list it again, or remove it with --prune`,
@@ -68,7 +68,7 @@ export const replicaLoss: Recipe = defineRecoveryRecipe({
     const assessment = assessDtr(context)
     if (!assessment) return refuseRecovery(name, 'the playbook has no registry', ['dtr'])
     const { verdict } = assessment.diagnosis
-    const gone = findLostReplicaHosts(context)
+    const gone = listLostReplicaHosts(context)
     const cutOff = findReplicasWithStorageErrors(context.topology, context.facts).map(({ host }) => host)
     const goneReason = `${formatHostList(gone)} is no ready node any more: that is dtr-node-loss`
     const cutOffReason = `the replica on ${formatHostList(cutOff)} does not reach its storage: that is storage-loss`
@@ -105,7 +105,7 @@ export const nodeLoss: Recipe = defineRecoveryRecipe({
     const assessment = assessDtr(context)
     if (!assessment) return refuseRecovery(name, 'the playbook has no registry', ['dtr'])
     const { verdict } = assessment.diagnosis
-    const hosts = findLostReplicaHosts(context)
+    const hosts = listLostReplicaHosts(context)
     return [
       ...(['lost', 'unwell', 'no-login', 'none', 'unknown'].includes(verdict)
         ? refuseRecovery(name, `the registry is ${describeDtrHealthVerdict(verdict)}`, ['dtr'])

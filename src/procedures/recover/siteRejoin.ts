@@ -5,11 +5,11 @@ import { wasGivenUp, diagnoseHost } from '../../diagnosis/hosts.ts'
 import {
   getSwarmHealth,
   assessDtr,
-  findUnhealthyUnlistedReplicas,
-  findRemovedManagers,
+  listUnhealthyUnlistedReplicas,
+  listRemovedManagers,
   isConnectedToPlaybookManager,
-  findRemovedWorkersStillConnected,
-  findReplicaHostsMissingFromDtr,
+  listRemovedWorkersStillConnected,
+  listReplicaHostsMissingFromDtr,
 } from '../../diagnosis/lostMembers.ts'
 import { pickPrimaryManager } from '../../diagnosis/primaryManager.ts'
 import { withRunningUcpVersion, withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
@@ -45,7 +45,7 @@ function planEngineStarts(lost: readonly HostName[]): StepPlanner {
     const { facts } = context
     const topology = withoutLostHosts(context.topology, lost)
     const staysOff = [
-      ...findRemovedManagers({ ...context, lost }),
+      ...listRemovedManagers({ ...context, lost }),
       ...findHostsThatWaitForDtr(topology, facts),
     ]
     const steps = ensureEnginesRunning({ ...context, topology }).filter(
@@ -81,7 +81,7 @@ function planNodeRejoin(lost: readonly HostName[]): StepPlanner {
     if (!spec) return []
     const section = getClusterSectionName(topology)
     const planCluster = section === 'ucp' ? convergeUcp : convergeSwarm
-    const removed = findRemovedManagers({ topology: context.topology, facts, lost })
+    const removed = listRemovedManagers({ topology: context.topology, facts, lost })
     const primary = { topology, host: pickPrimaryManager(spec, facts) }
     const secondSwarm = removed.flatMap(host => listManagersOfOwnSwarm(topology, facts, host))
     const othersToStop = [...new Set([...removed, ...secondSwarm])].slice(1)
@@ -109,7 +109,7 @@ function planNodeRejoin(lost: readonly HostName[]): StepPlanner {
     const joinKinds: readonly KindName[] = [`${section}.joinManager`, `${section}.joinWorker`]
     const awaitingRestore = listWorkersWithLostVolume(topology, facts)
     const waiting = [...findHostsThatWaitForDtr(topology, facts), ...awaitingRestore]
-    const leaveSteps = findRemovedWorkersStillConnected({ topology: context.topology, facts, lost })
+    const leaveSteps = listRemovedWorkersStillConnected({ topology: context.topology, facts, lost })
       .filter(host => awaitingRestore.includes(host))
       .map(host => ({
         ...buildLeaveLostSwarmStep(topology, host, after),
@@ -155,7 +155,7 @@ function planReplicaRejoin(lostHosts: readonly HostName[]): StepPlanner {
     const { verdict = 'none' } = assessDtr(recovery)?.diagnosis ?? {}
     const canJoin =
       ['healthy', 'degraded', 'ghost'].includes(verdict) &&
-      findUnhealthyUnlistedReplicas(recovery).length === 0
+      listUnhealthyUnlistedReplicas(recovery).length === 0
     if (!canJoin) return []
     return filterStepsByKind(planDtrSteps({ ...context, topology }, true), dtrMembershipKinds)
   }
@@ -182,7 +182,7 @@ function adaptRecoveryPartToSiteRejoin(part: RecipePart, lost: readonly HostName
       const spec = getOwnSpec(topology)
       const context = { topology, facts, lost }
       // A manager that was given up may be a worker in the playbook by now.
-      const removed = [...findRemovedManagers(context), ...findRemovedWorkersStillConnected(context)]
+      const removed = [...listRemovedManagers(context), ...listRemovedWorkersStillConnected(context)]
       return spec
         ? checkStateOfGivenUpManagers(topology, facts, pickPrimaryManager(spec, facts), removed)
         : []
@@ -208,12 +208,12 @@ export const siteRejoin: Recipe = defineRecoveryRecipe({
     const state = getSwarmHealth(context)
     if (state !== 'healthy' && state !== 'degraded')
       return refuseRecovery('site-rejoin', 'the swarm has no leader, so no host can rejoin it', path)
-    const removed = findRemovedManagers(context)
-    const removedReplicas = findReplicaHostsMissingFromDtr(context)
+    const removed = listRemovedManagers(context)
+    const removedReplicas = listReplicaHostsMissingFromDtr(context)
     if (
       removed.length === 0 &&
       removedReplicas.length === 0 &&
-      findRemovedWorkersStillConnected(context).length === 0
+      listRemovedWorkersStillConnected(context).length === 0
     )
       return refuseRecovery('site-rejoin', 'no reachable host was removed from the swarm or the registry')
     // Two removed managers that both run may form a quorum of the old swarm (split brain), so warn the operator.

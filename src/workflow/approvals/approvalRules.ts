@@ -52,7 +52,7 @@ export function parseApprovalRules(text: string, fileName: string): ApprovalRule
   const parsed = parseNonPlaybookYaml(text)
   if ('message' in parsed) throw new Quit('invalid', `${fileName}:${parsed.line}: ${parsed.message}`)
   const content: unknown = parsed.root?.value
-  const problem = findApprovalFileProblem(content)
+  const problem = explainInvalidApprovalFile(content)
   if (problem === undefined) return { people: {}, ...(content as Omit<ApprovalRules, 'people'>) }
   throw new Quit('invalid', `${fileName}: ${problem}`, 'docs/approvals.md has an example of approvals.yml')
 }
@@ -107,7 +107,7 @@ function toIdentities(entry: unknown): { readonly [kind: string]: unknown } {
   return isObject(entry) ? entry : { ssh: entry }
 }
 
-function findApprovalFileProblem(content: unknown): string | undefined {
+function explainInvalidApprovalFile(content: unknown): string | undefined {
   if (!isObject(content)) return "expected a mapping with the keys 'people' and 'approvals'"
   const { people = {}, approvals, selfApproval = false, ...others } = content
   const [unknownKey] = Object.keys(others)
@@ -116,14 +116,14 @@ function findApprovalFileProblem(content: unknown): string | undefined {
   if (!isObject(people)) return "'people' must be a mapping"
   if (typeof selfApproval !== 'boolean') return "'selfApproval' must be true or false"
   return [
-    ...Object.entries(people).map(([name, entry]) => findProblemInApproverEntry(name, entry)),
-    ...Object.entries(approvals).map(([name, rule]) => findApprovalRuleProblem(name, rule, people)),
+    ...Object.entries(people).map(([name, entry]) => explainInvalidApprover(name, entry)),
+    ...Object.entries(approvals).map(([name, rule]) => explainInvalidApprovalRule(name, rule, people)),
   ].find(problem => problem !== undefined)
 }
 
 const PUBLIC_KEY = /^(?:sk-)?(?:ssh|ecdsa)-[a-z0-9@.-]+ [A-Za-z0-9+/=]+(?: [^\r\n]*)?$/
 
-function findProblemInApproverEntry(name: string, entry: unknown): string | undefined {
+function explainInvalidApprover(name: string, entry: unknown): string | undefined {
   if (!/^[\w.@-]+$/.test(name)) return `'${name}' is not a valid name for a person`
   const { ssh = [], ...accounts } = toIdentities(entry)
   if (![ssh].flat().every(key => typeof key === 'string' && PUBLIC_KEY.test(key)))
@@ -137,7 +137,7 @@ function findProblemInApproverEntry(name: string, entry: unknown): string | unde
   return undefined
 }
 
-function findApprovalRuleProblem(name: string, rule: unknown, people: object): string | undefined {
+function explainInvalidApprovalRule(name: string, rule: unknown, people: object): string | undefined {
   if (!ruleNames.some(known => known === name)) return `unknown rule '${name}'`
   const { of: approvers, count } = isObject(rule) ? rule : { of: undefined, count: undefined }
   const isListedPerson = (person: unknown) => typeof person === 'string' && Object.hasOwn(people, person)

@@ -185,16 +185,11 @@ function planDescriptions(
 }
 
 async function planTagImmutabilityRule(harbor: Harbor, project: Project): Promise<readonly HarborChange[]> {
-  const immutableRepositories = Object.entries(project.repositories ?? {}).flatMap(([name, { immutable }]) =>
-    immutable ? [name] : [],
-  )
-  const names =
-    immutableRepositories.length === 0
-      ? []
-      : listRepositoriesLackingHarborRule(
-          buildImmutabilityRule(immutableRepositories),
-          await project.list('immutabletagrules'),
-        )
+  const repositories = Object.entries(project.repositories ?? {})
+  const immutableNames = repositories.filter(([, settings]) => settings.immutable).map(([name]) => name)
+  if (immutableNames.length === 0) return []
+  const wantedRule = buildImmutabilityRule(immutableNames)
+  const names = listRepositoriesLackingHarborRule(wantedRule, await project.list('immutabletagrules'))
   if (names.length === 0) return []
   const apply = () => harbor.send('POST', `${project.path}/immutabletagrules`, buildImmutabilityRule(names))
   return [{ title: `make the tags of ${names.join(', ')} immutable`, apply }]

@@ -151,12 +151,11 @@ function requireNoBlockingLease(
   replacedRunIds: readonly string[],
   mayIgnoreFreeze: TakeLeaseOptions['mayBypassFreeze'],
 ): void {
-  const blocked = states.find(
-    ({ state, holder }) =>
-      state !== 'free' &&
-      !replacedRunIds.includes(holder?.run ?? '') &&
-      !(state === 'frozen' && holder !== undefined && mayIgnoreFreeze?.(holder) === true),
-  )
+  const blocked = states.find(({ state, holder }) => {
+    if (state === 'free' || replacedRunIds.includes(holder?.run ?? '')) return false
+    const isIgnoredFreeze = state === 'frozen' && holder !== undefined && mayIgnoreFreeze?.(holder) === true
+    return !isIgnoredFreeze
+  })
   if (blocked) throw createLockedError(blocked)
 }
 

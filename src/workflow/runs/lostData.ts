@@ -35,7 +35,7 @@ function reliesOnImages(run: StoredRun, { topology: { registry, backup } }: Vali
  * back up the empty storage, and the loss would go unnoticed.
  * @param surveyed the caller's survey; without it, the hosts are read if the run relies on the images
  */
-export async function findLostData(
+export async function explainLostData(
   run: StoredRun,
   io: Io,
   surveyed?: SurveyedPlaybook,

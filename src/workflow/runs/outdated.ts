@@ -128,7 +128,7 @@ interface RepeatedEnding {
 }
 
 /** Describes a step of a resumed run that has failed in more than one attempt. A step in doubt waits for a person instead. */
-export function findRepeatedFailure({ steps }: Run): string | undefined {
+export function explainRepeatedFailure({ steps }: Run): string | undefined {
   const [id] = [...steps].find(([, { state, attempt }]) => state === 'failed' && attempt > 1) ?? []
   return id && `${id} has failed again`
 }
@@ -180,7 +180,7 @@ export function createNextCommandSuggesterForFailedRun(
     const hasFailed = run.outcome === 'failed' || (run.outcome === 'in-doubt' && isInterrupted)
     const status = formatCommand({ verb: 'status', file: getRunAddress(startedRun, cwd).file })
     // A rollback has no new plan: that would repeat the run that it undoes.
-    if (startedRun.plan.steps.some(isUndo)) return ending || findRepeatedFailure(run) ? status : undefined
+    if (startedRun.plan.steps.some(isUndo)) return ending || explainRepeatedFailure(run) ? status : undefined
     const needsNewPlan = (resumed?.isOutdated === true && hasFailed) || ending?.isPlanAtFault === true
     if (needsNewPlan && (await resumed?.tryNewPlan(startedRun))?.isAccepted !== false)
       return formatCommand(adviseNewPlan(startedRun, cwd))

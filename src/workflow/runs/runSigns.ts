@@ -38,15 +38,17 @@ export function readFolderSigns({ at, origin: { tool }, past }: StoredRun): RunS
   if (!existsSync(at.journal)) return { unstarted: `run ${at.id} never began, so nothing was changed` }
   const successor = findReplacingRun(at)
   const last = past.events.at(-1)
+  const replaced =
+    successor !== undefined && `${describeReplacement(at.id, successor)}, so its changes may be gone`
+  const isOtherVersion = tool !== undefined && !canRunStepsOf(tool)
+  const otherVersion =
+    isOtherVersion &&
+    `run ${at.id} was started by runbook ${tool}, but this is runbook ${packageVersion()}, and only runbook ${majorMinor(tool)} can go on with its plan`
+  const isDone = last?.kind === 'run-ended' && last.outcome === 'done'
   return {
-    ...(successor !== undefined && {
-      replaced: `${describeReplacement(at.id, successor)}, so its changes may be gone`,
-    }),
-    ...(tool !== undefined &&
-      !canRunStepsOf(tool) && {
-        otherVersion: `run ${at.id} was started by runbook ${tool}, but this is runbook ${packageVersion()}, and only runbook ${majorMinor(tool)} can go on with its plan`,
-      }),
-    ...(last?.kind === 'run-ended' && last.outcome === 'done' && { finished: `${at.id} is done already` }),
+    ...(replaced && { replaced }),
+    ...(otherVersion && { otherVersion }),
+    ...(isDone && { finished: `${at.id} is done already` }),
   }
 }
 
@@ -55,7 +57,7 @@ function describeReplacement(id: string, successor: string): string {
 }
 
 /** Describes how an edit of the playbook has changed the unfinished steps of a failed run. Call it only after an edit. */
-export async function findEditedSteps(run: StoredRun, io: Io): Promise<string | undefined> {
+export async function explainEditedSteps(run: StoredRun, io: Io): Promise<string | undefined> {
   const { origin, past } = run
   const last = past.events.at(-1)
   const hasFailed = last?.kind === 'run-ended' && last.outcome === 'failed' && !mayHaveStepsStillRunning(run)
@@ -70,7 +72,7 @@ export async function findEditedSteps(run: StoredRun, io: Io): Promise<string | 
 }
 
 /** Describes a file that an unfinished step would send, and that is no longer the one of the plan. That step would fail. */
-export function findChangedFile(run: StoredRun, world: World): string | undefined {
+export function explainChangedFile(run: StoredRun, world: World): string | undefined {
   const check = (value: unknown): void => {
     if (typeof value !== 'object' || value === null) return
     if ('file' in value && 'sha256' in value) world.file(String(value.file), String(value.sha256))
@@ -95,7 +97,8 @@ export async function readHostSigns(run: StoredRun, connection: RunConnection): 
     silentHosts: hosts.filter(host => !leases.some(lease => lease.host === host)),
     overtaken: await findLaterRun(run, leases, sessions),
     rebuilt:
-      (await findRebuiltHost(run, leases, connection)) ?? (await explainRebuiltPeer(run, leases, connection)),
+      (await explainRebuiltHost(run, leases, connection)) ??
+      (await explainRebuiltPeer(run, leases, connection)),
   }
 }
 
@@ -188,7 +191,7 @@ function isAuditEntryStartOfConflictingRun(entry: AuditEntry, laterEntries: read
  * Describes a host that was reinstalled meanwhile. The remaining steps would rely on finished steps whose work is gone, and
  * could for example restore images into a folder where nothing is mounted.
  */
-async function findRebuiltHost(
+async function explainRebuiltHost(
   run: StoredRun,
   leases: readonly HostLease[],
   connection: RunConnection,

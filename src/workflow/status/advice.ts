@@ -7,6 +7,7 @@ import type { AdvisedCommand } from '../../plan/advisedCommand.ts'
 import type { HostName } from '../../plan/step.ts'
 import { adviseOtherNode, listVolumesOnHosts } from '../../procedures/apply/volumes/otherNode.ts'
 import { findApplicableRecoveryRecipes, findRecipeByName } from '../../procedures/recover/recipes.ts'
+import { groupBy } from '../../views/lists.ts'
 import type { Advice, ReportedFinding } from '../../views/status.ts'
 import { adviseRollbackOfRelease } from './brokenRelease.ts'
 import { foreseeRepair, type Prospect } from './foresee.ts'
@@ -35,15 +36,11 @@ export async function adviseOnCluster(
 ): Promise<ClusterAdvice> {
   const { playbook, facts } = look
   const applyProspect = look.diagnosis.hasDrift ? await foreseeRepair({ verb: 'apply' }, look) : undefined
-  const isBackupRequired =
-    playbook.topology.backup !== undefined &&
-    applyProspect?.errors.length !== 0 &&
-    applyProspect?.errors.every(finding => means(finding, 'backupRequired')) === true
+  const isBackupRequired = playbook.topology.backup !== undefined && lacksOnlyBackup(applyProspect)
   const diagnosis: Diagnosis = { ...look.diagnosis, ...(isBackupRequired && { backup: 'required' }) }
   const { remedies, usefulRepairs, idleRepairs, refusals } = await tryRemedies(diagnosis, applyProspect, look)
-  const postponed = idleRepairs.flatMap(repair =>
-    repair.verb === 'restore' ? awaitHostsForRestore(repair.set) : [],
-  )
+  const idleRestores = idleRepairs.filter(repair => repair.verb === 'restore')
+  const postponed = idleRestores.flatMap(restore => awaitHostsForRestore(restore.set))
   const waits = postponed.filter(remedy => usefulRepairs.length === 0 && remedy.when(diagnosis))
   // The errors of a cluster that is stopped or emptied only repeat that it is.
   const isCauseKnown =
@@ -61,23 +58,27 @@ export async function adviseOnCluster(
   const fittingRecipes = findApplicableRecoveryRecipes(context, diagnosis).map(({ name }) => name)
   const isKnown = (error: ReportedFinding): boolean =>
     knownErrors.some(({ message }) => message === error.message)
+  const urgent = remedies.filter(remedy => !remedy.isHint)
+  const hints = remedies.filter(remedy => remedy.isHint)
+  const firstErrorOfEachCode = groupBy(errors, error => error.code).map(([first]) => first)
+  const idleRecipes = idleRepairs.filter(repair => repair.verb === 'recover').map(repair => repair.recipe)
+  const recipes = fittingRecipes.filter(name => !idleRecipes.includes(name))
+  if (diagnosis.data.is === 'lost' && diagnosis.data.recipe) recipes.push(diagnosis.data.recipe)
   return {
     advice: [
-      ...[...remedies.filter(({ isHint }) => !isHint), ...waits].map(toAdvice),
-      ...errors
-        .filter(({ code }, i) => errors.findIndex(error => error.code === code) === i)
-        .map(error => describeError(error, isKnown(error))),
-      ...remedies.filter(({ isHint }) => isHint).map(toAdvice),
+      ...[...urgent, ...waits].map(toAdvice),
+      ...firstErrorOfEachCode.map(error => describeError(error, isKnown(error))),
+      ...hints.map(toAdvice),
     ],
     repairs: usefulRepairs.filter(({ verb }) => verb !== 'explain' && verb !== 'backup list'),
-    recipes: [
-      ...fittingRecipes.filter(
-        name => !idleRepairs.some(repair => repair.verb === 'recover' && repair.recipe === name),
-      ),
-      ...(diagnosis.data.is === 'lost' && diagnosis.data.recipe ? [diagnosis.data.recipe] : []),
-    ],
+    recipes,
     refusals: [...new Map(refusals.map(error => [error.message, error])).values()],
   }
+}
+
+function lacksOnlyBackup(prospect: Prospect | undefined): boolean {
+  const errors = prospect?.errors ?? []
+  return errors.length > 0 && errors.every(finding => means(finding, 'backupRequired'))
 }
 
 /** Plans the repair of each remedy, and drops the remedies whose repair would be refused or has nothing to do. */
@@ -105,9 +106,8 @@ async function tryRemedies(diagnosis: Diagnosis, applyProspect: Prospect | undef
     if (remedy.isLast) break
   }
   // A refusal after a useful repair does not matter yet. A refusal before one matters only for `apply` and `restore`.
-  const refusals = refusedRepairs.flatMap(({ repair: { verb }, errors }) =>
-    usefulRepairs.length === 0 || verb === 'apply' || verb === 'restore' ? errors : [],
-  )
+  const matters = ({ verb }: Repair) => usefulRepairs.length === 0 || verb === 'apply' || verb === 'restore'
+  const refusals = refusedRepairs.filter(({ repair }) => matters(repair)).flatMap(({ errors }) => errors)
   return { remedies, usefulRepairs, idleRepairs, refusals }
 }
 
@@ -137,7 +137,8 @@ function describeVolumesOn(hosts: readonly HostName[], look: Look): readonly str
   const { playbook, facts, diagnosis } = look
   const [first, ...others] = listVolumesOnHosts(playbook.topology, facts, hosts)
   if (!first) return []
-  const place = `Volume ${first.volume.name} lies on ${first.host}${others.length > 0 ? ` (and ${others.length} more)` : ''}`
+  const andOthers = others.length > 0 ? ` (and ${others.length} more)` : ''
+  const place = `Volume ${first.volume.name} lies on ${first.host}${andOthers}`
   const { data } = diagnosis
   const restorable = data.is === 'lost' && 'set' in data.wayBack ? data.wayBack.volumes : undefined
   if (!restorable?.includes(first.volume.name)) return [`${place}, so keep that disk`]
@@ -147,10 +148,10 @@ function describeVolumesOn(hosts: readonly HostName[], look: Look): readonly str
 
 /** @param isCause true if the error is among the causes, so that its message need not be repeated */
 function describeError({ code, message, help }: ReportedFinding, isCause: boolean): Advice {
-  const say = isCause
-    ? (help ?? `read what ${code} means`)
-    : [`clear what blocks the repair: ${message}`, help].filter(Boolean).join('; ')
-  return { say, next: [formatCommand({ verb: 'explain', subject: code })] }
+  const next = [formatCommand({ verb: 'explain', subject: code })]
+  if (isCause) return { say: help ?? `read what ${code} means`, next }
+  const task = `clear what blocks the repair: ${message}`
+  return { say: help ? `${task}; ${help}` : task, next }
 }
 
 function includesRepair(whole: Repair, part: Repair): boolean {

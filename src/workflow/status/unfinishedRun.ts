@@ -23,11 +23,11 @@ import { sanitizeOutput } from '../../views/clean.ts'
 import type { Advice, StatusReport } from '../../views/status.ts'
 import { fetchRun } from '../runs/fetchRun.ts'
 import { hasHolderExited, isExecId } from '../runs/lock.ts'
-import { findLostData, type SurveyedPlaybook } from '../runs/lostData.ts'
+import { explainLostData, type SurveyedPlaybook } from '../runs/lostData.ts'
 import { getRestOfRun, replayJournal, listUnfinishedSteps } from '../runs/openCommands.ts'
 import {
   findRepeatedEnding,
-  findRepeatedFailure,
+  explainRepeatedFailure,
   hasPlaybookChanged,
   type TryNewPlan,
 } from '../runs/outdated.ts'
@@ -35,11 +35,11 @@ import { isDispensable } from '../runs/dispensable.ts'
 import { connectToContinueRun, type RunConnection } from '../runs/reconnect.ts'
 import { isAbandoned, loadRun, type StoredRun } from '../runs/runFolder.ts'
 import {
-  findEditedSteps,
+  explainEditedSteps,
   explainNewDisk,
   readFolderSigns,
   readHostSigns,
-  findChangedFile,
+  explainChangedFile,
 } from '../runs/runSigns.ts'
 
 interface StoppedRunLook extends SurveyedPlaybook, RunConnection {
@@ -154,16 +154,18 @@ function describeChoices(state: RunState, address: RunAddress): string {
 }
 
 async function readDrillSigns(folder: string, { survey, world, sessions }: RunLook): Promise<RunSigns> {
-  const hasJournal = existsSync(folder)
-  const hosts = hasJournal ? [] : [...(survey.before?.leases.keys() ?? [])]
+  if (existsSync(folder)) return { drill: { hasJournal: true, hasActiveFaults: false } }
+  const hosts = [...(survey.before?.leases.keys() ?? [])]
   const { facts } = await readFactsFromHosts(
     hosts.map(host => ({ fact: drillFaultsFact.name, host })),
     { ...world, facts: new Map([[drillFaultsFact.name, drillFaultsFact]]) },
     sessions,
   )
-  const faults = [...facts.values()].flatMap(byId => (isObject(byId) ? Object.values(byId) : []))
-  const isActive = faults.some(fault => isObject(fault) && fault['state'] !== 'undone')
-  return { drill: { hasJournal, hasActiveFaults: isActive || facts.size < hosts.length } }
+  const faultsPerHost = [...facts.values()].filter(answer => isObject(answer))
+  const faults = faultsPerHost.flatMap(faultsById => Object.values(faultsById))
+  const isAnyActive = faults.some(fault => isObject(fault) && fault['state'] !== 'undone')
+  const isAnyHostSilent = facts.size < hosts.length
+  return { drill: { hasJournal: false, hasActiveFaults: isAnyActive || isAnyHostSilent } }
 }
 
 /** Reads the signs of a run that began elsewhere, from a copy that is kept only for that long. */
@@ -203,10 +205,10 @@ async function readSignsOfRun(run: StoredRun, look: StoppedRunLook, io: Io): Pro
     isDispensable: isDispensable(run, silentHosts),
     futile:
       findRepeatedEnding(run, journal, wasResumed)?.why ??
-      (wasResumed ? findRepeatedFailure(journal) : undefined) ??
-      (isEdited || wasInterrupted ? findChangedFile(run, connection.world) : undefined),
-    edited: isEdited ? await findEditedSteps(run, quiet) : undefined,
-    lostData: await findLostData(run, quiet, look),
+      (wasResumed ? explainRepeatedFailure(journal) : undefined) ??
+      (isEdited || wasInterrupted ? explainChangedFile(run, connection.world) : undefined),
+    edited: isEdited ? await explainEditedSteps(run, quiet) : undefined,
+    lostData: await explainLostData(run, quiet, look),
   }
   return addVerdictOfNewPlan(signs, run, look)
 }

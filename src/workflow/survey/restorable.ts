@@ -133,7 +133,7 @@ export async function listSets(
 }
 
 /** Returns the mismatches between the playbook and a backup that would prevent restoring that backup. */
-function findRestoreBlockers(topology: Topology, backupSet: BackupSet, facts: Facts): readonly Finding[] {
+function checkBackupIsRestorable(topology: Topology, backupSet: BackupSet, facts: Facts): readonly Finding[] {
   if (!backupSet.parts.includes('swarm')) return []
   const findings = [
     ...checkPlaybookFitsBackup(topology, backupSet, facts),
@@ -169,7 +169,7 @@ function judgeLoss(
   )
   if (newest === undefined) return undefined
   const restore = formatCommand({ verb: 'restore', file, flags: { backup: newest.name } })
-  const mismatches = newest.set ? findRestoreBlockers(topology, newest.set, facts) : []
+  const mismatches = newest.set ? checkBackupIsRestorable(topology, newest.set, facts) : []
   const report = reportRestorableBackup(loss, newest, restore, mismatches)
   const wayBack = mismatches[0]
     ? { explain: mismatches[0].code, help: report.help ?? '' }

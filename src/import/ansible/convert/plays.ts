@@ -409,7 +409,7 @@ function getPlayVariables(play: VariableMap, { imports }: PlaybookPlace): Variab
 
 function getPlayTitle(play: VariableMap): string {
   const { name, hosts } = play
-  return typeof name === 'string' && name.trim() !== ''
-    ? name.trim()
-    : `Play on ${[hosts ?? 'hosts'].flat().map(stringifyValue).join(', ')}`
+  if (typeof name === 'string' && name.trim() !== '') return name.trim()
+  const hostPatterns = [hosts ?? 'hosts'].flat().map(stringifyValue)
+  return `Play on ${hostPatterns.join(', ')}`
 }

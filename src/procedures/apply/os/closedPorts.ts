@@ -62,7 +62,7 @@ export function formatFirewallAction(ports: readonly string[], zone: string | un
 }
 
 /** Reports closed ports that no `firewall` step of the playbook opens. Hosts with the same ports are reported together. */
-export function findClosedPorts(topology: Topology, facts: Facts): readonly Finding[] {
+export function checkPortsAreOpen(topology: Topology, facts: Facts): readonly Finding[] {
   const groups = new Map<
     string,
     { by: ClosedPort['by']; zone: string | undefined; ports: readonly string[]; hosts: HostName[] }

@@ -7,8 +7,8 @@ import { lookUpAnswer, factQuery, type Facts } from '../../../plan/fact.ts'
 import type { FactRef, HostName } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { listCgroupQueries, checkCgroupSupport } from './cgroups.ts'
-import { listFirewallQueries, findClosedPorts, listZoneQueries } from './closedPorts.ts'
-import { listPackagingQueries, findPackagingProblems } from './packaging.ts'
+import { listFirewallQueries, checkPortsAreOpen, listZoneQueries } from './closedPorts.ts'
+import { listPackagingQueries, checkPackaging } from './packaging.ts'
 
 const MAX_CLOCK_SKEW_SECONDS = 1
 const ENGINE_DATA_PATH = '/var'
@@ -40,18 +40,18 @@ export function checkOperatingSystems(topology: Topology, facts: Facts): readonl
   const hosts = usedHosts(topology)
   const hasSwarm = getClusterSpec(topology) !== undefined
   return [
-    ...findMissingCurl(topology, facts),
+    ...checkCurlIsInstalled(topology, facts),
     ...checkCurlIsUnconfined(topology, facts),
     ...checkBackupTools(topology, facts),
     ...checkLoginsAreRoot(topology, facts),
     ...checkCgroupSupport(topology, facts),
-    ...findPackagingProblems(topology, facts),
-    ...findClosedPorts(topology, facts),
-    ...(hasSwarm ? [...findHostnameProblems(hosts, topology, facts), ...checkClockSkew(hosts, facts)] : []),
+    ...checkPackaging(topology, facts),
+    ...checkPortsAreOpen(topology, facts),
+    ...(hasSwarm ? [...checkHostnames(hosts, topology, facts), ...checkClockSkew(hosts, facts)] : []),
   ]
 }
 
-function findMissingCurl(topology: Topology, facts: Facts): readonly Finding[] {
+function checkCurlIsInstalled(topology: Topology, facts: Facts): readonly Finding[] {
   return topology.docker.hosts
     .filter(host => lookUpAnswer(machineQuery(host), facts)?.curl === false)
     .map(host => ({
@@ -97,11 +97,7 @@ function checkLoginsAreRoot(topology: Topology, facts: Facts): readonly Finding[
     }))
 }
 
-function findHostnameProblems(
-  hosts: readonly HostName[],
-  topology: Topology,
-  facts: Facts,
-): readonly Finding[] {
+function checkHostnames(hosts: readonly HostName[], topology: Topology, facts: Facts): readonly Finding[] {
   const problems: Finding[] = []
   const hostByHostname = new Map<string, HostName>()
   for (const host of hosts) {

@@ -52,7 +52,7 @@ export function listPackagingQueries(topology: Topology): readonly FactRef[] {
   return [...installHosts].map(host => factQuery(packagingFact, host))
 }
 
-export function findPackagingProblems(topology: Topology, facts: Facts): readonly Finding[] {
+export function checkPackaging(topology: Topology, facts: Facts): readonly Finding[] {
   const { docker, loadBalancer } = topology
   const [members, balancers] = [
     new Set(listPackagedRegistryHosts(topology)),

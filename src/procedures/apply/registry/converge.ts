@@ -12,7 +12,7 @@ import { listRegistryHostsInRestartOrder } from '../../../products/registry/roll
 import { pullScript, registryScriptOp } from '../../../products/registry/scripts.ts'
 import { readStorageChange } from '../../../products/registry/storageChange.ts'
 import { buildInstallOp, buildMemberStep } from './member.ts'
-import { buildMovedChecks, findMove, planMove } from './move.ts'
+import { buildMovedChecks, findPendingStorageMove, planMove } from './move.ts'
 import { pruneMembers } from './remove.ts'
 import { buildSwitchChecks } from './storageGuard.ts'
 
@@ -31,7 +31,7 @@ export const convergeRegistry: StepPlanner = context => {
   ]
   const order = listRegistryHostsInRestartOrder(topology, registry, facts)
   const preparedIds = prepared.map(step => step.id)
-  const move = findMove(topology, registry, facts, order)
+  const move = findPendingStorageMove(topology, registry, facts, order)
   const moving = move ? planMove(context, registry, order, move, preparedIds) : []
   const first = order.find(({ state }) => state !== 'done')?.host
   const restarts = order.map(({ host }, i) => {

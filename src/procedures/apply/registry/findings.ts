@@ -17,7 +17,7 @@ import {
 } from '../../../products/registry/rollout.ts'
 import { runningQuery } from '../../../products/registry/running.ts'
 import { RESTART_SECONDS } from './member.ts'
-import { findMove } from './move.ts'
+import { findPendingStorageMove } from './move.ts'
 import { findImagesLeftBehind } from './storageGuard.ts'
 
 export function listRegistryFindings(topology: Topology, facts: Facts): readonly Finding[] {
@@ -139,7 +139,10 @@ function describeInterruptions(
     messages.push(
       `the secret changes: all clients are switched ${when}; pushes under way are refused once, for up to ${duration}, and pulls go on`,
     )
-  if (incompatible.some(member => member.oldStorage !== undefined) && !findMove(topology, spec, facts, order))
+  if (
+    incompatible.some(member => member.oldStorage !== undefined) &&
+    !findPendingStorageMove(topology, spec, facts, order)
+  )
     messages.push(
       `the storage changes: all clients are switched ${when}; images pushed until then stay in the old storage`,
     )

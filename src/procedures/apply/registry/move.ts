@@ -52,7 +52,7 @@ export function findMoveObstacle(
 }
 
 /** Returns the move that the playbook asks for, if one is due and possible. */
-export function findMove(
+export function findPendingStorageMove(
   topology: Topology,
   spec: RegistrySpec,
   facts: Facts,

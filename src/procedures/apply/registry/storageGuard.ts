@@ -16,7 +16,7 @@ import {
 import { describeComparison } from '../../../products/storage/copy.ts'
 import { buildHostSeesMarkerFilesCheck } from '../../../products/storage/facts.ts'
 import { checkStorageMove } from '../storage/move.ts'
-import { findMove, findMoveObstacle, type Move } from './move.ts'
+import { findPendingStorageMove, findMoveObstacle, type Move } from './move.ts'
 
 /** Builds the checks that must pass before the first member switches to a new storage. Empty if the playbook accepts the loss. */
 export function buildSwitchChecks(
@@ -34,7 +34,7 @@ export function findImagesLeftBehind(
   facts: Facts,
   order: readonly MemberState[],
 ): readonly Finding[] {
-  const move = findMove(topology, spec, facts, order)
+  const move = findPendingStorageMove(topology, spec, facts, order)
   if (move) return checkMove(move, facts)
   const { sources, hasSwitched } = readStorageChange(spec, facts, order)
   const target = getNewStorage(topology)

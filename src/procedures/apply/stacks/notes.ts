@@ -14,11 +14,9 @@ export function describeDeployment(stack: StackSurvey, isPruning: boolean): read
     ...declared.secrets.map(({ name }) => `secret ${name}`),
     ...declared.configs.map(({ name }) => `config ${name}`),
   ]
-  const lines = [
-    ...describeServices(services),
-    ...(isPruning ? (live?.extra ?? []).map(describeRemoval) : []),
-    ...(objects.length > 0 ? [`creates ${objects.join(', ')}`] : []),
-  ]
+  const lines = [...describeServices(services)]
+  if (isPruning && live) lines.push(...live.extra.map(describeRemoval))
+  if (objects.length > 0) lines.push(`creates ${objects.join(', ')}`)
   if (live?.missing.includes(receipt) && (hasLogins || lines.length === 0))
     lines.push(
       hasLogins ? "gives the swarm the playbook's logins" : 'notes that this playbook deploys the stack',
@@ -28,10 +26,9 @@ export function describeDeployment(stack: StackSurvey, isPruning: boolean): read
 }
 
 export function describeServices(services: readonly ServiceSurvey[]): readonly string[] {
+  const toRevert = services.filter(({ progress }) => progress?.needsRevert)
   return [
-    ...services.flatMap(({ name, progress }) =>
-      progress?.needsRevert ? `${name}: first returns to the release that last ran` : [],
-    ),
+    ...toRevert.map(({ name }) => `${name}: first returns to the release that last ran`),
     ...services.flatMap(describeMotion),
     ...services.flatMap(describeService),
   ]

@@ -47,23 +47,27 @@ export function checkPorts(
   stacks: readonly StackSurvey[],
   running: readonly SwarmService[],
 ): readonly Finding[] {
-  const holders = new Map(running.map(({ name, ports }) => [name, ports]))
-  return stacks.flatMap(stack =>
-    stack.services.flatMap(({ declaredSpec }) => {
-      const [{ Name }, wanted] = [declaredSpec, listPublishedPorts(declaredSpec)]
-      holders.set(Name, wanted)
-      return wanted.flatMap(({ port, isOnHost }) => {
-        const [rival] =
-          [...holders].find(
-            ([name, ports]) =>
-              name !== Name && ports.some(one => one.port === port && !(one.isOnHost && isOnHost)),
-          ) ?? []
-        const message = `service ${Name} publishes port ${port}, which service ${rival} has`
+  const portsByService = new Map(running.map(({ name, ports }) => [name, ports]))
+  const findRival = (service: string, { port, isOnHost }: SwarmService['ports'][number]) => {
+    const collides = (other: SwarmService['ports'][number]) =>
+      other.port === port && !(other.isOnHost && isOnHost)
+    for (const [name, ports] of portsByService) if (name !== service && ports.some(collides)) return name
+    return undefined
+  }
+  const findings: Finding[] = []
+  for (const stack of stacks)
+    for (const { declaredSpec } of stack.services) {
+      const wantedPorts = listPublishedPorts(declaredSpec)
+      portsByService.set(declaredSpec.Name, wantedPorts)
+      for (const wanted of wantedPorts) {
+        const rival = findRival(declaredSpec.Name, wanted)
+        if (rival === undefined) continue
+        const message = `service ${declaredSpec.Name} publishes port ${wanted.port}, which service ${rival} has`
         const help = `choose another port, or free it first in a release of its own`
-        return rival === undefined ? [] : createFinding('RB1327', ['stacks', stack.spec.name], message, help)
-      })
-    }),
-  )
+        findings.push(createFinding('RB1327', ['stacks', stack.spec.name], message, help))
+      }
+    }
+  return findings
 }
 
 /** Reports the services that share a port of the host, and together have more tasks than there are nodes for them. */

@@ -56,7 +56,7 @@ export const convergeSwarm: StepPlanner = ({ topology, facts, after }) => {
   const configureSteps = buildConfigureNodeSteps(swarm, primary, memberSteps, nodes)
   const rejoining = configureSteps.filter(({ host }) => !nodes.has(host))
   return [
-    ...declareThatRemovalErasesNodeSettings(removalSteps, rejoining),
+    ...withNodeSettingsErased(removalSteps, rejoining),
     ...memberSteps,
     ...configureSteps,
     ...autolockSteps,
@@ -69,7 +69,7 @@ export const convergeSwarm: StepPlanner = ({ topology, facts, after }) => {
  * Tells the planner that removing swarm nodes erases their labels and availability.
  * Without this, the planner would see the old settings of a node that is removed and joined again, and would not set them anew.
  */
-function declareThatRemovalErasesNodeSettings(
+function withNodeSettingsErased(
   removalSteps: readonly Step[],
   configureSteps: readonly Step[],
 ): readonly Step[] {

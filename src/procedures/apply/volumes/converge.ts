@@ -83,16 +83,18 @@ export function withRecordOfVolumes(planStacks: StepPlanner): StepPlanner {
     const isDue =
       outlooks.some(({ located }) => !located.record) && !outlooks.some(({ isGivenUp }) => isGivenUp)
     // `docker stack rm` may have taken the record along, and leaves the volume.
-    const unused = outlooks.flatMap(({ located: { volume, record, runsOn }, staysOn }) =>
-      staysOn && !record && runsOn.length === 0
-        ? `${volume.name} ${getRecordOwner(volume)} ${staysOn}\n`
-        : [],
+    const unused = outlooks.filter(
+      ({ located, staysOn }) => staysOn && !located.record && located.runsOn.length === 0,
+    )
+    const unusedLines = unused.map(
+      ({ located: { volume }, staysOn }) => `${volume.name} ${getRecordOwner(volume)} ${staysOn}\n`,
     )
     return planStacks({ ...context, topology: withPins(topology, facts) }).map(step => {
       // A resumed deployment is finished by the wait that follows it, which then has the deployment's undo.
       if (!isDue || !['stack.deploy', 'stack.wait'].includes(step.kind) || !step.undo) return step
       const record = buildRecordOp(step.host, { fact: usesQuery(topology, step.host), pick: 'unrecorded' })
-      const before = [record, ...(unused.length > 0 ? [buildRecordOp(step.host, unused.join(''))] : [])]
+      const before = [record]
+      if (unused.length > 0) before.push(buildRecordOp(step.host, unusedLines.join('')))
       // The first op saves what a rollback needs, and the last one marks the release as finished.
       const run = step.run.toSpliced(-1, 0, record)
       return { ...step, run: step.kind === 'stack.deploy' ? run.toSpliced(1, 0, ...before) : run }

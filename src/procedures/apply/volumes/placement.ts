@@ -156,21 +156,20 @@ function reportDrainedHome(topology: Topology, located: Located): Finding | unde
 
 /** Reports a new volume that takes the place of another in a service. */
 function reportRenaming({ volume, is }: Located, uses: Uses): Finding | undefined {
-  return (is === 'none' ? volume.users : []).flatMap(({ key, spec }) =>
-    Object.entries(describeService(spec).mounts).flatMap(([path, name]) => {
+  if (is !== 'none') return undefined
+  for (const { key, spec } of volume.users)
+    for (const [path, name] of Object.entries(describeService(spec).mounts)) {
       const old = uses?.services?.[spec.Name]?.mounts[path]
-      if (name !== volume.name || old === undefined || old === name) return []
-      const finding = createFinding(
-        'RB1448',
-        getVolumePath(volume),
-        `service ${key} would get the empty volume ${name} at ${path}, in place of ${old}`,
+      if (name !== volume.name || old === undefined || old === name) continue
+      const message = `service ${key} would get the empty volume ${name} at ${path}, in place of ${old}`
+      const help =
         isFolder(name) || isFolder(old)
           ? `copy the data to ${name} first, while no client writes`
-          : `to keep the data, write \`name: ${old}\` under volumes.${volume.key} in the Compose file`,
-      )
-      return isBackedUp(volume.decision) ? finding : { ...finding, severity: 'warning' as const }
-    }),
-  )[0]
+          : `to keep the data, write \`name: ${old}\` under volumes.${volume.key} in the Compose file`
+      const finding = createFinding('RB1448', getVolumePath(volume), message, help)
+      return isBackedUp(volume.decision) ? finding : { ...finding, severity: 'warning' }
+    }
+  return undefined
 }
 
 /** Reports a service that an unfinished run has stopped, if the plan cannot see its volume. */
@@ -248,9 +247,8 @@ function warnOfMove(
   const { volume, record } = located
   const home = 'host' in located ? located.host : undefined
   const others = record ? [] : hostsWithData.filter(host => host !== home)
-  const place = home
-    ? `lies on ${home}${others.length > 0 ? `, with another copy on ${others.join(', ')}` : ''}`
-    : 'will lie on one node'
+  const otherCopies = others.length > 0 ? `, with another copy on ${others.join(', ')}` : ''
+  const place = home ? `lies on ${home}${otherCopies}` : 'will lie on one node'
   return createFinding(
     'RB1441',
     getVolumePath(volume),

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { firewallFact } from '../../../../src/products/firewall/fact.ts'
-import { listFirewallQueries, findClosedPorts } from '../../../../src/procedures/apply/os/closedPorts.ts'
+import { listFirewallQueries, checkPortsAreOpen } from '../../../../src/procedures/apply/os/closedPorts.ts'
 import { factKey } from '../../../../src/plan/fact.ts'
 import { quote } from '../../../../src/plan/quote.ts'
 import type { Json } from '../../../../src/plan/step.ts'
@@ -107,7 +107,7 @@ describe('the finding about closed ports', () => {
     const answers = listFirewallQueries(topology).map(
       ref => [factKey(ref), firewallFact.parse(exit, ref.args) ?? null] as const,
     )
-    return findClosedPorts(topology, new Map<string, Json>(answers))
+    return checkPortsAreOpen(topology, new Map<string, Json>(answers))
   }
 
   it("names UCP's ports by role", () => {

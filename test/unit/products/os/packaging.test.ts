@@ -4,7 +4,7 @@ import { balancerQuery } from '../../../../src/products/balancer/facts.ts'
 import { installByFamilyOp } from '../../../../src/os/packages.ts'
 import {
   listPackagingQueries,
-  findPackagingProblems,
+  checkPackaging,
   packagingFact,
 } from '../../../../src/procedures/apply/os/packaging.ts'
 import { factKey } from '../../../../src/plan/fact.ts'
@@ -20,7 +20,7 @@ function findCodes(topology: Topology, stdout: string, absent: readonly FactRef[
   const answer = packagingFact.parse({ code: 0, stdout: `${stdout}\nend\n`, stderr: '' }, undefined) ?? null
   const facts = new Map<string, Json>(listPackagingQueries(topology).map(ref => [factKey(ref), answer]))
   for (const ref of absent) facts.set(factKey(ref), null)
-  return findPackagingProblems(topology, facts).map(({ code, host = '' }) => `${code} ${host}`)
+  return checkPackaging(topology, facts).map(({ code, host = '' }) => `${code} ${host}`)
 }
 
 it.each([

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { factKey } from '../../../../src/plan/fact.ts'
 import type { Json } from '../../../../src/plan/step.ts'
 import type { FirewallSpec } from '../../../../src/playbook/steps.ts'
-import { findClosedPorts, listFirewallQueries } from '../../../../src/procedures/apply/os/closedPorts.ts'
+import { checkPortsAreOpen, listFirewallQueries } from '../../../../src/procedures/apply/os/closedPorts.ts'
 import { reportCaveats } from '../../../../src/procedures/ownSteps/caveats.ts'
 import { findZone, zonesFact, zonesQuery } from '../../../../src/products/firewall/zones.ts'
 import { step } from '../../steps/toy.ts'
@@ -43,7 +43,7 @@ function listWarnings(keys?: Partial<FirewallSpec>): readonly string[] {
       .map(query => [factKey(query), { closed }] as const),
     [factKey(zonesQuery('m1')), zones],
   ])
-  const findings = [...findClosedPorts(topology, facts), ...reportCaveats(topology, facts, [])]
+  const findings = [...checkPortsAreOpen(topology, facts), ...reportCaveats(topology, facts, [])]
   return findings.map(({ code, help }) => `${code} ${/zone: \w+/.exec(help ?? '')?.[0] ?? ''}`)
 }
 
