@@ -29,6 +29,7 @@ const schemaNames = [
 const playbook = { file: { describe: 'The playbook' } }
 const savedPlan = { describe: 'A saved plan' }
 const runId = { run: { describe: 'The id of the run; by default the newest' } }
+const unfold = { describe: 'List every warning and step, also where many are alike' }
 const savePlan = { preferred: 'save-plan' }
 
 /** All commands, in the order of the reference. `help.ts` puts them into groups. */
@@ -52,6 +53,7 @@ export const verbTable: readonly VerbEntry[] = [
       'out',
       'format',
       'commands',
+      'verbose',
       'step',
       'offline',
       'from',
@@ -70,7 +72,7 @@ export const verbTable: readonly VerbEntry[] = [
       'runs-dir',
       'set',
     ],
-    flagOverrides: { out: savePlan, from: { preferred: 'snapshot' } },
+    flagOverrides: { out: savePlan, verbose: unfold, from: { preferred: 'snapshot' } },
     requiredArguments: 'a playbook',
     load: async () => (await import('./verbs/plan.ts')).plan,
     subcommands: [
@@ -93,8 +95,9 @@ export const verbTable: readonly VerbEntry[] = [
     description:
       'Test a plan or drill on simulated hosts while injecting failures. Exits with 12 if the plan cannot cope with a failure, or with 18 if a drill misses its objective',
     positionals: { file: { describe: 'The playbook, or a drill' } },
-    flags: ['after', 'faults', 'pairs', 'seed', 'format', 'commands', 'out', 'set'],
+    flags: ['after', 'faults', 'pairs', 'seed', 'format', 'commands', 'verbose', 'out', 'set'],
     flagOverrides: {
+      verbose: unfold,
       out: savePlan,
       after: { describe: 'Assume that this playbook was applied to the hosts; by default they are empty' },
       format: { describe: 'The output format; md is for a pull request', choices: ['text', 'md', 'json'] },
@@ -106,8 +109,8 @@ export const verbTable: readonly VerbEntry[] = [
     usage: 'show <plan>',
     description: 'Print a saved plan in the chosen format',
     positionals: { plan: savedPlan },
-    flags: ['format', 'commands', 'step', 'out'],
-    flagOverrides: { out: { describe: 'The file to write; by default stdout' } },
+    flags: ['format', 'commands', 'verbose', 'step', 'out'],
+    flagOverrides: { verbose: unfold, out: { describe: 'The file to write; by default stdout' } },
     requiredArguments: 'a saved plan',
     load: async () => (await import('./verbs/show.ts')).show,
   }),

@@ -39,6 +39,25 @@ export function listFindings(
     .sort(compareSeverity)
 }
 
+/** More warnings or notes of one code than this are folded. */
+const MAX_UNFOLDED = 4
+const SHOWN_OF_FOLDED = 2
+
+/** Keeps the first of many warnings or notes with one code, and counts the others. Errors all stay. */
+export function foldFindings(findings: readonly FindingEntry[]): readonly FindingEntry[] {
+  const getKind = ({ severity, code }: FindingEntry): string => `${severity} ${code}`
+  const groups = groupBy(findings, getKind)
+  const isFrequent = (group: (typeof groups)[number]): boolean =>
+    group.length > MAX_UNFOLDED && group[0].severity !== 'error'
+  if (!groups.some(isFrequent)) return findings
+  return groups.flatMap(group => {
+    if (!isFrequent(group)) return group
+    const [{ code, severity }] = group
+    const message = `and ${group.length - SHOWN_OF_FOLDED} more with this code; --verbose lists them`
+    return [...group.slice(0, SHOWN_OF_FOLDED), { code, severity, message, where: '' }]
+  })
+}
+
 /** True for a warning or note that the previous playbook version already had. Views count these instead of listing them. */
 function isPreexistingNonError({ finding, inherited }: PlacedFinding): boolean {
   return inherited === true && finding.severity !== 'error'

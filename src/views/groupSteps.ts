@@ -2,6 +2,7 @@ import { isPlaybookAction } from '../plan/effects.ts'
 import { listExclusiveResources } from '../plan/order.ts'
 import type { Plan, Step, StepId } from '../plan/step.ts'
 import { formatHostRanges } from './hostRanges.ts'
+import { groupBy, joinFirstNames } from './lists.ts'
 import { getStepPosition } from './stepLookup.ts'
 
 /** Steps that do the same thing on different hosts, and share one line of a plan or log. */
@@ -13,6 +14,8 @@ export interface StepGroup {
   readonly title: string
   /** The hosts as text: 'w1 to w9', or 'via m1' if the steps run on m1 but affect other hosts. */
   readonly hosts: string
+  /** True if the steps do the same to different things, of which the title names only the first. */
+  readonly isFolded?: true
 }
 
 /** A step title split into fixed text (`parts`) and the host names or ids (`values`) that stand between those parts. */
@@ -25,20 +28,24 @@ interface TitleTemplate {
  * Groups steps of the same kind and title, so that each group can be printed as one line. Steps are not grouped if an
  * irreversible step or another section lies between them, because the printed order would then be misleading.
  * @param distinguish returns an extra grouping key for a step
+ * @param folds true to also group many steps that do the same to different things, such as 'Copy volume NAME'
  */
 export function groupSteps(
   plan: Plan,
   steps: readonly Step[],
   distinguish: (step: Step) => string = () => '',
+  folds = false,
 ): readonly StepGroup[] {
   type OpenGroup = { readonly steps: [Step, ...Step[]]; readonly members: Set<string> }
   const groups: OpenGroup[] = []
   const open = new Map<string, OpenGroup>()
   let section: string | undefined
+  const foldedActions = folds ? listFrequentActions(plan, steps) : []
   for (const step of steps) {
+    const action = foldedActions.find(one => one === splitActionFromObject(plan, step)?.action)
     const key = JSON.stringify([
       step.kind,
-      splitStepTitleAtHostNamesAndIds(plan, step).parts,
+      action ?? splitStepTitleAtHostNamesAndIds(plan, step).parts,
       step.risk,
       distinguish(step),
     ])
@@ -56,7 +63,42 @@ export function groupSteps(
   return groups.map(group => describeGroup(plan, group.steps))
 }
 
+/** Steps are folded if the same action has at least this many objects. */
+const MIN_FOLDED_OBJECTS = 10
+const NAMED_OBJECTS = 2
+
+/** Splits a title such as 'Copy volume shop_db on w1'. Undefined if the step has more to tell than its title. */
+function splitActionFromObject({ hosts }: Plan, step: Step) {
+  const ending = ` on ${step.host}`
+  if (isPlaybookAction(step) || step.notes || step.risk === 'irreversible' || !step.title.endsWith(ending))
+    return undefined
+  const words = step.title.slice(0, -ending.length).split(' ')
+  const object = words.pop() ?? ''
+  return Object.hasOwn(hosts, object) || isId(object) ? undefined : { action: words.join(' '), object }
+}
+
+export function listFrequentActions(plan: Plan, steps: readonly Step[]): readonly string[] {
+  const titles = steps.flatMap(step => splitActionFromObject(plan, step) ?? [])
+  return groupBy(titles, ({ action }) => action)
+    .filter(group => new Set(group.map(({ object }) => object)).size >= MIN_FOLDED_OBJECTS)
+    .map(([{ action }]) => action)
+}
+
 export function describeGroup(plan: Plan, steps: StepGroup['steps']): StepGroup {
+  const titles = steps.flatMap(step => splitActionFromObject(plan, step) ?? [])
+  const objects = [...new Set(titles.map(({ object }) => object))]
+  const getFixedText = (step: Step): string => splitStepTitleAtHostNamesAndIds(plan, step).parts.join()
+  if (objects.length < 2 || new Set(steps.map(getFixedText)).size < 2) return describeSameTitles(plan, steps)
+  return {
+    steps,
+    numbers: formatStepNumbers(plan, steps),
+    title: `${titles[0]?.action ?? ''} ${joinFirstNames(objects, NAMED_OBJECTS)}`,
+    hosts: formatHostRanges([...new Set(steps.map(({ host }) => host))]),
+    isFolded: true,
+  }
+}
+
+function describeSameTitles(plan: Plan, steps: StepGroup['steps']): StepGroup {
   const templates = steps.map(step => splitStepTitleAtHostNamesAndIds(plan, step))
   const [first = '', ...parts] = templates[0]?.parts ?? []
   let title = first
@@ -98,6 +140,8 @@ function formatHostsKeepingOrder(names: readonly string[]): string {
   return isSorted ? formatHostRanges(names) : names.join(', ')
 }
 
+const isId = (word: string): boolean => /^[\da-f]{12}$/.test(word)
+
 function splitStepTitleAtHostNamesAndIds({ hosts }: Plan, step: Step): TitleTemplate {
   const { title, host } = step
   if (isPlaybookAction(step))
@@ -108,7 +152,7 @@ function splitStepTitleAtHostNamesAndIds({ hosts }: Plan, step: Step): TitleTemp
   const values: string[] = []
   let partStart = 0
   for (const { 0: word, index } of title.matchAll(/\w+(?:[.-]\w+)*/g)) {
-    if (!Object.hasOwn(hosts, word) && !/^[\da-f]{12}$/.test(word)) continue
+    if (!Object.hasOwn(hosts, word) && !isId(word)) continue
     parts.push(title.slice(partStart, index))
     values.push(word)
     partStart = index + word.length

@@ -5,7 +5,7 @@ import { cannotBeUndone } from '../plan/reversible.ts'
 import { rateRisk } from '../plan/risk.ts'
 import type { Risk, Step } from '../plan/step.ts'
 import { listFileChanges } from './fileChange.ts'
-import { countSequentialRounds, groupSteps, type StepGroup } from './groupSteps.ts'
+import { countSequentialRounds, groupSteps, listFrequentActions, type StepGroup } from './groupSteps.ts'
 import { formatMinutes } from './layout.ts'
 import { describeRunCondition, listPendingSteps } from './overview.ts'
 import { findStepForecast, getStepPosition } from './stepLookup.ts'
@@ -44,15 +44,27 @@ export function getPlanOutline(report: PlanReport): PlanOutline {
   return outline
 }
 
+/** Returns the outline's changes, with many steps that do the same to different things in one line. */
+export function listFoldedChanges(report: PlanReport): readonly OutlineEntry[] {
+  const { changes } = getPlanOutline(report)
+  const steps = listPendingSteps(report).filter(step => !isCheck(step))
+  const hasFolds = changes.length > 0 && listFrequentActions(report.plan, steps).length > 0
+  return hasFolds ? buildOutlineEntries(report, steps, true) : changes
+}
+
 /** True if the step only waits or verifies, and changes nothing. Of the user-defined steps, only `waitFor` qualifies. */
 export function isCheck(step: Step): boolean {
   const mayBeCheck = step.risk === 'none' && (!isPlaybookAction(step) || step.kind === 'step.waitFor')
   return mayBeCheck && step.run.every(op => 'await' in op)
 }
 
-function buildOutlineEntries(report: PlanReport, steps: readonly Step[]): readonly OutlineEntry[] {
+function buildOutlineEntries(
+  report: PlanReport,
+  steps: readonly Step[],
+  folds = false,
+): readonly OutlineEntry[] {
   const { plan } = report
-  const groups = groupSteps(plan, steps, step => {
+  const distinguish = (step: Step): string => {
     // Steps are grouped only if they have the same run condition, such as 'only if step 5 runs'. Ignore the step numbers
     // in the condition, because they differ from host to host.
     const condition = describeRunCondition(report, step).replaceAll(
@@ -60,12 +72,14 @@ function buildOutlineEntries(report: PlanReport, steps: readonly Step[]): readon
       '',
     )
     return JSON.stringify([getForecast(report, step), step.opaque, step.undo === undefined, condition])
-  })
+  }
+  const groups = groupSteps(plan, steps, distinguish, folds)
   const turns = groups.map(group => countSequentialRounds(plan, group))
   // Detect a rolling update: the steps of one group are interleaved with the steps of the next group.
   const alternatesWithNext = groups.map((group, i) => {
     const next = groups[i + 1]
-    if (next === undefined || (turns[i] ?? 1) === 1 || turns[i] !== turns[i + 1]) return false
+    if (next === undefined || group.isFolded || (turns[i] ?? 1) === 1 || turns[i] !== turns[i + 1])
+      return false
     return getStepPosition(plan, next.steps[0].id) < getStepPosition(plan, group.steps.at(-1)?.id ?? '')
   })
   return groups.map((group, i) => {

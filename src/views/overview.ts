@@ -157,9 +157,11 @@ function explainWhichStepsTriggerThisStep(
     const triggeringStep = report.plan.steps[getStepPosition(report.plan, id) - 1]
     return triggeringStep?.title.replace(` on ${triggeringStep.host}`, '')
   })
-  const [title = 'something', ...others] = new Set(titles)
-  const subject = others.length > 0 ? 'something' : title
-  return `because ${formatStepList(report, triggeringStepIds)} ${verb} ${subject}`
+  const [title, ...others] = new Set(titles)
+  const steps = formatStepList(report, triggeringStepIds)
+  return title === undefined || others.length > 0
+    ? `because ${steps} ${verb} something`
+    : `because of ${steps}, "${title}"`
 }
 
 /**

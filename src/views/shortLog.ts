@@ -126,7 +126,7 @@ function trackGroups(
   const holding = new Set(forecasts.filter(({ will }) => will === 'hold').map(({ step }) => step))
   const steps = plan.steps.filter(({ id, barrier }) => !barrier && !endedEarlier.has(id))
   return new Map(
-    groupSteps(plan, steps, ({ id }) => String(holding.has(id))).flatMap(group => {
+    groupSteps(plan, steps, ({ id }) => String(holding.has(id)), true).flatMap(group => {
       const progress = {
         group,
         isExpectedToHold:

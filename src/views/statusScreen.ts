@@ -3,6 +3,7 @@ import type { DataReport, Members, ServiceReport, Verdict } from '../compile/off
 import { escapeStringsDeep, escapeToOneLine } from '../plan/visible.ts'
 import { formatHostRanges } from './hostRanges.ts'
 import { formatMinutes, formatUtcTime, noPaint, type Paint, pluralize, truncate, wrapText } from './layout.ts'
+import { joinFirstNames } from './lists.ts'
 import { type Advice, type Cause, chooseAdvice, type StatusReport } from './status.ts'
 import { renderStatusTables } from './statusTables.ts'
 
@@ -19,6 +20,10 @@ const MAX_LINES = 25
 const MAX_CAUSE_LINES = 6
 const MIN_ROW_LINES = 4
 const MAX_NAME_WIDTH = 32
+const MAX_NAMES_IN_VERDICT = 3
+
+/** A line of a row: a text, then names. Those that do not fit are counted. */
+type RowPart = readonly [text: string, names?: readonly string[]]
 
 export function renderStatusScreen(
   raw: StatusReport,
@@ -29,7 +34,11 @@ export function renderStatusScreen(
   const { columns } = paint
   const clip = (text: string, lines: number): readonly string[] =>
     clipLines(wrapText(text, columns, '  '), options.verbose ? Infinity : lines, columns)
-  const verdict = paintVerdict(clip(formatVerdict(report), 2), report, paint)
+  const verdict = paintVerdict(
+    clip(formatVerdict(report, options.verbose ? Infinity : MAX_NAMES_IN_VERDICT), 2),
+    report,
+    paint,
+  )
   const notices = listNotices(report).flatMap(text => clip(text, 2))
   const tail = options.verbose ? renderStatusTables(report, paint) : renderFooter(report, options, paint)
   const advice = addGap(renderAdvice(raw, options, columns))
@@ -57,15 +66,18 @@ function clipLines(lines: readonly string[], limit: number, columns: number): re
 }
 
 /** Words the verdict, such as 'shop: DOWN. Nobody can push to registry.example.com.' */
-export function formatVerdict({ name, verdict, services, data, backupFlaws = [] }: StatusReport): string {
+export function formatVerdict(
+  { name, verdict, services, data, backupFlaws = [] }: StatusReport,
+  maxNames = Infinity,
+): string {
   if (verdict === 'ok') return `${name}: ok`
   const lost = data.filter(({ state }) => state === 'lost').map(holding => holding.name)
-  const loss = lost.length === 0 ? '' : ` Gone: ${lost.join(', ')}.`
+  const loss = lost.length === 0 ? '' : ` Gone: ${joinFirstNames(lost, maxNames)}.`
   const nameFlawed = (kind: string, label: string): string => {
     const names = backupFlaws.flatMap(({ is, data }) =>
       is === kind && data && !lost.includes(data) ? data : [],
     )
-    return names.length === 0 ? '' : ` ${label}: ${names.join(', ')}.`
+    return names.length === 0 ? '' : ` ${label}: ${joinFirstNames(names, maxNames)}.`
   }
   const mark = nameFlawed('marked', 'The backup is marked') + nameFlawed('trial', 'The trial restore failed')
   return `${name}: ${verdict.toUpperCase()}.${loss} ${describeClients(services, verdict)}${mark}`
@@ -144,16 +156,7 @@ function renderRows(report: StatusReport, room: number, paint: Paint): readonly 
   const ranked = report.services.toSorted((a, b) => rank(a) - rank(b))
   const width = Math.min(MAX_NAME_WIDTH, Math.max('backup'.length, ...ranked.map(({ name }) => name.length)))
   const indent = (name: string): string => `  ${truncate(name, width).padEnd(width)}  `
-  const roomy = room >= 2 * MIN_ROW_LINES - 1
-  const renderRow = (name: string, parts: readonly string[]): readonly string[] =>
-    (roomy || parts.length === 0 ? parts : [parts.join('; ')]).map((text, i) => {
-      const line = indent(i === 0 ? name : '') + text
-      return room === Infinity ? line : truncate(line, paint.columns)
-    })
-  const dataLines =
-    report.data.length === 0
-      ? []
-      : [...renderRow('data', describeData(report.data)), ...renderRow('backup', describeBackup(report))]
+  const dataLines = renderDataRows(report, indent, room, paint.columns)
   const free = Math.max(1, room - dataLines.length)
   const shown = ranked.length <= free ? ranked : ranked.slice(0, free - 1)
   const detailWidth = Math.max(...shown.map(({ detail }) => detail.length))
@@ -165,6 +168,32 @@ function renderRows(report: StatusReport, room: number, paint: Paint): readonly 
   const hidden = ranked.slice(shown.length)
   const more = `${hidden.length} ${shown.length > 0 ? 'more' : 'services'}, ${hidden.filter(({ state }) => state === 'served').length} of them served`
   return [...lines, ...(hidden.length > 0 ? [`  ${more}`] : []), ...dataLines]
+}
+
+/** Renders the rows for data and backup. A part of a row may take two lines while some are left for the services. */
+function renderDataRows(
+  report: StatusReport,
+  indent: (name: string) => string,
+  room: number,
+  columns: number,
+): readonly string[] {
+  if (report.data.length === 0) return []
+  const rows = Object.entries({ data: describeData(report.data), backup: describeBackup(report) })
+  const width = room === Infinity ? Infinity : columns - indent('').length
+  const render = (renderParts: (parts: readonly RowPart[]) => readonly string[]): readonly string[] =>
+    rows.flatMap(([name, parts]) => renderParts(parts).map((text, i) => indent(i === 0 ? name : '') + text))
+  const wrapped = render(parts => parts.flatMap(part => fitRowPart(part, width, 2)))
+  if (wrapped.length + Math.min(report.services.length, MIN_ROW_LINES) <= room) return wrapped
+  const fitEach = (parts: readonly RowPart[]) => parts.flatMap(part => fitRowPart(part, width, 1))
+  if (room >= 2 * MIN_ROW_LINES - 1) return render(fitEach)
+  return render(parts => (parts.length === 0 ? [] : [truncate(fitEach(parts).join('; '), width)]))
+}
+
+function fitRowPart([text, names = []]: RowPart, width: number, maxLines: number): readonly string[] {
+  const wrapFirst = (count: number) => wrapText(text + joinFirstNames(names, count), width, '  ')
+  let count = wrapFirst(names.length).length <= maxLines ? names.length : 1
+  while (count < names.length && wrapFirst(count + 1).length <= maxLines) count++
+  return clipLines(wrapFirst(count), maxLines, width).map(line => truncate(line, width))
 }
 
 function formatMembers(members: Members | undefined, isServed: boolean): string {
@@ -181,43 +210,40 @@ const DATA_LABELS = {
   unknown: 'not checked',
 } as const
 
-function describeData(data: readonly DataReport[]): readonly string[] {
+function describeData(data: readonly DataReport[]): readonly RowPart[] {
   return Object.entries(DATA_LABELS).flatMap(([state, label]) => {
     const names = data.filter(holding => holding.state === state).map(({ name }) => name)
-    return names.length === 0 ? [] : `${label}: ${names.join(', ')}`
+    return names.length === 0 ? [] : [[`${label}: `, names] as const]
   })
 }
 
 const FLAW_LABELS = { marked: 'MARKED', damaged: 'DAMAGED', failed: 'FAILED', trial: 'FAILED ITS TRIAL' }
 
-function describeBackup(report: StatusReport): readonly string[] {
+function describeBackup(report: StatusReport): readonly RowPart[] {
   const { backup, backupFlaws = [], backupCaveats = [], backupTrials = [], data, verdict } = report
-  if (!backup) return ['none in the playbook']
+  if (!backup) return [['none in the playbook']]
   // The hosts' records went with the data. The advice names the set, which it has from the store.
   if (verdict === 'data lost' && !('set' in backup)) return []
   const missing = data.filter(({ inBackup }) => inBackup === 'no').map(({ name }) => name)
   const flaws = new Set(backupFlaws.map(({ is, set }) => `${FLAW_LABELS[is]}: ${set}`))
   return [
-    ...(missing.length === 0 ? [] : [`does NOT cover ${missing.join(', ')}`]),
-    ...flaws,
-    describeNewestSet(backup),
+    ...(missing.length === 0 ? [] : [['does NOT cover ', missing] as const]),
+    ...[...flaws, describeNewestSet(backup)].map(text => [text] as const),
     ...('ageSeconds' in backup ? describeTrials(backupTrials, backup.set) : []),
-    ...backupCaveats.map(({ text }) => text),
+    ...backupCaveats.map(({ text }) => [text] as const),
   ]
 }
 
 function describeTrials(
   trials: NonNullable<StatusReport['backupTrials']>,
   newestSet: string,
-): readonly string[] {
+): readonly RowPart[] {
   const passed = trials.flatMap(trial => trial.passed ?? [])
   const untried = trials.flatMap(trial => (trial.passed ? [] : trial.data))
-  if (passed.length === 0) return untried.length === 0 ? [] : ['not restored on trial']
+  if (passed.length === 0) return untried.length === 0 ? [] : [['not restored on trial']]
   const subject = passed.every(({ set }) => set === newestSet) ? '' : 'an older set was '
   const age = formatAge(Math.max(...passed.map(({ ageSeconds }) => ageSeconds)))
-  return [
-    `${subject}restored on trial, ${age} ago${untried.length === 0 ? '' : `, but not ${untried.join(', ')}`}`,
-  ]
+  return [[`${subject}restored on trial, ${age} ago${untried.length === 0 ? '' : ', but not '}`, untried]]
 }
 
 function describeNewestSet(backup: NonNullable<StatusReport['backup']>): string {
@@ -264,7 +290,7 @@ export function renderShortStatus(
   columns: number,
 ): readonly string[] {
   const report = escapeStringsDeep(raw)
-  const head = [formatVerdict(report), ...report.causes.slice(0, 1).map(formatCause)]
+  const head = [formatVerdict(report, MAX_NAMES_IN_VERDICT), ...report.causes.slice(0, 1).map(formatCause)]
   return [...head.flatMap(text => wrapText(text, columns, '  ')), ...renderAdvice(raw, options, columns)]
 }
 

@@ -10,10 +10,10 @@ import type { Digest, Plan, Step } from '../plan/step.ts'
 import { escapeReportForDisplay } from './escapedPlan.ts'
 import { FACT_COMMANDS_HEADING, listFactCommandsWithTheirHosts } from './factCommands.ts'
 import type { CurrentFiles } from './fileChange.ts'
-import { summarizePreexistingFindings, type FindingEntry, listFindings } from './findings.ts'
+import { summarizePreexistingFindings, type FindingEntry, foldFindings, listFindings } from './findings.ts'
 import { formatPlanHeadline, listPlanImpacts } from './impact.ts'
 import { noPaint, type Paint, pluralize, wrapCommand, wrapText } from './layout.ts'
-import { getPlanOutline } from './outline.ts'
+import { getPlanOutline, listFoldedChanges } from './outline.ts'
 import {
   countQueriedHosts,
   describeCriticalPathAndEstimateSource,
@@ -61,6 +61,8 @@ export interface PlanReport {
 
 export interface TextOptions {
   readonly commands?: boolean
+  /** True to fold many warnings or steps that are alike. The command must have `--verbose`, which shows them all. */
+  readonly folds?: boolean
   /** A closing line that tells the user which flag prints the full commands. */
   readonly hint?: string
 }
@@ -69,11 +71,11 @@ export interface TextOptions {
 export function renderPlanText(
   rawReport: PlanReport,
   paint: Paint = noPaint,
-  { commands = false, hint }: TextOptions = {},
+  { commands = false, folds = false, hint }: TextOptions = {},
 ): string {
   const report = escapeReportForDisplay(rawReport)
   const { changes, checks } = getPlanOutline(report)
-  const findings = listFindings(report, commands)
+  const findings = folds ? foldFindings(listFindings(report, commands)) : listFindings(report, commands)
   const programs = new ShellPrograms()
   const listDetails = (step: Step): readonly Detail[] =>
     commands ? listCommandsAndDiffs(report, step, programs) : listChangeDetails(report, step, false)
@@ -85,7 +87,7 @@ export function renderPlanText(
     renderPlanHeadlineAndImpacts(report, paint),
     renderFindings(problems, paint),
     ...(commands ? [renderQuorumTimeline(report, paint), renderRuntimeValues(report, paint)] : []),
-    renderEntries(changes, layout),
+    renderEntries(folds ? listFoldedChanges(report) : changes, layout),
     checks.length === 0
       ? []
       : [paint.bold('Checked on the way'), ...renderEntries(checks, { ...layout, areChecks: true })],
@@ -113,7 +115,7 @@ export function renderPlanHeader(rawReport: PlanReport, paint: Paint = noPaint):
   const report = escapeReportForDisplay(rawReport)
   return [
     ...renderPlanHeadlineAndImpacts(report, paint),
-    ...renderFindings(listFindings(report, false), paint),
+    ...renderFindings(foldFindings(listFindings(report, false)), paint),
     ...describeDeferredHandlers(report).flatMap(line =>
       wrapText(line, paint.columns, '  ').map(paint.yellow),
     ),

@@ -69,7 +69,7 @@ export async function plan(typed: PlanArgs, io: Io): Promise<number> {
   if (args.out !== undefined) savePlanOrSnapshot(args.out, serializeSavedPlan(saved), io)
   const report = getPlanReport(saved)
   const show = io.page ?? io.out
-  const renderOptions = { ...args, ...(args.out !== undefined && { savedFileName: args.out }) }
+  const renderOptions = { ...args, folds: true, ...(args.out !== undefined && { savedFileName: args.out }) }
   show(await renderPlan(saved, args.format, io.outPaint, renderOptions))
   if (args.out !== undefined && !args.out.endsWith('.json'))
     io.err(

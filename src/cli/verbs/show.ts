@@ -19,7 +19,7 @@ export async function show(
   if (args.out !== undefined && resolve(io.cwd, args.out) === resolve(io.cwd, args.plan))
     throw new Quit('usage', `--out would overwrite the saved plan ${args.plan}`, 'name another file')
   const { out, page = out, outPaint } = redirectResult(args.out, io)
-  page(await renderPlan(savedPlan, args.format, outPaint, { ...args, savedFileName: args.plan }))
+  page(await renderPlan(savedPlan, args.format, outPaint, { ...args, folds: true, savedFileName: args.plan }))
   if (savedPlan.seen !== undefined)
     io.err(
       `this plan was made from the state that the hosts had ${formatAge(savedPlan.seen.at, io.clock.now())} ago\n`,

@@ -16,6 +16,8 @@ import {
 } from '../../products/inventory/inventory.ts'
 import { type Store, StoreError } from '../../run/store.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
+import { wrapText } from '../../views/layout.ts'
+import { joinFirstNames } from '../../views/lists.ts'
 import type { Connection } from '../survey/hostSessions.ts'
 import { createLoss, readNotedLoss, writeLossNote } from '../survey/knownLoss.ts'
 import { type AssessedSet, listAssessedSets, readInventory, saveAssessment } from './assessedSets.ts'
@@ -45,12 +47,22 @@ export async function concludeBackup(
     const mayReplaceOlderSets = await quitOnStoreError(reportInventory(store, created, io))
     if (mayReplaceOlderSets && spec.keep !== undefined)
       await pruneOlderSets(store, sets, created, spec.keep, io)
-    if (created.data.length > 0) io.err(`in the backup: ${created.data.map(describeDataPart).join(', ')}\n`)
-    io.err(describeDataOutsideBackups(playbook.topology, created.set))
+    const wrap = (text: string): string => wrapText(text, io.errPaint.columns, '  ').join('\n')
+    if (created.data.length > 0) io.err(wrap(summarizeDataParts(created.data)))
+    io.err(wrap(describeDataOutsideBackups(playbook.topology, created.set)))
     io.err(`next: ${formatCommand({ verb: isMarked(created) ? 'status' : 'backup list', file })}\n`)
   } finally {
     await sessions.closeAll()
   }
+}
+
+const MAX_NAMED_PARTS = 5
+
+/** Of many parts, names all that are empty or have a caveat, and a few others. `backup list` has them all. */
+function summarizeDataParts(parts: AssessedSet['data']): string {
+  const notable = parts.filter(({ count, warnings = [] }) => count === 0 || warnings.length > 0)
+  const ordered = parts.length > MAX_NAMED_PARTS ? [...new Set([...notable, ...parts])] : parts
+  return `in the backup: ${joinFirstNames(ordered.map(describeDataPart), Math.max(MAX_NAMED_PARTS, notable.length))}\n`
 }
 
 /** Saves the assessments of new sets, and tells the hosts what the newest shows. Returns all sets, newest first. */

@@ -25,7 +25,7 @@ import { markPreexistingFindings } from '../../views/findings.ts'
 import { renderPlanJson } from '../../views/json.ts'
 import { type Paint, noPaint } from '../../views/layout.ts'
 import type { PlanFormat } from '../../views/planFormats.ts'
-import { type PlanReport, renderPlanText } from '../../views/text.ts'
+import { type PlanReport, renderPlanText, type TextOptions } from '../../views/text.ts'
 import { renderStepText } from '../../views/textEntries.ts'
 import { indexFactDefinitions } from '../survey/connect.ts'
 import type { ValidPlaybook } from '../survey/load.ts'
@@ -106,14 +106,19 @@ function buildPlanReport(saved: SavedPlan): PlanReport {
 
 export interface PlanDetailFlags {
   readonly commands?: boolean
+  readonly verbose?: boolean
   readonly step?: number
+}
+
+interface RenderOptions extends PlanDetailFlags, Pick<TextOptions, 'folds'> {
+  readonly savedFileName?: string
 }
 
 export async function renderPlan(
   saved: SavedPlan,
   format: PlanFormat,
   paint: Paint,
-  { commands = false, step, savedFileName }: PlanDetailFlags & { readonly savedFileName?: string } = {},
+  { commands = false, verbose, folds, step, savedFileName }: RenderOptions = {},
 ): Promise<string> {
   const report = getPlanReport(saved)
   if (step !== undefined) return renderStepText(report, requireStepNumber(saved, step, format), paint)
@@ -122,6 +127,7 @@ export async function renderPlan(
     case 'text':
       return renderPlanText(report, paint, {
         commands,
+        folds: folds === true && !commands && !verbose,
         hint: 'To see commands, add --step N for one step or --commands for all.',
       })
     case 'json':

@@ -51,7 +51,11 @@ export function renderPlanBeforeRun(
   const commands = flags.commands === true || flags.verbose === true
   const isUnattended = isLog && flags.dryRun !== true && (flags.yes === true || flags.yesName !== undefined)
   if (flags.brief === true || (isUnattended && !commands)) return `${renderPlanHeader(report, paint)}\n`
-  return renderPlanText(report, paint, { commands, hint: 'To see every command, add --commands.' })
+  return renderPlanText(report, paint, {
+    commands,
+    folds: !commands,
+    hint: 'To see every command, add --commands.',
+  })
 }
 
 export async function openDisplay(job: JournaledRun): Promise<Display> {

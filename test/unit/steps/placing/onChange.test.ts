@@ -49,7 +49,7 @@ describe('onChange', () => {
     const first = await stage.plan()
     expect(lines(first.plan, first.facts)).toEqual([
       '+ Its servers',
-      '~ Time service, because step 1 changes Its servers, interrupts',
+      '~ Time service, because of step 1, "Its servers", interrupts',
     ])
     expect((await stage.apply()).how).toEqual({
       'step.file@m1:its-servers': 'changed',
