@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process'
-import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync } from 'node:fs'
+import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Ajv2020 } from 'ajv/dist/2020.js'
 import { describe, expect, it, onTestFinished } from 'vitest'
@@ -69,6 +69,24 @@ describe.each(releasesWith('status'))('what %s printed', { timeout: 120_000 }, (
     run('rollback --stack shop --to 1 -f stack.yml --yes')
     const newest = parseLines(run('history stack.yml --stack shop --json')).at(-1)
     expect(newest).toMatchObject({ number: 5, returnsTo: 1, variables: { TAG: '1.27-alpine' } })
+  })
+
+  it('as the last release is rolled back by the scripts in its journal', () => {
+    const { cwd, run } = startSandbox(released, 'sandbox')
+    const [, , before, last] = parseLines(read('releases.jsonl')) as {
+      run: string
+      images: { web: string }
+    }[]
+    run('sandbox repair')
+    const origin = join(cwd, '.runbook/runs', last?.run ?? '', 'run.json')
+    writeFileSync(origin, readFileSync(origin, 'utf8').replaceAll('/srv/ops/volumes/sandbox', cwd))
+    run(`rollback ${last?.run ?? ''} --yes`)
+    expect(parseLines(run('history stack.yml --stack shop --json')).at(-1)).toMatchObject({
+      outcome: 'undone',
+    })
+    const tag = before?.images.web.split(':')[1] ?? ''
+    expect(tag).not.toBe(last?.images.web.split(':')[1])
+    expect(run('status stack.yml --verbose')).toContain(`web ${tag}`)
   })
 
   it('for monitoring has the same series, keys and verdict today, and names the home of a volume', () => {
