@@ -83,8 +83,9 @@ function keepLiveSettings({ Spec }: StoredService, saved: ServiceSpec, { scaled 
   return keepPin(Spec, changeReplicas(saved, replicas))
 }
 
-/** A service with the label may be one that an earlier attempt has changed. */
+/** Services with the label count too, since an attempt that met a newer version halfway may have changed them. */
 function awaitUpdates({ services }: StackNow, names: readonly string[]): readonly string[] {
+  if (names.length === 0) return []
   return [...services].flatMap(([name, { Spec }]) =>
     names.includes(name) || Spec.Labels?.[SUSPENDED_LABEL] ? `await ${name}` : [],
   )

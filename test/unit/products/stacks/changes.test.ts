@@ -62,6 +62,10 @@ describe('an undo', () => {
       expect(changeStack({ change: 'own-config' }, listService(sent, state))).toBe('')
   })
 
+  it('does not wait for an update that is not jammed', () => {
+    expect(changeStack({ change: 'unjam' }, listService(sent, 'updating'))).toBe('')
+  })
+
   it('removes nothing if its record is gone', () => {
     expect(changeStack(undo, listService(broken))).toBe('')
   })
