@@ -176,6 +176,7 @@ export interface KindNames {
   'volume.count': true
   'volume.discard': true
   'volume.forget': true
+  'volume.record': true
   'volume.restore': true
   'volume.start': true
   'volume.stop': true

@@ -1,7 +1,6 @@
 import { createSwarmUnlockWrapperForOps } from '../../diagnosis/unlockKey.ts'
 import { scriptOp } from '../../os/scriptCall.ts'
 import { stepDefaults } from '../../os/steps.ts'
-import { chainSteps } from '../../plan/dependencies.ts'
 import type { Check, HostName, Op, Step, StepId, Value } from '../../plan/step.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'
 import type { UcpSpec, ReplicaSpec } from '../../playbook/topology.ts'
@@ -48,6 +47,7 @@ import { listExpectedOutagesDuringRestart } from '../upgrade/engine.ts'
 import { listPassingHealthChecks } from '../upgrade/voters.ts'
 import { buildInventoryStep } from './inventory.ts'
 import type { RegistryBackup } from './openRegistry.ts'
+import { chainStages } from './order.ts'
 import type { BackupContext } from './plan.ts'
 import { ARCHIVE_TIMEOUT_SECONDS } from '../../products/backupSets/limits.ts'
 import { buildVerifyBackupStep } from './verify.ts'
@@ -75,7 +75,7 @@ export function buildBackupSteps(
   if ((dtrSource ?? openRegistry) && spec.images?.kind === 'snapshot')
     steps.push(buildTakeSnapshotStep(backup, spec.images.host, spec.images.command))
   const waits = swarmHost === undefined ? [] : planEngineStop(backup.topology, backup.facts, swarmHost).waits
-  return chainSteps(after, [...steps, buildVerifyBackupStep(backup), ...waits])
+  return chainStages(after, [...steps, buildVerifyBackupStep(backup), ...waits])
 }
 
 /** Uploads an archive to the backup store, then marks it as uploaded, so that an interrupted upload is repeated. */

@@ -8,11 +8,12 @@ import { buildArchiveUploadedCheck } from '../../products/backupSets/facts.ts'
 import { MARK_UPLOADED } from '../../products/backupSets/scripts.ts'
 import type { DataPart } from '../../products/backupSets/set.ts'
 import { ARCHIVE_TIMEOUT_SECONDS } from '../../products/backupSets/limits.ts'
+import type { Stage } from './order.ts'
 
-/** What a product adds to a set. Its steps run one after another. */
+/** What a product adds to a set. */
 export interface DataBackup {
   readonly parts: readonly DataPart[]
-  readonly steps: readonly Step[]
+  readonly steps: readonly Stage[]
   readonly findings: readonly Finding[]
 }
 

@@ -3,6 +3,7 @@ import { findCopy, locateVolumes } from '../../diagnosis/volumes.ts'
 import { createFinding } from '../../findings/finding.ts'
 import { DATA_LOST } from '../../findings/volumes.ts'
 import { scriptCommand } from '../../os/scriptCall.ts'
+import { stepDefaults } from '../../os/steps.ts'
 import { groupByKey } from '../../plan/collections.ts'
 import type { Facts } from '../../plan/fact.ts'
 import type { Command, HostName, Step } from '../../plan/step.ts'
@@ -20,7 +21,7 @@ import {
   nameVolumeData,
   type Volume,
 } from '../../products/volumes/declared.ts'
-import type { Copy, Home } from '../../products/volumes/facts.ts'
+import { type Copy, type Home, usesQuery } from '../../products/volumes/facts.ts'
 import { toPlainName } from '../../products/volumes/folders.ts'
 import {
   buildRecordOp,
@@ -30,6 +31,7 @@ import {
 } from '../../products/volumes/ops.ts'
 import { checkServicesCanStop } from './anonymousVolumes.ts'
 import { buildCaptureStep, type DataBackup, type SetTarget } from './data.ts'
+import { queueCopiesByNode } from './order.ts'
 
 type Located = ReturnType<typeof locateVolumes>[number]
 
@@ -42,7 +44,10 @@ interface Source {
   readonly doubt?: string
 }
 
-/** Plans the copies and dumps of the volumes. Those of a stack that need its services stopped share one stop. */
+/**
+ * Plans the copies and dumps of the volumes. Those of a stack that need its services stopped share one stop.
+ * Nothing else runs during a stop: another copy would prolong it, and after a failure delay the start.
+ */
 export function planVolumeBackup(topology: Topology, facts: Facts, target: SetTarget): DataBackup {
   const { manager } = target
   const choices = locateVolumes(topology, facts)
@@ -50,6 +55,10 @@ export function planVolumeBackup(topology: Topology, facts: Facts, target: SetTa
     .map(located => chooseSource(topology, facts, located))
   const sources = choices.flatMap(choice => ('obstacle' in choice ? [] : choice))
   const buildStep = (source: Source): Step => buildVolumeStep(topology, target, source)
+  const live = sources.filter(({ volume }) => !volume.decision?.stop)
+  const liveCopies = [...groupByKey(live, ({ volume }) => volume.stack.name).values()].map(own =>
+    own.map(buildStep),
+  )
   const stopping = sources.filter(({ volume }) => volume.decision?.stop)
   const stopped = groupByKey(stopping, ({ volume }) => volume.stack.name)
   const pauses = [...stopped].flatMap(([name, own]) => {
@@ -72,7 +81,7 @@ export function planVolumeBackup(topology: Topology, facts: Facts, target: SetTa
   })
   return {
     parts: sources.map(describePart),
-    steps: [...sources.filter(({ volume }) => !volume.decision?.stop).map(buildStep), ...pauses],
+    steps: [[...buildRecordStep(topology, manager, sources), ...queueCopiesByNode(liveCopies)], ...pauses],
     findings: [...obstacles, ...checkServicesCanStop(topology, facts, listServicesToHold(stopping))],
   }
 }
@@ -122,20 +131,48 @@ function buildCaptureCommand({ name, decision }: Volume, service: string): Comma
 }
 
 function buildVolumeStep(topology: Topology, target: SetTarget, source: Source): Step {
-  const { volume, host, copy, record, doubt } = source
-  const { name, decision: { dump, database } = {} } = volume
+  const { volume } = source
+  const { dump, database } = volume.decision ?? {}
   const service = findDumpingUser(volume)?.spec.Name ?? ''
   const part = describePart(source)
-  const step = buildCaptureStep(target, part, buildCaptureCommand(volume, service))
-  const isRecorded = record?.host === host && record.born === copy.born && record.wasFilled === copy.isFilled
-  const home = `${name} ${getRecordOwner(volume)} ${host} ${copy.born} ${copy.isFilled ? 'filled' : 'empty'}\n`
   return {
-    ...step,
+    ...buildCaptureStep(target, part, buildCaptureCommand(volume, service)),
     ...(part.how === 'dump' && {
       notes: [`in ${service}: ${dump ?? `all data and users of ${database ?? ''}`}`],
       mayPrint: listDumpSecrets(topology, volume),
     }),
-    // The record of a lost volume stays, so that `status` goes on reporting the loss.
-    run: [...(isRecorded || doubt ? [] : [buildRecordOp(target.manager, home)]), ...step.run],
   }
+}
+
+const isRecorded = ({ host, copy, record }: Source): boolean =>
+  record?.host === host && record.born === copy.born && record.wasFilled === copy.isFilled
+
+/** Records the copies in a step of its own, because a step that acts on the manager keeps all others from it. */
+function buildRecordStep(topology: Topology, manager: HostName, sources: readonly Source[]): readonly Step[] {
+  // The record of a lost volume stays, so that `status` goes on reporting the loss.
+  const due = sources.filter(source => !isRecorded(source) && !source.doubt)
+  if (due.length === 0) return []
+  const lines = due.map(
+    ({ volume, host, copy }) =>
+      `${volume.name} ${getRecordOwner(volume)} ${host} ${copy.born} ${copy.isFilled ? 'filled' : 'empty'}\n`,
+  )
+  const homes = due.map(
+    ({ volume, host, copy }) =>
+      [volume.name, { home: { host, born: copy.born, wasFilled: copy.isFilled } }] as const,
+  )
+  return [
+    {
+      ...stepDefaults,
+      id: `volume.record@${manager}`,
+      kind: 'volume.record',
+      title: 'Record where the volumes lie',
+      section: 'Backup',
+      host: manager,
+      needs: [],
+      run: lines.map(line => buildRecordOp(manager, line)),
+      goal: [{ ...usesQuery(topology, manager), is: { volumes: Object.fromEntries(homes) } }],
+      withinSeconds: 10,
+      takes: { p50Seconds: 1, p90Seconds: 30 },
+    },
+  ]
 }

@@ -9,6 +9,13 @@ export const volumeStepKinds: readonly KindPage[] = [
     care: 'Changes nothing. The data is still on its node: the constraint that the step names brings the service back to it.',
   },
   {
+    kind: 'volume.record',
+    title: 'Record where the volumes lie',
+    when: 'Before a backup of a volume that is new, has moved, or has got its first data.',
+    does: 'Notes in the swarm on which node each volume lies, when it was created, and whether it is empty.',
+    care: 'Changes no data. `status` tells by this record that a volume was replaced or emptied.',
+  },
+  {
     kind: 'volume.forget',
     title: 'Go on without the data of a volume',
     when: 'The playbook accepts that a volume is lost, or that its service leaves it behind.',

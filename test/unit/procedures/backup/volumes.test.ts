@@ -3,6 +3,7 @@ import { getSwarms, readEngineState } from '../../../../src/models/state/docker.
 import { findVolume, openVolumeAsClient } from '../../../../src/models/volumeUses.ts'
 import type { Product } from '../../../../src/compile/product.ts'
 import { filterStepsByKind } from '../../../../src/plan/dependencies.ts'
+import type { VolumeDecision } from '../../../../src/playbook/stacks.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import { productsForTrial } from '../../../../src/procedures/restore/trial.ts'
 import { parseVerdict } from '../../../../src/products/volumes/trialScripts.ts'
@@ -14,13 +15,13 @@ import { checkPlaybook } from '../../../../src/workflow/survey/load.ts'
 import { example, installExample } from '../../../simulation/sweep/examples.ts'
 import { creating, describeStoredSet, planned, restoring } from './onTwin.ts'
 
-async function openShop() {
+async function openShop(uploads: VolumeDecision = { copy: true, stop: true }) {
   const { topology: written } = await checkPlaybook(
     `${import.meta.dirname}/../../../../playbooks/volumes.yml`,
   )
   const stacks = (written?.stacks ?? []).map(stack => ({
     ...stack,
-    volumes: { ...stack.volumes, uploads: { copy: true, stop: true } as const },
+    volumes: { ...stack.volumes, uploads },
   }))
   const simulation = structuredClone(await installExample('volumes'))
   addRows(simulation, 'shop_orders', ['kept'])
@@ -35,6 +36,7 @@ async function listOutcomes(topology: Topology, stage: SimulationSetup, products
   const { plan: whole } = await planned(topology, stage, products)
   const steps = filterStepsByKind(whole.steps, [
     'backup.data',
+    'volume.record',
     'volume.stop',
     'volume.restore',
     'volume.start',
@@ -58,9 +60,37 @@ async function listOutcomes(topology: Topology, stage: SimulationSetup, products
   return [...outcomes]
 }
 
+/** Returns the most steps that were under way together, and the most while a service was stopped. */
+async function countConcurrentSteps(uploads: VolumeDecision) {
+  const { topology, stage } = await openShop(uploads)
+  const { events } = await simulateRun((await planned(topology, stage, creating('volumes'))).plan, stage, {})
+  const most = { running: 0, duringStop: 0 }
+  const running = new Set<string>()
+  let isStopped = false
+  for (const event of events) {
+    if (event.kind === 'step-done') running.delete(event.step)
+    if (event.kind !== 'step-started') continue
+    running.add(event.step)
+    isStopped ||= event.step.startsWith('volume.stop')
+    most.running = Math.max(most.running, running.size)
+    if (isStopped) most.duringStop = Math.max(most.duringStop, running.size)
+  }
+  return most
+}
+
+it('a first backup copies on two nodes while it records on the manager, and does nothing beside a stop', async () => {
+  expect(await countConcurrentSteps({ copy: true })).toEqual({ running: 3, duringStop: 0 })
+  expect(await countConcurrentSteps({ copy: true, stop: true })).toEqual({ running: 2, duringStop: 1 })
+})
+
 describe('after a fault at any call and a resume, no service stays stopped and the data is whole', () => {
   it('in a backup that stops a service', async () => {
     const { topology, stage } = await openShop()
+    expect(await listOutcomes(topology, stage, creating('volumes'))).toEqual(['done false true false kept'])
+  })
+
+  it('in a backup of two nodes at the same time', async () => {
+    const { topology, stage } = await openShop({ copy: true })
     expect(await listOutcomes(topology, stage, creating('volumes'))).toEqual(['done false true false kept'])
   })
 
