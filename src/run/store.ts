@@ -13,12 +13,17 @@ export interface Store {
   get(name: string): Bytes
   /** Decrypts a passphrase-protected OpenPGP message. */
   opened(bytes: Bytes, passphrase: string): Bytes
-  /** Reads a small file as text. Returns undefined if the file does not exist. */
-  text(name: string): Promise<string | undefined>
+  /**
+   * Reads a small file as text. Returns undefined if the file does not exist.
+   * @param mayBlock true if a folder may be read synchronously. That is several times as fast, but a hanging mount stops all timers.
+   */
+  text(name: string, mayBlock?: boolean): Promise<string | undefined>
   /** Lists the top-level folders, sorted. */
   folders(): Promise<readonly string[]>
   remove(folder: string): Promise<void>
 }
+
+export type TextReader = Pick<Store, 'text'>
 
 /** An operation on the backup store failed. `mayBeDone` is true if the change may have happened anyway. */
 export class StoreError extends Error {
@@ -66,7 +71,7 @@ export async function writeRecord(
 }
 
 /** Reads a file's metadata record. Returns undefined if the record is missing or incomplete. */
-export async function readRecord(store: Store, name: string): Promise<StoredRecord | undefined> {
+export async function readRecord(store: TextReader, name: string): Promise<StoredRecord | undefined> {
   const text = await store.text(recordFileName(name))
   return text === undefined ? undefined : parseStoredFileMetadata(text)
 }

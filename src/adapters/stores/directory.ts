@@ -1,6 +1,7 @@
-import { createReadStream } from 'node:fs'
+import { createReadStream, readFileSync } from 'node:fs'
 import { type FileHandle, mkdir, open, readdir, readFile, rename, rm } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
+import { setImmediate } from 'node:timers/promises'
 import { DamagedFileError, StoreError } from '../../run/store.ts'
 import { currentProcessId } from '../terminal/thisProcess.ts'
 import type { RawStore } from './raw.ts'
@@ -36,9 +37,12 @@ export function openDirectoryStore(folder: string): RawStore {
         throw toStoreError(error, `${pathOf(name)} cannot be read`)
       }
     },
-    async text(name) {
+    async text(name, mayBlock) {
       try {
-        return await readFile(pathOf(name), 'utf8')
+        if (!mayBlock) return await readFile(pathOf(name), 'utf8')
+        // Timers and signals get their turn between the files.
+        await setImmediate()
+        return readFileSync(pathOf(name), 'utf8')
       } catch (error) {
         if (errorCodeOf(error) === 'ENOENT') return undefined
         throw toStoreError(error, `${pathOf(name)} cannot be read`)

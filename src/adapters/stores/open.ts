@@ -46,7 +46,7 @@ export function openStore(declared: StoreAddress, options: OpenStoreOptions): St
     },
     get: name => (isStoredUnencrypted(name) ? raw.get(name) : get(name)),
     opened: decryptOpenPgp,
-    text: name => raw.text(name),
+    text: (name, mayBlock) => raw.text(name, mayBlock),
     folders: async () => [...(await raw.folders())].sort(),
     remove: folder => raw.remove(folder),
   }

@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto'
+import { createHash, createHmac } from 'node:crypto'
 import { AwsV4Signer } from 'aws4fetch'
 import { StoreError } from '../../run/store.ts'
 import type { Clock } from '../../run/world.ts'
@@ -47,6 +47,26 @@ const AMBIGUOUS_STATUSES = new Set([500, 502, 504])
 const TRANSIENT_ERROR =
   /<Code>(BadDigest|RequestTimeout|OperationAborted|InternalError|ServiceUnavailable|SlowDown)<\/Code>/
 
+/**
+ * Signs with Node's own HMAC. The library's calls of WebCrypto cost more than the rest of a small request.
+ * https://docs.aws.amazon.com/IAM/latest/UserGuide/reference_sigv-create-signed-request.html
+ */
+class Signer extends AwsV4Signer {
+  override async signature(): Promise<string> {
+    const { secretAccessKey, datetime, credentialString } = this
+    const digest = createHash('sha256')
+      .update(await this.canonicalString())
+      .digest('hex')
+    const stringToSign = ['AWS4-HMAC-SHA256', datetime, credentialString, digest].join('\n')
+    return [datetime.slice(0, 8), this.region, this.service, 'aws4_request', stringToSign]
+      .reduce(
+        (key, text) => createHmac('sha256', key).update(text).digest(),
+        Buffer.from(`AWS4${secretAccessKey}`),
+      )
+      .toString('hex')
+  }
+}
+
 /** Creates a client that signs S3 requests and retries them. All requests are idempotent. Methods throw StoreError. */
 export function createS3Client({ env = {}, clock = createSteadyClock(), ca, ...access }: S3Access) {
   const fetch = createProxyFetch(env, ca)
@@ -59,7 +79,7 @@ export function createS3Client({ env = {}, clock = createSteadyClock(), ca, ...a
   ): Promise<Response> => {
     const digest =
       body === undefined ? {} : { 'Content-MD5': createHash('md5').update(body).digest('base64') }
-    const signer = new AwsV4Signer({
+    const signer = new Signer({
       ...access,
       method,
       url,

@@ -8,7 +8,14 @@ import {
 } from '../../products/backupSets/assessment.ts'
 import { archiveFileName, type PartName, parseBackupSet } from '../../products/backupSets/set.ts'
 import { parseTrials, type Trials, TRIALS_FILE } from '../../products/backupSets/trials.ts'
-import { ignoreStoreError, readRecord, type Store, type StoredRecord } from '../../run/store.ts'
+import {
+  ignoreStoreError,
+  readRecord,
+  type Store,
+  type StoredRecord,
+  type TextReader,
+} from '../../run/store.ts'
+import { forEachConcurrently } from '../imageCopy/concurrency.ts'
 
 interface SetPart {
   readonly part: PartName
@@ -22,16 +29,22 @@ export interface SetSummary extends ListedSet {
   readonly bytes: number
 }
 
+const SETS_READ_AT_ONCE = 16
+
 /** Lists the backup sets in a store, newest first. Sorts by creation time, because a set can have any name. */
 export async function listBackupSummaries(store: Store): Promise<readonly SetSummary[]> {
-  const names = await store.folders()
+  const names = (await store.folders()).toReversed()
+  // The store has just answered, so its mount does not hang.
+  const reader: TextReader = { text: name => store.text(name, true) }
   const summaries: SetSummary[] = []
-  for (const name of [...names].reverse()) summaries.push(await readBackupSummary(store, name))
+  await forEachConcurrently(names.entries(), SETS_READ_AT_ONCE, async ([i, name]) => {
+    summaries[i] = await readBackupSummary(reader, name)
+  })
   const getSavedAtMs = (summary: SetSummary): number => Date.parse(summary.keptAt ?? '') || 0
   return summaries.sort((a, b) => getSavedAtMs(b) - getSavedAtMs(a))
 }
 
-export async function readBackupSummary(store: Store, name: string): Promise<SetSummary> {
+export async function readBackupSummary(store: TextReader, name: string): Promise<SetSummary> {
   const text = await store.text(`${name}/set.json`)
   const parsed = text === undefined ? undefined : parseBackupSet(text)
   // The backup's folder may have been renamed, so the folder name overrides the name in set.json.
@@ -80,11 +93,11 @@ export async function readBackupSummary(store: Store, name: string): Promise<Set
 }
 
 /** Another user may have written this note. A restore checks the files itself, and so can do without it. */
-export async function readDamage(store: Store, name: string): Promise<Damage> {
+export async function readDamage(store: TextReader, name: string): Promise<Damage> {
   return parseDamage(await store.text(`${name}/${DAMAGE_FILE}`).catch(ignoreStoreError))
 }
 
-export async function readTrials(store: Store, name: string): Promise<Trials> {
+export async function readTrials(store: TextReader, name: string): Promise<Trials> {
   return parseTrials(await store.text(`${name}/${TRIALS_FILE}`).catch(ignoreStoreError))
 }
 

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { afterEach, expect, it } from 'vitest'
+import { afterEach, expect, it, vi } from 'vitest'
 import type { Bytes } from '../../../../src/run/store.ts'
 import { openStore } from '../../../../src/adapters/stores/open.ts'
 import { partSize } from '../../../../src/adapters/stores/s3.ts'
@@ -47,6 +47,15 @@ async function all(bytes: Bytes): Promise<Buffer> {
   for await (const piece of bytes) parts.push(piece)
   return Buffer.concat(parts)
 }
+
+it('signs a request without a call of WebCrypto, which would cost more than the request', async () => {
+  const sign = vi.spyOn(crypto.subtle, 'sign')
+  const store = await open([])
+  objects.set('set/a b.json', Buffer.from('{}'))
+  expect(await store.text('set/a b.json')).toBe('{}')
+  expect(sign).not.toHaveBeenCalled()
+  sign.mockRestore()
+})
 
 it('goes on with an upload after lost connections and two seconds of SlowDown, without sending what is there', async () => {
   const store = await open([

@@ -1,6 +1,8 @@
+import { setImmediate } from 'node:timers/promises'
 import { expect, it } from 'vitest'
-import { readBackupSummary } from '../../../../src/adapters/stores/sets.ts'
-import { recordFileName, type Store } from '../../../../src/run/store.ts'
+import { listBackupSummaries, readBackupSummary } from '../../../../src/adapters/stores/sets.ts'
+import { recordFileName, type Store, StoreError } from '../../../../src/run/store.ts'
+import { listFilesOfSets } from '../../../support/manySets.ts'
 
 const [verified, other] = ['a'.repeat(64), 'b'.repeat(64)]
 
@@ -15,10 +17,44 @@ async function listFlaws(sha256: string): Promise<readonly string[]> {
     [recordFileName('s/ucp.tar'), JSON.stringify({ ...record, sha256 })],
   ])
   const store: Pick<Store, 'text'> = { text: name => Promise.resolve(files.get(name)) }
-  return (await readBackupSummary(store as Store, 's')).missing
+  return (await readBackupSummary(store, 's')).missing
 }
 
 it('takes a set for incomplete if a single archive differs from its verified checksum', async () => {
   expect(await listFlaws(verified)).toEqual([])
   expect(await listFlaws(other)).toEqual(['it was never read back whole: SHA256SUMS names other files'])
+})
+
+/** A store of 160 sets that counts its reads. Reading `brokenFile` fails. */
+function openCountingStore(brokenFile?: string) {
+  const files = listFilesOfSets(160)
+  const names = [...new Set([...files.keys()].map(name => name.split('/')[0] ?? ''))]
+  const reads = { all: 0, blocking: 0, underWay: 0, mostAtOnce: 0 }
+  const store: Pick<Store, 'text' | 'folders'> = {
+    folders: () => Promise.resolve(names),
+    async text(name, mayBlock) {
+      reads.all += 1
+      reads.blocking += Number(mayBlock)
+      reads.mostAtOnce = Math.max(reads.mostAtOnce, ++reads.underWay)
+      await setImmediate()
+      reads.underWay -= 1
+      if (name === brokenFile) throw new StoreError('it is away', '')
+      return files.get(name)
+    },
+  }
+  return { store: store as Store, names, reads }
+}
+
+it('lists 16 sets at a time, newest first, with ten reads for a set of four archives', async () => {
+  const { store, names, reads } = openCountingStore()
+  const sets = await listBackupSummaries(store)
+  expect(sets.map(({ name, missing }) => [name, ...missing].join())).toEqual(names.toReversed())
+  expect(reads).toEqual({ all: 1600, blocking: 1600, underWay: 0, mostAtOnce: 16 })
+})
+
+it('fails the list if one set cannot be read, and leaves no read under way', async () => {
+  const { store, reads } = openCountingStore('20260107T000000Z-0000/SHA256SUMS')
+  await expect(listBackupSummaries(store)).rejects.toThrow('it is away')
+  expect(reads.underWay).toBe(0)
+  expect(reads.all).toBeLessThan(400)
 })
