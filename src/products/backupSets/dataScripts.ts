@@ -18,11 +18,11 @@ const NAMED_FILES = 5
  * `warn_of_changes NAME FOLDER SINCE` names the files that have changed since that time, or else the folders that have lost a file.
  * tar reports only a file that changes while it is read, and so misses a database that changes between two of its files.
  */
-export const WARN_OF_CHANGES = `list_changed() { find "$1/" -newerct "@$2" $3 -printf './%P\\0' 2>/dev/null | tr '\\n\\0' '?\\n' | sort; }
-warn_of_changes() {
-  changed=$(list_changed "$2" "$3" '! -type d')
-  [ -n "$changed" ] || changed=$(list_changed "$2" "$3" '-type d')
-  [ -n "$changed" ] || return 0
+export const WARN_OF_CHANGES = `warn_of_changes() {
+  entries=$(find "$2/" -newerct "@$3" -printf '%y./%P\\0' 2>/dev/null | tr '\\n\\0' '?\\n')
+  [ -n "$entries" ] || return 0
+  changed=$(printf '%s\\n' "$entries" | sed -n 's/^[^d]//p' | sort)
+  [ -n "$changed" ] || changed=$(printf '%s\\n' "$entries" | sed 's/^d//' | sort)
   names=$(printf '%s\\n' "$changed" | awk 'NR <= ${NAMED_FILES} { printf "%s%s", (NR > 1 ? ", " : ""), $0 }
     END { if (NR > ${NAMED_FILES}) printf " and %d more", NR - ${NAMED_FILES} }')
   printf '%s\\n' "warning[${CHANGED_DURING_COPY}] $1 changed during its copy: $names. A database in this copy may be corrupt. Add 'stop: true', or use 'dump'" >&2

@@ -48,6 +48,21 @@ describe('a copy', () => {
     expect(code).toBe(0)
     expect(stderr).toMatch(/^warning\[RB1452\] volume db .*: \.\/n\.db\. .*stop: true.*dump'\ncount 2\n$/)
   })
+
+  it('names a folder only if no file has changed', async () => {
+    const data = join(sh.dir, 'volumes/db/_data')
+    writeFileSync(join(data, 'empty/gone'), 'old')
+    const busyTar = `#!/bin/sh\n${findProgram('tar')} "$@" && sleep 0.05 && rm ${data}/empty/gone`
+    writeFileSync(join(sh.dir, 'bin/tar'), busyTar, { mode: 0o755 })
+    expect((await sh.run(copyScript, ['db', ''])).stderr).toContain('during its copy: ./empty. A database')
+  })
+
+  it('walks the files only once before tar and once after it', async () => {
+    const countingFind = `#!/bin/sh\necho walk >>${sh.dir}/walks\nexec ${findProgram('find')} "$@"`
+    writeFileSync(join(sh.dir, 'bin/find'), countingFind, { mode: 0o755 })
+    expect((await sh.run(copyScript, ['db', ''])).code).toBe(0)
+    expect(readFileSync(join(sh.dir, 'walks'), 'utf8')).toBe('walk\nwalk\n')
+  })
 })
 
 describe.skipIf(whyMissing('busybox', 'dash'))('a dump that fails before a pipe', () => {
