@@ -7,6 +7,7 @@ import { must } from '../test/lab/command.ts'
 import { labDown } from '../test/lab/harness.ts'
 import { locked } from '../test/lab/lock.ts'
 import { whyMissing } from '../test/support/programs.ts'
+import { benchBackups } from './backups/backups.ts'
 import { benchCluster, whyNoCluster } from './cluster/cluster.ts'
 import { removeStaleBridge } from './hosts.ts'
 import { benchLook } from './look/look.ts'
@@ -20,7 +21,9 @@ import { benchVolumes } from './volumes.ts'
 const USAGE = `usage: npm run bench -- quick|full [--only W1,W4,alone] [--tools runbook,ssh-batch] [--builds MAIN.cjs,…] [--profile]
        npm run bench -- cluster [--only there,outage,pulled] [--tools runbook,script] [--builds MAIN.cjs,…]
        npm run bench -- look [--only lab,fleet] [--keep-lab] [--builds MAIN.cjs,…]
-       npm run bench -- stack|volumes
+       npm run bench -- stack
+       npm run bench -- volumes [--only large,small]
+       npm run bench -- backups [--only sets,stacks] [--builds MAIN.cjs]
        npm run bench -- migrate [--only small,large,distant,cutover] [--tools crane,runbook,skopeo] [--scale 0.1] [--builds MAIN.cjs,…] [--profile]
 All take --rounds N and --out FILE.`
 
@@ -42,13 +45,16 @@ const [only, tools] = [values.only?.split(','), values.tools?.split(',')]
 const builds = values.builds?.split(',') ?? []
 const rounds = Number(values.rounds ?? (['cluster', 'migrate'].includes(kind) ? 1 : 5))
 const usesLab =
-  ['cluster', 'stack', 'volumes'].includes(kind) || (kind === 'look' && only?.includes('lab') !== false)
+  ['cluster', 'stack', 'volumes'].includes(kind) ||
+  (kind === 'look' && only?.includes('lab') !== false) ||
+  (kind === 'backups' && only?.includes('stacks') !== false)
 
 function measure(directory: string, save: (section: Section) => void): Promise<Section> {
   if (kind === 'cluster') return benchCluster(directory, { rounds, only, sides: tools, builds })
   if (kind === 'look') return benchLook(directory, { rounds, only, builds, keepLab: values['keep-lab'] })
   if (kind === 'stack') return benchStack(directory, rounds)
-  if (kind === 'volumes') return benchVolumes(directory, rounds)
+  if (kind === 'volumes') return benchVolumes(directory, rounds, only)
+  if (kind === 'backups') return benchBackups(directory, { rounds, only, builds })
   if (kind === 'migrate')
     return benchMigrate(directory, {
       rounds,
@@ -88,7 +94,7 @@ async function run(): Promise<number> {
 }
 
 async function main(): Promise<number> {
-  if (!['quick', 'full', 'cluster', 'look', 'stack', 'volumes', 'migrate'].includes(kind)) {
+  if (!['quick', 'full', 'cluster', 'look', 'stack', 'volumes', 'backups', 'migrate'].includes(kind)) {
     say(USAGE)
     return 2
   }

@@ -15,6 +15,7 @@ const HEADINGS = [
   'A cluster with nothing to do',
   'A stack',
   'A volume',
+  'Backups',
   'Moving images',
 ] as const
 

@@ -22,7 +22,11 @@ for n in range(200000):
     os.makedirs(str(n // 1000), exist_ok=True)
     open(f"{n // 1000}/{n}", "wb").write(os.urandom(1000))'`
 
-export async function benchVolumes(directory: string, rounds: number): Promise<Section> {
+export async function benchVolumes(
+  directory: string,
+  rounds: number,
+  only: readonly string[] | undefined,
+): Promise<Section> {
   const site = await raiseExample('volumes.yml', { unused: true })
   try {
     const identity = await generateIdentity()
@@ -33,7 +37,8 @@ export async function benchVolumes(directory: string, rounds: number): Promise<S
     site.env['SHOP_DB_PASSWORD'] = 'only-for-the-bench'
     await loadShopImages(site)
     await site.done('apply', site.file, '--yes')
-    const measure = async (title: string, fill: string) => {
+    const measure = async (id: string, title: string, fill: string) => {
+      if (only?.includes(id) === false) return []
       await site.lab.host('w2').must(`cd ${DATA} && find . -mindepth 1 -delete && ${fill} && sync`)
       const results = []
       for (let round = 0; round < rounds; round++)
@@ -41,9 +46,9 @@ export async function benchVolumes(directory: string, rounds: number): Promise<S
       say(`${title}: ${JSON.stringify(results)}`)
       return results
     }
-    const tenth = await measure('200 MB', fillWithLargeFiles(2))
-    const large = await measure('2 GB', fillWithLargeFiles(20))
-    const small = await measure('200,000 files', FILL_WITH_SMALL_FILES)
+    const tenth = await measure('large', '200 MB', fillWithLargeFiles(2))
+    const large = await measure('large', '2 GB', fillWithLargeFiles(20))
+    const small = await measure('small', '200,000 files', FILL_WITH_SMALL_FILES)
     const compare = (title: string, results: typeof large): Row => ({
       title: `${title} ÷ \`ssh HOST tar \\| age\``,
       values: results.map(({ copySeconds, peerSeconds }) => copySeconds / peerSeconds),
