@@ -54,7 +54,7 @@ function renderHowToAcceptFinding(page: RulePage, width: number): string {
   if (acceptable !== true) return wrapParagraphs('This finding cannot be waived with `accept`.', width)
   const instruction = 'If this is intended, accept the finding in the playbook, with your reason:'
   const scope = acceptablePerVolume ? '\n    volume: NAME # or host: NAME; with neither, all volumes' : ''
-  return `${wrapParagraphs(instruction, width)}\n\naccept:\n  - code: ${code}${scope}\n    reason: why this is intended`
+  return `${wrapParagraphs(instruction, width)}\n\naccept:\n  - code: ${code}\n    reason: why this is intended${scope}`
 }
 
 /** Lists the sources one per line, unwrapped so that URLs stay clickable. */

@@ -74,7 +74,7 @@ it('the way back to the data is on every screen, whole', async () => {
   expect((await run('status wiki.yml --verbose')).text).toContain(`${change}; then \`runbook restore`)
 
   place('node.hostname == w1')
-  const restore = 'restore wiki.yml --set good --volume blog_data'
+  const restore = 'restore wiki.yml --backup good --volume blog_data'
   expect((await run('status wiki.yml')).next.at(-1)).toBe(`runbook ${restore}`)
   expect(await succeed(restore)).toMatch(
     /is left behind: the old volume blog_data on m1.* 42 bytes when dumped in service blog_db; the backup had 42/,
