@@ -45,7 +45,8 @@ function hideDownloadPasswords(command: Command): Command {
 export function showOp(op: Op): string {
   if ('exec' in op) return showCommand(hideDownloadPasswords(op.exec))
   if ('write' in op) return escapeToOneLine(`write ${op.write} (mode ${op.mode})`)
-  if ('await' in op) return `wait up to ${op.withinSeconds} s until ${op.await.map(showCheck).join(' and ')}`
+  if ('await' in op)
+    return `wait up to ${op.withinSeconds} s until ${op.await.map(showCheck).join(op.anyOne ? ' or ' : ' and ')}`
   if ('ask' in op) return `ask: ${escapeForDisplay(op.ask)}`
   if ('send' in op)
     return escapeToOneLine(

@@ -189,6 +189,7 @@ export interface ImageCopy {
  * - `failsOn`: a regular expression for output lines that mean failure despite exit code 0.
  * - `outdatedCode`: the exit code that says that a value read for the command is outdated. It is read anew, and the command repeated.
  * - `replaces`: the file that a temporary file will replace after validation. Plans show the diff for that file.
+ * - `anyOne`: the wait ends as soon as one of its checks passes.
  * - `answer`: a JSON schema for the user's reply to a prompt. The reply `false` stops the step.
  * - `shows`: the prompt with its values that are known only during the run. `ask` has placeholders for them.
  */
@@ -210,7 +211,7 @@ export type Op =
   | Transfer
   | FileUpload
   | ImageCopy
-  | { readonly await: readonly Check[]; readonly withinSeconds: number }
+  | { readonly await: readonly Check[]; readonly withinSeconds: number; readonly anyOne?: true }
   | { readonly ask: string; readonly answer: Json; readonly shows?: Value }
 
 export interface Change {

@@ -40,7 +40,7 @@ export async function runStepOperation(
   context: StepContext,
 ): Promise<InDoubtFailure | undefined> {
   if ('await' in op) {
-    const failure = await waitUntil(step, op.await, op.withinSeconds, context)
+    const failure = await waitUntil(step, op.await, op.withinSeconds, context, { anyOne: op.anyOne })
     if (failure) throw new StepFailed(failure)
   } else if ('ask' in op) await askOperator(step, op, position, context)
   else if ('store' in op || 'send' in op) await runTransferOp(step, op, position.op, context)

@@ -139,10 +139,10 @@ function findFinalProof({ run }: Step, { world }: StepContext): Extract<Op, { aw
 
 /** Makes up for that wait where the goal alone has ended a step: after an interruption, a failure or a lost connection. */
 async function awaitFinalProof(step: Step, context: StepContext): Promise<void> {
-  const { await: checks = [], withinSeconds = 0 } = findFinalProof(step, context) ?? {}
+  const { await: checks = [], withinSeconds = 0, anyOne } = findFinalProof(step, context) ?? {}
   if (context.cache.isFresh(checks) && checks.every(check => checkHolds(check, context.cache.latest())))
     return
-  const failure = await waitUntil(step, checks, withinSeconds, context)
+  const failure = await waitUntil(step, checks, withinSeconds, context, { anyOne })
   if (failure) throw new StepFailed(failure)
 }
 

@@ -66,17 +66,24 @@ export async function readPreconditions(
   await readChecks(checks, context)
 }
 
+interface WaitOptions {
+  readonly alternative?: readonly Check[]
+  /** True after a command whose end nobody saw. The hosts may then show no sign yet of what is on its way. */
+  readonly mayBeAtWork?: boolean
+  /** True if one of the checks is enough. */
+  readonly anyOne?: true | undefined
+}
+
 /**
  * Polls until all `checks`, or all `alternative` checks, pass. Returns a failure on timeout, or at a dead end.
  * To spare the host, only the last failing check is polled until its result changes.
- * @param mayBeAtWork true after a command whose end nobody saw. The hosts may then show no sign yet of what is on its way.
  */
 export async function waitUntil(
   step: Step,
   checks: readonly Check[],
   withinSeconds: number,
   context: StepContext,
-  { alternative = [], mayBeAtWork = false }: { alternative?: readonly Check[]; mayBeAtWork?: boolean } = {},
+  { alternative = [], mayBeAtWork = false, anyOne }: WaitOptions = {},
 ): Promise<Failure | undefined> {
   const { clock } = context.world
   let startedMs = clock.now()
@@ -100,6 +107,7 @@ export async function waitUntil(
     const isAlternativeMet =
       alternative.length > 0 && alternative.every(check => checkHolds(check, observed.facts))
     if (!firstFailing || !lastFailing || isAlternativeMet) return undefined
+    if (anyOne && failing.length < checks.length) return undefined
     const nowMs = clock.now()
     const elapsedSeconds = Math.round((nowMs - startedMs) / 1000)
     const lockedOutCheck = failing.find(({ host }) => isLoginFailure(observed.unreachable.get(host)))
@@ -125,7 +133,7 @@ export async function waitUntil(
       })
     }
     lastStatus = status
-    const pollsLastOnly = checks.length > 1 && alternative.length === 0 && !deadEnd
+    const pollsLastOnly = checks.length > 1 && alternative.length === 0 && !deadEnd && !anyOne
     const before = JSON.stringify(observed.facts.get(factKey(lastFailing)))
     const hasLastChanged = async (): Promise<boolean> => {
       const { facts, unreachable } = await context.unlessBroken(context.cache.ask([lastFailing]))

@@ -134,13 +134,13 @@ const orStop = (command: string, message: string): string => `${command} || stop
 
 function renderOperation(op: Op, step: Step, script: ScriptScope): readonly string[] {
   if ('ask' in op) return [`agree ${quote(escapeForDisplay(op.ask))}`]
-  if ('await' in op)
-    return op.await.map(check =>
-      orStop(
-        renderCheckQuestionInBash(check, script, 'until', op.withinSeconds),
-        `${step.id}: it did not come true in time`,
-      ),
+  if ('await' in op) {
+    const questions = op.await.map(check =>
+      renderCheckQuestionInBash(check, script, 'until', op.withinSeconds),
     )
+    const conditions = op.anyOne ? [questions.join(' || ')] : questions
+    return conditions.map(condition => orStop(condition, `${step.id}: it did not come true in time`))
+  }
   // Bash cannot reach the backup store or hold large files in variables, so the operator does such transfers by hand.
   if ('store' in op || 'send' in op || 'copy' in op)
     return [`agree ${quote(`By hand, on ${op.on ?? step.host}: ${showOp(op)}.`)}`]

@@ -46,11 +46,12 @@ export const awaitServiceClients: StepPlanner = ({ topology, facts, after }) =>
   listOwnServices(topology).flatMap(service => {
     if (!hasCommand(service, 'client.read')) return []
     const mayNeedLeader = !isBeforeFirstQuery(facts) && !isServedByEachMember(service, facts)
-    // No check says "on any member", so `apply` asks those after its steps.
-    if (mayNeedLeader && mayHaveUnnamedLeader(service)) return []
+    const awaited = listAwaitedMembers(topology, service, facts)
+    if (mayNeedLeader && mayHaveUnnamedLeader(service))
+      return planWaitForAnyMember(service, awaited, facts, after)
     const buildCheck =
       mayNeedLeader && hasCommand(service, 'leader') ? buildLeaderServesCheck : buildServesCheck
-    return listAwaitedMembers(topology, service, facts).map(member => {
+    return awaited.map(member => {
       const title = `Wait until ${service.name} answers a client on ${member.host}`
       return buildWaitStep(service, buildCheck(service, member), {
         kind: 'service.answer',
@@ -59,6 +60,29 @@ export const awaitServiceClients: StepPlanner = ({ topology, facts, after }) =>
       })
     })
   })
+
+/** No goal can say "on any member". So the step is skipped while the member that serves now still does. */
+function planWaitForAnyMember(
+  service: OwnService,
+  awaited: readonly ServiceMember[],
+  facts: Facts,
+  needs: readonly StepId[],
+): readonly Step[] {
+  const checks = awaited.map(member => buildServesCheck(service, member))
+  const likeliest = checks.find(check => checkHolds(check, facts)) ?? checks[0]
+  // A member that is stopped on purpose may be the one that serves.
+  if (!likeliest || awaited.length < service.members.length) return []
+  const step = buildServiceStep(service, likeliest.host, {
+    kind: 'service.answer',
+    title: `Wait until one member of ${service.name} answers a client`,
+    needs,
+    onlyFor: [likeliest],
+    run: [{ await: checks, anyOne: true, withinSeconds: service.withinSeconds }],
+    goal: [],
+    undo: NO_UNDO,
+  })
+  return [step]
+}
 
 const listIds = (steps: readonly Step[]): readonly StepId[] => steps.map(({ id }) => id)
 

@@ -405,8 +405,6 @@ async function runPlan(
   }
   const code = await lockAndRun(playbook, report, { ...args, products }, job)
   if (code === exits.ok) await warnOfNewAnonymousVolumes(playbook, plan, hosts, io)
-  if (code === exits.ok && playbook.topology.services)
-    await (await import('./awaitAnyMember.ts')).awaitAnyMember(playbook, plan, hosts)
   if (code === exits.ok) await concludeRun({ at, origin, plan }, io)
   const rollbackArgs = { ...args, runsDir: resolve(io.cwd, args.runsDir) }
   const isStopped =
