@@ -50,7 +50,7 @@ export function diagnoseMembership(service: OwnService, facts: Facts): Membershi
 }
 
 function describeFormerMember({ otherHosts, units }: OwnService, word: string): FormerMember {
-  const host = otherHosts.find(({ name, address }) => word === name || word === address)?.name
+  const host = otherHosts.find(other => listWordsFor(other).includes(word))?.host
   if (host === undefined) return { word }
   const running = { ...factQuery(serviceFact, host, { name: units[0] ?? '' }), is: { active: true } }
   return { word, host, running }

@@ -7,11 +7,12 @@ import { execOp } from '../../os/steps.ts'
 import { checkHolds } from '../../plan/check.ts'
 import { factQuery, type Facts, lookUpAnswer } from '../../plan/fact.ts'
 import { countNeededMembers, countQuorum } from '../../plan/quorum.ts'
-import type { Step } from '../../plan/step.ts'
+import type { Op, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { buildAddOps, buildRemoveOp } from '../../products/ownServices/clusterOps.ts'
 import { hasCommand, type OwnService, type ServiceMember } from '../../products/ownServices/declared.ts'
 import { buildHealthyCheck, healthQuery } from '../../products/ownServices/facts.ts'
+import { buildHandOverOps } from '../../products/ownServices/handOver.ts'
 import { listHasIdChecks } from '../../products/ownServices/identity.ts'
 import { buildListedCheck, listWordsFor } from '../../products/ownServices/roster.ts'
 import { listReturnChecks } from './returnChecks.ts'
@@ -55,7 +56,7 @@ export function planMemberChanges({ prune }: Topology, service: OwnService, fact
   }
   const removeLast = (member: FormerMember): Step => {
     const step = remove(member)
-    return { ...step, run: [...step.run, awaitHealth] }
+    return { ...step, run: [...planHandOver(service, member, facts), ...step.run, awaitHealth] }
   }
   const add = (member: ServiceMember): Step => buildAddStep(service, peer, member, facts)
   return {
@@ -70,6 +71,13 @@ export function planMemberChanges({ prune }: Topology, service: OwnService, fact
       ...(newcomers[0] && !mayAdd ? [refuseNewcomer(service, newcomers[0], staying)] : []),
     ],
   }
+}
+
+function planHandOver(service: OwnService, { host, running }: FormerMember, facts: Facts): readonly Op[] {
+  const leaving = service.otherHosts.find(other => other.host === host)
+  if (!leaving || !running || !checkHolds(running, facts)) return []
+  const withLeaving = { ...service, members: [...service.members, leaving] }
+  return buildHandOverOps(withLeaving, leaving).map(op => ({ ...op, on: leaving.host }))
 }
 
 function buildAddStep(service: OwnService, peer: ServiceMember, member: ServiceMember, facts: Facts): Step {

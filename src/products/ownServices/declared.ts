@@ -3,7 +3,7 @@ import { createFinding, type Finding } from '../../findings/finding.ts'
 import { getOrCompute } from '../../plan/cached.ts'
 import { mapValues } from '../../plan/collections.ts'
 import { countNeededMembers } from '../../plan/quorum.ts'
-import type { Host, HostName, Value } from '../../plan/step.ts'
+import type { HostName, Value } from '../../plan/step.ts'
 import type { OwnServiceSpec, ServiceCommand } from '../../playbook/ownServices.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { type KeyPath, StepError, UndecidedError } from '../../steps/errors.ts'
@@ -25,8 +25,8 @@ export interface OwnService extends Omit<OwnServiceSpec, 'hosts' | 'commands' | 
   /** Number of members that must be healthy. */
   readonly needed: number
   readonly members: readonly ServiceMember[]
-  /** The playbook's hosts that are no members, among which a former member may be. */
-  readonly otherHosts: readonly Pick<Host, 'name' | 'address'>[]
+  /** The playbook's hosts that are no members, among which a former member may be. Their commands have the first member's variables. */
+  readonly otherHosts: readonly ServiceMember[]
 }
 
 export function hasCommand({ members }: OwnService, key: ServiceCommand): boolean {
@@ -65,7 +65,7 @@ export function readDeclaredServices(topology: Topology): DeclaredServices {
         return groupMembers(
           spec,
           scopes.map(scope => evaluateMember(spec, scope, language)),
-          Object.values(topology.hosts),
+          evaluateOtherHosts(spec, scopes, language),
         )
       } catch (error) {
         findings.push(reportExpressionError(spec, error))
@@ -126,11 +126,30 @@ function evaluateMember(
   }
 }
 
+/** A command that cannot be evaluated for a host without the service's settings is no error. That host then has none. */
+function evaluateOtherHosts(
+  spec: OwnServiceSpec,
+  scopes: readonly Scope[],
+  language: ExpressionLanguage,
+): readonly ServiceMember[] {
+  const [first] = scopes
+  if (!first || spec.commands['members.list'] === undefined) return []
+  const others = first.hosts.filter(({ name }) => !scopes.some(({ host }) => host.name === name))
+  return others.map(host => {
+    try {
+      return evaluateMember(spec, { ...first, host }, language)
+    } catch (error) {
+      if (!(error instanceof StepError)) throw error
+      return { host: host.name, address: host.address, commands: {}, env: {} }
+    }
+  })
+}
+
 /** Groups the members into one service, or with `needs: each` into one service for each member. */
 function groupMembers(
   spec: OwnServiceSpec,
   members: readonly ServiceMember[],
-  allHosts: readonly Host[],
+  otherHosts: readonly ServiceMember[],
 ): readonly OwnService[] {
   const { hosts: _, commands: __, env: ___, needs, ...settings } = spec
   if (needs === 'each')
@@ -143,7 +162,6 @@ function groupMembers(
       otherHosts: [],
     }))
   const needed = needs === 'majority' ? countNeededMembers({}, members.length) : needs
-  const otherHosts = allHosts.filter(({ name }) => !members.some(({ host }) => host === name))
   return members.length === 0 ? [] : [{ ...settings, needs, needed, members, otherHosts }]
 }
 
