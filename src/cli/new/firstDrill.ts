@@ -4,10 +4,12 @@ import type { Topology } from '../../playbook/topology.ts'
 import { writeDeclarePhase, writeDrillHead, writeFaultAndDetectPhases } from './drillParts.ts'
 import { type Ask, askChoice, buildKeyQuestion } from './questions.ts'
 import {
+  describeMemberFailures,
   describeMemberStop,
   describeServiceLoss,
   findServiceToLose,
   findServiceToStop,
+  writeMemberFailuresDrill,
   writeMemberStopDrill,
   writeServiceDrill,
 } from './serviceDrill.ts'
@@ -66,6 +68,7 @@ export async function askDrill(topology: Topology, cluster: string, ask: Ask): P
   const [scenarios, volume] = [listScenarios(topology), findVolumeToLose(topology)]
   const service = findServiceToLose(topology)
   const toStop = findServiceToStop(topology)
+  const toFail = service && service.members.length > service.needed ? service : undefined
   if (scenarios.length === 0 && !volume && !service && !toStop)
     throw new Quit(
       'usage',
@@ -81,12 +84,14 @@ export async function askDrill(topology: Topology, cluster: string, ask: Ask): P
       ...(volume ? [{ name: 'volume-loss', title: volume.title }] : []),
       ...(service ? [{ name: 'service-loss', title: describeServiceLoss(service) }] : []),
       ...(toStop ? [{ name: 'member-stop', title: describeMemberStop(toStop) }] : []),
+      ...(toFail ? [{ name: 'member-failures', title: describeMemberFailures(toFail) }] : []),
     ].map(({ name, title }) => [name, title]),
   )
   const name = await ask('name', buildKeyQuestion('Name', chosen, 'name', "small letters, digits and '-'"))
   if (volume && chosen === 'volume-loss') return writeVolumeDrill(volume, name, cluster)
   if (service && chosen === 'service-loss') return writeServiceDrill(service, name, cluster)
   if (toStop && chosen === 'member-stop') return writeMemberStopDrill(toStop, name, cluster)
+  if (toFail && chosen === 'member-failures') return writeMemberFailuresDrill(toFail, name, cluster)
   const { title, hosts, fault, givesUp } = scenarios.find(({ name }) => name === chosen) as Scenario
   const recovery = givesUp
     ? `${writeDeclarePhase(formatInlineYaml(`Give up ${hosts.join(' and ')} for good?`))}

@@ -1,4 +1,4 @@
-// The drills of a declared service: it loses its data on all members, or one member stops.
+// The drills of a declared service: it loses its data on all members, one member stops, or its members fail in every way that `apply` repairs.
 import { formatInlineYaml } from '../../playbook/inlineYaml.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { getDataFolder, listBackedUpServices } from '../../products/ownServices/data.ts'
@@ -35,6 +35,32 @@ phases:
   - fault:
       faults:
         - ${formatInlineYaml({ ...fault, undoAfter: '3h' })}
+  - recover: { recipe: apply }
+  - verify: { within: 10m, soak: 10s }
+`
+}
+
+export const describeMemberFailures = ({ name }: OwnService): string =>
+  `One member of ${name} loses its data, then all stop in turn`
+
+/** With the drill of the service's loss, this one runs every command of a declaration but `leader` and `handOver`. */
+export function writeMemberFailuresDrill(service: OwnService, name: string, cluster: string): string {
+  const [first, ...others] = service.members.map(({ host }) => host)
+  const stop = { do: 'stop-service', unit: service.units[0] }
+  return `${writeDrillHead(name, formatInlineYaml(describeMemberFailures(service)), cluster)}
+objectives:
+  rpo: { data: 0s }
+
+canaries: ${formatInlineYaml({ service: service.name, from: others.at(-1) })}
+
+phases:
+  # The emptied member must join the others, and not found a second cluster.
+${writeFaultAndDetectPhases({ do: 'lose-service', service: service.name, on: { host: first } })}
+  - recover: { recipe: apply }
+  - verify: { within: 10m, soak: 10s }
+  # The first member misses some writes, so a cold start must not begin with it.
+${writeFaultAndDetectPhases({ ...stop, on: { host: first } })}
+${writeFaultAndDetectPhases({ ...stop, on: { hosts: others } })}
   - recover: { recipe: apply }
   - verify: { within: 10m, soak: 10s }
 `

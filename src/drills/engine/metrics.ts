@@ -317,9 +317,12 @@ export function evaluateObjectives(figures: DrillMetrics, { objectives }: Drill)
     ...(redundancySeconds === undefined
       ? []
       : [verdict('RTO redundancy', redundancySeconds, figures.redundancySeconds, figures.short)]),
-    ...Object.entries(rpoSeconds).map(([of, target]) =>
-      verdict(`RPO ${of}`, target, getRpoSeconds(figures, of)),
-    ),
+    ...Object.entries(rpoSeconds).map(([of, target]) => {
+      const result = verdict(`RPO ${of}`, target, getRpoSeconds(figures, of))
+      // The seconds count only writes from before the first fault. A service with a target of 0 may lose no later one either.
+      const hasLostAny = figures.losses.some(loss => loss.of === 'data' && loss.lost.length > 0)
+      return of === 'data' && target === 0 && hasLostAny ? { ...result, met: false } : result
+    }),
     ...(detectSeconds === undefined ? [] : [verdict('detection', detectSeconds, figures.detectionSeconds)]),
   ]
 }
