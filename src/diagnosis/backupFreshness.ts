@@ -6,11 +6,12 @@ import { lookUpAnswer, factKey, factQuery, type Facts } from '../plan/fact.ts'
 import type { Topology } from '../playbook/topology.ts'
 import type { Caveat } from '../products/backupSets/assessment.ts'
 import { type BackupRecord, backupSetsFact } from '../products/backupSets/facts.ts'
-import { describeFailedTrial } from '../products/backupSets/trials.ts'
+import { describeFailedTrial, isProof } from '../products/backupSets/trials.ts'
 import { engineQuery, getSwarmField } from '../products/docker/engineState.ts'
 import { asDtrTopology } from '../products/dtr/queries.ts'
 import {
   listBackedUpServices,
+  listTriableServices,
   listHostsWithServiceData,
   nameServiceData,
 } from '../products/ownServices/data.ts'
@@ -149,16 +150,19 @@ function listFailedTrials(topology: Topology, records: readonly BackupRecord[]):
   })
 }
 
-/** Lists each backed-up volume, and each service that was tried, with the newest set from which a trial has restored it. */
+/** Lists the data that can be tried, each with the newest set that has passed, and with the warning of its last trial. */
 export function listPassedTrials(topology: Topology, facts: Facts, nowMs: number) {
   const records = listOwnRecords(topology, facts)?.filter(isOfBackup)
   if (!records) return []
-  const volumes = listDeclaredVolumes(topology)
-  return listDeclaredParts(topology).flatMap(data => {
-    const trial = listTrials(records, data).find(({ failure }) => failure === undefined)
-    if (!trial) return volumes.includes(data) ? { data } : []
+  const triable = [...listDeclaredVolumes(topology), ...listTriableServices(topology).map(nameServiceData)]
+  return triable.map(data => {
+    const trials = listTrials(records, data)
+    const warning = trials[0]?.warning
+    const entry = { data, ...(warning !== undefined && { warning }) }
+    const trial = trials.find(isProof)
+    if (!trial) return entry
     const ageSeconds = Math.max(0, Math.round((nowMs - Date.parse(trial.at)) / 1000))
-    return { data, passed: { set: trial.set, ageSeconds, seconds: trial.seconds } }
+    return { ...entry, passed: { set: trial.set, ageSeconds, seconds: trial.seconds } }
   })
 }
 

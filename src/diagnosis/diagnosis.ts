@@ -19,6 +19,8 @@ export type DataState =
       readonly isUnseen?: true
       /** Advice on the members of a service that still have its data. */
       readonly survivors?: string
+      /** Why the set may not restore, if it is advised although it has failed its trial. */
+      readonly failedTrial?: string
       /** The set that has the data, or what a person must do first, with the code of its page. */
       readonly wayBack:
         | { readonly set: string; readonly volumes?: readonly string[] }

@@ -59,12 +59,15 @@ const bringDataBack: Omit<Remedy, 'when'> = {
   say({ data }) {
     if (data.is !== 'lost') return 'make the backup store readable, and install nothing until it is'
     if ('help' in data.wayBack) return data.wayBack.help
+    const risk = data.failedTrial
+      ? `. No set is better, but this restore may fail, since ${data.failedTrial}`
+      : ''
     if (data.survivors)
-      return `${data.survivors}. Otherwise restore backup set ${data.wayBack.set}, without what was written since. Do not apply`
+      return `${data.survivors}. Otherwise restore backup set ${data.wayBack.set}, without what was written since. Do not apply${risk}`
     if (data.part === 'volume')
-      return `restore the volume from backup set ${data.wayBack.set}. What was written since is lost`
+      return `restore the volume from backup set ${data.wayBack.set}. What was written since is lost${risk}`
     return ['cluster', 'dtr', 'service'].includes(data.part)
-      ? `restore backup set ${data.wayBack.set}. Do not apply: that would install anew, without the data`
+      ? `restore backup set ${data.wayBack.set}. Do not apply: that would install anew, without the data${risk}`
       : `check that the right storage is mounted. If it is, restore the images of backup set ${data.wayBack.set}; newer tags stay`
   },
 }

@@ -2,7 +2,7 @@
 import type { Topology } from '../playbook/topology.ts'
 import type { Assessment, Damage, Mark } from '../products/backupSets/assessment.ts'
 import { type BackupSet, nameStorage, type StoredDataPart } from '../products/backupSets/set.ts'
-import { describeFailedTrial, type Trials } from '../products/backupSets/trials.ts'
+import { describeFailedTrial, isProof, type Trials } from '../products/backupSets/trials.ts'
 import { formatCount } from '../products/inventory/inventory.ts'
 
 /** A set as the store lists it. Lists of sets are sorted newest first. */
@@ -65,7 +65,7 @@ export function listLastProvedSets<Set extends ListedSet>(
   parts: readonly string[],
 ): readonly Set[] {
   const hasProved = (set: Set, part: string): boolean =>
-    Object.hasOwn(set.trials, part) &&
+    isProof(set.trials[part]) &&
     isTrustedFor(set, [part]) &&
     explainDamage(set, { parts: [part], isAlone: true }) === undefined
   return parts.flatMap(part => sets.find(set => hasProved(set, part)) ?? [])

@@ -7,6 +7,7 @@ export const UNCHECKED_PIPE = 'RB1453'
 export const LOAD_COMPLAINED = 'RB1460'
 export const TRIAL_FAILED = 'RB1461'
 export const COPY_HAS_LESS = 'RB1463'
+export const COUNT_FAILED = 'RB1464'
 
 export const volumeRulesPages = {
   RB1440: {
@@ -135,9 +136,9 @@ export const volumePages = {
   RB1461: {
     severity: 'error',
     blocks: [],
-    title: 'A volume did not come back in a trial restore',
+    title: 'A volume or service did not come back in a trial restore',
     why: 'Its checksum is right, but its dump could not be loaded, its service did not start again with the data, or the data was missing or corrupt. The message names the cause, and output.log of the run has all lines. The live data is untouched. A `copy` also fails if it has a database that changed meanwhile. `status` reports the failure until that set or a later one passes. `restore` takes the volume from an older set, and warns if it has to use this copy.',
-    fix: 'For PostgreSQL, MariaDB, MySQL, Redis, Valkey and SQLite, write `database: NAME` in place of your own commands or `copy`. Mount the volume at the very path at which the image keeps its data. A health check must pass without other services. Then run `runbook backup create FILE` and `runbook backup trial FILE`. If you have changed only `load` or the service, the trial alone will do.',
+    fix: 'For PostgreSQL, MariaDB, MySQL, Redis, Valkey and SQLite, write `database: NAME` in place of your own commands or `copy`. Mount the volume at the very path at which the image keeps its data. A health check must pass without other services. For a declared service, correct `dump`, `load` or `trial`. Then run `runbook backup create FILE` and `runbook backup trial FILE`. If you have changed only `load` or the service, the trial alone will do.',
   },
   RB1462: {
     severity: 'error',
@@ -149,7 +150,13 @@ export const volumePages = {
   RB1463: {
     severity: 'warning',
     title: "A trial's copy is empty, or has less data than the live service",
-    why: "The set loads, but may not have all data: `dump` may leave out a database, or the volume may be mounted at the wrong path. The service may also have grown since the backup. If your own `dump` has dumped a known database, the trial counts all data in the copy and in the live service. A tenth less warns, and less than half fails while the set is under an hour old. That needs the official image's login. An empty `copy` fails if the service has filled a folder with a similar name beside the mount.",
+    why: "The set loads, but may not have all data: `dump` may leave out a database, or the volume may be mounted at the wrong path. The service may also have grown since the backup. Such a trial is no proof for `status` and `keep`. A declared service gets this warning below nine tenths of the backup's `count`. If your own `dump` has dumped a known database, the trial counts all data in the copy and in the live service. A tenth less warns, and less than half fails while the set is under an hour old. That needs the official image's login. An empty `copy` fails if the service has filled a folder with a similar name beside the mount.",
     fix: 'Write `database` in place of your own commands, or correct them or the mount. Then make a new backup.',
+  },
+  RB1464: {
+    severity: 'warning',
+    title: 'Data could not be counted',
+    why: 'A count has failed, so its number may be too low, and a trial proves nothing. The data is copied all the same. A database may be corrupt or stopped, or have a table that only its application can read.',
+    fix: "Read the count's own error in the run's output.log, and check the database. Then repeat the backup or the trial.",
   },
 } as const satisfies HostPages

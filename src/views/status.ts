@@ -51,6 +51,7 @@ export interface StatusReport extends MachineReport {
   /** The data that can be restored on trial, with the newest set that has passed. `seconds` is the time that this took. */
   readonly backupTrials?: readonly {
     readonly data: string
+    readonly warning?: string
     readonly passed?: { readonly set: string; readonly ageSeconds: number; readonly seconds: number }
   }[]
   /** Further errors with which repairs would be refused. They say nothing about the cluster's health. */

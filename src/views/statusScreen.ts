@@ -240,10 +240,17 @@ function describeTrials(
 ): readonly RowPart[] {
   const passed = trials.flatMap(trial => trial.passed ?? [])
   const untried = trials.flatMap(trial => (trial.passed ? [] : trial.data))
-  if (passed.length === 0) return untried.length === 0 ? [] : [['not restored on trial']]
+  const warnings = trials.flatMap(({ data, warning }): RowPart[] =>
+    warning ? [[`the trial of ${data} proves nothing:`], [`  ${warning}`]] : [],
+  )
+  if (passed.length === 0)
+    return trials.some(({ warning }) => !warning) ? [['not restored on trial'], ...warnings] : warnings
   const subject = passed.every(({ set }) => set === newestSet) ? '' : 'an older set was '
   const age = formatAge(Math.max(...passed.map(({ ageSeconds }) => ageSeconds)))
-  return [[`${subject}restored on trial, ${age} ago${untried.length === 0 ? '' : ', but not '}`, untried]]
+  return [
+    [`${subject}restored on trial, ${age} ago${untried.length === 0 ? '' : ', but not '}`, untried],
+    ...warnings,
+  ]
 }
 
 function describeNewestSet(backup: NonNullable<StatusReport['backup']>): string {

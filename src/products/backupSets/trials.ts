@@ -12,7 +12,12 @@ export type Trial = {
   readonly seconds: number
   /** Why the copy did not come back. Absent if it did. */
   readonly failure?: string
+  /** Why the copy that came back may lack data. Such a trial proves nothing. */
+  readonly warning?: string
 }
+
+export const isProof = (trial: Trial | undefined): boolean =>
+  trial !== undefined && trial.failure === undefined && trial.warning === undefined
 
 /** By the name of the `DataPart`, such as 'volume shop_orders'. */
 export type Trials = { readonly [part: string]: Trial }

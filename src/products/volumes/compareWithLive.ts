@@ -1,5 +1,6 @@
 // Holds a trial's copy against the live service. A backup's own count comes from the commands that made it, and shares their mistakes.
-import { COPY_HAS_LESS } from '../../findings/volumes.ts'
+// A function that only warns also sets `$warning`, for the verdict.
+import { COPY_HAS_LESS, COUNT_FAILED } from '../../findings/volumes.ts'
 import { SQLITE_FILES } from './copyScripts.ts'
 import { findDumpCommands } from './databases.ts'
 
@@ -25,9 +26,9 @@ has_file() { [ -n "$(find "$data" -maxdepth 3 -name "$1" -print -quit 2>/dev/nul
 count_all() (
   find_volume "$1" || exit
   sqlite3() { command sqlite3 -readonly -cmd '.timeout 10000' "$@"; }
-  if [ "$kind" = sqlite ]; then count_sqlite "$data" && echo "$rows" && exit; fi
+  if [ "$kind" = sqlite ]; then count_sqlite "$data" && echo "$rows"; exit; fi
   for id in $(docker ps --quiet --filter "volume=$1"); do
-    use_container "$id" && run_inside "$(printenv "COUNT_$kind")" </dev/null && exit
+    use_container "$id" && rows=$(run_inside "$(printenv "COUNT_$kind")" </dev/null) && echo "$rows" && exit
   done
 ) 2>/dev/null
 compare_database() {
@@ -38,10 +39,13 @@ compare_database() {
   else kind=sqlite
   fi
   in_live=$(count_all "$LIVE") in_copy=$(count_all "$staging")
-  case $in_live:$in_copy in :* | *: | *[!0-9:]*) return 0 ;; esac
+  case $in_live in '' | *[!0-9]*) warning='the live service could not be counted' ;; esac
+  case $in_copy in '' | *[!0-9]*) warning='its whole copy could not be counted' ;; esac
+  [ -z "$warning" ] || { echo "warning[${COUNT_FAILED}] $1 was not compared with the live service: $warning" >&2; return; }
   [ $((in_copy * 10 + 100)) -lt $((in_live * 9)) ] || return 0
   words="$1 has $in_copy rows or keys in all, and the live service has $in_live. Does 'dump' leave some out? 'database: $kind' takes all"
   [ $((in_copy * 2)) -ge "$in_live" ] || [ "$(date +%s)" -gt "$FRESH_UNTIL" ] || fail "$words"
+  warning="the live service has $in_live in all, and the copy $in_copy"
   echo "warning[${COPY_HAS_LESS}] $words" >&2
 }`
 
@@ -58,5 +62,6 @@ export const COMPARE_EMPTY_COPY = `compare_empty_copy() {
     done)
     [ -z "$target" ] || [ -z "$stray" ] || fail "$1 is empty at $target, while its service has written $stray, which is in no volume"
   done
+  warning='the volume may be mounted at the wrong path'
   echo "warning[${COPY_HAS_LESS}] $1 is empty. If its service has data, that lies outside of the volume" >&2
 }`

@@ -1,4 +1,5 @@
 // The shell scripts that copy a volume's files into an archive, and back.
+import { COUNT_FAILED } from '../../findings/volumes.ts'
 import { WARN_OF_CHANGES } from '../backupSets/dataScripts.ts'
 import { SQLITE } from './databases.ts'
 import { ROOM, VOLUMES } from './scripts.ts'
@@ -34,7 +35,10 @@ pack --directory "$data"
 warn_of_changes "volume $1" "$data" "$began"
 echo "count $files" >&2`
 
-/** `list_sqlite FOLDER` prints the paths of the SQLite databases below it. Their size is a multiple of 512, so few files are read. */
+/**
+ * `list_sqlite FOLDER` prints the paths of the SQLite databases below it. Their size is a multiple of 512, so few files are read.
+ * `count_sqlite FOLDER` sets `$rows`, and fails if that lacks a table. A sound database may have one that only its application can read.
+ */
 export const SQLITE_FILES = `list_sqlite() {
   find "$1" -type f -size +0 -printf '%s %P\\n' 2>/dev/null | awk '$1 % 512 == 0 { sub(/^[0-9]+ /, ""); print }' | while IFS= read -r path; do
     [ "$(head -c 15 "$1/$path" 2>/dev/null | tr -d '\\0')" != 'SQLite format 3' ] || printf '%s\\n' "$path"
@@ -42,7 +46,13 @@ export const SQLITE_FILES = `list_sqlite() {
 }
 require_sqlite() { command -v sqlite3 >/dev/null || fail "this host lacks the program sqlite3. Install it, as with a 'package' step"; }
 count_sqlite() {
-  rows=$(list_sqlite "$1" | while IFS= read -r path; do file=$1/$path && ${SQLITE.count}; done | awk '{ total += $1 } END { printf "%.0f", total }')
+  counts=$(list_sqlite "$1" | while IFS= read -r path; do file=$1/$path && ${SQLITE.count} || echo failed; done)
+  rows=$(printf '%s\\n' "$counts" | awk '{ total += $1 } END { printf "%.0f", total }')
+  case $counts in *failed*) return 1 ;; esac
+}
+warn_of_uncounted() {
+  warning='not all of its tables could be counted'
+  echo "warning[${COUNT_FAILED}] $1 has at least $rows rows: $warning" >&2
 }`
 
 /** Argument: volume. Prints it as a tar archive, with a snapshot in place of each SQLite database and its journals. */
@@ -67,7 +77,7 @@ while IFS= read -r path; do
   for ending in '' -wal -shm -journal; do printf './%s\\n' "$path$ending"; done >>replaced
   printf 'new/%s\\0' "$path" >>snapshots
 done <databases
-count_sqlite "$scratch/new"
+count_sqlite "$scratch/new" || warn_of_uncounted "volume $1"
 pack --anchored --no-wildcards --exclude-from=replaced --transform='s,^new/,./,S' --null --files-from=snapshots --directory "$data"
 echo "count $rows" >&2`
 
@@ -79,7 +89,7 @@ tar --extract --file "$2" --directory "$data" --numeric-owner --same-owner --sam
   --warning=no-timestamp || exit
 rm -f "$2"
 if [ "$5" = files ]; then found=$(find "$data" ! -type d -printf . | wc -c)
-elif command -v sqlite3 >/dev/null; then count_sqlite "$data" && found=$rows
+elif command -v sqlite3 >/dev/null; then count_sqlite "$data" || warn_of_uncounted "$4"; found=$rows
 else echo "$4 was not counted, since this host lacks the program sqlite3, which the next backup needs" && exit
 fi
 [ "$found" = "$3" ] || fail "$4 has $found $5, and the backup had $3"

@@ -182,8 +182,8 @@ const SERVERS = { postgresql, mariadb: mysql, mysql, redis, valkey: redis }
  */
 export const SQLITE = {
   snapshot: `sqlite3 -bail "$file" '.timeout 60000' begin 'select count(*) from sqlite_master' '.backup snapshot.db' >/dev/null`,
-  count: `sqlite3 "$file" "select printf('select count(*) from \\"%w\\";', name) from sqlite_master
-    where type = 'table' and rootpage > 0 and name not glob 'sqlite_*'" | sqlite3 "$file"`,
+  count: `statements=$(sqlite3 "$file" "select printf('select count(*) from \\"%w\\";', name) from sqlite_master
+    where type = 'table' and rootpage > 0 and name not glob 'sqlite_*'") && printf '%s\\n' "$statements" | sqlite3 "$file"`,
   check: `sqlite3 "$file" 'pragma integrity_check(3)'`,
 }
 

@@ -45,7 +45,7 @@ code=$?
 [ $code = 3 ] && docker version >/dev/null || exit $code
 measure "$2" && echo "failed $took $4" >"$2.verdict"`
 
-const PASS = 'echo "passed $took $4: $found" >"$2.verdict"'
+const PASS = 'echo "passed $took $4: $found${warning:+, but $warning}" >"$2.verdict"'
 
 /** The files by which PostgreSQL, MariaDB and MySQL are known. */
 const SERVER_FILES = '-name PG_VERSION -o -name ibdata1'
@@ -77,12 +77,13 @@ compare_database "$4"
 ${PASS}`),
 }
 
-/** Prints `passed SECONDS PART: COUNT` or `failed SECONDS PART`, or nothing if the trial was cut short. */
+/** Prints `passed SECONDS PART: COUNT[, but WARNING]` or `failed SECONDS PART`, or nothing if the trial was cut short. */
 export const verdictScript = '[ ! -e "$2.verdict" ] || cat "$2.verdict"'
 
 export function parseVerdict(line: string) {
-  const [, seconds, part, count] = /^(?:passed|failed) (\d+) (.+?)(?:: (.+))?$/.exec(line) ?? []
+  const [, seconds, part, count, warning] =
+    /^(?:passed|failed) (\d+) (.+?)(?:: (.+?)(?:, but (.+))?)?$/.exec(line) ?? []
   return part === undefined
     ? undefined
-    : { part, seconds: Number(seconds), count, hasPassed: line.startsWith('passed') }
+    : { part, seconds: Number(seconds), count, warning, hasPassed: line.startsWith('passed') }
 }

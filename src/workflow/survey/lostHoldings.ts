@@ -67,6 +67,7 @@ function reportLoss(
     wayBack: { set: source.name, ...(volumes && { volumes }) },
     ...(isUnseen && { isUnseen }),
     ...(survivors && { survivors }),
+    ...(failedTrial && { failedTrial }),
   } as const
   return withoutDamagedWayBack(
     { finding: isUnseen ? { ...finding, severity: 'warning' } : finding, data, source },

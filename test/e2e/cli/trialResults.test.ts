@@ -22,11 +22,11 @@ async function backUp(set: string): Promise<void> {
   expect((await run(`backup create --yes --set ${set}`)).code).toBe(0)
 }
 
-async function noteTrial(set: string, volume: string, failure?: string): Promise<void> {
+async function noteTrial(set: string, volume: string, failure?: string, warning?: string): Promise<void> {
   const io = connectSimulatedCluster(site.simulation, captureIo(site.folder).io, { speedFactor: 5000 })
   const backups = await openBackups('volumes.yml', io)
   const at = new Date(io.clock.now() - 6 * 3_600_000).toISOString()
-  const trial = { at, seconds: 42, ...(failure !== undefined && { failure }) }
+  const trial = { at, seconds: 42, ...(failure !== undefined && { failure }), ...(warning && { warning }) }
   await rememberTrials(backups, set, { [`volume shop_${volume}`]: trial }, io)
   await backups.sessions.closeAll()
 }
@@ -59,6 +59,25 @@ it('is at risk after a failed trial, until that set or a later one passes', asyn
   )
   await noteTrial('second', 'orders')
   expect((await run('status')).text).toContain('volumes: ok')
+})
+
+it('takes a trial with a warning for no proof, and says why', async () => {
+  await backUp('first')
+  await noteTrial('first', 'orders', undefined, 'the live service has 900')
+  await noteTrial('first', 'uploads')
+  expect((await run('status')).text).toMatch(
+    /but not volume shop_orders.*shop_orders proves nothing: the live service has 900/,
+  )
+  expect((await run('backup list')).text).toContain('in 42 s, but the live service has 900')
+})
+
+it('says so if the only set for lost data has failed its trial', async () => {
+  await backUp('first')
+  await noteTrial('first', 'orders', 'cut off')
+  site.reinstall(['w1'])
+  expect((await run('status')).text).toMatch(
+    /this restore may fail, since the trial restore of volume shop_orders failed: cut off/,
+  )
 })
 
 it('restores each volume from the newest copy that has not failed its trial', async () => {
@@ -95,7 +114,10 @@ it('never prunes the last set that has passed', async () => {
   await backUp('b')
   await backUp('c')
   expect(listSets()).toBe('a c')
-  await noteTrial('c', 'orders')
+  await noteTrial('c', 'orders', undefined, 'it is empty')
+  await backUp('c2')
+  expect(listSets()).toBe('a c2')
+  await noteTrial('c2', 'orders')
   await backUp('d')
-  expect(listSets()).toBe('c d')
+  expect(listSets()).toBe('c2 d')
 })

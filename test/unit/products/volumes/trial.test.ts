@@ -12,12 +12,18 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { copyScript, snapshotScript, unpackScript } from '../../../../src/products/volumes/copyScripts.ts'
+import {
+  copyScript,
+  snapshotScript,
+  SQLITE_FILES,
+  unpackScript,
+} from '../../../../src/products/volumes/copyScripts.ts'
 import { loadScript } from '../../../../src/products/volumes/dumpScripts.ts'
 import { listLoaderMounts } from '../../../../src/products/volumes/loaderMounts.ts'
 import {
   beginScript,
   discardScript,
+  parseVerdict,
   TRIAL_SCRIPTS,
   verdictScript,
 } from '../../../../src/products/volumes/trialScripts.ts'
@@ -113,7 +119,7 @@ describe.skipIf(whyMissing('sqlite3'))('SQLite', () => {
 
   it.each([
     ['fails', '9999999999', /^failed /],
-    ['of an older set only warns', '0', /^passed /],
+    ['of an older set only warns', '0', /^passed .*, but the live service has 900 in all/],
   ])('whose own dump has left most rows out %s', async (_, FRESH_UNTIL, verdict) => {
     for (const name of ['sh', 'echo']) symlinkSync(findProgram(name) ?? '', inBench(`image/${name}`))
     writeFileSync(inBench('containers/1'), 'shop|shop_db|true\n')
@@ -125,6 +131,33 @@ describe.skipIf(whyMissing('sqlite3'))('SQLite', () => {
     const { stderr } = await sh.run(`${variables}\n${TRIAL_SCRIPTS.check}`, args)
     expect(stderr).toContain('has 100 rows or keys in all, and the live service has 900')
     expect(await readVerdict()).toMatch(verdict)
+  })
+
+  it('that cannot be counted in the live service gives its trial a warning', async () => {
+    writeFileSync(live('broken.db'), 'SQLite format 3\0'.padEnd(1024, 'x'))
+    expect((await sh.run(`${SQLITE_FILES}\ncount_sqlite ${live('')}`, [])).code).toBe(1)
+    for (const name of ['sh', 'echo']) symlinkSync(findProgram(name) ?? '', inBench(`image/${name}`))
+    writeFileSync(inBench('containers/1'), 'shop|shop_db|true\n')
+    mkdirSync(tried(''), { recursive: true })
+    const args = ['db.trial', archive, '1', 'volume db', '', '', 'echo 1', 'rows', 'true', '9', 'restart', '']
+    const { stderr } = await sh.run(`export LIVE=db COUNT_redis=unused\n${TRIAL_SCRIPTS.check}`, args)
+    expect(stderr).toContain('warning[RB1464] volume db was not compared')
+    expect(parseVerdict((await readVerdict()).trim())?.warning).toBe('the live service could not be counted')
+  })
+
+  it('with a table that only its application can read is backed up and restored, with a warning', async () => {
+    const schema = "update sqlite_master set sql = replace(sql, 'nocase', 'own') where name = 't'"
+    ask(
+      live(DATABASE),
+      `${ROWS} create table t (n collate nocase primary key) without rowid; pragma writable_schema = on; ${schema}`,
+    )
+    const backup = await sh.run(`exec >${archive}\n${snapshotScript}`, ['db'])
+    const restore = await sh.run(unpackScript, ['db.trial', archive, '900', 'volume db', 'rows'])
+    for (const { code, stderr } of [backup, restore])
+      expect([code, stderr]).toEqual([
+        0,
+        expect.stringContaining('warning[RB1464] volume db has at least 900 rows'),
+      ])
   })
 
   it('is not backed up from a volume without a database', async () => {
