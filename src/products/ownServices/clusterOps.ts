@@ -16,9 +16,10 @@ export const getPositionPath = (service: string): string => `/run/runbook-positi
 
 /** After the arguments of `SHELL_FUNCTIONS`, each script takes one that describes the service to simulated hosts. */
 const SCRIPTS = {
-  /** Arguments: `healthy`, `position`, and `identity` or ''. Notes 'healthy', 'empty' or the position. */
+  /** Arguments: `healthy`, `position`, and `identity` or ''. Notes 'healthy', 'empty' or the position. A starting member may come up by itself. */
   measure: `file="${getPositionPath('$name')}"
 rm -f "$file"
+leaves_state activating "$units"
 if systemctl is-active --quiet $units && timeout -k 1 ${COMMAND_TIMEOUT_SECONDS} sh -c "$1" </dev/null >/dev/null 2>&1; then position=healthy
 else
   stop_units

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, expect, it } from 'vitest'
-import { buildDataCommand } from '../../../../src/products/ownServices/data.ts'
+import { afterAll, expect, it, onTestFinished } from 'vitest'
+import { buildDataCommand, SHELL_FUNCTIONS } from '../../../../src/products/ownServices/data.ts'
 import type { OwnService, ServiceMember } from '../../../../src/products/ownServices/declared.ts'
 import { findProgram } from '../../../support/programs.ts'
 import { bench } from '../../procedures/sh.ts'
@@ -27,4 +27,22 @@ it("the copy of a service's folder names a file that changed meanwhile", async (
 
 it("a service's dump fails with the left side of its pipe", async () => {
   expect((await run('dump', sh.dir, 'false | echo row', '')).code).toBe(3)
+})
+
+it.each([
+  ['activating', 'killed\n'],
+  ['active', ''],
+])('a unit that does not stop is killed only if it was starting: %s', async (state, killed) => {
+  const systemctl = `case $1 in
+is-active) cat $BENCH/state ;;
+stop) echo deactivating >$BENCH/state ;;
+kill) echo killed ;;
+esac`
+  const host = bench({ systemctl, sleep: ':' })
+  onTestFinished(() => host.done())
+  writeFileSync(join(host.dir, 'state'), `${state}\n`)
+  expect(await host.run(`${SHELL_FUNCTIONS}\nstop_units`, ['db', '', 'db'])).toMatchObject({
+    code: 0,
+    stdout: killed,
+  })
 })
