@@ -36,8 +36,16 @@ services:
       # Patroni sets up a new cluster only once etcd has forgotten the old one.
       reset: etcdctl del --prefix /service/${{ vars.scope }}/
       dump: pg_dumpall
-      # The new cluster has Patroni's two roles already.
-      load: sed -E '1,/^\\connect/ { /^(CREATE|ALTER) ROLE (postgres|replicator)[ ;]/d }' | psql "$PRIMARY" -qX -v ON_ERROR_STOP=1
+      # The new cluster has Patroni's two roles already. A dump that is cut off may load without an error.
+      load: |
+        sed -E '1,/^\\connect/ { /^(CREATE|ALTER) ROLE (postgres|replicator)[ ;]/d }' | psql "$PRIMARY" -qX -v ON_ERROR_STOP=1 || exit
+        tail -n 5 "$DUMP" | grep -q 'database cluster dump complete' || { echo 'error: the dump is cut off' >&2; exit 1; }
+      trial: |
+        install -d -o postgres /run/postgresql
+        export PGDATA=/var/lib/postgresql/patroni PATH="/usr/lib/postgresql/${{ vars.version }}/bin:$PATH"
+        runuser -u postgres -- initdb --no-sync --auth trust --encoding UTF8 --locale C.UTF-8 >/dev/null || exit
+        echo 'host all all all trust' >>"$PGDATA/pg_hba.conf"
+        runuser -u postgres -- pg_ctl start -o "-h '*' -F" && psql -Xc 'create role replicator'
       count: |
         psql -XAtc 'select datname from pg_database where not datistemplate' | while read -r database; do
           echo "select format('select count(*) from only %s', relid::regclass) from pg_stat_user_tables \gexec" | PGDATABASE=$database psql -XAt

@@ -6,15 +6,19 @@ const planFlags = ['dry-run', 'commands', 'yes', ...runFlags] as const
 export const backupVerb = defineVerb({
   usage: 'backup <what> <file>',
   actions: {
-    create: { description: 'Create a backup of the cluster', ignores: ['json', 'volume'] },
+    create: { description: 'Create a backup of the cluster', ignores: ['json', 'volume', 'service'] },
     trial: {
-      description: "Restore a backup's volumes beside the live ones, check them, and remove them again",
+      description:
+        "Restore a backup's volumes and services beside the live ones, check them, and remove them again",
       ignores: ['json'],
     },
-    verify: { description: "Verify a backup's files and checksums", ignores: [...planFlags, 'volume'] },
+    verify: {
+      description: "Verify a backup's files and checksums",
+      ignores: [...planFlags, 'volume', 'service'],
+    },
     list: {
       description: 'List the backups, with their age and whether they are complete',
-      ignores: [...planFlags, 'volume'],
+      ignores: [...planFlags, 'volume', 'service'],
     },
   },
   description: 'Create a backup, verify it, restore it on trial, or list the backups',
@@ -22,7 +26,7 @@ export const backupVerb = defineVerb({
     what: { describe: 'What to do', choices: ['create', 'verify', 'trial', 'list'] },
     file: { describe: 'The playbook' },
   },
-  flags: ['set', 'volume', 'dry-run', 'commands', 'yes', 'json', ...runFlags],
+  flags: ['set', 'volume', 'service', 'dry-run', 'commands', 'yes', 'json', ...runFlags],
   flagOverrides: {
     set: {
       preferred: 'backup',
@@ -30,6 +34,7 @@ export const backupVerb = defineVerb({
         'Name of the backup to create (by default a timestamp) or to verify or try (by default the one that restore would use). --set NAME=VALUE overrides a variable',
     },
     volume: { describe: 'Try only these volumes (a,b); may be repeated' },
+    service: { describe: 'Try only these declared services (a,b)' },
   },
   requiredArguments: 'create, verify, trial or list, and a playbook',
   load: async () => (await import('./verbs/backup.ts')).backup,

@@ -53,6 +53,11 @@ export const serviceDataModel: CommandModel = (line, host, simulation) => {
       )
       Reflect.deleteProperty(files, file)
       return note('loaded')
+    case 'try':
+      return exit(0, `passed 1 service ${name}: ${keys.length} rows\n`)
+    case 'discard':
+      Reflect.deleteProperty(files, `${id}/tmp/dump`)
+      return exit(0)
     case 'start':
       setServiceData(simulation, host, folder, units, true)
       return exit(0)

@@ -13,7 +13,7 @@ export type ServiceCommand =
   | 'position'
   | `members.${'list' | 'add' | 'remove'}`
   | `client.${'read' | 'write'}`
-  | `data.${'copy' | 'dump' | 'load' | 'folder' | 'count' | 'reset'}`
+  | `data.${'copy' | 'dump' | 'load' | 'folder' | 'count' | 'reset' | 'trial'}`
 
 /** A service under `services:` of the playbook or of a step file. Its expressions are not yet evaluated. */
 export interface OwnServiceSpec {
@@ -46,7 +46,12 @@ export function resolveOwnService(
     ...{ healthy, leader, handOver, 'client.read': client?.read, 'client.write': client?.write },
     ...{ identity, bootstrap, position },
     ...{ 'members.list': members?.list, 'members.add': members?.add, 'members.remove': members?.remove },
-    ...{ 'data.copy': data?.copy, 'data.folder': data?.folder, 'data.reset': data?.reset },
+    ...{
+      'data.copy': data?.copy,
+      'data.folder': data?.folder,
+      'data.reset': data?.reset,
+      'data.trial': data?.trial,
+    },
     ...{ 'data.dump': data?.dump, 'data.load': data?.load, 'data.count': data?.count },
   }
   return {

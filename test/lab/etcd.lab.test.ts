@@ -233,6 +233,18 @@ dpkg-deb -Znone -b /tmp/package update.deb >/dev/null`
     expect(await lab.host('e1').must('ls -d /var/lib/etcd.before-*/default/member | wc -l')).toBe('1')
   })
 
+  test('a trial restore counts the keys, and leaves the members alone', async () => {
+    const starts = await listStarts()
+    expect((await type('backup create', '--yes')).code).toBe(0)
+    await client.during('a trial', async () => {
+      expect((await type('backup trial', '--yes')).text).toMatch(
+        /etcd: restored on trial in .*, with \d+ rows next/,
+      )
+    })
+    expect([await listStarts(), await client.findLost()]).toEqual([starts, []])
+    expect((await type('backup create', '--yes')).code).toBe(0)
+  })
+
   test('all hosts are lost: apply is refused, and restore brings every key back', async () => {
     await raiseHosts()
     await restoreAll()

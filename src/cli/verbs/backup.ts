@@ -37,6 +37,7 @@ export interface BackupArgs extends RunArgs {
   readonly file: string
   readonly set?: string
   readonly volume?: string
+  readonly service?: string
   readonly yes: boolean
   readonly json: boolean
 }
@@ -209,7 +210,7 @@ function describeTrial(part: string, trial: Trial | undefined, io: Io): string {
   if (!trial) return `${part}: not restored on trial`
   const ago = `${formatBackupAge((io.clock.now() - Date.parse(trial.at)) / 1000)} ago`
   return trial.failure === undefined
-    ? `${part}: restored on trial, ${ago}, in ${Math.ceil(trial.seconds)} s`
+    ? `${part}: restored on trial, ${ago}, in ${Math.ceil(trial.seconds)} s${trial.warning ? `, but ${trial.warning}` : ''}`
     : `${part}: FAILED its trial, ${ago}: ${trial.failure}`
 }
 

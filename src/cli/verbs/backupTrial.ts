@@ -4,6 +4,7 @@ import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import type { RestoreSource } from '../../procedures/restore/steps.ts'
 import { productsForTrial } from '../../procedures/restore/trial.ts'
+import { listTriableServices, nameServiceData } from '../../products/ownServices/data.ts'
 import { listTrackedVolumes, nameVolumeData } from '../../products/volumes/declared.ts'
 import {
   type PlanRequest,
@@ -24,23 +25,39 @@ import { parseVolumeFlags } from './restore.ts'
 interface TrialArgs extends RunArgs {
   readonly file: string
   readonly set?: string
-  /** The volumes to try, separated by commas. Default: all that the set has. */
+  /** The volumes and the services to try, separated by commas. Without either: all that the set has. */
   readonly volume?: string
+  readonly service?: string
 }
 
-/** Restores the volumes of a set beside the live ones, checks them, and removes them again. */
+interface TriedData {
+  readonly volumes: readonly string[]
+  readonly services: readonly string[]
+}
+
+const isEmpty = ({ volumes, services }: TriedData): boolean => volumes.length + services.length === 0
+
+/** Restores the volumes and services of a set beside the live ones, checks them, and removes them again. */
 export async function tryBackupSet(args: TrialArgs, io: Io): Promise<number> {
   requireRunnable(args, io)
   const { playbook, source } = await openSet(args, io)
-  const inSet = listVolumesInSet(playbook, source)
-  const volumes = parseVolumeFlags(args, playbook)?.volumes ?? inSet
-  const missing = volumes.filter(name => !inSet.includes(name))
-  if (volumes.length === 0 || missing.length > 0) {
-    io.err(describeUntried(source.set, []))
+  const triable = listTriableData(playbook, source)
+  const named = parseNamedData(args, playbook)
+  const chosen = isEmpty(named) ? triable : named
+  const missing = [
+    ...chosen.volumes.filter(name => !triable.volumes.includes(name)).map(name => `volume ${name}`),
+    ...chosen.services.filter(name => !triable.services.includes(name)).map(name => `service ${name}`),
+  ]
+  if (isEmpty(chosen) || missing.length > 0) {
+    io.err(describeUntried(playbook.topology, source.set, []))
     const help = `${formatCommand({ verb: 'backup list', file: args.file })} shows what each set has`
-    throw new Quit('refused', `set ${source.set.set} has no volume ${missing.join(', ') || 'to try'}`, help)
+    throw new Quit(
+      'refused',
+      `set ${source.set.set} has no ${missing.join(', ') || 'volume or service'} to try`,
+      help,
+    )
   }
-  return runTrial(playbook, { ...source, only: { volumes } }, args, io)
+  return runTrial(playbook, source, chosen, args, io)
 }
 
 /** Tries a set that has just been made, if the playbook asks for that. */
@@ -48,11 +65,17 @@ export async function tryNewBackupSet(args: TrialArgs, io: Io): Promise<number> 
   const quiet = { ...io, err: () => undefined }
   if (!(await loadValidPlaybook(args.file, quiet)).topology.backup?.isTried) return exits.ok
   const { playbook, source } = await openSet(args, quiet)
-  const volumes = listVolumesInSet(playbook, source)
-  if (volumes.length > 0)
-    return runTrial(playbook, { ...source, only: { volumes } }, { ...args, yes: true }, io)
-  io.err(describeUntried(source.set, []))
+  const triable = listTriableData(playbook, source)
+  if (!isEmpty(triable)) return runTrial(playbook, source, triable, { ...args, yes: true }, io)
+  io.err(describeUntried(playbook.topology, source.set, []))
   return exits.ok
+}
+
+function parseNamedData({ volume, service }: TrialArgs, playbook: ValidPlaybook): TriedData {
+  return {
+    volumes: volume ? (parseVolumeFlags({ volume }, playbook)?.volumes ?? []) : [],
+    services: service ? service.split(',') : [],
+  }
 }
 
 /** The archives are not read here, since each is verified when it is fetched. */
@@ -70,23 +93,26 @@ async function openSet({ file, set: name }: TrialArgs, io: Io) {
   }
 }
 
-function listVolumesInSet({ topology }: ValidPlaybook, { data = [] }: RestoreSource): readonly string[] {
+function listTriableData({ topology }: ValidPlaybook, { data = [] }: RestoreSource): TriedData {
   const parts = data.map(({ name }) => name)
+  const dumps = data.filter(({ how }) => how === 'dump').map(({ name }) => name)
   const volumes = listTrackedVolumes(topology).filter(volume => parts.includes(nameVolumeData(volume)))
-  return volumes.map(({ name }) => name)
+  const services = listTriableServices(topology).filter(service => dumps.includes(nameServiceData(service)))
+  return { volumes: volumes.map(({ name }) => name), services: services.map(({ name }) => name) }
 }
 
 async function runTrial(
   playbook: ValidPlaybook,
   source: RestoreSource,
+  { volumes, services }: TriedData,
   args: TrialArgs,
   io: Io,
 ): Promise<number> {
   const { set } = source.set
   const request: PlanRequest = {
     playbook,
-    products: productsForTrial(source),
-    by: { verb: 'backup', set, trial: source.only?.volumes ?? [] },
+    products: productsForTrial({ ...source, only: { volumes } }, services),
+    by: { verb: 'backup', set, trial: volumes, ...(services.length > 0 && { services }) },
     skipsUnneededHosts: true,
     excludedHostsHelp: 'this trial does not need them',
     introduce: () => `Trial restore of set ${set}\n\n`,

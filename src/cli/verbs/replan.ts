@@ -129,7 +129,8 @@ async function repeatCommand(
     case 'backup':
       if (by.trial) {
         const { tryBackupSet } = await import('./backupTrial.ts')
-        return tryBackupSet({ ...common, set: by.set, volume: by.trial.join(), yes }, io)
+        const chosen = { volume: by.trial.join(), service: by.services?.join() ?? '' }
+        return tryBackupSet({ ...common, set: by.set, ...chosen, yes }, io)
       }
       return (await import('./backup.ts')).backup(
         { ...common, what: 'create', set: by.set, yes, json: false },

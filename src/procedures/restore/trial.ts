@@ -25,16 +25,21 @@ import {
 } from '../../products/volumes/trialScripts.ts'
 import { pickStackManager } from '../apply/stacks/survey.ts'
 import { listVolumeQueries } from '../apply/volumes/converge.ts'
+import { ownServices } from '../catalog/ownServices.ts'
 import { products } from '../catalog/products.ts'
 import { volumes } from '../catalog/volumes.ts'
 import { buildFillOps, canFill, type Filling, WRITE_LOAD } from './fillVolume.ts'
+import { buildServiceTrial } from './serviceTrial.ts'
 import type { RestoreSource } from './steps.ts'
 
 /** @param source its `only` names the volumes to try */
-export function productsForTrial(source: RestoreSource): readonly Product[] {
+export function productsForTrial(
+  source: RestoreSource,
+  services: readonly string[] = [],
+): readonly Product[] {
   const trial: Product = {
     ...disableProduct(volumes),
-    wanted: () => true,
+    wanted: () => source.only?.volumes.length !== 0,
     listPlanningQueries: listVolumeQueries,
     findings: (topology, facts) =>
       listFillings(topology, facts, source).flatMap(filling => checkCanBeTried(topology, facts, filling)),
@@ -48,7 +53,10 @@ export function productsForTrial(source: RestoreSource): readonly Product[] {
       },
     },
   }
-  return products.map(product => (product === volumes ? trial : disableProduct(product)))
+  return products.map(product => {
+    if (product === ownServices) return buildServiceTrial(source, services)
+    return product === volumes ? trial : disableProduct(product)
+  })
 }
 
 /** A volume is tried on its own node, which has its service's image and other mounts. */

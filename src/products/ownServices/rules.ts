@@ -19,7 +19,7 @@ const SYSTEM_FOLDER =
 /** The keys of `data` that choose how it is backed up, each with the keys that may stand beside it. */
 const OPTIONS_BY_METHOD = {
   copy: ['stop'],
-  dump: ['load', 'folder', 'count', 'live', 'reset'],
+  dump: ['load', 'folder', 'count', 'live', 'reset', 'trial'],
   elsewhere: [],
   disposable: [],
 }
@@ -44,6 +44,8 @@ function checkData({ name, path, data, members }: OwnService): readonly Finding[
     return refuse('could be dumped, and never restored', "add 'load'")
   if (data.live && data.folder === undefined) return refuse("has 'live' without 'folder'", "add 'folder'")
   if (data.reset !== undefined && !data.live) return refuse("has 'reset' without 'live'", "add 'live: true'")
+  if (data.trial !== undefined && (data.folder === undefined || data.count === undefined))
+    return refuse("has 'trial', which needs 'folder' and 'count'", 'add them')
   const unsafeFolder = members
     .map(getDataFolder)
     .find(folder => folder !== undefined && !isSafeToEmpty(folder))

@@ -3,8 +3,10 @@ import { Quit } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { TRIAL_FAILED } from '../../findings/volumes.ts'
+import type { Topology } from '../../playbook/topology.ts'
 import type { BackupSet } from '../../products/backupSets/set.ts'
 import { describeFailedTrial, type Trial } from '../../products/backupSets/trials.ts'
+import { listTriableServices, nameServiceData } from '../../products/ownServices/data.ts'
 import { parseVerdict } from '../../products/volumes/trialScripts.ts'
 import type { Event } from '../../run/event.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
@@ -13,6 +15,7 @@ import { openBackups, quitOnStoreError } from './backups.ts'
 import { rememberTrials } from './rememberTrials.ts'
 
 const MAX_CAUSE_LENGTH = 600
+const VERDICT_STEP = /^(volume\.discard|service\.trial)@/
 
 const withSingular = (count: string): string => count.replace(/^(1 \w+)s$/, '$1')
 
@@ -20,7 +23,7 @@ type Result = Trial & { readonly count: string | undefined }
 
 /**
  * Reads the verdicts of a trial from its journal, remembers them, and says what they show.
- * @throws Quit 'failed' if a volume did not come back
+ * @throws Quit 'failed' if a volume or service did not come back
  */
 export async function concludeTrial(
   file: string,
@@ -33,11 +36,9 @@ export async function concludeTrial(
   try {
     const trials = Object.fromEntries([...results].map(([part, { count: _, ...trial }]) => [part, trial]))
     await rememberTrials(backups, setName, trials, io)
-    for (const [part, { failure, seconds, count = '' }] of results)
-      if (failure === undefined)
-        io.err(`${part}: restored on trial in ${formatDuration(seconds)}, with ${withSingular(count)}\n`)
+    for (const [part, result] of results) if (result.failure === undefined) io.err(describePass(part, result))
     const { set } = await quitOnStoreError(readBackupSummary(backups.store, setName))
-    if (set) io.err(describeUntried(set, [...results.keys()]))
+    if (set) io.err(describeUntried(backups.playbook.topology, set, [...results.keys()]))
   } finally {
     await backups.sessions.closeAll()
   }
@@ -53,6 +54,11 @@ export async function concludeTrial(
   io.err(`next: ${formatCommand({ verb: 'backup list', file })}\n`)
 }
 
+function describePass(part: string, { seconds, count = '', warning }: Result): string {
+  const caveat = warning === undefined ? '' : `, but ${warning}`
+  return `${part}: restored on trial in ${formatDuration(seconds)}, with ${withSingular(count)}${caveat}\n`
+}
+
 /** The cause of a failure is the last complaint of a script before its verdict. The journal has it with secrets masked. */
 function readResults(events: readonly Event[]): ReadonlyMap<string, Result> {
   const results = new Map<string, Result>()
@@ -60,17 +66,18 @@ function readResults(events: readonly Event[]): ReadonlyMap<string, Result> {
   for (const event of events) {
     if (event.kind !== 'output') continue
     const [, cause] = /^runbook: (.*)/.exec(event.line) ?? []
-    const volume = event.step.replace(/^[^:]*:/, '')
-    if (cause !== undefined) causes.set(volume, sanitizeOutput(cause).slice(0, MAX_CAUSE_LENGTH))
-    const verdict = event.step.startsWith('volume.discard@') && parseVerdict(event.line)
+    const name = event.step.replace(/^[^:]*:/, '')
+    if (cause !== undefined) causes.set(name, sanitizeOutput(cause).slice(0, MAX_CAUSE_LENGTH))
+    const verdict = VERDICT_STEP.test(event.step) && parseVerdict(event.line)
     if (!verdict) continue
-    const { part, seconds, count, hasPassed } = verdict
+    const { part, seconds, count, warning, hasPassed } = verdict
     const failure =
-      causes.get(volume) ?? "its output is withheld, since the stack's secrets cannot be read here"
+      causes.get(name) ?? "its output is withheld, since the stack's secrets cannot be read here"
     results.set(part, {
       at: event.at,
       seconds,
       count,
+      ...(warning !== undefined && { warning: sanitizeOutput(warning) }),
       ...(!hasPassed && { failure }),
     })
   }
@@ -80,7 +87,11 @@ function readResults(events: readonly Event[]): ReadonlyMap<string, Result> {
 const shippedDrill = (name: string): string => `the drill ${name}.yml of \`runbook examples\` restores it`
 
 /** Names the parts of a set that a trial leaves out, each with the way to prove it. */
-export function describeUntried({ parts, data = [], registry }: BackupSet, tried: readonly string[]): string {
+export function describeUntried(
+  topology: Topology,
+  { parts, data = [], registry }: BackupSet,
+  tried: readonly string[],
+): string {
   const ways = {
     swarm: parts.includes('ucp')
       ? shippedDrill('ucp-total-loss')
@@ -90,12 +101,13 @@ export function describeUntried({ parts, data = [], registry }: BackupSet, tried
     images: shippedDrill(registry ? 'registry-total-loss' : 'dtr-total-loss'),
   }
   const ofCluster = parts.flatMap(part => (part === 'papers' ? [] : `${part}; ${ways[part]}`))
+  const triable = listTriableServices(topology).map(nameServiceData)
   const ofData = data
     .filter(({ name }) => !tried.includes(name))
-    .map(({ name }) =>
-      name.startsWith('service ')
-        ? `${name}; \`runbook new drill --scenario service-loss\` writes its drill`
-        : name,
-    )
+    .map(({ name, how }) => {
+      if (!name.startsWith('service ') || (how === 'dump' && triable.includes(name))) return name
+      const addTrial = how === 'dump' ? "give its 'data' a 'trial' command, or " : ''
+      return `${name}; ${addTrial}\`runbook new drill --scenario service-loss\` writes its drill`
+    })
   return [...ofData, ...ofCluster].map(text => `not tried: ${sanitizeOutput(text)}\n`).join('')
 }

@@ -59,8 +59,13 @@ export interface PlanInputs {
 export type PlanCommand =
   | { readonly verb: 'reset' | 'collect' }
   | { readonly verb: 'recover'; readonly recipe: string }
-  /** With `trial`, the run makes no set, but tries these volumes of it. */
-  | { readonly verb: 'backup'; readonly set: string; readonly trial?: readonly string[] }
+  /** With `trial`, the run makes no set, but tries these volumes of it, and `services`. */
+  | {
+      readonly verb: 'backup'
+      readonly set: string
+      readonly trial?: readonly string[]
+      readonly services?: readonly string[]
+    }
   | {
       readonly verb: 'restore'
       readonly set: string

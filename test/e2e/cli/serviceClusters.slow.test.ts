@@ -33,7 +33,8 @@ steps:
 `
 }
 
-const EVENT = /^runbook-(?:step-(restart)|service-cluster-(add|remove)|service-data-(dump|reset|load))$/
+const EVENT =
+  /^runbook-(?:step-(restart)|service-(hand-over)|service-cluster-(add|remove)|service-data-(dump|reset|load))$/
 
 /** Opens a site, and notes what is done to its members. The client is refused on the hosts for which `refuses` is true. */
 async function openSite(keys: string, open = operateInstalled) {
@@ -116,11 +117,14 @@ describe('the client of a service', () => {
   })
 
   it('may work on one member alone if no leader is declared, but must work there', async () => {
-    const { type, client, edit } = await openSite('', operate)
+    const { type, typeLine, client, edit } = await openSite('', operate)
     edit(writePlaybook('withinSeconds: 5').replace('leader: db-leads, identity: db-id, ', ''))
     client.refuses = () => true
-    expect(await type('apply --yes', 15)).toContain('no member of db answers a client')
+    expect(await type('apply --yes', 15)).toMatch(/site: failed.*one member of db answers a client/)
+    expect((await typeLine('runbook resume')).code).toBe(15)
     client.refuses = host => host !== 'n2'
+    expect((await typeLine('runbook resume')).code).toBe(0)
+    expect(await type('apply --yes', 0)).toContain('0 changes')
     await type('apply --yes --set size=2', 0)
     expect(await type('status --set size=2', 18)).not.toContain('serves no client')
   })
@@ -214,6 +218,16 @@ describe('members', () => {
     expect(getOsState(simulation, 'n3').services['db']).toMatchObject({ active: false, enabled: false })
   })
 
+  it('that lead hand over before they leave', async () => {
+    const keys = `${VOTING}, handOver: 'db-yield \${{ host.name }}'`
+    const { type, edit, events, simulation } = await openSite(keys)
+    edit(writePlaybook(keys, ['n2', 'n3']))
+    expect(await type('apply --dry-run --prune --commands', 0)).toContain('db-yield n1')
+    events.length = 0
+    await type('apply --yes --prune', 0)
+    expect([events, simulation.shared['leader of db']]).toEqual([['hand-over@n1', 'remove@n2'], 'n2'])
+  })
+
   it('that need no command to leave are stopped by --prune', async () => {
     const keys = 'needs: one, members: { list: db-list }'
     const { type, edit, simulation } = await openSite(keys)
@@ -270,6 +284,30 @@ describe('data that is loaded into the running service', () => {
     const { code, text } = await typeLine('runbook drill run drill.yml --yes')
     expect(code, text).toBe(0)
     expect(text).toMatch(/RTO read +met +\d[^]*RPO data +met +\d/)
+  })
+
+  it('keeps every write in the drill in which members fail', async () => {
+    const { typeLine } = await openSite(`${COLD}, ${VOTING}`)
+    await typeLine('runbook new drill --playbook site.yml --scenario member-failures --yes')
+    const { code, text } = await typeLine('runbook drill run drill.yml --yes')
+    expect(code, text).toBe(0)
+    expect(text).toMatch(/RPO data +met.*nothing lost of \d+ writes/)
+  })
+
+  it('is restored on trial on a follower, if it has the command', async () => {
+    const { type, edit, events } = await openSite('')
+    await type('backup create --yes', 0)
+    expect(await type('backup trial --yes', 12)).toContain("not tried: service db; give its 'data' a 'trial'")
+    edit(writePlaybook('').replace('live: true', 'live: true, trial: db-alone'))
+    expect(await type('backup trial --yes', 10)).toContain("needs 'folder' and 'count'")
+    edit(writePlaybook('').replace('live: true', 'live: true, trial: db-alone, count: db-count'))
+    events.length = 0
+    expect(await type('backup trial --service other --yes', 12)).toContain('no service other to try')
+    expect(await type('backup trial --yes', 0)).toMatch(
+      /on trial, beside the live one \[n3\].*db: restored on trial in/,
+    )
+    expect(events).toEqual([])
+    expect(await type('status', 0)).toContain('restored on trial')
   })
 
   it('without a folder has a drill in which one member stops', async () => {

@@ -16,6 +16,8 @@ export interface Database {
   /** A shell line that runs `$2` as the owner of `shop` on the address `$1`, with `$PASSWORD`. */
   readonly sql: string
   readonly identityQuery: string
+  /** The program that prints the dump. */
+  readonly dumper: string
   /** Shell lines that make a stopped member with an empty folder found a cluster of its own. */
   readonly split: string
 }
@@ -32,6 +34,7 @@ export const galera: Database = {
   badSetting: ['bind_address', '127.0.0.1'],
   sql: 'MYSQL_PWD=$PASSWORD timeout 20 mariadb --connect-timeout 2 -h "$1" -u shop -Nse "$2" shop',
   identityQuery: "show status like 'wsrep_cluster_state_uuid'",
+  dumper: 'mariadb-dump',
   split: 'mariadb-install-db --user=mysql --skip-test-db --wsrep-on=OFF && galera_new_cluster',
 }
 
@@ -47,6 +50,7 @@ export const patroni: Database = {
   badSetting: ['search_path', 'nowhere'],
   sql: 'PGPASSWORD=$PASSWORD PGCONNECT_TIMEOUT=2 timeout 20 /usr/lib/postgresql/15/bin/psql -h "$1" -U shop -XAtqc "$2" shop',
   identityQuery: 'select system_identifier from pg_control_system()',
+  dumper: 'pg_dumpall',
   split: `sed -i 's/^scope: .*/scope: other/' /etc/patroni/config.yml && systemctl start patroni
 timeout 120 sh -c 'until curl -fs localhost:8008/primary; do sleep 2; done'`,
 }

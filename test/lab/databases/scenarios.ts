@@ -152,6 +152,36 @@ export const scenarios: { readonly [title: string]: Scenario } = {
     await empty(n1, database.units.slice(0, 1), database.folders.slice(0, 1))
   },
 
+  async 'a trial restore leaves the members alone, and fails for a dump that is empty or cut off'(at) {
+    const { name, units, dumper } = at.database
+    const listStarts = () => onMembers(at, `systemctl show -p ExecMainStartTimestamp ${units.join(' ')}`)
+    const starts = await listStarts()
+    for (const filter of ['head -n 1', 'head -n -40']) {
+      const [path, script] = [
+        `/usr/local/bin/${dumper}`,
+        `/usr/bin/${dumper} "$@" >/root/all && ${filter} /root/all`,
+      ]
+      await onMembers(at, `printf '%s\\n' '#!/bin/sh' '${script}' >${path} && chmod +x ${path}`)
+      await backUp(at)
+      await onMembers(at, `rm ${path}`)
+      assert.match(await expectExit(at, 'backup trial', 15, '--yes'), /would not restore/)
+    }
+    await backUp(at)
+    const passed = new RegExp(`service ${name}: restored on trial in [^,]*, with \\d+ rows next:`)
+    assert.match(await expectExit(at, 'backup trial', 0, '--yes'), passed)
+    assert.deepEqual(await listStarts(), starts)
+    await onMembers(at, '! ls -d /var/lib/runbook/backup/*.trial')
+  },
+
+  async 'the drill in which members fail'({ site }) {
+    await site.done(
+      ...`new drill --playbook ${site.file} --scenario member-failures --out members.yml --yes`.split(' '),
+    )
+    const report = await site.done(...'drill run members.yml --mode live --yes'.split(' '))
+    console.info(report)
+    assert.match(report, /RPO data +met[^]*nothing lost/)
+  },
+
   async 'everything lost, then restore'(at) {
     const backedUp = await backUp(at)
     await replaceAllMachines(at)

@@ -1,0 +1,87 @@
+// A trial restore of declared services: each dump is loaded into a throwaway server on one member, and counted.
+import { disableProduct } from '../../compile/idle.ts'
+import type { Product } from '../../compile/product.ts'
+import { listLeaders } from '../../diagnosis/ownServices.ts'
+import { NO_UNDO } from '../../os/steps.ts'
+import { chainSteps } from '../../plan/dependencies.ts'
+import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
+import type { Step } from '../../plan/step.ts'
+import { describeDataPart } from '../../products/backupSets/assessment.ts'
+import { ARCHIVE_TIMEOUT_SECONDS } from '../../products/backupSets/limits.ts'
+import type { StoredDataPart } from '../../products/backupSets/set.ts'
+import { listTriableServices, nameServiceData } from '../../products/ownServices/data.ts'
+import type { OwnService, ServiceMember } from '../../products/ownServices/declared.ts'
+import { healthQuery } from '../../products/ownServices/facts.ts'
+import { buildTrialOp } from '../../products/ownServices/trial.ts'
+import { ownServices } from '../catalog/ownServices.ts'
+import { buildServiceStep } from '../ownServices/steps.ts'
+import { locateDataPart, type RestoreSource } from './steps.ts'
+
+export function buildServiceTrial(source: RestoreSource, names: readonly string[]): Product {
+  const planService = (service: OwnService, facts: Facts): readonly Step[] => {
+    const part = source.data?.find(({ name }) => name === nameServiceData(service))
+    if (!part || !names.includes(service.name)) return []
+    return buildSteps(service, chooseMember(service, facts), source, part)
+  }
+  return {
+    ...disableProduct(ownServices),
+    wanted: () => names.length > 0,
+    listPlanningQueries: topology => ownServices.listPlanningQueries(topology),
+    plays: {
+      converge: ({ topology, facts, after }) =>
+        chainSteps(
+          after,
+          listTriableServices(topology).flatMap(service => planService(service, facts)),
+        ),
+    },
+  }
+}
+
+/** The trial needs the service's programs. It takes processor time and memory, so the leader is spared. */
+function chooseMember(service: OwnService, facts: Facts): ServiceMember {
+  const leaders = listLeaders(service, facts)
+  const installed = service.members.filter(member => lookUpAnswer(healthQuery(service, member), facts))
+  const followers = installed.filter(({ host }) => !leaders.includes(host))
+  return (followers.at(-1) ?? installed[0] ?? service.members[0]) as ServiceMember
+}
+
+function buildSteps(service: OwnService, member: ServiceMember, source: RestoreSource, part: StoredDataPart) {
+  const { 'data.trial': trial = '', 'data.load': load = '', 'data.count': count = '' } = member.commands
+  const scratch = `${source.spool}/service-${service.name}.trial`
+  const megabytes = String(Math.ceil(part.bytes / 1024 ** 2))
+  const live = service.data?.live ? 'live' : ''
+  // A set that was made without `count` must bring back at least one row.
+  const expected = part.unit === 'rows' ? String(part.count) : '1'
+  const trialArgs = [member.address, trial, String(service.withinSeconds), load, live, count, expected]
+  const group = `trial ${part.name}`
+  const common = { section: 'Trial', goal: [], undo: NO_UNDO }
+  return [
+    buildServiceStep(service, member.host, {
+      ...common,
+      kind: 'service.trial',
+      title: `Restore ${describeDataPart(part)} on trial, beside the live one`,
+      notes: [`started by: ${trial}`, `loaded by: ${load}`],
+      run: [
+        buildTrialOp('prepare', service, member, scratch, megabytes),
+        {
+          fetch: locateDataPart(source, part),
+          to: `${scratch}/tmp/dump`,
+          mode: '0600',
+          sha256: part.sha256,
+          store: source.store,
+          timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS,
+        },
+        buildTrialOp('try', service, member, scratch, ...trialArgs),
+      ],
+      within: [group],
+      takes: { p50Seconds: 30, p90Seconds: 1800 },
+    }),
+    buildServiceStep(service, member.host, {
+      ...common,
+      kind: 'service.discard',
+      title: `Remove the trial's copy of ${part.name}`,
+      run: [buildTrialOp('discard', service, member, scratch)],
+      cleanup: { group, part: 'always' },
+    }),
+  ]
+}
