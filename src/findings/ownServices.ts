@@ -29,15 +29,15 @@ export const ownServicePages = {
   RB1422: {
     severity: 'warning',
     title: 'A command of a service gives no answer',
-    why: 'The command did not end within 10 seconds, was not found, printed its usage, or printed a secret. The member then counts as neither up nor down. Its output is never stored or shown.',
-    fix: 'Try the command on that host with `runbook exec`, and correct it.',
+    why: 'The command did not end within 10 seconds, was not found, printed its usage, or printed a secret. The member then counts as neither up nor down. Its output is never stored or shown. `plan` and `status` do not retry a command, so it must not fail at random.',
+    fix: "Try it with `runbook exec HOST -- sh -c 'COMMAND'`, and correct it. For another user than root, write `runuser -u USER -- …`.",
   },
   RB1423: {
     severity: 'error',
     blocks: ['apply', 'restore'],
     acceptable: true,
     title: 'A member would go down while another is not known to be healthy',
-    why: 'A member runs, but its health command fails or gives no answer. The command may be wrong, so that the quorum cannot be counted. Or an earlier run of the same change has broken that member, and would now break the next.',
+    why: 'A member runs, but its health command fails or gives no answer, or it refuses the client, and no step restarts it. The command may be wrong, so that the quorum cannot be counted. Or an earlier run of the same change has broken that member, and would now break the next.',
     fix: 'Correct the command, or repair the member. `--without HOST` leaves one member as it is. If the service is really down, stop its unit on all members: the next `apply` then starts them together.',
   },
   RB1425: {
@@ -60,8 +60,8 @@ export const ownServicePages = {
     blocks: ['apply'],
     acceptable: true,
     title: "A service's data is lost, and a backup has it",
-    why: 'Fewer members than the service needs have its unit and something in its folder, or a restore of it is unfinished. `apply` would start it empty.',
-    fix: 'Run the restore that the message names. To begin anew, accept this code for one `apply`; after an unfinished restore, also delete /var/lib/runbook/restores/NAME on the members.',
+    why: 'Fewer members than the service needs have its unit and something in its folder, or a restore of it is unfinished. Or all members belong to another cluster than the noted one. `apply` would start it empty.',
+    fix: 'Run the restore that the message names; on new hosts the service runs empty for a moment. Members that still have files may be newer than the backup: with `bootstrap`, accept this code for one `apply` to go on from the newest. To begin anew, accept this code for one `apply`; after an unfinished restore, also delete /var/lib/runbook/restores/NAME on the members.',
   },
   RB1428: {
     severity: 'error',
@@ -91,7 +91,7 @@ export const ownServicePages = {
     blocks: ['apply'],
     acceptable: true,
     title: 'A service cannot be started while a member does not answer',
-    why: 'No member is known to be healthy. The silent one may have the newest data, or run a cluster already, so `bootstrap` runs nowhere.',
+    why: 'No member is known to be healthy. The silent one may have the newest data, or run a cluster already, so `bootstrap` runs nowhere. While a member is healthy, `bootstrap` is not needed: the stopped ones are started, and it is restarted last.',
     fix: "Bring the host back. If it is gone for good, take it out of the service's hosts: what only it had is lost then.",
   },
 } as const satisfies HostPages

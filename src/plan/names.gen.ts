@@ -97,10 +97,12 @@ export interface KindNames {
   'service.answer': true
   'service.bootstrap': true
   'service.clear': true
+  'service.discard': true
   'service.load': true
   'service.note': true
   'service.remove': true
   'service.start': true
+  'service.trial': true
   'service.wait': true
   'stack.deploy': true
   'stack.pin': true

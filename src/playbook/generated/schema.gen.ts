@@ -1837,7 +1837,7 @@ export interface OwnServiceSection {
    */
   leader?: string
   /**
-   * Makes another member the leader. Runs on the leader before it goes down. A text for `sh`. May contain `${{ … }}`.
+   * Makes another member the leader. Runs on the leader before it goes down or leaves. If that still leads after `withinSeconds`, the run stops and it stays up. A text for `sh`. May contain `${{ … }}`.
    */
   handOver?: string
   /**
@@ -1936,6 +1936,10 @@ export interface ServiceData {
    */
   reset?: string
   /**
+   * With `folder` and `count`: starts one server alone on that folder, and returns once it answers. `backup trial` runs it with `load` and `count`, cut off from the live member. A text for `sh`. May contain `${{ … }}`.
+   */
+  trial?: string
+  /**
    * With `dump`: prints a number, such as that of the rows, by which a shrunken backup or a failed load is noticed. A text for `sh`. May contain `${{ … }}`.
    */
   count?: string
@@ -1996,7 +2000,7 @@ export interface BackupSection {
    */
   maxAgeHours?: number
   /**
-   * `backup create` also restores the new set's volumes on trial, and fails if one does not come back.
+   * `backup create` also restores the new set's volumes and services on trial, and fails if one does not come back.
    */
   trial?: boolean
   /**
