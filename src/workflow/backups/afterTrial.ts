@@ -15,6 +15,7 @@ import { openBackups, quitOnStoreError } from './backups.ts'
 import { rememberTrials } from './rememberTrials.ts'
 
 const MAX_CAUSE_LENGTH = 600
+const COMPLAINT = 'runbook: '
 const VERDICT_STEP = /^(volume\.discard|service\.trial)@/
 
 const withSingular = (count: string): string => count.replace(/^(1 \w+)s$/, '$1')
@@ -59,20 +60,25 @@ function describePass(part: string, { seconds, count = '', warning }: Result): s
   return `${part}: restored on trial in ${formatDuration(seconds)}, with ${withSingular(count)}${caveat}\n`
 }
 
-/** The cause of a failure is the last complaint of a script before its verdict. The journal has it with secrets masked. */
+/** The cause of a failure is the last complaint of the trial's step. The journal has it with secrets masked, and maybe after the verdict. */
+function findCause(events: readonly Event[], verdictStep: string): string | undefined {
+  const trialStep = verdictStep.replace('.discard@', '.trial@')
+  const lines = events.flatMap(event =>
+    event.kind === 'output' && event.step === trialStep ? event.line : [],
+  )
+  const complaint = lines.findLast(line => line.startsWith(COMPLAINT))?.slice(COMPLAINT.length)
+  return complaint && sanitizeOutput(complaint).slice(0, MAX_CAUSE_LENGTH)
+}
+
 function readResults(events: readonly Event[]): ReadonlyMap<string, Result> {
   const results = new Map<string, Result>()
-  const causes = new Map<string, string>()
   for (const event of events) {
     if (event.kind !== 'output') continue
-    const [, cause] = /^runbook: (.*)/.exec(event.line) ?? []
-    const name = event.step.replace(/^[^:]*:/, '')
-    if (cause !== undefined) causes.set(name, sanitizeOutput(cause).slice(0, MAX_CAUSE_LENGTH))
     const verdict = VERDICT_STEP.test(event.step) && parseVerdict(event.line)
     if (!verdict) continue
     const { part, seconds, count, warning, hasPassed } = verdict
     const failure =
-      causes.get(name) ?? "its output is withheld, since the stack's secrets cannot be read here"
+      findCause(events, event.step) ?? "its output is withheld, since the stack's secrets cannot be read here"
     results.set(part, {
       at: event.at,
       seconds,

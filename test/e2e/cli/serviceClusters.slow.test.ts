@@ -49,7 +49,11 @@ async function openSite(keys: string, open = operateInstalled) {
         exec(line, options) {
           const event = EVENT.exec(parseScriptCall(line)?.name ?? '')?.findLast(Boolean)
           if (event !== undefined) events.push(`${event}@${host.name}`)
-          return session.exec(line, options)
+          if (!line.argv.includes('db-breaks')) return session.exec(line, options)
+          // The two streams of a real host arrive in any order.
+          options.onLine('out', 'failed 0 service db')
+          options.onLine('err', 'runbook: it is cut off')
+          return Promise.resolve(exit(0))
         },
         async probe(lines, options) {
           const exits = await session.probe(lines, options)
@@ -308,6 +312,8 @@ describe('data that is loaded into the running service', () => {
     )
     expect(events).toEqual([])
     expect(await type('status', 0)).toContain('restored on trial')
+    edit(writePlaybook('').replace('live: true', 'live: true, trial: db-breaks, count: db-count'))
+    expect(await type('backup trial --yes', 15)).toContain('service db failed: it is cut off')
   })
 
   it('without a folder has a drill in which one member stops', async () => {
