@@ -33,6 +33,7 @@ export const serviceKeys: typeof plainSwarm = {
     'services.*.data.folder': ['services.kv.data', { dump: 'a', load: 'b', folder: '/var/lib' }, 'RB1420'],
     'services.*.data.live': ['services.kv.data', { dump: 'a', load: 'b', live: true }, 'RB1420'],
     'services.*.data.reset': ['services.kv.data', { dump: 'a', load: 'b', reset: 'c' }, 'RB1420'],
+    'services.*.data.trial': ['services.kv.data', { dump: 'a', load: 'b', trial: 'c' }, 'RB1420'],
     'services.*.data.count': ['services.kv.data', { copy: '/data', count: 'a' }, 'RB1420'],
     'services.*.data.elsewhere': [
       'services.kv.data',
