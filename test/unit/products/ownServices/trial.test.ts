@@ -7,7 +7,7 @@ import type { OwnService, ServiceMember } from '../../../../src/products/ownServ
 import { buildTrialOp } from '../../../../src/products/ownServices/trial.ts'
 
 const canIsolate = spawnSync('unshare', ['-mnipf', '--mount-proc', 'ip', 'link']).status === 0
-if (!canIsolate) console.warn('skipped: this user cannot make namespaces, or `ip` is missing')
+if (!canIsolate) process.stderr.write('skipped: this user cannot make namespaces, or `ip` is missing\n')
 
 function tryDump(dump: string, { trial = 'true', live = 'live', address = '198.51.100.1' } = {}) {
   // The trial hides /tmp.
