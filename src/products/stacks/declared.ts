@@ -195,9 +195,9 @@ function selectServices({ selected, variables, secretVariables }: StackSpec, who
   return {
     stack: { ...wholeStack, services, secrets, configs },
     omitted: {
-      services: wholeStack.services.flatMap(service => (services.includes(service) ? [] : service.name)),
-      secrets: wholeStack.secrets.flatMap(secret => (secrets.includes(secret) ? [] : secret.key)),
-      configs: wholeStack.configs.flatMap(config => (configs.includes(config) ? [] : config.key)),
+      services: wholeStack.services.filter(service => !services.includes(service)).map(({ name }) => name),
+      secrets: wholeStack.secrets.filter(secret => !secrets.includes(secret)).map(({ key }) => key),
+      configs: wholeStack.configs.filter(config => !configs.includes(config)).map(({ key }) => key),
     },
     // A variable that no service uses may be needed by another section, such as `networks`.
     variables: filterByName(
@@ -276,11 +276,9 @@ export function identifyObject({ name, labels, templateDriver = '' }: ManagedObj
 
 /** Returns one line for each login, as `REGISTRY USER:PASSWORD`. */
 export function listLogins({ logins }: StackSpec): Value {
-  return {
-    join: Object.entries(logins).flatMap(([registry, { username, password }]) => [
-      `${registry === 'docker.io' ? 'https://index.docker.io/v1/' : registry} ${username}:`,
-      password,
-      '\n',
-    ]),
-  }
+  const pieces = Object.entries(logins).flatMap(([registry, { username, password }]) => {
+    const server = registry === 'docker.io' ? 'https://index.docker.io/v1/' : registry
+    return [`${server} ${username}:`, password, '\n']
+  })
+  return { join: pieces }
 }

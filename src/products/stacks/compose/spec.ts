@@ -122,7 +122,9 @@ function dropUnsetAt(path: string, value: unknown): unknown {
     if (member === undefined || member === null) return []
     if (MAPS.has(key)) return Object.keys(member).length === 0 ? [] : [[key, member]]
     const isZero = Array.isArray(member) ? member.length === 0 : !member
-    return isZero && !ZERO_COUNTS.test(`${path}.${key}`) ? [] : [[key, dropUnsetAt(`${path}.${key}`, member)]]
+    const memberPath = `${path}.${key}`
+    if (isZero && !ZERO_COUNTS.test(memberPath)) return []
+    return [[key, dropUnsetAt(memberPath, member)]]
   })
   return Object.fromEntries(members)
 }
