@@ -51,18 +51,20 @@ echo "$configs" | sed 's/^./config &/'
 shift
 for name; do echo "variable $name $(printenv "RUNBOOK_VAR_$name" | base64 | tr -d '\\n')"; done`
 
+const PRINT_TASKS = `answers=$(api "http://localhost/services?$(filter "${STACK_LABEL}=$1")" "http://localhost/tasks?$(filter "${STACK_LABEL}=$1")") || exit
+printf '%s\\n' "$answers" "$(date +%s.%N) $(cat "$2/deployed" 2>/dev/null)"
+open_note "$3"
+set -- "$note"/*/unfinished
+if [ -e "$1" ]; then echo unfinished; else echo; fi
+case $answers in *'"Mode":{"Global'*) api http://localhost/nodes ;; esac`
+
 /**
  * Arguments: stack, its folder, the folder of its undo records. Prints one line each: services, tasks, the present time and that of
  * the last deployment, `unfinished` if that deployment has not come up, and the nodes if a service is global.
  */
 export const tasksScript = `${API}
 ${UNDO_RECORD_FUNCTIONS}
-answers=$(api "http://localhost/services?$(filter "${STACK_LABEL}=$1")" "http://localhost/tasks?$(filter "${STACK_LABEL}=$1")") || exit
-printf '%s\\n' "$answers" "$(date +%s.%N) $(cat "$2/deployed" 2>/dev/null)"
-open_note "$3"
-set -- "$note"/*/unfinished
-if [ -e "$1" ]; then echo unfinished; else echo; fi
-case $answers in *'"Mode":{"Global'*) api http://localhost/nodes ;; esac`
+${PRINT_TASKS}`
 
 export const allServicesScript = `${API}
 api http://localhost/services http://localhost/networks`
@@ -112,7 +114,7 @@ open_note "$4"
 [ -z "$4" ] || for file in "$note"/*.json; do [ ! -e "$file" ] || cat -- "$file" || exit; done
 [ -z "$5" ] || api --fail "http://localhost/configs/$1_release_$5_done" || exit
 printf '\\n%s\\n' ${END_OF_SAVED}
-${tasksScript}`
+${PRINT_TASKS}`
 
 /** Gives the swarm time to begin an update, so that the old tasks do not pass for the new ones. */
 export const LET_UPDATE_BEGIN = 'sleep 1'
