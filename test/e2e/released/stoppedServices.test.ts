@@ -1,0 +1,28 @@
+import { expect, it, onTestFinished } from 'vitest'
+import { findService } from '../../../src/models/serviceRequests.ts'
+import { stacksModel } from '../../../src/models/stacks.ts'
+import { getSwarms } from '../../../src/models/state/docker.ts'
+import { volumesModel } from '../../../src/models/volumes.ts'
+import type { CommandLine } from '../../../src/hosts/session.ts'
+import { findPin } from '../../../src/products/stacks/pin.ts'
+import { operateInstalled } from '../cli/operated.ts'
+
+it("a sandbox stops, moves and starts a service by the scripts in a released version's journal", async () => {
+  const site = await operateInstalled('volumes', '')
+  onTestFinished(() => site.close())
+  const swarm = Object.values(getSwarms(site.simulation))[0] ?? expect.fail('no swarm')
+  const simulate = (line: CommandLine): ReturnType<typeof stacksModel> =>
+    stacksModel(line, 'm1', site.simulation, simulate) ?? volumesModel(line, 'm1', site.simulation, simulate)
+  function run(name: string, args: readonly string[], stdin = '') {
+    const argv = ['sh', '-c', 'read_service() { :; }', `runbook-${name}`, 'shop_db', ...args]
+    expect(simulate({ argv, env: {}, stdin })).toMatchObject({ code: 0 })
+    const { spec } = findService(swarm, 'shop_db') ?? expect.fail('no database')
+    return [spec.Mode.Replicated?.Replicas, spec.Labels?.['runbook.held'], findPin(spec)]
+  }
+  expect(run('volume-hold', ['w1', ''])).toEqual([0, '1 w1', undefined])
+  expect(run('volume-rehome', ['w2', '[]'], 'shop_orders shop w2\n')).toEqual([0, '1 w2', undefined])
+  expect(swarm.stacks?.['shop']?.homes?.['shop_orders']?.host).toBe('w2')
+  expect(run('volume-start', [])).toEqual([1, '1 w2', 'w2'])
+  expect(run('volume-release', [])).toEqual([1, undefined, 'w2'])
+  expect(run('stack-pin', [''])).toEqual([1, undefined, undefined])
+})
