@@ -37,7 +37,8 @@ echo "count $files" >&2`
 
 /**
  * `list_sqlite FOLDER` prints the paths of the SQLite databases below it. Their size is a multiple of 512, so few files are read.
- * `count_sqlite FOLDER` sets `$rows`, and fails if that lacks a table. A sound database may have one that only its application can read.
+ * `count_sqlite FOLDER [LIST]` sets `$rows` for these, or for those in the file LIST, and fails if that lacks a table.
+ * A sound database may have one that only its application can read.
  */
 export const SQLITE_FILES = `list_sqlite() {
   find "$1" -type f -size +0 -printf '%s %P\\n' 2>/dev/null | awk '$1 % 512 == 0 { sub(/^[0-9]+ /, ""); print }' | while IFS= read -r path; do
@@ -46,8 +47,8 @@ export const SQLITE_FILES = `list_sqlite() {
 }
 require_sqlite() { command -v sqlite3 >/dev/null || fail "this host lacks the program sqlite3. Install it, as with a 'package' step"; }
 count_sqlite() {
-  counts=$(list_sqlite "$1" | while IFS= read -r path; do file=$1/$path && ${SQLITE.count} || echo failed; done)
-  rows=$(printf '%s\\n' "$counts" | awk '{ total += $1 } END { printf "%.0f", total }')
+  counts=$(if [ -n "$2" ]; then cat "$2"; else list_sqlite "$1"; fi | while IFS= read -r path; do file=$1/$path && ${SQLITE.count} || echo failed; done)
+  rows=$(printf '%s\\n' "$counts" | awk '{ total += $1 } END { printf "%.0f", total }') || exit
   case $counts in *failed*) return 1 ;; esac
 }
 warn_of_uncounted() {
@@ -65,7 +66,7 @@ find_volume "$1" || fail "there is no volume $1 on this host"
 root=$(docker info --format '{{.DockerRootDir}}') || exit
 scratch=$root/tmp/runbook-snapshot-$1
 rm -rf "$scratch" && (umask 077 && mkdir -p "$scratch") && cd "$scratch" || exit
-trap 'rm -rf "$scratch"' EXIT
+trap 'rm -rf "$scratch" 2>/dev/null' EXIT
 list_sqlite "$data" >databases
 [ -s databases ] || fail "volume $1 has no SQLite database. Is it mounted where the service keeps that?"
 while IFS= read -r path; do
@@ -77,7 +78,7 @@ while IFS= read -r path; do
   for ending in '' -wal -shm -journal; do printf './%s\\n' "$path$ending"; done >>replaced
   printf 'new/%s\\0' "$path" >>snapshots
 done <databases
-count_sqlite "$scratch/new" || warn_of_uncounted "volume $1"
+count_sqlite "$scratch/new" databases || warn_of_uncounted "volume $1"
 pack --anchored --no-wildcards --exclude-from=replaced --transform='s,^new/,./,S' --null --files-from=snapshots --directory "$data"
 echo "count $rows" >&2`
 
