@@ -66,13 +66,12 @@ export default validate
 
 const declarations = `import type { Playbook } from './schema.gen.ts'
 
-/** One problem, as ajv words it. */
+/** One problem, as ajv reports it. */
 export interface SchemaProblem {
   readonly instancePath: string
   readonly schemaPath: string
   readonly keyword: string
   readonly params: { readonly [name: string]: unknown }
-  readonly message?: string
   /** Set where the name of a key is wrong and not its value. */
   readonly propertyName?: string
 }
@@ -101,6 +100,8 @@ async function types(of: string, name: string, schema: JSONSchema): Promise<stri
 async function validator(of: string, schema: object): Promise<string> {
   const ajv = new Ajv2020({
     allErrors: true,
+    // src/playbook/shape.ts words the errors. Ajv's own texts would only add 40 kB to every start.
+    messages: false,
     discriminator: true,
     // Each definition is one function, which is compiled only if the file uses it.
     inlineRefs: false,

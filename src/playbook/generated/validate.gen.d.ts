@@ -1,13 +1,12 @@
 // Made from schemas/playbook.schema.json by `npm run generate`. Do not edit.
 import type { Playbook } from './schema.gen.ts'
 
-/** One problem, as ajv words it. */
+/** One problem, as ajv reports it. */
 export interface SchemaProblem {
   readonly instancePath: string
   readonly schemaPath: string
   readonly keyword: string
   readonly params: { readonly [name: string]: unknown }
-  readonly message?: string
   /** Set where the name of a key is wrong and not its value. */
   readonly propertyName?: string
 }
