@@ -29,7 +29,7 @@ export async function benchBackups(directory: string, options: BackupsOptions): 
         : { title: `${job.title}, in seconds`, values: own },
     )
   }
-  const [, otherVersion] = await Promise.all(builds.map(build => readVersion(build, directory)))
+  const otherVersion = builds[1] && (await readVersion(builds[1], directory))
   if (options.only?.includes('sets') !== false) await withManySets(directory, measure)
   if (options.only?.includes('stacks') !== false) await withManyStacks(measure)
   const about = `Many stacks and many sets${otherVersion ? `, as a ratio to the time of ${otherVersion}` : ''}.`
