@@ -1,28 +1,52 @@
 import { BlockList, isIP } from 'node:net'
 import type { Dispatcher } from 'undici'
+import { getOrCompute } from '../../plan/cached.ts'
 
 export type Fetch = (url: string, init: RequestInit) => Promise<Response>
 
 /** @param ca the authority of the servers' certificates, instead of the public ones */
 export function createProxyFetch(env: NodeJS.ProcessEnv, ca?: string): Fetch {
-  const agents = new Map<string | undefined, Dispatcher>()
+  const route = createRouter(ca)
   return async (url, init) => {
     const proxy = findProxy(new URL(url), env)
     if (proxy === undefined && ca === undefined) return fetch(url, init)
     // Use the undici package, because Node's built-in fetch has no proxy support before Node 24.
-    const { default: undici } = await import('undici')
-    let dispatcher = agents.get(proxy)
-    if (dispatcher === undefined) {
-      // Tunnel only https, because many proxies allow CONNECT only to port 443.
-      dispatcher =
-        proxy === undefined
-          ? new undici.Agent({ connect: { ca } })
-          : new undici.ProxyAgent({ uri: proxy, proxyTunnel: false, ...(ca && { requestTls: { ca } }) })
-      agents.set(proxy, dispatcher)
-    }
+    const { undici, dispatcher } = await route(proxy)
     const options = { ...init, dispatcher } as unknown as Parameters<typeof undici.fetch>[1]
     const response: unknown = await undici.fetch(url, options)
     return response as Response
+  }
+}
+
+/** Creates a function that gets a small text, for a third of the processor time of `fetch`. It follows no redirect. */
+export function createProxyGet(env: NodeJS.ProcessEnv, ca?: string) {
+  const route = createRouter(ca)
+  return async (
+    url: string,
+    init: { readonly headers: Record<string, string>; readonly signal: AbortSignal },
+  ) => {
+    const { undici, dispatcher } = await route(findProxy(new URL(url), env))
+    const { statusCode, headers, body } = await undici.request(url, { ...init, dispatcher })
+    return {
+      status: statusCode,
+      headers: new Headers(headers as Record<string, string>),
+      text: await body.text(),
+    }
+  }
+}
+
+/** Creates a function that returns the connections through a proxy, or the direct ones. */
+function createRouter(ca: string | undefined) {
+  const agents = new Map<string | undefined, Dispatcher>()
+  return async (proxy: string | undefined) => {
+    const { default: undici } = await import('undici')
+    const dispatcher = getOrCompute(agents, proxy, () =>
+      // Tunnel only https, because many proxies allow CONNECT only to port 443.
+      proxy === undefined
+        ? new undici.Agent({ connect: { ca } })
+        : new undici.ProxyAgent({ uri: proxy, proxyTunnel: false, ...(ca && { requestTls: { ca } }) }),
+    )
+    return { undici, dispatcher }
   }
 }
 

@@ -2,7 +2,7 @@ import { createHash, createHmac } from 'node:crypto'
 import { AwsV4Signer } from 'aws4fetch'
 import { StoreError } from '../../run/store.ts'
 import type { Clock } from '../../run/world.ts'
-import { createProxyFetch } from '../http/proxy.ts'
+import { createProxyFetch, createProxyGet } from '../http/proxy.ts'
 import { sendWithRetries } from '../http/retry.ts'
 import { createSteadyClock } from '../terminal/steadyClock.ts'
 
@@ -70,13 +70,11 @@ class Signer extends AwsV4Signer {
 /** Creates a client that signs S3 requests and retries them. All requests are idempotent. Methods throw StoreError. */
 export function createS3Client({ env = {}, clock = createSteadyClock(), ca, ...access }: S3Access) {
   const fetch = createProxyFetch(env, ca)
+  const getText = createProxyGet(env, ca)
   let hasAnswered = false
 
-  /** Signs and sends one attempt. Each attempt is signed again, because signatures expire after a few minutes. */
-  const send = async (
-    { method, url, headers, body }: S3Request,
-    signal: AbortSignal | null,
-  ): Promise<Response> => {
+  /** Each attempt is signed again, because signatures expire after a few minutes. */
+  const sign = async ({ method, url, headers, body }: S3Request) => {
     const digest =
       body === undefined ? {} : { 'Content-MD5': createHash('md5').update(body).digest('base64') }
     const signer = new Signer({
@@ -88,9 +86,14 @@ export function createS3Client({ env = {}, clock = createSteadyClock(), ca, ...a
       headers: { ...headers, ...digest },
     })
     const signed = await signer.sign()
-    return fetch(signed.url.toString(), {
+    return { url: signed.url.toString(), headers: Object.fromEntries(signed.headers) }
+  }
+  const send = async (request: S3Request, signal: AbortSignal | null): Promise<Response> => {
+    const { method, body } = request
+    const { url, headers } = await sign(request)
+    return fetch(url, {
       method,
-      headers: Object.fromEntries(signed.headers),
+      headers,
       signal,
       ...(body !== undefined && { body: body as Uint8Array<ArrayBuffer> | string }),
     })
@@ -131,7 +134,12 @@ export function createS3Client({ env = {}, clock = createSteadyClock(), ca, ...a
       const { length = 0 } = request.body ?? {}
       const limitMs = (request.limitMs ?? TIMEOUT_MS) + Math.ceil(length / SLOWEST_BYTES_PER_MS)
       return sendRetrying(request, async () => {
-        const response = await send(request, AbortSignal.timeout(limitMs))
+        const signal = AbortSignal.timeout(limitMs)
+        if (request.method === 'GET') {
+          const { url, headers } = await sign(request)
+          return getText(url, { headers, signal })
+        }
+        const response = await send(request, signal)
         return { status: response.status, headers: response.headers, text: await response.text() }
       })
     },

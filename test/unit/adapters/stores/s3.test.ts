@@ -48,13 +48,23 @@ async function all(bytes: Bytes): Promise<Buffer> {
   return Buffer.concat(parts)
 }
 
-it('signs a request without a call of WebCrypto, which would cost more than the request', async () => {
-  const sign = vi.spyOn(crypto.subtle, 'sign')
+it('reads a small file without WebCrypto and `fetch`, which would take most of its time', async () => {
+  const spies = [vi.spyOn(crypto.subtle, 'sign'), vi.spyOn(globalThis, 'fetch')]
   const store = await open([])
   objects.set('set/a b.json', Buffer.from('{}'))
   expect(await store.text('set/a b.json')).toBe('{}')
-  expect(sign).not.toHaveBeenCalled()
-  sign.mockRestore()
+  expect(spies.flatMap(spy => spy.mock.calls.length)).toEqual([0, 0])
+  vi.restoreAllMocks()
+})
+
+it('reads a small file again after a lost connection and a SlowDown', async () => {
+  const store = await open([
+    [/^GET/, 'drop'],
+    [/^GET/, 'slow-down'],
+  ])
+  await store.put('set/set.json', of(Buffer.from('{}')))
+  expect(await store.text('set/set.json')).toBe('{}')
+  expect(asked.filter(one => one.startsWith('GET'))).toHaveLength(3)
 })
 
 it('goes on with an upload after lost connections and two seconds of SlowDown, without sending what is there', async () => {
