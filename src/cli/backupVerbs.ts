@@ -18,7 +18,7 @@ export const backupVerb = defineVerb({
     },
     list: {
       description: 'List the backups, with their age and whether they are complete',
-      ignores: [...planFlags, 'volume', 'service'],
+      ignores: [...planFlags.filter(flag => flag !== 'verbose'), 'volume', 'service'],
     },
   },
   description: 'Create a backup, verify it, restore it on trial, or list the backups',

@@ -1,15 +1,15 @@
 import { createHash } from 'node:crypto'
 import type { BackupSet } from '../../src/products/backupSets/set.ts'
 
-/** Lists the files of complete, hourly sets of a swarm with two volumes, by their names in the store. Their archives are no real ones. */
-export function listFilesOfSets(count: number): ReadonlyMap<string, string> {
-  return new Map(Array.from({ length: count }, (_, hour) => listFilesOfSet(hour)).flat())
+/** Lists the files of complete, hourly sets of a swarm, by their names in the store. Their archives are no real ones. */
+export function listFilesOfSets(count: number, volumes = ['orders', 'uploads']): ReadonlyMap<string, string> {
+  return new Map(Array.from({ length: count }, (_, hour) => listFilesOfSet(hour, volumes)).flat())
 }
 
-function listFilesOfSet(hour: number): readonly (readonly [string, string])[] {
+function listFilesOfSet(hour: number, volumes: readonly string[]): readonly (readonly [string, string])[] {
   const keptAt = new Date(Date.UTC(2026, 0, 1, hour)).toISOString()
   const name = `${keptAt.slice(0, 19).replaceAll(/[-:]/g, '')}Z-0000`
-  const data = ['orders', 'uploads'].map(
+  const data = volumes.map(
     key =>
       ({ name: `volume ${key}`, file: `volume-${key}.tar`, how: 'copy', host: 'm1', unit: 'files' }) as const,
   )

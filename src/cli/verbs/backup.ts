@@ -9,7 +9,8 @@ import { formatBackupLocation } from '../../plan/show.ts'
 import { formatBytes } from '../../plan/size.ts'
 import { describeDataOutsideBackups, listDataOutsideBackups } from '../../procedures/catalog/offers.ts'
 import { describeCaveat, describeDataPart, listCaveats } from '../../products/backupSets/assessment.ts'
-import type { Trial } from '../../products/backupSets/trials.ts'
+import type { StoredDataPart } from '../../products/backupSets/set.ts'
+import type { Trial, Trials } from '../../products/backupSets/trials.ts'
 import { formatCount } from '../../products/inventory/inventory.ts'
 import { chooseTestAccount } from '../../products/registry/facts.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
@@ -174,17 +175,21 @@ async function listBackupSets(args: BackupArgs, io: Io): Promise<number> {
     if (backupSets.length === 0) io.out(`no set in ${formatBackupLocation(opened.spec.store)}\n`)
     const { name } = opened.playbook.topology
     for (const backupSet of backupSets)
-      io.out(formatBackupSet(backupSet, name, opened.spec.maxAgeSeconds, io))
+      io.out(formatBackupSet(backupSet, name, opened.spec.maxAgeSeconds, args.verbose === true, io))
     return exits.ok
   } finally {
     await opened.sessions.closeAll()
   }
 }
 
+/** Of a set with more data parts, only those with a warning or a failed trial are named. */
+const MAX_NAMED_PARTS = 5
+
 function formatBackupSet(
   { name, keptAt: storedAt, bytes, missing, set: manifest, data, assessment, damage, trials }: SetSummary,
   cluster: string,
   maxAgeSeconds: number,
+  verbose: boolean,
   io: Io,
 ): string {
   const ageSeconds = storedAt === undefined ? undefined : (io.clock.now() - Date.parse(storedAt)) / 1000
@@ -197,13 +202,28 @@ function formatBackupSet(
   const partNames = manifest?.parts.map(part => (part === 'papers' ? 'playbook+keys' : part))
   const contents = partNames === undefined ? '' : ` ${partNames.join(' ')}${clusterNote}`
   const tags = assessment?.tags === undefined ? '' : `; tags: ${formatCount(assessment.tags)}`
-  const ofData = data.length === 0 ? '' : `\n  ${sanitizeOutput(data.map(describeDataPart).join(', '))}`
+  const isFolded = !verbose && data.length > MAX_NAMED_PARTS
+  const isNotable = ({ name, warnings = [] }: StoredDataPart): boolean =>
+    warnings.length > 0 || (trials[name]?.failure ?? trials[name]?.warning) !== undefined
+  const named = isFolded ? data.filter(isNotable) : data
+  const ofData = named.length === 0 ? '' : `\n  ${sanitizeOutput(named.map(describeDataPart).join(', '))}`
+  const ofRest = isFolded ? `\n  ${countOtherParts(data, named, trials)}` : ''
   const mark = assessment?.marked === undefined ? '' : `\n  marked: ${sanitizeOutput(assessment.marked)}`
   const problems = Object.values(damage).map(problem => `\n  damaged: ${sanitizeOutput(problem)}`)
-  const ofTrials = (missing.length > 0 ? [] : data).map(
+  const ofTrials = (missing.length > 0 ? [] : named).map(
     part => `\n  ${sanitizeOutput(describeTrial(part.name, trials[part.name], io))}`,
   )
-  return `${name}  ${age}  ${formatBytes(bytes)} ${contents}\n  ${state}${tags}${ofData}${mark}${problems.join('')}${ofTrials.join('')}\n`
+  return `${name}  ${age}  ${formatBytes(bytes)} ${contents}\n  ${state}${tags}${ofData}${mark}${problems.join('')}${ofTrials.join('')}${ofRest}\n`
+}
+
+function countOtherParts(
+  all: readonly StoredDataPart[],
+  named: readonly StoredDataPart[],
+  trials: Trials,
+): string {
+  const others = all.filter(part => !named.includes(part))
+  const tried = others.filter(({ name }) => Object.hasOwn(trials, name))
+  return `${named.length > 0 ? 'other ' : ''}data parts: ${others.length}, restored on trial: ${tried.length}; --verbose names them`
 }
 
 function describeTrial(part: string, trial: Trial | undefined, io: Io): string {

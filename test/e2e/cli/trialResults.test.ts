@@ -1,9 +1,10 @@
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { openBackups } from '../../../src/workflow/backups/backups.ts'
 import { rememberTrials } from '../../../src/workflow/backups/rememberTrials.ts'
 import { addRows, listRows } from '../../../src/workflow/sandbox/dataClient.ts'
+import { listFilesOfSets } from '../../support/manySets.ts'
 import { connectSimulatedCluster } from '../../support/simulatedCluster.ts'
 import { captureIo } from './captureIo.ts'
 import { type Operated, operateInstalled } from './operated.ts'
@@ -45,6 +46,25 @@ it('tells a set whose checksums match from one that was restored on trial', asyn
   expect(stdout).toMatch(/trial_duration_seconds\{.*shop_orders"\} 42\n/)
   await backUp('second')
   expect((await run('status')).text).toContain('an older set was restored on trial')
+})
+
+it('lists a set of many volumes in few lines, and still names each failed trial', async () => {
+  const volumes = Array.from({ length: 50 }, (_, i) => `shop_v${i}`)
+  for (const [name, text] of listFilesOfSets(1, volumes)) {
+    mkdirSync(dirname(join(site.folder, 'backups', name)), { recursive: true })
+    writeFileSync(join(site.folder, 'backups', name), text)
+  }
+  await noteTrial('20260101T000000Z-0000', 'v7')
+  await noteTrial('20260101T000000Z-0000', 'v40', 'it has no table')
+  expect((await run('backup list')).stdout.split('\n').slice(2)).toEqual([
+    '  volume shop_v40 (41 files)',
+    '  volume shop_v40: FAILED its trial, 6 h ago: it has no table',
+    '  other data parts: 49, restored on trial: 1; --verbose names them',
+    '',
+  ])
+  const { text } = await run('backup list --verbose')
+  expect(text.match(/not restored on trial/g)).toHaveLength(48)
+  expect(text).not.toContain('warning')
 })
 
 it('is at risk after a failed trial, until that set or a later one passes', async () => {
