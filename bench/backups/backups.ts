@@ -15,12 +15,17 @@ export interface BackupsOptions {
   readonly builds: readonly string[]
 }
 
+/** A short job gets up to five rounds within this time, since a build's first start also compiles its code. */
+const SPARE_SECONDS = 25
+
 export async function benchBackups(directory: string, options: BackupsOptions): Promise<Section> {
   const builds = listBuilds(options.builds).slice(0, 2)
   const rows: Row[] = []
   const measure = async (job: Job): Promise<void> => {
     const seconds = builds.map((): number[] => [])
-    for (let round = 0; round < options.rounds; round++)
+    const began = process.uptime()
+    const hasSpareTime = (): boolean => process.uptime() - began < SPARE_SECONDS
+    for (let round = 0; round < options.rounds || (round < 5 && hasSpareTime()); round++)
       for (const [i, build] of builds.entries()) seconds[i]?.push(await timeJob(job, build, directory))
     const [own = [], other] = seconds
     rows.push(
