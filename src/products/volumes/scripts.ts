@@ -19,6 +19,7 @@ const FOLDER_MARKS = '/var/lib/runbook/restored-folders'
 
 /**
  * - `find_volume NAME` sets `$data` to the volume's folder and `$mark` to the path of its mark, or returns 1 if there is none.
+ *   A second argument is the engine's answer about it, followed by the status.
  * - `await_unused NAME` waits until no container runs with the volume.
  */
 export const VOLUMES = `${API}
@@ -29,11 +30,12 @@ find_volume() {
     [ -e "$data" ]
     return ;;
   esac
-  answer=$(api --write-out ' %{http_code}' "http://localhost/volumes/$1") || exit
+  answer=\${2-}
+  [ -n "$answer" ] || answer=$(api --write-out ' %{http_code}' "http://localhost/volumes/$1") || exit
   case $answer in
   *' 404') return 1 ;;
   *'"Options":{"'*) fail "volume $1 has driver options, so its data is no folder on this host" ;;
-  *'"Driver":"local"'*' 200') data=$(printf %s "$answer" | sed -n 's/.*"Mountpoint":"\\([^"]*\\)".*/\\1/p') ;;
+  *'"Driver":"local"'*'"Mountpoint":"'*' 200') data=\${answer##*'"Mountpoint":"'} && data=\${data%%'"'*} ;;
   *) fail "volume $1 is no local volume: $answer" ;;
   esac
   mark=\${data%/*}/${RESTORED_MARK}
@@ -64,10 +66,11 @@ remove_volume() {
 export const copiesScript = `${VOLUMES}
 urls=
 for name; do case $name in /*) ;; *) urls="$urls http://localhost/volumes/$name" ;; esac; done
-[ -z "$urls" ] || statuses=$(api --write-out '<%{url_effective} %{http_code}>' $urls) || exit
+[ -z "$urls" ] || answers=$(api --write-out ' %{http_code}\\t' $urls) || exit
+tab=$(printf '\\t')
 for name; do
-  case $statuses in *"<http://localhost/volumes/$name 404>"*) continue ;; esac
-  find_volume "$name" && [ -e "$data" ] || continue
+  case $name in /*) own= ;; *) own=\${answers%%"$tab"*} answers=\${answers#*"$tab"} ;; esac
+  find_volume "$name" "$own" && [ -e "$data" ] || continue
   case $name in /*) born=$(stat -c %W "$data") ;; *) born=$(stat -c %Y "\${data%/*}") ;; esac || exit
   if is_filled; then state=filled; else state=empty; fi
   # A folder's mark outlives it.
