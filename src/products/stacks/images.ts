@@ -21,6 +21,8 @@ type ImagesArgs = { readonly images: readonly string[]; readonly logins: StackSp
 
 /** The lookups that run at once with one login. The images of a batch share one `curl`. */
 const MAX_BATCHES = 8
+/** A lookup may take 20 seconds, so a command with this many ends within its time limit even if the registry is silent. */
+const MAX_SHARED_IMAGES = 5 * MAX_BATCHES
 
 export function getRegistryName(image: string): string {
   return /^([^/]*[.:][^/]*|localhost)\//.exec(image)?.[1] ?? 'docker.io'
@@ -46,17 +48,7 @@ export const imagesFact: Fact<Lookups> = {
     const env = Object.values(logins).map((login, i) => [`LOGIN_${i}`, buildJsonBody(login)] as const)
     return { ...scriptCommand(imagesScript, 'runbook-stack-images', pairs), env: Object.fromEntries(env) }
   },
-  // The stacks with the same logins have their images looked up together.
-  widenQueries(allArgs) {
-    const queries = allArgs as readonly ImagesArgs[]
-    const getLogins = ({ logins }: ImagesArgs): string => JSON.stringify(logins)
-    const widest = new Map<string, ImagesArgs>()
-    for (const [key, group] of groupByKey(queries, getLogins)) {
-      const images = [...new Set(group.flatMap(query => query.images))].sort()
-      widest.set(key, { images, logins: group[0]?.logins ?? {} })
-    }
-    return queries.map(query => widest.get(getLogins(query)) ?? query)
-  },
+  widenQueries: allArgs => shareLookups(allArgs as readonly ImagesArgs[]),
   parse(exit, args, masked = text => text) {
     if (isProgramMissing(exit, 'docker')) return null
     const [digests, problems]: [Record<string, string>, Record<string, string>] = [{}, {}]
@@ -73,6 +65,20 @@ export const imagesFact: Fact<Lookups> = {
   },
   reason: answer =>
     Object.entries(answer?.problems ?? {}).map(([image, why]) => `${image} cannot be looked up: ${why}`)[0],
+}
+
+/** Lets stacks share their lookups if they use the same registries and logins, so that a silent registry holds up no other stack. */
+function shareLookups(queries: readonly ImagesArgs[]): readonly ImagesArgs[] {
+  const openBySource = new Map<string, { images: string[]; logins: ImagesArgs['logins'] }>()
+  return queries.map(({ images, logins }) => {
+    const source = JSON.stringify([[...new Set(images.map(getRegistryName))].sort(), logins])
+    const open = openBySource.get(source)
+    const united = [...new Set([...(open?.images ?? []), ...images])]
+    if (open && united.length <= MAX_SHARED_IMAGES) return Object.assign(open, { images: united })
+    const next = { images: [...images], logins }
+    openBySource.set(source, next)
+    return next
+  })
 }
 
 /** Returns the query for the images that have no digest in the Compose files, if there are any. */

@@ -71,6 +71,12 @@ const engine = createServer(({ url = '' }, response) => {
   const send = (status: number, body: unknown) => response.writeHead(status).end(`${JSON.stringify(body)}\n`)
   const [, kind = '', name] = pathname.split('/')
   if (kind === 'distribution') return send(200, { Descriptor: { digest: 'sha256:0a' } })
+  if (kind === 'volumes' && name?.startsWith('here'))
+    return send(200, {
+      Driver: 'local',
+      Labels: { Mountpoint: '/' },
+      Mountpoint: join(host.dir, name, '_data'),
+    })
   if (kind === 'volumes') return send(404, { message: `get ${name}: no such volume` })
   if (kind === 'containers') return send(200, [])
   if (!isManager) return send(503, { message: 'This node is not a swarm manager.' })
@@ -161,6 +167,19 @@ describe.skipIf(whyMissing('curl'))('the queries about many stacks', () => {
     },
   )
 
+  it.each(SHELLS)('find each copy of a volume by one request in %s', async (_, shell) => {
+    for (const folder of ['here1/_data', 'here2/_data/rows'])
+      mkdirSync(join(host.dir, folder), { recursive: true })
+    const query = factQuery(copiesFact, 'm', ['gone', 'here1', join(host.dir, 'here2'), 'away', 'here2'])
+    const { facts, started } = await ask(shell, [query])
+    expect(facts.get(factKey(query))).toMatchObject([
+      { name: 'here1', isFilled: false },
+      { name: join(host.dir, 'here2'), isFilled: true },
+      { name: 'here2', isFilled: true },
+    ])
+    expect(started.filter(name => name === 'curl')).toHaveLength(1)
+  })
+
   it('start as many programs for 32 stacks as for 8, also on a host that is no manager', async () => {
     for (isManager of [false, true]) {
       const [few, many] = [await ask(['/bin/sh'], listQueries(8)), await ask(['/bin/sh'], listQueries(32))]
@@ -169,4 +188,17 @@ describe.skipIf(whyMissing('curl'))('the queries about many stacks', () => {
       expect(many.facts.get(factKey(tasksQuery('s0', 'm'))) === null).toBe(!isManager)
     }
   })
+})
+
+it('stacks share a lookup only with the same registries and logins, and while it fits its time limit', () => {
+  const query = (images: readonly string[], logins = {}) => ({ images, logins })
+  const many = Array.from({ length: 39 }, (_, i) => `app${i}`)
+  const login = { 'docker.io': { username: 'u', password: 'p' } }
+  const apart = [query(['a', 'slow.example/b']), query(['a'], login)]
+  expect(imagesFact.widenQueries?.([query(['a']), ...apart, query(['b']), query(many)])).toEqual([
+    query(['a', 'b']),
+    ...apart,
+    query(['a', 'b']),
+    query(many),
+  ])
 })
