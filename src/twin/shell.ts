@@ -27,6 +27,9 @@ export interface Job {
   readonly done: Promise<void>
 }
 
+/** All hosts share one process. After this many calls the others get a turn, or their shells would seem not to start. */
+const CALLS_PER_TURN = 16
+
 /** Simulates, on one SSH channel, the remote shell and the shell functions that runbook defines in it. */
 export function serveShell(
   channel: ssh2.ServerChannel,
@@ -44,6 +47,7 @@ export function serveShell(
   let nonce = ''
   let isClosed = false
   let queue = Promise.resolve()
+  let callCount = 0
   let fence: Fence | undefined
   /** Set while a `take` call is reading raw bytes from the channel. */
   let upload:
@@ -174,6 +178,7 @@ export function serveShell(
     try {
       for (const call of parseCalls(text)) {
         queue = queue.then(async () => {
+          if (++callCount % CALLS_PER_TURN === 0) await new Promise(resolve => setImmediate(resolve))
           if (isClosed) return
           options.onCall?.(host.name, call, drop)
           await answerCall(call)
