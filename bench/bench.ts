@@ -9,6 +9,7 @@ import { locked } from '../test/lab/lock.ts'
 import { whyMissing } from '../test/support/programs.ts'
 import { benchBackups } from './backups/backups.ts'
 import { benchCluster, whyNoCluster } from './cluster/cluster.ts'
+import { benchGrowth } from './growth/growth.ts'
 import { removeStaleBridge } from './hosts.ts'
 import { benchLook } from './look/look.ts'
 import { benchStack } from './look/stack.ts'
@@ -25,6 +26,7 @@ const USAGE = `usage: npm run bench -- quick|full [--only W1,W4,alone] [--tools 
        npm run bench -- volumes [--only large,small]
        npm run bench -- backups [--only sets,stacks] [--builds MAIN.cjs]
        npm run bench -- migrate [--only small,large,distant,cutover] [--tools crane,runbook,skopeo] [--scale 0.1] [--builds MAIN.cjs,…] [--profile]
+       npm run bench -- growth [--only hosts,steps,stacks,services,sets,runs] [--builds MAIN.cjs,…]
 All take --rounds N and --out FILE.`
 
 const { values, positionals } = parseArgs({
@@ -43,13 +45,14 @@ const { values, positionals } = parseArgs({
 const [kind = ''] = positionals
 const [only, tools] = [values.only?.split(','), values.tools?.split(',')]
 const builds = values.builds?.split(',') ?? []
-const rounds = Number(values.rounds ?? (['cluster', 'migrate'].includes(kind) ? 1 : 5))
+const rounds = Number(values.rounds ?? { cluster: 1, migrate: 1, growth: 3 }[kind] ?? 5)
 const usesLab =
   ['cluster', 'stack', 'volumes'].includes(kind) ||
   (kind === 'look' && only?.includes('lab') !== false) ||
   (kind === 'backups' && only?.includes('stacks') !== false)
 
 function measure(directory: string, save: (section: Section) => void): Promise<Section> {
+  if (kind === 'growth') return benchGrowth(directory, { rounds, only, builds })
   if (kind === 'cluster') return benchCluster(directory, { rounds, only, sides: tools, builds })
   if (kind === 'look') return benchLook(directory, { rounds, only, builds, keepLab: values['keep-lab'] })
   if (kind === 'stack') return benchStack(directory, rounds)
@@ -94,7 +97,9 @@ async function run(): Promise<number> {
 }
 
 async function main(): Promise<number> {
-  if (!['quick', 'full', 'cluster', 'look', 'stack', 'volumes', 'backups', 'migrate'].includes(kind)) {
+  if (
+    !['quick', 'full', 'growth', 'cluster', 'look', 'stack', 'volumes', 'backups', 'migrate'].includes(kind)
+  ) {
     say(USAGE)
     return 2
   }

@@ -11,6 +11,7 @@ export interface Row {
 
 const HEADINGS = [
   'Steps',
+  'Growth',
   'A whole cluster',
   'A cluster with nothing to do',
   'A stack',
@@ -24,6 +25,8 @@ export interface Section {
   readonly heading: (typeof HEADINGS)[number]
   readonly about: string
   readonly rows: readonly Row[]
+  /** Markdown that follows the rows. */
+  readonly details?: string
   /** The runs that did not do their work, each with the reason. */
   readonly invalid: readonly string[]
 }
@@ -46,7 +49,7 @@ export function listRatios(runs: readonly Timed[], references: readonly Timed[])
 }
 
 /** @param origin the command, date, commit and machine */
-export function renderSection({ heading, about, rows, invalid }: Section, origin: string): string {
+export function renderSection({ heading, about, rows, details, invalid }: Section, origin: string): string {
   const lines = rows.flatMap(({ title, values, beside = [] }) => {
     const spread = computeSpread(values)
     if (spread === undefined) return []
@@ -59,7 +62,7 @@ export function renderSection({ heading, about, rows, invalid }: Section, origin
   const head = ['', 'runbook', 'beside it']
   const table = [head, head.map(() => '---'), ...lines].map(markdownRow).join('\n')
   const notes = invalid.map(reason => `Does not count: ${reason}`)
-  return `${[`## ${heading}`, about, table, ...notes, origin].join('\n\n')}\n`
+  return `${[`## ${heading}`, about, table, ...(details ? [details] : []), ...notes, origin].join('\n\n')}\n`
 }
 
 const HEAD = `# Speed

@@ -1,0 +1,71 @@
+// The playbooks of the growth benchmark, each in a folder of its own.
+import { cpSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { stringify } from 'yaml'
+import { listFilesOfSets } from '../../test/support/manySets.ts'
+
+/** Files by their paths. The playbook is `runbook.yml`. */
+export type Files = ReadonlyMap<string, string>
+
+const numbers = (count: number): readonly number[] => Array.from({ length: count }, (_, i) => i + 1)
+
+function describePlaybook(hostCount: number, sections: object): readonly [string, string] {
+  const hosts = numbers(hostCount).map(
+    n => [`h${n}`, `198.18.${Math.floor(n / 250)}.${1 + (n % 250)}`] as const,
+  )
+  return [
+    'runbook.yml',
+    stringify({ runbook: 1, name: 'shop', hosts: Object.fromEntries(hosts), ...sections }),
+  ]
+}
+
+export function describeFileSteps(hostCount: number, stepCount: number): Files {
+  const steps = numbers(stepCount).map(n => ({
+    name: `Step ${n}`,
+    file: { path: `/srv/f${n}`, content: `file ${n}\n` },
+  }))
+  return new Map([describePlaybook(hostCount, { steps })])
+}
+
+const SWARM = {
+  docker: { version: '26.1', install: { manager: 'apt', packages: ['docker.io'] } },
+  swarm: { managers: ['h1', 'h2', 'h3'] },
+  backup: { to: { directory: 'backups' } },
+}
+
+/** The first service of each stack has a volume that is backed up. */
+export function describeStacks(stackCount: number, serviceCount: number): Files {
+  const describeService = (n: number) => ({
+    image: `app${n}:1`,
+    environment: { NUMBER: n },
+    ...(n === 1 && { volumes: ['data:/data'] }),
+  })
+  const services = Object.fromEntries(numbers(serviceCount).map(n => [`s${n}`, describeService(n)]))
+  const stacks = numbers(stackCount).map(
+    n => [`app${n}`, { files: ['compose.yml'], volumes: { data: { copy: true } } }] as const,
+  )
+  return new Map([
+    describePlaybook(3, { ...SWARM, stacks: Object.fromEntries(stacks) }),
+    ['compose.yml', stringify({ version: '3.8', services, volumes: { data: {} } })],
+  ])
+}
+
+export function describeSets(count: number): Files {
+  const sets = [...listFilesOfSets(count)].map(([name, text]) => [`backups/${name}`, text] as const)
+  return new Map([describePlaybook(3, SWARM), ...sets])
+}
+
+export function writeFiles(folder: string, files: Files): void {
+  for (const [name, text] of files) {
+    mkdirSync(dirname(join(folder, name)), { recursive: true })
+    writeFileSync(join(folder, name), text)
+  }
+}
+
+/** Copies a folder's only run under earlier ids, until there are `count`. */
+export function multiplyRun(folder: string, count: number): void {
+  const runs = join(folder, '.runbook/runs')
+  const [id = ''] = readdirSync(runs)
+  for (const n of numbers(count - 1))
+    cpSync(join(runs, id), join(runs, id.replace(/^\d+/, String(20_000_000 + n))), { recursive: true })
+}
