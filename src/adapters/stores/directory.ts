@@ -1,14 +1,17 @@
 import { createReadStream, readFileSync } from 'node:fs'
 import { type FileHandle, mkdir, open, readdir, readFile, rename, rm } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { setImmediate } from 'node:timers/promises'
 import { DamagedFileError, StoreError } from '../../run/store.ts'
 import { currentProcessId } from '../terminal/thisProcess.ts'
 import type { RawStore } from './raw.ts'
 
+/** Of so many reads one is asynchronous anyway, so that timers and signals get their turn. */
+const READS_PER_TURN = 32
+
 /** Opens a backup store in a local folder. Each file is written under a temporary name, synced, and then renamed. */
 export function openDirectoryStore(folder: string): RawStore {
   const pathOf = (name: string): string => join(folder, name)
+  let readCount = 0
   return {
     async put(name, bytes) {
       const path = pathOf(name)
@@ -39,10 +42,8 @@ export function openDirectoryStore(folder: string): RawStore {
     },
     async text(name, mayBlock) {
       try {
-        if (!mayBlock) return await readFile(pathOf(name), 'utf8')
-        // Timers and signals get their turn between the files.
-        await setImmediate()
-        return readFileSync(pathOf(name), 'utf8')
+        const blocks = mayBlock && ++readCount % READS_PER_TURN !== 0
+        return blocks ? readFileSync(pathOf(name), 'utf8') : await readFile(pathOf(name), 'utf8')
       } catch (error) {
         if (errorCodeOf(error) === 'ENOENT') return undefined
         throw toStoreError(error, `${pathOf(name)} cannot be read`)
