@@ -8,23 +8,9 @@ import { migrateVerb } from './migrateVerb.ts'
 import { newVerb } from './newVerb.ts'
 import { rollbackVerb } from './rollbackVerb.ts'
 import { sandboxVerb } from './sandboxVerb.ts'
+import { schemaVerb } from './schemaVerb.ts'
 import { teamVerb } from './teamVerb.ts'
 import { defineVerb, type VerbEntry } from './verbEntry.ts'
-
-const schemaNames = [
-  'playbook',
-  'plan',
-  'preview',
-  'plan-diff',
-  'approvals',
-  'facts',
-  'findings',
-  'events',
-  'status',
-  'drill',
-  'drill-report',
-  'team',
-] as const
 
 const playbook = { file: { describe: 'The playbook' } }
 const savedPlan = { describe: 'A saved plan' }
@@ -412,14 +398,7 @@ export const verbTable: readonly VerbEntry[] = [
     flags: [],
     load: async () => (await import('./verbs/examples.ts')).examples,
   }),
-  defineVerb({
-    usage: 'schema <what>',
-    description: 'Print a JSON Schema',
-    positionals: { what: { describe: 'The schema', choices: schemaNames } },
-    flags: [],
-    requiredArguments: `one of ${schemaNames.join(', ')}`,
-    load: async () => (await import('./verbs/schema.ts')).schema,
-  }),
+  schemaVerb,
   defineVerb({
     usage: 'mcp <file> [more..]',
     description:

@@ -1,0 +1,25 @@
+import { defineVerb } from './verbEntry.ts'
+
+const schemaNames = [
+  'playbook',
+  'plan',
+  'preview',
+  'plan-diff',
+  'approvals',
+  'facts',
+  'findings',
+  'events',
+  'status',
+  'drill',
+  'drill-report',
+  'team',
+] as const
+
+export const schemaVerb = defineVerb({
+  usage: 'schema <what>',
+  description: 'Print a JSON Schema',
+  positionals: { what: { describe: 'The schema', choices: schemaNames } },
+  flags: [],
+  requiredArguments: `one of ${schemaNames.join(', ')}`,
+  load: async () => (await import('./verbs/schema.ts')).schema,
+})
