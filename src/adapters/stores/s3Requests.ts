@@ -137,7 +137,9 @@ export function createS3Client({ env = {}, clock = createSteadyClock(), ca, ...a
         const signal = AbortSignal.timeout(limitMs)
         if (request.method === 'GET') {
           const { url, headers } = await sign(request)
-          return getText(url, { headers, signal })
+          const answer = await getText(url, { headers, signal })
+          const isRedirect = answer.status >= 300 && answer.status < 400
+          if (!isRedirect) return answer
         }
         const response = await send(request, signal)
         return { status: response.status, headers: response.headers, text: await response.text() }

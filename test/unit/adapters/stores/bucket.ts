@@ -7,8 +7,8 @@ interface Answer {
   readonly etag?: string
 }
 
-/** What may happen to a request: refused for there being too many, or the connection breaks before or after it was carried out. */
-export type Trouble = 'slow-down' | 'drop' | 'done-and-drop' | 'break-half-way' | undefined
+/** What may happen to a request: refused for there being too many, redirected, or the connection breaks before or after it was carried out. */
+export type Trouble = 'slow-down' | 'redirect' | 'drop' | 'done-and-drop' | 'break-half-way' | undefined
 
 interface Moods {
   /** Asked for each request. */
@@ -88,6 +88,7 @@ export function bucket(objects: Map<string, Buffer>, { trouble, isLocked = false
       const { method = '' } = request
       const happens = trouble?.(method, url)
       if (happens === 'drop') return void request.socket.destroy()
+      if (happens === 'redirect') return void response.writeHead(307, { location: request.url }).end()
       const wrong = refusal(request, url, body)
       const answer: Answer =
         happens === 'slow-down'

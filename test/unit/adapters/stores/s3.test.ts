@@ -67,6 +67,15 @@ it('reads a small file again after a lost connection and a SlowDown', async () =
   expect(asked.filter(one => one.startsWith('GET'))).toHaveLength(3)
 })
 
+it('follows the redirect of a small file', async () => {
+  const store = await open([
+    [/^GET/, 'redirect'],
+    [/^GET/, 'redirect'],
+  ])
+  objects.set('set/set.json', Buffer.from('{}'))
+  expect(await store.text('set/set.json')).toBe('{}')
+})
+
 it('goes on with an upload after lost connections and two seconds of SlowDown, without sending what is there', async () => {
   const store = await open([
     [/partNumber=2/, 'drop'],
