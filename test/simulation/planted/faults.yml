@@ -423,8 +423,8 @@
 - name: a backup overwrites the record of a lost volume
   area: restore
   blind: true
-  right: '...(isRecorded || doubt ? [] : [buildRecordOp(target.manager, home)])'
-  wrong: '...(isRecorded ? [] : [buildRecordOp(target.manager, home)])'
+  right: '!isRecorded(source) && !source.doubt'
+  wrong: '!isRecorded(source)'
   test: cli/volumes.test.ts
   title: still counts as lost after a backup
 
