@@ -41,7 +41,7 @@
 'no wait in vain: resume waits five minutes or more and fails at storage.mark':
   - 'dtr-ha: own-steps 1; apply --prune; next-run killed 1 0; own-steps 3; storage-down; delete-file d2 /etc/sysctl.d/99-z-runbook-vm.swappiness.conf; delete-file m1 /etc/app/release; set ucp.config {"auth":{"default_new_user_role":"viewonly"}}; follow-advice; reset; rotate UCP_ADMIN_PASSWORD; next-run host-dies 3 4; reboot w1; set ucp.workers ["w2"]; set storage.options "rw,nfsvers=4.1,lookupcache=positive"; next-run hangs 9 11; follow-advice; next-run fails 0 3; stop d3 docker; stop-replica d1; follow-advice; set ucp.version "3.3.2"; follow-advice; apply; rollback; replace-disk d2; follow-advice; follow-advice; next-run hangs 16 1; drain-by-hand d2; own-steps 1; follow-advice; next-run controller-lost 18 0; rollback; rollback; delete-file w2 /etc/apt/sources.list.d/runbook-docker.list; replace-disk w2; repair-storage; follow-advice'
 'no wait in vain: resume waits five minutes or more and fails at volume.stop':
-  - 'volumes: set stacks.store.volumes.uploads.stop true; set swarm.managers ["m1"]; next-run host-dies 4 9; backup create'
+  - 'volumes: set stacks.store.volumes.uploads.stop true; set swarm.managers ["m1"]; next-run host-dies 4 10; backup create'
 'once: docker.unlock runs again after it has succeeded on undamaged hosts':
   - 'swarm-ha: set swarm.autolock true; set swarm.managers ["m2","m3","m4"]; apply --prune; power-off m4; follow-advice; power-cut; next-run hangs 0 8; follow-advice'
 'one at a time: two runs change the hosts at the same time':
