@@ -66,7 +66,7 @@ export default validate
 
 const declarations = `import type { Playbook } from './schema.gen.ts'
 
-/** One problem, as ajv reports it. */
+/** A schema violation, as ajv reports it. */
 export interface SchemaProblem {
   readonly instancePath: string
   readonly schemaPath: string

@@ -5,7 +5,7 @@ import { DamagedFileError, StoreError } from '../../run/store.ts'
 import { currentProcessId } from '../terminal/thisProcess.ts'
 import type { RawStore } from './raw.ts'
 
-/** Of so many reads one is asynchronous anyway, so that timers and signals get their turn. */
+/** Number of reads per turn of the event loop. The last is asynchronous, so that timers and signals can run. */
 const READS_PER_TURN = 32
 
 /** Opens a backup store in a local folder. Each file is written under a temporary name, synced, and then renamed. */

@@ -182,7 +182,7 @@ async function listBackupSets(args: BackupArgs, io: Io): Promise<number> {
   }
 }
 
-/** Of a set with more data parts, only those with a warning or a failed trial are named. */
+/** Maximum number of data parts listed in full. A larger set names only the parts with a warning or a failed trial. */
 const MAX_NAMED_PARTS = 5
 
 function formatBackupSet(

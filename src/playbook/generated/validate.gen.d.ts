@@ -1,7 +1,7 @@
 // Made from schemas/playbook.schema.json by `npm run generate`. Do not edit.
 import type { Playbook } from './schema.gen.ts'
 
-/** One problem, as ajv reports it. */
+/** A schema violation, as ajv reports it. */
 export interface SchemaProblem {
   readonly instancePath: string
   readonly schemaPath: string

@@ -10,7 +10,7 @@ import type { DataPart } from '../../products/backupSets/set.ts'
 import { ARCHIVE_TIMEOUT_SECONDS } from '../../products/backupSets/limits.ts'
 import type { Stage } from './order.ts'
 
-/** What a product adds to a set. */
+/** A product's share of a backup: its data parts, the steps that save them, and its findings. */
 export interface DataBackup {
   readonly parts: readonly DataPart[]
   readonly steps: readonly Stage[]

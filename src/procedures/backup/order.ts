@@ -1,7 +1,7 @@
 // The order of a backup's steps.
 import type { Step, StepId } from '../../plan/step.ts'
 
-/** One step, or steps that are ordered only by their own `needs`. */
+/** A stage of a backup: a single step, or several steps that are ordered only by their own `needs`. */
 export type Stage = Step | readonly Step[]
 
 /** Maximum number of copies under way. Each holds two parts of an upload in memory, and all share the link to the store. */

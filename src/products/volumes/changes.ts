@@ -18,7 +18,7 @@ import {
 import { listLoaderMounts, type LoaderVolumes } from './loaderMounts.ts'
 import { HELD_LABEL, userSpecsScript } from './scripts.ts'
 
-/** As the host of a pin: the node on which the service's task runs. */
+/** Placeholder for a pin's host. It stands for the node on which the service's task runs. */
 export const WHERE_IT_RUNS = '.'
 
 export type ServiceChange = { readonly stack: string; readonly service: string } & (

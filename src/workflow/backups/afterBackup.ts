@@ -58,7 +58,7 @@ export async function concludeBackup(
 
 const MAX_NAMED_PARTS = 5
 
-/** Of many parts, names all that are empty or have a caveat, and a few others. `backup list` has them all. */
+/** Names the data parts. A long list keeps those that are empty or have a warning; `backup list --verbose` has all. */
 function summarizeDataParts(parts: AssessedSet['data']): string {
   const notable = parts.filter(({ count, warnings = [] }) => count === 0 || warnings.length > 0)
   const ordered = parts.length > MAX_NAMED_PARTS ? [...new Set([...notable, ...parts])] : parts
