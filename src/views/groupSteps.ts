@@ -40,9 +40,9 @@ export function groupSteps(
   const groups: OpenGroup[] = []
   const open = new Map<string, OpenGroup>()
   let section: string | undefined
-  const foldedActions = folds ? listFrequentActions(plan, steps) : []
+  const foldedActions = folds ? listFrequentActions(steps) : []
   for (const step of steps) {
-    const action = foldedActions.find(one => one === splitActionFromObject(plan, step)?.action)
+    const action = foldedActions.find(one => one === splitActionFromObject(step)?.action)
     const key = JSON.stringify([
       step.kind,
       action ?? splitStepTitleAtHostNamesAndIds(plan, step).parts,
@@ -67,34 +67,42 @@ export function groupSteps(
 const MIN_FOLDED_OBJECTS = 10
 const NAMED_OBJECTS = 2
 
-/** Splits a title such as 'Copy volume shop_db on w1'. Undefined if the step has more to tell than its title. */
-function splitActionFromObject({ hosts }: Plan, step: Step) {
+/** Matches the object of a title, as in 'Deploy stack shop: web' and 'Restore volume shop_db (3 rows) on trial'. */
+const OBJECT = /(?<=\b(?:volume|stack|service) )[^\s:,;]+(?: \([^)]*\))?/
+
+/** Splits a title around its object. Steps have the same `action` if nothing but object and host tells them apart on the screen. */
+function splitActionFromObject(step: Step) {
+  if (isPlaybookAction(step) || step.risk === 'irreversible') return undefined
   const ending = ` on ${step.host}`
-  if (isPlaybookAction(step) || step.notes || step.risk === 'irreversible' || !step.title.endsWith(ending))
-    return undefined
-  const words = step.title.slice(0, -ending.length).split(' ')
-  const object = words.pop() ?? ''
-  return Object.hasOwn(hosts, object) || isId(object) ? undefined : { action: words.join(' '), object }
+  const title = step.title.endsWith(ending) ? step.title.slice(0, -ending.length) : step.title
+  const match = OBJECT.exec(title)
+  if (!match) return undefined
+  const [object] = match
+  const before = title.slice(0, match.index)
+  const after = title.slice(match.index + object.length)
+  return { before, object, after, action: JSON.stringify([before, after, step.notes, step.interrupts]) }
 }
 
-export function listFrequentActions(plan: Plan, steps: readonly Step[]): readonly string[] {
-  const titles = steps.flatMap(step => splitActionFromObject(plan, step) ?? [])
+export function listFrequentActions(steps: readonly Step[]): readonly string[] {
+  const titles = steps.flatMap(step => splitActionFromObject(step) ?? [])
   return groupBy(titles, ({ action }) => action)
     .filter(group => new Set(group.map(({ object }) => object)).size >= MIN_FOLDED_OBJECTS)
     .map(([{ action }]) => action)
 }
 
 export function describeGroup(plan: Plan, steps: StepGroup['steps']): StepGroup {
-  const titles = steps.flatMap(step => splitActionFromObject(plan, step) ?? [])
+  const titles = steps.flatMap(step => splitActionFromObject(step) ?? [])
+  const [first] = titles
   const objects = [...new Set(titles.map(({ object }) => object))]
   const getFixedText = (step: Step): string => splitStepTitleAtHostNamesAndIds(plan, step).parts.join()
-  if (objects.length < 2 || new Set(steps.map(getFixedText)).size < 2) return describeSameTitles(plan, steps)
+  const isFolded = objects.length > 1 && new Set(steps.map(getFixedText)).size > 1
+  if (!first || !isFolded) return describeSameTitles(plan, steps)
   return {
     steps,
     numbers: formatStepNumbers(plan, steps),
-    title: `${titles[0]?.action ?? ''} ${joinFirstNames(objects, NAMED_OBJECTS)}`,
+    title: first.before + joinFirstNames(objects, NAMED_OBJECTS) + first.after,
     hosts: formatHostRanges([...new Set(steps.map(({ host }) => host))]),
-    isFolded: true,
+    isFolded,
   }
 }
 

@@ -7,7 +7,7 @@ import type { Step } from '../plan/step.ts'
 import { escapeToOneLine } from '../plan/visible.ts'
 import { formatStepNumbers } from './groupSteps.ts'
 import { formatApproxDuration, formatMinutes, pluralize } from './layout.ts'
-import { getPlanOutline, type OutlineEntry } from './outline.ts'
+import { getPlanOutline, listFoldedChanges, type OutlineEntry } from './outline.ts'
 import {
   formatNoChangesOrRefusal,
   describeSatisfiedSteps,
@@ -50,12 +50,12 @@ function countSteps(entries: readonly OutlineEntry[]): number {
 }
 
 /** Summarizes a plan's impact: interrupted services, deleted data, irreversible steps, quorum changes and the result of a simulated run. */
-export function listPlanImpacts(report: PlanReport): readonly ImpactLine[] {
+export function listPlanImpacts(report: PlanReport, { folds = false } = {}): readonly ImpactLine[] {
   if (report.unseen) return []
   if (listPendingSteps(report).length === 0)
     return [...listQuorumChanges(report), ...listRehearsalResultLines(report)]
   const { changes } = getPlanOutline(report)
-  const interruptions = listInterruptedServices(report, changes)
+  const interruptions = listInterruptedServices(report, folds ? listFoldedChanges(report) : changes)
   const irreversible = changes.filter(
     ({ steps: [step] }) => step.risk === 'irreversible' || report.describer?.isPermanent(step) === true,
   )

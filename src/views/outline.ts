@@ -48,7 +48,7 @@ export function getPlanOutline(report: PlanReport): PlanOutline {
 export function listFoldedChanges(report: PlanReport): readonly OutlineEntry[] {
   const { changes } = getPlanOutline(report)
   const steps = listPendingSteps(report).filter(step => !isCheck(step))
-  const hasFolds = changes.length > 0 && listFrequentActions(report.plan, steps).length > 0
+  const hasFolds = changes.length > 0 && listFrequentActions(steps).length > 0
   return hasFolds ? buildOutlineEntries(report, steps, true) : changes
 }
 

@@ -84,7 +84,7 @@ export function renderPlanText(
   const problems = findings.filter(({ severity }) => severity !== 'note')
   const notes = findings.filter(({ severity }) => severity === 'note')
   return joinParagraphs([
-    renderPlanHeadlineAndImpacts(report, paint),
+    renderPlanHeadlineAndImpacts(report, paint, { folds }),
     renderFindings(problems, paint),
     ...(commands ? [renderQuorumTimeline(report, paint), renderRuntimeValues(report, paint)] : []),
     renderEntries(folds ? listFoldedChanges(report) : changes, layout),
@@ -114,7 +114,7 @@ export function renderPlanText(
 export function renderPlanHeader(rawReport: PlanReport, paint: Paint = noPaint): string {
   const report = escapeReportForDisplay(rawReport)
   return [
-    ...renderPlanHeadlineAndImpacts(report, paint),
+    ...renderPlanHeadlineAndImpacts(report, paint, { folds: true }),
     ...renderFindings(foldFindings(listFindings(report, false)), paint),
     ...describeDeferredHandlers(report).flatMap(line =>
       wrapText(line, paint.columns, '  ').map(paint.yellow),
@@ -141,11 +141,15 @@ function joinParagraphs(paragraphs: readonly (readonly string[])[]): string {
   return `${texts.join('\n\n')}\n`
 }
 
-function renderPlanHeadlineAndImpacts(report: PlanReport, paint: Paint): readonly string[] {
+function renderPlanHeadlineAndImpacts(
+  report: PlanReport,
+  paint: Paint,
+  options?: TextOptions,
+): readonly string[] {
   const colours = { error: paint.red, warning: paint.yellow, note: (line: string) => line }
   return [
     ...wrapText(`${report.plan.name}: ${formatPlanHeadline(report)}`, paint.columns, '  ').map(paint.bold),
-    ...listPlanImpacts(report).flatMap(({ severity, label, text }) =>
+    ...listPlanImpacts(report, options).flatMap(({ severity, label, text }) =>
       wrapText(`  ${label}${text === '' ? '' : `: ${text}`}`, paint.columns, '    ').map(colours[severity]),
     ),
   ]

@@ -9,7 +9,7 @@ import { formatBackupLocation } from '../../plan/show.ts'
 import { formatBytes } from '../../plan/size.ts'
 import { describeDataOutsideBackups, listDataOutsideBackups } from '../../procedures/catalog/offers.ts'
 import { describeCaveat, describeDataPart, listCaveats } from '../../products/backupSets/assessment.ts'
-import type { StoredDataPart } from '../../products/backupSets/set.ts'
+import { MAX_NAMED_PARTS, type StoredDataPart } from '../../products/backupSets/set.ts'
 import type { Trial, Trials } from '../../products/backupSets/trials.ts'
 import { formatCount } from '../../products/inventory/inventory.ts'
 import { chooseTestAccount } from '../../products/registry/facts.ts'
@@ -181,9 +181,6 @@ async function listBackupSets(args: BackupArgs, io: Io): Promise<number> {
     await opened.sessions.closeAll()
   }
 }
-
-/** Maximum number of data parts listed in full. A larger set names only the parts with a warning or a failed trial. */
-const MAX_NAMED_PARTS = 5
 
 function formatBackupSet(
   { name, keptAt: storedAt, bytes, missing, set: manifest, data, assessment, damage, trials }: SetSummary,

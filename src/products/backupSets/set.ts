@@ -190,3 +190,6 @@ export function parseBackupSet(text: string): BackupSet | undefined {
     return undefined
   }
 }
+
+/** Maximum number of data parts that a screen lists in full. Of more, it names those that need attention. */
+export const MAX_NAMED_PARTS = 5

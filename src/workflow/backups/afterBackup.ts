@@ -7,7 +7,7 @@ import { DATA_LOST } from '../../findings/volumes.ts'
 import type { HostName } from '../../plan/step.ts'
 import { describeDataOutsideBackups } from '../../procedures/catalog/offers.ts'
 import { describeDataPart, listCaveats } from '../../products/backupSets/assessment.ts'
-import { identifyCluster } from '../../products/backupSets/set.ts'
+import { identifyCluster, MAX_NAMED_PARTS } from '../../products/backupSets/set.ts'
 import {
   formatCount,
   formatTagShare,
@@ -55,8 +55,6 @@ export async function concludeBackup(
     await sessions.closeAll()
   }
 }
-
-const MAX_NAMED_PARTS = 5
 
 /** Names the data parts. A long list keeps those that are empty or have a warning; `backup list --verbose` has all. */
 function summarizeDataParts(parts: AssessedSet['data']): string {

@@ -4,7 +4,7 @@ import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { TRIAL_FAILED } from '../../findings/volumes.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import type { BackupSet } from '../../products/backupSets/set.ts'
+import { type BackupSet, MAX_NAMED_PARTS } from '../../products/backupSets/set.ts'
 import { describeFailedTrial, type Trial } from '../../products/backupSets/trials.ts'
 import { listTriableServices, nameServiceData } from '../../products/ownServices/data.ts'
 import { parseVerdict } from '../../products/volumes/trialScripts.ts'
@@ -37,7 +37,7 @@ export async function concludeTrial(
   try {
     const trials = Object.fromEntries([...results].map(([part, { count: _, ...trial }]) => [part, trial]))
     await rememberTrials(backups, setName, trials, io)
-    for (const [part, result] of results) if (result.failure === undefined) io.err(describePass(part, result))
+    io.err(describePasses(results))
     const { set } = await quitOnStoreError(readBackupSummary(backups.store, setName))
     if (set) io.err(describeUntried(backups.playbook.topology, set, [...results.keys()]))
   } finally {
@@ -53,6 +53,20 @@ export async function concludeTrial(
       `the live data is untouched. Remove the cause, and make a new backup\nnext: runbook explain ${TRIAL_FAILED}`,
     )
   io.err(`next: ${formatCommand({ verb: 'backup list', file })}\n`)
+}
+
+/** Of many parts that have passed, only the empty ones and those with a warning get a line each. */
+export function describePasses(results: ReadonlyMap<string, Result>): string {
+  const passed = [...results].filter(([, { failure }]) => failure === undefined)
+  const notable = passed.filter(
+    ([, { warning, count = '' }]) => warning !== undefined || count.startsWith('0 '),
+  )
+  const plainCount = passed.length - notable.length
+  const isFolded = plainCount > MAX_NAMED_PARTS
+  const lines = (isFolded ? notable : passed).map(([part, result]) => describePass(part, result))
+  if (isFolded)
+    lines.unshift(`${plainCount} data parts: restored on trial; \`backup list --verbose\` names them\n`)
+  return lines.join('')
 }
 
 function describePass(part: string, { seconds, count = '', warning }: Result): string {

@@ -6,6 +6,7 @@ import { createShortLogView } from '../../../src/views/shortLog.ts'
 import type { StatusReport } from '../../../src/views/status.ts'
 import { renderStatusScreen } from '../../../src/views/statusScreen.ts'
 import { type PlacedFinding, renderPlanHeader, renderPlanText } from '../../../src/views/text.ts'
+import { describePasses } from '../../../src/workflow/backups/afterTrial.ts'
 import { emptyStatus } from '../../support/statusReport.ts'
 import { built, plan, report } from './sample.ts'
 
@@ -65,6 +66,31 @@ describe('many steps that do the same to different things', () => {
     expect(listCopies(buildPlan(50, { risk: 'irreversible' }), true)).toHaveLength(50)
   })
 
+  it('share a line with their notes, and one with other notes keeps its own', () => {
+    const steps = buildPlan(50).steps.map((step, i) => ({
+      ...step,
+      title: `Deploy stack app${i + 1}: web`,
+      notes: [i === 20 ? 'web: removed' : 'web: tasks restart'],
+    }))
+    const many = { ...buildPlan(0), steps }
+    const shown = report(built, { plan: many, outlooks: forecastPlan(many, built) })
+    expect(renderPlanText(shown, noPaint, { folds: true }).match(/Deploy stack.*: web|web: .*/g)).toEqual([
+      'Deploy stack app1, app2 and 47 more: web',
+      'web: tasks restart',
+      'Deploy stack app21: web',
+      'web: removed',
+    ])
+  })
+
+  it('share a line of the interruptions, except with --verbose', () => {
+    const many = buildPlan(50, { risk: 'interrupts' })
+    const shown = report(built, { plan: many, outlooks: forecastPlan(many, built) })
+    expect(renderPlanHeader(shown).match(/interrupts: .*more/g)).toEqual([
+      'interrupts: Copy volume v1, v2 and 48 more',
+    ])
+    expect(renderPlanText(shown).match(/interrupts: /g)).toHaveLength(50)
+  })
+
   it('share a line of the log, and one that fails is named', () => {
     const [many, lines, at] = [buildPlan(50), [] as string[], '2026-01-01T00:00:00.000Z']
     const write = (text: string) => void lines.push(text.slice(9, -1))
@@ -87,6 +113,17 @@ describe('many steps that do the same to different things', () => {
       '31    Copy volume v31 [node-2] FAILED after 0s',
     ])
   })
+})
+
+it('counts the parts that have passed a trial, and names those that are empty or have a warning', () => {
+  const passed = { at: '', seconds: 1, count: '7 rows' }
+  const results = new Map([
+    ...numbers(50).map(n => [`volume v${n}`, passed] as const),
+    ['volume empty', { ...passed, count: '0 rows' }],
+    ['volume small', { ...passed, warning: 'the live one has more' }],
+    ['volume broken', { ...passed, failure: 'cut off' }],
+  ])
+  expect(describePasses(results).match(/^[^:]+/gm)).toEqual(['50 data parts', 'volume empty', 'volume small'])
 })
 
 describe('the data on the screen of status', () => {

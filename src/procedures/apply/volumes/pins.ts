@@ -83,13 +83,6 @@ export function buildLatePinStep(topology: Topology, facts: Facts): readonly Ste
 function buildPinStep(name: string, pins: readonly Pin[], getHost: (pin: Pin) => HostName): readonly Step[] {
   const [first] = pins
   if (!first) return []
-  const describe = (pin: Pin): [change: string, goal: Json] => {
-    const host = getHost(pin)
-    if (host === '') return [`let ${pin.name} leave ${pin.live ?? ''}`, null]
-    return host === WHERE_IT_RUNS
-      ? [`pin ${pin.name} to its node`, {}]
-      : [`pin ${pin.name} to ${host}`, { constraint: PIN + host }]
-  }
   const { manager } = first.stack
   const changes = pins.map(
     pin => ({ change: 'pin', stack: pin.stack.spec.name, service: pin.name, host: getHost(pin) }) as const,
@@ -100,15 +93,35 @@ function buildPinStep(name: string, pins: readonly Pin[], getHost: (pin: Pin) =>
       ...stackStepDefaults,
       id: `stack.pin@${manager}:${name}`,
       kind: 'stack.pin',
-      title: `Without a restart, ${pins.map(pin => describe(pin)[0]).join(', ')}`,
+      title: `Without a restart, ${describePins(pins, getHost)}`,
       host: manager,
       run: [{ ...send, outdatedCode: OUTDATED_CODE }],
       goal: pins.map(pin => ({
         ...pin.stack.queries.services,
-        is: { pins: { [pin.key]: describe(pin)[1] } },
+        is: { pins: { [pin.key]: buildPinGoal(getHost(pin)) } },
       })),
       undo: NO_UNDO,
       takes: { p50Seconds: 1, p90Seconds: 5 },
     },
   ]
+}
+
+const MAX_NAMED_PINS = 5
+
+/** Many new pins are only counted. A service that loses its pin is always named. */
+function describePins(pins: readonly Pin[], getHost: (pin: Pin) => HostName): string {
+  const describe = (pin: Pin): string => {
+    const host = getHost(pin)
+    if (host === '') return `let ${pin.name} leave ${pin.live ?? ''}`
+    return `pin ${pin.name} to ${host === WHERE_IT_RUNS ? 'its node' : host}`
+  }
+  const unpinned = pins.filter(pin => getHost(pin) === '')
+  const pinnedCount = pins.length - unpinned.length
+  if (pinnedCount <= MAX_NAMED_PINS) return pins.map(describe).join(', ')
+  return [`pin ${pinnedCount} services to the nodes with their data`, ...unpinned.map(describe)].join(', ')
+}
+
+function buildPinGoal(host: HostName): Json {
+  if (host === '') return null
+  return host === WHERE_IT_RUNS ? {} : { constraint: PIN + host }
 }
