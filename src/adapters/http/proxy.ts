@@ -80,9 +80,11 @@ function matchesNoProxy({ protocol, hostname, port }: URL, list: string): boolea
 
 function isInSubnet(host: string, network: string): boolean {
   const [address = '', bits = ''] = network.split('/')
-  const family = isIP(address) === 4 ? 'ipv4' : 'ipv6'
-  if (isIP(address) === 0 || isIP(host) !== isIP(address) || !/^\d{1,3}$/.test(bits)) return false
-  if (Number(bits) > (family === 'ipv4' ? 32 : 128)) return false
+  const ipVersion = isIP(address)
+  if (ipVersion === 0 || isIP(host) !== ipVersion) return false
+  const family = ipVersion === 4 ? 'ipv4' : 'ipv6'
+  const maxBits = ipVersion === 4 ? 32 : 128
+  if (!/^\d{1,3}$/.test(bits) || Number(bits) > maxBits) return false
   const networks = new BlockList()
   networks.addSubnet(address, Number(bits), family)
   return networks.check(host, family)

@@ -32,7 +32,7 @@ export async function copyImage(
   const listed = attempt === 'by lists' ? inSource.pushes.get(reference)?.digest : undefined
   const digest = listed ?? (await source.getDigest(names.source, reference))
   if (digest === null) return null
-  await requireRoomInTarget(repository, reference, digest, pass)
+  await requireNameUsableInTarget(repository, reference, digest, pass)
 
   const isListed = inTarget?.tags.has(reference) === true
   const digestInList = inTarget?.pushes.get(reference)?.digest
@@ -67,7 +67,8 @@ export async function copyImage(
     throw new RegistryError(exposure, 'then run the same command again', { status: 403 })
 
   const isLost = (targetDigest ?? digestInList) === digest
-  if (isLost && (await restoreImage(names, reference, digest, pass))) return { digest, outcome: 'copied' }
+  if (isLost && (await tryToRestoreImageByDigest(names, reference, digest, pass)))
+    return { digest, outcome: 'copied' }
   const decision =
     targetDigest === null || isLost
       ? undefined
@@ -81,18 +82,18 @@ export async function copyImage(
   })
 }
 
-async function requireRoomInTarget(
-  { names, rivals, problem }: ListedRepository,
+async function requireNameUsableInTarget(
+  { names, rivals: collidingTags, problem }: ListedRepository,
   reference: string,
   digest: string,
   { source, target }: Pass,
 ): Promise<void> {
   if (problem !== undefined)
     throw new RegistryError(problem, 'then run the same command again', { status: 400 })
-  const rival = rivals.get(reference)
-  if (rival !== undefined && (await source.getDigest(names.source, rival)) !== digest)
+  const collidingTag = collidingTags.get(reference)
+  if (collidingTag !== undefined && (await source.getDigest(names.source, collidingTag)) !== digest)
     throw new RegistryError(
-      `${target.host} takes this tag and ${rival} for the same, but they name different images`,
+      `${target.host} takes this tag and ${collidingTag} for the same, but they name different images`,
       'leave one of them out with --except',
       { status: 409 },
     )
@@ -102,22 +103,22 @@ async function requireRoomInTarget(
  * Copies an image again that the target lists but has lost. It is pushed by digest, because an immutable tag takes no push.
  * @returns false if the tag has to be pushed too
  */
-async function restoreImage(
+async function tryToRestoreImageByDigest(
   names: RepositoryPair,
   reference: string,
   digest: string,
   pass: Pass,
 ): Promise<boolean> {
-  const { target, transfer, ledger, look } = pass
+  const { target, transfer, ledger, look: isDryRun } = pass
   target.warnings.add(
     `${target.host} lists images of ${names.target} that it cannot serve; check its storage`,
   )
-  if (look) return true
+  if (isDryRun) return true
   await transfer.image(names, digest, digest)
   await requireServedPush(names, digest, pass)
-  if ((await target.getDigest(names.target, reference)) !== digest) return false
-  ledger.confirmPush(names, reference, digest)
-  return true
+  const isTagRestored = (await target.getDigest(names.target, reference)) === digest
+  if (isTagRestored) ledger.confirmPush(names, reference, digest)
+  return isTagRestored
 }
 
 async function requireServedPush(

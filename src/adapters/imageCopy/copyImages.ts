@@ -4,7 +4,7 @@ import { sleepUnlessAborted } from './connection.ts'
 import { copyAllImages } from './copyPass.ts'
 import { openLedger } from './ledger.ts'
 import { waitForMode } from './readOnlyMode.ts'
-import { asTarget, type Registry, withRegistry } from './registry.ts'
+import { withForbiddenImagesAsMissing, type Registry, withRegistry } from './registry.ts'
 
 const PARALLEL = 8
 /** One connection for each layer that is copied in parallel. */
@@ -39,7 +39,10 @@ export function createImageCopier(clock: Clock, waitMs?: number): CopyImages {
         if (request.reverse && !options.look) await waitForMode('writable', request.into, target, toTarget)
         const ledger = openLedger(request, options.ledger)
         const pass = (): Promise<CopyResult> =>
-          copyAllImages({ source, target: asTarget(target), request, ledger }, { ...options, parallel })
+          copyAllImages(
+            { source, target: withForbiddenImagesAsMissing(target), request, ledger },
+            { ...options, parallel },
+          )
         const { quietSeconds } = request
         const passes =
           quietSeconds === undefined ? pass() : copyUntilNoNewImages(pass, quietSeconds, clock, signal)

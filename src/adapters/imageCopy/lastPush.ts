@@ -49,7 +49,7 @@ export async function findLastPush(differing: DifferingTag, pass: Pass): Promise
   if (recorded !== undefined) pass.ledger.set(names, tag, recorded)
   if (recorded === targetDigest) return 'source'
   if (recorded === sourceDigest) return 'target'
-  const proven = recorded === undefined ? await askRegistriesForLastPush(differing, pass) : undefined
+  const proven = recorded === undefined ? await inferSideWithNewerPush(differing, pass) : undefined
   // The proof is recorded, because it is gone once the source's image has arrived under another tag.
   if (proven === 'source') pass.ledger.set(names, tag, targetDigest)
   if (proven !== undefined) return proven
@@ -75,7 +75,7 @@ export async function findLastPush(differing: DifferingTag, pass: Pass): Promise
  * Looks for a registry that has both images, while the other has only ever had its own: the former has moved on from the
  * image that they shared. A missing image alone proves nothing, because registries such as Gitea delete a replaced image.
  */
-async function askRegistriesForLastPush(
+async function inferSideWithNewerPush(
   { names, sourceDigest, targetDigest }: DifferingTag,
   { request, source, target, transfer }: Pass,
 ): Promise<Side | undefined> {
@@ -85,10 +85,12 @@ async function askRegistriesForLastPush(
     (await target.getDigest(names.target, sourceDigest)) !== null && !transfer.hasAdded(names, sourceDigest)
   if (sourceHasBoth === targetHasBoth) return undefined
   // Of the sources, only the open registry is known never to delete an image that has lost its tag.
-  if (targetHasBoth)
-    return isManaged(request.copy) && request.copy.repositories === undefined ? 'target' : undefined
+  const sourceKeepsReplacedImages = isManaged(request.copy) && request.copy.repositories === undefined
+  if (targetHasBoth) return sourceKeepsReplacedImages ? 'target' : undefined
   // A push to DTR or the open registry deletes nothing. Without `keepNewer`, no client pushes to the target at all.
-  return isManaged(request.into) || request.keepNewer !== true ? 'source' : undefined
+  const targetKeepsReplacedImages = isManaged(request.into)
+  const mayClientsPushToTarget = request.keepNewer === true
+  return targetKeepsReplacedImages || !mayClientsPushToTarget ? 'source' : undefined
 }
 
 /**
@@ -104,13 +106,14 @@ export async function wasDroppedByOldRegistry(
   const { names } = repository
   const { request, ledger } = pass
   if (!request.reverse) return false
-  const hadIt = ledger.get(names, reference, digest) === digest
-  if (!hadIt && !(await isBeyondTagLimit(repository, reference, pass))) return false
+  const wasInOldRegistry =
+    ledger.get(names, reference, digest) === digest || (await isBeyondTagLimit(repository, reference, pass))
+  if (!wasInOldRegistry) return false
   const isInUse = request.also.includes(`${names.source}@${reference}`)
   if (isInUse || listNamedDigests(names, request).includes(reference)) return false
   // Wildcards are meant for conflicts. A named tag returns once, or a tag limit would keep the command copying for ever.
-  const isNamed = request.preferNew?.includes(formatOldTagName(names, reference, request)) === true
-  return !isNamed || ledger.isVerified(names, reference, digest)
+  const isTagRequestedBack = request.preferNew?.includes(formatOldTagName(names, reference, request)) === true
+  return !isTagRequestedBack || ledger.isVerified(names, reference, digest)
 }
 
 /** True if later pushes fill the target's tag limit already. That shows a pruned tag even if the ledger is in another folder. */

@@ -155,12 +155,17 @@ function readLedger(path: string): Map<string, Entry> {
 function parseEntry(line: string): readonly (readonly [string, Entry])[] {
   try {
     const entry = JSON.parse(line) as Json
-    const [tags, digest, sent, pushedTo] = ['tags', 'digest', 'sent', 'pushedTo'].map(
-      name => stringOrEmpty(getProperty(entry, name)) || undefined,
-    )
-    return tags === undefined
-      ? []
-      : [[tags, { digest, sent, pushedTo, isEqual: getProperty(entry, 'isEqual') === true || undefined }]]
+    const readField = (name: string) => stringOrEmpty(getProperty(entry, name)) || undefined
+    const key = readField('tags')
+    if (key === undefined) return []
+    const isEqual = getProperty(entry, 'isEqual') === true ? true : undefined
+    const fields: Entry = {
+      digest: readField('digest'),
+      sent: readField('sent'),
+      pushedTo: readField('pushedTo'),
+      isEqual,
+    }
+    return [[key, fields]]
   } catch {
     return []
   }

@@ -45,14 +45,20 @@ export interface Challenge {
   readonly scope: string
 }
 
+const NAME_WITH_OPTIONAL_VALUE = /([\w-]+)(?:\s*=\s*(?:"((?:[^"\\]|\\.)*)"|([^\s,]*)))?/g
+
 /** Parses a `WWW-Authenticate` header, which may offer several schemes. Prefers Bearer to Basic, and knows no other. */
 export function parseAuthChallenge(header: string | null): Challenge | undefined {
   const schemes = new Map<string, Map<string, string>>()
   let parameters = new Map<string, string>()
-  const items = (header ?? '').matchAll(/([\w-]+)(?:\s*=\s*(?:"((?:[^"\\]|\\.)*)"|([^\s,]*)))?/g)
-  for (const [, name = '', quoted, value = quoted] of items)
-    if (value === undefined) schemes.set(name.toLowerCase(), (parameters = new Map<string, string>()))
-    else parameters.set(name.toLowerCase(), value)
+  for (const [, name = '', quotedValue, bareValue] of (header ?? '').matchAll(NAME_WITH_OPTIONAL_VALUE)) {
+    const value = bareValue ?? quotedValue
+    const startsNewScheme = value === undefined
+    if (startsNewScheme) {
+      parameters = new Map()
+      schemes.set(name.toLowerCase(), parameters)
+    } else parameters.set(name.toLowerCase(), value)
+  }
   const scheme = (['bearer', 'basic'] as const).find(name => schemes.has(name))
   if (scheme === undefined) return undefined
   const read = (name: string): string => schemes.get(scheme)?.get(name) ?? ''
@@ -154,16 +160,17 @@ export async function createAuthenticatedClient(
  */
 function findTokenService(
   { status, headers }: RegistryResponse,
-  own: URL,
-  otherUrl?: string,
+  registryUrl: URL,
+  otherRegistryUrl?: string,
 ): Challenge | undefined {
   const challenge = status === 401 ? parseAuthChallenge(headers.get('www-authenticate')) : undefined
   if (challenge?.scheme !== 'bearer') return undefined
   if (!URL.canParse(challenge.realm)) return challenge
   const { host, pathname, search } = new URL(challenge.realm)
-  const isOtherRegistry = otherUrl !== undefined && host === new URL(otherUrl).host
-  if (host === own.host || !(isOtherRegistry || challenge.service === HARBOR_SERVICE)) return challenge
-  return { ...challenge, realm: `${own.origin}${pathname}${search}`, foreignRealm: challenge.realm }
+  const pointsAtOtherRegistry = otherRegistryUrl !== undefined && host === new URL(otherRegistryUrl).host
+  const issuesOwnTokens = pointsAtOtherRegistry || challenge.service === HARBOR_SERVICE
+  if (host === registryUrl.host || !issuesOwnTokens) return challenge
+  return { ...challenge, realm: `${registryUrl.origin}${pathname}${search}`, foreignRealm: challenge.realm }
 }
 
 function formatBasicLogin(login: Login): string | undefined {

@@ -134,7 +134,9 @@ function createAnonymousRequester(
   let client: ReturnType<typeof createAuthenticatedClient> | undefined
   return async (...request) => {
     client ??= createAuthenticatedClient(connection, { url, members }, options)
-    return createStatusCheckingRequester(await client, url, () => undefined)(...request)
+    const ignoreWarning = () => undefined
+    const send = createStatusCheckingRequester(await client, url, ignoreWarning)
+    return send(...request)
   }
 }
 
@@ -155,13 +157,14 @@ export async function withRegistry<T>(
  * Adapts a registry that images are copied to. Artifactory answers 403 for a manifest that it lacks. A tag then counts as
  * missing only if the list of tags agrees; an image without a tag overwrites nothing.
  */
-export function asTarget(registry: Registry): Registry {
+export function withForbiddenImagesAsMissing(registry: Registry): Registry {
   return {
     ...registry,
     getDigest: (repository, reference) =>
       registry.getDigest(repository, reference).catch(async (error: unknown) => {
-        if (!hasStatus(error, 403) || (isTag(reference) && (await registry.tags(repository)).has(reference)))
-          throw error
+        if (!hasStatus(error, 403)) throw error
+        const isListedTag = isTag(reference) && (await registry.tags(repository)).has(reference)
+        if (isListedTag) throw error
         return null
       }),
   }

@@ -68,6 +68,9 @@ export interface VendorClient {
 
 export const PAGE_SIZE = 500
 
+/** An error has the status 200 if the answer is no list. */
+const UNSUPPORTED_API_STATUSES = [200, 400, 404, 405]
+
 /**
  * Reads a list of a vendor's API. A list that this version lacks is empty, and gives the warning.
  * @returns undefined if this login may not read the list
@@ -81,8 +84,9 @@ export async function readOptionalList(
   try {
     for await (const entry of listEntries(request, VENDOR_API, path)) entries.push(entry)
   } catch (error) {
-    if (hasStatus(error, 401, 403)) return undefined
-    if (!hasStatus(error, 200, 400, 404, 405)) throw error
+    const isAccessDenied = hasStatus(error, 401, 403)
+    if (isAccessDenied) return undefined
+    if (!hasStatus(error, ...UNSUPPORTED_API_STATUSES)) throw error
     if (warning !== undefined) warn(`${warning} (status ${String(error.status)})`)
   }
   return entries

@@ -29,13 +29,14 @@ export async function checkVisibility(repository: ListedRepository, pass: Pass):
   const isNew = inTarget === undefined || inTarget.tags.size === 0
   const isExposed =
     !hasLogin(request.into) ||
-    ((await isPublic(target, names.target)) ?? (isNew && (await probePublic(names.target, pass))))
+    ((await isPublic(target, names.target)) ??
+      (isNew && (await probeIfRepositoryIsPublic(names.target, pass))))
   if (!isExposed) {
     if (isNew) await warnOfMembers(names.target, pass)
     return undefined
   }
   // A user who names a registry without logins has chosen one that is open to all.
-  if (await hasNoLogins(names.target, pass)) {
+  if (await acceptsAnonymousPushes(names.target, pass)) {
     target.warnings.add(
       `${target.host} needs no login, so images that are private in ${source.host} become public to all who reach it`,
     )
@@ -88,13 +89,16 @@ async function canAnybodyRead(
 }
 
 /** Tests whether a client without a login could pull from a repository that has no image yet. */
-async function probePublic(repository: string, { target, look }: Pass): Promise<boolean> {
+async function probeIfRepositoryIsPublic(
+  repository: string,
+  { target, look: isDryRun }: Pass,
+): Promise<boolean> {
   // The test push creates the repository, which a comparison must not do.
-  if (look) return false
+  if (isDryRun) return false
   await target.repositories.prepare(repository)
-  const isShown = (digest: string) => canAnybodyRead(target, repository, `blobs/${digest}`)
+  const isBlobPublic = (digest: string) => canAnybodyRead(target, repository, `blobs/${digest}`)
   try {
-    return (await withProbeBlob(target, repository, isShown)) === true
+    return (await withProbeBlob(target, repository, isBlobPublic)) === true
   } catch (error) {
     // The images' own pushes will be refused too, and are then named one by one.
     if (hasStatus(error, 403, 404, 405)) return false
@@ -102,10 +106,13 @@ async function probePublic(repository: string, { target, look }: Pass): Promise<
   }
 }
 
-/** True if anybody may even push to the target. */
-async function hasNoLogins(repository: string, { request, target, mayProbe }: Pass): Promise<boolean> {
+async function acceptsAnonymousPushes(
+  repository: string,
+  { request, target, mayProbe }: Pass,
+): Promise<boolean> {
   if (!hasLogin(request.into)) return true
-  if (!mayProbe || target.repositories.vendor !== 'other') return false
+  const isKnownVendor = target.repositories.vendor !== 'other'
+  if (!mayProbe || isKnownVendor) return false
   const uploads = createUploadApi(target.requestAnonymously, request.into.url)
   return uploads.acceptsPushes(repository).catch((error: unknown) => {
     if (hasStatus(error, ...LOGIN_REFUSALS)) return false
