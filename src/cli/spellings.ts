@@ -16,22 +16,24 @@ import {
  * only that one. A line that is wrong stays wrong, and the parser says why.
  */
 export function normalizeSpellings(argv: readonly string[]): readonly string[] {
-  const typed = splitCommandLine(argv)
-  if (typed === undefined) return argv
-  const asPlan = convertDryRunToPlan(typed)
-  if (asPlan !== undefined) return normalizeSpellings(asPlan)
-  const parts = dropOverriddenNumbers(placeFile(typed), typed)
-  const words = parts.flatMap(part => spellJson(part, typed) ?? spellFlag(part, typed))
-  return [...typed.head, ...words, ...typed.tail]
+  const command = splitCommandLine(argv)
+  if (command === undefined) return argv
+  const planArgv = convertDryRunToPlan(command)
+  if (planArgv !== undefined) return normalizeSpellings(planArgv)
+  const parts = keepLastOfRepeatedNumberFlags(withFileAsLastPositional(command), command)
+  const words = parts.flatMap(part => normalizeJsonFlag(part, command) ?? normalizeFlagName(part, command))
+  return [...command.head, ...words, ...command.tail]
 }
 
 /** Returns a warning for each flag that the command accepts for the sake of old scripts, but that has no effect. */
 export function describeIgnoredFlags(argv: readonly string[]): string {
-  const typed = splitCommandLine(argv)
-  const ignored: readonly (string | undefined)[] = typed?.entry.actions?.[typed.action ?? '']?.ignores ?? []
-  return (typed?.parts ?? [])
-    .filter(({ flag }) => ignored.includes(flag))
-    .map(({ flag }) => `warning: --${flag} has no effect on ${typed?.name}\n`)
+  const command = splitCommandLine(argv)
+  if (command === undefined) return ''
+  const action = command.entry.actions?.[command.action ?? '']
+  const ignoredFlags: readonly (string | undefined)[] = action?.ignores ?? []
+  return command.parts
+    .filter(({ flag }) => ignoredFlags.includes(flag))
+    .map(({ flag }) => `warning: --${flag} has no effect on ${command.name}\n`)
     .join('')
 }
 
@@ -59,9 +61,9 @@ export function describeRepeatedFlags(argv: readonly string[]): string {
 }
 
 /** Keeps only the last of a repeated number flag, because yargs reads `--parallel 5 --parallel 1` as 6. */
-function dropOverriddenNumbers(parts: readonly Part[], typed: TypedCommand): readonly Part[] {
+function keepLastOfRepeatedNumberFlags(parts: readonly Part[], command: TypedCommand): readonly Part[] {
   const isNumber = ({ flag }: Part): boolean =>
-    listFlags(typed).some(([name, { type }]) => name === flag && type === 'number')
+    listFlags(command).some(([name, { type }]) => name === flag && type === 'number')
   return parts.filter(part => !isNumber(part) || part === parts.findLast(({ flag }) => flag === part.flag))
 }
 
@@ -76,12 +78,14 @@ function convertDryRunToPlan({
   const plan = listCommandsBelow().find(command => command.name === 'plan')
   const isDryRun = parts.some(({ flag, value }) => flag === 'dry-run' && value === undefined)
   if (name !== 'apply' || !isDryRun || plan === undefined) return undefined
-  const planFlags = listFlags(plan)
+  const planOnlyFlags = listFlags(plan)
     .filter(([flag]) => !entry.flags.includes(flag))
     .flatMap(([flag, { preferred }]) => [flag, `--${preferred}`])
-  if (!parts.some(part => planFlags.includes(part.flag ?? '') && !isJsonFlag(part))) return undefined
+  const hasPlanOnlyFlag = parts.some(part => planOnlyFlags.includes(part.flag ?? '') && !isJsonFlag(part))
+  if (!hasPlanOnlyFlag) return undefined
   const kept = parts.filter(({ flag }) => flag !== 'dry-run' && flag !== 'yes')
-  return [...head.slice(0, -1), 'plan', ...kept.flatMap(({ words }) => words), ...tail]
+  const wordsBeforeVerb = head.slice(0, -1)
+  return [...wordsBeforeVerb, 'plan', ...kept.flatMap(({ words }) => words), ...tail]
 }
 
 function isJsonFlag({ flag, value }: Part): boolean {
@@ -96,32 +100,35 @@ export function findJsonFlag({ entry }: Pick<TypedCommand, 'entry'>): FlagName |
     : (['format', 'output'] as const).find(name => own.get(name)?.choices?.includes('json'))
 }
 
-function spellJson(part: Part, typed: TypedCommand): readonly string[] | undefined {
-  const jsonFlag = findJsonFlag(typed)
-  if (jsonFlag === undefined || part.flag === jsonFlag) return undefined
-  if (part.flag === 'format' && part.value === 'text') return []
+function normalizeJsonFlag(part: Part, command: TypedCommand): readonly string[] | undefined {
+  const supportedFlag = findJsonFlag(command)
+  if (supportedFlag === undefined || part.flag === supportedFlag) return undefined
+  const restatesDefaultFormat = part.flag === 'format' && part.value === 'text'
+  if (restatesDefaultFormat) return []
   if (!isJsonFlag(part)) return undefined
-  return jsonFlag === 'json' ? ['--json'] : [`--${jsonFlag}=json`]
+  return supportedFlag === 'json' ? ['--json'] : [`--${supportedFlag}=json`]
 }
 
-function spellFlag({ flag, words: [first = '', ...rest] }: Part, { entry }: TypedCommand): readonly string[] {
-  const definition = listFlags({ entry }).find(([name]) => name === flag)?.[1]
-  const isPreferred =
-    definition?.preferred !== undefined && first.split('=')[0] === `--${definition.preferred}`
-  return [isPreferred ? first.replace(/^[^=]+/, `--${flag}`) : first, ...rest]
+function normalizeFlagName({ flag, words }: Part, { entry }: TypedCommand): readonly string[] {
+  const [flagWord = '', ...values] = words
+  const [, definition] = listFlags({ entry }).find(([name]) => name === flag) ?? []
+  const synonym = definition?.preferred
+  const [typedName = ''] = flagWord.split('=')
+  const usesSynonym = synonym !== undefined && typedName === `--${synonym}`
+  return [usesSynonym ? flagWord.replace(typedName, `--${flag}`) : flagWord, ...values]
 }
 
 /** Makes `-f FILE`, or else the default file, the last positional argument. */
-function placeFile(typed: TypedCommand): readonly Part[] {
+function withFileAsLastPositional(command: TypedCommand): readonly Part[] {
   const isFileFlag = ({ flag, value }: Part): boolean => flag === 'file' && value !== undefined
-  if (!takesFileFlag(typed.entry)) return typed.parts
-  const parts = typed.parts.filter(part => !isFileFlag(part))
-  const named = typed.parts.filter(isFileFlag).map(({ value = '' }) => value)
-  const fallback = getDefaultFile(typed)
-  const required = typed.entry.usage.split('<').length - 1
-  const isMissing = parts.filter(({ flag }) => flag === undefined).length === required - 1
-  const files =
-    named.length === 0 && isMissing && fallback !== undefined && existsSync(fallback) ? [fallback] : named
-  const end = parts.findLastIndex(({ flag }) => flag === undefined) + 1
-  return parts.toSpliced(end, 0, ...files.map(file => ({ words: [file] })))
+  if (!takesFileFlag(command.entry)) return command.parts
+  const parts = command.parts.filter(part => !isFileFlag(part))
+  const files = command.parts.filter(isFileFlag).map(({ value = '' }) => value)
+  const defaultFile = getDefaultFile(command)
+  const isPositional = ({ flag }: Part): boolean => flag === undefined
+  const requiredPositionals = command.entry.usage.match(/</g) ?? []
+  const lacksFile = files.length === 0 && parts.filter(isPositional).length === requiredPositionals.length - 1
+  if (lacksFile && defaultFile !== undefined && existsSync(defaultFile)) files.push(defaultFile)
+  const afterPositionals = parts.findLastIndex(isPositional) + 1
+  return parts.toSpliced(afterPositionals, 0, ...files.map(file => ({ words: [file] })))
 }

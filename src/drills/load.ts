@@ -98,14 +98,15 @@ export async function loadValidDrill(file: string, io: Io, mode?: string): Promi
 }
 
 /** Aims a drill on real hosts at the cluster as it was applied, so that its recoveries carry out no edit of the playbook. */
-export async function aimDrillAtRecord(written: ValidDrill, io: Io): Promise<ValidDrill> {
-  const { mode, title } = written.drill
-  if (mode === 'rehearse' || mode === 'tabletop') return written
-  const playbook = await readAppliedPlaybook(written.playbook, io)
-  const { file } = loadDrill(written.path)
-  if (!playbook || !file) return written
-  const { drill, findings } = resolveDrill(file, playbook.topology, recipeNames)
-  if (findings.some(({ severity }) => severity === 'error')) return written
+export async function withLastAppliedPlaybook(original: ValidDrill, io: Io): Promise<ValidDrill> {
+  const { mode, title } = original.drill
+  const isSimulated = mode === 'rehearse' || mode === 'tabletop'
+  if (isSimulated) return original
+  const playbook = await readAppliedPlaybook(original.playbook, io)
+  const { file } = loadDrill(original.path)
+  if (!playbook || !file) return original
+  const { drill: retargeted, findings } = resolveDrill(file, playbook.topology, recipeNames)
+  if (findings.some(({ severity }) => severity === 'error')) return original
   for (const { code, message } of playbook.findings ?? []) io.err(`note[${code}] ${message}\n`)
-  return { ...written, playbook, drill: { ...drill, mode, title } }
+  return { ...original, playbook, drill: { ...retargeted, mode, title } }
 }

@@ -7,8 +7,8 @@ import {
   describeMemberFailures,
   describeMemberStop,
   describeServiceLoss,
-  findServiceToLose,
-  findServiceToStop,
+  findServiceForDataLossDrill,
+  findServiceForMemberStopDrill,
   writeMemberFailuresDrill,
   writeMemberStopDrill,
   writeServiceDrill,
@@ -66,8 +66,8 @@ function listScenarios({ dtr, ucp, registry, loadBalancer }: Topology): readonly
 /** Asks for a drill on this cluster, and returns its text. `cluster` is the path of the playbook, as seen from the drill. */
 export async function askDrill(topology: Topology, cluster: string, ask: Ask): Promise<string> {
   const [scenarios, volume] = [listScenarios(topology), findVolumeToLose(topology)]
-  const service = findServiceToLose(topology)
-  const toStop = findServiceToStop(topology)
+  const service = findServiceForDataLossDrill(topology)
+  const toStop = findServiceForMemberStopDrill(topology)
   const toFail = service && service.members.length > service.needed ? service : undefined
   if (scenarios.length === 0 && !volume && !service && !toStop)
     throw new Quit(

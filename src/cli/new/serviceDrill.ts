@@ -6,18 +6,18 @@ import { hasCommand, listOwnServices, type OwnService } from '../../products/own
 import { writeDeclarePhase, writeDrillHead, writeFaultAndDetectPhases } from './drillParts.ts'
 
 /** Finds a backed-up service that has a folder to lose, and a client that notices. */
-export function findServiceToLose(topology: Topology): OwnService | undefined {
+export function findServiceForDataLossDrill(topology: Topology): OwnService | undefined {
   // A later service may be built on an earlier one, as a database is on its store of leader locks.
-  return listBackedUpServices(topology).findLast(({ members }) =>
+  const dependentsFirst = listBackedUpServices(topology).toReversed()
+  return dependentsFirst.find(({ members }) =>
     members.every(member => getDataFolder(member) && member.commands['client.read']),
   )
 }
 
 /** Finds a service that has a member to spare, and a client that notices. */
-export function findServiceToStop(topology: Topology): OwnService | undefined {
-  return listOwnServices(topology).find(
-    service => service.members.length > service.needed && hasCommand(service, 'client.read'),
-  )
+export function findServiceForMemberStopDrill(topology: Topology): OwnService | undefined {
+  const withSpareMember = listOwnServices(topology).filter(({ members, needed }) => members.length > needed)
+  return withSpareMember.find(service => hasCommand(service, 'client.read'))
 }
 
 export const describeMemberStop = ({ name }: OwnService): string => `One member of ${name} stops`

@@ -22,7 +22,7 @@ import {
   createDrillFolder,
 } from '../../drills/folder.ts'
 import { runDrillWithLocks } from '../../drills/live.ts'
-import { aimDrillAtRecord, loadValidDrill, type ValidDrill } from '../../drills/load.ts'
+import { withLastAppliedPlaybook, loadValidDrill, type ValidDrill } from '../../drills/load.ts'
 import { openDrillDisplay, wrapForTerminal } from '../../drills/report/display.ts'
 import { renderSavedDrill, writeDrillReports } from '../../drills/reports.ts'
 import { rehearseDrill } from '../../drills/runSegment.ts'
@@ -65,7 +65,7 @@ export async function drillRun(args: DrillRunArgs, io: Io): Promise<number> {
       'the drill needs confirmation, but there is no terminal to ask on',
       `${formatCommand({ verb: 'drill run', file: written.path })} --yes, or --mode rehearse`,
     )
-  const loaded = await aimDrillAtRecord(written, io)
+  const loaded = await withLastAppliedPlaybook(written, io)
   const { drill, playbook } = loaded
   if (needsConfirmation) await confirmDrill(loaded, io)
   const commit = getHeadCommit(playbook.folder)
@@ -129,7 +129,7 @@ export async function drillResume(args: DrillArgs & { readonly drill?: string },
   requireAnswers({ ...loaded.drill, phases: remainingPhases }, readAnswers(args.answers, io), io)
   if (past.note !== undefined) io.err(`${at.journal}: ${past.note}\n`)
   try {
-    return await executeDrill(await aimDrillAtRecord(loaded, io), at, past, args, io)
+    return await executeDrill(await withLastAppliedPlaybook(loaded, io), at, past, args, io)
   } catch (error) {
     if (!(error instanceof DrillContinuedElsewhere)) rethrowWithHelpIfJournalUnwritable(error, loaded, at.id)
     return drillResume({ ...args, drill: at.id }, io)
@@ -306,7 +306,8 @@ function getDrillExitCode(
 ): number {
   if (outcome === 'done') return missedObjectives === 0 ? exits.ok : exits.unsteady
   if (outcome === 'aborted') return exits.unsteady
-  if (events.some(event => event.kind === 'guard' && event.ok === false)) return exits.refused
+  const hasFailedPrecondition = events.some(event => event.kind === 'guard' && event.ok === false)
+  if (hasFailedPrecondition) return exits.refused
   if (outcome === 'failed') return exits.failed
   if (stoppedBy === undefined) return exits.unanswered
   return stoppedBy === 'SIGTERM' ? exits.terminated : exits.interrupted

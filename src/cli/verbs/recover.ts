@@ -53,7 +53,7 @@ export interface RecoverArgs extends RunArgs {
 
 /** Runs the named recovery procedure. If none is named, lists the procedures and marks those that fit the failure. */
 export async function recover(typed: RecoverArgs, io: Io): Promise<number> {
-  const args = orderRecipeBeforeFile(typed, io)
+  const args = normalizeRecipeAndFileArguments(typed, io)
   const recipe = findRecipeByName(args.scenario)
   if (args.file === undefined) {
     if (recipe === undefined) return listRecipes(args, io)
@@ -73,16 +73,15 @@ export async function recover(typed: RecoverArgs, io: Io): Promise<number> {
 }
 
 /** Accepts `recover FILE RECIPE`, and a recipe alone for the default playbook. */
-function orderRecipeBeforeFile(args: RecoverArgs, io: Io): RecoverArgs {
-  const { scenario, file } = args
-  if (findRecipeByName(scenario) === undefined) {
-    const isSwapped =
-      file !== undefined && (findRecipeByName(file) !== undefined || /\.ya?ml$/.test(scenario))
-    return isSwapped ? { ...args, scenario: file, file: scenario } : args
+function normalizeRecipeAndFileArguments(args: RecoverArgs, io: Io): RecoverArgs {
+  const { scenario: firstWord, file: secondWord } = args
+  const isRecipe = (word: string): boolean => findRecipeByName(word) !== undefined
+  if (secondWord === undefined) {
+    const usesDefaultFile = isRecipe(firstWord) && existsSync(resolve(io.cwd, DEFAULT_PLAYBOOK))
+    return usesDefaultFile ? { ...args, file: DEFAULT_PLAYBOOK } : args
   }
-  return file === undefined && existsSync(resolve(io.cwd, DEFAULT_PLAYBOOK))
-    ? { ...args, file: DEFAULT_PLAYBOOK }
-    : args
+  const isFileFirst = !isRecipe(firstWord) && (isRecipe(secondWord) || /\.ya?ml$/.test(firstWord))
+  return isFileFirst ? { ...args, file: firstWord, scenario: secondWord } : args
 }
 
 /** Checks that the cluster really is lost, then restores it from a backup. */
@@ -138,11 +137,15 @@ async function listRecipes({ scenario: file, without, output }: RecoverArgs, io:
 }
 
 /** Returns a playbook with a manager that is not lost, if the recipe needs one. An unapplied edit may have dropped the others. */
-async function requireManager(recipe: Recipe, written: ValidPlaybook, io: Io): Promise<ValidPlaybook> {
-  const { file, without: lost } = written
-  if (!lacksManager(recipe, { topology: written.topology, lost })) return written
-  const applied = await readAppliedPlaybook(written, io, Object.keys(written.topology.hosts))
-  if (applied && !lacksManager(recipe, { topology: applied.topology, lost })) return applied
+async function requirePlaybookWithManager(
+  recipe: Recipe,
+  current: ValidPlaybook,
+  io: Io,
+): Promise<ValidPlaybook> {
+  const { file, without: lost } = current
+  if (!lacksManager(recipe, { topology: current.topology, lost })) return current
+  const lastApplied = await readAppliedPlaybook(current, io, Object.keys(current.topology.hosts))
+  if (lastApplied && !lacksManager(recipe, { topology: lastApplied.topology, lost })) return lastApplied
   throw new Quit(
     'refused',
     `${recipe.name} needs a swarm manager, and --without leaves out all managers of the playbook`,
@@ -162,7 +165,11 @@ async function runRecipe(recipe: Recipe, file: string, args: RecoverArgs, io: Io
   const saved = args.plan === undefined ? undefined : loadSavedPlan(args.plan, io)
   const without = args.without ?? saved?.plan.without?.hosts.join(',')
   rememberSetValues(resolve(io.cwd, file), file, saved?.set)
-  const playbook = await requireManager(recipe, await loadValidPlaybook(file, io, false, without), io)
+  const playbook = await requirePlaybookWithManager(
+    recipe,
+    await loadValidPlaybook(file, io, false, without),
+    io,
+  )
   // Hint for the user: lost hosts rejoin the cluster later, through a separate recovery procedure.
   const help = 'when the hosts are back, runbook recover FILE shows the recipe that rejoins them'
   const request: PlanRequest = {

@@ -149,15 +149,18 @@ async function tryResumedBackup(args: ResumeArgs, run: StoredRun, set: string, i
 }
 
 /** Throws unless the run can go on. A run that waits for a host passes, because locking that host reports why it is silent. */
-async function requireResumable(run: StoredRun, signs: RunSigns, io: Io): Promise<void> {
-  const state = judgeRun(signs)
+async function requireResumable(run: StoredRun, evidence: RunSigns, io: Io): Promise<void> {
+  const state = judgeRun(evidence)
   if (state.is === 'resumable' || state.is === 'waiting') return
-  const isEdited = state.is === 'outdated' && state.cause === 'edited'
-  // Nothing needs the locks of these runs any more, and they would block the next `apply`.
-  if (isEdited || (state.is === 'replaced' && findReplacingRun(run.at) !== undefined))
-    await releaseRun(run, isEdited ? 'failed' : 'replaced', io)
-  const trial = state.is === 'outdated' ? await createNewPlanTrial(io)(run) : undefined
-  throw createRunRefusal(run, state, judgeRun({ ...signs, isNewPlanAccepted: trial?.isAccepted }), io)
+  const isPlaybookEdited = state.is === 'outdated' && state.cause === 'edited'
+  const isReplacedLocally = state.is === 'replaced' && findReplacingRun(run.at) !== undefined
+  // These locks would block the next `apply`.
+  const areLocksObsolete = isPlaybookEdited || isReplacedLocally
+  if (areLocksObsolete) await releaseRun(run, isPlaybookEdited ? 'failed' : 'replaced', io)
+  const tryNewPlan = createNewPlanTrial(io)
+  const newPlan = state.is === 'outdated' ? await tryNewPlan(run) : undefined
+  const stateForAdvice = judgeRun({ ...evidence, isNewPlanAccepted: newPlan?.isAccepted })
+  throw createRunRefusal(run, state, stateForAdvice, io)
 }
 
 /** Ends a run that is done: unlocks the hosts that were unreachable at its end, and looks at its result again. */
