@@ -29,18 +29,21 @@ export function means({ code }: Pick<StoredFinding, 'code'>, meaning: Meaning): 
 }
 
 export function withoutFollowingErrors(findings: readonly Finding[]): readonly Finding[] {
-  const errorCodes = new Set<string | undefined>(
-    findings.flatMap(({ code, severity }) => (severity === 'error' ? code : [])),
-  )
-  return findings.filter(
-    ({ code, severity }) => severity !== 'error' || !errorCodes.has(getPage(code).followsFrom),
-  )
+  const errors = findings.filter(({ severity }) => severity === 'error')
+  const errorCodes = new Set<string | undefined>(errors.map(({ code }) => code))
+  const isCausedByOtherError = ({ code, severity }: Finding): boolean =>
+    severity === 'error' && errorCodes.has(getPage(code).followsFrom)
+  return findings.filter(finding => !isCausedByOtherError(finding))
 }
 
 /** Keeps those findings of `apply` that concern other work too. Without a list on its page, a finding may only warn of it. */
-export function selectFindingsFor(work: readonly Work[], findings: readonly Finding[]): readonly Finding[] {
+export function selectFindingsFor(
+  operations: readonly Work[],
+  findings: readonly Finding[],
+): readonly Finding[] {
   return findings.filter(({ code, severity }) => {
-    const { blocks = severity === 'error' ? [] : ['restore', 'recover'] } = getPage(code)
-    return work.some(name => blocks.includes(name))
+    const concernedByDefault: readonly Work[] = severity === 'error' ? [] : ['restore', 'recover']
+    const concernedOperations = getPage(code).blocks ?? concernedByDefault
+    return operations.some(operation => concernedOperations.includes(operation))
   })
 }
