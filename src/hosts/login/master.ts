@@ -241,7 +241,8 @@ async function answerSshPrompt(
   const names = [host.address, config?.hostname, config?.hostKeyAlias].filter(name => name !== undefined)
   const isForThisHost = names.some(name => prompt.toLowerCase().includes(`${user}@${name}`.toLowerCase()))
   const hasProxy = config?.proxyJump !== undefined || config?.proxyCommand !== undefined
-  if (!isForThisHost && (hasProxy || /\S+@\S+/.test(prompt))) return undefined
+  const mayBeForJumpHost = hasProxy || /\S+@\S+/.test(prompt)
+  if (!isForThisHost && mayBeForJumpHost) return undefined
   return options.secret(host.password.secret)
 }
 

@@ -52,20 +52,19 @@ const getCurlEnv = ({ shortcut, env }: CommandLine): CommandLine['env'] => (shor
 
 /** Splits the output of a multi-URL curl call into a result per query. An unanswered query gets undefined. */
 export function splitCurlOutputIntoQueryResults(
-  { members }: CombinedCurlRequest,
+  { members: queries }: CombinedCurlRequest,
   exit: Exit,
 ): readonly (Exit | undefined)[] {
   const preface = exit.stdout.slice(0, Math.max(0, exit.stdout.search(/^HTTP\//m)))
   // Require an empty stderr as well as exit code 0. With several URLs, curl's exit code reflects only the last URL.
-  const responses =
-    exit.code === 0 && exit.stderr === '' ? parseCurlResponses(exit.stdout.slice(preface.length)) : undefined
-  return members.map(({ shortcut, env }) => {
-    const urls = shortcut?.urls ?? []
-    const own =
-      urls.length === 0 ? responses : urls.map(url => responses?.find(response => response.url === url))
-    return own?.every(response => response !== undefined)
-      ? shortcut?.toExit(own, { preface, env })
-      : shortcut?.toExitWithoutResponses?.(exit.stdout)
+  const hasSucceeded = exit.code === 0 && exit.stderr === ''
+  const responses = hasSucceeded ? parseCurlResponses(exit.stdout.slice(preface.length)) : undefined
+  const findResponse = (url: string) => responses?.find(response => response.url === url)
+  return queries.map(({ shortcut: httpQuery, env }) => {
+    if (!httpQuery) return undefined
+    const answers = httpQuery.urls.length === 0 ? responses : httpQuery.urls.map(findResponse)
+    if (answers?.every(answer => answer !== undefined)) return httpQuery.toExit(answers, { preface, env })
+    return httpQuery.toExitWithoutResponses?.(exit.stdout)
   })
 }
 
