@@ -16,7 +16,7 @@ export function completePlaybook(
     ...templates,
     JSON.stringify(store.selectUsed([JSON.stringify(draftedSteps), ...templates])),
   ])
-  const steps = dissolveGroups(draftedSteps)
+  const steps = flattenUnnamedGroups(draftedSteps)
   const vars = store.selectUsed([JSON.stringify([steps, facts]), ...templates])
   const todo = (path: Remark['path'], text: string): Remark => ({ path, text, todo: true })
   const asked = Object.keys(vars).filter(name => vars[name] === null)
@@ -85,17 +85,15 @@ export function completePlaybook(
 }
 
 /** Replaces each group without a name by its steps, and leaves out empty groups and lists. */
-function dissolveGroups(steps: readonly OwnStep[]): readonly OwnStep[] {
+function flattenUnnamedGroups(steps: readonly OwnStep[]): readonly OwnStep[] {
   return steps.flatMap(step => {
     if (step.steps === undefined) return [step]
-    const { steps: _, rescue: __, always: ___, ...keys } = step
-    const lists = STEP_LISTS.map(key => [key, dissolveGroups(step[key] ?? [])] as const).filter(
-      ([, list]) => list.length > 0,
-    )
-    const group = { ...keys, ...Object.fromEntries(lists) } as OwnStep
-    return step.name === undefined || group.steps === undefined
-      ? (group.steps ?? group.always ?? [])
-      : [group]
+    const { steps: _, rescue: __, always: ___, ...settings } = step
+    const lists = STEP_LISTS.map(key => [key, flattenUnnamedGroups(step[key] ?? [])] as const)
+    const nonEmptyLists = lists.filter(([, list]) => list.length > 0)
+    const group = { ...settings, ...Object.fromEntries(nonEmptyLists) } as OwnStep
+    if (group.steps === undefined) return group.always ?? []
+    return step.name === undefined ? group.steps : [group]
   })
 }
 

@@ -53,10 +53,12 @@ export function translateVariableReference(name: string, scope: Scope): CelValue
  */
 function addFallbackForSkippedSetFact(name: string, value: CelValue, scope: Scope): CelValue {
   const { store } = scope.fields
-  const setFact = store.conditional.get(value)
-  const fallback = setFact && resolveFromFiles(name, scope)
-  if (setFact === undefined || fallback === undefined || fallback.cel === setFact.otherwise) return value
-  return storeIfElseVariable(name, [[setFact.when, value]], fallback, scope)
+  const conditionalSetFact = store.conditional.get(value)
+  if (conditionalSetFact === undefined) return value
+  const fallback = resolveFromFiles(name, scope)
+  const hasNewFallback = fallback !== undefined && fallback.cel !== conditionalSetFact.otherwise
+  if (!hasNewFallback) return value
+  return storeIfElseVariable(name, [[conditionalSetFact.when, value]], fallback, scope)
 }
 
 /** Records an Ansible `set_fact` assignment. Later tasks see the new value only on hosts where `when` holds. */
@@ -93,9 +95,10 @@ export function assignVariable(
 }
 
 export function resolveCurrentVariableValue(name: string, scope: Scope): CelValue | undefined {
-  const { store } = scope.fields
-  if (store.assigned.has(name)) return scope.with({ params: {} }).resolve(name)
-  return resolveFromFiles(name, scope)
+  const isSetByTask = scope.fields.store.assigned.has(name)
+  if (!isSetByTask) return resolveFromFiles(name, scope)
+  const scopeWithoutRoleParameters = scope.with({ params: {} })
+  return scopeWithoutRoleParameters.resolve(name)
 }
 
 /** A converted variable definition: either a plain JSON value, or a CEL expression with its metadata. */
@@ -207,13 +210,19 @@ function storeIfElseVariable(
 
 /** Resolves a variable that no task has set. Where an encrypted file may override it, the variable is a secret. */
 function resolveFromFiles(name: string, scope: Scope): CelValue | undefined {
-  const readable = resolveIncludedOrDeclared(name, listIncludedLayers(name, scope), scope)
+  const unencrypted = resolveIncludedOrDeclared(name, listIncludedLayers(name, scope), scope)
   const override = findVaultOverride(name, scope)
-  if (override === undefined) return readable
-  const secret = createVaultSecret(name, override, readable, scope)
-  if (override.when === 'true') return secret
-  const choice = storeIfElseVariable(name, [[override.when, secret]], readable ?? UNDEFINED, scope)
-  return { ...choice, isSecret: true, doubt: describeVaultOverride(name, override) }
+  if (override === undefined) return unencrypted
+  const secret = createVaultSecret(name, override, unencrypted, scope)
+  const isAlwaysOverridden = override.when === 'true'
+  if (isAlwaysOverridden) return secret
+  const secretOrUnencrypted = storeIfElseVariable(
+    name,
+    [[override.when, secret]],
+    unencrypted ?? UNDEFINED,
+    scope,
+  )
+  return { ...secretOrUnencrypted, isSecret: true, doubt: describeVaultOverride(name, override) }
 }
 
 function resolveIncludedOrDeclared(
@@ -311,18 +320,19 @@ function isAlreadyInPlaybook(name: string, ansibleValue: Json, host: string, sco
 }
 
 function translateUndefinedVariable(name: string, { fields: { store, isCertain } }: Scope): CelValue {
-  // A variable of this name exists, but belongs to another role or play and is not visible here.
-  if (Object.hasOwn(store.all, name) || store.isOfInventory(name))
-    return { cel: `refuse("${name} is not defined here")`, definedIf: 'false' }
+  const belongsToOtherRoleOrPlay = Object.hasOwn(store.all, name) || store.isOfInventory(name)
+  if (belongsToOtherRoleOrPlay) return { cel: `refuse("${name} is not defined here")`, definedIf: 'false' }
   if (store.unsetSecrets.includes(name)) return createSecret(name)
-  if (!store.undefined.has(name)) store.undefined.set(name, 'optional')
+  const usageByName = store.undefined
+  if (!usageByName.has(name)) usageByName.set(name, 'optional')
   return {
     cel: `vars.${name}`,
     definedIf: `has(vars.${name})`,
     optional: `vars.?${name}`,
     onUse(use) {
-      if (use === 'test') store.undefined.set(name, 'tested')
-      else if (isCertain && store.undefined.get(name) === 'optional') store.undefined.set(name, 'needed')
+      const isUnguardedUse = isCertain && usageByName.get(name) === 'optional'
+      if (use === 'test') usageByName.set(name, 'tested')
+      else if (isUnguardedUse) usageByName.set(name, 'needed')
     },
   }
 }

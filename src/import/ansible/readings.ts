@@ -107,13 +107,14 @@ function storeGatheredAnsibleFact(
   context: ResultContext,
   lookup?: Lookup,
 ): CelValue {
-  const isStored = allOf([context.when, lookup?.isAnswered ?? 'true'])
+  const storedIf = allOf([context.when, lookup?.isAnswered ?? 'true'])
   const { gathered } = context.scope.fields.store
   const previous = gathered.get(name)
   const value: CelValue = { cel, kind: 'map' }
-  const definedIf = anyOf([isStored, previous === undefined ? 'false' : (previous.definedIf ?? 'true')])
+  const wasDefinedIf = previous === undefined ? 'false' : (previous.definedIf ?? 'true')
+  const definedIf = anyOf([storedIf, wasDefinedIf])
   gathered.set(name, {
-    ...createCelTernary(isStored, value, previous ?? value),
+    ...createCelTernary(storedIf, value, previous ?? value),
     ...(definedIf !== 'true' && { definedIf }),
   })
   return createTaskResult(context, lookup ? { failed: lookup.failed } : succeeded)

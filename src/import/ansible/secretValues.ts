@@ -24,17 +24,20 @@ const SETTING_VALUE =
 
 const PUBLIC_KEY = /^(ssh|ecdsa|sk)-[\w@.-]+ AAAA/
 
+const IDENTIFIER_LIKE = /^[A-Za-z][A-Za-z_.:/-]*\d{0,2}[A-Za-z_.:/-]*$/
+
 /** True if the value is a secret. Always false for lists and maps, whose elements are checked individually. */
 export function isSecretVariable(name: string, value: Json): boolean {
   if (typeof value === 'number') return /(password|passwd|pass|secret|token)$/i.test(name) && value > 999
   if (typeof value !== 'string') return false
   if (value === VAULTED || value.includes('PRIVATE KEY-----')) return true
-  if (value.includes('://') && !/\{[{%]/.test(value) && redactLiteralSecrets(value) !== value) return true
+  const isLiteralUrl = value.includes('://') && !/\{[{%]/.test(value)
+  if (isLiteralUrl && redactLiteralSecrets(value) !== value) return true
   if (!isSecretName(name) || SETTING_NAME.test(name) || PUBLIC_KEY_NAME.test(name)) return false
   const isJinjaExpression = /^\s*\{[{%][^]*[%}]\}\s*$/.test(value)
   if (SETTING_VALUE.test(value) || PUBLIC_KEY.test(value) || isJinjaExpression) return false
-  // A field called `key` often holds the name of a setting. It is not a secret if its value looks like such a name.
-  return name !== 'key' || !/^[A-Za-z][A-Za-z_.:/-]*\d{0,2}[A-Za-z_.:/-]*$/.test(value)
+  const holdsNameOfSetting = name === 'key' && IDENTIFIER_LIKE.test(value)
+  return !holdsNameOfSetting
 }
 
 /** Returns a reference to the environment variable that is to hold a secret, such as DB_PASSWORD for `db_password`. */

@@ -66,11 +66,13 @@ export function translateIfSingleExpression(text: string, scope: Scope): CelValu
   const [firstNode, ...others] = parseTemplate(text.replace(/\n$/, ''))
   if (firstNode?.is !== 'print' || others.length > 0) return undefined
   if (redactLiteralSecrets(text) !== text) throw new UnsupportedError(SECRET_NOT_COPIED)
-  const node = parseJinjaExpression(firstNode.expression, true)
+  const keepsBackslashes = true
+  const node = parseJinjaExpression(firstNode.expression, keepsBackslashes)
   const value = translateExpression(node, scope)
   if (value.cel === '' || value.isSecret || value.mayBeOmitted) return value
   const kind = scope.kindOf(value)
-  if (text.endsWith('\n') && kind !== 'list' && kind !== 'map' && kind !== 'truth') return undefined
+  const becomesTextWithNewline = text.endsWith('\n') && kind !== 'list' && kind !== 'map' && kind !== 'truth'
+  if (becomesTextWithNewline) return undefined
   // Ansible converts a numeric result to a string, unless the expression is just a variable name.
   const isComputedNumber = node.is !== 'name' && (kind === 'number' || kind === 'float')
   return isComputedNumber ? createCall('text', [requireStandaloneValue(value)], 'text') : value

@@ -170,7 +170,8 @@ export function convertModuleCall(
     ...omitUndefined({ host: placement.delegate, afterFailure: findWhatFollowsFailure(task, inherited) }),
   }
   const assignResult = (value: CelValue): void => {
-    if (register !== undefined) store.assigned.set(register, shareResult(value, inherited, placement))
+    if (register !== undefined)
+      store.assigned.set(register, exposeResultToLaterTasks(value, inherited, placement))
   }
   const context = createTaskContext(inherited, placement, result, causes !== undefined, conversion)
   const mayAddStep = placement.delegate === undefined && !usesTaskResult(when)
@@ -236,15 +237,19 @@ export function convertModuleCall(
 }
 
 /** Returns a task's result as later tasks see it: only the hosts of the play have it, and with `run_once` all have the first's. */
-function shareResult(value: CelValue, inherited: InheritedContext, { delegate }: Placement): CelValue {
+function exposeResultToLaterTasks(
+  value: CelValue,
+  inherited: InheritedContext,
+  { delegate }: Placement,
+): CelValue {
   const { runsOnce, batches = [], onHosts, scope } = inherited
-  const [[first] = [], laterBatch] = batches
-  const isShared = runsOnce && first !== undefined && laterBatch === undefined
-  if (runsOnce && !isShared && delegate === undefined) scope.warn(EACH_HOST_FOR_ITSELF, 'differs')
-  return {
-    ...(isShared ? readOnHost(value, first, scope) : value),
-    ...(onHosts !== 'true' && { definedIf: onHosts }),
-  }
+  const firstHost = batches[0]?.[0]
+  const sharesFirstHostsResult = runsOnce && firstHost !== undefined && batches.length === 1
+  if (runsOnce && !sharesFirstHostsResult && delegate === undefined)
+    scope.warn(EACH_HOST_FOR_ITSELF, 'differs')
+  const result = sharesFirstHostsResult ? readOnHost(value, firstHost, scope) : value
+  const runsOnAllHosts = onHosts === 'true'
+  return { ...result, ...(!runsOnAllHosts && { definedIf: onHosts }) }
 }
 
 function createTaskContext(

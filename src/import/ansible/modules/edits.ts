@@ -83,7 +83,9 @@ function readInsertPosition(
 export function escapeRegexCharacters(text: string): string {
   const metacharacters = String.raw`[\\.+*?()|\[\]{}^$]`
   if (!text.includes('${{')) return text.replaceAll(new RegExp(metacharacters, 'g'), String.raw`\$&`)
-  return `\${{ replaceMatches(${fromPlaybookValue(text).cel}, ${JSON.stringify(metacharacters)}, ${JSON.stringify(String.raw`\\\0`)}) }}`
+  const celText = fromPlaybookValue(text).cel
+  const backslashThenMatch = JSON.stringify(String.raw`\\\0`)
+  return `\${{ replaceMatches(${celText}, ${JSON.stringify(metacharacters)}, ${backslashThenMatch}) }}`
 }
 
 const convertLineInFile: ModuleConverter = (args, task) => {
@@ -165,9 +167,11 @@ const convertReplace: ModuleConverter = (args, task) => {
   return { replace: { ...target, match, ...options } }
 }
 
-function canMatchEmptyString(pattern: string): boolean {
+function canMatchEmptyString(pythonPattern: string): boolean {
   try {
-    return new RegExp(pattern.replace(/^\(\?[ims]+\)/, '').replaceAll('(?P<', '(?<')).test('')
+    const withoutInlineFlags = pythonPattern.replace(/^\(\?[ims]+\)/, '')
+    const javaScriptPattern = withoutInlineFlags.replaceAll('(?P<', '(?<')
+    return new RegExp(javaScriptPattern).test('')
   } catch {
     return true
   }

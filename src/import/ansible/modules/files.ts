@@ -32,9 +32,11 @@ import { convertFile, createPermissionSteps, isKnownFolder } from './paths.ts'
 function resolveCopyDestination(destination: string, source: string, task: TaskContext): string {
   const endsWithSlash = [destination, ...task.scope.listTextsOf(destination)].some(text => text.endsWith('/'))
   if (!endsWithSlash && !isKnownFolder(destination, task)) {
-    const names = [destination, source].map(path => task.scope.listTextsOf(path).map(text => basename(text)))
-    const [targets = [], sources = []] = names
-    if (targets.some(target => !target.includes('.') && sources.some(name => !name.includes(target))))
+    const listBaseNames = (path: string) => task.scope.listTextsOf(path).map(text => basename(text))
+    const [targets, sources] = [listBaseNames(destination), listBaseNames(source)]
+    const looksLikeFolder = (target: string) =>
+      !target.includes('.') && sources.some(name => !name.includes(target))
+    if (targets.some(looksLikeFolder))
       task.scope.warn(
         "'dest' is taken for a file: if it is a folder on the host, the step fails, so add the file's name",
       )

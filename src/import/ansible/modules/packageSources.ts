@@ -21,19 +21,21 @@ const APT_UPDATE: ConvertedStep = {
 }
 
 /** Drops the comment and extra blanks of an apt source, as Ansible does. */
-function normalizeSource(source: string, { scope }: TaskContext): string {
+function stripCommentAndExtraBlanks(source: string, { scope }: TaskContext): string {
   const line = editAroundExpressions(source, text => text.replace(/#.*/s, '').trim().replaceAll(/\s+/g, ' '))
-  if (!scope.listTextsOf(line).some(text => /#|\s\s|^\s|\s$/.test(text))) return line
+  const variablesMayAddMore = scope.listTextsOf(line).some(text => /#|\s\s|^\s|\s$/.test(text))
+  if (!variablesMayAddMore) return line
   return `\${{ words(replaceMatches(${fromPlaybookValue(line).cel}, "#.*", "")).join(" ") }}`
 }
 
 /** Returns a pattern for the lines that hold a source, with any blanks and comment. */
-function matchSource(source: string, prefix: string): string {
+function buildAptSourceLinePattern(source: string, prefix: string): string {
   const escaped = escapeRegexCharacters(source)
-  const words = escaped.includes('${{')
+  const hasExpression = escaped.includes('${{')
+  const withAnyBlanks = hasExpression
     ? `\${{ replace(${fromPlaybookValue(escaped).cel}, " ", "[ \\t]+") }}`
     : escaped.replaceAll(' ', '[ \\t]+')
-  return `^${prefix}\\s*${words}\\s*(#.*)?$`
+  return `^${prefix}\\s*${withAnyBlanks}\\s*(#.*)?$`
 }
 
 /** Uses the same sources.list.d file name as Ansible, so that hosts set up by Ansible do not get the apt source twice. */
@@ -41,7 +43,7 @@ const convertAptRepository: ModuleConverter = (args, task) => {
   requireRootUser(task)
   args.ignore('validate_certs', 'update_cache_retries', 'install_python_apt')
   const state = args.choice('state', ['present', 'absent']) ?? 'present'
-  const line = normalizeSource(args.requireText('repo'), task)
+  const line = stripCommentAndExtraBlanks(args.requireText('repo'), task)
   const { cel } = fromPlaybookValue(line)
   if ([line, ...task.scope.listTextsOf(line)].some(text => text.startsWith('ppa:')))
     throw new UnsupportedError("a PPA: write a 'packageSource' with its address and key")
@@ -63,8 +65,8 @@ const convertAptRepository: ModuleConverter = (args, task) => {
   )
   const edit =
     state === 'absent'
-      ? { path, match: matchSource(line, ''), state: 'absent' as const }
-      : { path, line, match: matchSource(line, '#?'), create: true, mode }
+      ? { path, match: buildAptSourceLinePattern(line, ''), state: 'absent' as const }
+      : { path, line, match: buildAptSourceLinePattern(line, '#?'), create: true, mode }
   return [{ line: edit }, ...(args.flag(['update_cache', 'update-cache']) === false ? [] : [APT_UPDATE])]
 }
 

@@ -116,11 +116,13 @@ const convertCron: ModuleConverter = (args, task) => {
   }
 }
 
-function convertTruthToDigit(text: string, { scope }: TaskContext): string {
+function convertBooleanWordToDigit(text: string, { scope }: TaskContext): string {
   const [yes, no] = ['^(true|yes|on)$', '^(false|no|off)$']
-  if (!text.includes('${{')) return text.replace(new RegExp(yes, 'i'), '1').replace(new RegExp(no, 'i'), '0')
-  const isTruth = new RegExp(`${yes}|${no}`, 'i')
-  if (!scope.listValuesOf(text).some(value => isTruth.test(stringifyValue(value)))) return text
+  const isLiteral = !text.includes('${{')
+  if (isLiteral) return text.replace(new RegExp(yes, 'i'), '1').replace(new RegExp(no, 'i'), '0')
+  const booleanWord = new RegExp(`${yes}|${no}`, 'i')
+  const mayBeBoolean = scope.listValuesOf(text).some(value => booleanWord.test(stringifyValue(value)))
+  if (!mayBeBoolean) return text
   const { cel } = fromPlaybookValue(text)
   return `\${{ replaceMatches(replaceMatches(toText(${cel}), "(?i)${yes}", "1"), "(?i)${no}", "0") }}`
 }
@@ -129,7 +131,7 @@ const convertSysctl: ModuleConverter = (args, task) => {
   requireRootUser(task)
   args.ignore('sysctl_set', 'reload', 'sysctl_file', 'ignoreerrors')
   args.requireDefaults({ state: 'present' })
-  const value = convertTruthToDigit(args.requireText('value', 'val'), task)
+  const value = convertBooleanWordToDigit(args.requireText('value', 'val'), task)
   task.scope.warn(
     'the parameter is set at once and gets a file of its own in /etc/sysctl.d, instead of a line in the file that Ansible edits',
   )
