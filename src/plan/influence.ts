@@ -34,11 +34,13 @@ export function createEffectPredictor(check: Check, laterStep: Step): (effects: 
   }
 }
 
-/** Returns the file that a check is about. A mount step's path is a mount point, and a command may read any file. */
+/** Returns the file that a check is about. */
 export function findCheckedFile(check: Check, step: Step): string | undefined {
   const path = getCheckedPath(check)
-  const isCommand = Array.isArray(getMember(check.args, 'argv'))
-  return path === undefined || isCommand || step.touches?.paths?.includes(path) ? undefined : path
+  if (path === undefined) return undefined
+  const mayReadAnyFile = Array.isArray(getMember(check.args, 'argv'))
+  const mayBeFolderOrMountPoint = step.touches?.paths?.includes(path)
+  return mayReadAnyFile || mayBeFolderOrMountPoint ? undefined : path
 }
 
 /** True if the step may change the outcome of a read-only command. A command with unknown inputs depends on everything. */
@@ -69,9 +71,11 @@ function mayStepChangeCheckedFile(
   check: Check,
 ): boolean {
   const mustExist = wantsPresence(check)
-  if (changedPaths.some(changed => isInFolder(path, changed) || (!mustExist && isInFolder(changed, path))))
-    return true
-  if (touches?.programs !== undefined && isVolatile(path)) return true
+  const affectsFile = (changed: string) =>
+    isInFolder(path, changed) || (!mustExist && isInFolder(changed, path))
+  if (changedPaths.some(affectsFile)) return true
+  const startsOrStopsPrograms = touches?.programs !== undefined
+  if (startsOrStopsPrograms && isVolatile(path)) return true
   // Any command might delete a file, so it can affect a check that the file exists, even without naming the file.
   const isExistenceCheck = check.is === true
   return commandText !== '' && (isExistenceCheck || commandMayTouchPath(commandText, path, mustExist))
@@ -105,10 +109,12 @@ function mayChangeSetting(
 }
 
 function mayStepChangeCheckedPackageOrAccount({ touches }: Effects, check: Check): boolean {
-  if (touches?.addsUnknown && !wantsPresence(check)) return true
+  const mayAddWhatMustBeAbsent = touches?.addsUnknown && !wantsPresence(check)
+  if (mayAddWhatMustBeAbsent) return true
   const changedNames = touches?.names
   if (changedNames === undefined) return false
-  return [checkSubject(check), getMember(check.is, 'owner'), getMember(check.is, 'group')].some(
+  const checkedNames = [checkSubject(check), getMember(check.is, 'owner'), getMember(check.is, 'group')]
+  return checkedNames.some(
     checkedName =>
       typeof checkedName === 'string' &&
       changedNames.some(name => containsWordStartingWith(checkedName, name)),

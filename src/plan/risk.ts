@@ -4,7 +4,8 @@ import type { Risk, Step } from './step.ts'
 
 /** True if a step interrupts a service. The step may say so, or the page of its kind, which also covers plans that were saved earlier. */
 export function isInterrupting(step: Step, describer: StepDescriber | undefined): boolean {
-  const interruptsBesidesDeleting = step.inferredRisk === true && step.interrupts !== undefined
+  const isRatedForDeletingData = step.inferredRisk === true
+  const interruptsBesidesDeleting = isRatedForDeletingData && step.interrupts !== undefined
   return (
     step.risk === 'interrupts' || interruptsBesidesDeleting || describer?.interruption(step) !== undefined
   )
