@@ -122,7 +122,7 @@ function readOutputs(document: JsonMap, names: readonly string[], section: Hosts
       const help = 'plans show addresses and users: put them into an output that is not sensitive'
       throw createKeyError(file, name, 'is marked as sensitive', help)
     }
-    const entries = listEntries(output['value'])
+    const entries = splitOutputIntoHosts(output['value'])
     if (entries === undefined)
       throw createKeyError(
         file,
@@ -151,10 +151,11 @@ interface OutputEntry {
 }
 
 /** Splits an output into its hosts. Returns undefined for a text that is no address, since that may be anything. */
-function listEntries(output: Json): readonly OutputEntry[] | undefined {
+function splitOutputIntoHosts(output: Json): readonly OutputEntry[] | undefined {
   if (isObject(output)) return Object.entries(output).map(([key, value]) => ({ key, name: key, value }))
   const values = typeof output === 'string' ? (output.match(/[^\s,]+/g) ?? []) : [output].flat()
-  if (values.some(value => typeof value === 'string' && !isIpOrDnsName(value))) return undefined
+  const hasNonAddress = values.some(value => typeof value === 'string' && !isIpOrDnsName(value))
+  if (hasNonAddress) return undefined
   return values.map((value: Json, index) => ({ key: String(index), value }))
 }
 

@@ -77,11 +77,12 @@ export function mergeOwnServices(
   ofPlaybook: readonly OwnServiceSpec[],
   ofFiles: readonly OwnServiceSpec[],
 ): readonly OwnServiceSpec[] {
-  const kept = ofFiles.filter(({ name }) => !ofPlaybook.some(own => own.name === name))
-  const renamed = kept.map((spec, i) =>
-    spec.needs !== 'each' && kept.findIndex(({ name }) => name === spec.name) < i
-      ? { ...spec, name: `${spec.name}-${spec.hosts[0] ?? ''}` }
-      : spec,
-  )
+  const notOverridden = ofFiles.filter(({ name }) => !ofPlaybook.some(own => own.name === name))
+  const renamed = notOverridden.map((spec, i) => {
+    const isNameTaken = notOverridden.findIndex(({ name }) => name === spec.name) < i
+    const needsUniqueName = spec.needs !== 'each'
+    const [firstHost = ''] = spec.hosts
+    return isNameTaken && needsUniqueName ? { ...spec, name: `${spec.name}-${firstHost}` } : spec
+  })
   return [...ofPlaybook, ...renamed]
 }

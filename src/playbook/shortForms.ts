@@ -56,14 +56,16 @@ export function expandShortForms(
   return { ...node, members: new Map(members), value }
 }
 
-function wrapShortForm(node: LocatedNode, name: string): LocatedNode {
+function wrapShortForm(node: LocatedNode, schemaName: string): LocatedNode {
   const { value, range } = node
   const isText = typeof value === 'string'
-  if (SHORT_LISTS.includes(name)) return isText ? { range, value: [value], items: [node] } : node
-  const key = SHORT_MAPS[name]
-  if (key === undefined || !(isText || (Array.isArray(value) && SHORT_LISTS.includes(`${name}.${key}`))))
-    return node
-  if (isText && name.endsWith('Action') && WHOLE_EXPRESSION.test(value)) return node
-  if (isText && key.startsWith('name') && ANSIBLE_ARGUMENTS.test(value)) return node
+  if (SHORT_LISTS.includes(schemaName)) return isText ? { range, value: [value], items: [node] } : node
+  const key = SHORT_MAPS[schemaName]
+  if (key === undefined) return node
+  const isListForKey = Array.isArray(value) && SHORT_LISTS.includes(`${schemaName}.${key}`)
+  if (!isText && !isListForKey) return node
+  const isComputedAction = isText && schemaName.endsWith('Action') && WHOLE_EXPRESSION.test(value)
+  const isAnsibleSyntax = isText && key.startsWith('name') && ANSIBLE_ARGUMENTS.test(value)
+  if (isComputedAction || isAnsibleSyntax) return node
   return { range, value: { [key]: value }, members: new Map([[key, { key: range, node }]]) }
 }

@@ -113,8 +113,9 @@ function isUnclosed(error: YAMLError): boolean {
 function locateYamlError(error: YAMLError, openingOffsets: readonly number[], text: string): Range {
   const range = getErrorRange(error)
   if (!isUnclosed(error)) return range
-  const bracket = /end with a ([\]}])/.exec(error.message)?.[1]
-  const openingChars = bracket === undefined ? '"\'' : bracket === ']' ? '[' : '{'
+  const missingBracket = /end with a ([\]}])/.exec(error.message)?.[1]
+  const openingBracket = missingBracket === ']' ? '[' : '{'
+  const openingChars = missingBracket === undefined ? '"\'' : openingBracket
   const start = openingOffsets.findLast(
     offset => offset < range.end && openingChars.includes(text.charAt(offset)),
   )
