@@ -78,7 +78,7 @@ function advanceRun(run: Run, event: Event, writable: ToWritable): Run {
     case 'run-started':
       if (event.plan !== run.plan)
         throw new Error(`run-started is of another plan: ${event.plan}, not ${run.plan}`)
-      return resumeRun(run, writable(run.steps))
+      return resetStepsForResume(run, writable(run.steps))
     case 'cleanup-started': {
       const { steps = [], repeat = [] } = run.cleanup ?? {}
       return { ...run, cleanup: { steps: [...steps, ...event.steps], repeat: [...repeat, ...event.repeat] } }
@@ -109,17 +109,18 @@ type EventOfKind<Kind extends Event['kind']> = Extract<Event, { kind: Kind }>
  * Prepares step states for a resume. A step that may have started gets an unknown outcome, and a failed step is reset.
  * A run that was killed during a cleanup keeps its failures, so that the resume ends as the run would have ended.
  */
-function resumeRun({ id: runId, plan, outcome, cleanup }: Run, steps: StepMap): Run {
-  const keepsFailures = cleanup !== undefined && outcome === undefined
+function resetStepsForResume({ id: runId, plan, outcome, cleanup }: Run, steps: StepMap): Run {
+  const wasKilledDuringCleanup = cleanup !== undefined && outcome === undefined
   for (const [id, step] of steps) {
-    if (keepsFailures && step.failure) continue
-    if (step.state === 'running' || step.state === 'in-doubt') {
+    if (wasKilledDuringCleanup && step.failure) continue
+    const { state, attempt, touched, sent: wasSentInBatch } = step
+    if (state === 'running' || state === 'in-doubt') {
       const batchPosition = step.previousInBatch !== undefined && { previousInBatch: step.previousInBatch }
       steps.set(id, { ...clearFailure(step), state: 'in-doubt', ...batchPosition })
-    } else if (step.sent) {
+    } else if (wasSentInBatch) {
       steps.set(id, markPossiblyStarted(step))
-    } else if (step.state === 'failed') {
-      steps.set(id, { ...NOT_STARTED, attempt: step.attempt, touched: step.touched })
+    } else if (state === 'failed') {
+      steps.set(id, { ...NOT_STARTED, attempt, touched })
     }
   }
   return { id: runId, plan, steps, ...(cleanup && { cleanup }) }
@@ -127,13 +128,17 @@ function resumeRun({ id: runId, plan, outcome, cleanup }: Run, steps: StepMap): 
 
 function reopenSteps({ cleanup, ...run }: Run, ids: ReadonlySet<StepId>, steps: StepMap): Run {
   for (const [id, step] of steps) {
+    if (!ids.has(id)) continue
     const { state, attempt, touched } = step
-    const kept = state === 'in-doubt' ? step : { ...NOT_STARTED, attempt, touched }
-    if (ids.has(id)) steps.set(id, { ...kept, reopened: true })
+    const resetUnlessInDoubt = state === 'in-doubt' ? step : { ...NOT_STARTED, attempt, touched }
+    steps.set(id, { ...resetUnlessInDoubt, reopened: true })
   }
-  const keep = (all: readonly StepId[] = []): readonly StepId[] => all.filter(id => !ids.has(id))
-  const rest = { steps: keep(cleanup?.steps), repeat: keep(cleanup?.repeat) }
-  return { ...run, steps, ...(rest.repeat.length > 0 && { cleanup: rest }) }
+  const withoutReopened = (all: readonly StepId[] = []): readonly StepId[] => all.filter(id => !ids.has(id))
+  const remainingCleanup = {
+    steps: withoutReopened(cleanup?.steps),
+    repeat: withoutReopened(cleanup?.repeat),
+  }
+  return { ...run, steps, ...(remainingCleanup.repeat.length > 0 && { cleanup: remainingCleanup }) }
 }
 
 function markStepsSentInBatch(run: Run, event: EventOfKind<'sent-ahead'>, steps: StepMap): StepMap {
@@ -256,11 +261,12 @@ function copyStepStateWithoutRunningOperation(step: StepRun, succeededOps: reado
 function doesFailureLeaveStepOutcomeUnknown(failure: Failure, step: StepRun): boolean {
   const hasCompletedOperations = step.ended.length > 0
   const mayHaveRunningOperation = step.open !== undefined || step.sent === true
-  if (failure.why === 'fenced') return hasCompletedOperations
+  const hasLostLock = failure.why === 'fenced'
+  if (hasLostLock) return hasCompletedOperations
   if (failure.why === 'in-doubt' || failure.why === 'timeout') return true
-  if (failure.why !== 'unreachable' && failure.why !== 'unobservable' && failure.why !== 'interrupted')
-    return false
-  return !failure.refused && (mayHaveRunningOperation || hasCompletedOperations)
+  const hasLostSightOfHost =
+    failure.why === 'unreachable' || failure.why === 'unobservable' || failure.why === 'interrupted'
+  return hasLostSightOfHost && !failure.refused && (mayHaveRunningOperation || hasCompletedOperations)
 }
 
 function getStepAndAssertState(run: Run, id: StepId, event: Event, states: readonly StepState[]): StepRun {

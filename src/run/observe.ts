@@ -67,7 +67,7 @@ export async function readFactsFromHosts(
     [...byHost].map(async ([host, hostRefs]) => {
       try {
         // Build all commands first, so that their secrets are registered for masking before any output arrives.
-        const queries = (await Promise.all([...widenQueries(hostRefs, world)].map(prepare))).flat()
+        const queries = (await Promise.all([...mapToSharedQueries(hostRefs, world)].map(prepare))).flat()
         if (queries.length === 0) return
         const session = await sessions.to(host)
         // Queries that need the same command share one execution of that command.
@@ -114,14 +114,15 @@ export async function readFactsFromHosts(
 }
 
 /** Maps each query to the one whose command is run for it. That is the query itself, unless its fact lets queries share a command. */
-function widenQueries(refs: readonly FactRef[], { facts }: World): ReadonlyMap<FactRef, FactRef> {
-  const wider = new Map(refs.map(ref => [ref, ref]))
-  const candidates = refs.filter(ref => facts.get(ref.fact)?.widenQueries !== undefined)
-  for (const [name, own] of groupByKey(candidates, ref => ref.fact)) {
-    const widerArgs = facts.get(name)?.widenQueries?.(own.map(({ args }) => args ?? null)) ?? []
-    for (const [i, ref] of own.entries()) wider.set(ref, { ...ref, args: widerArgs[i] ?? null })
+function mapToSharedQueries(refs: readonly FactRef[], { facts }: World): ReadonlyMap<FactRef, FactRef> {
+  const sharedByQuery = new Map(refs.map(ref => [ref, ref]))
+  const shareable = refs.filter(ref => facts.get(ref.fact)?.widenQueries !== undefined)
+  for (const [name, queriesOfFact] of groupByKey(shareable, ref => ref.fact)) {
+    const sharedArgs = facts.get(name)?.widenQueries?.(queriesOfFact.map(({ args }) => args ?? null)) ?? []
+    for (const [i, ref] of queriesOfFact.entries())
+      sharedByQuery.set(ref, { ...ref, args: sharedArgs[i] ?? null })
   }
-  return wider
+  return sharedByQuery
 }
 
 /** Returns the entries of the map that have one of the keys, in the order of the keys. */

@@ -161,12 +161,12 @@ async function prepareRemoteCommandJob(
   const line = await resolveCommandPlaceholders(op.exec, context.world, createHostQueryReader(context))
   const job = jobName(context.runId, step, position.attempt, position.op, position.repeat)
   const timeoutMs = op.timeoutSeconds * 1000
-  const mayStartAgain = position.mayResend === true && context.continued.has(op.on ?? step.host)
-  const attachOnly = position.wasInterrupted && !mayStartAgain
+  const isSafeToResend = position.mayResend === true && context.continued.has(op.on ?? step.host)
+  const onlyAwaitsEarlierJob = position.wasInterrupted && !isSafeToResend
   return {
     ...(op.failsOn !== undefined && { fails: new RegExp(op.failsOn) }),
     sendTo: (session, onLine) =>
-      session.exec(line, { job, timeoutMs, onLine, ...(attachOnly && { attachOnly }) }),
+      session.exec(line, { job, timeoutMs, onLine, ...(onlyAwaitsEarlierJob && { attachOnly: true }) }),
   }
 }
 

@@ -231,10 +231,11 @@ async function writeChunkToHost(
     throw new StoreError('the connection to the host cannot upload large files', 'use another transport')
   const exit = await session.take(path, from, bytes, mode)
   if (exit.code === 0) return
+  const mayBeWritten = exit.code === undefined
   throw new StoreError(
     `${path} could not be written: ${exit.stderr.trim()}`,
     'check the disk of the host, then resume',
-    exit.code === undefined,
+    mayBeWritten,
   )
 }
 

@@ -52,17 +52,17 @@ export async function readChecks(
   }
 }
 
-/** Reads a step's preconditions and the `other` checks. Failing preconditions whose facts lag get some time to pass. */
+/** Reads a step's preconditions and the extra checks. Failing preconditions whose facts lag get some time to pass. */
 export async function readPreconditions(
   step: Step,
   context: StepContext,
-  other: readonly Check[] = [],
+  extraChecks: readonly Check[] = [],
 ): Promise<void> {
-  const checks = [...other, ...step.requires]
+  const checks = [...extraChecks, ...step.requires]
   const facts = await readChecks(checks, context)
-  const lagging = step.requires.filter(({ fact }) => context.world.facts.get(fact)?.lags)
-  if (lagging.every(check => checkHolds(check, facts))) return
-  await waitUntil(step, lagging, LAG_SECONDS, context)
+  const slowToSettle = step.requires.filter(({ fact }) => context.world.facts.get(fact)?.lags)
+  if (slowToSettle.every(check => checkHolds(check, facts))) return
+  await waitUntil(step, slowToSettle, LAG_SECONDS, context)
   await readChecks(checks, context)
 }
 
