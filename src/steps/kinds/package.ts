@@ -164,6 +164,8 @@ function draftPackageStep(
   }
 }
 
+const MAY_ADD_ANY_FILE_AND_START_PROGRAMS: Touches = { addsUnknown: true, programs: { spare: [] } }
+
 /** Lists what a package step may change, assuming that a package's files, accounts and services are named after it. */
 function listSideEffectsOfPackageStep(draft: StepDraft): Touches {
   const upgraded = draft.goal.flatMap(
@@ -173,8 +175,7 @@ function listSideEffectsOfPackageStep(draft: StepDraft): Touches {
   return {
     names: [...new Set([...listCheckedValues(draft, 'name'), ...upgradedNames])],
     facts: [upgradesFact.name, versionsFact.name, rebootNeededFact.name],
-    addsUnknown: true,
-    programs: { spare: [] },
+    ...MAY_ADD_ANY_FILE_AND_START_PROGRAMS,
   }
 }
 

@@ -80,12 +80,15 @@ function draftServiceStep(spec: ServiceSpec, context: HostContext, keyPath: KeyP
 
 function foreseeMissingUnit(_: ServiceSpec, outlook: Outlook): readonly Caveat[] {
   const [check] = outlook.step.goal
-  if (!check || !isFact(check.fact, 'os.service') || lookUpAnswer(check, outlook.facts) !== null) return []
-  const writesUnits = (): boolean =>
+  if (!check || !isFact(check.fact, 'os.service')) return []
+  const isUnitMissing = lookUpAnswer(check, outlook.facts) === null
+  if (!isUnitMissing) return []
+  const mayAnyStepWriteUnits = (): boolean =>
     outlook
       .listPendingSteps()
       .some(({ goal }) => /systemd|init\.d|fstab|"step\.mount"/.test(JSON.stringify(goal)))
-  if (!findsAsPlanned(check, outlook) || writesUnits()) return []
+  const willStillBeMissing = findsAsPlanned(check, outlook) && !mayAnyStepWriteUnits()
+  if (!willStillBeMissing) return []
   const message = `the unit ${requireStringArg(check.args, 'name')} does not exist, so the step will fail`
   return [{ code: 'RB1270', message, help: 'correct the name, or install the unit in an earlier step' }]
 }

@@ -90,12 +90,15 @@ function containsMap(value: unknown): boolean {
  */
 function allowUndefinedBeforeDefaultFilter(templates: readonly Template[]): void {
   const { toValueSync, Value } = getLoadedInterpreter('liquid')
+  const allowsUndefined = true
+  const includesPartials = false
+  const isSync = true
   for (const template of templates) {
     for (const value of template.arguments?.() ?? [])
       if (value instanceof Value && value.filters[0]?.name === 'default')
-        value.value = context => Value.prototype.value.call(value, context, true)
+        value.value = context => Value.prototype.value.call(value, context, allowsUndefined)
     if (template.children !== undefined)
-      allowUndefinedBeforeDefaultFilter(toValueSync(template.children(false, true)))
+      allowUndefinedBeforeDefaultFilter(toValueSync(template.children(includesPartials, isSync)))
   }
 }
 
