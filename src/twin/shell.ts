@@ -247,6 +247,9 @@ async function replyToStatelessCall(
   }
 }
 
+/** `sha256sum` prints a dash as the name of its standard input. */
+const STDIN_FILE_NAME = /-$/
+
 async function replyToPathQueries(call: CallOf<'paths'>, session: Session): Promise<Reply> {
   const { paths, files: checksumCount, seconds } = call
   const commands = paths.map((path, i) => ({
@@ -258,7 +261,8 @@ async function replyToPathQueries(call: CallOf<'paths'>, session: Session): Prom
   for (const [i, { code, stdout, stderr }] of exits.entries()) {
     const [stat = '', checksum = ''] = stdout.split('\n')
     const path = paths[i] ?? ''
-    if (code === 0) reply.stdout += `${stat}|${path}\n${checksum.replace(/-$/, `${path}\n`)}`
+    const checksumLine = checksum.replace(STDIN_FILE_NAME, `${path}\n`)
+    if (code === 0) reply.stdout += `${stat}|${path}\n${checksumLine}`
     else reply.stderr += stderr
   }
   return reply
