@@ -10,16 +10,19 @@ const isRefused = ({ seen }: HostsRead): boolean => seen.findings.some(({ severi
  * refuses it, since the `apply` of that edit may rely on it. The playbook's own plan stays if the other one cannot do the job.
  */
 export async function planTowardRecord(
-  written: Planned,
+  withEdits: Planned,
   purpose: Purpose,
   read: (playbook: ValidPlaybook) => Promise<Planned>,
 ): Promise<Planned> {
-  const isRepair =
-    purpose === 'recover' || purpose === 'collect' || (purpose === 'backup' && isRefused(written.hosts))
-  const applied = isRepair && (await readHostsAsApplied(written.playbook, written.hosts.seen, read))
-  if (!applied) return written
-  const { plan, facts } = applied.hosts.seen
-  const canDoJob = !isRefused(applied.hosts) && forecastPlan(plan, facts).some(({ will }) => will !== 'hold')
-  await (canDoJob ? written : applied).hosts.sessions.closeAll()
-  return canDoJob ? applied : written
+  const shouldIgnoreEdits =
+    purpose === 'recover' || purpose === 'collect' || (purpose === 'backup' && isRefused(withEdits.hosts))
+  if (!shouldIgnoreEdits) return withEdits
+  const withoutEdits = await readHostsAsApplied(withEdits.playbook, withEdits.hosts.seen, read)
+  if (!withoutEdits) return withEdits
+  const { plan, facts } = withoutEdits.hosts.seen
+  const canDoJob =
+    !isRefused(withoutEdits.hosts) && forecastPlan(plan, facts).some(({ will }) => will !== 'hold')
+  const [chosen, discarded] = canDoJob ? [withoutEdits, withEdits] : [withEdits, withoutEdits]
+  await discarded.hosts.sessions.closeAll()
+  return chosen
 }

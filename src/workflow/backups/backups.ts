@@ -232,6 +232,7 @@ function chooseSet(
 }
 
 export function describeRestoreSource(spec: BackupSpec, summary: SetSummary, set: BackupSet): RestoreSource {
+  const imagesBytes = summary.parts.find(({ part }) => part === 'images')?.record?.bytes ?? 0
   return {
     set,
     ...(summary.keptAt !== undefined && { keptAt: summary.keptAt }),
@@ -240,9 +241,7 @@ export function describeRestoreSource(spec: BackupSpec, summary: SetSummary, set
       summary.parts.flatMap(({ part, record }) => (record ? [[part, record.sha256]] : [])),
     ),
     data: summary.data,
-    imagesMb: Math.ceil(
-      (summary.parts.find(entry => entry.part === 'images')?.record?.bytes ?? 0) / 1024 ** 2,
-    ),
+    imagesMb: Math.ceil(imagesBytes / 1024 ** 2),
     ...(set.ucp.encrypted && spec.passphrase && { passphrase: spec.passphrase }),
     spool: spec.spool,
   }

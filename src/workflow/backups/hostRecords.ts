@@ -24,26 +24,28 @@ export function noteAssessment(
   io: Io,
 ): Promise<void> {
   return changeRecords(topology, connection, io, records => {
-    const hasEarlierMarks = records.some(record => record.marks?.length)
-    if (marks.length + caveats.length === 0 && !hasEarlierMarks) return []
+    const hasEarlierDataLoss = records.some(record => record.marks?.length)
+    const isBackupFlawless = marks.length === 0 && caveats.length === 0
+    if (isBackupFlawless && !hasEarlierDataLoss) return []
     return records.filter(record => record.set === set).map(record => ({ ...record, marks, caveats }))
   })
 }
 
 /** @param restoredFiles the paths in the store that a restore has read */
-export function endMarksOfRestoredData(
+export function clearLossMarksOfRestoredFiles(
   playbook: ValidPlaybook,
   restoredFiles: readonly string[],
   io: Io,
 ): Promise<void> {
   return tryToChangeRecords(playbook, io, records =>
     records.flatMap(record => {
-      const filesOfOtherSets = restoredFiles
+      const restoredFromOtherBackups = restoredFiles
         .filter(path => !path.startsWith(`${record.set}/`))
         .map(path => basename(path))
-      const { marks = [] } = record
-      const openMarks = marks.filter(({ file }) => !filesOfOtherSets.includes(file))
-      return openMarks.length < marks.length ? { ...record, marks: openMarks } : []
+      const losses = record.marks ?? []
+      const remainingLosses = losses.filter(({ file }) => !restoredFromOtherBackups.includes(file))
+      if (remainingLosses.length === losses.length) return []
+      return [{ ...record, marks: remainingLosses }]
     }),
   )
 }
@@ -86,9 +88,11 @@ export function noteFailedBackup(
   io: Io,
 ): Promise<void> {
   const failure = { set, cluster: playbook.topology.name, complete: false, ageSeconds: 0 }
-  return tryToChangeRecords(playbook, io, records =>
-    records.some(record => record.set === set) || (!hasBegun && records.length === 0) ? [] : [failure],
-  )
+  return tryToChangeRecords(playbook, io, records => {
+    const isAlreadyRecorded = records.some(record => record.set === set)
+    const isHostUntouchedByBackups = !hasBegun && records.length === 0
+    return isAlreadyRecorded || isHostUntouchedByBackups ? [] : [failure]
+  })
 }
 
 /** The command's own result stands, even if this machine cannot log in to the hosts. */
@@ -113,7 +117,8 @@ async function changeRecords(
   const facts = await readMissingFacts(queries, new Map(), [], connection)
   for (const query of queries) {
     const records = lookUpAnswer(query, facts)
-    for (const { ageSeconds: _, ...record } of records ? change(records) : []) {
+    if (!records) continue
+    for (const { ageSeconds: _, ...record } of change(records)) {
       const note = { path: `${BACKUP_RECORDS_DIR}/${record.set}.json`, content: record, mode: '0600' }
       await writeNote(query.host, note, connection, io)
     }

@@ -18,14 +18,14 @@ import { listAssessedSets } from './assessedSets.ts'
 import { type CheckOptions, findBackupProblems, type OpenBackups, openBackups } from './backups.ts'
 
 /** Lists all sets, and the cluster's complete ones after the restored set. A store that cannot be listed stops no restore. */
-async function listSetsAround({ store, playbook }: OpenBackups, restoredName: string) {
-  const sets = (await listAssessedSets(store, playbook.topology).catch(ignoreStoreError)) ?? []
-  const position = sets.findIndex(({ name }) => name === restoredName)
-  const restored = sets[position]?.set
-  const laterSets = (restored ? sets.slice(0, position) : []).filter(
-    ({ set, missing }) => set?.cluster === restored?.cluster && missing.length === 0,
-  )
-  return { sets, restored, laterSets }
+async function readRestoredAndLaterSets({ store, playbook }: OpenBackups, restoredName: string) {
+  const newestFirst = (await listAssessedSets(store, playbook.topology).catch(ignoreStoreError)) ?? []
+  const restoredIndex = newestFirst.findIndex(({ name }) => name === restoredName)
+  const restored = newestFirst[restoredIndex]?.set
+  const newer = restored ? newestFirst.slice(0, restoredIndex) : []
+  const newerOfSameCluster = newer.filter(summary => summary.set?.cluster === restored?.cluster)
+  const laterSets = newerOfSameCluster.filter(summary => summary.missing.length === 0)
+  return { sets: newestFirst, restored, laterSets }
 }
 
 /** Takes each volume and service from its newest sound copy, if only marked or damaged sets follow the restored one. */
@@ -35,7 +35,7 @@ export async function withDataOfLaterSets(
   { log, trustsArchives, remember }: CheckOptions,
 ): Promise<RestoreSource> {
   if (!source.data?.length) return source
-  const { sets, laterSets } = await listSetsAround(backups, source.set.set)
+  const { sets, laterSets } = await readRestoredAndLaterSets(backups, source.set.set)
   if (laterSets.some(isSoundSet)) return source
   const { file, topology } = backups.playbook
   const listBadFiles = async (later: SetSummary): Promise<readonly string[]> => {
@@ -78,9 +78,11 @@ export async function findLaterImageSet(
   io: Io,
 ): Promise<string | undefined> {
   const backups = await openBackups(file, { ...io, err: () => undefined })
-  const { restored, laterSets } = await listSetsAround(backups, restoredName).finally(() =>
+  const { restored, laterSets } = await readRestoredAndLaterSets(backups, restoredName).finally(() =>
     backups.sessions.closeAll(),
   )
-  const newest = laterSets.find(later => explainDamage(later) === undefined)
-  return restored?.images?.kind === 'copy' && newest && isMarked(newest) ? newest.name : undefined
+  const newestIntact = laterSets.find(later => explainDamage(later) === undefined)
+  const hasRestoredImages = restored?.images?.kind === 'copy'
+  const wasPassedOverForDataLoss = newestIntact !== undefined && isMarked(newestIntact)
+  return hasRestoredImages && wasPassedOverForDataLoss ? newestIntact.name : undefined
 }

@@ -48,7 +48,7 @@ export async function findLostImages(
   io: Io,
 ): Promise<Restorable | undefined> {
   const { topology, folder, file } = playbook
-  const { isEmpty, broken, sampleSymptom, loss } = readSignsOfLoss(topology, facts, knownLoss)
+  const { isEmpty, broken, sampleSymptom, loss } = collectEvidenceOfImageLoss(topology, facts, knownLoss)
   if (!loss && (!topology.backup || (sampleSymptom === undefined && !isEmpty))) return undefined
   const listing = topology.backup ? await listSets(topology.backup.store, folder, connection, io) : []
   if ('unreadable' in listing) {
@@ -60,7 +60,9 @@ export async function findLostImages(
       )
     return isEmpty ? { finding, data: { is: 'intact' } } : undefined
   }
-  const sets = listSetsOfRegistry(topology, facts, listing).filter(set => !isUnjudgedSinceLoss(set, loss))
+  const sets = listSoundBackupsOfRunningRegistry(topology, facts, listing).filter(
+    set => !isUnjudgedSinceLoss(set, loss),
+  )
   const source = sets.find(({ set }) => set?.images?.kind !== 'elsewhere') ?? sets[0]
   const tagsOfSet = source && (await readPullableTags(playbook, source, io))
   // A sample without a fault may have only the tags that were pushed since the loss.
@@ -76,7 +78,7 @@ export async function findLostImages(
   if (message === '') return undefined
   const brokenSampleTags = sampleSymptom === undefined ? undefined : broken
   const lostTags = comparison ? listRestorableTags(topology, comparison) : brokenSampleTags
-  if (source?.set && source.name !== loss?.triedSet && mayHaveLostImages(tagsOfSet, lostTags))
+  if (source?.set && source.name !== loss?.triedSet && mayBackupContainLostImages(tagsOfSet, lostTags))
     return withoutDamagedWayBack(
       { ...reportLoss(message, chooseWayBack(topology, source.set, isEmpty, file)), source },
       file,
@@ -86,14 +88,15 @@ export async function findLostImages(
 }
 
 /** Reads the signs of a loss that the playbook does not accept. `broken` is undefined if no sample could be taken. */
-function readSignsOfLoss(topology: Topology, facts: Facts, knownLoss: ImageLoss | undefined) {
+function collectEvidenceOfImageLoss(topology: Topology, facts: Facts, knownLoss: ImageLoss | undefined) {
   const sample = getSample(topology, facts)
-  const isAccepted = acceptsLostImages(topology)
+  const isLossAccepted = acceptsLostImages(topology)
+  const hasNoTagsAtAll = sample?.tags?.length === 0 && sample.isWhole === true
   return {
-    isEmpty: !isAccepted && sample?.tags?.length === 0 && sample.isWhole === true,
+    isEmpty: hasNoTagsAtAll && !isLossAccepted,
     broken: sample?.tags && listBrokenTags(sample),
     sampleSymptom: explainBrokenImages(topology, facts),
-    loss: isAccepted ? undefined : knownLoss,
+    loss: isLossAccepted ? undefined : knownLoss,
   }
 }
 
@@ -159,9 +162,13 @@ function listRestorableTags({ dtr }: Topology, { missing, otherBroken }: Compari
 }
 
 /** False if a set is known to have none of the lost images, so that restoring it would be in vain. Either list may be unknown. */
-function mayHaveLostImages(tagsOfSet?: readonly ListedTag[], lostTags?: readonly ListedTag[]): boolean {
-  if (!tagsOfSet || !lostTags) return tagsOfSet?.length !== 0
-  const tagsAndDigests = new Set(tagsOfSet.flatMap(({ tag, digest }) => [tag, digest]))
+function mayBackupContainLostImages(
+  backedUpTags?: readonly ListedTag[],
+  lostTags?: readonly ListedTag[],
+): boolean {
+  if (backedUpTags?.length === 0) return false
+  if (!backedUpTags || !lostTags) return true
+  const tagsAndDigests = new Set(backedUpTags.flatMap(({ tag, digest }) => [tag, digest]))
   return lostTags.some(({ tag, digest }) => tagsAndDigests.has(digest === '' ? tag : digest))
 }
 
@@ -176,19 +183,20 @@ function reportUnreadableStore(reason: string, file: string): Finding {
 }
 
 /** Lists the sets without a mark that were made of the registry that runs now, best first. */
-function listSetsOfRegistry(
+function listSoundBackupsOfRunningRegistry(
   topology: Topology,
   facts: Facts,
   sets: readonly SetSummary[],
 ): readonly SetSummary[] {
   const swarmIds = listSwarmIds(topology, facts)
-  return listCompleteSetsBestFirst(topology, sets).filter(
-    ({ name, set, assessment }) =>
-      (topology.dtr ? set?.dtr && swarmIds.includes(set.swarm.clusterId) : set?.registry) &&
-      assessment?.marked === undefined &&
-      // A reset removes DTR's tags, but leaves the open registry's images in its storage.
-      !(topology.dtr && wasResetSince(topology, facts, name)),
-  )
+  return listCompleteSetsBestFirst(topology, sets).filter(({ name, set, assessment }) => {
+    const showsDataLoss = assessment?.marked !== undefined
+    if (showsDataLoss) return false
+    // A reset removes DTR's tags, but leaves the open registry's images in its storage.
+    if (!topology.dtr) return Boolean(set?.registry)
+    const isOfRunningDtr = set?.dtr && swarmIds.includes(set.swarm.clusterId)
+    return isOfRunningDtr && !wasResetSince(topology, facts, name)
+  })
 }
 
 /** True for a set from after the loss whose run was killed before it could be marked. */

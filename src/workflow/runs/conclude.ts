@@ -17,11 +17,10 @@ import {
   suggestCommandAfterRun,
 } from './runFolder.ts'
 
-function mayLoseImages({ by }: RunOrigin): boolean {
-  return (
-    (by?.verb === 'restore' && !by.only) ||
-    (by?.verb === 'recover' && RECIPES_THAT_MAY_LOSE_IMAGES.includes(by.recipe))
-  )
+function mayLoseImages({ by: command }: RunOrigin): boolean {
+  const isFullRestore = command?.verb === 'restore' && !command.only
+  const isRiskyRecovery = command?.verb === 'recover' && RECIPES_THAT_MAY_LOSE_IMAGES.includes(command.recipe)
+  return isFullRestore || isRiskyRecovery
 }
 
 /** Returns the command that a run's summary suggests on success; '' if `concludeRun` has the last word. */
@@ -61,8 +60,8 @@ export async function concludeRun(
     },
   )
   if (playbook && restoredFiles.length > 0) {
-    const { endMarksOfRestoredData } = await import('../backups/hostRecords.ts')
-    await endMarksOfRestoredData(playbook, restoredFiles, io)
+    const { clearLossMarksOfRestoredFiles } = await import('../backups/hostRecords.ts')
+    await clearLossMarksOfRestoredFiles(playbook, restoredFiles, io)
   }
   if (!mayLoseImages(origin)) return
   if (playbook && listRegistryAccesses(playbook.topology, new Map()).length > 0) {

@@ -110,17 +110,18 @@ async function createRunView(job: JournaledRun, catchErrors: (action: () => void
 
 /** Lists the ends of the steps that a resume does not run again. */
 function listStepsThatStayDone(events: readonly Event[] = []) {
-  const ends = new Map<string, Extract<Event, { kind: 'step-done' }>>()
-  const repeated = new Set<string>()
+  const doneEvents = new Map<string, Extract<Event, { kind: 'step-done' }>>()
+  const stepsToRepeat = new Set<string>()
   for (const event of events) {
-    if (event.kind === 'step-done' && !repeated.has(event.step)) ends.set(event.step, event)
-    if (event.kind === 'steps-reopened') repeated.clear()
-    for (const step of event.kind === 'cleanup-started' ? event.repeat : []) {
-      repeated.add(step)
-      ends.delete(step)
+    if (event.kind === 'step-done' && !stepsToRepeat.has(event.step)) doneEvents.set(event.step, event)
+    if (event.kind === 'steps-reopened') stepsToRepeat.clear()
+    if (event.kind !== 'cleanup-started') continue
+    for (const step of event.repeat) {
+      stepsToRepeat.add(step)
+      doneEvents.delete(step)
     }
   }
-  return [...ends.values()]
+  return [...doneEvents.values()]
 }
 
 /** Prints the short log, and writes the plan and the verbose log to the run's folder. */

@@ -25,7 +25,8 @@ function reliesOnImages(run: StoredRun, { topology: { registry, backup } }: Vali
   const willRestore =
     verb === 'restore' &&
     steps.some(({ risk, run: ops }) => risk === 'irreversible' || ops.some(op => 'fetch' in op))
-  if (!registry || !backup || willRestore || verb === 'migrate' || verb === 'reset') return false
+  const replacesOrRemovesImages = willRestore || verb === 'migrate' || verb === 'reset'
+  if (!registry || !backup || replacesOrRemovesImages) return false
   const hosts = listInvolvedHosts({ hosts: run.plan.hosts, steps, quorums: [] })
   return registry.hosts.some(host => hosts.includes(host))
 }
@@ -57,23 +58,22 @@ export async function explainLostData(
 
 /** Notes a wipe of the open-source registry's storage, whose test images the rest of the run may push anew. */
 export async function noteLossBeforeResume(run: StoredRun, connection: Connection, io: Io): Promise<void> {
-  const mayPush = listUnfinishedSteps(run).some(({ kind }) => kind.startsWith('registry.'))
-  const playbook = mayPush && run.origin.by?.verb !== 'migrate' ? await loadPlaybookOfRun(run, io) : undefined
+  const mayHideLossByPushing = listUnfinishedSteps(run).some(({ kind }) => kind.startsWith('registry.'))
+  if (!mayHideLossByPushing || run.origin.by?.verb === 'migrate') return
+  const playbook = await loadPlaybookOfRun(run, io)
   if (!playbook) return
-  const { topology, without } = playbook
-  await noteLossBeforeRun(
-    topology,
-    await readKnownLoss(topology, new Map(), without, connection),
-    connection,
-    io,
-  )
+  const { topology, without: skippedHosts } = playbook
+  const imageLoss = await readKnownLoss(topology, new Map(), skippedHosts, connection)
+  await noteLossBeforeRun(topology, imageLoss, connection, io)
 }
 
 /** Returns undefined if the playbook is now missing or invalid, since a resumed run needs none. */
 async function loadPlaybookOfRun({ plan, origin }: StoredRun, io: Io): Promise<ValidPlaybook | undefined> {
   const { without } = getWithoutAndOnlyFlagValues(plan)
+  const quietIo = { ...io, err: () => undefined }
+  const prune = false
   try {
-    return await loadValidPlaybook(origin.playbook, { ...io, err: () => undefined }, false, without)
+    return await loadValidPlaybook(origin.playbook, quietIo, prune, without)
   } catch (error) {
     if (error instanceof Quit) return undefined
     throw error

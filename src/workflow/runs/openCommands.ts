@@ -28,23 +28,24 @@ export function listUnfinishedSteps(run: Pick<StoredRun, 'at' | 'plan' | 'past'>
 
 export function getRestOfRun({ plan, origin }: Pick<StoredRun, 'plan' | 'origin'>, journal: Run): RestOfRun {
   const steps = plan.steps.filter(({ id }) => journal.steps.get(id)?.state !== 'done')
-  const touched = steps.filter(({ id }) => journal.steps.get(id)?.touched)
+  const started = steps.filter(({ id }) => journal.steps.get(id)?.touched)
   const isCleanupDue = journal.cleanup !== undefined || findDueCleanup(plan, journal).steps.length > 0
+  const mayNeedOperatorDecision = started.some(({ inDoubt }) => inDoubt === 'ask')
   return {
     verb: origin.by?.verb ?? 'apply',
     steps,
-    begun: touched.filter(step => !hasWaitBeforeMainCommand(step, journal)),
-    needsJournal: isCleanupDue || touched.some(({ inDoubt }) => inDoubt === 'ask'),
+    begun: started.filter(step => !hasWaitBeforeLongestCommand(step, journal)),
+    needsJournal: isCleanupDue || mayNeedOperatorDecision,
   }
 }
 
 /** True if a started step has yet to wait for something before its main command, which has the longest time limit. */
-function hasWaitBeforeMainCommand({ id, run }: Step, { steps }: Run): boolean {
-  const { open = 0, ended = [] } = steps.get(id) ?? {}
-  const limits = run.map(op => ('exec' in op ? op.timeoutSeconds : 0))
-  const nextOp = Math.max(open, ...ended.map(op => op + 1))
-  const mainOp = limits.indexOf(Math.max(...limits))
-  return run.slice(nextOp, mainOp).some(op => 'await' in op)
+function hasWaitBeforeLongestCommand({ id, run: ops }: Step, journal: Run): boolean {
+  const { open: runningIndex = 0, ended: finishedIndexes = [] } = journal.steps.get(id) ?? {}
+  const nextIndex = Math.max(runningIndex, ...finishedIndexes.map(index => index + 1))
+  const timeouts = ops.map(op => ('exec' in op ? op.timeoutSeconds : 0))
+  const longestCommandIndex = timeouts.indexOf(Math.max(...timeouts))
+  return ops.slice(nextIndex, longestCommandIndex).some(op => 'await' in op)
 }
 
 /** Lists the commands that the journal records as started but not as ended. */

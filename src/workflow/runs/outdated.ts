@@ -112,13 +112,14 @@ export function adviseApply(run: StartedRun, cwd: string): AdvisedCommand {
 
 /** Returns the command that replaces the rest of a failed run with a new plan. */
 function adviseNewPlan(run: StartedRun, cwd: string): AdvisedCommand {
-  const { by } = run.origin
+  const command = run.origin.by
+  const isApply = command === undefined
+  const isPlainBackup = command?.verb === 'backup' && !command.trial
   const { id, file, runsDir } = getRunAddress(run, cwd)
-  // Normally, suggest repeating the `apply` or `backup create` command. Use `resume --replan` for all other commands. Also
-  // use it if steps may still be running, because it takes over the host locks that the failed run kept.
-  if (mayHaveStepsStillRunning(run) || (by !== undefined && (by.verb !== 'backup' || by.trial)))
-    return { verb: 'resume', subject: id, flags: { runsDir, replan: true } }
-  return by === undefined ? adviseApply(run, cwd) : { verb: 'backup create', file }
+  // `resume --replan` takes over the host locks that a run with running steps has kept.
+  const canRepeatCommand = !mayHaveStepsStillRunning(run) && (isApply || isPlainBackup)
+  if (!canRepeatCommand) return { verb: 'resume', subject: id, flags: { runsDir, replan: true } }
+  return isApply ? adviseApply(run, cwd) : { verb: 'backup create', file }
 }
 
 /** An ending that a resume would only repeat. `isPlanAtFault` is false if the same plan, made again, would end likewise. */
@@ -191,13 +192,12 @@ export function createNextCommandSuggesterForFailedRun(
 /** Returns a function that consults the remedies after a failure that has left a quorum in doubt, or nothing but `status` to type. */
 export function createClusterAdviser(startedRun: StartedRun, consultRemedies: ConsultRemedies | undefined) {
   return async ({ run, quorums = {}, next }: RunReport): Promise<readonly string[] | undefined> => {
-    const { plan } = startedRun
-    if (run.outcome !== 'failed' || plan.steps.some(isUndo) || mayHaveStepsStillRunning(startedRun))
-      return undefined
-    if (next.startsWith('runbook status ')) return consultRemedies?.(startedRun)
+    const isRollback = startedRun.plan.steps.some(isUndo)
+    if (run.outcome !== 'failed' || isRollback || mayHaveStepsStillRunning(startedRun)) return undefined
+    const lacksSpecificAdvice = next.startsWith('runbook status ')
+    if (lacksSpecificAdvice) return consultRemedies?.(startedRun)
     const isQuorumInDoubt = Object.values(quorums).some(({ spare }) => spare < 0)
-    return isQuorumInDoubt && next.startsWith('runbook resume ')
-      ? consultRemedies?.(startedRun, getRestOfRun(startedRun, run))
-      : undefined
+    const mayResumeBeBadAdvice = isQuorumInDoubt && next.startsWith('runbook resume ')
+    return mayResumeBeBadAdvice ? consultRemedies?.(startedRun, getRestOfRun(startedRun, run)) : undefined
   }
 }

@@ -12,15 +12,17 @@ interface RunToUndo {
 
 /** Loads the run that `rollback` means. An unfinished rollback stands for the run that it undoes, so the same line can be repeated. */
 export function loadRunToUndo(runsDir: string, id: string | undefined): RunToUndo {
-  const named = loadRun(runsDir, id)
-  const latest = findLastRollback(runsDir, named)
-  const [undoneId = '', ...earlierIds] = latest.origin.winds ?? []
+  const requestedRun = loadRun(runsDir, id)
+  const latest = findLastRollback(runsDir, requestedRun)
+  const { winds: replacedRunIds = [] } = latest.origin
+  const [originalRunId = '', ...earlierAttemptIds] = replacedRunIds
   const isUnfinishedRollback = latest.plan.steps.some(isUndo) && listUnfinishedSteps(latest).length > 0
   // Only `resume` can settle a step in doubt.
-  if (!isUnfinishedRollback || mayHaveStepsStillRunning(latest) || !listRunIds(runsDir).includes(undoneId))
-    return { storedRun: named, attempts: [] }
-  const earlier = earlierIds.map(earlierId => loadRun(runsDir, earlierId))
-  return { storedRun: loadRun(runsDir, undoneId), attempts: [...earlier, latest] }
+  const canRetryRollback =
+    isUnfinishedRollback && !mayHaveStepsStillRunning(latest) && listRunIds(runsDir).includes(originalRunId)
+  if (!canRetryRollback) return { storedRun: requestedRun, attempts: [] }
+  const earlier = earlierAttemptIds.map(earlierId => loadRun(runsDir, earlierId))
+  return { storedRun: loadRun(runsDir, originalRunId), attempts: [...earlier, latest] }
 }
 
 /** Follows the rollbacks that have replaced a run. Returns the run itself if there is none. */

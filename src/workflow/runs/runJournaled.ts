@@ -322,7 +322,9 @@ async function suggestNextCommand(run: Run, job: JournaledRun): Promise<string> 
   const { next, io } = job
   if (run.outcome === 'done') return typeof next.done === 'string' ? next.done : next.done()
   // The rollback that follows replaces this run, and has the last word.
-  if (run.outcome === 'failed' && job.onFailure === 'rollback' && !mayHaveStepsStillRunning(job)) return ''
+  const willRollBack =
+    run.outcome === 'failed' && job.onFailure === 'rollback' && !mayHaveStepsStillRunning(job)
+  if (willRollBack) return ''
   if (run.outcome === 'stopped' && io.insteadOfResume !== undefined) return io.insteadOfResume
   return (await next.failed?.(run)) ?? next.resume
 }

@@ -100,7 +100,7 @@ export async function runLocked(job: LockedRun): Promise<number> {
       readFactsUnderLock(refs, held, { ...job, sessions: watched }),
     )
     const updateRecord = createRecordUpdater(plan.name, copies, sessions, io)
-    await recordBeginning(job, updateRecord)
+    await recordRunStartOnHosts(job, updateRecord)
     await job.beforeSteps?.()
     const replica = startJournalReplication(job, past)
     code = await runPlanWithJournal({
@@ -134,34 +134,42 @@ export async function runLocked(job: LockedRun): Promise<number> {
   return exits.locked
 }
 
-async function recordBeginning({ plan, recording, continues = [] }: LockedRun, updateRecord: UpdateRecord) {
-  if (recording) {
-    const { edition, givenUp } = recording
-    if (!edition && givenUp.length === 0) return
-    await updateRecord((record, nowMs) =>
-      withHostsGivenUp(edition ? withRunBegun(record, edition, nowMs) : record, givenUp, nowMs),
-    )
-  } else if (plan.steps.some(isUndo))
-    await updateRecord((record, nowMs) => withRunUndone(record, continues, nowMs))
+async function recordRunStartOnHosts(
+  { plan, recording, continues: undoneRunIds = [] }: LockedRun,
+  updateRecord: UpdateRecord,
+) {
+  if (!recording) {
+    const isRollback = plan.steps.some(isUndo)
+    if (isRollback) await updateRecord((record, nowMs) => withRunUndone(record, undoneRunIds, nowMs))
+    return
+  }
+  const { edition: playbookVersion, givenUp: lostHosts } = recording
+  if (!playbookVersion && lostHosts.length === 0) return
+  await updateRecord((record, nowMs) => {
+    const updated = playbookVersion ? withRunBegun(record, playbookVersion, nowMs) : record
+    return withHostsGivenUp(updated, lostHosts, nowMs)
+  })
 }
 
 /** Throws if a command of the resumed or replaced run is still running. Hosts keep executing after runbook disconnects. */
 async function requireEarlierCommandsEnded(job: LockedRun, journal: JournalContents | undefined) {
-  const { at: runFolder, plan, assume, sessions } = job
-  if (assume && journal) {
+  const { at: runFolder, plan, assume: assumedOutcome, sessions } = job
+  if (assumedOutcome && journal) {
     const resumedRun = { at: runFolder, plan, past: journal }
-    requireUnknownStepOutcome(resumedRun, assume.step)
-    await requireNoRunningCommands(resumedRun, sessions, assume.step)
+    requireUnknownStepOutcome(resumedRun, assumedOutcome.step)
+    await requireNoRunningCommands(resumedRun, sessions, assumedOutcome.step)
   }
-  const [replacedId] = journal === undefined ? (job.continues ?? []) : []
-  if (replacedId !== undefined)
+  const isNewRun = journal === undefined
+  const [replacedId] = job.continues ?? []
+  if (isNewRun && replacedId !== undefined)
     await requireNoRunningCommands(loadRun(dirname(runFolder.folder), replacedId), sessions)
 }
 
 function startJournalReplication(job: LockedRun, pastJournal: JournalContents | undefined): JournalReplica {
   const { at: runFolder, plan, lockedHosts, sessions } = job
   const hosts = chooseJournalCopyHosts(lockedHosts.flatMap(name => plan.hosts[name] ?? []))
-  const replica = createJournalReplicator(runFolder.id, hosts, sessions, sleep, pastJournal === undefined)
+  const isNewRun = pastJournal === undefined
+  const replica = createJournalReplicator(runFolder.id, hosts, sessions, sleep, isNewRun)
   const files = readRunFiles(runFolder)
   replica.append('plan.kept', files.plan)
   replica.append('run.kept', files.run)
@@ -332,7 +340,7 @@ export async function lockAndRun(
     lockTimeout,
     despiteFreeze,
     async requireStillFits(current) {
-      const facts = keepFlickeringAnswers(current, job)
+      const facts = withUnstableFactsAsPlanned(current, job)
       const recompiled = compilePlan(topology, playbook, planProducts, facts)
       const currentPlan = planWithoutHosts(recompiled, plan.without?.hosts ?? [], facts).plan
       // Only the answers to its own queries tell which steps of the new plan have nothing to do.
@@ -364,19 +372,25 @@ async function recordRunWithoutChanges(job: JournaledRun & Pick<LockedRun, 'reco
   const leases = [...(observed.before?.leases ?? [])].map(([host, seen]) =>
     deriveLeaseStateFromStatus(host, seen),
   )
-  const edition = recording?.edition
-  if (!recording || !edition?.isWhole || leases.some(({ state }) => state !== 'free')) return
+  const playbookVersion = recording?.edition
+  const coversWholePlaybook = playbookVersion?.isWhole === true
+  const isAnyHostLocked = leases.some(({ state }) => state !== 'free')
+  if (!recording || !coversWholePlaybook || isAnyHostLocked) return
   const updateRecord = createRecordUpdater(plan.name, recording.copies, sessions, io)
-  await updateRecord((record, nowMs) => withRunDone(withRunBegun(record, edition, nowMs), at.id, nowMs))
+  await updateRecord((record, nowMs) =>
+    withRunDone(withRunBegun(record, playbookVersion, nowMs), at.id, nowMs),
+  )
 }
 
 /** Age up to which a plan's answer is as good as a new one, if that answer flickers. */
 const FRESH_PLAN_MS = 60_000
 
 /** Keeps a fresh plan's answers for facts that flicker. New ones would refuse the plan by chance for as long as the hosts retry. */
-function keepFlickeringAnswers(current: Facts, { observed, world }: JournaledRun): Facts {
-  if (world.clock.now() - (observed.before?.atMs ?? 0) > FRESH_PLAN_MS) return current
-  const keys = new Set(observed.refs.filter(ref => world.facts.get(ref.fact)?.flickers).map(factKey))
-  const flickering = [...observed.facts].filter(([key]) => keys.has(key) && current.has(key))
-  return new Map([...current, ...flickering])
+function withUnstableFactsAsPlanned(current: Facts, { observed: atPlanning, world }: JournaledRun): Facts {
+  const planAgeMs = world.clock.now() - (atPlanning.before?.atMs ?? 0)
+  if (planAgeMs > FRESH_PLAN_MS) return current
+  const unstableQueries = atPlanning.refs.filter(ref => world.facts.get(ref.fact)?.flickers)
+  const unstableKeys = new Set(unstableQueries.map(factKey))
+  const plannedAnswers = [...atPlanning.facts].filter(([key]) => unstableKeys.has(key) && current.has(key))
+  return new Map([...current, ...plannedAnswers])
 }

@@ -34,16 +34,16 @@ function canRunStepsOf(version: string): boolean {
 }
 
 /** Reads the signs that this machine's folder of runs shows. */
-export function readFolderSigns({ at, origin: { tool }, past }: StoredRun): RunSigns {
+export function readFolderSigns({ at, origin: { tool: runVersion }, past }: StoredRun): RunSigns {
   if (!existsSync(at.journal)) return { unstarted: `run ${at.id} never began, so nothing was changed` }
   const successor = findReplacingRun(at)
   const last = past.events.at(-1)
   const replaced =
     successor !== undefined && `${describeReplacement(at.id, successor)}, so its changes may be gone`
-  const isOtherVersion = tool !== undefined && !canRunStepsOf(tool)
+  const isOtherVersion = runVersion !== undefined && !canRunStepsOf(runVersion)
   const otherVersion =
     isOtherVersion &&
-    `run ${at.id} was started by runbook ${tool}, but this is runbook ${packageVersion()}, and only runbook ${majorMinor(tool)} can go on with its plan`
+    `run ${at.id} was started by runbook ${runVersion}, but this is runbook ${packageVersion()}, and only runbook ${majorMinor(runVersion)} can go on with its plan`
   const isDone = last?.kind === 'run-ended' && last.outcome === 'done'
   return {
     ...(replaced && { replaced }),
@@ -63,23 +63,24 @@ export async function explainEditedSteps(run: StoredRun, io: Io): Promise<string
   const hasFailed = last?.kind === 'run-ended' && last.outcome === 'failed' && !mayHaveStepsStillRunning(run)
   // Only a failed `apply` can be refused for an edit. Other commands, such as `recover`, may be impossible to plan again once
   // they are half done. Another build of runbook may compile the same playbook differently, so its runs cannot be compared.
-  if (!hasFailed || origin.by !== undefined || origin.build !== describeVersion()) return undefined
+  const isApply = origin.by === undefined
+  const canComparePlans = hasFailed && isApply && origin.build === describeVersion()
+  if (!canComparePlans) return undefined
   const [step, ...others] = await listEditedUnfinishedSteps(run, io)
-  return (
-    step &&
-    `${describeEdit(run)}, and a resume would repeat the old plan for ${step.id}${others.length === 0 ? '' : ` and ${others.length} more`}`
-  )
+  if (!step) return undefined
+  const andMore = others.length === 0 ? '' : ` and ${others.length} more`
+  return `${describeEdit(run)}, and a resume would repeat the old plan for ${step.id}${andMore}`
 }
 
 /** Describes a file that an unfinished step would send, and that is no longer the one of the plan. That step would fail. */
 export function explainChangedFile(run: StoredRun, world: World): string | undefined {
-  const check = (value: unknown): void => {
+  const requireFileChecksumsMatch = (value: unknown): void => {
     if (typeof value !== 'object' || value === null) return
     if ('file' in value && 'sha256' in value) world.file(String(value.file), String(value.sha256))
-    else for (const part of Object.values(value)) check(part)
+    else for (const part of Object.values(value)) requireFileChecksumsMatch(part)
   }
   try {
-    check(listUnfinishedSteps(run).map(step => step.run))
+    requireFileChecksumsMatch(listUnfinishedSteps(run).map(step => step.run))
     return undefined
   } catch (error) {
     return errorMessage(error)
@@ -89,11 +90,11 @@ export function explainChangedFile(run: StoredRun, world: World): string | undef
 /** Reads the signs that the run's hosts show: their copies of the journal, their leases and their audit logs. */
 export async function readHostSigns(run: StoredRun, connection: RunConnection): Promise<RunSigns> {
   const { sessions } = connection
-  const copySigns = await readCopySigns(run, sessions)
+  const fromJournalCopies = await readCopySigns(run, sessions)
   const hosts = listHostsToLock(run.plan)
   const { seen: leases } = await readLeases(hosts, sessions)
   return {
-    ...copySigns,
+    ...fromJournalCopies,
     silentHosts: hosts.filter(host => !leases.some(lease => lease.host === host)),
     overtaken: await findLaterRun(run, leases, sessions),
     rebuilt:

@@ -67,13 +67,15 @@ export function createRecordUpdater(
   sessions: Sessions,
   io: Io,
 ): UpdateRecord {
-  const sent = new Map(copies)
+  const recordByHost = new Map(copies)
   return async change => {
-    const record = change(findNewestRecord(sent), io.clock.now())
+    const record = change(findNewestRecord(recordByHost), io.clock.now())
     if (!record) return
-    const outdated = [...sent.keys()].filter(host => canonicalJson(sent.get(host)) !== canonicalJson(record))
-    for (const host of outdated) sent.set(host, record)
+    const outdatedHosts = [...recordByHost.keys()].filter(
+      host => canonicalJson(recordByHost.get(host)) !== canonicalJson(record),
+    )
+    for (const host of outdatedHosts) recordByHost.set(host, record)
     const file = { path: getRecordPath(cluster), content: sealRecord(record), mode: '0600' }
-    await Promise.all(outdated.map(host => writeNote(host, file, { sessions }, io)))
+    await Promise.all(outdatedHosts.map(host => writeNote(host, file, { sessions }, io)))
   }
 }

@@ -85,6 +85,8 @@ export function breakPart(hosts: SandboxHosts, part: Part, names: readonly strin
   return `${machines.map(({ name }) => name).join(', ')}: ${outcome}`
 }
 
+const STORAGE_ID = ''
+
 /** Lists what `repairParts` can mend: machines that are off or whose engine is stopped, and the storage. */
 export function listOutages(hosts: SandboxHosts): readonly { id: string; name: string; state: string }[] {
   const { simulation, machines } = hosts
@@ -95,7 +97,7 @@ export function listOutages(hosts: SandboxHosts): readonly { id: string; name: s
       const { active, enabled } = getOsState(simulation, id).services['docker'] ?? {}
       return enabled && !active ? { id, name, state: 'Docker Engine stopped' } : []
     }),
-    ...(isStorageOff ? [{ id: '', name: 'storage', state: 'switched off' }] : []),
+    ...(isStorageOff ? [{ id: STORAGE_ID, name: 'storage', state: 'switched off' }] : []),
   ]
 }
 
@@ -104,13 +106,14 @@ export function repairParts(hosts: SandboxHosts, names: readonly string[]): read
   // Accept the words of `break` too, as in `repair site ams`.
   const [first = '', ...rest] = names
   const isMachine = Object.values(hosts.machines).some(({ name, site }) => first === name || first === site)
-  const hasPart = Object.hasOwn(hostDamage, first) && rest.length > 0 && !isMachine
-  const wanted = (hasPart ? rest : names).flatMap(name =>
-    name === 'storage' ? '' : findMachines(hosts, [name]).map(({ id }) => id),
+  const startsWithKindOfDamage = Object.hasOwn(hostDamage, first) && rest.length > 0 && !isMachine
+  const targets = startsWithKindOfDamage ? rest : names
+  const targetIds = targets.flatMap(name =>
+    name === 'storage' ? STORAGE_ID : findMachines(hosts, [name]).map(({ id }) => id),
   )
-  const outages = listOutages(hosts).filter(({ id }) => names.length === 0 || wanted.includes(id))
+  const outages = listOutages(hosts).filter(({ id }) => names.length === 0 || targetIds.includes(id))
   for (const { id } of outages) {
-    if (id === '') damage.changeStores(hosts.simulation, { down: false })
+    if (id === STORAGE_ID) damage.changeStores(hosts.simulation, { down: false })
     damage.powerOff(hosts.simulation, id)
     damage.powerOn(hosts.simulation, id)
   }

@@ -12,7 +12,7 @@ import type { Advice, ReportedFinding } from '../../views/status.ts'
 import { adviseRollbackOfRelease } from './brokenRelease.ts'
 import { foreseeRepair, type Prospect } from './foresee.ts'
 import type { Look } from './look.ts'
-import { listAssignmentsOfReleases, mayApplyUndoRelease } from './releasedValues.ts'
+import { listSetFlagsThatKeepReleases, mayApplyUndoRelease } from './releasedValues.ts'
 import { adviseOnStoppedRun } from './unfinishedRun.ts'
 
 export interface ClusterAdvice {
@@ -116,7 +116,7 @@ function describeRemedy(remedy: Remedy, diagnosis: Diagnosis, look: Look): Advic
   const repair = remedy.repair?.(diagnosis)
   const rollback = repair?.verb === 'apply' ? adviseRollbackOfRelease(look) : undefined
   if (rollback) return rollback
-  const assignments = listAssignmentsOfReleases(look)
+  const assignments = listSetFlagsThatKeepReleases(look)
   if (repair?.verb === 'apply' && !assignments)
     return {
       say: 'see what differs, and how to keep the released values, which a plain apply would take back',
@@ -124,7 +124,8 @@ function describeRemedy(remedy: Remedy, diagnosis: Diagnosis, look: Look): Advic
     }
   // Hosts that were named with `--without` have been given up already.
   const hostsToGiveUp = diagnosis.silent.filter(host => !without.includes(host))
-  const ofVolumes = remedy.givesUp && repair?.verb !== 'restore' ? describeVolumesOn(hostsToGiveUp, look) : []
+  const ofVolumes =
+    remedy.givesUp && repair?.verb !== 'restore' ? adviseOnFirstVolumeOfLostHosts(hostsToGiveUp, look) : []
   return {
     say: insertPlaybookPath([remedy.say(diagnosis), ...ofVolumes].join('. '), file),
     next: repair ? toCommands(repair, diagnosis, file, assignments).map(formatCommand) : [],
@@ -133,17 +134,22 @@ function describeRemedy(remedy: Remedy, diagnosis: Diagnosis, look: Look): Advic
 }
 
 /** Returns sentences on the volumes that go with these hosts, and on the way back to the data of the first. */
-function describeVolumesOn(hosts: readonly HostName[], look: Look): readonly string[] {
+function adviseOnFirstVolumeOfLostHosts(hosts: readonly HostName[], look: Look): readonly string[] {
   const { playbook, facts, diagnosis } = look
   const [first, ...others] = listVolumesOnHosts(playbook.topology, facts, hosts)
   if (!first) return []
   const andOthers = others.length > 0 ? ` (and ${others.length} more)` : ''
-  const place = `Volume ${first.volume.name} lies on ${first.host}${andOthers}`
+  const locationSentence = `Volume ${first.volume.name} lies on ${first.host}${andOthers}`
   const { data } = diagnosis
-  const restorable = data.is === 'lost' && 'set' in data.wayBack ? data.wayBack.volumes : undefined
-  if (!restorable?.includes(first.volume.name)) return [`${place}, so keep that disk`]
-  const edit = adviseOtherNode(playbook.topology, facts, first.volume)
-  return [place, ...(edit ? [`To get it back, ${edit}`] : []), 'Status then names the backup to restore']
+  const volumesInBackup = data.is === 'lost' && 'set' in data.wayBack ? data.wayBack.volumes : undefined
+  const isBackedUp = volumesInBackup?.includes(first.volume.name)
+  if (!isBackedUp) return [`${locationSentence}, so keep that disk`]
+  const howToMoveVolume = adviseOtherNode(playbook.topology, facts, first.volume)
+  return [
+    locationSentence,
+    ...(howToMoveVolume ? [`To get it back, ${howToMoveVolume}`] : []),
+    'Status then names the backup to restore',
+  ]
 }
 
 /** @param isCause true if the error is among the causes, so that its message need not be repeated */
@@ -154,10 +160,14 @@ function describeError({ code, message, help }: ReportedFinding, isCause: boolea
   return { say: help ? `${task}; ${help}` : task, next }
 }
 
+const RECIPES_COVERED_BY_APPLY = ['power-cut', 'lb-loss', 'worker-loss']
+
 function includesRepair(whole: Repair, part: Repair): boolean {
   if (part.verb !== 'recover') return false
-  if (whole.verb === 'apply') return ['power-cut', 'lb-loss', 'worker-loss'].includes(part.recipe)
-  return whole.verb === 'recover' && findRecipeByName(whole.recipe)?.includes?.includes(part.recipe) === true
+  if (whole.verb === 'apply') return RECIPES_COVERED_BY_APPLY.includes(part.recipe)
+  if (whole.verb !== 'recover') return false
+  const coveredRecipes = findRecipeByName(whole.recipe)?.includes ?? []
+  return coveredRecipes.includes(part.recipe)
 }
 
 function toCommands(

@@ -19,7 +19,10 @@ const RECENT_RELEASE_MS = 3_600_000
 export function adviseRollbackOfRelease(look: Look): Advice | undefined {
   const { playbook, survey, io } = look
   const { topology, file } = playbook
-  if (!stacks.healthy(topology).some(check => lookUpAnswer(check, survey.facts) === false)) return undefined
+  const isAnyStackUnhealthy = stacks
+    .healthy(topology)
+    .some(check => lookUpAnswer(check, survey.facts) === false)
+  if (!isAnyStackUnhealthy) return undefined
   const say = 'go back to the release before'
   const failedRun = findRunWithFailedRelease(look)
   if (failedRun) return { say, next: [formatCommand({ verb: 'rollback', subject: failedRun })] }
@@ -36,9 +39,11 @@ export function adviseRollbackOfRelease(look: Look): Advice | undefined {
 /** Returns the id of the last run, if its release has failed, and the playbook is unchanged or lacks the run's `--set`. */
 function findRunWithFailedRelease({ playbook, io }: Look): string | undefined {
   try {
-    const run = loadRun(resolve(io.cwd, RUNS_DIR), undefined)
-    const isApplyUseless = run.origin.inputs?.playbook === playbook.digest || run.origin.set !== undefined
-    return isApplyUseless && isRollbackAdvised(run, replayJournal(run)) ? run.at.id : undefined
+    const lastRun = loadRun(resolve(io.cwd, RUNS_DIR), undefined)
+    const isPlaybookUnchanged = lastRun.origin.inputs?.playbook === playbook.digest
+    const hadSetFlags = lastRun.origin.set !== undefined
+    const isApplyUseless = isPlaybookUnchanged || hadSetFlags
+    return isApplyUseless && isRollbackAdvised(lastRun, replayJournal(lastRun)) ? lastRun.at.id : undefined
   } catch (error) {
     if (error instanceof Quit) return undefined
     throw error
@@ -48,11 +53,13 @@ function findRunWithFailedRelease({ playbook, io }: Look): string | undefined {
 /** Finds a service that has crashed after its release was done, and for which the playbook has no mend. */
 function findServiceCrashingSinceRelease({ releases, services }: StackSurvey, nowMs: number) {
   const [newest, ...earlier] = releases ?? []
-  if (newest?.outcome !== 'done' || newest.returnsTo || !findPreviousRelease(releases ?? [])) return undefined
+  const canRollBack = newest?.outcome === 'done' && !newest.returnsTo && findPreviousRelease(releases ?? [])
+  if (!canRollBack) return undefined
   if (nowMs - Date.parse(newest.at) > RECENT_RELEASE_MS) return undefined
   return services.find(({ name, progress, difference }) => {
     const image = newest.images[name]
-    if (image === undefined || !progress || difference?.changes.length) return false
+    const mayBeFixedByApply = Boolean(difference?.changes.length)
+    if (image === undefined || !progress || mayBeFixedByApply) return false
     const isImageNew = image !== earlier.find(({ images }) => name in images)?.images[name]
     const hasCrashed = progress.restarted !== undefined || progress.error?.includes('non-zero exit')
     return progress.state === 'crash-looping' || (isImageNew && hasCrashed)

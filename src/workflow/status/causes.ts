@@ -85,10 +85,10 @@ function rowToProblem({ item, host, detail }: MachineReport['rows'][number]): Pr
 
 function listUnreachableHostProblems({ unreachable, diagnosis }: Look): readonly Problem[] {
   const [firstError] = unreachable.values()
+  const presumedCommonCause = diagnosis.areAllSilent ? firstError : undefined
   return [...unreachable].map(([host, error]) => {
     if (isLoginRefused(error)) return { host, text: `runs, but SSH fails: ${dropHostLabel(error)}` }
-    if (diagnosis.areAllSilent && firstError)
-      return { host, text: `no answer (${dropHostLabel(firstError)})` }
+    if (presumedCommonCause) return { host, text: `no answer (${dropHostLabel(presumedCommonCause)})` }
     return { host, text: 'no answer' }
   })
 }

@@ -100,7 +100,8 @@ async function planAgain(
 
 function judgePlan({ plan, facts, findings, refs, unreachable }: Survey): Prospect {
   const excluded = plan.without?.hosts ?? []
-  if (refs.some(({ host }) => unreachable.has(host) && !excluded.includes(host))) return NOTHING_TO_DO
+  const needsUnreachableHost = refs.some(({ host }) => unreachable.has(host) && !excluded.includes(host))
+  if (needsUnreachableHost) return NOTHING_TO_DO
   return {
     errors: findings.filter(({ severity }) => severity === 'error'),
     hasWork: forecastPlan(plan, facts).some(({ will }) => will !== 'hold'),

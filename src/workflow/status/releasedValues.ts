@@ -6,17 +6,18 @@ import { surveyStacks } from '../../procedures/apply/stacks/survey.ts'
 import type { Look } from './look.ts'
 
 /** Lists the `--set` values that keep the present releases. Returns undefined if no `--set` can. */
-export function listAssignmentsOfReleases({ playbook, survey }: Look): readonly string[] | undefined {
+export function listSetFlagsThatKeepReleases({ playbook, survey }: Look): readonly string[] | undefined {
   const assignments = new Set<string>()
   const stacks = surveyStacks(playbook.topology, survey.facts)
-  for (const { written, present } of stacks)
-    for (const variable of listReleasedVariables(written, present)) {
-      const given = getOwn(present?.given ?? {}, variable)
+  for (const { written, present: deployed } of stacks)
+    for (const variable of listReleasedVariables(written, deployed)) {
+      const setFlags = getOwn(deployed?.given ?? {}, variable)
       // A stack that runs with the same value of the playbook may get it from the same var, and would be released too.
       const others = stacks.filter(other => other.written !== written)
       const otherValues = others.flatMap(other => Object.values(other.present?.variables ?? {}))
-      if (!given || otherValues.includes(written.variables[variable] ?? '')) return undefined
-      for (const assignment of given) assignments.add(assignment)
+      const mayAffectOtherStack = otherValues.includes(written.variables[variable] ?? '')
+      if (!setFlags || mayAffectOtherStack) return undefined
+      for (const assignment of setFlags) assignments.add(assignment)
     }
   return [...assignments]
 }
@@ -33,9 +34,9 @@ export function listEditedStacks({ playbook, survey }: Look): readonly string[] 
 /** True if a release has other values than the playbook, or if no manager tells. */
 export function mayApplyUndoRelease({ playbook, survey }: Look): boolean {
   return surveyStacks(playbook.topology, survey.facts).some(({ written, releases, present }) => {
-    const doubtfulVariables = releases
-      ? listReleasedVariables(written, present)
-      : Object.keys(written.variables)
-    return doubtfulVariables.length > 0
+    const areReleasesUnknown = !releases
+    if (areReleasesUnknown) return Object.keys(written.variables).length > 0
+    const differingVariables = listReleasedVariables(written, present)
+    return differingVariables.length > 0
   })
 }

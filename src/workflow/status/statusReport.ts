@@ -27,7 +27,7 @@ import {
 import type { TryNewPlan } from '../runs/outdated.ts'
 import { listUnappliedEdits } from '../survey/appliedPlaybook.ts'
 import { adviseOnCluster } from './advice.ts'
-import { lookAsApplied } from './asApplied.ts'
+import { inspectClusterWithoutUnappliedEdits } from './asApplied.ts'
 import { findCauses } from './causes.ts'
 import type { Look } from './look.ts'
 import { describeMachines, toReportedFinding } from './machines.ts'
@@ -58,7 +58,7 @@ export async function reportStatus(look: Look, options: ReportOptions = {}): Pro
   const reportRecoveries = (one: Look) =>
     reportLook({ ...one, mayAdvise: ({ verb }) => verb !== 'apply' }, options)
   const applied = await (ofCluster.length > 0
-    ? lookAsApplied(look, reportRecoveries)
+    ? inspectClusterWithoutUnappliedEdits(look, reportRecoveries)
     : reportRecoveries(look))
   if (applied?.next[0]?.startsWith('runbook recover ')) return { ...applied, drift: written.drift, unapplied }
   // Clients use what was applied, so an edit of a port or a name is no outage.

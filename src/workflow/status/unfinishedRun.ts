@@ -81,10 +81,10 @@ export async function readRunState(look: RunLook, io: Io): Promise<UnfinishedRun
   const address = { id, file: look.playbook.file, fromHost }
   const readSigns = async (): Promise<RunSigns> => {
     if (isAlive(lease)) return { running: 'it is in progress' }
-    if (holder.drill) return readDrillSigns(join(runsDir, '../drills', id), look)
+    if (holder.drill) return readStateOfUnfinishedDrill(join(runsDir, '../drills', id), look)
     return fromHost === undefined
       ? readSignsOfRun(loadRun(runsDir, id), look, io)
-      : readSignsOfCopy(fromHost, look, io)
+      : fetchAndInspectRunFromHost(fromHost, look, io)
   }
   const signs = await readSigns().catch((error: unknown): RunSigns => {
     if (!(error instanceof Quit || error instanceof Unreachable)) throw error
@@ -153,33 +153,36 @@ function describeChoices(state: RunState, address: RunAddress): string {
   return state.is === 'resumable' ? ` Resume it, or abandon it with ${abandon}.` : ''
 }
 
-async function readDrillSigns(folder: string, { survey, world, sessions }: RunLook): Promise<RunSigns> {
-  if (existsSync(folder)) return { drill: { hasJournal: true, hasActiveFaults: false } }
+async function readStateOfUnfinishedDrill(
+  folder: string,
+  { survey, world, sessions }: RunLook,
+): Promise<RunSigns> {
+  const hasJournal = existsSync(folder)
+  if (hasJournal) return { drill: { hasJournal, hasActiveFaults: false } }
   const hosts = [...(survey.before?.leases.keys() ?? [])]
-  const { facts } = await readFactsFromHosts(
-    hosts.map(host => ({ fact: drillFaultsFact.name, host })),
-    { ...world, facts: new Map([[drillFaultsFact.name, drillFaultsFact]]) },
-    sessions,
-  )
-  const faultsPerHost = [...facts.values()].filter(answer => isObject(answer))
+  const queries = hosts.map(host => ({ fact: drillFaultsFact.name, host }))
+  const definitions = new Map([[drillFaultsFact.name, drillFaultsFact]])
+  const { facts: answers } = await readFactsFromHosts(queries, { ...world, facts: definitions }, sessions)
+  const faultsPerHost = [...answers.values()].filter(answer => isObject(answer))
   const faults = faultsPerHost.flatMap(faultsById => Object.values(faultsById))
   const isAnyActive = faults.some(fault => isObject(fault) && fault['state'] !== 'undone')
-  const isAnyHostSilent = facts.size < hosts.length
-  return { drill: { hasJournal: false, hasActiveFaults: isAnyActive || isAnyHostSilent } }
+  const isAnyHostSilent = answers.size < hosts.length
+  return { drill: { hasJournal, hasActiveFaults: isAnyActive || isAnyHostSilent } }
 }
 
 /** Reads the signs of a run that began elsewhere, from a copy that is kept only for that long. */
-async function readSignsOfCopy(host: string, look: RunLook, io: Io): Promise<RunSigns> {
-  const runsDir = mkdtempSync(join(tmpdir(), 'runbook-run-'))
+async function fetchAndInspectRunFromHost(host: string, look: RunLook, io: Io): Promise<RunSigns> {
+  const tempDir = mkdtempSync(join(tmpdir(), 'runbook-run-'))
   try {
-    const copy = await fetchRun(host, look.playbook, look.sessions, runsDir).catch((error: unknown) => {
+    const runOrError = await fetchRun(host, look.playbook, look.sessions, tempDir).catch((error: unknown) => {
       if (!(error instanceof Quit) || (error.exit !== 'usage' && error.exit !== 'invalid')) throw error
       return error
     })
-    if (!(copy instanceof Quit)) return await readSignsOfRun(loadRun(runsDir, copy.id), look, io)
-    return { withoutCopy: copy.message, silentHosts: [...look.survey.unreachable.keys()] }
+    if (runOrError instanceof Quit)
+      return { withoutCopy: runOrError.message, silentHosts: [...look.survey.unreachable.keys()] }
+    return await readSignsOfRun(loadRun(tempDir, runOrError.id), look, io)
   } finally {
-    rmSync(runsDir, { recursive: true, force: true })
+    rmSync(tempDir, { recursive: true, force: true })
   }
 }
 

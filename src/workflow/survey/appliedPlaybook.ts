@@ -48,35 +48,40 @@ export function listUnappliedEdits(playbook: ValidPlaybook, survey: FirstRound):
  * Lists the playbook without its unapplied edits: first without any, then with only those of the members. Leaves out a form that
  * needs a host, a file or a secret that the playbook no longer names: a host's word never makes this machine read one.
  */
-async function listAppliedPlaybooks(
+async function listPlaybooksWithEditsReverted(
   playbook: ValidPlaybook,
   copies: RecordCopies,
 ): Promise<readonly ValidPlaybook[]> {
-  const applied = findAppliedEdition(copies)
+  const lastApplied = findAppliedEdition(copies)
   const { cluster, ...rest } = playbook
-  if (!applied || !cluster) return []
-  const named = listLocalReferences(playbook.topology)
-  const forms: ValidPlaybook[] = []
-  for (const sections of [applied.sections, withMembersOf(cluster.sections, applied.sections)]) {
-    const edits = listEditedKeys(sections, cluster.sections)
-    const topology = edits.length > 0 ? await cluster.resolveWith(sections) : undefined
-    if (topology && listLocalReferences(topology).every(reference => named.includes(reference)))
-      forms.push({ ...rest, topology, findings: [noteEditsLeftOut(applied, edits)] })
+  if (!lastApplied || !cluster) return []
+  const allowedFilesAndSecrets = listLocalReferences(playbook.topology)
+  const candidates: ValidPlaybook[] = []
+  const withOnlyMemberEdits = withMembersOf(cluster.sections, lastApplied.sections)
+  for (const sections of [lastApplied.sections, withOnlyMemberEdits]) {
+    const revertedKeys = listEditedKeys(sections, cluster.sections)
+    const topology = revertedKeys.length > 0 ? await cluster.resolveWith(sections) : undefined
+    if (
+      topology &&
+      listLocalReferences(topology).every(reference => allowedFilesAndSecrets.includes(reference))
+    )
+      candidates.push({ ...rest, topology, findings: [noteEditsLeftOut(lastApplied, revertedKeys)] })
   }
-  return forms
+  return candidates
 }
 
 /** Reads the hosts again, without the playbook's unapplied edits. The replacement of a lost host stays, as the repair needs it. */
 export async function readHostsAsApplied(
-  written: ValidPlaybook,
+  edited: ValidPlaybook,
   survey: FirstRound,
   read: (playbook: ValidPlaybook) => Promise<Planned>,
 ): Promise<Planned | undefined> {
-  for (const applied of await listAppliedPlaybooks(written, getRecordCopies(written, survey))) {
-    const planned = await read(applied)
-    const lost = [...written.without, ...planned.hosts.seen.unreachable.keys()]
-    if (!isLostHostReplaced(applied.topology, written.topology, lost)) return planned
-    await planned.hosts.sessions.closeAll()
+  for (const reverted of await listPlaybooksWithEditsReverted(edited, getRecordCopies(edited, survey))) {
+    const reading = await read(reverted)
+    const lostHosts = [...edited.without, ...reading.hosts.seen.unreachable.keys()]
+    const revertsNeededReplacement = isLostHostReplaced(reverted.topology, edited.topology, lostHosts)
+    if (!revertsNeededReplacement) return reading
+    await reading.hosts.sessions.closeAll()
   }
   return undefined
 }
@@ -91,7 +96,7 @@ export async function readAppliedPlaybook(
   const { world, sessions } = await openHostSessions({ ...topology, without }, folder, io, undefined, 'look')
   const queries = listRecordQueries(topology.name, hosts)
   const { facts } = await readFactsFromHosts(queries, world, sessions).finally(() => sessions.closeAll())
-  return (await listAppliedPlaybooks(written, readRecordCopies(topology.name, hosts, facts)))[0]
+  return (await listPlaybooksWithEditsReverted(written, readRecordCopies(topology.name, hosts, facts)))[0]
 }
 
 function noteEditsLeftOut(applied: Edition, edits: readonly string[]): Finding {
@@ -123,9 +128,12 @@ export function checkRecord(playbook: ValidPlaybook, survey: FirstRound): readon
   const copies = getRecordCopies(playbook, survey)
   const path = getRecordPath(playbook.topology.name)
   const findings: Finding[] = []
-  for (const [host, copy] of copies) {
-    if (typeof copy !== 'string') continue
-    findings.push(createFinding('RB1282', [], `${path} is ${copy}, and is not used`, undefined, host))
+  for (const [host, recordOrDefect] of copies) {
+    const isUnusable = typeof recordOrDefect === 'string'
+    if (!isUnusable) continue
+    findings.push(
+      createFinding('RB1282', [], `${path} is ${recordOrDefect}, and is not used`, undefined, host),
+    )
   }
   const record = findNewestRecord(copies)
   const lastEdition = record?.begun ?? record?.applied
