@@ -32,10 +32,12 @@ export function compileSteps(topology: Topology, products: readonly Product[], f
   const steps =
     customStepsProduct?.place?.({ topology, facts, after: [] }, stepsByProduct) ??
     stepsByProduct.flatMap(product => product.steps)
-  const override = findAcceptance(topology, MAJORITY_LOSS_CODE)
+  const acceptedMajorityLoss = findAcceptance(topology, MAJORITY_LOSS_CODE)
   const quorums = activeProducts
     .flatMap(product => product.quorums(topology, facts))
-    .map(quorum => (override === undefined ? quorum : { ...quorum, mayBreak: override.reason }))
+    .map(quorum =>
+      acceptedMajorityLoss === undefined ? quorum : { ...quorum, mayBreak: acceptedMajorityLoss.reason },
+    )
   const ordered = sortByDependencies(steps)
   const { only } = topology
   const selected = keepsProducts(only) ? ordered : filterStepsKeepingDependencies(ordered, comesFromPlaybook)
@@ -70,9 +72,9 @@ export function completePlan(
 }
 
 function selectProducts(topology: Topology, products: readonly Product[]): readonly Product[] {
-  return products.filter(
-    product => product.wanted(topology) && topology.only?.products?.includes(product.name) !== false,
-  )
+  const selectedNames = topology.only?.products
+  const wantedProducts = products.filter(product => product.wanted(topology))
+  return selectedNames ? wantedProducts.filter(({ name }) => selectedNames.includes(name)) : wantedProducts
 }
 
 /**
