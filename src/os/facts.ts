@@ -206,8 +206,10 @@ function listRpmSpellings(epoch: string, version: string): readonly string[] {
 }
 
 export function pinnedPackageCheck(host: HostName, name: string, version: string): Check {
-  const isSpelledAsPrinted = version.includes('-') && !version.includes(':')
-  const args = { name, ...(!isSpelledAsPrinted && { pin: version }) }
+  const hasRevision = version.includes('-')
+  const hasEpoch = version.includes(':')
+  const isDirectlyComparable = hasRevision && !hasEpoch
+  const args = { name, ...(!isDirectlyComparable && { pin: version }) }
   return { ...factQuery(packageFact, host, args), is: { version } }
 }
 
