@@ -95,12 +95,13 @@ export function listTasksViaApi(nodeId: string): Shortcut {
     `/tasks?${filterParameter({ node: [nodeId] })}`,
     `/services?${filterParameter({ name: ['ucp-'] })}`,
   ]
-  const shortcut = createEngineApiShortcut(paths, (_, tasks, ucpServices) =>
+  const shortcut = createEngineApiShortcut(paths, (_nodeMustExist, tasks, ucpServices) =>
     requireJsonArray(tasks).map(task => {
       const serviceId = requireStringField(task, 'ServiceID')
       const service = requireJsonArray(ucpServices).find(other => getProperty(other, 'ID') === serviceId)
       const state = requireStringField(task, 'Status.State').replace(/^./, letter => letter.toUpperCase())
-      return `${requireStringField(service, 'Spec.Name', serviceId)}|${state}`
+      const nameOrId = requireStringField(service, 'Spec.Name', serviceId)
+      return `${nameOrId}|${state}`
     }),
   )
   return { ...shortcut, fewestQueries: 2 }

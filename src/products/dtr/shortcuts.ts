@@ -49,13 +49,11 @@ export function readNfsMountOptionsViaApi(replicaId: string): Shortcut {
       nfsVolumeNames.includes(requireStringField(volume, 'Name')),
     )
     if (nfsVolume === undefined) return ['none=1', 'end=1']
-    return duplicate === undefined
-      ? [
-          `options=${requireStringField(nfsVolume, 'Options.o')}`,
-          `device=${stringOrEmpty(getProperty(getProperty(nfsVolume, 'Options'), 'device'))}`,
-          'end=1',
-        ]
-      : undefined
+    const isAmbiguous = duplicate !== undefined
+    if (isAmbiguous) return undefined
+    const options = requireStringField(nfsVolume, 'Options.o')
+    const device = stringOrEmpty(getProperty(getProperty(nfsVolume, 'Options'), 'device'))
+    return [`options=${options}`, `device=${device}`, 'end=1']
   })
 }
 

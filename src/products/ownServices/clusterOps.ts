@@ -7,7 +7,7 @@ import type { Op, Value } from '../../plan/step.ts'
 import { listServiceArgs, SHELL_FUNCTIONS } from './data.ts'
 import type { OwnService, ServiceMember } from './declared.ts'
 import { buildHealthyCheck, COMMAND_TIMEOUT_SECONDS, describeGroup } from './facts.ts'
-import { listWordsFor, rosterQuery } from './roster.ts'
+import { listNameAndAddress, rosterQuery } from './roster.ts'
 
 export const CLUSTER_SCRIPT_PREFIX = 'runbook-service-cluster-'
 
@@ -100,7 +100,7 @@ function readListedWord(service: OwnService, peer: ServiceMember, sought: readon
 }
 
 export function buildAddOps(service: OwnService, peer: ServiceMember, member: ServiceMember): readonly Op[] {
-  const listedAs = readListedWord(service, peer, listWordsFor(member))
+  const listedAs = readListedWord(service, peer, listNameAndAddress(member))
   return [
     buildOp('add', service, member, member.commands['members.add'] ?? '', listedAs, peer.address),
     ...buildUnitStartOps(service, member),

@@ -132,12 +132,13 @@ function evaluateOtherHosts(
   scopes: readonly Scope[],
   language: ExpressionLanguage,
 ): readonly ServiceMember[] {
-  const [first] = scopes
-  if (!first || spec.commands['members.list'] === undefined) return []
-  const others = first.hosts.filter(({ name }) => !scopes.some(({ host }) => host.name === name))
-  return others.map(host => {
+  const [memberScope] = scopes
+  const canHaveFormerMembers = spec.commands['members.list'] !== undefined
+  if (!memberScope || !canHaveFormerMembers) return []
+  const nonMembers = memberScope.hosts.filter(({ name }) => !scopes.some(({ host }) => host.name === name))
+  return nonMembers.map(host => {
     try {
-      return evaluateMember(spec, { ...first, host }, language)
+      return evaluateMember(spec, { ...memberScope, host }, language)
     } catch (error) {
       if (!(error instanceof StepError)) throw error
       return { host: host.name, address: host.address, commands: {}, env: {} }

@@ -197,7 +197,8 @@ export function buildServesCheck(service: OwnService, member: ServiceMember): Ch
 /** Builds a check that passes on a follower, and on the leader if a client is served there. */
 export function buildLeaderServesCheck(service: OwnService, member: ServiceMember): Check {
   const args = buildAskArgs(service, member, 'client.read')
-  const command = `(${member.commands.leader ?? ''}\n) >/dev/null 2>&1 || exit 0\n${args.command}`
+  const passUnlessLeader = `(${member.commands.leader ?? ''}\n) >/dev/null 2>&1 || exit 0`
+  const command = `${passUnlessLeader}\n${args.command}`
   return { ...factQuery(replyFact, member.host, { ...args, command }), is: { passes: true } }
 }
 

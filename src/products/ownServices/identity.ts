@@ -14,11 +14,11 @@ export const NOTE_SCRIPT_NAME = 'runbook-service-note'
 /** Stands for the id of a member that has no data. */
 export const NO_ID = 'none'
 /** Stands for the id of a member on which the command has failed. */
-export const UNTOLD_ID = 'untold'
+export const UNKNOWN_ID = 'untold'
 
 /** Sets `id` from the command $1. $2 names the service, and $3 describes it to simulated hosts. */
 const READ_ID = `note="${NOTES_DIR}/$2"
-if ! printed=$(timeout -k 1 ${COMMAND_TIMEOUT_SECONDS} sh -c "$1" </dev/null 2>/dev/null); then id=${UNTOLD_ID}
+if ! printed=$(timeout -k 1 ${COMMAND_TIMEOUT_SECONDS} sh -c "$1" </dev/null 2>/dev/null); then id=${UNKNOWN_ID}
 elif [ -z "$printed" ]; then id=${NO_ID}
 else id=$(printf %s "$printed" | sha256sum | cut -c 1-12); fi`
 
@@ -29,7 +29,7 @@ echo "$id"
 /** Notes the id, which must be $4. */
 const NOTE_SCRIPT = `${READ_ID}
 case $id in
-${NO_ID} | ${UNTOLD_ID}) echo "'identity' of $2 fails on this member, or prints nothing" >&2; exit 1 ;;
+${NO_ID} | ${UNKNOWN_ID}) echo "'identity' of $2 fails on this member, or prints nothing" >&2; exit 1 ;;
 "$4") mkdir -p ${NOTES_DIR} && echo "$id $(date +%s)" >"$note.new" && sync "$note.new" && mv "$note.new" "$note" ;;
 *) echo "this member of $2 belongs to another cluster than the others" >&2; exit 1 ;;
 esac`
@@ -63,7 +63,7 @@ export const identityFact: Fact<Identity> = {
     const [id = '', notedId, seconds] = stdout.trim().split(/\s+/)
     if (code !== 0 || id === '') return undefined
     const note = notedId !== undefined && { id: notedId, seconds: Number(seconds) || 0 }
-    return { id, hasId: id !== NO_ID && id !== UNTOLD_ID, isNoted: id === notedId, ...(note && { note }) }
+    return { id, hasId: id !== NO_ID && id !== UNKNOWN_ID, isNoted: id === notedId, ...(note && { note }) }
   },
 }
 

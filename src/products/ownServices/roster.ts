@@ -42,4 +42,4 @@ export function buildListedCheck(
   return { ...rosterQuery(service, peer, sought), is: { isListed } }
 }
 
-export const listWordsFor = ({ host, address }: ServiceMember): readonly string[] => [host, address]
+export const listNameAndAddress = ({ host, address }: ServiceMember): readonly string[] => [host, address]

@@ -44,12 +44,12 @@ interface StackNow {
 /** The label of a service whose `UpdateConfig` runbook has changed for one update. It lists the words that were replaced. */
 const SUSPENDED_LABEL = 'runbook.suspended'
 
-function withOwnUpdateConfig(spec: ServiceSpec): ServiceSpec {
-  const words = spec.Labels?.[SUSPENDED_LABEL]?.split(' ')
-  if (!words) return spec
+function withOriginalUpdateConfig(spec: ServiceSpec): ServiceSpec {
+  const suspendedSettings = spec.Labels?.[SUSPENDED_LABEL]?.split(' ')
+  if (!suspendedSettings) return spec
   const UpdateConfig = {
-    ...(words.includes('start-first') && { Order: 'start-first' }),
-    ...(words.includes('rollback') && { FailureAction: 'rollback' }),
+    ...(suspendedSettings.includes('start-first') && { Order: 'start-first' }),
+    ...(suspendedSettings.includes('rollback') && { FailureAction: 'rollback' }),
   }
   return applyPatch(spec, { UpdateConfig, Labels: { [SUSPENDED_LABEL]: null } })
 }
@@ -58,23 +58,26 @@ function withOwnUpdateConfig(spec: ServiceSpec): ServiceSpec {
  * Keeps the swarm from answering a failure with a rollback, which would bring the broken release again.
  * The order stop-first needs no spare place, and leaves no surplus task.
  */
-function withSafeUpdateConfig(spec: ServiceSpec, isStopFirst = true): ServiceSpec {
-  const own = withOwnUpdateConfig(spec)
-  const stopsFirst = isStopFirst && own.UpdateConfig?.Order === 'start-first'
-  const pauses = own.UpdateConfig?.FailureAction === 'rollback'
-  const words = [...(stopsFirst ? ['start-first'] : []), ...(pauses ? ['rollback'] : [])].join(' ')
+function withSafeUpdateConfig(spec: ServiceSpec, mustStopFirst = true): ServiceSpec {
+  const original = withOriginalUpdateConfig(spec)
+  const suspendsStartFirst = mustStopFirst && original.UpdateConfig?.Order === 'start-first'
+  const suspendsRollback = original.UpdateConfig?.FailureAction === 'rollback'
+  if (!suspendsStartFirst && !suspendsRollback) return original
+  const suspendedSettings = [suspendsStartFirst && 'start-first', suspendsRollback && 'rollback']
+    .filter(Boolean)
+    .join(' ')
   const UpdateConfig = {
-    ...(stopsFirst && { Order: 'stop-first' }),
-    ...(pauses && { FailureAction: 'pause' }),
+    ...(suspendsStartFirst && { Order: 'stop-first' }),
+    ...(suspendsRollback && { FailureAction: 'pause' }),
   }
-  return words === '' ? own : applyPatch(own, { UpdateConfig, Labels: { [SUSPENDED_LABEL]: words } })
+  return applyPatch(original, { UpdateConfig, Labels: { [SUSPENDED_LABEL]: suspendedSettings } })
 }
 
 /** Returns the spec that a service's healthy tasks run with, if it needs a revert. */
-function findRevertedSpec({ Spec, PreviousSpec = Spec }: StoredService, { tasks, list }: StackNow) {
-  const id = list('reverts').get(Spec.Name)
-  const task = tasks.find(({ ID }) => ID === id)
-  return task && keepPin(Spec, { ...PreviousSpec, TaskTemplate: task.Spec })
+function findSpecToRevertTo({ Spec, PreviousSpec = Spec }: StoredService, { tasks, list }: StackNow) {
+  const healthyTaskId = list('reverts').get(Spec.Name)
+  const healthyTask = tasks.find(({ ID }) => ID === healthyTaskId)
+  return healthyTask && keepPin(Spec, { ...PreviousSpec, TaskTemplate: healthyTask.Spec })
 }
 
 /** Gives a saved spec the pin of the live service, and the replicas if an autoscaler sets them. */
@@ -84,15 +87,16 @@ function keepLiveSettings({ Spec }: StoredService, saved: ServiceSpec, { scaled 
 }
 
 /** Services with the label count too, since an attempt that met a newer version halfway may have changed them. */
-function awaitUpdates({ services }: StackNow, names: readonly string[]): readonly string[] {
-  if (names.length === 0) return []
-  return [...services].flatMap(([name, { Spec }]) =>
-    names.includes(name) || Spec.Labels?.[SUSPENDED_LABEL] ? `await ${name}` : [],
-  )
+function formatAwaitLines({ services }: StackNow, updatedNames: readonly string[]): readonly string[] {
+  if (updatedNames.length === 0) return []
+  const wasUpdatedByEarlierAttempt = ({ Spec }: StoredService) => Spec.Labels?.[SUSPENDED_LABEL]
+  return [...services]
+    .filter(([name, service]) => updatedNames.includes(name) || wasUpdatedByEarlierAttempt(service))
+    .map(([name]) => `await ${name}`)
 }
 
 const omitUpdateConfig = (spec: ServiceSpec): string =>
-  formatSpec(applyPatch(withOwnUpdateConfig(spec), { UpdateConfig: null }))
+  formatSpec(applyPatch(withOriginalUpdateConfig(spec), { UpdateConfig: null }))
 
 const mapServices = ({ services }: StackNow, toLine: (live: StoredService) => string | readonly string[]) =>
   [...services.values()].flatMap(toLine)
@@ -101,11 +105,11 @@ const CHANGES = {
   /** The specs of the release that last ran, for an undo record. */
   note: (now: StackNow) =>
     mapServices(now, live => {
-      const spec = withOwnUpdateConfig(findRevertedSpec(live, now) ?? live.Spec)
+      const spec = withOriginalUpdateConfig(findSpecToRevertTo(live, now) ?? live.Spec)
       return `${spec.Name} ${formatSpec(spec)}`
     }),
 
-  finish: (now: StackNow) => mapServices(now, ({ Spec }) => formatSpec(withOwnUpdateConfig(Spec))),
+  finish: (now: StackNow) => mapServices(now, ({ Spec }) => formatSpec(withOriginalUpdateConfig(Spec))),
 
   /**
    * A swarm updates tasks in any order, so a second broken release would stop a healthy task while the first still keeps one
@@ -113,7 +117,7 @@ const CHANGES = {
    */
   revert: (now: StackNow) => [
     ...mapServices(now, live => {
-      const spec = findRevertedSpec(live, now)
+      const spec = findSpecToRevertTo(live, now)
       if (!spec) return []
       return [
         requestSpec(live, withSafeUpdateConfig(spec)),
@@ -121,7 +125,7 @@ const CHANGES = {
       ]
     }),
     ...[...now.list('busy').keys()].map(name => `say Waiting for the swarm to finish its update of ${name}`),
-    ...awaitUpdates(now, [...now.list('reverts').keys(), ...now.list('busy').keys()]),
+    ...formatAwaitLines(now, [...now.list('reverts').keys(), ...now.list('busy').keys()]),
   ],
 
   /**
@@ -140,13 +144,13 @@ const CHANGES = {
         `say Finishing the update of ${Name} with stop-first, since the swarm does not go on`,
       ]
     }),
-    ...awaitUpdates(now, [...now.list('jams').keys()]),
+    ...formatAwaitLines(now, [...now.list('jams').keys()]),
   ],
 
   /** Any update would set a paused one going, which stops one more task, and would hide that the swarm has rolled back. */
   'own-config': (now: StackNow) =>
     mapServices(now, live => {
-      const [own, state = ''] = [withOwnUpdateConfig(live.Spec), live.UpdateStatus?.State]
+      const [own, state = ''] = [withOriginalUpdateConfig(live.Spec), live.UpdateStatus?.State]
       const mustStay = state.startsWith('rollback') || (state === 'paused' && !now.isReady(own.Name))
       return own === live.Spec || mustStay ? [] : requestSpec(live, own)
     }),
@@ -183,16 +187,16 @@ const CHANGES = {
 }
 
 /** Earlier versions appended a pin to a saved spec as a second `TaskTemplate`, for Go's decoder to merge. */
-const APPENDED_PIN = new RegExp(
+const LEGACY_TRAILING_PLACEMENT = new RegExp(
   `,("TaskTemplate":\\{"Placement":\\{"Constraints":\\["${PIN}[^"]*"\\]\\}\\})\\}$`,
 )
 
 function parseSavedSpec(line: string): ServiceSpec {
-  const [, appended = ''] = APPENDED_PIN.exec(line) ?? []
-  return applyPatch(
-    parseExactly(line.replace(APPENDED_PIN, '}')) as ServiceSpec,
-    JSON.parse(`{${appended}}`) as object,
-  )
+  const [, placementJson = ''] = LEGACY_TRAILING_PLACEMENT.exec(line) ?? []
+  const lineWithoutPlacement = line.replace(LEGACY_TRAILING_PLACEMENT, '}')
+  const spec = parseExactly(lineWithoutPlacement) as ServiceSpec
+  const placementPatch = JSON.parse(`{${placementJson}}`) as object
+  return applyPatch(spec, placementPatch)
 }
 
 export const stackRequestsFact: Fact<{ readonly lines: string }> = {

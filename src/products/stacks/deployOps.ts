@@ -127,12 +127,10 @@ export function buildDeployOps(
  */
 function renderClientCall(names: readonly string[], { secretVariables }: DeclaredStack): string {
   const assign = (name: string): string => `${name}="$RUNBOOK_VAR_${name}"`
-  const plain = names.filter(name => !Object.hasOwn(secretVariables, name))
-  return [
-    ['set -- "$env"', ...plain.map(assign), '"$@"'].join(' '),
-    ...Object.keys(secretVariables).map(name => `export ${assign(name)}`),
-    'exec "$@"',
-  ].join('; ')
+  const plainNames = names.filter(name => !Object.hasOwn(secretVariables, name))
+  const prependEnvCommand = ['set -- "$env"', ...plainNames.map(assign), '"$@"'].join(' ')
+  const exportSecrets = Object.keys(secretVariables).map(name => `export ${assign(name)}`)
+  return [prependEnvCommand, ...exportSecrets, 'exec "$@"'].join('; ')
 }
 
 /**

@@ -48,7 +48,7 @@ export const imagesFact: Fact<Lookups> = {
     const env = Object.values(logins).map((login, i) => [`LOGIN_${i}`, buildJsonBody(login)] as const)
     return { ...scriptCommand(imagesScript, 'runbook-stack-images', pairs), env: Object.fromEntries(env) }
   },
-  widenQueries: allArgs => shareLookups(allArgs as readonly ImagesArgs[]),
+  widenQueries: allArgs => assignLookupsToSharedBatches(allArgs as readonly ImagesArgs[]),
   parse(exit, args, masked = text => text) {
     if (isProgramMissing(exit, 'docker')) return null
     const [digests, problems]: [Record<string, string>, Record<string, string>] = [{}, {}]
@@ -68,16 +68,20 @@ export const imagesFact: Fact<Lookups> = {
 }
 
 /** Lets stacks share their lookups if they use the same registries and logins, so that a silent registry holds up no other stack. */
-function shareLookups(queries: readonly ImagesArgs[]): readonly ImagesArgs[] {
-  const openBySource = new Map<string, { images: string[]; logins: ImagesArgs['logins'] }>()
+function assignLookupsToSharedBatches(queries: readonly ImagesArgs[]): readonly ImagesArgs[] {
+  const lastBatchBySource = new Map<string, { images: string[]; logins: ImagesArgs['logins'] }>()
   return queries.map(({ images, logins }) => {
-    const source = JSON.stringify([[...new Set(images.map(getRegistryName))].sort(), logins])
-    const open = openBySource.get(source)
-    const united = [...new Set([...(open?.images ?? []), ...images])]
-    if (open && united.length <= MAX_SHARED_IMAGES) return Object.assign(open, { images: united })
-    const next = { images: [...images], logins }
-    openBySource.set(source, next)
-    return next
+    const registries = [...new Set(images.map(getRegistryName))].sort()
+    const source = JSON.stringify([registries, logins])
+    const batch = lastBatchBySource.get(source)
+    const mergedImages = [...new Set([...(batch?.images ?? []), ...images])]
+    if (batch && mergedImages.length <= MAX_SHARED_IMAGES) {
+      batch.images = mergedImages
+      return batch
+    }
+    const newBatch = { images: [...images], logins }
+    lastBatchBySource.set(source, newBatch)
+    return newBatch
   })
 }
 

@@ -227,8 +227,9 @@ function groupBySlot(spec: ServiceSpec, tasks: readonly Task[], { nodes }: Circu
   const fittingNodes = nodes?.filter(
     node => meetsConstraints(node, spec.TaskTemplate.Placement?.Constraints) !== false,
   )
-  const isWanted = ({ DesiredState, NodeID }: Task): boolean =>
-    DesiredState !== 'remove' && (!isGlobal || fittingNodes?.some(({ id }) => id === NodeID) !== false)
+  const isOnFittingNode = (task: Task): boolean => fittingNodes?.some(({ id }) => id === task.NodeID) ?? true
+  const isWanted = (task: Task): boolean =>
+    task.DesiredState !== 'remove' && (!isGlobal || isOnFittingNode(task))
   const getSlotKey = (task: Task): string => String(isGlobal ? task.NodeID : (task.Slot ?? 0))
   const slots = [...groupByKey(tasks, getSlotKey).values()]
   return slots.filter(slot => slot.some(isLive) || slot.every(isWanted))
@@ -254,7 +255,7 @@ function judgeSlot(spec: ServiceSpec, tasks: readonly Task[], circumstances: Cir
   const judgeState = (): Slot['state'] => {
     if (task === undefined) return crashes.length > 0 ? 'starting' : 'outdated'
     if (task.Status.State === 'complete' && mayFinish(spec)) return 'finished'
-    if (!isLive(task)) return isAbandoned(spec, task) ? 'abandoned' : 'starting'
+    if (!isLive(task)) return willNotBeRestarted(spec, task) ? 'abandoned' : 'starting'
     return isUp(task) && getUptimeMs(task, circumstances) >= getRequiredUptimeMs(allCrashes)
       ? 'running'
       : 'starting'
@@ -290,11 +291,12 @@ export function isAlwaysRestarted(spec: ServiceSpec): boolean {
   return condition === 'any' && !isLimited
 }
 
-/** True if a task that has ended gets no successor. The swarm creates one in the moment in which it gives a task up. */
-function isAbandoned(spec: ServiceSpec, { DesiredState, Status }: Task): boolean {
+function willNotBeRestarted(spec: ServiceSpec, { DesiredState, Status }: Task): boolean {
   const { condition, isLimited } = readRestartPolicy(spec)
-  const isFinal = condition === 'none' || (condition === 'on-failure' && Status.State === 'complete')
-  return isFinal || (isLimited && DesiredState === 'shutdown')
+  const forbidsRestart = condition === 'none' || (condition === 'on-failure' && Status.State === 'complete')
+  // The swarm creates a successor in the moment in which it gives a task up.
+  const hasUsedUpAttempts = isLimited && DesiredState === 'shutdown'
+  return forbidsRestart || hasUsedUpAttempts
 }
 
 export function hasHealthCheck({ TaskTemplate: { ContainerSpec } }: ServiceSpec): boolean {
@@ -349,10 +351,12 @@ function hasPassedMonitorTime(
   circumstances: Circumstances,
 ): boolean {
   if (slot.state !== 'running' || slot.task === undefined) return true
-  const defaultMs = Date.parse(CreatedAt) >= circumstances.deployedMs ? NEW_SERVICE_WATCH_MS : WATCH_MS
-  const monitorMs = Math.min((Spec.UpdateConfig?.Monitor ?? 0) / 1e6 || defaultMs, EARLY_CRASH_MS)
-  const neededMs = Math.max(monitorMs, WATCH_MS + Math.max(0, getRequiredUptimeMs(slot.allCrashes)))
-  return getUptimeMs(slot.task, circumstances) >= neededMs
+  const isNewService = Date.parse(CreatedAt) >= circumstances.deployedMs
+  const defaultMs = isNewService ? NEW_SERVICE_WATCH_MS : WATCH_MS
+  const configuredNanoseconds = Spec.UpdateConfig?.Monitor ?? 0
+  const monitorMs = Math.min(configuredNanoseconds / 1e6 || defaultMs, EARLY_CRASH_MS)
+  const outlastCrashesMs = WATCH_MS + Math.max(0, getRequiredUptimeMs(slot.allCrashes))
+  return getUptimeMs(slot.task, circumstances) >= Math.max(monitorMs, outlastCrashesMs)
 }
 
 /** Describes why a task has ended. A container that is stopped for its health check may exit with 0, and leave no error. */

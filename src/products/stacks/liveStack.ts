@@ -105,7 +105,8 @@ export const servicesFact: Fact<LiveStack> = {
 
 /** Returns the networks' names by ID. The swarm's own `host` and `bridge` are in no list, but in the third and fourth line. */
 export function readNetworkNames(networks: readonly Json[], lines: readonly string[]): Texts {
-  const allNetworks = [...networks, ...lines.slice(2, 4).map(parseJson)]
+  const hostAndBridgeNetworks = lines.slice(2, 4).map(parseJson)
+  const allNetworks = [...networks, ...hostAndBridgeNetworks]
   return Object.fromEntries(
     allNetworks.map(network => [getProperty(network, 'Id'), getProperty(network, 'Name')]),
   ) as Texts
@@ -129,7 +130,7 @@ function describeLiveStack(
     if (managedSecret) return managedSecret.wanted ?? `${name} (old content)`
     return args.secrets.some(secret => secret.name === name) ? `${name} (unknown content)` : name
   }
-  const mark = createMarker(args, listRows('variable'))
+  const mark = createValueHasher(args, listRows('variable'))
   const specs = services.map(one => getProperty(one, 'Spec') as unknown as ServiceSpec)
   const comparableServices = specs.map(spec => {
     const Secrets = spec.TaskTemplate.ContainerSpec.Secrets?.map(one => ({
@@ -184,19 +185,23 @@ function describeLiveStack(
 }
 
 /** Returns a function that marks a wanted value as the plan does, and all other values alike. */
-function createMarker({ marks, templates, lacksSecrets }: ServicesArgs, variables: readonly string[][]) {
-  const insertSecret = (text: string, [name = '', encoded = '']: readonly string[]): string =>
-    text.replaceAll(formatPlaceholder(name), () => Buffer.from(encoded, 'base64').toString().slice(0, -1))
-  const wantedMarks = new Set(marks.split(' '))
+function createValueHasher(
+  { marks, templates, lacksSecrets }: ServicesArgs,
+  encodedSecrets: readonly string[][],
+) {
+  const dropFinalNewline = (text: string): string => text.slice(0, -1)
+  const insertSecret = (text: string, [name = '', base64 = '']: readonly string[]): string =>
+    text.replaceAll(formatPlaceholder(name), () => dropFinalNewline(Buffer.from(base64, 'base64').toString()))
+  const expectedHashes = new Set(marks.split(' '))
   const templatesByValue = new Map<unknown, string>(
-    templates.map(text => [variables.reduce(insertSecret, text), text]),
+    templates.map(text => [encodedSecrets.reduce(insertSecret, text), text]),
   )
   return (value: unknown): string => {
     const template = lacksSecrets
       ? templates.find(text => fitsTemplate(value, text))
       : templatesByValue.get(value)
-    const mark = markValue(template ?? value)
-    return wantedMarks.has(mark) ? mark : 'other'
+    const hash = markValue(template ?? value)
+    return expectedHashes.has(hash) ? hash : 'other'
   }
 }
 

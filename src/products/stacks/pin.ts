@@ -19,10 +19,10 @@ export function namesNode(spec: ServiceSpec): boolean {
 
 /** Returns the spec with that pin, or with none. */
 export function withPin(spec: ServiceSpec, host: string | undefined): ServiceSpec {
-  const own = listConstraints(spec).filter(one => !one.startsWith(PIN))
-  const all = host && !namesNode(spec) ? [PIN + host, ...own] : own
+  const userConstraints = listConstraints(spec).filter(constraint => !constraint.startsWith(PIN))
+  const constraints = host && !namesNode(spec) ? [PIN + host, ...userConstraints] : userConstraints
   const { Constraints: _, ...others } = spec.TaskTemplate.Placement ?? {}
-  const Placement = { ...others, ...(all.length > 0 && { Constraints: all }) }
+  const Placement = { ...others, ...(constraints.length > 0 && { Constraints: constraints }) }
   return { ...spec, TaskTemplate: { ...spec.TaskTemplate, Placement } }
 }
 

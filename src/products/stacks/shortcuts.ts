@@ -60,10 +60,13 @@ export function tasksShortcut(stack: string, undoRecords: string): Shortcut {
     const lines = preface.split('\n')
     const readValue = (name: string): string =>
       lines.find(line => line.startsWith(`${name} `))?.slice(name.length + 1) ?? ''
-    const times = `${readValue('now')} ${readValue(`${getStackFolder(stack)}/deployed`)}`
-    const [answers, nodes] = [responses.slice(0, 2), responses[2]?.body.trimEnd() ?? '']
-    const isGlobal = answers.some(({ body }) => body.includes('"Mode":{"Global'))
-    return print(answers, [times, readValue(undoRecords), ...(isGlobal ? [nodes] : [])])
+    const deployedAt = readValue(`${getStackFolder(stack)}/deployed`)
+    const extraLines = [`${readValue('now')} ${deployedAt}`, readValue(undoRecords)]
+    const servicesAndTasks = responses.slice(0, 2)
+    const nodesJson = responses[2]?.body.trimEnd() ?? ''
+    const hasGlobalService = servicesAndTasks.some(({ body }) => body.includes('"Mode":{"Global'))
+    if (hasGlobalService) extraLines.push(nodesJson)
+    return print(servicesAndTasks, extraLines)
   })
 }
 
@@ -107,12 +110,14 @@ const printEnv = (value: string | undefined): string => (value === undefined ? '
 
 /** Does what `list_secrets` does for one secret. Undefined if runbook has not created it. */
 function describeSecret({ Name, Labels = {} }: ObjectSpec, env: Texts): string | undefined {
-  const { 'runbook.check': check, 'runbook.id': id } = Labels
-  if (check === undefined || id === undefined) return undefined
-  const salt = check.replace(/:[^:]*$/, '')
-  const sign = (text: string | undefined): string =>
+  const { 'runbook.check': storedHash, 'runbook.id': id } = Labels
+  if (storedHash === undefined || id === undefined) return undefined
+  const salt = storedHash.replace(/:[^:]*$/, '')
+  const hashWithSalt = (text: string | undefined): string =>
     `${salt}:${createHash('sha256').update(salt).update(printEnv(text)).digest('hex')}`
   const content = env[`SECRET_${id}`]
-  const trimmed = salt.startsWith('x') ? content : content?.replace(/\r?\n*$/, '')
-  return `secret ${Name} ${id} ${check === sign(content) || check === sign(trimmed) ? 'same' : 'other'}`
+  const requiresExactMatch = salt.startsWith('x')
+  const trimmed = requiresExactMatch ? content : content?.replace(/\r?\n*$/, '')
+  const isUnchanged = storedHash === hashWithSalt(content) || storedHash === hashWithSalt(trimmed)
+  return `secret ${Name} ${id} ${isUnchanged ? 'same' : 'other'}`
 }

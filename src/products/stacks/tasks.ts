@@ -183,16 +183,18 @@ function parseStackTasks(exit: Exit, args: Json | undefined): Required<StackTask
 function summarizeServices(services: readonly JudgedService[], isMarkedUnfinished: boolean) {
   const failure = findFirstFailure(services, service => service.rollback ?? findOwnFailure(service, services))
   const hasLogs = failure?.task && ['failed', 'complete'].includes(failure.task.Status.State)
+  const taskIdForLogs = (hasLogs && failure.task?.ID) || '-'
+  const failureIgnoringRollbacks = findFirstFailure(services, service => findOwnFailure(service, services))
   const ready = services.every(isReady)
   // Only a deployment clears the state of a rollback by the swarm, which a wait for the release would take for its failure.
-  const isTroubled = services.some(service => service.isTroubled || (!ready && service.rollback))
+  const needsRedeployment = services.some(service => service.isTroubled || (!ready && service.rollback))
   return {
     services: Object.fromEntries(services.map(service => [service.name, toProgress(service)])),
     ready,
     settled: failure !== undefined || services.every(({ isSteady }) => isSteady),
-    failure: failure ? `${(hasLogs && failure.task?.ID) || '-'} ${failure.text}` : '',
-    obstacle: findFirstFailure(services, service => findOwnFailure(service, services))?.text ?? '',
-    mayRetry: isTroubled && !services.some(isStalledByNewTasks),
+    failure: failure ? `${taskIdForLogs} ${failure.text}` : '',
+    obstacle: failureIgnoringRollbacks?.text ?? '',
+    mayRetry: needsRedeployment && !services.some(isStalledByNewTasks),
     isUnfinished: isMarkedUnfinished && !services.some(({ rollback }) => rollback),
   }
 }
@@ -201,10 +203,11 @@ function findFirstFailure(
   services: readonly JudgedService[],
   getFailure: (service: JudgedService) => Failure | undefined,
 ) {
-  return services.flatMap(service => {
+  for (const service of services) {
     const { reason, task } = getFailure(service) ?? {}
-    return reason ? { task, text: `service ${service.name} ${reason}`.replaceAll('\n', ' ') } : []
-  })[0]
+    if (reason) return { task, text: `service ${service.name} ${reason}`.replaceAll('\n', ' ') }
+  }
+  return undefined
 }
 
 /** Returns a service's failure, unless it is a crash loop that may only have waited for another service to come up. */

@@ -64,6 +64,7 @@ export const licenseShortcut = createEngineApiShortcut([configsPath('com.docker.
 
 /** Reads all requested sections of UCP's configuration with one login, because UCP limits the sessions per user. */
 export function readUcpConfigSectionViaApi(port: string, section: string): Shortcut {
+  const curlHttpErrorCode = 22
   return {
     curl: ['sh', '-c', CURL_AS_ADMIN_SCRIPT, 'runbook-ucp-api', port, '-H', 'Accept: application/toml'],
     urls: [`https://127.0.0.1:${port}/api/ucp/config-toml`],
@@ -75,7 +76,7 @@ export function readUcpConfigSectionViaApi(port: string, section: string): Short
     // A failed login fails all queries at once. Repeating it could lock the account, and a UCP without quorum is slow to answer.
     toExitWithoutResponses: stdout =>
       stdout === `${LOGIN_REFUSED}\n` || stdout.startsWith(LOGIN_ERROR)
-        ? { code: 22, stdout: '', stderr: stdout }
+        ? { code: curlHttpErrorCode, stdout: '', stderr: stdout }
         : undefined,
   }
 }

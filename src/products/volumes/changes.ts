@@ -35,18 +35,19 @@ const placeOn = (constraints: readonly string[]) => ({
 
 /** Returns the changed spec, or undefined if it stays. A stopped service has no pin, so that the swarm can place it anew. */
 function changeSpec(spec: ServiceSpec, change: ServiceChange, runsOn: string | undefined) {
-  const [heldReplicas, home] = spec.Labels?.[HELD_LABEL]?.split(' ') ?? []
+  const [savedReplicas, savedHost] = spec.Labels?.[HELD_LABEL]?.split(' ') ?? []
   if (change.change === 'pin') return withPin(spec, change.host === WHERE_IT_RUNS ? runsOn : change.host)
-  if (change.change === 'hold')
-    return applyPatch(withPin(changeReplicas(spec, 0), undefined), {
-      Labels: { [HELD_LABEL]: `${heldReplicas ?? spec.Mode.Replicated?.Replicas ?? 1} ${change.host}` },
-      ...(change.constraints && { TaskTemplate: placeOn(change.constraints) }),
-    })
-  if (home === undefined) return undefined
+  if (change.change === 'hold') {
+    const replicasToSave = savedReplicas ?? spec.Mode.Replicated?.Replicas ?? 1
+    const stoppedAndUnpinned = withPin(changeReplicas(spec, 0), undefined)
+    const Labels = { [HELD_LABEL]: `${replicasToSave} ${change.host}` }
+    const placement = change.constraints && { TaskTemplate: placeOn(change.constraints) }
+    return applyPatch(stoppedAndUnpinned, { Labels, ...placement })
+  }
+  if (savedHost === undefined) return undefined
+  if (change.change === 'start') return changeReplicas(withPin(spec, savedHost), Number(savedReplicas))
   // Taking the label off restarts no task.
-  return change.change === 'start'
-    ? changeReplicas(withPin(spec, home), Number(heldReplicas))
-    : applyPatch(withPin(spec, home), { Labels: { [HELD_LABEL]: null } })
+  return applyPatch(withPin(spec, savedHost), { Labels: { [HELD_LABEL]: null } })
 }
 
 /** Returns the spec of a loader: a copy of the service that no client reaches. An isolated one has a network of its own name. */

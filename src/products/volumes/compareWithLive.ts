@@ -9,14 +9,16 @@ const FRESH_SECONDS = 3600
 
 /** The variables of the shell functions below. @param keptAt the time of the set, in RFC 3339 format */
 export function buildComparisonEnv(volume: string, keptAt: string | undefined, hasOwnDump: boolean) {
-  const counts = (['postgresql', 'mariadb', 'redis'] as const).map(database => [
+  const countCommands = (['postgresql', 'mariadb', 'redis'] as const).map(database => [
     `COUNT_${database}`,
     findDumpCommands({ database })?.count ?? '',
   ])
+  const backupSeconds = Math.floor(Date.parse(keptAt ?? '') / 1000)
+  const freshUntilSeconds = Number.isNaN(backupSeconds) ? 0 : backupSeconds + FRESH_SECONDS
   return {
     LIVE: volume,
-    FRESH_UNTIL: String(Math.floor(Date.parse(keptAt ?? '') / 1000) + FRESH_SECONDS || 0),
-    ...(hasOwnDump && (Object.fromEntries(counts) as Record<string, string>)),
+    FRESH_UNTIL: String(freshUntilSeconds),
+    ...(hasOwnDump && (Object.fromEntries(countCommands) as Record<string, string>)),
   }
 }
 

@@ -44,7 +44,8 @@ type Mount = ReturnType<typeof listMounts>[number]
 /** Merges all mounts of one volume into its description. */
 function mergeMounts(mounts: readonly Mount[]): Volume | [] {
   const decidingMount = mounts.find(({ decision }) => decision) ?? mounts[0]
-  if (!decidingMount || !(decidingMount.decision ?? mounts.some(({ holdsData }) => holdsData))) return []
+  const isDeclaredOrHoldsData = mounts.some(mount => mount.decision ?? mount.holdsData)
+  if (!decidingMount || !isDeclaredOrHoldsData) return []
   const { name, stack, key, decision, external } = decidingMount
   const users = [...new Map(mounts.map(({ user }) => [user.spec.Name, user])).values()]
   const whyNotLocal = explainUnfitFolder(name) ?? explainWhyNotLocal(mounts)
@@ -109,9 +110,9 @@ export function listTrackedVolumes(topology: Topology): readonly Volume[] {
 
 /** Returns the service in whose container the volume is dumped and loaded. */
 export function findDumpingUser({ users, decision, stack }: Volume): VolumeUser | undefined {
-  const candidates = users.filter(
-    user => user.stack === stack && user.spec.Mode.Replicated && user.key === (decision?.service ?? user.key),
-  )
+  const replicated = users.filter(service => service.stack === stack && service.spec.Mode.Replicated)
+  const chosenKey = decision?.service
+  const candidates = chosenKey === undefined ? replicated : replicated.filter(({ key }) => key === chosenKey)
   return candidates.length === 1 ? candidates[0] : undefined
 }
 

@@ -22,7 +22,8 @@ export function listLoaderMounts(
     if (nameMount(mount) === volume)
       return { ...(mount.Type === 'volume' && mount), Type: 'volume', Source: staging, Target }
     // A socket, such as Docker's, takes commands even if it is read-only.
-    if (!Source || (ReadOnly && !Target.endsWith('.sock'))) return mount
+    const canChangeLiveData = Source && (!ReadOnly || Target.endsWith('.sock'))
+    if (!canChangeLiveData) return mount
     const isScratch = disposable.includes(nameMount(mount)) || SCRATCH_FOLDER.test(Target)
     return isScratch ? { Type: 'volume', Target } : { ...mount, ReadOnly: true }
   })

@@ -29,47 +29,62 @@ export function buildRecordOp(manager: HostName, lines: Value): Op {
 }
 
 /** A service to stop, and the host on which it starts again. */
-export type Held = VolumeUser & { readonly host: HostName }
+export type ServiceToStop = VolumeUser & { readonly host: HostName }
 
 /** Lists the services that run with these volumes. Jobs are left alone, since they would run once more. */
 export function listServicesToHold(
   volumes: readonly { readonly volume: Volume; readonly host: HostName }[],
-): readonly Held[] {
-  const all = volumes.flatMap(({ volume, host }) => volume.users.map(user => ({ ...user, host })))
-  return [...new Map(all.filter(({ spec }) => !mayFinish(spec)).map(one => [one.spec.Name, one])).values()]
+): readonly ServiceToStop[] {
+  const services = volumes.flatMap(({ volume, host }) => volume.users.map(user => ({ ...user, host })))
+  const longRunning = services.filter(({ spec }) => !mayFinish(spec))
+  const uniqueByName = new Map(longRunning.map(service => [service.spec.Name, service]))
+  return [...uniqueByName.values()]
 }
 
 /** Returns the label with which a service that is created without tasks counts as stopped by runbook. */
-export function buildHeldLabel({ spec, host }: Held): Texts {
+export function buildHeldLabel({ spec, host }: ServiceToStop): Texts {
   return { [HELD_LABEL]: `${spec.Mode.Replicated?.Replicas ?? 1} ${host}` }
 }
 
 function buildChangeOp(
   manager: HostName,
-  name: string,
+  scriptName: string,
   changes: readonly ServiceChange[],
-  record?: Value,
+  newVolumeLocation?: Value,
 ): Op {
-  const input = { stdin: readRequests(manager, changes), ...(record && { env: { RECORD: record } }) }
+  const input = {
+    stdin: readRequests(manager, changes),
+    ...(newVolumeLocation && { env: { RECORD: newVolumeLocation } }),
+  }
   const services = changes.map(({ service }) => service)
-  const op = volumeScriptOp(manager, record ? rehomeScript : changeScript, name, services, input)
+  const op = volumeScriptOp(
+    manager,
+    newVolumeLocation ? rehomeScript : changeScript,
+    scriptName,
+    services,
+    input,
+  )
   return { ...op, outdatedCode: OUTDATED_CODE }
 }
 
-const toHold = ({ stack, spec, host }: Held) =>
+const toStopChange = ({ stack, spec, host }: ServiceToStop) =>
   ({ change: 'hold', stack: stack.name, service: spec.Name, host }) as const
 
-export function buildHoldOp(manager: HostName, services: readonly Held[]): Op {
-  return buildChangeOp(manager, 'hold', services.map(toHold))
+export function buildHoldOp(manager: HostName, services: readonly ServiceToStop[]): Op {
+  return buildChangeOp(manager, 'hold', services.map(toStopChange))
 }
 
 /** Records a volume's new home, and leads its stopped services there, with the constraints of the Compose files. */
-export function buildRehomeOp(manager: HostName, services: readonly Held[], record: Value): Op {
-  const changes = services.map(held => ({
-    ...toHold(held),
-    constraints: held.spec.TaskTemplate.Placement?.Constraints ?? [],
+export function buildMoveToVolumeHostOp(
+  manager: HostName,
+  services: readonly ServiceToStop[],
+  newVolumeLocation: Value,
+): Op {
+  const changes = services.map(service => ({
+    ...toStopChange(service),
+    constraints: service.spec.TaskTemplate.Placement?.Constraints ?? [],
   }))
-  return buildChangeOp(manager, 'rehome', changes, record)
+  return buildChangeOp(manager, 'rehome', changes, newVolumeLocation)
 }
 
 export function listReadyChecks(manager: HostName, services: readonly VolumeUser[]): readonly Check[] {
@@ -105,7 +120,7 @@ interface Pause {
   readonly section: string
   /** Sets the steps' ids apart from those of another pause. */
   readonly name: string
-  readonly services: readonly Held[]
+  readonly services: readonly ServiceToStop[]
   /** The steps that run while the services are stopped. */
   readonly steps: readonly Step[]
   /** The group of steps, if the services shall start again after a failure too. */

@@ -45,15 +45,14 @@ const withoutDumpOptions = ({ count: _, service: __, ...rest }: VolumeDecision):
 
 function findContradiction(decision: VolumeDecision): Objection | undefined {
   const kinds = KINDS.filter(kind => decision[kind] !== undefined)
-  // A known server brings its own dump.
-  const keys = isDatabaseServer(decision.database) ? withoutDumpOptions(decision) : decision
-  const [key, companion] =
-    Object.entries(COMPANIONS).find(([given, required]) => given in keys && !(required in keys)) ?? []
   if (kinds.length !== 1)
     return [`has ${kinds.join(' and ') || 'no decision'}`, `write exactly one of ${KINDS.join(', ')}`]
-  return key === undefined
-    ? undefined
-    : [`has '${key}' without '${companion}'`, `add '${companion}', or delete '${key}'`]
+  const hasBuiltInDump = isDatabaseServer(decision.database)
+  const settings = hasBuiltInDump ? withoutDumpOptions(decision) : decision
+  for (const [key, requiredKey] of Object.entries(COMPANIONS))
+    if (key in settings && !(requiredKey in settings))
+      return [`has '${key}' without '${requiredKey}'`, `add '${requiredKey}', or delete '${key}'`]
+  return undefined
 }
 
 function findBackupObstacle(volume: Volume): Objection | undefined {

@@ -33,9 +33,10 @@ const CONTAINER_WORDS: Texts = {
 
 export function describeChanges(before: ServiceSpec, after: ServiceSpec): Change[] {
   if (canonicalJson([before]) === canonicalJson([after])) return []
-  const [old, next] = [listMembers(before), listMembers(after)]
-  return Object.keys({ ...next, ...old }).flatMap(name => {
-    const [from = { value: undefined }, to = { value: undefined }] = [old[name], next[name]]
+  const [oldFields, newFields] = [listMembers(before), listMembers(after)]
+  return Object.keys({ ...newFields, ...oldFields }).flatMap(name => {
+    const from = oldFields[name] ?? { value: undefined }
+    const to = newFields[name] ?? { value: undefined }
     const isSame = canonicalJson([from.value ?? null]) === canonicalJson([to.value ?? null])
     return isSame ? [] : [{ name, text: describeChange(from, to) }]
   })
@@ -43,20 +44,18 @@ export function describeChanges(before: ServiceSpec, after: ServiceSpec): Change
 
 function describeChange(from: Member, to: Member): string {
   if (from.text !== to.text) return `${from.text || 'none'} → ${to.text || 'none'}`
-  const [old = [], next = []] = [from, to].map(({ items = [], names }) =>
-    names ? Object.keys(names) : items,
-  )
-  const groups = {
+  const listItems = ({ items = [], names }: Member) => (names ? Object.keys(names) : items)
+  const [old, next] = [listItems(from), listItems(to)]
+  const itemsByVerb = {
     adds: next.filter(item => !old.includes(item)),
     changes: next.filter(item => old.includes(item) && from.names?.[item] !== to.names?.[item]),
     removes: old.filter(item => !next.includes(item)),
   }
-  const parts = Object.entries(groups).flatMap(([verb, items]) =>
-    items.length > 0 ? `${verb} ${items.join(', ')}` : [],
-  )
-  if (parts.length > 0) return parts.join('; ')
+  const nonEmpty = Object.entries(itemsByVerb).filter(([, items]) => items.length > 0)
+  if (nonEmpty.length > 0) return nonEmpty.map(([verb, items]) => `${verb} ${items.join(', ')}`).join('; ')
   if (old.join() !== next.join()) return 'in another order'
-  return from.value === undefined ? 'is set' : to.value === undefined ? 'is removed' : 'changes'
+  if (from.value === undefined) return 'is set'
+  return to.value === undefined ? 'is removed' : 'changes'
 }
 
 function listMembers(spec: ServiceSpec): { readonly [name: string]: Member } {

@@ -99,9 +99,9 @@ export const STACK_LABEL = 'com.docker.stack.namespace'
 export const IMAGE_LABEL = 'com.docker.stack.image'
 
 /** Members that map names to texts. An empty one is the same as none, but an empty text in it counts. */
-const MAPS = new Set(['Labels', 'Options', 'DriverOpts', 'Sysctls'])
+const FREE_FORM_MAP_KEYS = new Set(['Labels', 'Options', 'DriverOpts', 'Sysctls'])
 /** Members for which a swarm tells 0 or false from none. */
-const ZERO_COUNTS = /\.(Init|StopGracePeriod|Replicas|RestartPolicy\.(Delay|Window))$/
+const PATHS_WHERE_ZERO_MATTERS = /\.(Init|StopGracePeriod|Replicas|RestartPolicy\.(Delay|Window))$/
 
 /** A value in which any member may be undefined. */
 type Loose<Value> = Value extends readonly (infer Item)[]
@@ -118,15 +118,19 @@ export function dropUnset(spec: Loose<ServiceSpec>): ServiceSpec {
 function dropUnsetAt(path: string, value: unknown): unknown {
   if (Array.isArray(value)) return value.map(item => dropUnsetAt('', item))
   if (typeof value !== 'object' || value === null) return value
-  const members = Object.entries(value).flatMap(([key, member]: [string, unknown]) => {
-    if (member === undefined || member === null) return []
-    if (MAPS.has(key)) return Object.keys(member).length === 0 ? [] : [[key, member]]
-    const isZero = Array.isArray(member) ? member.length === 0 : !member
+  const kept = new Map<string, unknown>()
+  for (const [key, member] of Object.entries(value as Record<string, unknown>)) {
+    if (member === undefined || member === null) continue
+    if (FREE_FORM_MAP_KEYS.has(key)) {
+      if (Object.keys(member).length > 0) kept.set(key, member)
+      continue
+    }
+    const hasContent = Array.isArray(member) ? member.length > 0 : Boolean(member)
     const memberPath = `${path}.${key}`
-    if (isZero && !ZERO_COUNTS.test(memberPath)) return []
-    return [[key, dropUnsetAt(memberPath, member)]]
-  })
-  return Object.fromEntries(members)
+    if (hasContent || PATHS_WHERE_ZERO_MATTERS.test(memberPath))
+      kept.set(key, dropUnsetAt(memberPath, member))
+  }
+  return Object.fromEntries(kept)
 }
 
 /**
