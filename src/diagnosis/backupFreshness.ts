@@ -77,15 +77,18 @@ function listBackupRecords(topology: Topology, facts: Facts): readonly BackupRec
 /** Leaves out the records of other playbooks on the same hosts. */
 function listOwnRecords(topology: Topology, facts: Facts): readonly BackupRecord[] | undefined {
   return listBackupRecords(topology, facts)?.filter(record =>
-    record.cluster === undefined ? mayBeOfPlaybook(topology, record) : record.cluster === topology.name,
+    record.cluster === undefined
+      ? couldContentsBeFromPlaybook(topology, record)
+      : record.cluster === topology.name,
   )
 }
 
 /** The records of earlier releases do not name their playbook, so their contents have to tell. */
-function mayBeOfPlaybook(topology: Topology, { parts, data = [] }: BackupRecord): boolean {
+function couldContentsBeFromPlaybook(topology: Topology, { parts, data = [] }: BackupRecord): boolean {
   if (!parts) return true
-  if (getClusterSpec(topology)) return parts.includes('swarm')
-  if (parts.includes('swarm')) return false
+  const hasSwarmArchive = parts.includes('swarm')
+  const playbookHasSwarm = getClusterSpec(topology) !== undefined
+  if (playbookHasSwarm || hasSwarmArchive) return playbookHasSwarm && hasSwarmArchive
   return topology.registry !== undefined || listDeclaredParts(topology).some(part => data.includes(part))
 }
 
@@ -111,7 +114,7 @@ export function withDamagedSet(topology: Topology, facts: Facts, set: string, da
 
 export function listBackupFlaws(topology: Topology, facts: Facts): readonly BackupFlaw[] {
   const records = listOwnRecords(topology, facts)?.filter(isOfBackup) ?? []
-  const flaws = [...listOpenMarks(topology, records), ...listFailedTrials(topology, records)]
+  const flaws = [...listUnacceptedLossMarks(topology, records), ...listFailedTrials(topology, records)]
   const [newest] = records
   if (newest?.complete === false)
     flaws.push({ is: 'failed', set: newest.set, text: `backup ${newest.set} has failed` })
@@ -154,21 +157,25 @@ function listFailedTrials(topology: Topology, records: readonly BackupRecord[]):
 export function listPassedTrials(topology: Topology, facts: Facts, nowMs: number) {
   const records = listOwnRecords(topology, facts)?.filter(isOfBackup)
   if (!records) return []
-  const triable = [...listDeclaredVolumes(topology), ...listTriableServices(topology).map(nameServiceData)]
-  return triable.map(data => {
+  const dataNames = [...listDeclaredVolumes(topology), ...listTriableServices(topology).map(nameServiceData)]
+  return dataNames.map(data => {
     const trials = listTrials(records, data)
     const warning = trials[0]?.warning
     const entry = { data, ...(warning !== undefined && { warning }) }
-    const trial = trials.find(isProof)
-    if (!trial) return entry
-    const ageSeconds = Math.max(0, Math.round((nowMs - Date.parse(trial.at)) / 1000))
-    return { ...entry, passed: { set: trial.set, ageSeconds, seconds: trial.seconds } }
+    const lastPass = trials.find(isProof)
+    if (!lastPass) return entry
+    const ageSeconds = Math.max(0, Math.round((nowMs - Date.parse(lastPass.at)) / 1000))
+    return { ...entry, passed: { set: lastPass.set, ageSeconds, seconds: lastPass.seconds } }
   })
 }
 
 /** Lists the marks of volumes and services. A mark for images is part of the note of their loss. */
-function listOpenMarks(topology: Topology, records: readonly BackupRecord[]): readonly BackupFlaw[] {
-  const { set = '', marks = [] } = records.find(record => record.marks !== undefined) ?? {}
+function listUnacceptedLossMarks(
+  topology: Topology,
+  records: readonly BackupRecord[],
+): readonly BackupFlaw[] {
+  const newestAssessed = records.find(record => record.marks !== undefined)
+  const { set = '', marks = [] } = newestAssessed ?? {}
   if (marks.length === 0 || isAccepted(topology, DATA_LOST)) return []
   const declaredParts = listDeclaredParts(topology)
   return marks
@@ -185,8 +192,9 @@ function listOpenMarks(topology: Topology, records: readonly BackupRecord[]): re
 /** Lists the warnings with which the volumes and services of the newest usable set were copied or dumped. */
 export function listBackupCaveats(topology: Topology, facts: Facts): readonly Caveat[] {
   const records = listOwnRecords(topology, facts)?.filter(isOfBackup) ?? []
-  const newest = records.find(({ verified }) => verified)
-  return records.find(({ set, caveats }) => set === newest?.set && caveats)?.caveats ?? []
+  const newestVerified = records.find(record => record.verified)
+  const copiesOfRecord = records.filter(record => record.set === newestVerified?.set)
+  return copiesOfRecord.find(record => record.caveats)?.caveats ?? []
 }
 
 /** Returns the names of the applications' data in the newest backup; undefined if there is none, or no manager answered. */
@@ -239,7 +247,7 @@ function findOutdatedVersion(
  * A backup is made on one swarm manager and one DTR replica, and a restore needs both.
  * Returns the one that is now gone from the playbook and the cluster, such as 'manager m1'.
  */
-function findDepartedMember(
+function describeDepartedBackupSource(
   topology: Topology,
   facts: Facts,
   { manager, replica }: BackupRecord,
@@ -269,8 +277,9 @@ export function rateNewestBackup(topology: Topology, facts: Facts): BackupFreshn
     record => record.complete && record.verified && (topology.dtr === undefined || includesDtr(record)),
   )
   if (usable === undefined) return { is: 'unverified', set: newest.set }
-  const outdated = findOutdatedVersion(topology, facts, usable) ?? findDepartedMember(topology, facts, usable)
-  if (outdated !== undefined) return { is: 'outdated', set: usable.set, madeWith: outdated }
+  const replacedComponent =
+    findOutdatedVersion(topology, facts, usable) ?? describeDepartedBackupSource(topology, facts, usable)
+  if (replacedComponent !== undefined) return { is: 'outdated', set: usable.set, madeWith: replacedComponent }
   const { ageSeconds, set } = usable
   const maxAgeSeconds = topology.backup?.maxAgeSeconds ?? DEFAULT_MAX_AGE_SECONDS
   return { is: ageSeconds <= maxAgeSeconds ? 'fresh' : 'stale', set, ageSeconds }

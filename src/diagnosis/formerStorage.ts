@@ -14,8 +14,9 @@ const COPY_MISSING_FILES = 'cp -an OLD/docker NEW/; mv OLD/docker OLD/docker.cop
 
 function findFormerStorage(topology: Topology, facts: Facts): string | undefined {
   const { formerStorage } = findNewestLossNote(topology, facts) ?? {}
-  const isSettled = formerStorage === nameStorage(topology.storage) || isAccepted(topology, 'RB0560')
-  return isSettled ? undefined : formerStorage
+  const isInUseAgain = formerStorage === nameStorage(topology.storage)
+  const isGivenUp = isAccepted(topology, 'RB0560')
+  return isInUseAgain || isGivenUp ? undefined : formerStorage
 }
 
 export function listFormerStorageQueries(topology: Topology, facts: Facts) {

@@ -24,37 +24,45 @@ import { diagnoseSwarm } from './swarm.ts'
 
 export function findGivenUpHostsAtRest(topology: Topology, facts: Facts): readonly HostName[] {
   const replicaHosts = findDroppedReplicasAtRest(topology, facts).map(({ host }) => host)
-  return [...new Set([...findGivenUpManagersAtRest(topology, facts), ...replicaHosts])]
+  return [...new Set([...listStoppedManagersDroppedBySwarm(topology, facts), ...replicaHosts])]
 }
 
-export function findGivenUpManagersAtRest(topology: Topology, facts: Facts): readonly HostName[] {
+export function listStoppedManagersDroppedBySwarm(topology: Topology, facts: Facts): readonly HostName[] {
   const { asleep, quorum, voters } = diagnoseSwarm(topology, facts)
   const { managers = [] } = getClusterSpec(topology) ?? {}
-  const atRest = asleep.flatMap(({ host, manager }) => (manager && managers.includes(host) ? host : []))
-  if (quorum === 'held') return atRest.filter(host => voters.length > 0 && !voters.includes(host))
+  const stopped = asleep.filter(node => node.manager && managers.includes(node.host)).map(node => node.host)
+  if (quorum === 'held') return stopped.filter(host => voters.length > 0 && !voters.includes(host))
   // Without a leader, the managers' own lists decide, by the same rule as for running managers (peers.ts).
-  const lists = (owner: HostName, host: HostName): boolean => {
-    const peers = lookUpAnswer(stoppedEngineQuery(owner), facts)?.peers ?? diagnoseHost(facts, owner).peers
-    return peers.some(peer => namePeer(topology, peer) === host)
-  }
-  const witnesses = managers.filter(host => hasManagerState(facts, host) && lists(host, host))
-  const wasDropped = (host: HostName): boolean =>
-    witnesses.some(other => lists(host, other) && !lists(other, host))
-  const current = witnesses.filter(host => !wasDropped(host))
-  return atRest.filter(
-    host => wasDropped(host) && current.length > 0 && !current.some(other => lists(other, host)),
+  const peersOf = (host: HostName) => listLastKnownPeers(topology, facts, host)
+  const withValidPeerList = managers.filter(
+    host => hasManagerState(facts, host) && peersOf(host).includes(host),
   )
+  const wasDroppedByPeer = (host: HostName): boolean =>
+    withValidPeerList.some(peer => peersOf(host).includes(peer) && !peersOf(peer).includes(host))
+  const dropped = stopped.filter(wasDroppedByPeer)
+  const currentPeers = withValidPeerList.filter(host => !wasDroppedByPeer(host)).flatMap(peersOf)
+  if (currentPeers.length === 0) return []
+  return dropped.filter(host => !currentPeers.includes(host))
+}
+
+function listLastKnownPeers(topology: Topology, facts: Facts, host: HostName): readonly HostName[] {
+  const peers = lookUpAnswer(stoppedEngineQuery(host), facts)?.peers ?? diagnoseHost(facts, host).peers
+  return peers.map(peer => namePeer(topology, peer))
 }
 
 /** Returns the managers that a stopped manager knows, if it has gone on without all those that run. */
 export function findLaterVotersAtRest(topology: Topology, facts: Facts): readonly HostName[] | undefined {
   const { asleep, voters } = diagnoseSwarm(topology, facts)
-  const running = voters.filter(host => diagnoseHost(facts, host).runsAsManager)
-  return asleep
-    .filter(({ host, manager }) => manager && voters.includes(host) && running.length > 0)
-    .map(({ host }) => lookUpAnswer(stoppedEngineQuery(host), facts)?.peers ?? [])
-    .map(peers => peers.map(peer => namePeer(topology, peer)))
-    .find(peers => peers.length > 0 && !running.some(host => peers.includes(host)))
+  const runningVoters = voters.filter(host => diagnoseHost(facts, host).runsAsManager)
+  if (runningVoters.length === 0) return undefined
+  const stoppedVoters = asleep.filter(({ host, manager }) => manager && voters.includes(host))
+  for (const { host } of stoppedVoters) {
+    const savedPeers = lookUpAnswer(stoppedEngineQuery(host), facts)?.peers ?? []
+    const peerNames = savedPeers.map(peer => namePeer(topology, peer))
+    const hasDroppedAllRunning = runningVoters.every(voter => !peerNames.includes(voter))
+    if (peerNames.length > 0 && hasDroppedAllRunning) return peerNames
+  }
+  return undefined
 }
 
 export function findDroppedReplicasAtRest(topology: Topology, facts: Facts): readonly LeftoverReplica[] {
@@ -85,18 +93,19 @@ export function findDroppedReplicasAtRest(topology: Topology, facts: Facts): rea
  */
 export function findLaggingReplicaHosts(topology: Topology, facts: Facts): readonly HostName[] {
   const { replicas = [] } = topology.dtr ?? {}
-  const { asleep, quorum } = diagnoseSwarm(topology, facts)
-  // A leader's list of nodes tells which replicas were dropped.
-  if (quorum === 'held') return []
-  const writes = asleep.flatMap(({ host, manager, containers }) => {
+  const { asleep: stoppedNodes, quorum } = diagnoseSwarm(topology, facts)
+  const canLeaderTellInstead = quorum === 'held'
+  if (canLeaderTellInstead) return []
+  const lastWrites = stoppedNodes.flatMap(({ host, manager, containers }) => {
     const seconds = lookUpAnswer(stoppedEngineQuery(host), facts)?.writtenSeconds
     const isReplica = replicas.some(({ id }) => listReplicaIds(containers).includes(id))
     return isReplica && typeof seconds === 'number' ? { host, manager, seconds } : []
   })
-  const newest = Math.max(...writes.map(({ seconds }) => seconds))
-  const lagging = writes.filter(({ seconds }) => seconds + LAST_WRITE_PRECISION_SECONDS < newest)
-  const isMajorityCurrent = writes.length - lagging.length > replicas.length / 2
-  return isMajorityCurrent ? lagging.flatMap(({ host, manager }) => (manager ? [] : host)) : []
+  const newest = Math.max(...lastWrites.map(({ seconds }) => seconds))
+  const lagging = lastWrites.filter(({ seconds }) => seconds + LAST_WRITE_PRECISION_SECONDS < newest)
+  const isMajorityCurrent = lastWrites.length - lagging.length > replicas.length / 2
+  const laggingWorkers = lagging.filter(({ manager }) => !manager)
+  return isMajorityCurrent ? laggingWorkers.map(({ host }) => host) : []
 }
 
 /**

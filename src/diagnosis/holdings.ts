@@ -8,7 +8,7 @@ import { listBackedUpServices, nameServiceData } from '../products/ownServices/d
 import { getVolumePath, isBackedUp, nameVolumeData, type Volume } from '../products/volumes/declared.ts'
 import { listSwarmIds } from './backupFreshness.ts'
 import { isActiveNode } from './hosts.ts'
-import { describeSurvivors, findMissingData } from './ownServices.ts'
+import { describeSurvivors, explainMissingServiceData } from './ownServices.ts'
 import type { RecoveryContext } from './recoveryContext.ts'
 import { chooseSetWithData, explainDamage, type ListedSet, type WantedData } from './soundSets.ts'
 import { listMissingVolumes, locateVolumes, readVolumeUses } from './volumes.ts'
@@ -67,7 +67,7 @@ export function listMissingData(
     return { ...describeVolume({ ...located, why }), needsStore: false, isUnseen: true }
   })
   const services = listBackedUpServices(topology).flatMap((service): MissingData | [] => {
-    const [why, survivors] = [findMissingData(service, facts), describeSurvivors(service, facts)]
+    const [why, survivors] = [explainMissingServiceData(service, facts), describeSurvivors(service, facts)]
     if (why === undefined) return []
     const [part, symptom] = [nameServiceData(service), `${service.name} ${why}`]
     const { path } = service

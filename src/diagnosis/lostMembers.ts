@@ -7,7 +7,7 @@ import { classifyNodeState } from '../products/docker/nodeState.ts'
 import { asDtrTopology, dtrReplicaQuery } from '../products/dtr/queries.ts'
 import { readDtrMembership, type ObservedMember } from './dtrMembers.ts'
 import { diagnoseRegistry } from './dtrVerdict.ts'
-import { findDroppedReplicasAtRest, findGivenUpManagersAtRest } from './givenUpAtRest.ts'
+import { findDroppedReplicasAtRest, listStoppedManagersDroppedBySwarm } from './givenUpAtRest.ts'
 import { reportsNoSwarm, diagnoseHost, wasGivenUp, getHalt, isEngineStopped } from './hosts.ts'
 import { isOrphanedNode, listPeers } from './orphans.ts'
 import type { RecoveryContext } from './recoveryContext.ts'
@@ -97,7 +97,8 @@ export function listLostReplicaHosts({ topology, facts, lost }: RecoveryContext)
 export function listWorkersToSetUp(context: RecoveryContext): readonly HostName[] {
   const { topology, facts } = context
   // A worker may still follow managers that were given up, so `site-rejoin` starts it.
-  if (listRemovedManagers(context).some(host => !reportsNoSwarm(facts, host))) return []
+  const mayFollowRemovedManager = listRemovedManagers(context).some(host => !reportsNoSwarm(facts, host))
+  if (mayFollowRemovedManager) return []
   const { nodes, downNodes } = diagnoseSwarm(topology, facts)
   const workers = getClusterSpec(topology)?.workers ?? []
   const swarmHosts = nodes.map(node => node.hostname)
@@ -116,7 +117,7 @@ function listNodesMissingFromSwarm({ topology, facts, lost }: RecoveryContext, r
   const isRemoved = (host: HostName): boolean =>
     !listedHosts.includes(host) ||
     wasGivenUp(facts, host) ||
-    findGivenUpManagersAtRest(topology, facts).includes(host)
+    listStoppedManagersDroppedBySwarm(topology, facts).includes(host)
   const isStuck = (host: HostName): boolean =>
     getHalt(facts, host) !== undefined || diagnoseHost(facts, host).is === 'joining'
   return spec[role].filter(host => !lost.includes(host) && isRemoved(host) && !isStuck(host))

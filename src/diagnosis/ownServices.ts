@@ -14,15 +14,15 @@ import {
 } from '../products/ownServices/declared.ts'
 import { buildHealthyCheck, healthQuery, listReplyQueries } from '../products/ownServices/facts.ts'
 import { NO_ID } from '../products/ownServices/identity.ts'
-import { buildListedCheck, listWordsFor } from '../products/ownServices/roster.ts'
+import { buildListedCheck, listNameAndAddress } from '../products/ownServices/roster.ts'
 import type { Diagnosis } from './diagnosis.ts'
 import type { RecoveryContext } from './recoveryContext.ts'
 import {
   adviseOnDisagreement,
-  diagnoseAgreement,
+  compareClusterIds,
   explainDisagreement,
-  findMemberId,
-  listStrangers,
+  findClusterIdOfMember,
+  listHostsOfOtherClusters,
 } from './serviceIdentity.ts'
 import { diagnoseMembership, type Membership } from './serviceRoster.ts'
 
@@ -43,36 +43,41 @@ function isAbsent(service: OwnService, facts: Facts): boolean {
 export function buildServiceQuorum(service: OwnService, facts: Facts): Quorum {
   const isNew = isAbsent(service, facts)
   const membership = hasCommand(service, 'members.add') ? diagnoseMembership(service, facts) : undefined
-  const declared = service.members.map(member => ({
-    name: member.host,
-    member: membership?.newcomers.includes(member)
-      ? buildListedCheck(service, membership.peer, listWordsFor(member))
-      : { ...(isNew ? healthQuery(service, member) : machineQuery(member.host)), is: {} },
-    up: { ...buildHealthyCheck(service, member), is: { healthy: true } },
-    untold: { ...healthQuery(service, member), is: { healthy: null } },
-  }))
-  const voters = [...declared, ...(membership ? listFormerVoters(service, membership) : [])]
-  return { name: service.name, ...(service.needs !== 'majority' && { needs: service.needs }), voters }
+  const declaredVoters = service.members.map(member => {
+    const health = healthQuery(service, member)
+    const exists = { ...(isNew ? health : machineQuery(member.host)), is: {} }
+    const countsAsMember = membership?.newcomers.includes(member)
+      ? buildListedCheck(service, membership.peer, listNameAndAddress(member))
+      : exists
+    const isHealthy = { ...buildHealthyCheck(service, member), is: { healthy: true } }
+    const hasUnknownHealth = { ...health, is: { healthy: null } }
+    return { name: member.host, member: countsAsMember, up: isHealthy, untold: hasUnknownHealth }
+  })
+  const formerVoters = membership ? listFormerVoters(service, membership) : []
+  const { name, needs } = service
+  return { name, ...(needs !== 'majority' && { needs }), voters: [...declaredVoters, ...formerVoters] }
 }
 
 function listFormerVoters(service: OwnService, { peer, former }: Membership): readonly Voter[] {
-  return former.map(({ word, host, running }) => {
-    const member = buildListedCheck(service, peer, [word])
-    if (running) return { name: host ?? word, member, up: running }
+  return former.map(({ word: listedName, host, running: runningCheck }) => {
+    const listedCheck = buildListedCheck(service, peer, [listedName])
+    if (runningCheck) return { name: host ?? listedName, member: listedCheck, up: runningCheck }
     // No host can be asked about it, so it is untold for as long as it is listed.
-    return { name: word, member, up: buildListedCheck(service, peer, [word], false), untold: member }
+    const unlistedCheck = { ...listedCheck, is: { isListed: false } }
+    return { name: listedName, member: listedCheck, up: unlistedCheck, untold: listedCheck }
   })
 }
 
 export function diagnoseOwnService(service: OwnService, facts: Facts): OwnServiceState {
-  const margin = countQuorum(buildServiceQuorum(service, facts), facts)
-  if (isAbsent(service, facts)) return { ...margin, is: 'absent' }
-  if (margin.spare >= 0) return { ...margin, is: margin.up === margin.members ? 'healthy' : 'degraded' }
+  const counts = countQuorum(buildServiceQuorum(service, facts), facts)
+  if (isAbsent(service, facts)) return { ...counts, is: 'absent' }
+  const hasQuorum = counts.spare >= 0
+  if (hasQuorum) return { ...counts, is: counts.up === counts.members ? 'healthy' : 'degraded' }
   // Silent hosts may still serve, unless the members that answer run and miss them.
   const answers = service.members.flatMap(member => lookUpAnswer(healthQuery(service, member), facts) ?? [])
   const running = answers.filter(({ unit }) => unit === 'running')
-  const areOthersMissed = running.length > 0 && running.every(({ healthy }) => healthy === false)
-  return { ...margin, is: isMajorityLost(margin) || areOthersMissed ? 'lost' : 'unknown' }
+  const areAllRunningUnhealthy = running.length > 0 && running.every(({ healthy }) => healthy === false)
+  return { ...counts, is: isMajorityLost(counts) || areAllRunningUnhealthy ? 'lost' : 'unknown' }
 }
 
 export function listLeaders(service: OwnService, facts: Facts): readonly string[] {
@@ -85,12 +90,13 @@ export function listLeaders(service: OwnService, facts: Facts): readonly string[
  * True if a client has to be served through every member. Some clients work on the leader alone, and one that works nowhere
  * may wait for a later step.
  */
-export function isServedByEachMember(service: OwnService, facts: Facts): boolean {
+export function doFollowersServeClients(service: OwnService, facts: Facts): boolean {
   const leaders = service.members.length > 1 ? listLeaders(service, facts) : []
-  const serving = listReplyQueries(service, 'client.read').filter(
+  const servingNonLeaders = listReplyQueries(service, 'client.read').filter(
     query => lookUpAnswer(query, facts)?.passes === true && !leaders.includes(query.host),
   )
-  return serving.length > (mayHaveUnnamedLeader(service) ? 1 : 0)
+  const undetectedLeaderCount = mayHaveUnnamedLeader(service) ? 1 : 0
+  return servingNonLeaders.length > undetectedLeaderCount
 }
 
 /** True if the service says nothing of its members' roles, so that one member alone may serve the client. */
@@ -102,54 +108,62 @@ export function mayHaveUnnamedLeader(service: OwnService): boolean {
 export function diagnoseColdStart(service: OwnService, facts: Facts): 'no' | 'due' | 'awaitsAnswers' {
   if (!hasCommand(service, 'bootstrap')) return 'no'
   const answers = service.members.map(member => lookUpAnswer(healthQuery(service, member), facts))
-  const running = service.members.filter(
-    (member, i) => answers[i]?.unit === 'running' && findMemberId(service, member, facts) !== NO_ID,
+  const runningWithData = service.members.filter(
+    (member, i) => answers[i]?.unit === 'running' && findClusterIdOfMember(service, member, facts) !== NO_ID,
   )
-  const mayWork =
-    running.length >= service.needed || answers.some(health => health && health.healthy !== false)
-  if (mayWork || answers.every(health => health === undefined)) return 'no'
+  const mayAnyBeHealthy = answers.some(health => health && health.healthy !== false)
+  const areAllSilent = answers.every(health => health === undefined)
+  if (runningWithData.length >= service.needed || mayAnyBeHealthy || areAllSilent) return 'no'
   return answers.includes(undefined) ? 'awaitsAnswers' : 'due'
 }
 
 /** Returns the id that every member must have. There is none for a cluster that is new, lost or split. */
-export function findExpectedId(service: OwnService, facts: Facts): string | undefined {
-  const { is, sides, notedId } = diagnoseAgreement(service, facts)
-  if (is !== 'agreed' || findMissingData(service, facts) !== undefined) return undefined
-  const [seenId] = sides.keys()
-  return notedId ?? seenId
+export function findExpectedClusterId(service: OwnService, facts: Facts): string | undefined {
+  const { is: verdict, sides: hostsByClusterId, notedId: recordedId } = compareClusterIds(service, facts)
+  if (verdict !== 'agreed' || explainMissingServiceData(service, facts) !== undefined) return undefined
+  const [observedId] = hostsByClusterId.keys()
+  return recordedId ?? observedId
 }
 
 /** Says how the members disagree, if clients can reach one of another cluster. */
 export function explainLiveDisagreement(service: OwnService, facts: Facts): string | undefined {
-  const agreement = diagnoseAgreement(service, facts)
-  const strangers = service.members.filter(({ host }) => listStrangers(agreement).includes(host))
-  const isLive = strangers.some(one => lookUpAnswer(healthQuery(service, one), facts)?.unit === 'running')
-  return isLive ? explainDisagreement(agreement) : undefined
+  const agreement = compareClusterIds(service, facts)
+  const foreignMembers = service.members.filter(({ host }) =>
+    listHostsOfOtherClusters(agreement).includes(host),
+  )
+  const isAnyRunning = foreignMembers.some(
+    member => lookUpAnswer(healthQuery(service, member), facts)?.unit === 'running',
+  )
+  return isAnyRunning ? explainDisagreement(agreement) : undefined
 }
 
 /** Lists the hosts of the members that are seen to lack their unit or their data. */
-function listBareHosts(service: OwnService, facts: Facts): readonly HostName[] {
+function listHostsWithoutUnitOrData(service: OwnService, facts: Facts): readonly HostName[] {
   // A note shows that `identity` prints something where there is data.
-  const wasNoted = diagnoseAgreement(service, facts).notedId !== undefined
-  const isBare = (member: ServiceMember): boolean =>
-    lookUpAnswer(serviceDataQuery(service, member), facts)?.isFilled === false ||
-    lookUpAnswer(healthQuery(service, member), facts) === null ||
-    (wasNoted && findMemberId(service, member, facts) === NO_ID)
-  return service.members.filter(isBare).map(({ host }) => host)
+  const isIdExpected = compareClusterIds(service, facts).notedId !== undefined
+  const emptyMembers = service.members.filter(member => {
+    const isFolderEmpty = lookUpAnswer(serviceDataQuery(service, member), facts)?.isFilled === false
+    const isUnitMissing = lookUpAnswer(healthQuery(service, member), facts) === null
+    const hasLostId = isIdExpected && findClusterIdOfMember(service, member, facts) === NO_ID
+    return isFolderEmpty || isUnitMissing || hasLostId
+  })
+  return emptyMembers.map(({ host }) => host)
 }
 
 /** Says why a service lacks its data, to follow its name. A silent host counts as one that has it. */
-export function findMissingData(service: OwnService, facts: Facts): string | undefined {
+export function explainMissingServiceData(service: OwnService, facts: Facts): string | undefined {
   const { members, needed } = service
   const answers = members.map(member => lookUpAnswer(serviceDataQuery(service, member), facts))
   if (answers.some(data => data?.restore?.done === false)) return 'is half restored'
-  const agreement = diagnoseAgreement(service, facts)
-  if (agreement.is === 'gone' && agreement.sides.size > 0) return explainDisagreement(agreement)
+  const agreement = compareClusterIds(service, facts)
+  const clusterCount = agreement.sides.size
+  const isReplacedByOtherCluster = agreement.is === 'gone' && clusterCount > 0
+  if (isReplacedByOtherCluster) return explainDisagreement(agreement)
   const { up, spare } = diagnoseOwnService(service, facts)
-  // A member that is healthy on its own has the data, and the others fetch it from there.
-  const isSeeded = up > 0 && (spare >= 0 || (hasCommand(service, 'bootstrap') && agreement.sides.size === 1))
-  if (up >= needed || isSeeded) return undefined
-  const bare = listBareHosts(service, facts)
+  const isBootstrapped = hasCommand(service, 'bootstrap') && clusterCount === 1
+  const canFetchFromHealthyMember = up > 0 && (spare >= 0 || isBootstrapped)
+  if (up >= needed || canFetchFromHealthyMember) return undefined
+  const bare = listHostsWithoutUnitOrData(service, facts)
   return members.length - bare.length < needed ? `has no data on ${bare.join(', ')}` : undefined
 }
 
@@ -164,17 +178,17 @@ export function describeSurvivors(service: OwnService, facts: Facts): string | u
   const { name, members, whenLost } = service
   const answers = members.map(member => lookUpAnswer(serviceDataQuery(service, member), facts))
   if (answers.some(data => data?.restore?.done === false)) return undefined
-  const bare = listBareHosts(service, facts)
+  const bare = listHostsWithoutUnitOrData(service, facts)
   // Files may outlast their unit, if only the system disk is new.
   const hasFiles = (member: ServiceMember, i: number): boolean =>
     answers[i]?.isFilled === true &&
     (getDataFolder(member) === undefined
       ? !bare.includes(member.host)
-      : findMemberId(service, member, facts) !== NO_ID)
+      : findClusterIdOfMember(service, member, facts) !== NO_ID)
   const hosts = members.filter(hasFiles).map(({ host }) => host)
   if (hosts.length === 0) return undefined
   const newer = `the data on ${hosts.join(', ')} may be newer than the backup`
-  if (hasCommand(service, 'bootstrap') || diagnoseAgreement(service, facts).is === 'gone')
+  if (hasCommand(service, 'bootstrap') || compareClusterIds(service, facts).is === 'gone')
     return `${newer}. To go on from there, accept RB1427 for one apply`
   const procedure =
     whenLost === undefined ? 'as its own manual says' : `by your procedure:${introduceLines(whenLost)}`
@@ -184,8 +198,8 @@ export function describeSurvivors(service: OwnService, facts: Facts): string | u
 /** Advises on the first service whose members disagree, unless the playbook has chosen a side. */
 export function adviseOnSplitService({ topology, facts }: RecoveryContext): string | undefined {
   if (isAccepted(topology, NOT_ONE_CLUSTER)) return undefined
-  const split = listOwnServices(topology).find(service => diagnoseAgreement(service, facts).is === 'split')
-  return split && adviseOnDisagreement(split, diagnoseAgreement(split, facts))
+  const split = listOwnServices(topology).find(service => compareClusterIds(service, facts).is === 'split')
+  return split && adviseOnDisagreement(split, compareClusterIds(split, facts))
 }
 
 /** True if a service counts on a member that has left the playbook, and is not known to run. */

@@ -111,7 +111,7 @@ export function listEditedKeys(before: ClusterSections, after: ClusterSections):
   })
 }
 
-function revise(record: ClusterRecord | undefined, nowMs: number): number {
+function getNextRevision(record: ClusterRecord | undefined, nowMs: number): number {
   return Math.max(Math.floor(nowMs), (record?.revision ?? 0) + 1)
 }
 
@@ -123,22 +123,23 @@ export function isRecorded(record: ClusterRecord | undefined, sections: ClusterS
 /** Returns the record for the time of a run. Only a whole `apply` gives a cluster its first one. */
 export function withRunBegun(record: ClusterRecord | undefined, edition: Edition, nowMs: number) {
   if (isRecorded(record, edition.sections)) return record
-  const isFirstRun = !record?.applied && !record?.begun
-  if (isFirstRun && !edition.isWhole) return record
-  return { ...record, revision: revise(record, nowMs), begun: edition }
+  const hasEarlierRun = record?.applied ?? record?.begun
+  const isFullApply = edition.isWhole
+  if (!hasEarlierRun && !isFullApply) return record
+  return { ...record, revision: getNextRevision(record, nowMs), begun: edition }
 }
 
 /** Returns the record for the time from the rollback of a run on. The hosts may keep a part of that run's edition. */
 export function withRunUndone(record: ClusterRecord | undefined, runs: readonly string[], nowMs: number) {
   if (!record?.applied || record.begun || !runs.includes(record.applied.run)) return record
-  return { ...record, revision: revise(record, nowMs), begun: { ...record.applied, isWhole: false } }
+  return { ...record, revision: getNextRevision(record, nowMs), begun: { ...record.applied, isWhole: false } }
 }
 
 /** Returns the record after a run that has ended well. */
 export function withRunDone(record: ClusterRecord | undefined, run: string, nowMs: number) {
   if (record?.begun?.run !== run || !record.begun.isWhole) return record
   const { begun: applied, ...rest } = record
-  return { ...rest, revision: revise(record, nowMs), applied }
+  return { ...rest, revision: getNextRevision(record, nowMs), applied }
 }
 
 const DROPS_MANAGER = /^(docker\.refound|(swarm|ucp)\.(strike|forget))$/
@@ -161,7 +162,11 @@ export function withHostsGivenUp(
 ) {
   const { givenUp = [] } = record ?? {}
   if (hosts.every(host => givenUp.includes(host))) return record
-  return { ...record, revision: revise(record, nowMs), givenUp: [...new Set([...givenUp, ...hosts])].sort() }
+  return {
+    ...record,
+    revision: getNextRevision(record, nowMs),
+    givenUp: [...new Set([...givenUp, ...hosts])].sort(),
+  }
 }
 
 /** Returns the record after a plan has ended well, without the given-up hosts that it has joined again. */
@@ -171,7 +176,7 @@ export function withHostsRejoined(record: ClusterRecord | undefined, { steps }: 
   if (!record?.givenUp?.some(isRejoined)) return record
   return {
     ...record,
-    revision: revise(record, nowMs),
+    revision: getNextRevision(record, nowMs),
     givenUp: record.givenUp.filter(host => !isRejoined(host)),
   }
 }

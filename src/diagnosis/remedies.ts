@@ -371,10 +371,9 @@ const remedies: readonly Remedy[] = [
 
 /** Lists the remedies that a diagnosis calls for, most urgent first. A run that holds the hosts comes before all (run.ts). */
 export function listRemedies(diagnosis: Diagnosis): readonly Remedy[] {
-  // A host that refuses the login is alive, so nothing takes it for lost.
-  const due = remedies.filter(
-    remedy => remedy.when(diagnosis) && !(remedy.givesUp && diagnosis.loginHelp !== undefined),
-  )
-  const last = due.findIndex(({ isLast }) => isLast === 'always')
-  return last < 0 ? due : due.slice(0, last + 1)
+  const isHostAliveButRefusingLogin = diagnosis.loginHelp !== undefined
+  const wouldGiveUpLiveHost = (remedy: Remedy) => remedy.givesUp && isHostAliveButRefusingLogin
+  const matching = remedies.filter(remedy => remedy.when(diagnosis) && !wouldGiveUpLiveHost(remedy))
+  const finalIndex = matching.findIndex(({ isLast }) => isLast === 'always')
+  return finalIndex < 0 ? matching : matching.slice(0, finalIndex + 1)
 }

@@ -37,35 +37,37 @@ const INSTALLER_SECONDS = 600
 
 /** Explains why the rest of a run should not be resumed. Returns undefined if nothing speaks against it. */
 export function explainWhyRestIsOutdated(
-  rest: RestOfRun,
+  remainingRun: RestOfRun,
   newPlan: NewPlan | undefined,
   diagnosis: Diagnosis,
 ): string | undefined {
-  const isPlannable = ALWAYS_PLANNABLE.includes(rest.verb)
+  const canReplanHalfway = ALWAYS_PLANNABLE.includes(remainingRun.verb)
   // Nothing is settled first here, since the old plan could start a service without its data, or back that up as sound.
-  if (isPlannable && hasApplicationLostData(diagnosis))
+  if (canReplanHalfway && hasApplicationLostData(diagnosis))
     return newPlan?.refusal ?? "an application's data is lost, and the run may not know that"
-  const isComparable = newPlan && !rest.needsJournal && (isPlannable || newPlan.refusal === undefined)
-  const disagreement = isComparable ? explainDisagreement(rest, newPlan) : undefined
-  return disagreement ?? explainStoppedEngine(rest, diagnosis)
+  const mayRefusalBeSpurious = !canReplanHalfway && newPlan?.refusal !== undefined
+  const isComparable = newPlan && !remainingRun.needsJournal && !mayRefusalBeSpurious
+  const disagreement = isComparable ? explainConflictWithNewPlan(remainingRun, newPlan) : undefined
+  return disagreement ?? explainStoppedEngine(remainingRun, diagnosis)
 }
 
 function hasApplicationLostData({ data, isVolumeLost }: Diagnosis): boolean {
   return isVolumeLost || (data.is === 'lost' && data.part === 'service')
 }
 
-function explainDisagreement(rest: RestOfRun, newPlan: NewPlan): string | undefined {
+function explainConflictWithNewPlan(rest: RestOfRun, newPlan: NewPlan): string | undefined {
   const { facts, refusal } = newPlan
-  const unsettled = rest.begun.filter(step => !isGoalMet(step, facts))
-  const upsetting = unsettled.filter(step => mayUpsetCluster(step, facts))
+  const halfDoneSteps = rest.begun.filter(step => !isGoalMet(step, facts))
+  const disruptiveSteps = halfDoneSteps.filter(step => mayStillDisruptCluster(step, facts))
   // Only a running engine shows what its host has.
-  const isPlanBlind = unsettled.some(({ kind }) => kind === 'docker.start')
-  if (refusal !== undefined && upsetting.length === 0 && !isPlanBlind) return refusal
+  const isEngineStillStarting = halfDoneSteps.some(({ kind }) => kind === 'docker.start')
+  const mayRunHaveCausedRefusal = disruptiveSteps.length > 0 || isEngineStillStarting
+  if (refusal !== undefined && !mayRunHaveCausedRefusal) return refusal
   // A new backup may choose other hosts or another set, which says nothing against the old one.
   if (rest.verb === 'backup') return undefined
   const due = listDueSteps(newPlan)
-  const missing = explainMissingStep(rest, due, upsetting)
-  return missing ?? (upsetting.length === 0 ? explainChangedWait(rest, due) : undefined)
+  const missing = explainMissingStep(rest, due, disruptiveSteps)
+  return missing ?? (disruptiveSteps.length === 0 ? explainChangedWait(rest, due) : undefined)
 }
 
 function isGoalMet({ goal }: Step, facts: Facts): boolean {
@@ -73,18 +75,20 @@ function isGoalMet({ goal }: Step, facts: Facts): boolean {
 }
 
 /** True if a half-done step may be the reason for what a new plan finds: its member is down, or it runs an installer. */
-function mayUpsetCluster({ during, lane, run }: Step, facts: Facts): boolean {
+function mayStillDisruptCluster({ during: outageChecks, lane, run }: Step, facts: Facts): boolean {
   const mayHold = (check: Check): boolean => !contradictsExpectedJson(check.is, facts.get(factKey(check)))
-  const onlyRestartsMember = during.length > 0 && lane === undefined
+  const onlyRestartsMember = outageChecks.length > 0 && lane === undefined
   const runsInstaller = run.some(op => 'exec' in op && op.timeoutSeconds > INSTALLER_SECONDS)
-  return during.some(mayHold) || (runsInstaller && !onlyRestartsMember)
+  const mayMemberBeDown = outageChecks.some(mayHold)
+  return mayMemberBeDown || (runsInstaller && !onlyRestartsMember)
 }
 
 /** True if a due step may only repair what a half-done step is at work on: its own host, or its product on another of its hosts. */
-function isWithinReach(due: Step, halfDone: Step): boolean {
-  const isSameProduct = due.kind.split('.')[0] === halfDone.kind.split('.')[0]
-  const hosts = [...listStepHosts(halfDone), ...halfDone.goal.map(({ host }) => host)]
-  return due.host === halfDone.host || (isSameProduct && hosts.includes(due.host))
+function mayRepairHalfDoneStep(due: Step, halfDone: Step): boolean {
+  const getProduct = (step: Step) => step.kind.split('.')[0]
+  const isSameProduct = getProduct(due) === getProduct(halfDone)
+  const affectedHosts = [...listStepHosts(halfDone), ...halfDone.goal.map(({ host }) => host)]
+  return due.host === halfDone.host || (isSameProduct && affectedHosts.includes(due.host))
 }
 
 /** Lists the products' steps that have work. The user's steps follow the journal, since a later one may undo an earlier one. */
@@ -103,7 +107,7 @@ function explainMissingStep(
 ): string | undefined {
   const inRun = new Set(rest.steps.map(({ id }) => id))
   const added = due.filter(step => !onlyWaits(step) && !inRun.has(step.id))
-  const missing = added.find(step => !halfDone.some(begun => isWithinReach(step, begun)))
+  const missing = added.find(step => !halfDone.some(begun => mayRepairHalfDoneStep(step, begun)))
   return missing && `the run lacks a step that is needed now: ${missing.title}`
 }
 
@@ -120,9 +124,12 @@ function explainStoppedEngine(
   { swarm, enginesToStart }: Diagnosis,
 ): string | undefined {
   const hasLeader = swarm === 'healthy' || swarm === 'degraded'
-  if (hasLeader && needsJournal) return undefined
-  const needed = enginesToStart.filter(engine => !hasLeader || steps.some(({ host }) => host === engine))
-  const starting = [...begun, ...steps.filter(({ kind }) => kind === 'docker.start')]
-  const stopped = needed.find(engine => !starting.some(({ host }) => host === engine))
-  return stopped && `Docker is stopped on ${stopped}, and the run would not start it`
+  const mustResumeAnyway = hasLeader && needsJournal
+  if (mustResumeAnyway) return undefined
+  const hostsOfRun = steps.map(step => step.host)
+  const neededHosts = hasLeader ? enginesToStart.filter(host => hostsOfRun.includes(host)) : enginesToStart
+  const startSteps = steps.filter(step => step.kind === 'docker.start')
+  const hostsThatRunMayStart = [...begun, ...startSteps].map(step => step.host)
+  const leftStopped = neededHosts.find(host => !hostsThatRunMayStart.includes(host))
+  return leftStopped && `Docker is stopped on ${leftStopped}, and the run would not start it`
 }

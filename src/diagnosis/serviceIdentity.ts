@@ -6,7 +6,7 @@ import type { HostName } from '../plan/step.ts'
 import { getDataFolder } from '../products/ownServices/data.ts'
 import { hasCommand, type OwnService, type ServiceMember } from '../products/ownServices/declared.ts'
 import { healthQuery } from '../products/ownServices/facts.ts'
-import { identityQuery, NO_ID, UNTOLD_ID } from '../products/ownServices/identity.ts'
+import { identityQuery, NO_ID, UNKNOWN_ID } from '../products/ownServices/identity.ts'
 
 export interface Agreement {
   /**
@@ -22,26 +22,36 @@ export interface Agreement {
 }
 
 /** Returns the id of a member's cluster, `NO_ID` if it has no data, and undefined if it could not tell. */
-export function findMemberId(service: OwnService, member: ServiceMember, facts: Facts): string | undefined {
+export function findClusterIdOfMember(
+  service: OwnService,
+  member: ServiceMember,
+  facts: Facts,
+): string | undefined {
   if (!hasCommand(service, 'identity')) return undefined
   const health = lookUpAnswer(healthQuery(service, member), facts)
-  const { id = UNTOLD_ID } = lookUpAnswer(identityQuery(service, member), facts) ?? {}
-  if (id === UNTOLD_ID) return health === null ? NO_ID : undefined
-  // A healthy member has data, so its command is wrong.
-  return id === NO_ID && health?.healthy ? undefined : id
+  const { id = UNKNOWN_ID } = lookUpAnswer(identityQuery(service, member), facts) ?? {}
+  const isUninstalled = health === null
+  if (id === UNKNOWN_ID) return isUninstalled ? NO_ID : undefined
+  // A healthy member has data.
+  const isCommandWrong = id === NO_ID && health?.healthy
+  return isCommandWrong ? undefined : id
 }
 
-export function diagnoseAgreement(service: OwnService, facts: Facts): Agreement {
+export function compareClusterIds(service: OwnService, facts: Facts): Agreement {
   const members = hasCommand(service, 'identity') ? service.members : []
-  const notes = members.flatMap(member => lookUpAnswer(identityQuery(service, member), facts)?.note ?? [])
-  const notedId = notes.toSorted((a, b) => b.seconds - a.seconds)[0]?.id
-  const hostsById = groupByKey(members, member => findMemberId(service, member, facts) ?? UNTOLD_ID)
-  const clusters = [...hostsById].filter(([id]) => id !== NO_ID && id !== UNTOLD_ID)
+  const savedIds = members.flatMap(member => lookUpAnswer(identityQuery(service, member), facts)?.note ?? [])
+  const notedId = savedIds.toSorted((a, b) => b.seconds - a.seconds)[0]?.id
+  const membersById = groupByKey(
+    members,
+    member => findClusterIdOfMember(service, member, facts) ?? UNKNOWN_ID,
+  )
+  const clusters = [...membersById].filter(([id]) => id !== NO_ID && id !== UNKNOWN_ID)
   const sides = new Map(clusters.map(([id, side]) => [id, side.map(({ host }) => host)]))
   const seen = { sides, notedId }
   if (sides.size > 1) return { ...seen, is: 'split' }
   if (notedId === undefined || sides.has(notedId)) return { ...seen, is: 'agreed' }
-  if (!hostsById.has(UNTOLD_ID)) return { ...seen, is: 'gone' }
+  const haveAllAnswered = !membersById.has(UNKNOWN_ID)
+  if (haveAllAnswered) return { ...seen, is: 'gone' }
   return { ...seen, is: sides.size === 0 ? 'agreed' : 'other' }
 }
 
@@ -56,18 +66,18 @@ export function explainDisagreement({ is, sides }: Agreement): string | undefine
 }
 
 /** Lists the hosts that belong to another cluster than the noted one. In a split without a note, no side can be trusted. */
-export function listStrangers({ is, sides, notedId }: Agreement): readonly HostName[] {
+export function listHostsOfOtherClusters({ is, sides, notedId }: Agreement): readonly HostName[] {
   return is === 'agreed' ? [] : [...sides].flatMap(([id, hosts]) => (id === notedId ? [] : hosts))
 }
 
 export function adviseOnDisagreement(service: OwnService, agreement: Agreement): string {
   const { sides, notedId = '' } = agreement
   const folder = service.members.map(getDataFolder)[0] ?? 'the data folder'
-  const clearing = `save what you need, run \`systemctl stop ${service.units.join(' ')}\` and empty ${folder}. Then apply`
-  const noted = sides.get(notedId)?.join(', ')
-  if (noted !== undefined)
-    return `choose the side that stays. The last apply saw the cluster that is on ${noted}. To keep that, on ${listStrangers(agreement).join(', ')} ${clearing}`
+  const howToWipe = `save what you need, run \`systemctl stop ${service.units.join(' ')}\` and empty ${folder}. Then apply`
+  const hostsOfAppliedCluster = sides.get(notedId)?.join(', ')
+  if (hostsOfAppliedCluster !== undefined)
+    return `choose the side that stays. The last apply saw the cluster that is on ${hostsOfAppliedCluster}. To keep that, on ${listHostsOfOtherClusters(agreement).join(', ')} ${howToWipe}`
   return sides.size > 1
-    ? `choose the side that stays. On the other members, ${clearing}`
+    ? `choose the side that stays. On the other members, ${howToWipe}`
     : `look for the old disks of ${service.name}, or restore a backup. To go on without that data, accept ${NOT_ONE_CLUSTER} for one apply`
 }

@@ -7,8 +7,8 @@ import { getDataFolder, serviceDataQuery } from '../products/ownServices/data.ts
 import { hasCommand, type OwnService, type ServiceMember } from '../products/ownServices/declared.ts'
 import { buildHealthyCheck, healthQuery } from '../products/ownServices/facts.ts'
 import { NO_ID } from '../products/ownServices/identity.ts'
-import { listWordsFor, rosterQuery } from '../products/ownServices/roster.ts'
-import { findMemberId } from './serviceIdentity.ts'
+import { listNameAndAddress, rosterQuery } from '../products/ownServices/roster.ts'
+import { findClusterIdOfMember } from './serviceIdentity.ts'
 
 /** A member that the service lists, and the playbook does not. */
 export interface FormerMember {
@@ -34,7 +34,7 @@ export function diagnoseMembership(service: OwnService, facts: Facts): Membershi
   if (!hasCommand(service, 'members.list')) return undefined
   const readWords = (member: ServiceMember) => lookUpAnswer(rosterQuery(service, member), facts)?.words ?? []
   const isAmong = (words: readonly string[], member: ServiceMember): boolean =>
-    listWordsFor(member).some(word => words.includes(word))
+    listNameAndAddress(member).some(word => words.includes(word))
   const healthy = service.members.filter(member => checkHolds(buildHealthyCheck(service, member), facts))
   const peer = healthy.find(member => isAmong(readWords(member), member))
   if (!peer) return undefined
@@ -50,7 +50,7 @@ export function diagnoseMembership(service: OwnService, facts: Facts): Membershi
 }
 
 function describeFormerMember({ otherHosts, units }: OwnService, word: string): FormerMember {
-  const host = otherHosts.find(other => listWordsFor(other).includes(word))?.host
+  const host = otherHosts.find(other => listNameAndAddress(other).includes(word))?.host
   if (host === undefined) return { word }
   const running = { ...factQuery(serviceFact, host, { name: units[0] ?? '' }), is: { active: true } }
   return { word, host, running }
@@ -61,5 +61,5 @@ function isEmpty(service: OwnService, member: ServiceMember, facts: Facts): bool
   if (getDataFolder(member) !== undefined)
     return lookUpAnswer(serviceDataQuery(service, member), facts)?.isFilled === false
   const isUninstalled = lookUpAnswer(healthQuery(service, member), facts) === null
-  return isUninstalled || findMemberId(service, member, facts) === NO_ID
+  return isUninstalled || findClusterIdOfMember(service, member, facts) === NO_ID
 }

@@ -4,20 +4,26 @@ import type { Facts } from '../plan/fact.ts'
 import type { DataState } from './diagnosis.ts'
 
 /** Judges an offer. One that is down always says what clients cannot do. */
-export function judgeOffer({ name, use, judge }: Offer, facts: Facts): ServiceReport {
+export function judgeOffer({ name, use: clientAction, judge }: Offer, facts: Facts): ServiceReport {
   const service = judge(facts)
-  const refused = service.state === 'down' ? (service.refused ?? use) : undefined
-  return { name, hasClients: use !== undefined, ...service, ...(refused !== undefined && { refused }) }
+  const refused = service.state === 'down' ? (service.refused ?? clientAction) : undefined
+  return {
+    name,
+    hasClients: clientAction !== undefined,
+    ...service,
+    ...(refused !== undefined && { refused }),
+  }
 }
 
 /** Judges a holding. Only the backup store, or a note of a loss, tells data that was lost from data that never was. */
 export function judgeHolding(holding: Holding, facts: Facts, losses: readonly DataState[]): DataReport {
   const { name, inBackup, lostWith = [] } = holding
-  const seen = holding.judge(facts)
-  const isLost = losses.some(
-    loss => loss.is === 'lost' && !loss.isUnseen && (lostWith.includes(loss.part) || seen === 'absent'),
-  )
-  return { name, inBackup, state: isLost ? 'lost' : seen }
+  const observedState = holding.judge(facts)
+  const confirmedLosses = losses.filter(loss => loss.is === 'lost').filter(loss => !loss.isUnseen)
+  const isInLostPart = confirmedLosses.some(loss => lostWith.includes(loss.part))
+  const isAbsentAfterLoss = observedState === 'absent' && confirmedLosses.length > 0
+  const isLost = isInLostPart || isAbsentAfterLoss
+  return { name, inBackup, state: isLost ? 'lost' : observedState }
 }
 
 /** @param hosts what is known of the machines: all is well, something needs attention, or none answers */

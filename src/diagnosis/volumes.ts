@@ -73,7 +73,9 @@ export function locateVolume(topology: Topology, facts: Facts, volume: Volume): 
   const { host } = record
   const copy = findCopy(topology, facts, volume, host)
   const hasLeft = !Object.hasOwn(topology.hosts, host) && !runsOn.includes(host)
-  const why = hasLeft ? `lay on ${host}, which has left the playbook` : explainLoss(volume, record, copy)
+  const why = hasLeft
+    ? `lay on ${host}, which has left the playbook`
+    : explainVolumeLoss(volume, record, copy)
   if (why !== undefined) return { is: 'lost', host, why, runsOn, record }
   if (runsOn.length > 1 && runsOn.includes(host)) return { is: 'spread', runsOn, record }
   const is = runsOn.length === 0 || runsOn.includes(host) ? 'home' : 'stranded'
@@ -85,12 +87,17 @@ export function continuesCopy(copy: Copy, born: number): boolean {
   return copy.born === born || (copy.isRestored === true && copy.born > born)
 }
 
-function explainLoss({ decision }: Volume, record: Home, copy: Copy | null | undefined): string | undefined {
-  const { host, born, since, wasFilled } = record
+function explainVolumeLoss(
+  { decision }: Volume,
+  record: Home,
+  copy: Copy | null | undefined,
+): string | undefined {
+  const { host, born: recordedCreationTime, since: recordedAt, wasFilled } = record
   if (copy === undefined) return undefined
   if (copy === null) return `is gone from ${host}`
-  const isNewerThanRecord = !copy.isRestored && copy.born > since + CLOCK_SKEW_SECONDS
-  const isRecreated = born === undefined ? isNewerThanRecord : !continuesCopy(copy, born)
+  const isNewerThanRecord = !copy.isRestored && copy.born > recordedAt + CLOCK_SKEW_SECONDS
+  const isRecreated =
+    recordedCreationTime === undefined ? isNewerThanRecord : !continuesCopy(copy, recordedCreationTime)
   if (isRecreated) return `was created anew on ${host}`
   if (isBackedUp(decision) && wasFilled && !copy.isFilled) return `has become empty on ${host}`
   return undefined
@@ -102,10 +109,10 @@ export function locateVolumes(topology: Topology, facts: Facts) {
 
 /** Lists the volumes whose restore has ended without finding the data in their service. */
 export function listUncountedVolumes(topology: Topology, facts: Facts): readonly string[] {
-  const uncounted = locateVolumes(topology, facts).filter(
+  const unverified = locateVolumes(topology, facts).filter(
     located => 'copy' in located && located.copy?.isUncounted,
   )
-  const databases = uncounted.filter(({ volume }) => findDumpCommands(volume.decision))
+  const databases = unverified.filter(({ volume }) => findDumpCommands(volume.decision))
   return databases.map(({ volume }) => volume.name)
 }
 
@@ -146,7 +153,7 @@ export function listAnonymousVolumes(topology: Topology, facts: Facts) {
 }
 
 /** Lists the anonymous volumes whose data a service would lose at its next restart. */
-export function listHiddenData(topology: Topology, facts: Facts) {
+export function listAnonymousVolumesWithData(topology: Topology, facts: Facts) {
   return listAnonymousVolumes(topology, facts).filter(
     ({ path, hasData }) => hasData && !SCRATCH_FOLDERS.includes(path),
   )
@@ -157,5 +164,5 @@ export function listHiddenDataBesideBackups(topology: Topology, facts: Facts) {
   if (isAccepted(topology, ANONYMOUS_DATA)) return []
   const backedUp = listTrackedVolumes(topology).filter(({ decision }) => isBackedUp(decision))
   const services = backedUp.flatMap(({ users }) => users.map(({ spec }) => spec.Name))
-  return listHiddenData(topology, facts).filter(({ service }) => services.includes(service))
+  return listAnonymousVolumesWithData(topology, facts).filter(({ service }) => services.includes(service))
 }
