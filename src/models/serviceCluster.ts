@@ -21,7 +21,7 @@ export const serviceClusterModel: CommandModel = (line, host, simulation) => {
   const { name: script = '', args = [] } = parseScriptCall(line) ?? {}
   if (script === IDENTITY_SCRIPT_NAME || script === NOTE_SCRIPT_NAME) {
     const [, name = '', group = '', expectedId] = args
-    return simulateIdentity(simulation, host, parseGroup(name, group), expectedId)
+    return simulateReadingOrSavingClusterId(simulation, host, parseGroup(name, group), expectedId)
   }
   if (!script.startsWith(CLUSTER_SCRIPT_PREFIX)) return undefined
   const [name = '', , , json = '', , word = '', ...positions] = args
@@ -62,14 +62,21 @@ export const serviceClusterModel: CommandModel = (line, host, simulation) => {
 }
 
 /** @param expectedId set if the id is to be noted */
-function simulateIdentity(simulation: Simulation, host: string, group: Group, expectedId?: string) {
+function simulateReadingOrSavingClusterId(
+  simulation: Simulation,
+  host: string,
+  group: Group,
+  expectedId?: string,
+) {
   const { files = {}, state = {} } = simulation.hosts[host] ?? {}
   const id = readClusterId(simulation, host, group)
   const path = `${NOTES_DIR}/${group.name}`
-  if (expectedId === undefined) return exit(0, `${id ?? NO_ID}\n${files[path]?.content ?? ''}`)
+  const isOnlyReading = expectedId === undefined
+  if (isOnlyReading) return exit(0, `${id ?? NO_ID}\n${files[path]?.content ?? ''}`)
   if (id !== Number(expectedId)) return exit(1, '', 'this member belongs to another cluster\n')
   // Later clusters have higher ids, so the id also serves as the time.
-  files[path] = { content: `${id} ${id}\n`, mode: '0644' }
+  const savedAtSeconds = id
+  files[path] = { content: `${id} ${savedAtSeconds}\n`, mode: '0644' }
   // A query must change nothing, so the simulated service stores what it has become only now.
   const units = group.units.join(' ')
   Object.assign(state, { [getClusterKey(units)]: id, [getLossKey(units)]: false })

@@ -160,7 +160,7 @@ const scripts: { readonly [name: string]: (call: Call) => Exit } = {
     for (const name of args) Reflect.deleteProperty(swarm.stacks ?? {}, name)
     return exit(0)
   },
-  note: saveSpecs,
+  note: saveSpecsForUndo,
   finish: ({ swarm, simulation, host, args: [note = '', stackName, run = ''] }) => {
     const stack = readStackState(swarm, stackName)
     const text = Object.values(stack.services)
@@ -236,16 +236,13 @@ function printSavedSpecs({
   swarm,
   simulation,
   host,
-  args: [name = '', , , note = '', release],
+  args: [stackName = '', , , undoPath = '', release],
 }: Call): string {
-  const records = release ? listRecordConfigs(name, readStackState(swarm, name)) : []
-  const { text = '{}' } = readSimulatedHostState(simulation, host).undo?.[note] ?? {}
-  return [
-    ...records.filter(({ Spec }) => Spec.Name.endsWith(`_release_${release}_done`)),
-    ...Object.values(JSON.parse(text) as ServiceSpec[]),
-  ]
-    .map(saved => JSON.stringify(saved))
-    .join('\n')
+  const records = release ? listRecordConfigs(stackName, readStackState(swarm, stackName)) : []
+  const { text = '{}' } = readSimulatedHostState(simulation, host).undo?.[undoPath] ?? {}
+  const doneRecords = records.filter(({ Spec }) => Spec.Name.endsWith(`_release_${release}_done`))
+  const specsForUndo = Object.values(JSON.parse(text) as ServiceSpec[])
+  return [...doneRecords, ...specsForUndo].map(saved => JSON.stringify(saved)).join('\n')
 }
 
 /** A simulated swarm has whatever a stack declares as external, so only runbook's own secrets and configs can be gone. */
@@ -272,37 +269,43 @@ function describeKeptRelease({ swarm, args: [name = '', release = ''] }: Call): 
   ])
 }
 
-function saveSpecs({ simulation, host, env, stdin = '', args: [note = '', , run = ''] }: Call): Exit {
+function saveSpecsForUndo({
+  simulation,
+  host,
+  env,
+  stdin = '',
+  args: [undoPath = '', , run = ''],
+}: Call): Exit {
   const state = getMutableSimulatedHostState(simulation, host)
   const specs = Object.fromEntries(
     splitLines(stdin, 2).map(([name = '', spec = '']) => [name, JSON.parse(spec) as ServiceSpec]),
   )
-  const notes = Object.entries(state.undo ?? {})
-  const isOfStack = ([name]: (typeof notes)[number]): boolean => dirname(name) === dirname(note)
-  const [, carried] =
-    notes.find(one => env['UNREADY'] && isOfStack(one) && one[1].unfinished && one[1].text !== '{}') ?? []
-  state.undo = {
-    ...Object.fromEntries(notes.filter(one => carried !== undefined || !isOfStack(one))),
-    [note]: { ...(carried ?? state.undo?.[note] ?? { text: canonicalJson(specs) }), run, unfinished: true },
-  }
+  const records = Object.entries(state.undo ?? {})
+  const isOfStack = (path: string): boolean => dirname(path) === dirname(undoPath)
+  const ofThisStack = records.filter(([path]) => isOfStack(path)).map(([, record]) => record)
+  const ofOtherStacks = Object.fromEntries(records.filter(([path]) => !isOfStack(path)))
+  const ofUnfinishedRelease = ofThisStack.find(record => record.unfinished && record.text !== '{}')
+  const inherited = env['UNREADY'] ? ofUnfinishedRelease : undefined
+  const saved = inherited ?? state.undo?.[undoPath] ?? { text: canonicalJson(specs) }
+  const kept = inherited ? state.undo : ofOtherStacks
+  state.undo = { ...kept, [undoPath]: { ...saved, run, unfinished: true } }
   return exit(0)
 }
 
 function createSecret({ swarm, env, files, args }: Call): Exit {
-  const [stack, id = '', base = '', path = '', key = ''] = args
+  const [stack, id = '', base = '', composePath = '', key = ''] = args
   const { objects } = ensureStackState(swarm, stack)
   const content = digest([env[`SECRET_${id}`] ?? ''])
-  const generations = Object.keys(objects).filter(name => objects[name]?.id === id)
-  const last = Math.max(
-    0,
-    ...Object.keys(objects).map(name => Number(name.replace(`secret ${base}_v`, '')) || 0),
-  )
-  const current =
-    generations.find(name => objects[name]?.content === content) ?? `secret ${base}_v${last + 1}`
+  const versionNames = Object.keys(objects).filter(name => objects[name]?.id === id)
+  const prefix = `secret ${base}_v`
+  const versionNumbers = Object.keys(objects).map(name => Number(name.replace(prefix, '')) || 0)
+  const nextVersion = Math.max(0, ...versionNumbers) + 1
+  const current = versionNames.find(name => objects[name]?.content === content) ?? `${prefix}${nextVersion}`
   objects[current] = { playbook: readLabel(args, OWNER_LABEL), id, content }
-  const file = files[path]
-  if (file) file.content += `  "${key}": { external: { name: "${current.replace('secret ', '')}" } }\n`
-  else for (const name of generations) if (name !== current) Reflect.deleteProperty(objects, name)
+  const composeFile = files[composePath]
+  if (composeFile)
+    composeFile.content += `  "${key}": { external: { name: "${current.replace('secret ', '')}" } }\n`
+  else for (const name of versionNames) if (name !== current) Reflect.deleteProperty(objects, name)
   return exit(0)
 }
 

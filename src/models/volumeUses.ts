@@ -46,10 +46,9 @@ function listUsesOfService(service: SimulatedService, swarm: SimulatedSwarm, sim
 
 export function findVolume(simulation: Simulation, host: string, name: string): SimulatedVolume | undefined {
   const stored = readEngineState(simulation, host).volumes[name]
-  const use = stored
-    ? undefined
-    : listVolumeUses(simulation).find(one => one.host === host && one.name === name)
-  return use ? newVolume(use.bornMs) : stored
+  if (stored) return stored
+  const mountByTask = listVolumeUses(simulation).find(use => use.host === host && use.name === name)
+  return mountByTask && newVolume(mountByTask.bornMs)
 }
 
 export function createUsedVolumes(simulation: Simulation): void {
@@ -62,9 +61,9 @@ export function openVolumeAsClient(
   simulation: Simulation,
   name: string,
 ): { [path: string]: string } | undefined {
-  const use = listVolumeUses(simulation).find(one => one.name === name && one.isServing)
-  if (!use) return undefined
+  const servingTask = listVolumeUses(simulation).find(task => task.name === name && task.isServing)
+  if (!servingTask) return undefined
   createUsedVolumes(simulation)
-  use.service.firstOn = use.host
-  return findVolume(simulation, use.host, name)?.files
+  servingTask.service.firstOn = servingTask.host
+  return findVolume(simulation, servingTask.host, name)?.files
 }

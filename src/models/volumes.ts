@@ -69,19 +69,23 @@ function fillVolume(
   return exit(0, unit ? `${name ?? ''}: ${countIn(files, unit)} ${unit}, as in the backup\n` : '')
 }
 
-/** Notes the verdict if the staging volume is a trial's. */
-function withVerdict({ simulation, host, args }: Call, unit = '', result: Exit): Exit {
-  const [staging = '', archive = '', , name = ''] = args
-  const [volume, hostFiles] = [findVolume(simulation, host, staging), simulation.hosts[host]?.files ?? {}]
-  if (!volume) return fail(`volume ${staging} is gone`)
-  const content = `passed 1 ${name}: ${countIn(volume.files, unit)} ${unit}\n`
-  if (staging.endsWith('.trial')) hostFiles[`${archive}.verdict`] = { content, mode: '0600' }
+function writeVerdictIfTrial({ simulation, host, args }: Call, unit = '', result: Exit): Exit {
+  const [stagingVolume = '', archive = '', , partName = ''] = args
+  const volume = findVolume(simulation, host, stagingVolume)
+  const hostFiles = simulation.hosts[host]?.files ?? {}
+  if (!volume) return fail(`volume ${stagingVolume} is gone`)
+  const tookSeconds = 1
+  const content = `passed ${tookSeconds} ${partName}: ${countIn(volume.files, unit)} ${unit}\n`
+  if (stagingVolume.endsWith('.trial')) hostFiles[`${archive}.verdict`] = { content, mode: '0600' }
   return result
 }
 
-function noteCount({ simulation, host, args: [name = ''] }: Call, isEnough: boolean): void {
+function recordRowCountResult(
+  { simulation, host, args: [name = ''] }: Call,
+  hasExpectedCount: boolean,
+): void {
   const volume = readEngineState(simulation, host).volumes[name]
-  if (isEnough) delete volume?.isUncounted
+  if (hasExpectedCount) delete volume?.isUncounted
   else if (volume) volume.isUncounted = true
 }
 
@@ -118,7 +122,7 @@ const nodeScripts: { readonly [name: string]: (call: Call) => Exit } = {
     const [name = '', service, , count] = call.args
     const { files } = (isInUse(call, name) && findVolume(call.simulation, call.host, name)) || {}
     if (!files) return fail(`no task of service ${service ?? ''} runs with volume ${name} on this host`)
-    noteCount(call, true)
+    recordRowCountResult(call, true)
     return exit(0, `${JSON.stringify(files)}\n`, count ? `count ${countIn(files, 'rows')}\n` : '')
   },
   // Simulated images have no VOLUME.
@@ -134,7 +138,7 @@ const nodeScripts: { readonly [name: string]: (call: Call) => Exit } = {
       ? [countIn(files, 'rows'), counted]
       : [JSON.stringify(files).length + 1, 'bytes when dumped']
     const result = `${found} ${unit} in service ${service}`
-    noteCount(call, found * 2 >= Number(expected))
+    recordRowCountResult(call, found * 2 >= Number(expected))
     if (found * 2 < Number(expected)) return fail(`${partName} has ${result}, and the backup had ${expected}`)
     return exit(0, `${partName}: ${result}; the backup had ${expected}\n`)
   },
@@ -147,9 +151,10 @@ const nodeScripts: { readonly [name: string]: (call: Call) => Exit } = {
     Reflect.deleteProperty(ensureEngineState(simulation, host).volumes, staging)
     return exit(0)
   },
-  unpack: call => withVerdict(call, call.args[4], fillVolume(call, unpackTextTar, call.args[4] ?? 'files')),
+  unpack: call =>
+    writeVerdictIfTrial(call, call.args[4], fillVolume(call, unpackTextTar, call.args[4] ?? 'files')),
   load: call => fillVolume(call, text => JSON.parse(text)),
-  check: call => withVerdict(call, call.args[7], exit(0)),
+  check: call => writeVerdictIfTrial(call, call.args[7], exit(0)),
   swap: call => {
     const { simulation, host } = call
     const [name = '', staging = '', , copyId = ''] = call.args

@@ -21,11 +21,11 @@ export function setServiceData(
   host: string,
   folder: string,
   units: string,
-  isThere: boolean,
+  hasData: boolean,
 ): void {
   for (const unit of units.split(' '))
-    Object.assign(getOsState(simulation, host).services[unit] ?? {}, { active: isThere })
+    Object.assign(getOsState(simulation, host).services[unit] ?? {}, { active: hasData })
   const { state = {} } = simulation.hosts[host] ?? {}
-  state[getLossKey(units)] = !isThere
-  state[EMPTIED] = { ...(state[EMPTIED] as object), [folder]: !isThere }
+  state[getLossKey(units)] = !hasData
+  state[EMPTIED] = { ...(state[EMPTIED] as object), [folder]: !hasData }
 }

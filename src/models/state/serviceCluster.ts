@@ -38,17 +38,21 @@ export function listRunningHosts(simulation: Simulation, { units }: Group, addre
 
 /** Lists the hosts of the healthy members: none if too few run, or if `bootstrap` has not run. */
 export function listServingHosts(simulation: Simulation, group: Group): readonly string[] {
-  const { name, keys = [] } = group
-  const voters = keys.includes('members.add') ? listRoster(simulation, group) : group.addresses
-  const needed = voters.length === group.addresses.length ? group.needed : Math.floor(voters.length / 2) + 1
+  const { name, keys: commands = [] } = group
+  const voters = commands.includes('members.add') ? listRoster(simulation, group) : group.addresses
+  const majority = Math.floor(voters.length / 2) + 1
+  const needed = voters.length === group.addresses.length ? group.needed : majority
   const running = listRunningHosts(simulation, group, voters)
-  if (!keys.includes('bootstrap')) return running.length >= needed ? running : []
+  const hasQuorum = running.length >= needed
+  if (!commands.includes('bootstrap')) return hasQuorum ? running : []
   // The members that `bootstrap` or their data make part of a cluster go on, if the others have left in order.
-  const isFounded = running.some(
+  const isBootstrapped = running.some(
     host => simulation.hosts[host]?.state[`founder of ${name}`] ?? readStoredId(simulation, host, group),
   )
-  const areHostsUp = Object.values(simulation.hosts).every(({ up, state }) => up && !state['cutOff'])
-  return isFounded && (running.length >= needed || areHostsUp) ? running : []
+  const haveOthersLeftCleanly = Object.values(simulation.hosts).every(
+    ({ up, state }) => up && !state['cutOff'],
+  )
+  return isBootstrapped && (hasQuorum || haveOthersLeftCleanly) ? running : []
 }
 
 export function readStoredId({ hosts }: Simulation, host: string, group: Group): number | undefined {
@@ -59,8 +63,9 @@ export function readStoredId({ hosts }: Simulation, host: string, group: Group):
 /** Returns the id of a member's cluster. One that serves without data has that of the others, or else that of a new cluster. */
 export function readClusterId(simulation: Simulation, host: string, group: Group): number | undefined {
   const serving = listServingHosts(simulation, group)
-  const sources = serving.includes(host) ? [host, ...serving] : [host]
-  const [id] = sources.flatMap(source => readStoredId(simulation, source, group) ?? [])
-  const newId = Number(simulation.shared[getClusterKey(group.units.join(' '))] ?? 0) + 1
-  return id ?? (serving.includes(host) ? newId : undefined)
+  const ownId = readStoredId(simulation, host, group)
+  if (!serving.includes(host)) return ownId
+  const [peerId] = serving.flatMap(peer => readStoredId(simulation, peer, group) ?? [])
+  const highestIdSoFar = Number(simulation.shared[getClusterKey(group.units.join(' '))] ?? 0)
+  return ownId ?? peerId ?? highestIdSoFar + 1
 }

@@ -42,7 +42,9 @@ export type SimulatedImages = { readonly [image: string]: string }
 
 /** Stops the tasks on a node. Each exits with 0, so only `condition: any` brings it back. */
 export function endTasksOnNode(stacks: { [name: string]: SimulatedStack }, node: string): void {
-  for (const service of Object.values(stacks).flatMap(stack => Object.values(stack.services)))
-    if ((service.spec.TaskTemplate.RestartPolicy?.Condition ?? 'any') !== 'any')
-      service.endedOn = [...new Set([...(service.endedOn ?? []), node])]
+  const services = Object.values(stacks).flatMap(stack => Object.values(stack.services))
+  for (const service of services) {
+    const restartsAfterCleanExit = (service.spec.TaskTemplate.RestartPolicy?.Condition ?? 'any') === 'any'
+    if (!restartsAfterCleanExit) service.endedOn = [...new Set(service.endedOn).add(node)]
+  }
 }
