@@ -1,5 +1,8 @@
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
-import { findDroppedReplicasAtRest, findGivenUpManagersAtRest } from '../../diagnosis/givenUpAtRest.ts'
+import {
+  findDroppedReplicasAtRest,
+  listStoppedManagersDroppedBySwarm,
+} from '../../diagnosis/givenUpAtRest.ts'
 import { diagnoseHost, reportsNoSwarm } from '../../diagnosis/hosts.ts'
 import { findEnginesToStart, findInstalledReplicas } from '../../diagnosis/sleepingCluster.ts'
 import type { SleepingHost } from '../../diagnosis/swarm.ts'
@@ -33,7 +36,7 @@ export function checkStoppedEngines(topology: Topology, facts: Facts): readonly 
 /** Reports the hosts on which `apply` would start a manager or a replica that was given up. */
 export function checkGivenUpHostsAtRest(topology: Topology, facts: Facts): readonly Finding[] {
   const dropped = mayDeleteDroppedReplicas(topology, facts) ? [] : findDroppedReplicasAtRest(topology, facts)
-  const givenUp = [...findGivenUpManagersAtRest(topology, facts), ...dropped.map(({ host }) => host)]
+  const givenUp = [...listStoppedManagersDroppedBySwarm(topology, facts), ...dropped.map(({ host }) => host)]
   const hosts = topology.docker.hosts.filter(host => givenUp.includes(host))
   if (hosts.length === 0) return []
   const isUnlisted = dropped.some(({ id }) => !topology.dtr?.replicas.some(replica => replica.id === id))

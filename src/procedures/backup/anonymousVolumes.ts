@@ -1,5 +1,5 @@
 // Finds data in anonymous volumes. An image's VOLUME makes one for each task, and the swarm deletes it with the task.
-import { listHiddenData, listNodeHosts } from '../../diagnosis/volumes.ts'
+import { listAnonymousVolumesWithData, listNodeHosts } from '../../diagnosis/volumes.ts'
 import { createFinding, type Finding } from '../../findings/finding.ts'
 import { ANONYMOUS_DATA } from '../../findings/volumes.ts'
 import type { Facts } from '../../plan/fact.ts'
@@ -23,7 +23,7 @@ export function checkAnonymousVolumes(
   facts: Facts,
   restartedHost?: HostName,
 ): readonly Finding[] {
-  return listHiddenData(topology, facts).map(({ stack, service, path, host }) => {
+  return listAnonymousVolumesWithData(topology, facts).map(({ stack, service, path, host }) => {
     const restart = host === restartedHost ? `. This plan restarts the tasks on ${host}` : ''
     const message = `service ${service} keeps ${path} in an anonymous volume on ${host}: no copy has that data, and any restart or release loses it${restart}`
     return createFinding(ANONYMOUS_DATA, ['stacks', stack], message, MOVE_DATA)
@@ -37,7 +37,9 @@ export function checkServicesCanStop(
   services: readonly VolumeUser[],
 ): readonly Finding[] {
   const names = services.map(({ spec }) => spec.Name)
-  const endangered = listHiddenData(topology, facts).filter(({ service }) => names.includes(service))
+  const endangered = listAnonymousVolumesWithData(topology, facts).filter(({ service }) =>
+    names.includes(service),
+  )
   return endangered.map(({ stack, service, path, host }) => {
     const message = `service ${service} would be stopped, and would start again without ${path}, which lies in an anonymous volume on ${host}`
     return createFinding('RB1451', ['stacks', stack], message, MOVE_DATA)

@@ -1,5 +1,13 @@
-import { findMissingData, isServedByEachMember, listLeaders } from '../../diagnosis/ownServices.ts'
-import { diagnoseAgreement, explainDisagreement, listStrangers } from '../../diagnosis/serviceIdentity.ts'
+import {
+  explainMissingServiceData,
+  doFollowersServeClients,
+  listLeaders,
+} from '../../diagnosis/ownServices.ts'
+import {
+  compareClusterIds,
+  explainDisagreement,
+  listHostsOfOtherClusters,
+} from '../../diagnosis/serviceIdentity.ts'
 import { createFinding } from '../../findings/finding.ts'
 import { checkHolds } from '../../plan/check.ts'
 import { type Facts, isBeforeFirstQuery } from '../../plan/fact.ts'
@@ -17,14 +25,15 @@ import { buildCaptureStep, type DataBackup, type SetTarget } from './data.ts'
 export function planServiceBackup(topology: Topology, facts: Facts, target: SetTarget): DataBackup {
   const choices = listBackedUpServices(topology).map(service => ({
     service,
-    member: chooseSource(service, facts),
+    member: chooseMemberToBackUp(service, facts),
   }))
   const sources = choices.flatMap(({ service, member }) => (member ? { service, member } : []))
   return {
     parts: sources.map(({ service, member }) => describePart(service, member)),
     steps: sources.map(({ service, member }) => buildServiceStep(target, service, member, facts)),
     findings: choices.flatMap(({ service, member }) => {
-      const why = findMissingData(service, facts) ?? explainDisagreement(diagnoseAgreement(service, facts))
+      const why =
+        explainMissingServiceData(service, facts) ?? explainDisagreement(compareClusterIds(service, facts))
       const message = `${service.name} cannot be backed up: it ${why ?? 'has no healthy member'}`
       return member
         ? []
@@ -34,23 +43,25 @@ export function planServiceBackup(topology: Topology, facts: Facts, target: SetT
 }
 
 /** The leader has the newest data, but is not to be stopped while another member will do. */
-function chooseSource(service: OwnService, facts: Facts): ServiceMember | undefined {
-  if (findMissingData(service, facts) !== undefined) return undefined
-  const strangers = listStrangers(diagnoseAgreement(service, facts))
+function chooseMemberToBackUp(service: OwnService, facts: Facts): ServiceMember | undefined {
+  if (explainMissingServiceData(service, facts) !== undefined) return undefined
+  const foreignHosts = listHostsOfOtherClusters(compareClusterIds(service, facts))
   const isFit = (member: ServiceMember): boolean =>
-    !strangers.includes(member.host) &&
-    listSourceChecks(service, member, facts).every(check => checkHolds(check, facts))
+    !foreignHosts.includes(member.host) &&
+    listBackupSourceChecks(service, member, facts).every(check => checkHolds(check, facts))
   const healthy = service.members.filter(member => isBeforeFirstQuery(facts) || isFit(member))
   const leaders = listLeaders(service, facts)
-  return healthy.find(({ host }) => leaders.includes(host) === !service.data?.stop) ?? healthy[0]
+  const isLeaderUnlessBackupStopsIt = ({ host }: ServiceMember) =>
+    leaders.includes(host) === !service.data?.stop
+  return healthy.find(isLeaderUnlessBackupStopsIt) ?? healthy[0]
 }
 
 /** Lists the checks that a member is healthy, belongs to the noted cluster, and serves a client as the others do. */
-function listSourceChecks(service: OwnService, member: ServiceMember, facts: Facts): readonly Check[] {
-  const { notedId: id } = diagnoseAgreement(service, facts)
-  const belongs = id === undefined ? [] : [{ ...identityQuery(service, member), is: { id } }]
-  const serves = isServedByEachMember(service, facts) ? [buildServesCheck(service, member)] : []
-  return [buildHealthyCheck(service, member), ...belongs, ...serves]
+function listBackupSourceChecks(service: OwnService, member: ServiceMember, facts: Facts): readonly Check[] {
+  const { notedId: id } = compareClusterIds(service, facts)
+  const sameClusterChecks = id === undefined ? [] : [{ ...identityQuery(service, member), is: { id } }]
+  const clientChecks = doFollowersServeClients(service, facts) ? [buildServesCheck(service, member)] : []
+  return [buildHealthyCheck(service, member), ...sameClusterChecks, ...clientChecks]
 }
 
 function describePart(service: OwnService, { host }: ServiceMember): DataPart {
@@ -70,7 +81,7 @@ function buildServiceStep(target: SetTarget, service: OwnService, member: Servic
       : buildDataCommand('dump', service, member, target.folder, dump, count)
   const step = buildCaptureStep(target, describePart(service, member), command)
   const healthy = [buildHealthyCheck(service, member)]
-  const requires = listSourceChecks(service, member, facts)
+  const requires = listBackupSourceChecks(service, member, facts)
   if (stop === '') return { ...step, requires, ...(dump !== undefined && { notes: [dump] }) }
   return {
     ...step,

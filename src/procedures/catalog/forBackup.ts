@@ -95,7 +95,8 @@ export function productsForBackup(
 }
 
 function listQueriesOfBackedUpProducts(topology: Topology): readonly FactRef[] {
-  const includesRegistry = planRegistryBackup(topology, new Map()) !== undefined
+  const noFactsYet: Facts = new Map()
+  const includesRegistry = planRegistryBackup(topology, noFactsYet) !== undefined
   const names = includesRegistry ? [...quorumProducts, 'registry'] : quorumProducts
   return products
     .filter(product => names.includes(product.name) && product.wanted(topology))
@@ -115,8 +116,11 @@ function checkSwarmExists(topology: Topology, facts: Facts): readonly Finding[] 
 /** Warns if the swarm has too few managers at present. The playbook's rules have warned if it declares too few. */
 function checkManagerCount(topology: Topology, facts: Facts): readonly Finding[] {
   const cluster = getClusterSpec(topology)
-  if (!cluster || warnOfQuorumLoss(cluster.managers.length).length > 0) return []
-  return warnOfQuorumLoss(listSwarmNodes(cluster, facts).filter(({ role }) => role === 'manager').length)
+  if (!cluster) return []
+  const hasPlaybookRuleWarned = warnOfQuorumLoss(cluster.managers.length).length > 0
+  if (hasPlaybookRuleWarned) return []
+  const actualManagers = listSwarmNodes(cluster, facts).filter(({ role }) => role === 'manager')
+  return warnOfQuorumLoss(actualManagers.length)
 }
 
 function describeManagerProblem(topology: Topology, facts: Facts, host: HostName): string | undefined {

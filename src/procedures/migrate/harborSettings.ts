@@ -153,7 +153,7 @@ export function convertSettings(dtr: DtrSettings, selection: Selection): Convers
   const reasons = new Map<string, string>()
   const reportUnmigrated = (text: string): void => void notMigrated.push(text)
   const projects = [...byProject].map(([project, repositories]): [string, ProjectSettings] => {
-    const neighbours = listNeighbours(project, dtr.repositories, selection).filter(
+    const neighbours = listRepositoriesStayingInProject(project, dtr.repositories, selection).filter(
       ({ name }) => !repositories.some(selected => selected.name === name),
     )
     const all = [...repositories, ...neighbours]
@@ -197,17 +197,17 @@ export function convertSettings(dtr: DtrSettings, selection: Selection): Convers
 }
 
 /** Lists the repositories of a DTR namespace that belong in the project of that name, even if `--only` leaves them for later. */
-function listNeighbours(
+function listRepositoriesStayingInProject(
   project: string,
   repositories: readonly DtrRepository[],
-  { only: _, ...selection }: Selection,
+  { only: _ignoredFilter, ...selection }: Selection,
 ): readonly ProjectRepository[] {
   return repositories
     .filter(({ name }) => getNamespace(name) === project)
     .flatMap(repository => {
-      const [pair] = pairRepositories([repository.name], selection).pairs
-      if (pair === undefined || getNamespace(pair.target) !== project) return []
-      return [{ ...repository, inProject: pair.target.slice(project.length + 1) }]
+      const [mapping] = pairRepositories([repository.name], selection).pairs
+      if (mapping === undefined || getNamespace(mapping.target) !== project) return []
+      return [{ ...repository, inProject: mapping.target.slice(project.length + 1) }]
     })
 }
 

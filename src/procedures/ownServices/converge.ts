@@ -1,5 +1,5 @@
 import type { StepPlanner } from '../../compile/product.ts'
-import { isServedByEachMember, mayHaveUnnamedLeader } from '../../diagnosis/ownServices.ts'
+import { doFollowersServeClients, mayHaveUnnamedLeader } from '../../diagnosis/ownServices.ts'
 import { diagnoseMembership } from '../../diagnosis/serviceRoster.ts'
 import { createFinding, type Finding } from '../../findings/finding.ts'
 import { NO_UNDO } from '../../os/steps.ts'
@@ -22,8 +22,8 @@ import {
 import { expandSteps } from '../ownSteps/expand.ts'
 import { isLeftStopped } from '../ownSteps/outages.ts'
 import { checkColdStart } from './coldStart.ts'
-import { checkAgreement, planNote } from './identity.ts'
-import { describeMembers, describeUntold, planOpenings } from './members.ts'
+import { checkAgreement, planRecordingClusterId } from './identity.ts'
+import { describeMembers, explainInconclusiveCommand, planOpenings } from './members.ts'
 import { planMemberChanges } from './membership.ts'
 import { buildServiceStep } from './steps.ts'
 
@@ -36,7 +36,7 @@ export const convergeServices: StepPlanner = ({ topology, facts, after }) =>
     const ofMembers = awaited.flatMap(member => {
       const title = `Wait until ${service.name} is healthy on ${member.host}`
       const wait = buildWaitStep(service, buildHealthyCheck(service, member), { kind: 'service.wait', title })
-      return chainSteps(opened, [wait, ...planNote(service, member, facts)])
+      return chainSteps(opened, [wait, ...planRecordingClusterId(service, member, facts)])
     })
     const removals = chainSteps(listIds(ofMembers), planMemberChanges(topology, service, facts).last)
     return [...openings, ...ofMembers, ...removals]
@@ -45,7 +45,7 @@ export const convergeServices: StepPlanner = ({ topology, facts, after }) =>
 export const awaitServiceClients: StepPlanner = ({ topology, facts, after }) =>
   listOwnServices(topology).flatMap(service => {
     if (!hasCommand(service, 'client.read')) return []
-    const mayNeedLeader = !isBeforeFirstQuery(facts) && !isServedByEachMember(service, facts)
+    const mayNeedLeader = !isBeforeFirstQuery(facts) && !doFollowersServeClients(service, facts)
     const awaited = listAwaitedMembers(topology, service, facts)
     if (mayNeedLeader && mayHaveUnnamedLeader(service))
       return planWaitForAnyMember(service, awaited, facts, after)
@@ -107,24 +107,25 @@ export function checkServicesOnHosts(topology: Topology, facts: Facts): readonly
     ...checkAgreement(topology, service, facts),
     ...checkColdStart(service, facts),
     ...planMemberChanges(topology, service, facts).findings,
-    ...reportUntoldMembers(service, facts),
-    ...reportUntoldRoster(service, facts),
+    ...checkMemberCommandsAnswer(service, facts),
+    ...checkMemberListIsReadable(service, facts),
   ])
 }
 
-function reportUntoldMembers(service: OwnService, facts: Facts): readonly Finding[] {
+function checkMemberCommandsAnswer(service: OwnService, facts: Facts): readonly Finding[] {
   return service.members.flatMap(member => {
-    const untold = describeUntold(service, member, facts)
+    const problem = explainInconclusiveCommand(service, member, facts)
+    if (problem === undefined) return []
     const help = `try the command on ${member.host}, and correct it`
-    return untold === undefined
-      ? []
-      : createFinding('RB1422', service.path, `${service.name} ${untold}`, help, member.host)
+    return createFinding('RB1422', service.path, `${service.name} ${problem}`, help, member.host)
   })
 }
 
-function reportUntoldRoster(service: OwnService, facts: Facts): readonly Finding[] {
+function checkMemberListIsReadable(service: OwnService, facts: Facts): readonly Finding[] {
   const healthy = service.members.find(member => checkHolds(buildHealthyCheck(service, member), facts))
-  if (!healthy || !hasCommand(service, 'members.list') || diagnoseMembership(service, facts)) return []
+  if (!healthy || !hasCommand(service, 'members.list')) return []
+  const isListReadable = diagnoseMembership(service, facts) !== undefined
+  if (isListReadable) return []
   const message = `${service.name} could not tell its members, so none is added or removed`
   const help = `on ${healthy.host}, 'members.list' must print only names or addresses, as the playbook has them`
   return [createFinding('RB1422', service.path, message, help, healthy.host)]

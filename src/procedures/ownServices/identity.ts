@@ -1,8 +1,8 @@
 import { isAccepted } from '../../compile/accept.ts'
-import { findExpectedId, findMissingData } from '../../diagnosis/ownServices.ts'
+import { findExpectedClusterId, explainMissingServiceData } from '../../diagnosis/ownServices.ts'
 import {
   adviseOnDisagreement,
-  diagnoseAgreement,
+  compareClusterIds,
   explainDisagreement,
 } from '../../diagnosis/serviceIdentity.ts'
 import { createFinding, type Finding } from '../../findings/finding.ts'
@@ -18,15 +18,19 @@ import { buildNoteOp, identityQuery, readIdAtRunTime } from '../../products/ownS
 import { buildServiceStep } from './steps.ts'
 
 /** Plans the member's note. If the plan cannot know the id, the member must agree with the first healthy one. */
-export function planNote(service: OwnService, member: ServiceMember, facts: Facts): readonly Step[] {
+export function planRecordingClusterId(
+  service: OwnService,
+  member: ServiceMember,
+  facts: Facts,
+): readonly Step[] {
   if (!hasCommand(service, 'identity')) return []
-  const id = findExpectedId(service, facts)
-  const healthy = service.members.find(one => checkHolds(buildHealthyCheck(service, one), facts))
-  const witness = healthy ?? service.members[0] ?? member
+  const id = findExpectedClusterId(service, facts)
+  const healthy = service.members.find(peer => checkHolds(buildHealthyCheck(service, peer), facts))
+  const referenceMember = healthy ?? service.members[0] ?? member
   const step = buildServiceStep(service, member.host, {
     kind: 'service.note',
     title: `Note on ${member.host} which cluster ${service.name} is`,
-    run: [buildNoteOp(service, member, id ?? readIdAtRunTime(service, witness))],
+    run: [buildNoteOp(service, member, id ?? readIdAtRunTime(service, referenceMember))],
     goal: [{ ...identityQuery(service, member), is: { isNoted: true, ...(id !== undefined && { id }) } }],
     undo: NO_UNDO,
   })
@@ -34,9 +38,10 @@ export function planNote(service: OwnService, member: ServiceMember, facts: Fact
 }
 
 export function checkAgreement(topology: Topology, service: OwnService, facts: Facts): readonly Finding[] {
-  const agreement = diagnoseAgreement(service, facts)
+  const agreement = compareClusterIds(service, facts)
   const disagreement = explainDisagreement(agreement)
-  const isLossAccepted = isAccepted(topology, 'RB1427') && findMissingData(service, facts) !== undefined
+  const isLossAccepted =
+    isAccepted(topology, 'RB1427') && explainMissingServiceData(service, facts) !== undefined
   if (disagreement === undefined || isLossAccepted) return []
   return [
     createFinding(

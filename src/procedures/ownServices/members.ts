@@ -2,7 +2,7 @@ import type { Member } from '../../compile/member.ts'
 import {
   diagnoseColdStart,
   diagnoseOwnService,
-  isServedByEachMember,
+  doFollowersServeClients,
   listLeaders,
 } from '../../diagnosis/ownServices.ts'
 import { machineQuery } from '../../os/facts.ts'
@@ -64,15 +64,21 @@ export function describeMembers(service: OwnService, facts: Facts): readonly Mem
 }
 
 /** Says which command of a member gives no answer, to follow "NAME on HOST". Silent hosts are reported elsewhere. */
-export function describeUntold(service: OwnService, member: ServiceMember, facts: Facts): string | undefined {
+export function explainInconclusiveCommand(
+  service: OwnService,
+  member: ServiceMember,
+  facts: Facts,
+): string | undefined {
   const health = lookUpAnswer(healthQuery(service, member), facts)
-  if (health === undefined)
-    return lookUpAnswer(machineQuery(member.host), facts) ? describeHealth(health) : undefined
-  if (health?.healthy === null) return describeHealth(health)
-  if (health?.healthy && !listHasIdChecks(service, member).every(check => checkHolds(check, facts)))
-    return "could not tell its cluster: 'identity' fails, or prints nothing"
-  const query = listReplyQueries(service, 'leader').find(({ host }) => host === member.host)
-  const reply = health?.healthy && query ? lookUpAnswer(query, facts) : undefined
+  const isHostSilent = health === undefined && !lookUpAnswer(machineQuery(member.host), facts)
+  if (isHostSilent) return undefined
+  const isHealthUnknown = health === undefined || health?.healthy === null
+  if (isHealthUnknown) return describeHealth(health)
+  if (!health?.healthy) return undefined
+  const hasClusterId = listHasIdChecks(service, member).every(check => checkHolds(check, facts))
+  if (!hasClusterId) return "could not tell its cluster: 'identity' fails, or prints nothing"
+  const leaderQuery = listReplyQueries(service, 'leader').find(({ host }) => host === member.host)
+  const reply = leaderQuery && lookUpAnswer(leaderQuery, facts)
   return reply?.passes === null ? `could not tell whether it leads: 'leader' ${reply.why ?? ''}` : undefined
 }
 
@@ -82,7 +88,7 @@ export function describeRefusal(
   member: ServiceMember,
   facts: Facts,
 ): string | undefined {
-  if (!isServedByEachMember(service, facts)) return undefined
+  if (!doFollowersServeClients(service, facts)) return undefined
   const isHealthy = lookUpAnswer(healthQuery(service, member), facts)?.healthy === true
   const reply = lookUpAnswer(clientQuery(service, member), facts)
   return isHealthy && reply?.passes === false
@@ -92,7 +98,7 @@ export function describeRefusal(
 
 function findDoubt(service: OwnService, member: ServiceMember, facts: Facts): Member['doubt'] {
   const { host } = member
-  const untold = describeUntold(service, member, facts)
+  const untold = explainInconclusiveCommand(service, member, facts)
   if (untold !== undefined)
     return { text: `the member on ${host} ${untold}`, help: `correct the command, or repair ${host}` }
   const refusal = describeRefusal(service, member, facts)

@@ -1,5 +1,5 @@
 /** Makes a service's own list of members follow the playbook, one member at a time. */
-import { buildServiceQuorum, findMissingData } from '../../diagnosis/ownServices.ts'
+import { buildServiceQuorum, explainMissingServiceData } from '../../diagnosis/ownServices.ts'
 import { diagnoseMembership, type FormerMember } from '../../diagnosis/serviceRoster.ts'
 import { createFinding, type Finding } from '../../findings/finding.ts'
 import { serviceFact } from '../../os/facts.ts'
@@ -14,7 +14,7 @@ import { hasCommand, type OwnService, type ServiceMember } from '../../products/
 import { buildHealthyCheck, healthQuery } from '../../products/ownServices/facts.ts'
 import { buildHandOverOps } from '../../products/ownServices/handOver.ts'
 import { listHasIdChecks } from '../../products/ownServices/identity.ts'
-import { buildListedCheck, listWordsFor } from '../../products/ownServices/roster.ts'
+import { buildListedCheck, listNameAndAddress } from '../../products/ownServices/roster.ts'
 import { listReturnChecks } from './returnChecks.ts'
 import { buildServiceStep } from './steps.ts'
 
@@ -32,7 +32,7 @@ interface MemberChanges {
 /** Former members that are not known to run leave before any joins, if the others keep the quorum. The rest leave last. */
 export function planMemberChanges({ prune }: Topology, service: OwnService, facts: Facts): MemberChanges {
   const membership = diagnoseMembership(service, facts)
-  if (!membership || findMissingData(service, facts) !== undefined)
+  if (!membership || explainMissingServiceData(service, facts) !== undefined)
     return { first: [], last: [], findings: [] }
   const { peer, former, emptied } = membership
   const newcomers = membership.newcomers.filter(
@@ -62,7 +62,7 @@ export function planMemberChanges({ prune }: Topology, service: OwnService, fact
   return {
     first: [
       ...leavingFirst.map(remove),
-      ...emptied.flatMap(member => [buildForgetStep(service, peer, member), add(member)]),
+      ...emptied.flatMap(member => [buildRemoveWipedMemberStep(service, peer, member), add(member)]),
       ...newcomers.map(add),
     ],
     last: leaving.filter(member => !leavingFirst.includes(member)).map(removeLast),
@@ -91,7 +91,7 @@ function buildAddStep(service: OwnService, peer: ServiceMember, member: ServiceM
       { await: listReturnChecks(service, member, facts), withinSeconds },
     ],
     goal: [
-      buildListedCheck(service, peer, listWordsFor(member)),
+      buildListedCheck(service, peer, listNameAndAddress(member)),
       buildHealthyCheck(service, member),
       ...listHasIdChecks(service, member),
     ],
@@ -99,15 +99,16 @@ function buildAddStep(service: OwnService, peer: ServiceMember, member: ServiceM
   })
 }
 
-function buildForgetStep(service: OwnService, peer: ServiceMember, member: ServiceMember): Step {
+function buildRemoveWipedMemberStep(service: OwnService, peer: ServiceMember, member: ServiceMember): Step {
+  const isListed = false
   return buildServiceStep(service, member.host, {
     kind: 'service.remove',
     title: `Remove ${member.host}, which has lost its data, from ${service.name}`,
     notes: [`by: ${peer.commands['members.remove'] ?? ''}`],
     // Its package may have started the member since the plan.
     onlyFor: [buildHealthyCheck(service, member)],
-    run: [buildRemoveOp(service, peer, listWordsFor(member))],
-    goal: [buildListedCheck(service, peer, listWordsFor(member), false)],
+    run: [buildRemoveOp(service, peer, listNameAndAddress(member))],
+    goal: [buildListedCheck(service, peer, listNameAndAddress(member), isListed)],
     ...RETRIES,
   })
 }
@@ -135,12 +136,12 @@ function buildRemoveStep(service: OwnService, peer: ServiceMember, former: Forme
   })
 }
 
-function reportFormerMember(service: OwnService, { word, host }: FormerMember): Finding {
-  const message = `${host ?? word} is a member of ${service.name}, and the playbook does not list it there`
-  const help =
-    host !== undefined || hasCommand(service, 'members.remove')
-      ? '`runbook apply FILE --prune` removes it'
-      : `stop ${service.units.join(' and ')} there, or list it under hosts for \`runbook apply FILE --prune\``
+function reportFormerMember(service: OwnService, { word: listedName, host }: FormerMember): Finding {
+  const message = `${host ?? listedName} is a member of ${service.name}, and the playbook does not list it there`
+  const canPrune = host !== undefined || hasCommand(service, 'members.remove')
+  const help = canPrune
+    ? '`runbook apply FILE --prune` removes it'
+    : `stop ${service.units.join(' and ')} there, or list it under hosts for \`runbook apply FILE --prune\``
   return createFinding('RB1429', service.path, message, help)
 }
 

@@ -4,17 +4,17 @@ import type { ProductHealth, StatusRow } from '../../compile/product.ts'
 import {
   diagnoseOwnService,
   explainLiveDisagreement,
-  findMissingData,
+  explainMissingServiceData,
   listLeaders,
 } from '../../diagnosis/ownServices.ts'
-import { diagnoseAgreement } from '../../diagnosis/serviceIdentity.ts'
+import { compareClusterIds } from '../../diagnosis/serviceIdentity.ts'
 import { diagnoseMembership } from '../../diagnosis/serviceRoster.ts'
 import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { listBackedUpServices, nameServiceData } from '../../products/ownServices/data.ts'
 import { listOwnServices, type OwnService } from '../../products/ownServices/declared.ts'
 import { describeHealth, healthQuery, listReplyQueries } from '../../products/ownServices/facts.ts'
-import { describeRefusal, describeUntold } from './members.ts'
+import { describeRefusal, explainInconclusiveCommand } from './members.ts'
 
 export function listServiceOffers(topology: Topology): readonly Offer[] {
   return listOwnServices(topology).map(service => ({
@@ -52,8 +52,8 @@ export function listServiceHoldings(topology: Topology): readonly Holding[] {
   return listOwnServices(topology).flatMap((service): Holding | [] => {
     const { data } = service
     const judge: Holding['judge'] = facts => {
-      if (findMissingData(service, facts) !== undefined) return 'absent'
-      const isOneCluster = diagnoseAgreement(service, facts).is === 'agreed'
+      if (explainMissingServiceData(service, facts) !== undefined) return 'absent'
+      const isOneCluster = compareClusterIds(service, facts).is === 'agreed'
       return isOneCluster && diagnoseOwnService(service, facts).up > 0 ? 'there' : 'unknown'
     }
     const holding = { name: nameServiceData(service), judge }
@@ -62,7 +62,8 @@ export function listServiceHoldings(topology: Topology): readonly Holding[] {
       return { ...holding, inBackup: 'elsewhere', excuse: `elsewhere: ${data.elsewhere}` }
     if (listBackedUpServices(topology).includes(service))
       return { ...holding, inBackup: 'copy', isDataPart: true }
-    return (data ?? topology.backup) ? { ...holding, inBackup: 'no' } : []
+    const isBackupExpected = data !== undefined || topology.backup !== undefined
+    return isBackupExpected ? { ...holding, inBackup: 'no' } : []
   })
 }
 
@@ -82,16 +83,16 @@ export function buildServiceStatusRows(topology: Topology, facts: Facts): readon
   return listOwnServices(topology).flatMap(service =>
     service.members.map((member): StatusRow => {
       const health = lookUpAnswer(healthQuery(service, member), facts)
-      const untold = describeUntold(service, member, facts)
-      const refusal = describeRefusal(service, member, facts)
+      const whyUnknown = explainInconclusiveCommand(service, member, facts)
+      const whyNotServing = describeRefusal(service, member, facts)
       const row = {
         item: service.name,
         host: member.host,
-        detail: untold ?? refusal ?? describeHealth(health),
+        detail: whyUnknown ?? whyNotServing ?? describeHealth(health),
       }
-      if (health === undefined || untold !== undefined) return { ...row, state: 'unknown' }
+      if (health === undefined || whyUnknown !== undefined) return { ...row, state: 'unknown' }
       if (health === null) return { ...row, state: 'absent' }
-      return { ...row, state: health.healthy && refusal === undefined ? 'ok' : 'degraded' }
+      return { ...row, state: health.healthy && whyNotServing === undefined ? 'ok' : 'degraded' }
     }),
   )
 }
@@ -115,14 +116,15 @@ function listFormerMemberProblems(service: OwnService, facts: Facts): readonly P
 function findServiceProblem(service: OwnService, facts: Facts): Problem | undefined {
   const { name, needed, whenLost } = service
   const { is, up, members } = diagnoseOwnService(service, facts)
-  const procedure =
-    whenLost === undefined ? '' : `. Your procedure: ${whenLost.trim().replace(/\n[^]*/, ' …')}`
-  if (is === 'lost' && (members > 1 || procedure !== ''))
+  const firstLine = whenLost?.trim().replace(/\n[^]*/, ' …')
+  const procedure = firstLine === undefined ? '' : `. Your procedure: ${firstLine}`
+  const addsToMemberProblems = members > 1 || procedure !== ''
+  if (is === 'lost' && addsToMemberProblems)
     return {
       text: `${name} has lost its quorum: ${up} of ${members} members are healthy, and it needs ${needed}${procedure}`,
     }
   const replies = listReplyQueries(service, 'client.read').map(query => lookUpAnswer(query, facts))
-  const { why } = replies.find(reply => reply?.why) ?? {}
-  const isClientRefused = up >= needed && why !== undefined && !replies.some(reply => reply?.passes)
-  return isClientRefused ? { text: `${name} is healthy, but 'client.read' ${why}` } : undefined
+  if (up < needed || replies.some(reply => reply?.passes)) return undefined
+  const readError = replies.find(reply => reply?.why)?.why
+  return readError ? { text: `${name} is healthy, but 'client.read' ${readError}` } : undefined
 }

@@ -76,8 +76,8 @@ function listEditsThatNeverConverge(edits: readonly Check['args'][]): readonly n
       return text === before ? [] : [i]
     })
   try {
-    applyAllAndListChanged()
-    applyAllAndListChanged()
+    const roundsToSettle = 2
+    for (let round = 0; round < roundsToSettle; round++) applyAllAndListChanged()
     return applyAllAndListChanged()
   } catch {
     // Editing a block of text throws if another edit has removed the block's end marker.
@@ -90,12 +90,14 @@ function removesLineThatOtherEditWants({ args: edit }: Check, { args: otherEdit 
   const isPlainLine = (args: Check['args']): boolean =>
     ['with', 'begin', 'occurrence'].every(name => getProperty(args, name) === undefined)
   if (!isPlainLine(edit) || !isPlainLine(otherEdit)) return false
-  const text = requireStringArg(otherEdit, 'text')
+  const wantedLine = requireStringArg(otherEdit, 'text')
   const differs = (name: string): boolean =>
     formatJsonValue(getProperty(edit, name)) !== formatJsonValue(getProperty(otherEdit, name))
-  if (getProperty(otherEdit, 'state') === 'absent' || text.includes('\n')) return false
-  if (getProperty(edit, 'section') !== undefined && differs('section')) return false
+  const otherWantsOneLine = getProperty(otherEdit, 'state') !== 'absent' && !wantedLine.includes('\n')
+  const isInOtherSection = getProperty(edit, 'section') !== undefined && differs('section')
+  if (!otherWantsOneLine || isInOtherSection) return false
   const pattern = getProperty(edit, 'match')
-  const matchesWantedLine = typeof pattern === 'string' && compileLinePattern(pattern, [])(text)
-  return differs('text') ? matchesWantedLine : getProperty(edit, 'state') === 'absent'
+  const matchesWantedLine = typeof pattern === 'string' && compileLinePattern(pattern, [])(wantedLine)
+  const deletesItsLine = getProperty(edit, 'state') === 'absent'
+  return differs('text') ? matchesWantedLine : deletesItsLine
 }

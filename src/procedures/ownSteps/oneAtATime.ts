@@ -20,7 +20,7 @@ import type { Check, Op, Step, StepId } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { isBootSetting } from '../../steps/kinds/service.ts'
 import type { ExpandedEntry } from './expand.ts'
-import { createOpeningFinder } from './openings.ts'
+import { createAwaitedMembershipStepLookup } from './openings.ts'
 import { findOutages, listStartsOfStoppedPeers, type Outage, type Surroundings } from './outages.ts'
 import { listPendingSteps } from './pendingSteps.ts'
 import { findReachable, type Placement } from './place.ts'
@@ -52,7 +52,7 @@ export function takeMembersDownOneAtATime(
   let pendingIds: ReadonlySet<StepId> | undefined
   const mayRun = ({ id }: Step): boolean =>
     (pendingIds ??= new Set(listPendingSteps(sorted, topology, facts).map(step => step.id))).has(id)
-  const listOpeningsBefore = createOpeningFinder(sorted, topology, facts, products)
+  const listOpeningsBefore = createAwaitedMembershipStepLookup(sorted, topology, facts, products)
   const disrupting = sorted.flatMap(step => {
     const entry = entries.get(step.id)
     if (entry === undefined) return []
@@ -60,7 +60,7 @@ export function takeMembersDownOneAtATime(
     const surroundings = (): Surroundings =>
       getOrCompute(surroundingsByPlace, place, () => {
         const ancestors = listAncestors(step.id)
-        return predictSurroundings(
+        return predictFactsAndMembersAfter(
           sorted.filter(({ id }) => ancestors.has(id)),
           topology,
           facts,
@@ -89,7 +89,8 @@ export function takeMembersDownOneAtATime(
       ({ id }) => outage.mayRun() && !listAncestors(id).has(first.id),
     )
     for (const { id } of starts) addNeed(first.id, id)
-    if (starts.length > 0) update(first.id, ({ run }) => ({ run: [...awaitSilentPeers(outage), ...run] }))
+    if (starts.length > 0)
+      update(first.id, ({ run }) => ({ run: [...buildWaitForSilentPeers(outage), ...run] }))
   }
   holdCausesUntilTheirTurn(ofGroups, sorted, listAncestors, addNeed)
   for (const outage of outages) {
@@ -112,7 +113,7 @@ export function takeMembersDownOneAtATime(
     const entry = entries.get(first.id)
     const isDrained = entry?.groups.some(({ drain = false }) => drain !== false) === true
     const others = overlaps.get(outage) ?? []
-    const isWrapped = canWrap(outage, entry)
+    const isWrapped = canPassSecretAcrossOutage(outage, entry)
     const waits = planWaits(
       outage,
       others,
@@ -144,25 +145,32 @@ export function takeMembersDownOneAtATime(
 }
 
 /** Awaits the peers before a step's first op, and again right before the op that takes the member down. */
-function withPeersAwaited(run: readonly Op[], handOver: readonly Op[], waits: readonly Op[]): readonly Op[] {
-  const harmlessCount = run[0] && isBootSetting(run[0]) ? 1 : 0
-  const preparations = [...handOver, ...run.slice(0, harmlessCount)]
-  return [...(preparations.length > 0 ? waits : []), ...preparations, ...waits, ...run.slice(harmlessCount)]
+function withPeersAwaited(
+  run: readonly Op[],
+  handOver: readonly Op[],
+  waitForPeers: readonly Op[],
+): readonly Op[] {
+  const [firstOp] = run
+  const harmlessOps = firstOp && isBootSetting(firstOp) ? [firstOp] : []
+  const disruptiveOps = run.slice(harmlessOps.length)
+  const preparations = [...handOver, ...harmlessOps]
+  if (preparations.length === 0) return [...waitForPeers, ...disruptiveOps]
+  return [...waitForPeers, ...preparations, ...waitForPeers, ...disruptiveOps]
 }
 
 const identifyMember = ({ group, host }: Member): string => `${group?.name ?? ''}@${host}`
 
 function describePace(group: NonNullable<Member['group']>, outage: Outage): string {
   if (!group.isSetUpByOwnSteps) return ', one at a time'
-  const peers = listPeers(outage, []).find(one => one.group.name === group.name)?.all ?? []
-  if (
-    !peers.some(
-      ({ running, isMissed }) => isMissed === true || checkHolds(running, outage.surroundings.expected),
-    )
+  const peers = listPeersByGroup(outage, []).find(one => one.group.name === group.name)?.all ?? []
+  const { expected } = outage.surroundings
+  const isGroupInService = peers.some(peer => peer.isMissed === true || checkHolds(peer.running, expected))
+  if (!isGroupInService) return ''
+  const leader = [...peers, ...outage.members].find(
+    member => member.group?.name === group.name && member.isLeader,
   )
-    return ''
-  const leader = [...peers, ...outage.members].find(one => one.group?.name === group.name && one.isLeader)
-  return `, one at a time, each healthy before the next${leader ? `, the leader ${leader.host} last` : ''}`
+  const leaderNote = leader ? `, the leader ${leader.host} last` : ''
+  return `, one at a time, each healthy before the next${leaderNote}`
 }
 
 /**
@@ -174,7 +182,7 @@ function reportDoubtfulPeers(
   returned: ReadonlySet<string>,
   { path, name }: ExpandedEntry,
 ): readonly Finding[] {
-  return listPeers(outage, []).flatMap(({ group, all }) => {
+  return listPeersByGroup(outage, []).flatMap(({ group, all }) => {
     if ([...outage.members].some(member => member.group?.name === group.name && member.isMissed)) return []
     const { doubt } = all.find(peer => peer.doubt && !returned.has(identifyMember(peer))) ?? {}
     return doubt
@@ -189,35 +197,36 @@ function reportDoubtfulPeers(
 }
 
 /** True if the outage begins and ends within a command that outlives it, and whose input is free for a secret. */
-function canWrap({ first, last }: Outage, entry: ExpandedEntry | undefined): boolean {
-  return (
-    first === last &&
-    entry?.disruptions?.get(first.id)?.some(({ on }) => on === 'host') === false &&
-    first.run.every(op => !('exec' in op) || op.exec.stdin === undefined)
-  )
+function canPassSecretAcrossOutage({ first, last }: Outage, entry: ExpandedEntry | undefined): boolean {
+  const isSingleStep = first === last
+  const disruptions = entry?.disruptions?.get(first.id)
+  if (!isSingleStep || !disruptions) return false
+  const takesHostDown = disruptions.some(({ on }) => on === 'host')
+  const isStdinTaken = first.run.some(op => 'exec' in op && op.exec.stdin !== undefined)
+  return !takesHostDown && !isStdinTaken
 }
 
 function reportLockedOut({ members }: Outage, { path, name }: ExpandedEntry): readonly Finding[] {
-  return [...members].flatMap(({ host, withOwnSecret, rejoin }) => {
+  return [...members].flatMap(({ host, withOwnSecret: unlockWithOwnKey, rejoin: unlockThroughPeer }) => {
+    if (!unlockWithOwnKey || unlockThroughPeer) return []
     const message = `after '${name}' ${host} would wait for a key that no other host can tell`
-    return withOwnSecret && !rejoin ? createFinding('RB1252', path, message, withOwnSecret.help, host) : []
+    return createFinding('RB1252', path, message, unlockWithOwnKey.help, host)
   })
 }
 
 /** With `--only`, built-in steps may be left out, and hosts that did not answer get none. Their goals are not counted on. */
-function predictSurroundings(
-  earlier: readonly Step[],
+function predictFactsAndMembersAfter(
+  earlierSteps: readonly Step[],
   topology: Topology,
   facts: Facts,
   products: readonly Product[],
 ): Surroundings {
-  const answering = listAnsweringHosts(facts)
-  const builtIn = topology.only === undefined ? earlier.filter(step => !comesFromPlaybook(step)) : []
+  const answeringHosts = listAnsweringHosts(facts)
+  const maySkipBuiltInSteps = topology.only !== undefined
+  const certainSteps = maySkipBuiltInSteps ? [] : earlierSteps.filter(step => !comesFromPlaybook(step))
+  const certainGoals = certainSteps.flatMap(step => step.goal).filter(({ host }) => answeringHosts.has(host))
   const expected = new Map(facts)
-  updateFactsAsIfChecksPass(
-    expected,
-    builtIn.flatMap(({ goal }) => goal.filter(({ host }) => answering.has(host))),
-  )
+  updateFactsAsIfChecksPass(expected, certainGoals)
   const members = products.flatMap(product => product.listMembers?.(topology, expected) ?? [])
   return { expected, membersByHost: groupByKey(members, ({ host }) => host) }
 }
@@ -252,16 +261,16 @@ function chainOutages(
 }
 
 /** Lists the groups of an outage, each with its members on other hosts: all of them, and those that stay up. */
-function listPeers({ first, members, surroundings }: Outage, others: readonly Outage[]) {
-  const groups = new Map([...members].flatMap(({ group }) => (group ? [[group.name, group] as const] : [])))
-  const everyMember = [...surroundings.membersByHost.values()].flat()
-  return [...groups.values()].map(group => {
+function listPeersByGroup(outage: Outage, concurrentOutages: readonly Outage[]) {
+  const affectedGroups = [...outage.members].flatMap(member => member.group ?? [])
+  const groupsByName = new Map(affectedGroups.map(group => [group.name, group]))
+  const clusterMembers = [...outage.surroundings.membersByHost.values()].flat()
+  const getHost = ({ first: firstStep }: Outage) => firstStep.host
+  return [...groupsByName.values()].map(group => {
     const isInGroup = (member: Member): boolean => member.group?.name === group.name
-    const downHosts = others
-      .filter(other => [...other.members].some(isInGroup))
-      .map(other => other.first.host)
-    const all = everyMember.filter(member => isInGroup(member) && member.host !== first.host)
-    return { group, all, staying: all.filter(({ host }) => !downHosts.includes(host)) }
+    const peers = clusterMembers.filter(member => isInGroup(member) && member.host !== getHost(outage))
+    const hostsAlsoDown = concurrentOutages.filter(other => [...other.members].some(isInGroup)).map(getHost)
+    return { group, all: peers, staying: peers.filter(peer => !hostsAlsoDown.includes(peer.host)) }
   })
 }
 
@@ -276,11 +285,13 @@ function lacksQuorum({ needs = 0 }: NonNullable<Member['group']>, up: number, ho
  * Waits for the peers that have not answered, if the others alone cannot keep the quorum that their starts bring back.
  * A plan `--without` these peers then leaves the outage undone.
  */
-function awaitSilentPeers(outage: Outage): readonly Op[] {
-  const checks = listPeers(outage, []).flatMap(({ group, all }) => {
-    const silent = all.filter(({ running }) => !outage.surroundings.expected.has(factKey(running)))
-    const areNeeded = lacksQuorum(group, countHosts(all) - countHosts(silent), countHosts(all) + 1)
-    return areNeeded ? silent.map(({ running }) => running) : []
+function buildWaitForSilentPeers(outage: Outage): readonly Op[] {
+  const isSilent = (peer: Member): boolean => !outage.surroundings.expected.has(factKey(peer.running))
+  const checks = listPeersByGroup(outage, []).flatMap(({ group, all: peers }) => {
+    const silentPeers = peers.filter(isSilent)
+    const answeringCount = countHosts(peers) - countHosts(silentPeers)
+    const sizeWithOwnHost = countHosts(peers) + 1
+    return lacksQuorum(group, answeringCount, sizeWithOwnHost) ? silentPeers.map(peer => peer.running) : []
   })
   return checks.length === 0 ? [] : [{ await: dropDuplicates(checks), withinSeconds: PEERS_SECONDS }]
 }
@@ -297,7 +308,7 @@ function planWaits(
   isWrapped: boolean,
   sendsClients: (inService: Check) => boolean,
 ): { readonly before: readonly Op[]; readonly after: readonly Op[] } {
-  const peers = listPeers(outage, others)
+  const peers = listPeersByGroup(outage, others)
   const isQuorumLost = peers.some(({ group, all, staying }) =>
     lacksQuorum(group, countHosts(staying) + 1, countHosts(all) + 1),
   )
@@ -370,7 +381,7 @@ function reportGroupsLeftEmpty(
   { path, name }: ExpandedEntry,
 ): readonly Finding[] {
   const earlier = others.filter(other => inOrder.indexOf(other) < inOrder.indexOf(outage))
-  return listPeers(outage, earlier)
+  return listPeersByGroup(outage, earlier)
     .filter(({ group, all, staying }) => group.needs === undefined && all.length > 0 && staying.length === 0)
     .map(({ group }) =>
       createFinding(

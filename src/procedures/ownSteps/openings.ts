@@ -10,19 +10,22 @@ import type { ExpandedEntry } from './expand.ts'
 import { startsUnitOf } from './outages.ts'
 import { findReachable } from './place.ts'
 
-export function moveOpeningsBeforeStarts(
+export function moveMembershipStepsBeforeStarts(
   steps: readonly Step[],
   expanded: readonly ExpandedEntry[],
   members: readonly Member[],
   facts: Facts,
 ): readonly Step[] {
-  const opening = members.filter(({ openingSteps = [] }) => openingSteps.length > 0)
-  const groups = [...groupByKey(opening, ({ group }) => group?.name ?? '').values()]
-  return groups.reduce((moved, group) => moveOpenings(moved, expanded, group, facts), steps)
+  const withMembershipSteps = members.filter(({ openingSteps = [] }) => openingSteps.length > 0)
+  const groups = [...groupByKey(withMembershipSteps, ({ group }) => group?.name ?? '').values()]
+  return groups.reduce(
+    (reordered, group) => moveMembershipStepsOfGroup(reordered, expanded, group, facts),
+    steps,
+  )
 }
 
 /** The openings wait for all that precedes the start of a member that is down. Every member's start waits for them. */
-function moveOpenings(
+function moveMembershipStepsOfGroup(
   steps: readonly Step[],
   expanded: readonly ExpandedEntry[],
   members: readonly Member[],
@@ -37,7 +40,7 @@ function moveOpenings(
   const starts = members.flatMap(listStarts).filter(id => stepsBefore.has(id))
   const down = members.filter(({ up = [] }) => !up.every(check => checkHolds(check, facts)))
   if (starts.length === 0 || down.some(member => listStarts(member).length === 0)) return steps
-  const fromFirstStart = new Set([...starts, ...findFollowers(starts, steps)])
+  const fromFirstStart = new Set([...starts, ...collectDependentSteps(starts, steps)])
   const preparations = [...findReachable(down.flatMap(listStarts), getNeeds)]
   const earlier = preparations.filter(id => !fromFirstStart.has(id))
   return steps.map(step => {
@@ -55,21 +58,22 @@ function listStartsOf(member: Member, expanded: readonly ExpandedEntry[]): reado
   })
 }
 
-function findFollowers(ids: readonly StepId[], steps: readonly Step[]): ReadonlySet<StepId> {
+function collectDependentSteps(ids: readonly StepId[], steps: readonly Step[]): ReadonlySet<StepId> {
   const edges = steps.flatMap(({ id, needs }) => needs.map(need => ({ id, need })))
   const edgesByNeed = groupByKey(edges, ({ need }) => need)
   return findReachable(ids, need => edgesByNeed.get(need)?.map(({ id }) => id) ?? [])
 }
 
 /** Creates a function that lists the openings for which a step waits. Steps on either side of one find other members up. */
-export function createOpeningFinder(
+export function createAwaitedMembershipStepLookup(
   steps: readonly Step[],
   topology: Topology,
   facts: Facts,
   products: readonly Product[],
 ): (id: StepId) => readonly StepId[] {
-  const members = products.flatMap(one => (one.followsOwnSteps && one.listMembers?.(topology, facts)) ?? [])
-  const openings = [...new Set(members.flatMap(({ openingSteps = [] }) => openingSteps))]
-  const followers = new Map(openings.map(opening => [opening, findFollowers([opening], steps)]))
-  return id => openings.filter(opening => followers.get(opening)?.has(id))
+  const serviceProducts = products.filter(product => product.followsOwnSteps)
+  const members = serviceProducts.flatMap(product => product.listMembers?.(topology, facts) ?? [])
+  const membershipSteps = [...new Set(members.flatMap(({ openingSteps = [] }) => openingSteps))]
+  const dependentsByStep = new Map(membershipSteps.map(step => [step, collectDependentSteps([step], steps)]))
+  return id => membershipSteps.filter(step => dependentsByStep.get(step)?.has(id))
 }

@@ -90,13 +90,15 @@ function findEffectOnMember(
   steps: readonly DisruptingStep[],
   expected: Facts,
 ): UnitEffect | undefined {
-  const effect = findEffect(disruption, livesOn, expected)
+  const effect = findEffectOnMemberUnit(disruption, livesOn, expected)
   if (!contradictsExpectedJson(running.is, expected.get(factKey(running)))) return effect
   if (!isMissed || (effect !== 'start' && effect !== 'restart') || !step.mayRun()) return undefined
   // A new member is often started before its settings are written, and can join only after the restart that follows them.
   const restartsMember = (later: DisruptingStep): boolean =>
     later.step.host === host &&
-    later.disruptions.some(one => one.on !== 'host' && findEffect(one, livesOn, expected) === 'restart') &&
+    later.disruptions.some(
+      one => one.on !== 'host' && findEffectOnMemberUnit(one, livesOn, expected) === 'restart',
+    ) &&
     later.mayRun()
   return effect === 'start' && steps.slice(steps.indexOf(step) + 1).some(restartsMember)
     ? undefined
@@ -121,7 +123,7 @@ export function listStartsOfStoppedPeers(
   const starts = steps.filter(({ step, disruptions, mayRun }) => {
     const stoppedPeers = membersByHost.get(step.host)?.filter(isStoppedPeer) ?? []
     const effects = stoppedPeers.flatMap(({ livesOn }) =>
-      disruptions.map(disruption => findEffect(disruption, livesOn, expected)),
+      disruptions.map(disruption => findEffectOnMemberUnit(disruption, livesOn, expected)),
     )
     const isStart = effects.includes('start') || effects.includes('restart')
     return isStart && !step.cleanup && mayRun()
@@ -131,7 +133,7 @@ export function listStartsOfStoppedPeers(
 
 /** True if the disruption starts or restarts the member's unit by its name. */
 export function startsUnitOf({ livesOn }: Member, disruption: Disruption): boolean {
-  const effect = findEffect(disruption, livesOn, new Map())
+  const effect = findEffectOnMemberUnit(disruption, livesOn, new Map())
   return disruption.on !== 'host' && 'unit' in disruption.on && (effect === 'start' || effect === 'restart')
 }
 
@@ -141,7 +143,7 @@ export function isLeftStopped(entries: readonly ExpandedEntry[], { host, livesOn
     const stepsOfHost = steps.filter(step => step.host === host && !step.cleanup)
     return stepsOfHost.flatMap(step => disruptions?.get(step.id) ?? [])
   })
-  const effects = disruptionsOfHost.map(disruption => findEffect(disruption, livesOn, new Map()))
+  const effects = disruptionsOfHost.map(disruption => findEffectOnMemberUnit(disruption, livesOn, new Map()))
   const lastEffect = effects.findLast(effect => effect !== undefined && effect !== 'try-restart')
   return lastEffect === 'stop' || lastEffect === 'disable'
 }
@@ -156,10 +158,11 @@ export function listHostsThatMayGoDown(
 ): ReadonlySet<HostName> {
   const membersByHost = groupByKey(members, ({ host }) => host)
   const takesDown = (disruption: Disruption, host: HostName): boolean => {
-    const isUnconditional = disruption.unless === undefined
-    if (!isUnconditional && getMember(disruption.unless.is, 'version') === undefined) return false
+    const { unless: skipCheck } = disruption
+    const isUsuallySkipped = skipCheck !== undefined && getMember(skipCheck.is, 'version') === undefined
+    if (isUsuallySkipped) return false
     const membersOfHost = membersByHost.get(host) ?? []
-    const effects = membersOfHost.map(({ livesOn }) => findEffect(disruption, livesOn, new Map()))
+    const effects = membersOfHost.map(({ livesOn }) => findEffectOnMemberUnit(disruption, livesOn, new Map()))
     return effects.some(effect => effect !== undefined && effect !== 'start')
   }
   const steps = entries.flatMap(({ steps: all, disruptions }) =>
@@ -169,19 +172,23 @@ export function listHostsThatMayGoDown(
 }
 
 /** Returns what a disruption does to the unit that a member lives on. A reload that keeps serving counts as a start. */
-function findEffect(
-  { on, effect, unless }: Disruption,
-  livesOn: Foundation,
+function findEffectOnMemberUnit(
+  disruption: Disruption,
+  member: Foundation,
   facts: Facts,
 ): UnitEffect | undefined {
-  if (on === 'host') return effect
-  if ('package' in on) {
-    const isAny = on.package === '*' && livesOn.packages.length > 0
-    if (!isAny && !matchesAnyName(livesOn.packages, on.package)) return undefined
-    if (unless === undefined || !facts.has(factKey(unless))) return 'try-restart'
-    return checkHolds(unless, facts) ? undefined : effect
+  const { on: target, effect, unless: skipCheck } = disruption
+  if (target === 'host') return effect
+  if ('package' in target) {
+    const matchesWildcard = target.package === '*' && member.packages.length > 0
+    if (!matchesWildcard && !matchesAnyName(member.packages, target.package)) return undefined
+    const isOutcomeUnknown = skipCheck === undefined || !facts.has(factKey(skipCheck))
+    if (isOutcomeUnknown) return 'try-restart'
+    return checkHolds(skipCheck, facts) ? undefined : effect
   }
-  if (on.unit === livesOn.unit) return effect !== 'reload' ? effect : livesOn.reloads ? 'start' : 'restart'
-  if (effect === 'start' || !matchesAnyName(livesOn.boundTo ?? [], on.unit)) return undefined
+  const effectOfReload = member.reloads ? 'start' : 'restart'
+  if (target.unit === member.unit) return effect === 'reload' ? effectOfReload : effect
+  const spreadsToMember = effect !== 'start' && matchesAnyName(member.boundTo ?? [], target.unit)
+  if (!spreadsToMember) return undefined
   return effect === 'stop' || effect === 'disable' ? 'stop' : 'try-restart'
 }

@@ -177,7 +177,8 @@ function mergeLoopIterationsIntoOneEntry(expanded: readonly ExpandedEntry[]): re
 
 /** True if `entry` is for other hosts of a group with `atOnce`. Two batches adjoin if the loop is the group's only step. */
 function beginsNextBatch(entry: ExpandedEntry, previous: ExpandedEntry): boolean {
-  if (!entry.groups.some(({ atOnce }) => atOnce !== undefined)) return false
+  const runsInBatches = entry.groups.some(({ atOnce }) => atOnce !== undefined)
+  if (!runsInBatches) return false
   const previousHosts = new Set(previous.steps.map(({ host }) => host))
   return !entry.steps.some(({ host }) => previousHosts.has(host))
 }

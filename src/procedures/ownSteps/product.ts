@@ -19,7 +19,7 @@ import { decidedFact, listQueriesNeededToBuildSteps, expandSteps } from './expan
 import { linkRuntimeFacts } from './knownAfter.ts'
 import { allowStartByPackage } from './newUnits.ts'
 import { takeMembersDownOneAtATime } from './oneAtATime.ts'
-import { moveOpeningsBeforeStarts } from './openings.ts'
+import { moveMembershipStepsBeforeStarts } from './openings.ts'
 import {
   listPendingHandlerQueries,
   buildMarkerCleanupSteps,
@@ -90,7 +90,7 @@ function insertUserStepsAmongBuiltInSteps(
   const members = products.flatMap(one => (one.followsOwnSteps && one.listMembers?.(topology, facts)) ?? [])
   const rank: RankHosts = hosts => rankMembers(members.filter(({ host }) => hosts.includes(host)))
   const { steps, findings } = insertPlaybookSteps(stepsByProduct, expanded, listStepKinds, rank)
-  const opened = moveOpeningsBeforeStarts(steps, expanded, members, facts)
+  const opened = moveMembershipStepsBeforeStarts(steps, expanded, members, facts)
   const linked = linkRuntimeFacts(opened, expanded, stepsByProduct, topology, listStepKinds)
   const guarded = takeMembersDownOneAtATime(linked.steps, expanded, topology, facts, products)
   return {

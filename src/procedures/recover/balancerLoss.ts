@@ -117,23 +117,25 @@ function explainWhyPortWouldNotAnswer({ registry }: Topology, facts: Facts): str
 function listLoginQueries(topology: Topology, facts: Facts) {
   const dtrTopology = asDtrTopology(topology)
   if (!dtrTopology || listServersInBalancers(topology, facts, 'ucp_https').length === 0) return []
-  const isAtStake = isBalancedNameDown(topology, facts) || listManagerCas(dtrTopology, facts).length > 1
+  const doManagerCasDiffer = listManagerCas(dtrTopology, facts).length > 1
+  const mayLoginsFail = isBalancedNameDown(topology, facts) || doManagerCasDiffer
   const queries = [...listRouteOpenChecks(topology), ...listManagerCaQueries(dtrTopology)]
-  if (!isAtStake) return queries
+  if (!mayLoginsFail) return queries
   return [...queries, ...dtrTopology.dtr.replicas.map(replica => loginAddressQuery(dtrTopology, replica))]
 }
 
 /** `apply` moves DTR's logins off the balancers before such a change, and this recipe does not. */
 function explainWhyLoginsWouldFail(topology: Topology, facts: Facts): string | undefined {
   const dtrTopology = asDtrTopology(topology)
-  const current = dtrTopology && readLoginAddress(dtrTopology, facts)
-  if (!dtrTopology || !current || current.manager !== undefined) return undefined
-  const isAddressChanged = current.at !== getBalancedAddress(topology)
+  const loginAddress = dtrTopology && readLoginAddress(dtrTopology, facts)
+  const bypassesBalancers = loginAddress?.manager !== undefined
+  if (!dtrTopology || !loginAddress || bypassesBalancers) return undefined
+  const isAddressChanged = loginAddress.at !== getBalancedAddress(topology)
   if (isAddressChanged && findDangerToLoginAddress(dtrTopology, facts) === 'closes')
-    return `DTR checks logins at ${current.at}, and the balancers would close that port`
-  const balanced = listServersInBalancers(topology, facts, 'ucp_https')
-  const added = dtrTopology.ucp.managers.filter(host => !balanced.includes(host))
-  if (balanced.length === 0 || added.length === 0) return undefined
+    return `DTR checks logins at ${loginAddress.at}, and the balancers would close that port`
+  const managersInPool = listServersInBalancers(topology, facts, 'ucp_https')
+  const addedManagers = dtrTopology.ucp.managers.filter(host => !managersInPool.includes(host))
+  if (managersInPool.length === 0 || addedManagers.length === 0) return undefined
   if (listManagerCas(dtrTopology, facts).length <= 1) return undefined
-  return `the balancers would send DTR's logins to ${added.join(', ')} too, but the managers have different CAs, and DTR trusts only one`
+  return `the balancers would send DTR's logins to ${addedManagers.join(', ')} too, but the managers have different CAs, and DTR trusts only one`
 }

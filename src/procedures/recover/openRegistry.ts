@@ -38,7 +38,7 @@ function repairUnhealthyMembers(
 ): readonly RecipePart[] {
   // Include the host setup steps, because a registry in containers needs Docker Engine.
   const parts = reuseApplySteps({ ...hostSetupKinds, ...kinds, loadBalancer: [] }, lost).map(part =>
-    part.productName === 'loadBalancer' ? letBalancersFollow(part, lost) : part,
+    part.productName === 'loadBalancer' ? withBalancerUpdateOnSchemeChange(part, lost) : part,
   )
   return parts.map(part => ({
     ...part,
@@ -62,19 +62,19 @@ function repairUnhealthyMembers(
 }
 
 /** Sets the balancers up if the members get another scheme. Otherwise their steps stay out, and so do the guards of those steps. */
-function letBalancersFollow(idle: RecipePart, lost: readonly HostName[]): RecipePart {
-  const [following = idle] = reuseApplySteps({ loadBalancer: balancerKinds }, lost)
+function withBalancerUpdateOnSchemeChange(leaveBalancers: RecipePart, lost: readonly HostName[]): RecipePart {
+  const [updateBalancers = leaveBalancers] = reuseApplySteps({ loadBalancer: balancerKinds }, lost)
   const choose = (topology: Topology, facts: Facts): RecipePart =>
-    mustBalancersFollow(withoutLostHosts(topology, lost), facts) ? following : idle
+    doBalancersNeedNewScheme(withoutLostHosts(topology, lost), facts) ? updateBalancers : leaveBalancers
   return {
-    ...idle,
+    ...leaveBalancers,
     play: context => choose(context.topology, context.facts).play(context),
     findings: (topology, facts) => choose(topology, facts).findings?.(topology, facts) ?? [],
   }
 }
 
 /** True if the members get another scheme than they have, and balancers are left that have to follow. */
-function mustBalancersFollow(topology: Topology, facts: Facts): boolean {
+function doBalancersNeedNewScheme(topology: Topology, facts: Facts): boolean {
   const { registry, loadBalancer } = topology
   if (!registry || !loadBalancer) return false
   const hasBalancerHosts = 'hosts' in loadBalancer && loadBalancer.hosts.length > 0

@@ -88,13 +88,13 @@ export function doesRecipeFit(recipe: Recipe, look: RecoveryContext): boolean {
 
 /** Returns the recipes that a diagnosis calls for and that fit. Omits one that is part of another. */
 export function findApplicableRecoveryRecipes(
-  look: RecoveryContext,
+  context: RecoveryContext,
   diagnosis: Diagnosis,
 ): readonly Recipe[] {
-  const repairs = listRemedies(diagnosis).map(remedy => remedy.repair?.(diagnosis))
-  const recoveries = repairs.filter(repair => repair?.verb === 'recover')
-  const named = recoveries.flatMap(repair => findRecipeByName(repair.recipe) ?? [])
-  const fitting = [...new Set(named)].filter(recipe => doesRecipeFit(recipe, look))
-  const includedNames = fitting.flatMap(recipe => recipe.includes ?? [])
-  return fitting.filter(recipe => !includedNames.includes(recipe.name))
+  const advisedCommands = listRemedies(diagnosis).map(remedy => remedy.repair?.(diagnosis))
+  const recoverCommands = advisedCommands.filter(command => command?.verb === 'recover')
+  const advisedRecipes = recoverCommands.flatMap(command => findRecipeByName(command.recipe) ?? [])
+  const fitting = [...new Set(advisedRecipes)].filter(recipe => doesRecipeFit(recipe, context))
+  const coveredByOthers = fitting.flatMap(recipe => recipe.includes ?? [])
+  return fitting.filter(recipe => !coveredByOthers.includes(recipe.name))
 }

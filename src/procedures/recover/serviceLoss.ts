@@ -1,4 +1,4 @@
-import { findMissingData } from '../../diagnosis/ownServices.ts'
+import { explainMissingServiceData } from '../../diagnosis/ownServices.ts'
 import { listBackedUpServices } from '../../products/ownServices/data.ts'
 import { ownServices } from '../catalog/ownServices.ts'
 import { defineRecoveryRecipe } from './defineRecipe.ts'
@@ -18,7 +18,7 @@ export const serviceLoss: Recipe = defineRecoveryRecipe({
   source: "the service's `data` in the playbook",
   restores: true,
   applies: ({ topology, facts }) =>
-    listBackedUpServices(topology).some(service => findMissingData(service, facts))
+    listBackedUpServices(topology).some(service => explainMissingServiceData(service, facts))
       ? []
       : refuseRecovery('service-loss', 'no service is known to have lost its data', ['services']),
   parts: () => [

@@ -41,24 +41,26 @@ function withoutLostHostsLeavingWorkersInSwarm(topology: Topology, lostHosts: re
 function planManagerRecovery(lostHosts: readonly HostName[]): StepPlanner {
   return context => {
     const recovery = { topology: context.topology, facts: context.facts, lost: lostHosts }
-    if (isBeforeFirstQuery(context.facts) || needsNewManagerCluster(recovery))
-      return planNewManagerCluster(lostHosts)(context)
+    const mayNeedNewCluster = isBeforeFirstQuery(context.facts) || needsNewManagerCluster(recovery)
+    if (mayNeedNewCluster) return planNewManagerCluster(lostHosts)(context)
     const topology = withoutLostHostsLeavingWorkersInSwarm(context.topology, lostHosts)
-    return filterStepsByKind(convergeUcp({ ...context, topology }), ['ucp.demote', 'ucp.strike'])
+    const managerRemovalKinds = ['ucp.demote', 'ucp.strike'] as const
+    return filterStepsByKind(convergeUcp({ ...context, topology }), managerRemovalKinds)
   }
 }
 
 function planDtrRecovery(lostHosts: readonly HostName[]): StepPlanner {
   return context => {
     const recovery = { topology: context.topology, facts: context.facts, lost: lostHosts }
-    if (isBeforeFirstQuery(context.facts) || mayDtrHaveLostQuorum(recovery))
-      return planDtrRepair(lostHosts)(context)
+    const cannotRuleOutQuorumLoss = isBeforeFirstQuery(context.facts) || mayDtrHaveLostQuorum(recovery)
+    if (cannotRuleOutQuorumLoss) return planDtrRepair(lostHosts)(context)
     // A rebuilt host can take a replica only once `apply` has made it a node again.
     const replicaHosts = context.topology.dtr?.replicas.map(({ host }) => host) ?? []
-    const rebuilt = replicaHosts.filter(host => reportsNoSwarm(context.facts, host))
-    const topology = withoutLostHosts(context.topology, [...lostHosts, ...rebuilt])
+    const hostsOutsideSwarm = replicaHosts.filter(host => reportsNoSwarm(context.facts, host))
+    const topology = withoutLostHosts(context.topology, [...lostHosts, ...hostsOutsideSwarm])
+    const withoutHealthWait = dtrMembershipKinds.filter(kind => kind !== 'dtr.whole')
     // No replica becomes healthy without its storage, which another recipe repairs.
-    const kinds = dtrMembershipKinds.filter(kind => kind !== 'dtr.whole' || !isDtrStorageFailing(recovery))
+    const kinds = isDtrStorageFailing(recovery) ? withoutHealthWait : dtrMembershipKinds
     return asDtrTopology(topology) ? filterStepsByKind(convergeDtr({ ...context, topology }), kinds) : []
   }
 }

@@ -63,13 +63,11 @@ function findHostsThatWaitForDtr(topology: Topology, facts: Facts): readonly Hos
 
 /** Lists the plain workers that only `restore` may let join, since a service would start there with an empty volume. */
 function listWorkersWithLostVolume(topology: Topology, facts: Facts): readonly HostName[] {
-  const needed = [
-    ...(getClusterSpec(topology)?.managers ?? []),
-    ...(topology.dtr?.replicas ?? []).map(({ host }) => host),
-  ]
-  return listMissingVolumes(topology, facts).flatMap(({ volume, host }) =>
-    host && isBackedUp(volume.decision) && !needed.includes(host) ? host : [],
-  )
+  const managers = getClusterSpec(topology)?.managers ?? []
+  const replicaHosts = topology.dtr?.replicas.map(({ host }) => host) ?? []
+  const isPlainWorker = (host: HostName): boolean => !managers.includes(host) && !replicaHosts.includes(host)
+  const restorable = listMissingVolumes(topology, facts).filter(({ volume }) => isBackedUp(volume.decision))
+  return restorable.flatMap(({ host }) => (host && isPlainWorker(host) ? host : []))
 }
 
 /** Rejoins the removed managers one at a time, then all other nodes that are missing from the swarm. */
@@ -153,11 +151,11 @@ function planReplicaRejoin(lostHosts: readonly HostName[]): StepPlanner {
     const topology = withoutLostHosts(context.topology, lostHosts)
     const recovery = { topology, facts: context.facts, lost: [] }
     const { verdict = 'none' } = assessDtr(recovery)?.diagnosis ?? {}
-    const canJoin =
-      ['healthy', 'degraded', 'ghost'].includes(verdict) &&
-      listUnhealthyUnlistedReplicas(recovery).length === 0
+    const hasQuorum = ['healthy', 'degraded', 'ghost'].includes(verdict)
+    const canJoin = hasQuorum && listUnhealthyUnlistedReplicas(recovery).length === 0
     if (!canJoin) return []
-    return filterStepsByKind(planDtrSteps({ ...context, topology }, true), dtrMembershipKinds)
+    const wipesOldReplicaData = true
+    return filterStepsByKind(planDtrSteps({ ...context, topology }, wipesOldReplicaData), dtrMembershipKinds)
   }
 }
 

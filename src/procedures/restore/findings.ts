@@ -29,16 +29,16 @@ export function listRestoreQueries(topology: Topology): readonly FactRef[] {
 export function checkSwarmRestore(topology: Topology, set: BackupSet, facts: Facts): readonly Finding[] {
   const mismatches = checkPlaybookFitsBackup(topology, set, facts)
   const isOtherKind = set.parts.includes('ucp') !== (topology.ucp !== undefined)
-  return isOtherKind || keepsCluster(topology, facts, set)
+  return isOtherKind || doesRestoreKeepRunningCluster(topology, facts, set)
     ? mismatches
     : [...mismatches, ...checkRunningCluster(topology, set, facts)]
 }
 
-function keepsCluster(topology: Topology, facts: Facts, set: BackupSet): boolean {
-  return (
-    isSwarmKeptForVolumes(topology, facts, set) ||
-    (set.dtr !== undefined && hasUcpSurvived(topology, facts, set) && !hasDtrSurvived(topology, facts, set))
-  )
+function doesRestoreKeepRunningCluster(topology: Topology, facts: Facts, set: BackupSet): boolean {
+  if (isSwarmKeptForVolumes(topology, facts, set)) return true
+  if (set.dtr === undefined) return false
+  const isOnlyDtrLost = hasUcpSurvived(topology, facts, set) && !hasDtrSurvived(topology, facts, set)
+  return isOnlyDtrLost
 }
 
 /** Compares the playbook with the backup, for the parts that have to be restored. */
@@ -48,7 +48,7 @@ export function checkPlaybookFitsBackup(
   facts: Facts,
 ): readonly Finding[] {
   const { ucp, storage, hosts } = topology
-  const restoresCluster = !keepsCluster(topology, facts, set)
+  const restoresCluster = !doesRestoreKeepRunningCluster(topology, facts, set)
   const dtr =
     !hasUcpSurvived(topology, facts, set) && hasDtrSurvived(topology, facts, set) ? undefined : topology.dtr
   const findings: Finding[] = []

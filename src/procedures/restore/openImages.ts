@@ -33,18 +33,19 @@ export function listImageRestoreQueries(topology: Topology, source: RestoreSourc
   return [
     ...(imagesQuery && hasRestorableImages ? [imagesQuery] : []),
     ...listSnapshotTargetQueries(topology, source),
-    ...listEarlierExportGoneChecks(topology, source),
+    ...listFormerStorageIsEmptyChecks(topology, source),
     ...listImageLossQueries(topology, new Map()),
   ]
 }
 
 /** A set must not take the place of the export that it was made of while that still has images: they may be newer. */
-function listEarlierExportGoneChecks(
+function listFormerStorageIsEmptyChecks(
   topology: Topology,
   { set: { registry } }: RestoreSource,
 ): readonly Check[] {
-  const isGivenUp = isAccepted(topology, 'RB1057')
-  if (!registry || registry.storage === nameStorage(topology.storage) || isGivenUp) return []
+  const isImageLossAccepted = isAccepted(topology, 'RB1057')
+  const hasMovedSinceBackup = registry && registry.storage !== nameStorage(topology.storage)
+  if (!hasMovedSinceBackup || isImageLossAccepted) return []
   const query = exportRemainsQuery(topology, registry.storage)
   return query ? [{ ...query, is: { hasImages: false } }] : []
 }
@@ -90,7 +91,7 @@ export function checkRegistryRestore(
   }
   if (registry.storage !== nameStorage(topology.storage)) {
     const message = `set ${set} was made of ${registry.storage}, but the playbook names ${nameStorage(topology.storage)}`
-    const hasSurvived = listEarlierExportGoneChecks(topology, source).some(check =>
+    const hasSurvived = listFormerStorageIsEmptyChecks(topology, source).some(check =>
       checkHolds({ ...check, is: { hasImages: true } }, facts),
     )
     const help = `${hasSurvived ? `${registry.storage} still exists, and` : `if ${registry.storage} still exists, it`} may have newer images: name it in the playbook instead of restoring`
@@ -118,7 +119,7 @@ export function withImageRestoreStep(source: RestoreSource, planSteps: StepPlann
         ? buildSnapshotSteps(context.topology, context.facts, source, images, needs)
         : [buildImageRestoreStep(context, source, needs) ?? []].flat()
     // New hosts can look into an export only once they have an NFS client. Once they mount the new one, going back is a move.
-    const isGone = listEarlierExportGoneChecks(context.topology, source)
+    const isGone = listFormerStorageIsEmptyChecks(context.topology, source)
     const guard = (step: Step): Step => ({ ...step, requires: [...step.requires, ...isGone] })
     const preparations = earlierSteps.map(step => (step.kind === 'registry.mount' ? guard(step) : step))
     const last = restoreSteps.at(-1)

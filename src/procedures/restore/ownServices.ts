@@ -1,7 +1,7 @@
 // Brings back the data of declared services. A service that is installed gets it before the playbook's own steps can start it empty.
 import { emptyProduct } from '../../compile/idle.ts'
 import type { Product } from '../../compile/product.ts'
-import { findMissingData, listLeaders } from '../../diagnosis/ownServices.ts'
+import { explainMissingServiceData, listLeaders } from '../../diagnosis/ownServices.ts'
 import { createFinding, type Finding, means } from '../../findings/finding.ts'
 import { digest } from '../../plan/canonical.ts'
 import { chainSteps } from '../../plan/dependencies.ts'
@@ -72,7 +72,7 @@ function chooseTargets(topology: Topology, facts: Facts, { set, data = [], only 
   const findings: Finding[] = []
   for (const service of listBackedUpServices(topology)) {
     const part = data.find(({ name }) => name === nameServiceData(service))
-    const isMissing = isBeforeFirstQuery(facts) || findMissingData(service, facts) !== undefined
+    const isMissing = isBeforeFirstQuery(facts) || explainMissingServiceData(service, facts) !== undefined
     if (only ? only.service !== service.name : !part || !isMissing) continue
     const refuse = (why: string, help: string) =>
       findings.push(createFinding('RB1426', service.path, `${service.name} cannot be restored: ${why}`, help))
@@ -108,19 +108,16 @@ function buildStartOps(service: OwnService): readonly Op[] {
 }
 
 /** Sets the service up anew, with `lead` as its leader. Own steps or an earlier try may have filled the folders since they were cleared. */
-function buildFreshStartOps(service: OwnService, lead: ServiceMember): readonly Op[] {
-  const run = createOpBuilder(service)
+function buildFreshStartOps(service: OwnService, leader: ServiceMember): readonly Op[] {
+  const buildOp = createOpBuilder(service)
   const { members, needed, withinSeconds } = service
-  const reset = lead.commands['data.reset']
-  const startsAlone = needed === 1 && !hasCommand(service, 'bootstrap')
-  return [
-    ...members.map(member => run('empty', member)),
-    ...(reset === undefined ? [] : [run('reset', lead, reset)]),
-    ...(startsAlone
-      ? [run('start', lead), { await: [buildHealthyCheck(service, lead)], withinSeconds }]
-      : []),
-    ...buildStartOps(service),
-  ]
+  const reset = leader.commands['data.reset']
+  const ops = members.map(member => buildOp('empty', member))
+  if (reset !== undefined) ops.push(buildOp('reset', leader, reset))
+  const canLeaderStartAlone = needed === 1 && !hasCommand(service, 'bootstrap')
+  if (canLeaderStartAlone)
+    ops.push(buildOp('start', leader), { await: [buildHealthyCheck(service, leader)], withinSeconds })
+  return [...ops, ...buildStartOps(service)]
 }
 
 function buildSteps(service: OwnService, part: StoredDataPart, facts: Facts, source: RestoreSource) {

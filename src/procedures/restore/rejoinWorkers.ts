@@ -24,14 +24,15 @@ const listNodeProducts = (topology: Topology) =>
 /** Lists the wiped workers whose lost volumes all come back, so that no service starts there without its data. */
 export function listWorkersToRejoin(topology: Topology, facts: Facts, { only }: RestoreSource) {
   // Own steps that precede a product may prepare the host, such as by mounting the disk of its volumes.
-  const needsOwnSteps = listStepEntries(topology.steps ?? []).some(({ spec }) => spec.before !== undefined)
-  if (!only || needsOwnSteps) return []
+  const mayNeedCustomSetupFirst = listStepEntries(topology.steps ?? []).some(
+    ({ spec }) => spec.before !== undefined,
+  )
+  if (!only || mayNeedCustomSetupFirst) return []
   const missing = listMissingVolumes(topology, facts).filter(({ volume }) => isBackedUp(volume.decision))
   return (getClusterSpec(topology)?.workers ?? []).filter(worker => {
-    const names = missing.filter(({ host }) => host === worker).map(({ volume }) => volume.name)
-    return (
-      reportsNoSwarm(facts, worker) && names.length > 0 && names.every(name => only.volumes.includes(name))
-    )
+    const lostVolumes = missing.filter(({ host }) => host === worker).map(({ volume }) => volume.name)
+    const areAllRestored = lostVolumes.length > 0 && lostVolumes.every(name => only.volumes.includes(name))
+    return reportsNoSwarm(facts, worker) && areAllRestored
   })
 }
 

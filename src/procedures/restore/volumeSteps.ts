@@ -13,8 +13,8 @@ import { copiesFact, dumperQuery, usesQuery } from '../../products/volumes/facts
 import { toPlainName } from '../../products/volumes/folders.ts'
 import {
   buildHoldOp,
-  buildRehomeOp,
-  type Held,
+  buildMoveToVolumeHostOp,
+  type ServiceToStop,
   listServicesToHold,
   pauseServices,
   volumeScriptOp,
@@ -56,7 +56,7 @@ export function buildVolumeRestoreSteps(
     steps: targets.map(target => buildRestoreStep(topology, facts, source, manager, target)),
     group: hasData && targets.length > 0 ? 'restore volumes' : undefined,
   })
-  const loaded = targets.filter(target => !hasOwnSource(topology, facts, target))
+  const loaded = targets.filter(target => !isOriginalStillOnTargetHost(topology, facts, target))
   return [
     ...steps.map(step =>
       step.kind === 'volume.stop' ? withAnonymousVolumesSetAside(topology, facts, services, step) : step,
@@ -69,7 +69,7 @@ export function buildVolumeRestoreSteps(
 function withAnonymousVolumesSetAside(
   topology: Topology,
   facts: Facts,
-  services: readonly Held[],
+  services: readonly ServiceToStop[],
   stop: Step,
 ): Step {
   const names = services.map(({ spec }) => spec.Name)
@@ -87,23 +87,24 @@ function withAnonymousVolumesSetAside(
 }
 
 /** True if the volume was moved after the backup and then lost, and the copy that was backed up is still on the target host. */
-function hasOwnSource(
+function isOriginalStillOnTargetHost(
   topology: Topology,
   facts: Facts,
   { located, volume, part, host }: VolumeTarget,
 ): boolean {
   const copy = findCopy(topology, facts, volume, host)
-  return located.is === 'lost' && copy?.isFilled === true && part.host === host && part.born === copy.born
+  if (located.is !== 'lost' || !copy?.isFilled) return false
+  const wasBackedUpFromThisCopy = part.host === host && part.born === copy.born
+  return wasBackedUpFromThisCopy
 }
 
 /** Until its volume is replaced, a service starts again where the old data lies. */
-export function listStoppedServices(targets: readonly VolumeTarget[]): readonly Held[] {
-  return listServicesToHold(
-    targets.map(({ located, volume, host }) => ({
-      volume,
-      host: located.is === 'home' ? located.host : host,
-    })),
-  )
+export function listStoppedServices(targets: readonly VolumeTarget[]): readonly ServiceToStop[] {
+  const locations = targets.map(({ located, volume, host: targetHost }) => {
+    const hostWithOldData = located.is === 'home' ? located.host : undefined
+    return { volume, host: hostWithOldData ?? targetHost }
+  })
+  return listServicesToHold(locations)
 }
 
 function buildRestoreStep(
@@ -124,7 +125,7 @@ function buildRestoreStep(
   const born = { fact: factQuery(copiesFact, host, [name]), pick: '0.born' }
   const state = part.unit === 'files' && part.count === 0 ? 'empty' : 'filled'
   const isReplacing = findCopy(topology, facts, volume, host)?.isFilled === true
-  const rehome = buildRehomeOp(manager, listServicesToHold([target]), {
+  const rehome = buildMoveToVolumeHostOp(manager, listServicesToHold([target]), {
     join: [`${name} ${getRecordOwner(volume)} ${host} `, born, ` ${state} ${restore}\n`],
   })
   const step: Step = {
@@ -166,7 +167,7 @@ function buildRestoreStep(
     takes: { p50Seconds: 60, p90Seconds: 1800 },
     ...(part.how === 'dump' && { mayPrint: listDumpSecrets(topology, volume) }),
   }
-  if (!hasOwnSource(topology, facts, target)) return step
+  if (!isOriginalStillOnTargetHost(topology, facts, target)) return step
   return {
     ...step,
     title: `Use the copy of volume ${name} on ${host} again, of which the set was made`,

@@ -63,7 +63,7 @@ export function adaptVolumesToRestore(product: Product, source: RestoreSource): 
           return chainSteps(after, [...steps.filter(isStop), ...joins, ...rest])
         }
         const manager = pickRestoreManager(topology, facts, source)
-        const waits = listStacksKeepingRelease(topology, facts, source).map(stack =>
+        const waits = listStacksUnsafeToRedeploy(topology, facts, source).map(stack =>
           buildWaitStep(stack, tasksQuery(stack.name, manager)),
         )
         const { finishes } = planStacksOfRestore(context, source)
@@ -83,7 +83,7 @@ export function adaptVolumesToRestore(product: Product, source: RestoreSource): 
             )
           : [],
       ),
-      ...(source.only ? [] : checkRemovedStacks(topology, facts)),
+      ...(source.only ? [] : checkRedeployedServicesReachVolumes(topology, facts)),
       ...warnOfOtherRelease(topology, facts, source),
     ],
   }
@@ -115,25 +115,32 @@ export function stopServicesFirst(
 }
 
 /** Lists the services whose constraints in the playbook lead away from the nodes that still have their data. */
-function listPartedUsers(topology: Topology, facts: Facts, volumes = locateVolumes(topology, facts)) {
+function listServicesPlacedAwayFromData(
+  topology: Topology,
+  facts: Facts,
+  volumes = locateVolumes(topology, facts),
+) {
   const nodes = listPlannedNodes(topology, facts, pickStackManager(topology, facts)) ?? []
   return volumes.flatMap(located => {
     const hosts = 'host' in located ? [located.host] : listHostsWithData(topology, facts, located.volume)
-    const homes = nodes.filter(({ name }) => hosts.includes(name))
-    return located.volume.users.filter(user => homes.length > 0 && !homes.some(node => fitsNode(user, node)))
+    const nodesWithData = nodes.filter(({ name }) => hosts.includes(name))
+    if (nodesWithData.length === 0) return []
+    return located.volume.users.filter(service => !nodesWithData.some(node => fitsNode(service, node)))
   })
 }
 
 /** Refuses to deploy a service away from its intact volume, if its stack was removed and so has no release to keep. */
-function checkRemovedStacks(topology: Topology, facts: Facts): readonly Finding[] {
+function checkRedeployedServicesReachVolumes(topology: Topology, facts: Facts): readonly Finding[] {
   const deployed = readVolumeUses(topology, facts)?.services ?? {}
   return locateVolumes(topology, facts).flatMap(located => {
-    const user = listPartedUsers(topology, facts, [located]).find(({ spec }) => !deployed[spec.Name])
-    if (!user || located.is !== 'home') return []
+    const misplaced = listServicesPlacedAwayFromData(topology, facts, [located])
+    const service = misplaced.find(({ spec }) => !deployed[spec.Name])
+    const isVolumeIntact = located.is === 'home'
+    if (!service || !isVolumeIntact) return []
     return createFinding(
       'RB1446',
       getVolumePath(located.volume),
-      `the restore would start service ${user.key} without volume ${located.volume.name}, which lies on ${located.host}`,
+      `the restore would start service ${service.key} without volume ${located.volume.name}, which lies on ${located.host}`,
       `give the service the constraint \`node.hostname == ${located.host}\` until the restore is done`,
     )
   })
@@ -145,7 +152,7 @@ function checkRemovedStacks(topology: Topology, facts: Facts): readonly Finding[
  */
 export function planStacksOfRestore(context: Context, source: RestoreSource) {
   const { topology, facts } = context
-  const kept = listStacksKeepingRelease(topology, facts, source)
+  const kept = listStacksUnsafeToRedeploy(topology, facts, source)
   const targets = isBeforeFirstQuery(facts) ? [] : chooseVolumeTargets(topology, facts, source).targets
   const stacks = (topology.stacks ?? []).map((stack): StackSpec => {
     const held = listStoppedServices(targets).filter(service => service.stack.name === stack.name)
@@ -163,26 +170,29 @@ export function planStacksOfRestore(context: Context, source: RestoreSource) {
 }
 
 /** Lists the stacks that a restore does not deploy, since that would start them before their data is back, or on a node without it. */
-function listStacksKeepingRelease(
+function listStacksUnsafeToRedeploy(
   topology: Topology,
   facts: Facts,
   source: RestoreSource,
 ): readonly StackSpec[] {
   if (isBeforeFirstQuery(facts)) return []
-  const running = lookUpAnswer(allServicesQuery(pickStackManager(topology, facts)), facts)
+  const runningServices = lookUpAnswer(allServicesQuery(pickStackManager(topology, facts)), facts)
   const { targets } = chooseVolumeTargets(topology, facts, source)
-  const users = [...targets.flatMap(({ volume }) => volume.users), ...listPartedUsers(topology, facts)]
-  const usingStacks = users.map(user => user.stack.name)
-  const candidates = (topology.stacks ?? []).filter(stack => usingStacks.includes(stack.name))
-  if (!running) return candidates
-  return candidates.filter(stack => running.some(service => service.stack === stack.name))
+  const servicesWithoutData = [
+    ...targets.flatMap(({ volume }) => volume.users),
+    ...listServicesPlacedAwayFromData(topology, facts),
+  ]
+  const stackNames = servicesWithoutData.map(service => service.stack.name)
+  const candidates = (topology.stacks ?? []).filter(stack => stackNames.includes(stack.name))
+  if (!runningServices) return candidates
+  return candidates.filter(stack => runningServices.some(service => service.stack === stack.name))
 }
 
 /** Names the services that end up with another image than the backup had, or than the playbook has. */
 function warnOfOtherRelease(topology: Topology, facts: Facts, source: RestoreSource): readonly Finding[] {
   const { set, services: backedUp = {} } = source.set
   const running = lookUpAnswer(allServicesQuery(pickStackManager(topology, facts)), facts)
-  const keeping = listStacksKeepingRelease(topology, facts, source).map(({ name }) => name)
+  const keeping = listStacksUnsafeToRedeploy(topology, facts, source).map(({ name }) => name)
   const isSwarmLost = running === null || readVolumeUses(topology, facts) === null
   const withoutDigest = (image: string | undefined) => image?.split('@')[0]
   return surveyStacks(topology, facts).flatMap(({ spec: { name: stack }, services }) => {

@@ -33,14 +33,11 @@ export function hasLeader(topology: Topology, facts: Facts): boolean | undefined
   const { quorum, givenUp } = diagnoseSwarm(topology, facts)
   const { managers = [] } = getClusterSpec(topology) ?? {}
   // Managers that were given up know nothing of the swarm that has gone on without them.
-  if (
-    quorum === 'lost' &&
-    managers.some(host => diagnoseHost(facts, host).seesLeader && givenUp.includes(host))
-  )
-    return undefined
+  const seesStaleLeader = (host: string) => diagnoseHost(facts, host).seesLeader && givenUp.includes(host)
+  if (quorum === 'lost' && managers.some(seesStaleLeader)) return undefined
   if (quorum !== 'unknown') return quorum === 'held'
-  // Managers that have left the playbook may still lead the swarm.
-  if (findManagersWithQuorum(Object.keys(topology.hosts), facts).length > 0) return undefined
+  const mayFormerManagersLead = findManagersWithQuorum(Object.keys(topology.hosts), facts).length > 0
+  if (mayFormerManagersLead) return undefined
   const unseen = managers.filter(host => {
     const { is, engine } = diagnoseHost(facts, host)
     return is === 'unknown' && engine !== 'stopped' && engine !== 'none'
@@ -73,7 +70,7 @@ export function listUcpOffers(topology: Topology): readonly Offer[] {
     const members = countMembers('manager', quorums, facts)
     const pings = ucp.managers.map(host => lookUpAnswer(ucpPingQuery(ucp, host), facts))
     const isHealthy = pings.some(ping => ping?.healthy)
-    const isOpen = isFrontOpen(topology, facts, 'ucp') ?? askReplicasForRoute(topology, facts)
+    const isOpen = isFrontOpen(topology, facts, 'ucp') ?? canReplicasReachUcpBalancer(topology, facts)
     if (hasLeader(topology, facts) === false || (!isHealthy && !pings.includes(undefined)))
       return { state: 'down', detail: 'is not healthy', ...members }
     if (isOpen === false) return { state: 'down', detail: 'cannot be reached', ...members }
@@ -84,10 +81,11 @@ export function listUcpOffers(topology: Topology): readonly Offer[] {
 }
 
 /** DTR's replicas try UCP's balanced name, which tells of a balancer that does not answer by SSH. */
-function askReplicasForRoute(topology: Topology, facts: Facts): boolean | undefined {
+function canReplicasReachUcpBalancer(topology: Topology, facts: Facts): boolean | undefined {
   if (isBalancedNameDown(topology, facts)) return false
   const answered = listRouteOpenChecks(topology).filter(check => lookUpAnswer(check, facts) !== undefined)
-  return answered.length > findBlockedReplicas(topology, facts).length || undefined
+  const unblockedCount = answered.length - findBlockedReplicas(topology, facts).length
+  return unblockedCount > 0 ? true : undefined
 }
 
 /** The managers keep the services, secrets and configs, and with UCP its users and grants. */

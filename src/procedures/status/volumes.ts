@@ -35,16 +35,18 @@ function describeBackup(
 
 function judgeVolume(topology: Topology, facts: Facts, volume: Volume): ReturnType<Holding['judge']> {
   const located = locateVolume(topology, facts, volume)
-  const copies = listHostsWithData(topology, facts, volume).length
+  const copyCount = listHostsWithData(topology, facts, volume).length
   if (located.is === 'lost' || located.is === 'stranded') return 'lost'
   const isManagedElsewhere = !readVolumeUses(topology, facts) && isSwarmStateOnAnyHost(topology, facts)
-  const mayLieUnseen = listNodeHosts(topology).some(host =>
+  const isAnyEngineUnreadable = listNodeHosts(topology).some(host =>
     ['unknown', 'stopped'].includes(diagnoseHost(facts, host).engine),
   )
-  if (located.is === 'none' && copies === 0 && !isManagedElsewhere && !mayLieUnseen) return 'absent'
-  if (located.is !== 'home' || !located.copy) return 'unknown'
+  const isSeenNowhere = located.is === 'none' && copyCount === 0
+  if (isSeenNowhere && !isManagedElsewhere && !isAnyEngineUnreadable) return 'absent'
+  const isSeenOnItsHost = located.is === 'home' && !!located.copy
+  if (!isSeenOnItsHost) return 'unknown'
   // Without a record, nothing tells which of two copies is the real one.
-  const isAmbiguous = !located.record && copies > 1
+  const isAmbiguous = !located.record && copyCount > 1
   return isAmbiguous ? 'unknown' : 'there'
 }
 

@@ -117,16 +117,12 @@ function reportNamesNotResolvingToAddress(spec: SharedAddressSpec, facts: Facts)
 /** Reports balancers whose IP address is unknown, since their peers need it for unicast VRRP. */
 function reportBalancersWithUnknownIp({ address }: SharedAddressSpec, facts: Facts): readonly Finding[] {
   const balancerAddresses = mapBalancersToNetworkAddresses(address, facts)
-  return address.members
-    .filter(
-      ({ host }) => !balancerAddresses.has(host) && lookUpAnswer(networkQuery(address, host), facts) !== null,
-    )
-    .map(({ host }) =>
-      createFinding(
-        'RB0634',
-        path,
-        `could not determine the IP address of ${host}, which the other balancers need for their heartbeats`,
-        'make sure that the host is reachable, or give its IP address under `hosts`',
-      ),
-    )
+  const hosts = address.members.map(({ host }) => host)
+  const isOutsideNetwork = (host: HostName) => lookUpAnswer(networkQuery(address, host), facts) === null
+  const withUnknownIp = hosts.filter(host => !balancerAddresses.has(host) && !isOutsideNetwork(host))
+  return withUnknownIp.map(host => {
+    const message = `could not determine the IP address of ${host}, which the other balancers need for their heartbeats`
+    const help = 'make sure that the host is reachable, or give its IP address under `hosts`'
+    return createFinding('RB0634', path, message, help)
+  })
 }

@@ -51,10 +51,10 @@ export function isZoneOfConnection(
   stepZone: string | undefined,
 ): boolean {
   const zones = lookUpAnswer(zonesQuery(host), facts)
-  return (
-    !zones ||
-    (stepZone ?? zones.routeZone) === (findOtherZone(topology, facts, host, source) ?? zones.routeZone)
-  )
+  if (!zones) return true
+  const fallbackZone = zones.routeZone
+  const connectionZone = findOtherZone(topology, facts, host, source) ?? fallbackZone
+  return (stepZone ?? fallbackZone) === connectionZone
 }
 
 export function formatFirewallAction(ports: readonly string[], zone: string | undefined): string {

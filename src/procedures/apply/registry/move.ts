@@ -109,8 +109,11 @@ export function planMove(
 export function buildMovedChecks(
   spec: RegistrySpec,
   { host, target }: Move,
-  first: HostName,
+  firstToSwitch: HostName,
 ): readonly Check[] {
-  const others = spec.hosts.filter(member => member !== first)
-  return [...others.map(member => buildModeCheck(spec, member, true)), buildCopiedCheck(target, host, false)]
+  const others = spec.hosts.filter(member => member !== firstToSwitch)
+  const isReadOnly = true
+  const hasSwitched = false
+  const readOnlyChecks = others.map(member => buildModeCheck(spec, member, isReadOnly))
+  return [...readOnlyChecks, buildCopiedCheck(target, host, hasSwitched)]
 }

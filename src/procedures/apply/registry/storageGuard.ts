@@ -61,15 +61,16 @@ export function findImagesLeftBehind(
 }
 
 function checkMove({ host, target }: Move, facts: Facts): readonly Finding[] {
-  const answer = lookUpAnswer(comparisonQuery(target, host), facts)
-  const refusals = checkStorageMove('RB1057', host, target, answer)
+  const comparison = lookUpAnswer(comparisonQuery(target, host), facts)
+  const refusals = checkStorageMove('RB1057', host, target, comparison)
   if (refusals.length > 0) return refusals
-  const extra = answer?.unreadable === undefined ? (answer?.extra ?? 0) : 0
+  const extraTagCount = comparison?.unreadable === undefined ? (comparison?.extra ?? 0) : 0
   const messages = [
     'the images move: every push is refused from the last copy until the switch, and none that was acknowledged stays behind',
-    ...(extra > 0
-      ? [`the new storage has tags that the old one lacks (${extra}): clients will see them after the switch`]
-      : []),
   ]
+  if (extraTagCount > 0)
+    messages.push(
+      `the new storage has tags that the old one lacks (${extraTagCount}): clients will see them after the switch`,
+    )
   return messages.map(message => createFinding('RB1058', ['storage'], message))
 }

@@ -6,13 +6,13 @@ import { allServicesQuery } from '../../../products/stacks/allServices.ts'
 import { absentQuery } from '../../../products/stacks/external.ts'
 import { formerStacksQuery } from '../../../products/stacks/liveStack.ts'
 import { checkClient } from './client.ts'
-import { checkStepsBack, noteReleasedValues } from './keptValues.ts'
+import { checkRevertedOverrides, noteReleasedValues } from './keptValues.ts'
 import {
   checkHostPorts,
   checkIgnoredChanges,
   checkPorts,
   checkRemovedNetworks,
-  checkSparePlaces,
+  checkRoomForStartFirstUpdates,
 } from './obstacles.ts'
 import { checkPlacement } from './placement.ts'
 import { checkReturns } from './returning.ts'
@@ -57,7 +57,7 @@ export function listStackFindings(topology: Topology, facts: Facts): readonly Fi
     ...stacks.flatMap(stack => [
       ...checkClient(topology, facts, manager, stack.written),
       ...checkIgnoredChanges(stack),
-      ...checkSparePlaces(stack),
+      ...checkRoomForStartFirstUpdates(stack),
       ...checkAgainstReleases(stack),
       ...noteReleasedValues(stack.written, stack.present),
       ...noteUnreadSecrets(stack),
@@ -98,7 +98,7 @@ function checkAgainstReleases({
 }: StackSurvey): readonly Finding[] {
   const changed = services.filter(({ difference }) => difference && difference.changes.length > 0)
   if (changed.length === 0) return []
-  const stepsBack = checkStepsBack(spec, declared, present)
+  const stepsBack = checkRevertedOverrides(spec, declared, present)
   const same = releases?.find(({ fingerprint }) => fingerprint === fingerprintSpecs(services))
   // A new content of a secret shows in no fingerprint.
   if (!same || same.objects || live?.missing.length !== 0) return stepsBack

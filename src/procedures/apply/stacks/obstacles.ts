@@ -29,10 +29,16 @@ export function checkIgnoredChanges({ spec, declared, live }: StackSurvey): read
   ]
 }
 
-export function checkSparePlaces(stack: StackSurvey): readonly Finding[] {
-  const open = listOpenNodes(stack)
+export function checkRoomForStartFirstUpdates(stack: StackSurvey): readonly Finding[] {
+  const schedulableNodes = listOpenNodes(stack)
   return stack.services.flatMap(({ name, declaredSpec, difference }) => {
-    if (open.length === 0 || difference?.restarts === false || !lacksSparePlace(declaredSpec, open)) return []
+    const changesWithoutRestart = difference?.restarts === false
+    if (
+      schedulableNodes.length === 0 ||
+      changesWithoutRestart ||
+      !lacksSparePlace(declaredSpec, schedulableNodes)
+    )
+      return []
     const message = `${difference ? 'this update' : 'the next update'} of service ${name} of stack ${stack.spec.name} will find no place: with start-first, the old tasks still use their host port or max_replicas_per_node`
     const help = `use \`order: stop-first\`${declaredSpec.Mode.Global ? '' : ', or add a node that fits'}`
     return createFinding('RB1326', ['stacks', stack.spec.name], message, help)

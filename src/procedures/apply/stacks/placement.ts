@@ -90,7 +90,7 @@ export function checkPlacement(
           node.closed ? `${node.name} ${node.closed}` : [],
         )
         const message = `${describeLack(unplaced)}${causes.length > 0 ? `: ${causes.join(', ')}` : ''}`
-        return createFinding('RB1320', path, message, describeNeeds(spec))
+        return createFinding('RB1320', path, message, describeNeededNode(spec))
       }
       return upgraded.flatMap(host => {
         const count = countUnplacedTasks(
@@ -98,14 +98,16 @@ export function checkPlacement(
           open.filter(node => node.name !== host),
         )
         const message = `${describeLack(count)} while the engine on ${host} is upgraded`
-        return count > 0 ? createFinding('RB1321', path, message, describeNeeds(spec)) : []
+        return count > 0 ? createFinding('RB1321', path, message, describeNeededNode(spec)) : []
       })
     }),
   )
 }
 
-function describeNeeds(spec: ServiceSpec): string {
-  const [Constraints, perNode] = [spec.TaskTemplate.Placement?.Constraints, getTasksPerNode(spec)]
-  const constraints = Constraints ? ` with ${Constraints.join(' and ')}` : ''
-  return `it needs another active node${constraints}${perNode ? `, since each runs at most ${perNode} of its tasks` : ''}`
+function describeNeededNode(spec: ServiceSpec): string {
+  const constraints = spec.TaskTemplate.Placement?.Constraints
+  const maxPerNode = getTasksPerNode(spec)
+  const condition = constraints ? ` with ${constraints.join(' and ')}` : ''
+  const reason = maxPerNode ? `, since each runs at most ${maxPerNode} of its tasks` : ''
+  return `it needs another active node${condition}${reason}`
 }

@@ -9,7 +9,7 @@ import { absentQuery } from '../../../products/stacks/external.ts'
 import { formerStacksQuery } from '../../../products/stacks/liveStack.ts'
 import { nodesQuery } from '../../../products/stacks/nodes.ts'
 import { releasesQuery } from '../../../products/stacks/releases.ts'
-import { listReturnQueries } from './returning.ts'
+import { listRollbackQueries } from './returning.ts'
 import { listSelectedStacks, pickStackManager, surveyStacks } from './survey.ts'
 
 export function listStackQueries(topology: Topology, facts: Facts = new Map()): readonly FactRef[] {
@@ -33,6 +33,6 @@ export function listStackQueries(topology: Topology, facts: Facts = new Map()): 
     ),
     // A step that can do without the registries does not ask them, but its plan has.
     ...surveyStacks(topology, facts).flatMap(({ queries }) => queries.images ?? []),
-    ...listReturnQueries(topology, facts),
+    ...listRollbackQueries(topology, facts),
   ]
 }

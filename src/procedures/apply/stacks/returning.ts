@@ -19,7 +19,7 @@ import { listSelectedStacks, pickStackManager, surveyService } from './survey.ts
 
 type Target = number | 'previous'
 
-function surveyReturn(topology: Topology, facts: Facts, spec: StackSpec, target: Target) {
+function lookUpRollbackTarget(topology: Topology, facts: Facts, spec: StackSpec, target: Target) {
   const manager = pickStackManager(topology, facts)
   const releases = lookUpAnswer(releasesQuery(spec.name, manager), facts)
   const release =
@@ -30,13 +30,13 @@ function surveyReturn(topology: Topology, facts: Facts, spec: StackSpec, target:
   return { spec, target, manager, releases, release, query, answer: query && lookUpAnswer(query, facts) }
 }
 
-const surveyReturns = (topology: Topology, facts: Facts) =>
+const listRollbackTargets = (topology: Topology, facts: Facts) =>
   listSelectedStacks(topology).flatMap(({ spec, release }) =>
-    release ? surveyReturn(topology, facts, spec, release) : [],
+    release ? lookUpRollbackTarget(topology, facts, spec, release) : [],
   )
 
-export function listReturnQueries(topology: Topology, facts: Facts): readonly FactRef[] {
-  return surveyReturns(topology, facts).flatMap(({ spec, manager, query }) =>
+export function listRollbackQueries(topology: Topology, facts: Facts): readonly FactRef[] {
+  return listRollbackTargets(topology, facts).flatMap(({ spec, manager, query }) =>
     query ? [query, tasksQuery(spec.name, manager)] : [],
   )
 }
@@ -48,7 +48,7 @@ export function planReturn(
   spec: StackSpec,
   target: Target,
 ): Rollout | undefined {
-  const { manager, releases, release, query, answer } = surveyReturn(topology, facts, spec, target)
+  const { manager, releases, release, query, answer } = lookUpRollbackTarget(topology, facts, spec, target)
   if (!release || !query || !answer) return undefined
   const tasks = lookUpAnswer(tasksQuery(spec.name, manager), facts)
   const nodes = listPlannedNodes(topology, facts, manager) ?? []
@@ -90,7 +90,7 @@ export function planReturn(
 }
 
 export function checkReturns(topology: Topology, facts: Facts): readonly Finding[] {
-  return surveyReturns(topology, facts).flatMap(({ spec, target, releases, release, answer }) => {
+  return listRollbackTargets(topology, facts).flatMap(({ spec, target, releases, release, answer }) => {
     const findObstacle = (): string | undefined => {
       if (!releases) return 'its releases could not be read'
       if (!release)

@@ -19,13 +19,16 @@ export function listVolumeQueries(topology: Topology, facts: Facts = new Map()):
   if (listTrackedVolumes(topology).length === 0 || manager === '') return []
   const uses = readVolumeUses(topology, facts)
   // A node that has left the playbook's lists keeps its tasks and its data until it is pruned.
-  const inUse = listTrackedVolumes(topology).flatMap(({ name, decision }) => {
-    const { home, runsOn = [] } = uses?.volumes[name] ?? {}
-    return home && isBackedUp(decision) ? [home.host, ...runsOn] : runsOn
+  const hostsWithVolumes = listTrackedVolumes(topology).flatMap(({ name, decision }) => {
+    const { home: recordedLocation, runsOn = [] } = uses?.volumes[name] ?? {}
+    return recordedLocation && isBackedUp(decision) ? [recordedLocation.host, ...runsOn] : runsOn
   })
-  const known = [...listNodeHosts(topology), ...inUse.filter(host => Object.hasOwn(topology.hosts, host))]
-  const nodes = topology.only?.stacks ? [] : [...new Set(known)]
-  return [usesQuery(topology, manager), ...nodes.map(host => volumeCopiesQuery(topology, host))]
+  const knownHosts = [
+    ...listNodeHosts(topology),
+    ...hostsWithVolumes.filter(host => Object.hasOwn(topology.hosts, host)),
+  ]
+  const hostsToAsk = topology.only?.stacks ? [] : [...new Set(knownHosts)]
+  return [usesQuery(topology, manager), ...hostsToAsk.map(host => volumeCopiesQuery(topology, host))]
 }
 
 /** Plans the end of a run: no service has left its data behind, unless the playbook accepts that. */

@@ -81,14 +81,14 @@ export function foreseeVolumes(topology: Topology, facts: Facts): readonly Volum
     )
     const places = roamer ? listPlaces(roamer).map(({ name }) => name) : []
     const loss =
-      reportUnseenHome(topology, located) ??
+      reportVolumeOnSilentFormerNode(topology, located) ??
       reportTrouble(located, roamer !== undefined) ??
       reportParting(located, roamer, nodes, upgraded, uses)
     const finding =
       loss ??
-      reportDrainedHome(topology, located) ??
-      reportRenaming(located, uses) ??
-      reportBlindStart(located, uses) ??
+      reportVolumeOnDrainedNode(topology, located) ??
+      reportVolumeReplacedByEmptyOne(located, uses) ??
+      reportStoppedServiceWithUnseenVolume(located, uses) ??
       (roamer && warnOfMove(located, roamer, places, listHostsWithData(topology, facts, volume)))
     const isGivenUp = loss !== undefined && isAccepted(topology, loss.code, loss.data)
     const staysOn = isGivenUp || (located.is === 'stranded' && roamer) ? undefined : home
@@ -106,9 +106,10 @@ const adviseConstraint = (host: HostName): string =>
   `add \`node.hostname == ${host}\` to its deploy.placement.constraints`
 
 /** Reports data on a node that has left the playbook's lists and does not show it. No step of the plan brings that node back. */
-function reportUnseenHome(topology: Topology, located: Located): Finding | undefined {
+function reportVolumeOnSilentFormerNode(topology: Topology, located: Located): Finding | undefined {
   const { volume } = located
-  if (!('copy' in located) || located.copy || !isBackedUp(volume.decision)) return undefined
+  const isHostSilent = 'copy' in located && !located.copy
+  if (!isHostSilent || !isBackedUp(volume.decision)) return undefined
   const { host } = located
   if (topology.only?.stacks || listNodeHosts(topology).includes(host)) return undefined
   return createPartingFinding(
@@ -141,7 +142,7 @@ function reportTrouble(located: Located, mayRoam: boolean): Finding | undefined 
 }
 
 /** Reports a drain that keeps a pinned service down. Accepting it gives no data up. */
-function reportDrainedHome(topology: Topology, located: Located): Finding | undefined {
+function reportVolumeOnDrainedNode(topology: Topology, located: Located): Finding | undefined {
   const { volume } = located
   if (located.is !== 'home' || !isBackedUp(volume.decision) || topology.only?.stacks) return undefined
   const { host } = located
@@ -155,12 +156,14 @@ function reportDrainedHome(topology: Topology, located: Located): Finding | unde
 }
 
 /** Reports a new volume that takes the place of another in a service. */
-function reportRenaming({ volume, is }: Located, uses: Uses): Finding | undefined {
-  if (is !== 'none') return undefined
+function reportVolumeReplacedByEmptyOne({ volume, is }: Located, uses: Uses): Finding | undefined {
+  const isNewVolume = is === 'none'
+  if (!isNewVolume) return undefined
   for (const { key, spec } of volume.users)
     for (const [path, name] of Object.entries(describeService(spec).mounts)) {
       const old = uses?.services?.[spec.Name]?.mounts[path]
-      if (name !== volume.name || old === undefined || old === name) continue
+      const replacesOld = name === volume.name && old !== undefined && old !== name
+      if (!replacesOld) continue
       const message = `service ${key} would get the empty volume ${name} at ${path}, in place of ${old}`
       const help =
         isFolder(name) || isFolder(old)
@@ -173,11 +176,12 @@ function reportRenaming({ volume, is }: Located, uses: Uses): Finding | undefine
 }
 
 /** Reports a service that an unfinished run has stopped, if the plan cannot see its volume. */
-function reportBlindStart(located: Located, uses: Uses): Finding | undefined {
+function reportStoppedServiceWithUnseenVolume(located: Located, uses: Uses): Finding | undefined {
   const { volume } = located
-  const held = volume.users.find(({ spec }) => uses?.held.includes(spec.Name))
-  if (!held || located.is !== 'home' || located.copy || located.runsOn.length > 0) return undefined
-  const message = `a backup or restore has stopped service ${held.key}, and this plan cannot see whether ${located.host} has volume ${volume.name}`
+  const stoppedService = volume.users.find(({ spec }) => uses?.held.includes(spec.Name))
+  const isVolumeUnseen = located.is === 'home' && !located.copy && located.runsOn.length === 0
+  if (!stoppedService || !isVolumeUnseen) return undefined
+  const message = `a backup or restore has stopped service ${stoppedService.key}, and this plan cannot see whether ${located.host} has volume ${volume.name}`
   return createFinding('RB1449', getVolumePath(volume), message, '`runbook status FILE` says how to go on')
 }
 
