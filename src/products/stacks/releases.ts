@@ -124,8 +124,8 @@ export function findPresentRelease(releases: readonly Release[] | null | undefin
 
 /** Returns the release to go back to: the newest done one before the current one. Undone releases are skipped. */
 export function findPreviousRelease(releases: readonly Release[]): Release | undefined {
-  const [_current, ...earlier] = releases.filter(({ outcome }) => outcome !== 'undone')
-  return earlier.find(({ outcome }) => outcome === 'done')
+  const [, ...beforeCurrent] = releases.filter(({ outcome }) => outcome !== 'undone')
+  return beforeCurrent.find(({ outcome }) => outcome === 'done')
 }
 
 export function buildBeginOp(stack: string, content: ReleaseContent): Op {

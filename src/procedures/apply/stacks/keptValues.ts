@@ -15,7 +15,7 @@ export function listKeptVariables(spec: StackSpec, currentRelease?: Release): re
   if (spec.keepsReleasedValues && currentRelease) {
     const isRollback = Boolean(currentRelease.returnsTo)
     const overridesOfRelease = isRollback ? currentRelease.variables : currentRelease.given
-    names.push(...Object.keys(overridesOfRelease))
+    names.push(...Object.keys({ ...overridesOfRelease }))
   }
   return names.filter(name => Object.hasOwn(variables, name) && !Object.hasOwn(setOnCommandLine, name))
 }
