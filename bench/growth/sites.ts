@@ -42,11 +42,13 @@ export function describeStacks(stackCount: number, serviceCount: number): Files 
   })
   const services = Object.fromEntries(numbers(serviceCount).map(n => [`s${n}`, describeService(n)]))
   const stacks = numbers(stackCount).map(
-    n => [`app${n}`, { files: ['compose.yml'], volumes: { data: { copy: true } } }] as const,
+    n => [`app${n}`, { files: [`app${n}.yml`], volumes: { data: { copy: true } } }] as const,
   )
+  const compose = stringify({ version: '3.8', services, volumes: { data: {} } })
   return new Map([
     describePlaybook(3, { ...SWARM, stacks: Object.fromEntries(stacks) }),
-    ['compose.yml', stringify({ version: '3.8', services, volumes: { data: {} } })],
+    // Equal texts would be parsed only once.
+    ...stacks.map(([name]) => [`${name}.yml`, `# ${name}\n${compose}`] as const),
   ])
 }
 

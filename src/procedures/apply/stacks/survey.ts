@@ -65,7 +65,8 @@ export function surveyService(service: ServiceState, { keep }: StackSpec, nodes:
   const isEvicting = running?.some(({ node }) => meetsConstraints(node, constraints) === false) === true
   const hasNoNode = isEvicting && listFittingNodes(wanted.spec, nodes).length === 0
   const difference = compared && hasNoNode && compared.restarts ? { ...compared, away: true } : compared
-  const undoDifference = before && compareServices(toSpec(wanted), toSpec(before))
+  const isUnchanged = compared?.changes.length === 0
+  const undoDifference = isUnchanged ? compared : before && compareServices(toSpec(wanted), toSpec(before))
   return { ...service, difference, isEvicting, undoDifference }
 }
 

@@ -11,6 +11,7 @@ import {
   visit,
   type YAMLError,
 } from 'yaml'
+import { cacheByText, getOrCompute } from '../../../plan/cached.ts'
 import { hasHiddenSpace, HIDDEN_SPACE_HELP } from '../../../plan/hiddenSpace.ts'
 import { isMapping, type Path, refuse } from './refusal.ts'
 
@@ -33,7 +34,14 @@ const MAX_DEPTH = 100
 
 const TOO_DEEP = `yaml: document contains excessive nesting (over ${MAX_DEPTH} levels)`
 
+const getParsedByClient = cacheByText(() => new Map<number, ParsedYaml>())
+
+/** Cached, because each round of a plan edits the file again. Callers must not change the result. */
 export function parseComposeYaml(text: string, client: number): ParsedYaml {
+  return getOrCompute(getParsedByClient(text), client, () => parseText(text, client))
+}
+
+function parseText(text: string, client: number): ParsedYaml {
   try {
     // For go-yaml, a carriage return alone ends a line.
     return parseLines(text.replaceAll(/\r(?!\n)/g, '\n'), client)
