@@ -1,7 +1,7 @@
 // The updates and tasks of simulated services. Tasks start after a few seconds on the nodes that fit; resources do not count.
 import { canonicalJson } from '../plan/canonical.ts'
 import { meetsConstraints, parseConstraint } from '../products/stacks/compose/placement.ts'
-import type { ServiceSpec } from '../products/stacks/compose/spec.ts'
+import { PIN, type ServiceSpec } from '../products/stacks/compose/spec.ts'
 import type { Task } from '../products/stacks/judge.ts'
 import type { Simulation } from '../twin/simulation.ts'
 import { getSwarms, isNodeUp, type SimulatedSwarm } from './state/docker.ts'
@@ -71,7 +71,7 @@ export function updateService(
 
 function namesSimulatedHost(constraint: string, { hosts }: Simulation): boolean {
   const { key, value } = parseConstraint(constraint)
-  return key === 'node.hostname' && Object.hasOwn(hosts, value)
+  return constraint.startsWith(PIN) || (key.toLowerCase() === 'node.hostname' && Object.hasOwn(hosts, value))
 }
 
 export function listTasks(

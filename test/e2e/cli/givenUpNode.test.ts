@@ -1,0 +1,84 @@
+// Only runbook's own pin holds a database on its node, and that node is given up.
+import { appendFileSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterEach, expect, it } from 'vitest'
+import { powerOff } from '../../../src/models/faults/damage.ts'
+import { openVolumeAsClient } from '../../../src/models/volumeUses.ts'
+import { addRows, listRows } from '../../../src/workflow/sandbox/dataClient.ts'
+import type { SimulationOptions } from '../../support/simulatedCluster.ts'
+import { type Operated, operateInstalled } from './operated.ts'
+
+const PLAYBOOK = `runbook: 1
+name: wiki
+hosts: { m1: 192.0.2.1, m2: 192.0.2.2, m3: 192.0.2.3, w1: 192.0.2.4, w2: 192.0.2.5 }
+docker: { version: '26.1', install: { manager: apt, packages: [docker.io] } }
+swarm: { managers: [m1, m2, m3], workers: [w1, w2] }
+backup: { to: { directory: backups }, trial: false }
+`
+const STACKS = 'stacks: { blog: { files: [blog.yml], volumes: { data: { database: postgresql } } } }\n'
+const GIVE_UP = 'recover swarm-manager-loss wiki.yml --without m1 --yes'
+const RESTORE = 'restore wiki.yml --backup good --volume blog_data'
+
+let site: Operated
+afterEach(() => site.close())
+
+const run = (command: string) => site.type(`runbook ${command}`)
+const isServed = () => openVolumeAsClient(site.simulation, 'blog_data') !== undefined
+
+async function succeed(command: string): Promise<string> {
+  const { code, text } = await run(command)
+  expect(code, text).toBe(0)
+  return text
+}
+
+function edit(before: string | RegExp, after: string, file = 'wiki.yml'): void {
+  const path = join(site.folder, file)
+  writeFileSync(path, readFileSync(path, 'utf8').replace(before, after))
+}
+
+async function backUpDatabase(role = 'manager', spoil?: SimulationOptions['spoil']): Promise<void> {
+  site = await operateInstalled('wiki', PLAYBOOK, spoil)
+  // As in a sandbox.
+  site.simulation.shared['hasUnknownLabels'] = true
+  appendFileSync(join(site.folder, 'wiki.yml'), STACKS)
+  writeFileSync(
+    join(site.folder, 'blog.yml'),
+    `services:
+  db: { image: postgres, volumes: ['data:/data'], deploy: { placement: { constraints: [node.role == ${role}] } } }
+volumes: { data: {} }
+`,
+  )
+  await succeed('apply wiki.yml --yes')
+  addRows(site.simulation, 'blog_data', ['tea'])
+  await succeed('backup create wiki.yml --yes --backup good')
+}
+
+async function giveUpManager(): Promise<void> {
+  await backUpDatabase()
+  powerOff(site.simulation, 'm1')
+  await succeed(GIVE_UP)
+}
+
+it('the database stays down from the loss of its manager until its restore', async () => {
+  await giveUpManager()
+  expect(isServed()).toBe(false)
+  await run('apply wiki.yml --yes --without m1')
+  expect(isServed()).toBe(false)
+  await succeed(RESTORE)
+  expect(listRows(site.simulation, 'blog_data')).toEqual(['tea'])
+})
+
+it('the database stays down through worker-loss and `absent`', async () => {
+  await backUpDatabase('worker')
+  powerOff(site.simulation, 'w1')
+  await run('recover worker-loss wiki.yml --without w1 --yes')
+  expect(isServed()).toBe(false)
+  edit('[w1, w2] }', '[w2] }\nabsent: { nodes: [w1] }')
+  expect((await run('apply wiki.yml --yes --without w1')).code).toBe(12)
+  edit(' w1: 192.0.2.4,', '')
+  expect((await run('apply wiki.yml --yes')).code).toBe(12)
+  expect(isServed()).toBe(false)
+  const [restore = ''] = (await run('status wiki.yml')).next
+  await succeed(restore.replace('runbook ', ''))
+  expect(listRows(site.simulation, 'blog_data')).toEqual(['tea'])
+})
