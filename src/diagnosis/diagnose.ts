@@ -39,7 +39,12 @@ import { isDtrStorageFailing } from './storage.ts'
 import { diagnoseSwarm } from './swarm.ts'
 import { hasEvenManagerCount } from './swarmHealth.ts'
 import { listStoppedUcpContainers } from './ucpNodes.ts'
-import { listHiddenDataBesideBackups, listUncountedVolumes, locateVolumes } from './volumes.ts'
+import {
+  listHiddenDataBesideBackups,
+  listHomesOfBackedUpVolumes,
+  listUncountedVolumes,
+  locateVolumes,
+} from './volumes.ts'
 
 /** The states that need more than the hosts' facts: the plan of `apply`, the backup store, the record and the connections. */
 interface Surroundings extends Pick<Diagnosis, 'data' | 'hasDrift' | 'loginHelp'> {
@@ -64,10 +69,12 @@ export function diagnose(look: RecoveryContext, { record, ...surroundings }: Sur
       : recorded.filter(host => topology.roles['dtr']?.includes(host))
   const volumes = locateVolumes(look.topology, facts)
   const isVolumeMissing = volumes.some(({ is }) => is === 'lost' || is === 'none')
+  const silentHomes = listHomesOfBackedUpVolumes(look.topology, facts).filter(host => lost.includes(host))
   return {
     ...surroundings,
     silent: lost,
     unlisted: [...managers, ...workers].filter(host => lost.includes(host) && isUnlisted(host)),
+    areSilentHomesUnlisted: silentHomes.length > 0 && silentHomes.every(isUnlisted),
     givenUp: hostsWithoutReplica.filter(host => lost.includes(host)),
     areAllSilent: lost.length > 0 && usedHosts(look.topology).every(host => lost.includes(host)),
     fullDisks: topology.docker.hosts.filter(host => describeFullDataRoot(host, facts) !== undefined),

@@ -33,6 +33,8 @@ export interface Diagnosis {
   readonly silent: readonly HostName[]
   /** The silent hosts that the swarm does not list, so that they cannot simply come back. */
   readonly unlisted: readonly HostName[]
+  /** True if backed-up volumes lie on silent hosts, and the swarm lists none of these hosts. */
+  readonly areSilentHomesUnlisted: boolean
   /** The silent hosts whose replica DTR has dropped. */
   readonly givenUp: readonly HostName[]
   readonly areAllSilent: boolean

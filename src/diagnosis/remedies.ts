@@ -37,6 +37,9 @@ const getLostPart = ({ data }: Diagnosis) => (data.is === 'lost' ? data.part : u
 const needsPerson = ({ data }: Diagnosis): boolean => data.is === 'lost' && 'explain' in data.wayBack
 const isVolumeUnseen = ({ data }: Diagnosis): boolean =>
   data.is === 'lost' && data.part === 'volume' && !!data.isUnseen
+/** A node that the swarm has removed cannot bring its volume back. A host that refuses the login is alive, though. */
+const isVolumeGivenUp = (d: Diagnosis): boolean =>
+  isVolumeUnseen(d) && d.areSilentHomesUnlisted && d.loginHelp === undefined
 const isDtrGone = (d: Diagnosis): boolean => getLostPart(d) === 'dtr'
 const listStates = ({ swarm, dtr, registry }: Diagnosis): readonly string[] => [swarm, dtr, registry]
 const isMissing = (state: string): boolean => state === 'absent' || state === 'none'
@@ -110,6 +113,11 @@ const replaceMachine: Omit<Remedy, 'when'> = {
   givesUp: true,
 }
 
+const replaceUnlisted: Omit<Remedy, 'when'> = {
+  say: d =>
+    `replace ${d.unlisted.join(', ')}, which the swarm does not list: put a new machine at the same address, or list another host in the playbook instead. If an old machine returns, keep Docker stopped there. Then run \`runbook status FILE\` again`,
+}
+
 /** Stands in for a restore that cannot be planned while a host is silent. */
 export const awaitHostsForRestore = (set: string): Remedy => ({
   when: d => d.silent.length > 0 && d.loginHelp === undefined,
@@ -144,11 +152,7 @@ const remedies: readonly Remedy[] = [
     say: d =>
       `bring ${listGivenUp(d).join(', ')} back with Docker stopped, or put a new machine there. DTR has no member there any more. Then \`runbook status FILE\` names the recipe that rejoins it`,
   },
-  {
-    when: d => d.unlisted.length > 0,
-    say: d =>
-      `replace ${d.unlisted.join(', ')}, which the swarm does not list: put a new machine at the same address, or list another host in the playbook instead. If an old machine returns, keep Docker stopped there. Then run \`runbook status FILE\` again`,
-  },
+  { ...replaceUnlisted, when: d => d.unlisted.length > 0 && !isVolumeGivenUp(d) },
 
   // Any other command would build on empty hosts, or hide the loss.
   { ...bringDataBack, when: d => d.data.is === 'unknown' },
@@ -226,9 +230,10 @@ const remedies: readonly Remedy[] = [
   // `apply` would let a service go on without its data.
   {
     ...bringDataBack,
-    when: d => getLostPart(d) === 'volume' && !isVolumeUnseen(d),
+    when: d => getLostPart(d) === 'volume' && (!isVolumeUnseen(d) || isVolumeGivenUp(d)),
     isLast: 'ifAdvised',
   },
+  { ...replaceUnlisted, when: d => d.unlisted.length > 0 && isVolumeGivenUp(d) },
   { ...bringDataBack, when: d => getLostPart(d) === 'service' },
   {
     when: d => d.splitAdvice !== undefined,

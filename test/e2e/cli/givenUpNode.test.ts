@@ -82,3 +82,10 @@ it('the database stays down through worker-loss and `absent`', async () => {
   await succeed(restore.replace('runbook ', ''))
   expect(listRows(site.simulation, 'blog_data')).toEqual(['tea'])
 })
+
+it('status advises the restore first, and without a condition', async () => {
+  await giveUpManager()
+  const { code, text, next } = await run('status wiki.yml')
+  expect([code, next]).toEqual([11, [`runbook ${RESTORE}`]])
+  expect(text).not.toMatch(/gone for good|Replace m1/)
+})
