@@ -1,4 +1,5 @@
 // A trial restore: each volume of a set is restored beside the live one, checked, and removed again.
+import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import { disableProduct } from '../../compile/idle.ts'
 import type { Product } from '../../compile/product.ts'
 import { locateVolumes, readVolumeUses } from '../../diagnosis/volumes.ts'
@@ -9,6 +10,8 @@ import type { Facts } from '../../plan/fact.ts'
 import type { Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { describeDataPart } from '../../products/backupSets/assessment.ts'
+import { swarmNodesQuery, swarmQuery } from '../../products/docker/swarmFacts.ts'
+import { nodesQuery } from '../../products/stacks/nodes.ts'
 import {
   findDumpingUser,
   getVolumePath,
@@ -25,6 +28,7 @@ import {
 } from '../../products/volumes/trialScripts.ts'
 import { pickStackManager } from '../apply/stacks/survey.ts'
 import { listVolumeQueries } from '../apply/volumes/converge.ts'
+import { chooseTrialNode } from '../apply/volumes/otherNode.ts'
 import { ownServices } from '../catalog/ownServices.ts'
 import { products } from '../catalog/products.ts'
 import { volumes } from '../catalog/volumes.ts'
@@ -40,7 +44,15 @@ export function productsForTrial(
   const trial: Product = {
     ...disableProduct(volumes),
     wanted: () => source.only?.volumes.length !== 0,
-    listPlanningQueries: listVolumeQueries,
+    listPlanningQueries: (topology, facts = new Map()) => [
+      // These answers tell which manager works.
+      ...(getClusterSpec(topology)?.managers ?? []).flatMap(host => [
+        swarmQuery(host),
+        swarmNodesQuery(host),
+      ]),
+      nodesQuery(pickStackManager(topology, facts)),
+      ...listVolumeQueries(topology, facts),
+    ],
     findings: (topology, facts) =>
       listFillings(topology, facts, source).flatMap(filling => checkCanBeTried(topology, facts, filling)),
     plays: {
@@ -59,7 +71,7 @@ export function productsForTrial(
   })
 }
 
-/** A volume is tried on its own node, which has its service's image and other mounts. */
+/** A volume is best tried on its own node, which has its service's image and other mounts. */
 function listFillings(
   topology: Topology,
   facts: Facts,
@@ -70,7 +82,8 @@ function listFillings(
     const part = data.find(({ name }) => name === nameVolumeData(volume))
     if (!part || !only?.volumes.includes(volume.name)) return []
     const nodes = [...runsOn, 'host' in located ? located.host : '', part.host]
-    const host = nodes.find(node => topology.docker.hosts.includes(node)) ?? pickStackManager(topology, facts)
+    const home = nodes.find(node => topology.docker.hosts.includes(node)) ?? pickStackManager(topology, facts)
+    const host = chooseTrialNode(topology, facts, volume, home)
     const staging = `${toPlainName(volume.name)}.trial`
     return { volume, part, host, staging, archive: `${spool}/${staging}/${part.file}`, isTrial: true }
   })

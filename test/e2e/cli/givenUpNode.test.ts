@@ -89,3 +89,17 @@ it('status advises the restore first, and without a condition', async () => {
   expect([code, next]).toEqual([11, [`runbook ${RESTORE}`]])
   expect(text).not.toMatch(/gone for good|Replace m1/)
 })
+
+it('a trial needs the dead node neither before nor after the restore', async () => {
+  await giveUpManager()
+  expect(await succeed('backup trial wiki.yml --yes')).toContain('restored on trial')
+  expect(isServed()).toBe(false)
+  await succeed(RESTORE)
+  expect(await succeed('backup trial wiki.yml --yes')).toContain('restored on trial')
+})
+
+it('a dump is not tried on a node that lacks the other mounts of its service', async () => {
+  await giveUpManager()
+  edit("'data:/data'", "'data:/data', '/srv/settings:/settings:ro'", 'blog.yml')
+  expect((await run('backup trial wiki.yml --yes')).code).toBe(11)
+})

@@ -1,11 +1,12 @@
 // Advice for a volume whose node is gone: where it lies, and which edit lets its services run elsewhere.
 import { isActiveNode } from '../../../diagnosis/hosts.ts'
-import { listNodeHosts, locateVolumes } from '../../../diagnosis/volumes.ts'
-import type { Facts } from '../../../plan/fact.ts'
+import { findCopy, listNodeHosts, locateVolumes } from '../../../diagnosis/volumes.ts'
+import { type Facts, lookUpAnswer } from '../../../plan/fact.ts'
 import type { HostName } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { meetsConstraints } from '../../../products/stacks/compose/placement.ts'
-import type { Volume } from '../../../products/volumes/declared.ts'
+import { nodesQuery } from '../../../products/stacks/nodes.ts'
+import { findDumpingUser, type Volume } from '../../../products/volumes/declared.ts'
 import { listPlannedNodes } from '../stacks/placement.ts'
 import { pickStackManager } from '../stacks/survey.ts'
 import { fitsNode, sortWorkersFirst } from './placement.ts'
@@ -21,6 +22,25 @@ export function listVolumesOnHosts(topology: Topology, facts: Facts, hosts: read
     const host = 'copy' in located ? located.host : is === 'unknown' ? findOnlyNode(volume) : undefined
     return host !== undefined && hosts.includes(host) ? { volume, host } : []
   })
+}
+
+/**
+ * Returns `home`, or if that is silent, a node that can try the volume in its place. A dump whose service has further mounts
+ * stays: without them, a sound set might fail its trial.
+ */
+export function chooseTrialNode(topology: Topology, facts: Facts, volume: Volume, home: HostName): HostName {
+  const isAnswering = (host: HostName): boolean => findCopy(topology, facts, volume, host) !== undefined
+  const loader = volume.decision?.copy ? undefined : findDumpingUser(volume)
+  const mounts = loader?.spec.TaskTemplate.ContainerSpec.Mounts?.filter(({ Source }) => Source) ?? []
+  if (isAnswering(home) || mounts.length > 1) return home
+  const nodes = lookUpAnswer(nodesQuery(pickStackManager(topology, facts)), facts) ?? []
+  const active = nodes.filter(
+    ({ hostname, availability }) => availability === 'active' && isAnswering(hostname),
+  )
+  const fitting = active.find(node =>
+    volume.users.every(user => fitsNode(user, { ...node, name: node.hostname })),
+  )
+  return fitting?.hostname ?? home
 }
 
 /** Words the edit that lets a working node take a volume's services. Returns undefined if one can already, or none works. */
