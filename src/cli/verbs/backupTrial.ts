@@ -61,7 +61,19 @@ export async function tryBackupSet(args: TrialArgs, io: Io): Promise<number> {
 }
 
 /** Tries a set that has just been made, if the playbook asks for that. */
-export async function tryNewBackupSet(args: TrialArgs, io: Io): Promise<number> {
+export async function tryNewBackupSet(args: TrialArgs & { readonly set: string }, io: Io): Promise<number> {
+  try {
+    return await tryIfWanted(args, io)
+  } catch (error) {
+    if (!(error instanceof Quit) || error.exit === 'failed') throw error
+    const message = `backup set ${args.set} is complete, but its trial could not be made: ${error.message}`
+    const help = error.help?.replace(/^nothing was changed;?\s*/, '')
+    const retry = formatCommand({ verb: 'backup trial', file: args.file, flags: { backup: args.set } })
+    throw new Quit(error.exit, message, [`\`${retry}\` tries it later`, help].filter(Boolean).join('\n'))
+  }
+}
+
+async function tryIfWanted(args: TrialArgs, io: Io): Promise<number> {
   const quiet = { ...io, err: () => undefined }
   if (!(await loadValidPlaybook(args.file, quiet)).topology.backup?.isTried) return exits.ok
   const { playbook, source } = await openSet(args, quiet)

@@ -1,5 +1,5 @@
 // Only runbook's own pin holds a database on its node, and that node is given up.
-import { appendFileSync, readFileSync, writeFileSync } from 'node:fs'
+import { appendFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, expect, it } from 'vitest'
 import { powerOff } from '../../../src/models/faults/damage.ts'
@@ -102,4 +102,16 @@ it('a dump is not tried on a node that lacks the other mounts of its service', a
   await giveUpManager()
   edit("'data:/data'", "'data:/data', '/srv/settings:/settings:ro'", 'blog.yml')
   expect((await run('backup trial wiki.yml --yes')).code).toBe(11)
+})
+
+it('a backup whose trial cannot begin says that it is complete', async () => {
+  await backUpDatabase('manager', connect => host => {
+    if (existsSync(join(site.folder, 'backups/new/swarm.tar'))) powerOff(site.simulation, host.name)
+    return connect(host)
+  })
+  edit('trial: false', 'trial: true')
+  const { code, text } = await run('backup create wiki.yml --yes --backup new')
+  expect(code, text).toBe(11)
+  expect(text).toMatch(/backup set new is complete, but(?!.*nothing was changed)/)
+  expect(text).toContain('runbook backup trial wiki.yml --backup new')
 })
