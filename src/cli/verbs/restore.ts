@@ -1,8 +1,10 @@
 import { requireClusterName } from '../../adapters/terminal/consent.ts'
 import { exits, Quit } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
+import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import { listSwarmIds } from '../../diagnosis/backupFreshness.ts'
 import { suggestName } from '../../plan/nearest.ts'
+import { warnOfQuorumLoss } from '../../procedures/backup/rules.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import { productsForRestore } from '../../procedures/restore/products.ts'
 import type { RestoreSource } from '../../procedures/restore/steps.ts'
@@ -60,14 +62,27 @@ export async function restore(args: RestoreArgs, io: Io): Promise<number> {
     requireApproval: report =>
       requireClusterName(report, `This restores set ${set}${hint}`, { ...args, brief }, io),
   }
-  const { code, steps } = await planAndRun(request, args, io)
+  let skippedHosts: readonly string[] = []
+  const onPlan = (report: PlanReport): void => {
+    skippedHosts = report.plan.without?.hosts ?? []
+    args.onPlan?.(report)
+  }
+  const { code, steps } = await planAndRun(request, { ...args, onPlan }, io)
   if (code !== exits.ok || steps === 0 || args.dryRun) return code
   io.err(
     playbook.topology.ucp && !only
       ? 'If UCP was restored, every user must download a new client bundle. If DTR was restored, download its vulnerability database again. Watch the cluster for 15 minutes, then make a new backup.\n'
-      : 'Once all data is back, make a new backup.\n',
+      : adviseNewBackup(playbook, skippedHosts),
   )
   return code
+}
+
+function adviseNewBackup({ topology }: ValidPlaybook, skippedHosts: readonly string[]): string {
+  const managers = getClusterSpec(topology)?.managers ?? []
+  const lost = managers.filter(host => skippedHosts.includes(host))
+  const wouldCostMajority = lost.length > 0 && warnOfQuorumLoss(managers.length - lost.length).length > 0
+  if (!wouldCostMajority) return 'Once all data is back, make a new backup.\n'
+  return `Once all data is back, replace manager ${lost.join(' and ')}. Then make a new backup.\nBefore that, a backup costs the swarm its majority while it runs (RB0524).\n`
 }
 
 function describeRestore(

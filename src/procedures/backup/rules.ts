@@ -3,10 +3,10 @@ import { type Finding, createFinding } from '../../findings/finding.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'
 import type { Topology } from '../../playbook/topology.ts'
 
-export function warnOfQuorumLoss(managerCount: number): readonly Finding[] {
+export function warnOfQuorumLoss(managerCount: number, help = 'choose a quiet hour'): readonly Finding[] {
   if (managerCount === 0 || managerCount >= 3) return []
   const message = `with ${managerCount} manager${managerCount === 1 ? '' : 's'} the swarm has no quorum while a manager is backed up`
-  return [createFinding('RB0524', ['backup'], message, 'choose a quiet hour')]
+  return [createFinding('RB0524', ['backup'], message, help)]
 }
 
 export function checkBackupSpec(topology: Topology): readonly Finding[] {

@@ -120,7 +120,9 @@ function checkManagerCount(topology: Topology, facts: Facts): readonly Finding[]
   const hasPlaybookRuleWarned = warnOfQuorumLoss(cluster.managers.length).length > 0
   if (hasPlaybookRuleWarned) return []
   const actualManagers = listSwarmNodes(cluster, facts).filter(({ role }) => role === 'manager')
-  return warnOfQuorumLoss(actualManagers.length)
+  const help =
+    'first bring the swarm to three managers, as `runbook status FILE` advises; or choose a quiet hour'
+  return warnOfQuorumLoss(actualManagers.length, help)
 }
 
 function describeManagerProblem(topology: Topology, facts: Facts, host: HostName): string | undefined {

@@ -115,3 +115,9 @@ it('a backup whose trial cannot begin says that it is complete', async () => {
   expect(text).toMatch(/backup set new is complete, but(?!.*nothing was changed)/)
   expect(text).toContain('runbook backup trial wiki.yml --backup new')
 })
+
+it('the lost manager is to be replaced before the next backup', async () => {
+  await giveUpManager()
+  expect(await succeed(RESTORE)).toMatch(/replace manager m1.* Then make a new backup/)
+  expect(await succeed('backup create wiki.yml --dry-run')).toMatch(/RB0524.*help: first bring the swarm to/)
+})
