@@ -102,20 +102,21 @@ const replaceManager: Omit<Remedy, 'when'> = {
   givesUp: true,
 }
 
-const REMOVE_DEAD_NODE =
-  'To remove a swarm node, delete it from the playbook, list it under `absent.nodes`, and apply'
+/** The edit of the playbook for a swarm node that is gone for good. */
+export const RETIRE_NODE =
+  'take it out of `hosts` and `managers` or `workers`, add any successor there, and list it under `absent.nodes`'
 
 const replaceMachine: Omit<Remedy, 'when'> = {
   say: d =>
     isVolumeUnseen(d)
       ? 'replace the machine, or go on with the other nodes'
-      : `put a new machine in its place, or name another in the playbook. What lay only on its disk is lost then${['healthy', 'degraded'].includes(d.swarm) ? `. ${REMOVE_DEAD_NODE}` : ''}`,
+      : `put a new machine in its place, or name another in the playbook. What lay only on its disk is lost then${['healthy', 'degraded'].includes(d.swarm) ? `. To retire a node, ${RETIRE_NODE}` : ''}`,
   givesUp: true,
 }
 
 const replaceUnlisted: Omit<Remedy, 'when'> = {
   say: d =>
-    `replace ${d.unlisted.join(', ')}, which the swarm does not list: put a new machine at the same address, or list another host in the playbook instead. If an old machine returns, keep Docker stopped there. Then run \`runbook status FILE\` again`,
+    `replace ${d.unlisted.join(', ')}, which the swarm does not list: put a new machine at the same address. Or, to retire a host, ${RETIRE_NODE}. If an old machine returns, keep Docker stopped there. Then run \`runbook status FILE\` again`,
 }
 
 /** Stands in for a restore that cannot be planned while a host is silent. */

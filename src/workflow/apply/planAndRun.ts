@@ -10,6 +10,7 @@ import { parseDurationFlag } from '../../adapters/terminal/seconds.ts'
 import { refusePullRequestTargetJob } from '../../adapters/terminal/trusted.ts'
 import { withoutSecretFacts } from '../../compile/compile.ts'
 import type { Product } from '../../compile/product.ts'
+import { RETIRE_NODE } from '../../diagnosis/remedies.ts'
 import type { PinnedHostKeys } from '../../hosts/login/pins.ts'
 import { isPlaceholderCommand, PLACEHOLDER_TAG } from '../../plan/placeholder.ts'
 import { quote } from '../../plan/quote.ts'
@@ -83,7 +84,7 @@ export interface RunArgs extends DisplayFlags {
   readonly onPlan?: (report: PlanReport) => void
 }
 
-const GONE_HOST_HELP = '; if a host is gone for good, remove it from `hosts` and list it under absent.nodes'
+const GONE_HOST_HELP = `; if a host is gone for good, ${RETIRE_NODE}`
 
 export interface PlanRequest {
   readonly consultRemedies?: ConsultRemedies

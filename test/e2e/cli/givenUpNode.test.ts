@@ -121,3 +121,16 @@ it('the lost manager is to be replaced before the next backup', async () => {
   expect(await succeed(RESTORE)).toMatch(/replace manager m1.* Then make a new backup/)
   expect(await succeed('backup create wiki.yml --dry-run')).toMatch(/RB0524.*help: first bring the swarm to/)
 })
+
+it('status and a refusal name the same edit to retire the node, and it works', async () => {
+  await giveUpManager()
+  await succeed(RESTORE)
+  for (const command of ['status wiki.yml', 'reset wiki.yml --dry-run'])
+    expect((await run(command)).text).toContain(
+      'take it out of `hosts` and `managers` or `workers`, add any successor there, and list it under `absent.nodes`',
+    )
+  edit(' m1: 192.0.2.1,', '')
+  edit('[m1, m2, m3], workers: [w1, w2] }', '[w2, m2, m3], workers: [w1] }\nabsent: { nodes: [m1] }')
+  await succeed('apply wiki.yml --yes')
+  await succeed('status wiki.yml')
+})
