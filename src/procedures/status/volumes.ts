@@ -56,12 +56,24 @@ export function listVolumeStatusRows(topology: Topology, facts: Facts): readonly
     state: 'degraded',
     detail: `keeps ${path} in an anonymous volume`,
   }))
-  const ofRestores = listUncountedVolumes(topology, facts).map((name): StatusRow => ({
+  const uncounted = listUncountedVolumes(topology, facts)
+  const ofRestores = uncounted.map((name): StatusRow => ({
     item: `volume ${name}`,
     state: 'degraded',
     detail: 'was restored, but its service has not shown the data of the backup',
   }))
-  return [...ofHiddenData, ...ofRestores]
+  const ofHomes = locateVolumes(topology, facts)
+    .filter(located => 'copy' in located)
+    .filter(
+      ({ volume }) => judgeVolume(topology, facts, volume) === 'there' && !uncounted.includes(volume.name),
+    )
+    .map(({ volume, host }): StatusRow => ({
+      item: nameVolumeData(volume),
+      host,
+      state: 'ok',
+      detail: 'present',
+    }))
+  return [...ofHomes, ...ofHiddenData, ...ofRestores]
 }
 
 export function listVolumeProblems(topology: Topology, facts: Facts): readonly Problem[] {

@@ -134,3 +134,8 @@ it('status and a refusal name the same edit to retire the node, and it works', a
   await succeed('apply wiki.yml --yes')
   await succeed('status wiki.yml')
 })
+
+it("status --verbose names the volume's node", async () => {
+  await backUpDatabase()
+  expect(await succeed('status wiki.yml --verbose')).toContain('ok volume blog_data m1')
+})
