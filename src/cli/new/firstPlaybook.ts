@@ -118,6 +118,8 @@ const STACK_EXAMPLE = `# To deploy a Compose file and back up its database:
 # stacks:
 #   shop:
 #     files: [compose.yml]
+#     # .env is not read. For \${DB_PASSWORD}, export it and add:
+#     # secretVariables: { DB_PASSWORD: env:DB_PASSWORD }
 #     volumes: { orders: { database: postgresql } }`
 
 async function askSwarm(ask: Ask): Promise<Parts> {

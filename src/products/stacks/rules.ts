@@ -154,7 +154,7 @@ function warnOfSurprises(spec: StackSpec, { ignored, services, unsetVariables }:
         'RB1305',
         path,
         `the variable ${name} has no value, so it is empty`,
-        `add ${name} to 'variables'`,
+        `.env is not read. For a secret, export it and add \`secretVariables: { ${name}: env:${name} }\` to the stack; other values go under 'variables'`,
       ),
     ),
     ...Object.entries(spec.variables)

@@ -5,7 +5,7 @@ import { checkStacks } from '../../../../src/products/stacks/rules.ts'
 const SWARM =
   "docker: { version: '20.10', install: { manager: apt, packages: [docker.io] } }\nswarm: { managers: [m1] }"
 
-function check(compose: string, keys = '', cluster = SWARM): string {
+function listDiagnostics(compose: string, keys = '', cluster = SWARM) {
   const files: { readonly [name: string]: Buffer | 'too big' } = {
     'app/compose.yml': Buffer.from(
       `version: '3.8'\nservices:\n  web:\n    image: nginx\n${compose}`,
@@ -20,6 +20,11 @@ function check(compose: string, keys = '', cluster = SWARM): string {
   }
   const playbook = `runbook: 1\nname: a\nhosts: { m1: 192.0.2.1 }\n${cluster}\nvars: { stage: prod }\nstacks:\n  shop:\n    files: [app/compose.yml]\n    ${keys}\n`
   const { diagnostics } = readPlaybook(playbook, 'a.yml', name => files[name] ?? 'missing', checkStacks)
+  return diagnostics
+}
+
+function check(compose: string, keys = '', cluster = SWARM): string {
+  const diagnostics = listDiagnostics(compose, keys, cluster)
   return diagnostics.map(({ code, message }) => `${code} ${message}`).join('\n')
 }
 
@@ -70,4 +75,17 @@ it('reads a large file without aliases', () => {
 
 it('wants a swarm', () => {
   expect(check('', '', "docker: { version: '20.10' }")).toContain('RB1301')
+})
+
+it('gives the line that keeps a password out of the playbook', () => {
+  const compose = '    environment: { A: $DB_PASSWORD }'
+  const line = 'secretVariables: { DB_PASSWORD: env:DB_PASSWORD }'
+  const help = listDiagnostics(compose)[0]?.help
+  expect(help).toContain(line)
+  expect(help).toContain('.env is not read')
+  expect(check(compose, line)).toBe('')
+})
+
+it('does not advise a config in place of an ignored key', () => {
+  expect(listDiagnostics('    depends_on: [db]')[0]?.help).not.toContain('config')
 })
