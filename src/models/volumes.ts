@@ -140,7 +140,7 @@ const nodeScripts: { readonly [name: string]: (call: Call) => Exit } = {
     const result = `${found} ${unit} in service ${service}`
     recordRowCountResult(call, found * 2 >= Number(expected))
     if (found * 2 < Number(expected)) return fail(`${partName} has ${result}, and the backup had ${expected}`)
-    return exit(0, `${partName}: ${result}; the backup had ${expected}\n`)
+    return exit(0, `${partName}: ${result.replace(/^(1 \w+)s in/, '$1 in')}; the backup had ${expected}\n`)
   },
   bar: () => exit(0),
   begin: discardTrial,

@@ -12,8 +12,12 @@ export function countPendingSteps({ outlooks }: Pick<PlanReport, 'outlooks'>): n
   return run + depend
 }
 
-export function countIrreversible(report: PlanReport): number {
+function countIrreversible(report: PlanReport): number {
   return listPendingSteps(report).filter(cannotBeUndone).length
+}
+
+export function describeIrreversible(report: PlanReport): string {
+  return `${pluralize(countIrreversible(report), 'step')} cannot be undone`
 }
 
 /** Asks the operator to confirm a plan. If it has irreversible steps, the cluster's name must be typed instead of "y". */
@@ -26,9 +30,8 @@ export async function confirmPlan(report: PlanReport, io: Io): Promise<void> {
       'confirm in advance with --yes',
     )
   const { plan } = report
-  const irreversibleCount = countIrreversible(report)
-  if (irreversibleCount === 0) return requireTypedPlanConfirmation('y', '\nGo on? [y/N] ', report, io)
-  const question = `\nNothing undoes ${irreversibleCount} of these steps. Type ${plan.name} to go on: `
+  if (countIrreversible(report) === 0) return requireTypedPlanConfirmation('y', '\nGo on? [y/N] ', report, io)
+  const question = `\n${describeIrreversible(report)}. Type ${plan.name} to go on: `
   return requireTypedPlanConfirmation(plan.name, question, report, io)
 }
 

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { confirmPlan, countIrreversible, requireClusterName } from '../../adapters/terminal/consent.ts'
+import { confirmPlan, describeIrreversible, requireClusterName } from '../../adapters/terminal/consent.ts'
 import { exits, Quit } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
@@ -187,12 +187,7 @@ async function runRecipe(recipe: Recipe, file: string, args: RecoverArgs, io: Io
     requireApproval(report, now) {
       requireApprovals({ ...args, file }, file, now, io)
       if (args.yesName !== undefined)
-        return requireClusterName(
-          report,
-          `Nothing undoes ${countIrreversible(report)} of these steps`,
-          args,
-          io,
-        )
+        return requireClusterName(report, describeIrreversible(report), args, io)
       return args.yes ? undefined : confirmPlan(report, io)
     },
   }

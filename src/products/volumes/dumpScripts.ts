@@ -171,4 +171,5 @@ until find_container "$1" "$2" && has_enough "$5" "$6" "$3" "$8"; do
   sleep 2
 done
 note_count "$1" a-x
+[ "$rows" != 1 ] || found=\${found%s}
 echo "$4: $found in service $2; the backup had $3"`

@@ -43,7 +43,7 @@ it('asks for the name where what cannot be undone runs only because of an earlie
   const { io } = captureIo('/', { interactive: true, question })
   const agreed = confirmPlan({ ...report(bare), plan, facts, outlooks: forecastPlan(plan, facts) }, io)
   await expect(agreed).rejects.toMatchObject({ exit: 'unanswered' })
-  expect(questions).toEqual(['\nNothing undoes 1 of these steps. Type toy to go on: '])
+  expect(questions).toEqual(['\n1 step cannot be undone. Type toy to go on: '])
 })
 
 it('says that nothing was changed when Ctrl-C is the answer', async () => {

@@ -115,6 +115,20 @@ describe('a load', () => {
     expect([result.code, result.stdout + result.stderr]).toEqual([code, expect.stringContaining(text)])
   })
 
+  it('has a single row in the singular', async () => {
+    const { stdout } = await sh.run(countScript, [
+      'db',
+      'shop_db',
+      '1',
+      'volume db',
+      '',
+      'echo 1',
+      '9',
+      'rows',
+    ])
+    expect(stdout).toContain('1 row in service')
+  })
+
   it('is left uncounted only if the swarm has scaled the service to 0', async () => {
     rmSync(join(sh.dir, 'containers/1'))
     const count = (replicas: number) =>
