@@ -14,6 +14,7 @@ import { groupBy } from '../../views/lists.ts'
 import { checkRecord } from './appliedPlaybook.ts'
 import { connectWorld, indexFactDefinitions } from './connect.ts'
 import { excludeHosts } from './excludeHosts.ts'
+import { checkJoiningHomes } from './emptyHomes.ts'
 import { warnOfGivenUpVolumes } from './givenUpVolumes.ts'
 import type { Connection } from './hostSessions.ts'
 import { readKnownLoss } from './knownLoss.ts'
@@ -139,8 +140,14 @@ export async function guardPlan(
     purpose === 'apply' || purpose === 'recover'
       ? await warnOfGivenUpVolumes(playbook, checked, purpose === 'recover', connection)
       : []
+  const emptyHomes = purpose === 'recover' ? await checkJoiningHomes(playbook, checked, connection, io) : []
   // Insert the playbook's path into the commands that the help texts suggest, so that they can be copied and run.
-  const findings = [...checked.findings, ...givenUpVolumes, ...checkRecord(playbook, survey)].map(finding =>
+  const findings = [
+    ...checked.findings,
+    ...givenUpVolumes,
+    ...emptyHomes,
+    ...checkRecord(playbook, survey),
+  ].map(finding =>
     finding.help === undefined
       ? finding
       : { ...finding, help: insertPlaybookPath(finding.help, playbook.file) },

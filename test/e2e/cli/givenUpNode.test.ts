@@ -139,3 +139,15 @@ it("status --verbose names the volume's node", async () => {
   await backUpDatabase()
   expect(await succeed('status wiki.yml --verbose')).toContain('ok volume blog_data m1')
 })
+
+it('no recovery lets the wiped node join without its data, unless that loss is accepted', async () => {
+  await backUpDatabase()
+  site.reinstall(['m1'])
+  const recover = 'recover swarm-manager-loss wiki.yml --yes'
+  const { code, text } = await run(recover)
+  expect([code, isServed()], text).toEqual([12, false])
+  expect(text).toMatch(/RB1443.*`runbook restore wiki.yml --backup good` brings it back/)
+  await succeed('restore wiki.yml --backup good --dry-run')
+  appendFileSync(join(site.folder, 'wiki.yml'), 'accept: [{ code: RB1443, reason: test data }]\n')
+  await succeed(recover)
+})
