@@ -50,6 +50,16 @@ it("masks a stack's secret that a dump or a load prints", async () => {
   }
 })
 
+it("masks a stack's secret in the trial of a dump alone", async () => {
+  site = await operateInstalled('volumes', '', printPasswordInDumpAndLoad)
+  await site.type('runbook backup create volumes.yml --yes')
+  forgetKnownSecrets()
+  const { code, text } = await site.type('runbook backup trial volumes.yml --volume orders --verbose')
+  expect(code, text).toBe(0)
+  expect(text + readJournals(site.folder)).not.toContain('shop-Pa55-db')
+  expect(text).toContain('connecting with ‹masked›')
+})
+
 it('warns that an unencrypted backup has the values of secretVariables', async () => {
   site = await operate('volumes', '    secretVariables: { TOKEN: env:SHOP_API_TOKEN }\n')
   const { text } = await site.type('runbook validate volumes.yml')

@@ -115,6 +115,24 @@ it('does not follow an older copy', async () => {
   expect((await site.type(`runbook status ${FILE}`)).text).toContain('not yet applied: registry.port.')
 })
 
+it('does not take an edit for applied after an apply with --only', async () => {
+  const site = await openSite()
+  const { applied } = site.readRecord('r1')
+  site.edit('registry', { foreignLayers: ['https://layers.example.com/'] })
+  const { code, text } = await site.type(`runbook apply ${FILE} --only r1 --yes`)
+  expect(code, text).toBe(0)
+  expect(site.readRecord('r1').applied).toEqual(applied)
+})
+
+it('does not follow the only copy while the other hosts answer without one', async () => {
+  const site = await openSite()
+  for (const host of KEEPERS.filter(host => host !== 'r1')) Reflect.deleteProperty(site.filesOf(host), PATH)
+  site.edit('registry', { foreignLayers: ['https://layers.example.com/'] })
+  expect((await site.type(`runbook status ${FILE}`)).text).not.toContain('not yet applied')
+  site.putRecord('r2', site.readCopy('r1'))
+  expect((await site.type(`runbook status ${FILE}`)).text).toContain('not yet applied')
+})
+
 it('stops following a change that was rolled back', async () => {
   const site = await openSite('swarm-ha')
   site.edit('swarm', { managers: ['m1', 'm2', 'm3', 'w1', 'w2'], workers: [] })

@@ -39,7 +39,7 @@ const EVENT =
 /** Opens a site, and notes what is done to its members. The client is refused on the hosts for which `refuses` is true. */
 async function openSite(keys: string, open = operateInstalled) {
   const events: string[] = []
-  const client = { refuses: (_host: string): boolean => false }
+  const client = { refuses: (_host: string): boolean => false, exitCode: 1 }
   const watch =
     (connect: Connect): Connect =>
     async host => {
@@ -61,7 +61,7 @@ async function openSite(keys: string, open = operateInstalled) {
             lines[i]?.argv[5] === 'client.read' &&
             client.refuses(host.name) &&
             !(lines[i].argv[4]?.includes('db-leads') && host.name !== 'n1')
-          return exits.map((one, i) => (isRefused(i) ? exit(0, '\nrunning 1\n') : one))
+          return exits.map((one, i) => (isRefused(i) ? exit(0, `\nrunning ${client.exitCode}\n`) : one))
         },
       }
     }
@@ -105,6 +105,13 @@ describe('the client of a service', () => {
     expect(await type('apply --yes', 15)).toContain('a client gets no answer through n1')
     await type('backup create --yes', 0)
     expect(await type('status', 18)).toContain('take it back in the playbook')
+  })
+
+  it('that times out everywhere is not said to get an answer', async () => {
+    const { type, client } = await openSite('')
+    client.refuses = () => true
+    client.exitCode = 124
+    expect(await type('status', 18)).toContain('db could not tell')
   })
 
   it('that is refused by one member keeps the backup from there', async () => {

@@ -507,3 +507,171 @@
   wrong: '[...step.run, ...bar]'
   test: cli/dataSources.test.ts
   title: before its restored swarm
+
+- name: a dump that loads into an anonymous volume passes if the named volume has an empty folder
+  area: restore
+  blind: true
+  right: if [ -z "$(find "$data" ! -type d -print -quit)" ]; then
+  wrong: if [ -z "$(find "$data" -mindepth 1 -print -quit)" ]; then
+  test: volumes/scripts.test.ts
+  title: fails if its rows have gone into an anonymous volume
+
+- name: a trial passes although a sqlite database fails its integrity check
+  area: restore
+  blind: true
+  right: |-
+    done || exit
+    ${PASS}
+  wrong: |-
+    done
+    ${PASS}
+  test: volumes/trial.test.ts
+  title: fails its trial if an index is corrupt
+
+- name: a cold start founds a second cluster although a member has become healthy
+  area: quorums
+  blind: true
+  right: '[ "$position" != healthy ] || exit 0'
+  wrong: '[ "$position" != healthy ] || continue'
+  test: clusterOps.test.ts
+  title: founds nothing if a member has become healthy
+
+- name: a set counts as complete although one of its files differs from what was read back
+  area: restore
+  blind: true
+  right: '[...records].some(([file, { sha256 }])'
+  wrong: '[...records].every(([file, { sha256 }])'
+  test: stores/sets.test.ts
+  title: if a single archive differs
+
+- name: marked and damaged sets count toward the number of sets to keep
+  area: deletions
+  blind: true
+  right: clusterSets.filter(isSoundSet)[keptCount - 1]
+  wrong: clusterSets.filter(({ missing }) => missing.length === 0)[keptCount - 1]
+  test: pruning.test.ts
+  title: does not count towards
+
+- name: the store keeps the first verdict of a trial when the trial is repeated
+  area: restore
+  blind: true
+  right: '{ ...(await readTrials(store, set)), ...trials }'
+  wrong: '{ ...trials, ...(await readTrials(store, set)) }'
+  test: cli/trial.test.ts
+  title: fails the trial with its cause
+
+- name: status forgets a failed trial as soon as a later untried set exists
+  area: status
+  blind: true
+  right: listTrials(records, part)[0] ?? {}
+  wrong: listTrials(records.filter(one => one.set === records[0]?.set), part)[0] ?? {}
+  test: trialResults.test.ts
+  title: is at risk after a failed trial
+
+- name: a member is added although the enlarged service has no quorum until it starts
+  area: quorums
+  blind: true
+  right: countNeededMembers(quorum, size + 1)
+  wrong: countNeededMembers(quorum, size)
+  test: serviceClusters.test.ts
+  title: that are gone leave before one joins
+
+- name: a whole restore takes a volume for lost when its host's engine does not answer about it
+  area: restore
+  blind: true
+  right: isAsked && findCopy(topology, facts, volume, host) === undefined
+  wrong: isAsked && findCopy(topology, facts, volume, host) === null
+  test: cli/volumes.test.ts
+  title: is not replaced while its engine hangs
+
+- name: a backup records the empty replacement of a lost volume as its home
+  area: restore
+  blind: true
+  right: '!isRecorded(source) && !source.doubt'
+  wrong: '!isRecorded(source)'
+  test: cli/volumes.test.ts
+  title: still counts as lost after a backup
+
+- name: a server with only a port or only a health check counts as finished when it exits with 0
+  area: status
+  blind: true
+  right: const isServer = hasHealthCheck(spec) ||
+  wrong: const isServer = hasHealthCheck(spec) &&
+  test: cli/stackReleases.test.ts
+  title: a server that has ended is not healthy
+
+- name: a sqlite snapshot is archived together with the live write-ahead log
+  area: restore
+  blind: true
+  right: for ending in '' -wal -shm -journal;
+  wrong: for ending in '' -shm -journal;
+  test: volumes/trial.test.ts
+  title: is archived without the live log
+
+- name: a restore swaps a volume while a container still runs with it
+  area: restore
+  blind: true
+  right: |-
+    sync -f "$staged" || exit
+    await_unused "$1"
+  wrong: |-
+    sync -f "$staged" || exit
+    await_unused "$2"
+  test: volumes/scripts.test.ts
+  title: while a container runs with it
+
+- name: a service dump that fails after writing part of its file is kept as a backup
+  area: restore
+  blind: true
+  right: run "$2" >&2 && cat "$DUMP"
+  wrong: run "$2" >&2; cat "$DUMP"
+  test: ownServices/data.test.ts
+  title: although it has written a part of its file
+
+- name: a resumed deployment overwrites its undo record with the specs of the new release
+  area: goals
+  blind: true
+  right: '[ "$(cat "$note/run" 2>/dev/null)" != "$3" ] || exit 0'
+  wrong: '[ "$(cat "$note/run" 2>/dev/null)" != "$2" ] || exit 0'
+  test: hostScripts/stacks.test.ts
+  title: a resumed deployment keeps the undo record
+
+- name: removing a set from a bucket also removes the sets whose names begin with its name
+  area: deletions
+  blind: true
+  right: '`${prefix}${folder}/`'
+  wrong: '`${prefix}${folder}`'
+  test: stores.test.ts
+  title: removes no other set whose name begins
+
+- name: an apply with --only records the whole playbook as applied
+  area: guards
+  blind: true
+  right: "isWhole: purpose === 'apply' && topology.only === undefined,"
+  wrong: "isWhole: purpose === 'apply',"
+  test: cli/record.test.ts
+  title: after an apply with --only
+
+- name: a record that only one host has steers a repair while the other hosts answer without one
+  area: guards
+  blind: true
+  right: Math.min(2, copies.size)
+  wrong: Math.min(2, records.length)
+  test: cli/record.test.ts
+  title: does not follow the only copy
+
+- name: status calls a service served when it could not tell whether a client gets an answer
+  area: status
+  blind: true
+  right: if (replies.some(reply => reply?.passes)) return
+  wrong: if (replies.some(reply => reply?.passes !== false)) return
+  test: serviceClusters.test.ts
+  title: that times out everywhere
+
+- name: a trial prints the stack's secrets that a load command echoes
+  area: secrets
+  blind: true
+  right: '...(isDump && { mayPrint:'
+  wrong: '...(!isDump && { mayPrint:'
+  test: masking.test.ts
+  title: in the trial of a dump alone

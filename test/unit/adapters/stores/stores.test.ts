@@ -69,6 +69,15 @@ describe.each([
     await expect(all(store.get('one/big.tar'))).rejects.toBeInstanceOf(StoreError)
   })
 
+  it('removes no other set whose name begins with that of the removed one', async () => {
+    const store = open(storeOf())
+    for (const set of ['nightly-1', 'nightly-10']) await store.put(`${set}/set.json`, of(Buffer.from('{}')))
+    await store.remove('nightly-1')
+    expect(await store.text('nightly-1/set.json')).toBeUndefined()
+    expect(await store.text('nightly-10/set.json')).toBe('{}')
+    await store.remove('nightly-10')
+  })
+
   it('has nothing of a file that broke off', async () => {
     const store = open(storeOf())
     const broken = (async function* (): Bytes {

@@ -29,6 +29,10 @@ it("a service's dump fails with the left side of its pipe", async () => {
   expect((await run('dump', sh.dir, 'false | echo row', '')).code).toBe(3)
 })
 
+it("a service's dump fails although it has written a part of its file", async () => {
+  expect(await run('dump', sh.dir, 'echo row >"$DUMP"; false', '')).toMatchObject({ code: 3, stdout: '' })
+})
+
 it.each([
   ['activating', 'killed\n'],
   ['active', ''],

@@ -1,7 +1,7 @@
 import { mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
-import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest'
 import { exit } from '../../../../src/os/exit.ts'
 import { copyScript } from '../../../../src/products/volumes/copyScripts.ts'
 import { countScript, dumpScript, loadScript } from '../../../../src/products/volumes/dumpScripts.ts'
@@ -151,6 +151,20 @@ describe('a load', () => {
       stderr: expect.stringContaining('no task of service') as string,
     })
   })
+})
+
+it('a swap leaves a volume alone while a container runs with it', async () => {
+  const docker = `case $* in ps*volume=app) echo shop_web.1; exit ;; ps*) exit ;; esac\n${ENGINE.docker}`
+  const host = bench({ ...ENGINE, docker, sleep: ':' })
+  onTestFinished(() => host.done())
+  const table = (volume: string) => join(host.dir, 'volumes', volume, '_data/table')
+  for (const volume of ['app', 'app.restoring']) {
+    mkdirSync(join(table(volume), '..'), { recursive: true })
+    writeFileSync(table(volume), `rows of ${volume}`)
+  }
+  const { code, stderr } = await host.run(scripts.swapScript, ['app', 'app.restoring', 'shop', 'id'])
+  expect([code, stderr]).toEqual([3, expect.stringContaining('volume app is still in use by shop_web.1')])
+  expect(readFileSync(table('app'), 'utf8')).toBe('rows of app')
 })
 
 describe('a swap that is made again', () => {

@@ -100,6 +100,18 @@ describe.skipIf(whyMissing('sqlite3'))('SQLite', () => {
     expect(readdirSync(inBench('tmp'))).toEqual([])
   })
 
+  it('is archived without the live log, which a restore would replay over the snapshot', async () => {
+    const writer = spawn('sqlite3', [live('app.db')])
+    writer.stdin.write(`.output /dev/null\npragma journal_mode = wal; ${ROWS}\n.output\nselect 1;\n`)
+    await once(writer.stdout, 'data')
+    const liveFiles = readdirSync(live(''))
+    await capture(snapshotScript).finally(() => writer.stdin.end())
+    await once(writer, 'exit')
+    const archived = execFileSync('tar', ['--list', '--file', archive], { encoding: 'utf8' })
+    expect(liveFiles).toContain('app.db-wal')
+    expect(archived.match(/app\.db.*/g)).toEqual(['app.db'])
+  })
+
   it('fails its trial if an index is corrupt', async () => {
     ask(
       live(DATABASE),
