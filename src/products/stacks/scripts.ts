@@ -222,7 +222,9 @@ docker secret ls --format '{{.ID}} {{.Name}}' && docker config ls --format '{{.I
  */
 export const noteScript = `${UNDO_RECORD_FUNCTIONS}
 open_note "$1"
-[ "$(cat "$note/run" 2>/dev/null)" != "$3" ] || exit 0
+noted_run=
+[ ! -e "$note/run" ] || noted_run=$(cat "$note/run") || exit
+[ "$noted_run" != "$3" ] || exit 0
 run=$3 records=\${note%/*}
 umask 077
 rm -rf -- "$records.new" && mkdir -p -- "$records.new" || exit

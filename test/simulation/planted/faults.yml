@@ -631,8 +631,8 @@
 - name: a resumed deployment overwrites its undo record with the specs of the new release
   area: goals
   blind: true
-  right: '[ "$(cat "$note/run" 2>/dev/null)" != "$3" ] || exit 0'
-  wrong: '[ "$(cat "$note/run" 2>/dev/null)" != "$2" ] || exit 0'
+  right: '[ "$noted_run" != "$3" ] || exit 0'
+  wrong: '[ "$noted_run" != "$2" ] || exit 0'
   test: hostScripts/stacks.test.ts
   title: a resumed deployment keeps the undo record
 

@@ -41,8 +41,6 @@ tryWithEachFailure('a resumed deployment keeps the undo record that its run has 
   standIns,
   given: `put ${NOTES}/1/shop_web.json healthy; put ${NOTES}/1/run run-1; put ${NOTES}/1/unfinished ''; put input 'shop_web new'`,
   done: `has ${NOTES}/1/shop_web.json healthy`,
-  // A known gap: a record whose run cannot be read is taken for that of another run, and replaced.
-  optional: ['cat.1'],
 })
 
 tryWithEachFailure('the undo record of an unfinished release is carried on', {
