@@ -104,6 +104,22 @@ export function listCompleteSetsBestFirst<Set extends ListedSet>(
 }
 
 /**
+ * Returns the set from which to rebuild DTR: the best one, or a later one that lacks only layers. Layers can be added from an
+ * older set afterwards, whereas two databases cannot be merged. A snapshot would replace the storage with the damaged one.
+ */
+export function chooseSetWithNewestTags<Set extends ListedSet>(sets: readonly Set[], best: Set): Set {
+  const lacksOnlyLayers = (later: Set): boolean =>
+    later.assessment?.keepsTags === true &&
+    !later.assessment.marks?.length &&
+    later.missing.length === 0 &&
+    (explainDamage(later) ?? explainFailedTrial(later)) === undefined
+  const hasSameDtr = ({ set }: Set): boolean =>
+    set?.dtr !== undefined && set.images?.kind !== 'snapshot' && areOfSameRegistry(set, best.set)
+  const laterSets = sets.slice(0, sets.indexOf(best))
+  return laterSets.find(later => hasSameDtr(later) && lacksOnlyLayers(later)) ?? best
+}
+
+/**
  * Returns the newest set that has the wanted data sound, even if it is marked for other data. If there is none, returns the
  * best that has some of the data, which may be damaged.
  */

@@ -42,6 +42,8 @@ export interface Assessment {
   readonly unchecked?: number
   /** The loss that the set shows. A marked set is restored only by name, and replaces no older set. */
   readonly marked?: string
+  /** True if the set is marked for its images, but still lists the tags of the last sound set. DTR's database is sound then. */
+  readonly keepsTags?: true
   /** The marks of its volumes and services. Sets of earlier releases have only `marked`. */
   readonly marks?: readonly Mark[]
 }
@@ -79,6 +81,13 @@ export function assessInventory(
   const marked = `${formatTagShare(missing.length, expected.length)} of set ${earlierSet.name} are gone`
   const examples = nameSomeTags(missing.map(({ tag, digest }) => ({ tag, digest })))
   return { assessment: { ...counts, marked }, examples }
+}
+
+/** True unless more than half of the earlier tags are no longer listed. A tag without its layers counts as listed. */
+export function hasKeptTags(inventory: Inventory, earlier: Inventory): boolean {
+  const listed = new Set(inventory.tags.map(({ tag }) => tag))
+  const gone = earlier.tags.filter(({ tag }) => !listed.has(tag))
+  return gone.length <= earlier.tags.length / 2
 }
 
 const CAVEATS = new Map([

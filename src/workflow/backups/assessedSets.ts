@@ -10,6 +10,7 @@ import {
   ASSESSMENT_FILE,
   assessInventory,
   type Assessment,
+  hasKeptTags,
   INVENTORY_FILE,
 } from '../../products/backupSets/assessment.ts'
 import {
@@ -111,9 +112,13 @@ async function assessSet(
     followsLoss &&
     !(isComparable && isProvedWhole(topology, compareInventories(expectedTags, inventory.tags), expectedTags))
   const lossMark = lacksProof && { marked: 'it was made after a loss of images' }
+  const showsLoss = lacksProof || assessment.marked !== undefined
+  const keepsTags = showsLoss && inventory?.tags && earlierSet && hasKeptTags(inventory, earlierSet.inventory)
   return {
     ...summary,
-    assessment: acceptsLostImages(topology) ? unmarked : { ...lossMark, ...assessment },
+    assessment: acceptsLostImages(topology)
+      ? unmarked
+      : { ...lossMark, ...assessment, ...(keepsTags && { keepsTags }) },
     isNewlyAssessed: true,
     ...(examples !== undefined && { examples }),
   }

@@ -45,6 +45,8 @@ interface Expectation {
   readonly tags?: readonly ListedTag[]
   /** True for the set that `restore` takes by itself, unless that is marked. */
   readonly isBest?: boolean
+  /** True if the set's broken tags are a loss that nobody has accepted. */
+  readonly showsLoss?: boolean
 }
 
 /**
@@ -125,7 +127,7 @@ async function judgeRegistry(
   }
   const tagsBrokenInSet = new Set(listBrokenTags({ tags: expected.tags ?? [] }).map(({ tag }) => tag))
   if (
-    [...missing, ...otherBroken].some(({ tag }) => !tagsBrokenInSet.has(tag)) &&
+    [...missing, ...otherBroken].some(({ tag }) => expected.showsLoss || !tagsBrokenInSet.has(tag)) &&
     !acceptsLostImages(topology)
   ) {
     const symptom = `after a ${restoredSet === undefined ? 'recovery' : 'restore'}, only ${result}`
@@ -205,7 +207,8 @@ async function readExpectation(
       if (!summary?.set) return {}
       const tags = (await readInventory(store, summary))?.tags
       const isBest = summary.name === sets[0]?.name && sets[0].assessment?.marked === undefined
-      return { set: summary.set, isBest, ...(tags && { tags }) }
+      const showsLoss = summary.assessment?.keepsTags === true
+      return { set: summary.set, isBest, showsLoss, ...(tags && { tags }) }
     } finally {
       await sessions.closeAll()
     }

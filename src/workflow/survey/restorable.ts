@@ -8,7 +8,12 @@ import { downgradeAcceptedFindings, isRefusal, isAccepted } from '../../compile/
 import type { DataState } from '../../diagnosis/diagnosis.ts'
 import { acceptsLostImages } from '../../diagnosis/imageLoss.ts'
 import { type Loss, listLossQueries, findLosses, wouldHideLoss } from '../../diagnosis/loss.ts'
-import { explainDamage, listCompleteSetsBestFirst, type WantedData } from '../../diagnosis/soundSets.ts'
+import {
+  chooseSetWithNewestTags,
+  explainDamage,
+  listCompleteSetsBestFirst,
+  type WantedData,
+} from '../../diagnosis/soundSets.ts'
 import { SET_DAMAGED } from '../../findings/backups.ts'
 import { type Finding, means } from '../../findings/finding.ts'
 import { DATA_LOST } from '../../findings/volumes.ts'
@@ -164,10 +169,10 @@ function judgeLoss(
       data: { is: 'unknown' },
     })
   }
-  const newest = listCompleteSetsBestFirst(topology, sets).find(
-    ({ set: backupSet }) => backupSet && loss.isRestorableFrom(backupSet),
-  )
-  if (newest === undefined) return undefined
+  const candidates = sets.filter(({ set: backupSet }) => backupSet && loss.isRestorableFrom(backupSet))
+  const [best] = listCompleteSetsBestFirst(topology, candidates)
+  if (best === undefined) return undefined
+  const newest = chooseSetWithNewestTags(candidates, best)
   const restore = formatCommand({ verb: 'restore', file, flags: { backup: newest.name } })
   const mismatches = newest.set ? checkBackupIsRestorable(topology, newest.set, facts) : []
   const report = reportRestorableBackup(loss, newest, restore, mismatches)

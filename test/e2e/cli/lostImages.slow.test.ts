@@ -118,6 +118,18 @@ describe('the images of DTR', { timeout: 240_000 }, () => {
     expect(listPullable(site)).toEqual(TAGS)
   })
 
+  it('come back from two sets if DTR is lost after a backup that lacks layers', async () => {
+    const site = await installAndBackUp('minimal')
+    loseLayers(site, ['team/app:2'])
+    push(site, ['team/new:1'])
+    await succeed(site, 'runbook backup create minimal.yml --set later --yes')
+    site.reinstall(['d1'])
+    const screens = await followAdvice(site)
+    expect(screens.map(({ command }) => command).join()).toMatch(/--backup later.*--backup good/)
+    expect(listPullable(site)).toEqual(TAGS)
+    expect(dtrOf(site).tags['team/new:1']?.stores).toHaveLength(1)
+  })
+
   it('are said to be unchecked if there are none and the backup store cannot be read', async () => {
     const site = await installAndBackUp('minimal')
     for (const tag of TAGS) Reflect.deleteProperty(dtrOf(site).tags, tag)
