@@ -49,7 +49,7 @@ import { requireNoRunningCommands } from '../runs/runningCommands.ts'
 import { planRecording } from '../runs/updateRecord.ts'
 import type { Planned } from '../survey/appliedPlaybook.ts'
 import { excludeUnneededUnreachable } from '../survey/excludeHosts.ts'
-import { noteLossUnlessOutdated } from '../survey/knownLoss.ts'
+import { isLossNoted, noteLossUnlessOutdated } from '../survey/knownLoss.ts'
 import type { ValidPlaybook } from '../survey/load.ts'
 import { excludeTolerableUnreachable, listSkippedUnreachable } from '../survey/mayFail.ts'
 import { formatOnlyFlagValueForHosts } from '../survey/onlyFlag.ts'
@@ -400,8 +400,13 @@ async function runPlan(
       remedy: createClusterAdviser({ at, plan, origin }, request.consultRemedies),
     },
     recording: planRecording(playbook, getPurpose(request), seen, at.id, io),
-    beforeSteps: async () =>
-      seen.knownLoss && noteLossUnlessOutdated(playbook.topology, seen.knownLoss, hosts, io),
+    async beforeSteps() {
+      const { knownLoss } = seen
+      if (!knownLoss) return
+      // A run without changes holds no lock, so it leaves missing copies of the note to the next one.
+      if (countPendingSteps(report) === 0 && isLossNoted(playbook.topology, knownLoss)) return
+      await noteLossUnlessOutdated(playbook.topology, knownLoss, hosts, io)
+    },
     io,
   }
   const code = await lockAndRun(playbook, report, { ...args, products }, job)

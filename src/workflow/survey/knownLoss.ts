@@ -102,6 +102,12 @@ export async function noteLossBeforeRun(
     )
 }
 
+/** True if a run has nothing to add to the hosts' newest note. Some hosts may still lack a copy of it. */
+export function isLossNoted(topology: Topology, { loss, facts }: KnownLoss): boolean {
+  const noted = findNotedLoss(topology, facts)
+  return !acceptsLostImages(topology) && canonicalJson(noted ?? null) === canonicalJson(loss ?? null)
+}
+
 /** Notes a loss like `noteLossBeforeRun`, unless another run has changed the notes while this one waited for the lock. */
 export async function noteLossUnlessOutdated(
   topology: Topology,
