@@ -52,6 +52,8 @@ export interface Product {
   readonly facts: readonly Fact[]
   /** Returns extra host queries that planning needs, beyond those in the steps' own checks. `facts`: the answers so far. */
   listPlanningQueries(topology: Topology, facts?: Facts): readonly FactRef[]
+  /** Returns queries whose answers only `findings` sees. They may go to hosts without a role, which need not answer. */
+  readonly listFindingQueries?: (topology: Topology, facts: Facts) => readonly FactRef[]
   readonly plays: { readonly converge: StepPlanner; readonly [name: string]: StepPlanner }
   /** Returns the groups that must keep a quorum, such as swarm managers. Includes members that the playbook does not list. */
   quorums(topology: Topology, facts: Facts): readonly Quorum[]

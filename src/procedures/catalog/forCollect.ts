@@ -3,6 +3,7 @@ import { disableProduct } from '../../compile/idle.ts'
 import type { Context, Product } from '../../compile/product.ts'
 import {
   belongsQuery,
+  listFormerRegistryQueries,
   listStorageMarkerFileQueries,
   reportHostsBlockingGarbageCollection,
 } from '../../products/registry/formerMembers.ts'
@@ -21,6 +22,7 @@ export const collectProducts: readonly Product[] = products.map(product => {
         ...listGarbageQueries(topology),
         ...(topology.registry?.hosts ?? []).map(host => belongsQuery(topology, host)),
       ],
+      listFindingQueries: listFormerRegistryQueries,
       plays: { converge: planGarbageCollection },
       findings: (topology, facts) => [
         ...reportHostsBlockingGarbageCollection(topology, facts),

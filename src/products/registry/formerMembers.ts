@@ -24,11 +24,18 @@ export function findFormerRegistryHosts(topology: Topology, facts: Facts): reado
     .sort()
 }
 
+/** Asks the former hosts whether they still have their registry. A marker outlasts the disk of its host. */
+export function listFormerRegistryQueries(topology: Topology, facts: Facts): readonly TypedQuery<boolean>[] {
+  return findFormerRegistryHosts(topology, facts)
+    .filter(host => Object.hasOwn(topology.hosts, host))
+    .map(host => belongsQuery(topology, host))
+}
+
 /** Reports hosts removed from `registry.hosts` as errors, since they might still accept pushes during garbage collection. */
 export function reportHostsBlockingGarbageCollection(topology: Topology, facts: Facts): readonly Finding[] {
-  const findings = findFormerRegistryHosts(topology, facts).map(host =>
-    reportFormerRegistryHost(topology, host, 'RB1052', 'error'),
-  )
+  const findings = findFormerRegistryHosts(topology, facts)
+    .filter(host => lookUpAnswer(belongsQuery(topology, host), facts) !== false)
+    .map(host => reportFormerRegistryHost(topology, host, 'RB1052', 'error'))
   return [...findings, ...reportUnreadableStorageMarkers(topology, facts)]
 }
 

@@ -81,7 +81,7 @@ export function isLoginRefused({ reason }: Unreachable): boolean {
 /** Adds to a survey the facts that only `status` reads. */
 async function readStatusFacts(
   topology: Topology,
-  { facts: planFacts, unreachable, firstRound }: Survey,
+  { facts: planFacts, findingFacts, unreachable, firstRound }: Survey,
   { world, sessions }: Connection,
 ): Promise<Pick<Survey, 'facts' | 'unreachable'>> {
   const wantedProducts = products.filter(product => product.wanted(topology))
@@ -94,7 +94,7 @@ async function readStatusFacts(
     sessions,
   )
   return {
-    facts: new Map([...planFacts, ...prefetched, ...observed.facts]),
+    facts: new Map([...planFacts, ...(findingFacts ?? []), ...prefetched, ...observed.facts]),
     unreachable: new Map([...unreachable, ...observed.unreachable]),
   }
 }

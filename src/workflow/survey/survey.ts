@@ -19,6 +19,8 @@ export interface Survey {
   readonly refs: readonly FactRef[]
   readonly unreachable: ReadonlyMap<HostName, Unreachable>
   readonly findings: readonly Finding[]
+  /** The answers to `Product.listFindingQueries`. */
+  readonly findingFacts?: Facts
   /** The command's own advice for the warning that hosts are left out. */
   readonly excludedHostsHelp?: string | undefined
   /** The state of the hosts' locks at the time of the first query. */
@@ -61,19 +63,24 @@ export async function surveyHosts(
   const unreachable = new Map<HostName, Unreachable>(earlier?.unreachable)
   const leases = new Map<HostName, LeaseStatus>()
   const before: LeaseSnapshot = { atMs: world.clock.now(), leases }
+  const mayAsk = ({ host }: FactRef): boolean => !unreachable.has(host) && !without.includes(host)
   for (let round = 0; round < MAX_ROUNDS; round++) {
     const draft = compileSteps(topology, products, facts)
     const unread = listRequiredFacts(topology, products, draft, facts).filter(ref => !asked.has(factKey(ref)))
     if (unread.length === 0) {
       const plan = completePlan(draft, topology, playbook, products, facts)
-      const findings = collectFindings(topology, products, facts)
-      return { plan, facts, refs: [...asked.values()], unreachable, findings, before, firstRound }
+      const forFindings = products
+        .flatMap(product => product.listFindingQueries?.(topology, facts) ?? [])
+        .filter(ref => !asked.has(factKey(ref)) && mayAsk(ref))
+      const further = forFindings.length > 0 && (await readFactsFromHosts(forFindings, world, sessions))
+      const allFacts = further ? new Map([...facts, ...further.facts]) : facts
+      const findings = collectFindings(topology, products, allFacts)
+      const survey = { plan, facts, refs: [...asked.values()], unreachable, findings, before, firstRound }
+      return further ? { ...survey, findingFacts: further.facts } : survey
     }
     for (const ref of unread) asked.set(factKey(ref), ref)
     const observed = await readFactsFromHosts(
-      [...unread, ...(round === 0 ? prefetch : [])].filter(
-        ref => !unreachable.has(ref.host) && !without.includes(ref.host) && !answered.has(factKey(ref)),
-      ),
+      [...unread, ...(round === 0 ? prefetch : [])].filter(ref => mayAsk(ref) && !answered.has(factKey(ref))),
       world,
       sessions,
       (host, lease) => {
