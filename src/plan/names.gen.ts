@@ -256,6 +256,7 @@ export type FactName =
   | 'inventory.loss'
   | 'inventory.page'
   | 'inventory.sample'
+  | 'loadBalancer.checkScript'
   | 'loadBalancer.delivery'
   | 'loadBalancer.downtime'
   | 'loadBalancer.external'

@@ -4,7 +4,7 @@ import { deliveryFact } from '../../products/balancer/addressDelivery.ts'
 import { sharedAddressFacts } from '../../products/balancer/addressFacts.ts'
 import { listSharedAddressQueries, hasSharedAddress } from '../../products/balancer/addressSteps.ts'
 import { queriesForUnchosenBalancerPrograms, balancerFacts } from '../../products/balancer/facts.ts'
-import { listKeepalivedQueries } from '../../products/balancer/formerBalancers.ts'
+import { listAddressHolderQueries, listKeepalivedQueries } from '../../products/balancer/formerBalancers.ts'
 import {
   listBalancerDowntimeQueries,
   listBalancerOffers,
@@ -35,6 +35,7 @@ export const loadBalancer: Product = {
       ...(hasSharedAddress(spec) ? listSharedAddressQueries(spec) : []),
     ]
   },
+  listFindingQueries: listAddressHolderQueries,
   plays: { converge: convergeBalancer },
   quorums: () => [],
   listMembers: listBalancerMembers,

@@ -1,3 +1,4 @@
+import { fileFact } from '../../os/facts.ts'
 import { getProperty, requireStringArg, stringOrEmpty } from '../../os/text.ts'
 import { factQuery, type Fact } from '../../plan/fact.ts'
 import { parseIpBytes, isSameIp, isSameNetwork } from '../../plan/ip.ts'
@@ -9,7 +10,7 @@ import {
   surveyNetworkScript,
   resolveNameScript,
 } from './addressScripts.ts'
-import { type NetworkAttachment, parseVirtualIp } from './keepalivedConfig.ts'
+import { keepalivedPaths, type NetworkAttachment, parseVirtualIp } from './keepalivedConfig.ts'
 
 const interfaceArg = (args: Json | undefined): string => stringOrEmpty(getProperty(args, 'interface'))
 
@@ -109,6 +110,17 @@ export const keepalivedFact: Fact<KeepalivedState> = {
   },
 }
 
+/** Like `keepalivedFact`, this is `volatile` because it is asked only with `--prune`. */
+const checkScriptFact: Fact = {
+  name: 'loadBalancer.checkScript',
+  about:
+    "runbook's health check for keepalived, which outlasts a deleted configuration: {kind, mode, sha256}. null: the host has none.",
+  scope: 'host',
+  volatile: true,
+  probe: () => fileFact.probe({ path: keepalivedPaths.check }),
+  parse: (...answer) => fileFact.parse(...answer),
+}
+
 /**
  * The other machines and virtual routers on the network of the shared IP address.
  * A property is absent if it could not be determined.
@@ -179,6 +191,7 @@ export const sharedAddressFacts: readonly Fact[] = [
   networkFact,
   holdsAddressFact,
   keepalivedFact,
+  checkScriptFact,
   networkSurveyFact,
   resolvedNameFact,
 ]
@@ -193,6 +206,10 @@ export function holdsAddressQuery({ ip }: Pick<AddressSpec, 'ip'>, host: HostNam
 
 export function keepalivedQuery(host: HostName) {
   return factQuery(keepalivedFact, host)
+}
+
+export function checkScriptQuery(host: HostName) {
+  return factQuery(checkScriptFact, host)
 }
 
 export function networkSurveyQuery({ ip, interface: name }: AddressSpec, host: HostName) {

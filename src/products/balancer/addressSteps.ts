@@ -9,6 +9,7 @@ import type { Check, FactRef, HostName, Op, Step } from '../../plan/step.ts'
 import type { AddressSpec, Topology } from '../../playbook/topology.ts'
 import { addressDeliveryQuery } from './addressDelivery.ts'
 import {
+  checkScriptQuery,
   keepalivedQuery,
   holdsAddressQuery,
   resolvedNameQuery,
@@ -149,10 +150,12 @@ export function listKeepalivedHostsWithIpHolderLast(
     const { ours: isWrittenByRunbook, holds } = lookUpAnswer(keepalivedQuery(host), facts) ?? {}
     return isWrittenByRunbook ? [{ host, holdsAddress: holds }] : []
   })
-  // keepalived goes on running when its configuration is deleted. Only the other balancers still know of it then.
+  // keepalived goes on running when its configuration is deleted. Its peers and its check script still show it then.
   const peers = configuredHosts.flatMap(({ host }) => lookUpAnswer(keepalivedQuery(host), facts)?.peers ?? [])
+  const wasSetUp = (host: HostName): boolean =>
+    peers.includes(host) || !!lookUpAnswer(checkScriptQuery(host), facts)
   return [
-    ...hosts.filter(host => peers.includes(host) && lookUpAnswer(keepalivedQuery(host), facts) === null),
+    ...hosts.filter(host => wasSetUp(host) && lookUpAnswer(keepalivedQuery(host), facts) === null),
     ...configuredHosts
       .toSorted((a, b) => Number(a.holdsAddress) - Number(b.holdsAddress))
       .map(({ host }) => host),

@@ -2,7 +2,7 @@ import { lockableHosts } from '../../compile/usedHosts.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { FactRef, HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { keepalivedQuery } from './addressFacts.ts'
+import { checkScriptQuery, holdsAddressQuery, keepalivedQuery, networkSurveyQuery } from './addressFacts.ts'
 import type { ManagedSpec } from './pools.ts'
 
 /** A host that has left the balancers, but whose keepalived is still set up for the shared address `ip`. */
@@ -13,7 +13,19 @@ interface FormerBalancer {
 
 /** With `--prune` every host is asked, because the balancers that knew a former one may have been rebuilt. */
 export function listKeepalivedQueries(topology: Topology, spec: ManagedSpec): readonly FactRef[] {
-  return (topology.prune ? lockableHosts(topology) : spec.hosts).map(keepalivedQuery)
+  if (!topology.prune) return spec.hosts.map(keepalivedQuery)
+  const withoutAddress = spec.address ? [] : spec.hosts
+  return [...lockableHosts(topology).map(keepalivedQuery), ...withoutAddress.map(checkScriptQuery)]
+}
+
+/** Asks all hosts if the shared address is in use, but by none of the balancers: a former one may have it. */
+export function listAddressHolderQueries(topology: Topology, facts: Facts): readonly FactRef[] {
+  const spec = topology.loadBalancer
+  if (spec?.kind === 'external' || !spec?.address) return []
+  const { address, hosts } = spec
+  const isUsed = hosts.some(host => lookUpAnswer(networkSurveyQuery(address, host), facts)?.used)
+  const isHeld = hosts.some(host => lookUpAnswer(holdsAddressQuery(address, host), facts)?.holds)
+  return isUsed && !isHeld ? lockableHosts(topology).map(keepalivedQuery) : []
 }
 
 /** Finds former balancers among the peers of the current ones, and by their own configuration if they were asked. */
