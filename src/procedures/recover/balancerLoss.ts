@@ -3,7 +3,11 @@ import { checkHolds } from '../../plan/check.ts'
 import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
 import type { Check } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { listServersInBalancers, listServersLeftInCharge } from '../../products/balancer/facts.ts'
+import {
+  listServersInBalancers,
+  listServersLeftInCharge,
+  readBalancerServerStates,
+} from '../../products/balancer/facts.ts'
 import { listPools, MIGRATED_POOL, type Pool } from '../../products/balancer/pools.ts'
 import {
   getBalancedAddress,
@@ -44,6 +48,7 @@ export const balancerLoss: Recipe = defineRecoveryRecipe({
     const cutOff =
       explainWhyClientsWouldBeCutOff(topology, facts) ??
       explainWhyPortWouldNotAnswer(topology, facts) ??
+      explainWhyReplicasWouldNotAnswer(topology, facts) ??
       explainWhyLoginsWouldFail(topology, facts)
     if (cutOff !== undefined) return refuseRecovery('lb-loss', cutOff, ['loadBalancer'])
     if (state === 'broken') return []
@@ -111,6 +116,21 @@ function explainWhyPortWouldNotAnswer({ registry }: Topology, facts: Facts): str
   if (endpoints.length === 0) return undefined
   if (endpoints.some(endpoint => endpoint.port === port && endpoint.scheme === scheme)) return undefined
   return `no member answers ${scheme} on port ${port}, to which the balancers would send clients`
+}
+
+function explainWhyReplicasWouldNotAnswer({ dtr, loadBalancer }: Topology, facts: Facts): string | undefined {
+  if (!dtr || dtr.replicas.some(replica => checkHolds(buildPingHealthyCheck(replica), facts)))
+    return undefined
+  const views = readBalancerServerStates(loadBalancer, facts)
+  const moved = dtr.replicas.find(({ host, httpsPort }) =>
+    views.some(view => {
+      const port = view?.endpoints?.['dtr_https']?.[host]?.port ?? httpsPort
+      return port !== httpsPort && view?.servers['dtr_https']?.[host] === 'up'
+    }),
+  )
+  return (
+    moved && `no replica answers on its port in the playbook, and clients would be cut off from ${moved.host}`
+  )
 }
 
 /** Asks where DTR checks logins only if they may be at stake, since that needs the administrator's password. */

@@ -5,6 +5,8 @@ import { lookUpAnswer } from '../../../plan/fact.ts'
 import type { Check, HostName, Op, Step } from '../../../plan/step.ts'
 import type { RegistrySpec, Topology } from '../../../playbook/topology.ts'
 import { buildInServiceChecks } from '../../../products/balancer/drain.ts'
+import { balancerQuery } from '../../../products/balancer/facts.ts'
+import { listFormerBalancers } from '../../../products/balancer/formerBalancers.ts'
 import type { Endpoint } from '../../../products/balancer/registryPools.ts'
 import type { BalancerOps } from '../../../products/balancer/rolling.ts'
 import { accountScript } from '../../../products/registry/account.ts'
@@ -74,8 +76,9 @@ export function buildMemberStep(context: Context, spec: RegistrySpec, turn: Memb
   const remount = findOutdatedNfsExport(topology, facts, host) && planNfsMount(topology, host)?.change
   const otherMemberChecks =
     current?.state === 'serving' ? buildOtherMemberServingChecks(topology, spec, facts, order, host) : []
-  // Without a balancer that runs, nothing leads clients to the new port.
-  const losesClients = current?.oldEndpoint !== undefined && balancers.putBack.length === 0
+  // Without a balancer that runs, nothing leads clients to the new port. Nor does a former one, which may have the address.
+  const changesEndpoint = current?.oldEndpoint !== undefined
+  const losesClients = changesEndpoint && (balancers.putBack.length === 0 || hasFormerBalancer(context))
   const interruptsClients =
     current?.state === 'serving' &&
     (otherMemberChecks.length === 0 ||
@@ -106,6 +109,7 @@ export function buildMemberStep(context: Context, spec: RegistrySpec, turn: Memb
     requires: [
       ...otherMemberChecks.map(check => ({ ...check, withinSeconds: BACK_IN_SERVICE_SECONDS })),
       ...buildSameStorageChecks(topology, spec, facts, host),
+      ...(changesEndpoint && current.state === 'serving' ? buildUnseenBalancerChecks(context) : []),
     ],
     run: [
       ...buildMirrorUpstreamCheckOps(spec),
@@ -141,6 +145,20 @@ export function buildMemberStep(context: Context, spec: RegistrySpec, turn: Memb
     withinSeconds: 30,
     takes: { p50Seconds: RESTART_SECONDS, p90Seconds: 90 },
   }
+}
+
+function hasFormerBalancer({ topology, facts }: Context): boolean {
+  const spec = topology.loadBalancer
+  return !!spec && spec.kind !== 'external' && listFormerBalancers(topology, spec, facts).length > 0
+}
+
+/** If no balancer has answered, none would learn of a new port or scheme. These checks let `--without` leave the step for later. */
+function buildUnseenBalancerChecks({ topology, facts }: Context): readonly Check[] {
+  const spec = topology.loadBalancer
+  if (!spec || spec.kind === 'external' || topology.only) return []
+  const queries = spec.hosts.map(host => balancerQuery(spec.kind, host))
+  const areAllUnseen = queries.every(query => lookUpAnswer(query, facts) === undefined)
+  return areAllUnseen ? queries.map(query => ({ ...query, is: {} })) : []
 }
 
 export const RESTART_SECONDS = 8
