@@ -126,9 +126,10 @@ export async function runStep(step: Step, before: StepRun, context: StepContext)
   }
 }
 
-/** True if a cleanup has taken away what the step's first operations had prepared, and no goal would show that. */
-function beginsAnew({ inDoubt, goal }: Step, { reopened, open }: StepRun): boolean {
-  return reopened === true && open === undefined && inDoubt === 'repeat' && goal.length === 0
+/** True if a cleanup has taken away what the step's first operations had prepared, so that the rest would not reach its end. */
+function beginsAnew({ inDoubt, goal, run }: Step, { reopened, open }: StepRun): boolean {
+  const needsFirstOps = goal.length === 0 || run.some(op => 'await' in op)
+  return reopened === true && open === undefined && inDoubt === 'repeat' && needsFirstOps
 }
 
 /** Among the waits with which a step ends, returns the last one for a fact that proves the step. */
