@@ -1,7 +1,9 @@
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import type { StepPlanner } from '../../compile/product.ts'
+import { findLaggingReplicaHosts } from '../../diagnosis/givenUpAtRest.ts'
 import { isEngineStopped, diagnoseHost } from '../../diagnosis/hosts.ts'
 import { countPossibleDtrMembers } from '../../diagnosis/lostMembers.ts'
+import { findNewestRecord, listRecordQueries, readRecordCopies } from '../../diagnosis/record.ts'
 import { withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
 import {
   findEnginesToStart,
@@ -12,9 +14,9 @@ import {
 } from '../../diagnosis/sleepingCluster.ts'
 import { diagnoseSwarm } from '../../diagnosis/swarm.ts'
 import { stepDefaults } from '../../os/steps.ts'
-import { lookUpAnswer } from '../../plan/fact.ts'
-import type { Check, HostName, Step, StepId } from '../../plan/step.ts'
-import type { ReplicaSpec } from '../../playbook/topology.ts'
+import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
+import type { Check, FactRef, HostName, Step, StepId } from '../../plan/step.ts'
+import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
 import { isBalancedNameDown } from '../../products/balancer/ucpRoute.ts'
 import { swarmQuery } from '../../products/docker/swarmFacts.ts'
 import { startedFact } from '../../products/dtr/facts.ts'
@@ -25,7 +27,7 @@ import { listDtrQueries } from '../apply/dtr/findings.ts'
 import { buildStartContainersStep } from '../apply/dtr/start.ts'
 import { listVolumeQueries } from '../apply/volumes/converge.ts'
 import { reuseApplySteps } from './applySteps.ts'
-import { defineRecoveryRecipe } from './defineRecipe.ts'
+import { defineRecoveryRecipe, type RecipePart } from './defineRecipe.ts'
 import type { Recipe } from './recipe.ts'
 import { refuseRecovery } from './refusals.ts'
 
@@ -157,6 +159,36 @@ function startReplicas(lostHosts: readonly HostName[]): StepPlanner {
   }
 }
 
+/** Leaves out the replicas that have missed writes, if the record says that a recovery has given them up. */
+function withoutGivenUpReplicas(
+  planStart: (lost: readonly HostName[]) => StepPlanner,
+  lost: readonly HostName[],
+): StepPlanner {
+  return context => {
+    const { topology, facts } = context
+    const record = findNewestRecord(readRecordCopies(topology.name, topology.ucp?.managers ?? [], facts))
+    const givenUp = findLaggingReplicaHosts(topology, facts).filter(host => record?.givenUp?.includes(host))
+    return planStart([...lost, ...givenUp])(context)
+  }
+}
+
+function listReplicaQueries(
+  topology: Topology,
+  lost: readonly HostName[],
+  facts?: Facts,
+): readonly FactRef[] {
+  const remaining = withoutLostHosts(topology, lost)
+  const hasLagging = facts !== undefined && findLaggingReplicaHosts(topology, facts).length > 0
+  const keepers = hasLagging ? (remaining.ucp?.managers ?? []) : []
+  return [...listDtrQueries(remaining, facts), ...listRecordQueries(topology.name, keepers)]
+}
+
+/** Keeps the quorums of a swarm with a leader. The plan then locks its managers, and so excludes other runs on the cluster. */
+function keepHeldQuorums({ quorums }: RecipePart): NonNullable<RecipePart['quorums']> {
+  return (topology, facts) =>
+    quorums && diagnoseSwarm(topology, facts).quorum === 'held' ? quorums(topology, facts) : []
+}
+
 function buildWaitStep(
   { kind }: { readonly kind: 'docker.awake' | 'dtr.awake' },
   host: HostName,
@@ -198,14 +230,14 @@ export const powerCut: Recipe = defineRecoveryRecipe({
   parts: lostHosts => [
     ...reuseApplySteps({ os: [], docker: [], ucp: [], swarm: [] }, lostHosts).map(part => ({
       ...part,
-      // Skip the preflight and quorum checks: they need a running cluster, and starting services cannot break a quorum.
-      ...(part.productName !== 'os' && { findings: () => [], quorums: () => [] }),
-      ...(part.productName === 'docker' && { play: startEngines(lostHosts) }),
+      // Skip the preflight checks: they need a running cluster.
+      ...(part.productName !== 'os' && { findings: () => [], quorums: keepHeldQuorums(part) }),
+      ...(part.productName === 'docker' && { play: withoutGivenUpReplicas(startEngines, lostHosts) }),
     })),
     {
       productName: 'dtr',
-      play: startReplicas(lostHosts),
-      listQueries: (topology, facts) => listDtrQueries(withoutLostHosts(topology, lostHosts), facts),
+      play: withoutGivenUpReplicas(startReplicas, lostHosts),
+      listQueries: (topology, facts) => listReplicaQueries(topology, lostHosts, facts),
     },
     {
       productName: 'volumes',

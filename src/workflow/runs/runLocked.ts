@@ -216,7 +216,8 @@ async function readFactsUnderLock(
     unreachable: new Map([...current.unreachable].filter(([host]) => lockedHosts.includes(host))),
   })
   const facts = new Map([...(canReuse ? observed.facts : []), ...current.facts])
-  for (const query of recordQueries) facts.delete(factKey(query))
+  const plannedKeys = new Set(observed.refs.map(factKey))
+  for (const key of recordQueries.map(factKey)) if (!plannedKeys.has(key)) facts.delete(key)
   if (!canReuse) await requireStillFits?.(facts)
   // Without a new plan, only a copy shows that a host keeps the record.
   const currentCopies = [...readRecordCopies(plan.name, keepers, current.facts)].filter(
