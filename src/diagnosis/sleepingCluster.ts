@@ -42,8 +42,9 @@ export function findEnginesToStart(topology: Topology, facts: Facts): readonly S
   const emptyHomes = topology.docker.hosts.filter(
     host => homes.includes(host) && isStoppedAndEmpty(facts, host),
   )
-  if (emptyHomes.length > 0)
-    return emptyHomes.map(host => ({ host, manager: false, readable: true, containers: {} }))
+  const emptyHosts = [...new Set([...emptyHomes, ...listRebuiltNodesBeforeUpgrade(topology, facts)])]
+  if (emptyHosts.length > 0)
+    return emptyHosts.map(host => ({ host, manager: false, readable: true, containers: {} }))
   const spec = getClusterSpec(topology)
   const givenUp = findGivenUpHostsAtRest(topology, facts)
   const asleep = diagnoseSwarm(topology, facts).asleep.filter(({ host }) => !givenUp.includes(host))
@@ -68,7 +69,7 @@ export function findEnginesToStart(topology: Topology, facts: Facts): readonly S
   const isUpgrade =
     findOutdatedEngineHosts(topology, facts).length > 0 ||
     (version !== undefined && version !== topology.dtr?.version) ||
-    spec.managers.some(host => ![undefined, topology.ucp?.version].includes(getUcpVersion(host, facts)))
+    isUcpOutdated(topology, facts)
   if (hasFormerManager && isUpgrade) return stoppedHosts
   const swarmHostnames = listSwarmNodes(spec, facts).map(node => node.hostname)
   // Only a running engine shows whose worker an unlisted host is: that of a swarm that removed it, or of another one.
@@ -90,6 +91,17 @@ export function findEnginesToStart(topology: Topology, facts: Facts): readonly S
   )
   if (databaseState !== undefined && databaseState !== 'listed' && mayHoldReplica) return stoppedSwarmHosts
   return stoppedSwarmHosts.filter(({ host }) => homes.includes(host))
+}
+
+function isUcpOutdated({ ucp }: Topology, facts: Facts): boolean {
+  return !!ucp?.managers.some(host => ![undefined, ucp.version].includes(getUcpVersion(host, facts)))
+}
+
+/** UCP's upgrade waits for all nodes. The old node of a rebuilt host is removed only once that host's engine runs. */
+function listRebuiltNodesBeforeUpgrade(topology: Topology, facts: Facts): readonly HostName[] {
+  if (!isUcpOutdated(topology, facts)) return []
+  const listed = diagnoseSwarm(topology, facts).nodes.map(({ hostname }) => hostname)
+  return topology.docker.hosts.filter(host => listed.includes(host) && isStoppedAndEmpty(facts, host))
 }
 
 /** Lists all DTR replicas on reachable hosts, including those found on the disk of a host whose Docker Engine is stopped. */
