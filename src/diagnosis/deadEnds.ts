@@ -2,6 +2,7 @@ import { objectOrEmpty, getProperty } from '../os/text.ts'
 import { matchesSubset } from '../plan/check.ts'
 import { type Facts, lookUpAnswer, factKey } from '../plan/fact.ts'
 import type { Check, HostName, FactRef, Json } from '../plan/step.ts'
+import { swarmNodesQuery } from '../products/docker/swarmFacts.ts'
 import { dtrReplicaQuery, dtrHelperContainerQuery } from '../products/dtr/queries.ts'
 import { diagnoseHost, getHalt } from './hosts.ts'
 
@@ -16,7 +17,11 @@ export function findSwarmDeadEnd({ host, is }: Check, facts: Facts): string | un
 }
 
 export function listDtrCauseQueries(hosts: readonly HostName[]): readonly FactRef[] {
-  return hosts.flatMap(host => [dtrReplicaQuery({ host }), dtrHelperContainerQuery({ host })])
+  return hosts.flatMap(host => [
+    dtrReplicaQuery({ host }),
+    dtrHelperContainerQuery({ host }),
+    swarmNodesQuery(host),
+  ])
 }
 
 /** Returns the ids of the replicas that have containers on the hosts; undefined if a host cannot tell, or DTR's installer is at work. */
@@ -48,11 +53,17 @@ export function findDtrClusterDeadEnd(
 }
 
 /** Returns why no wait makes a replica serve. */
-export function findDtrReplicaDeadEnd({ host, is }: Check, facts: Facts): string | undefined {
+export function findDtrReplicaDeadEnd(
+  { host, is }: Check,
+  facts: Facts,
+  hosts: readonly HostName[],
+): string | undefined {
   const expectsService = matchesSubset({ database: true }, is) || matchesSubset({ code: 200 }, is)
-  return expectsService && listSettledReplicas([host], facts)?.length === 0
-    ? `${host} has no containers of DTR; ${HELP}`
-    : undefined
+  if (!expectsService) return undefined
+  if (listSettledReplicas([host], facts)?.length === 0) return `${host} has no containers of DTR; ${HELP}`
+  const nodes = hosts.flatMap(manager => lookUpAnswer(swarmNodesQuery(manager), facts) ?? [])
+  const isRemoved = nodes.length > 0 && !nodes.some(({ hostname }) => hostname === host)
+  return isRemoved ? `the swarm has gone on without ${host}, which has to join it again; ${HELP}` : undefined
 }
 
 function listMemberIds(status: Json | undefined): readonly string[] {

@@ -85,7 +85,7 @@ export function diagnose(look: RecoveryContext, { record, ...surroundings }: Sur
     nodes: diagnoseNodes(context),
     ucpStarts: listUcpStartCommands(context),
     dtr: diagnoseDtr(context),
-    mayDtrLackQuorum: mayDtrLackQuorum(context),
+    mayDtrLackQuorum: mayDtrLackQuorum(context, recorded),
     hasStrayReplica: (ofDtr?.leftoverIds.length ?? 0) > 0,
     hasEvenGroup: ofDtr?.hasEvenReplicaCount === true || hasEvenManagerCount(topology, facts),
     isRemovedReplicaBack: listReplicaHostsMissingFromDtr(context).length > 0,
@@ -167,10 +167,12 @@ function diagnoseDtr(context: RecoveryContext): Diagnosis['dtr'] {
   return verdict === 'no-login' && lacksOnlyBalancer ? 'noBalancer' : verdict
 }
 
-function mayDtrLackQuorum(context: RecoveryContext): boolean {
+/** @param givenUp the hosts that a recovery has gone on without. Their replicas may run, but have no vote. */
+function mayDtrLackQuorum(context: RecoveryContext, givenUp: readonly HostName[]): boolean {
   const { membership, diagnosis } = assessDtr(context) ?? {}
   if (diagnosis?.verdict !== 'unknown') return diagnosis?.verdict === 'lost' || diagnosis?.verdict === 'none'
-  const running = membership?.installed.filter(replica => replica.running) ?? []
+  const running =
+    membership?.installed.filter(replica => replica.running && !givenUp.includes(replica.host)) ?? []
   return running.length <= countPossibleDtrMembers(context) / 2
 }
 

@@ -16,5 +16,5 @@ it.each<[string, Json, Json, boolean]>([
     [factKey(dtrReplicaQuery({ host })), replicas],
     [factKey(dtrHelperContainerQuery({ host })), helper],
   ])
-  expect(findDtrReplicaDeadEnd(serves, facts) !== undefined).toBe(isDeadEnd)
+  expect(findDtrReplicaDeadEnd(serves, facts, []) !== undefined).toBe(isDeadEnd)
 })
