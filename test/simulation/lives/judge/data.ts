@@ -17,8 +17,10 @@ import { backupsFolder, listManagers, savePlaybook, type Site } from '../site.ts
 
 export const REPOSITORY = 'team/app'
 
+/** Finds the swarm that the playbook's managers lead. A manager that the swarm has removed leads to none. */
 export function findWorkingSwarm({ simulation, playbook }: Site) {
   return listManagers(playbook)
+    .filter(host => findNodeOfHost(simulation, host))
     .flatMap(host => findSwarmOfHost(simulation, host)?.swarm ?? [])
     .find(swarm => hasQuorum(simulation, swarm))
 }
