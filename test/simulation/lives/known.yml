@@ -377,7 +377,7 @@ a locked manager that was removed does not block a quorum recovery:
   - recover swarm-quorum-loss 0 docker.refound@m3
 a forgotten balancer with the shared address does not block a restore:
   - 'registry-ha: storage-full; set loadBalancer.hosts ["lb1","lb3"]; set registry.certificates null; apply --prune; replace-disk lb1; pause-uploads; lose-storage'
-  - restore 0 RB0635 restore.images; never RB1122
+  - restore 0 RB0639 restore.images; never RB1122
 no UCP is installed on a removed manager while the last one is off:
   - 'dtr-ha: power-off m1; follow-advice; replace-disk m2; power-off m3; power-on m1; apply --without m3'
   - apply --without m3 12; never ucp.install
@@ -921,3 +921,48 @@ a refusal of new replicas names only its cause:
 a stopped member that returns with a new secret is announced as interrupting:
   - 'registry-ha: stop r3 docker-registry; rotate REGISTRY_SECRET; apply'
   - apply 0 RB1058 registry.member@r3
+a lost DTR gets the tags of a later set that lacks only layers:
+  - 'dtr-ha: lose-storage; backup create; wipe-replica d1; wipe-replica d2; wipe-replica d3'
+  - backup 0 RB1123; restore 15 restore.dtr; status 18 RB1123; status 0
+an apply without changes writes no missing copy of a loss's note:
+  - 'dtr-ha: next-run hangs 0 7; lose-storage; follow-advice'
+  - apply 0 RB1122 acceptance.push; status 0 RB1122
+the last keepalived is pruned without its configuration:
+  - 'registry-ha: set loadBalancer.address null; replace-disk lb1; apply; delete-file lb2 /etc/keepalived/keepalived.conf'
+  - apply --prune 0 loadBalancer.addressGone@lb2
+a former balancer that no new one knows is named as the holder of the address:
+  - 'registry-ha: set loadBalancer.hosts ["lb2"]; apply --prune; set loadBalancer.hosts ["lb1","lb3"]; apply'
+  - apply 12 RB0639; never apply RB0635
+the marker of a former member with a new disk blocks no collection:
+  - 'registry-ha: set registry.hosts ["r1","r2"]; replace-disk r3; apply; collect'
+  - apply 0 RB1054; collect 0 registry.collect
+members keep their scheme while no balancer answers:
+  - 'registry-ha: set loadBalancer.hosts ["lb2"]; set registry.certificates null; power-off lb2; follow-advice'
+  - status 11; apply --prune 0 registry.member; never --without registry.member
+a new port behind a former balancer is announced as interrupting:
+  - 'registry-ha: set loadBalancer.hosts ["lb2"]; set registry.port 5001'
+  - client refused (registry.member); apply --prune 0 loadBalancer.addressGone@lb1
+a resumed backup stops the service again that its cleanup has started:
+  - 'volumes: set stacks.store.volumes.uploads.stop true; set swarm.managers ["m1"]; next-run host-dies 4 10; backup create'
+  - backup 17 volume.stop; resume 0 volume.start volume.stop backup.data@w2
+the start of a worker waits for a restore on other hosts:
+  - 'volumes: stop w2 docker; next-run second-operator 1 0; restore --volume store_orders'
+  - restore 0 volume.restore@w1; apply --lock-timeout 0 docker.engine@w2
+the recovery from a power cut leaves a dropped replica stopped:
+  - 'dtr-ha: power-off d2; follow-advice; days-pass 1; power-on d2; stop-engines; recover power-cut'
+  - recover power-cut 0 docker.engine@d1; never power-cut docker.engine@d2
+an upgrade does not wait for a rebuilt manager whose engine is stopped:
+  - 'dtr-ha: next-run link-lost 17 11; stop-engines; set ucp.version "3.3.2"; replace-disk m1; replace-disk w2; apply --prune; stop-engines'
+  - resume --replan 0 docker.engine@m1 ucp.strike ucp.upgrade
+DTR is rebuilt from dropped replicas once its only member is lost:
+  - 'dtr-ha: power-off d1; power-off d2; follow-advice; stop-engines; wipe-replica d3'
+  - recover 0 dtr.repair@d3; status RB0885; recover dtr-majority-loss dtr.repair@d1
+the recovery of a balancer sends no client to a port that no replica has yet:
+  - 'dtr-ha: set dtr.replicas.1.httpsPort 4443; apply; without-record; set dtr.replicas [{"host":"d2"}]; recover lb-loss'
+  - recover lb-loss 12 RB0862
+the drill of a member's loss stops a present member:
+  - 'registry-ha: set registry.hosts ["r1","r2"]; follow-advice; drill registry-member-loss'
+  - drill 0 fault.drill.stopService@r2
+a removed manager rejoins as the only one in the playbook:
+  - 'swarm-ha: power-off m1; follow-advice; set swarm.managers ["m1"]'
+  - recover site-rejoin 0 swarm.rejoin@m1
