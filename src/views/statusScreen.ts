@@ -19,6 +19,8 @@ const MAX_LINES_IF_OK = 15
 const MAX_LINES = 25
 const MAX_CAUSE_LINES = 6
 const MIN_ROW_LINES = 4
+/** One line each for the services, the data and the backup. */
+const SHORTEST_TABLE_LINES = 3
 const MAX_NAME_WIDTH = 32
 const MAX_NAMES_IN_VERDICT = 3
 
@@ -40,13 +42,16 @@ export function renderStatusScreen(
     paint,
   )
   const notices = listNotices(report).flatMap(text => clip(text, 2))
-  const tail = options.verbose ? renderStatusTables(report, paint) : renderFooter(report, options, paint)
   const advice = addGap(renderAdvice(raw, options, columns))
   // A terminal wraps a long command, which is left whole so that it can be copied.
   const adviceHeight = advice.reduce((sum, line) => sum + Math.max(1, Math.ceil(line.length / columns)), 0)
   const limit = options.verbose ? Infinity : report.verdict === 'ok' ? MAX_LINES_IF_OK : MAX_LINES
   const gaps = report.causes.length + notices.length > 0 ? 2 : 1
-  const room = limit - verdict.length - notices.length - tail.length - adviceHeight - gaps
+  const free = limit - verdict.length - notices.length - adviceHeight - gaps
+  const tail = options.verbose
+    ? renderStatusTables(report, paint)
+    : renderFooter(report, options, paint, free - SHORTEST_TABLE_LINES)
+  const room = free - tail.length
   const causes = renderCauses(
     report.causes,
     options.verbose ? room : Math.min(MAX_CAUSE_LINES, room - MIN_ROW_LINES),
@@ -269,7 +274,12 @@ function describeNewestSet(backup: NonNullable<StatusReport['backup']>): string 
   }
 }
 
-function renderFooter(report: StatusReport, { command }: ScreenOptions, paint: Paint): readonly string[] {
+function renderFooter(
+  report: StatusReport,
+  { command }: ScreenOptions,
+  paint: Paint,
+  room: number,
+): readonly string[] {
   const notes = report.findings.filter(({ severity }) => severity !== 'error')
   const changes = report.drift.filter(({ will }) => will === 'run')
   const unchecked = report.drift.length - changes.length
@@ -287,7 +297,9 @@ function renderFooter(report: StatusReport, { command }: ScreenOptions, paint: P
     ...(showsDrift ? [`Drift: ${drift}`] : []),
     ...(report.verdict === 'ok' && ofNotes ? [ofNotes] : []),
   ]
-  return ['', ...summary.map(line => truncate(line, paint.columns)), paint.dim(`more: ${command} --verbose`)]
+  const more = paint.dim(`more: ${command} --verbose`)
+  const footer = ['', ...summary.map(line => truncate(line, paint.columns)), more]
+  return footer.length <= room ? footer : ['', more]
 }
 
 /** Renders the verdict, its first cause and the advice, for the end of another command's screen. */

@@ -966,3 +966,6 @@ the drill of a member's loss stops a present member:
 a removed manager rejoins as the only one in the playbook:
   - 'swarm-ha: power-off m1; follow-advice; set swarm.managers ["m1"]'
   - recover site-rejoin 0 swarm.rejoin@m1
+long advice leaves the screen of a cluster that is well short:
+  - 'dtr-ha: set dtr.externalUrl "https://registry.example.com"; apply; set dtr.certificates {"ca":"files/ca.pem","cert":"files/dtr-cert.pem","key":"file:files/dtr-key.pem"}'
+  - status 0 RB0216
