@@ -10,8 +10,10 @@ import { describeVerifiedArchive, verifyArchive } from './verifyArchive.ts'
 import { type StepContext, StepFailed } from './stepContext.ts'
 import { monotonicMs, type World } from './world.ts'
 
-/** Files are transferred in pieces of 1 MiB, and at most two pieces are in memory at a time. */
+/** Files are transferred in pieces of 1 MiB. */
 const PIECE_BLOCKS = 16
+/** Number of pieces of a download under way. Each takes one of the connection's shells for a round trip. */
+const PIECES_AHEAD = 4
 /** Bytes per streamed upload (64 MiB). At most this much is resent after a lost connection. */
 const UPLOAD_BYTES = 1024 * BLOCK_BYTES
 
@@ -164,7 +166,7 @@ async function verifyStoredFiles(
   await store.put(op.manifest, streamText(sums.join('')))
 }
 
-/** Streams a file from a host, prefetching the next chunk while the current chunk is processed. */
+/** Streams a file from a host, prefetching the next pieces once the first has told the file's size. */
 async function* streamFromHost(
   session: Session,
   host: HostName,
@@ -174,10 +176,11 @@ async function* streamFromHost(
   if (session.read === undefined)
     throw new StoreError(`the connection to ${host} cannot download large files`, 'use another transport')
   const readPiece = (from: number) => session.read?.(path, from, PIECE_BLOCKS) ?? Promise.resolve(undefined)
-  let next = readPiece(0)
+  const pending = [readPiece(0)]
+  let firstUnrequested = PIECE_BLOCKS
   let progress: Meter | undefined
   for (let from = 0; ; from += PIECE_BLOCKS) {
-    const piece = await next
+    const piece = await pending.shift()
     if (piece === undefined)
       throw new StoreError(`${path} cannot be read on ${host}`, 'look at the host, then resume')
     progress ??= startMeter(piece.size)
@@ -185,10 +188,12 @@ async function* streamFromHost(
     const isLast = end >= piece.size
     if (!isLast && piece.bytes.length < PIECE_BLOCKS * BLOCK_BYTES)
       throw new StoreError(`${path} on ${host} ends before its end`, 'look at its disk, then resume')
-    if (!isLast) {
-      next = readPiece(from + PIECE_BLOCKS)
+    while (pending.length < PIECES_AHEAD && firstUnrequested * BLOCK_BYTES < piece.size) {
+      const next = readPiece(firstUnrequested)
       // Avoid an unhandled rejection if the consumer stops early.
       next.catch(() => undefined)
+      pending.push(next)
+      firstUnrequested += PIECE_BLOCKS
     }
     if (piece.bytes.length > 0) yield piece.bytes
     progress.add(piece.bytes.length)

@@ -1,11 +1,9 @@
 // The applications' data in a backup set.
 import type { Finding } from '../../findings/finding.ts'
-import { scriptOp } from '../../os/scriptCall.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import type { Command, HostName, Step } from '../../plan/step.ts'
 import type { BackupSpec } from '../../playbook/topology.ts'
 import { buildArchiveUploadedCheck } from '../../products/backupSets/facts.ts'
-import { MARK_UPLOADED } from '../../products/backupSets/scripts.ts'
 import type { DataPart } from '../../products/backupSets/set.ts'
 import { ARCHIVE_TIMEOUT_SECONDS } from '../../products/backupSets/limits.ts'
 import type { Stage } from './order.ts'
@@ -39,7 +37,8 @@ export function buildCaptureStep({ spec, name, folder }: SetTarget, part: DataPa
     needs: [],
     run: [
       { capture: command, as: `${name}/${file}`, store: spec.store, timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS },
-      scriptOp(`mkdir -p "$1" && ${MARK_UPLOADED}`, 'runbook-backup-kept', [folder, file], 60),
+      // No archive lies on the host, so the mark needs no command, whose job would cost as much as a small copy.
+      { write: `${folder}/${file}.kept`, content: '', mode: '0600' },
     ],
     goal: [buildArchiveUploadedCheck(host, folder, file)],
     withinSeconds: 10,
