@@ -131,12 +131,25 @@ export class Hosts {
           // Like a lease or a journal's copy, the record of what was applied changes nothing in the cluster.
           if (file[0] === getRecordPath(this.site.kind.name))
             return this.site.keepsNoRecord ? Promise.resolve(exit(0)) : twin.write(...file)
-          return send(hooks.beforeEffect() ? Promise.resolve(FAILURE) : twin.write(...file))
+          const job = isUp() ? this.startCaptureMark(name, file[0], hooks) : undefined
+          if (hooks.beforeEffect()) return send(Promise.resolve(FAILURE))
+          if (job) this.witness.endJob(job, 0)
+          return send(twin.write(...file))
         },
         lease: action => send((twin as Required<Session>).lease(action)),
         batch: batch => runBatchSequentially(session, batch),
       }
       return session
     }
+  }
+
+  /** A step that streams data into a backup starts no job, so the witness takes the write of its mark for one. */
+  private startCaptureMark(host: string, path: string, hooks: CallHooks): Job | undefined {
+    const [, archive] = /([^/]+)\.kept$/.exec(path) ?? []
+    const lease = this.site.simulation.hosts[host]?.custody?.leases.at(-1)
+    if (archive === undefined || !lease) return undefined
+    const { run } = JSON.parse(lease.record) as { run: string }
+    const job = hooks.onJob(`${run}.backup.data@${host}:${archive}.1.0`, { argv: [], env: {} })
+    return job?.step && { ...job, op: job.step.run.findIndex(op => 'write' in op) }
   }
 }
