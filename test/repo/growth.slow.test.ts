@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { beforeAll, expect, it, vi } from 'vitest'
 import { collectFindings } from '../../src/compile/compile.ts'
 import { products } from '../../src/procedures/catalog/products.ts'
+import { parseComposeYaml } from '../../src/products/stacks/compose/parseYaml.ts'
 import { loadStepTools } from '../../src/steps/language/interpreters.ts'
 import type { ValidPlaybook } from '../../src/workflow/survey/load.ts'
 import { compilePlanOffline, surveyHosts } from '../../src/workflow/survey/survey.ts'
@@ -236,6 +237,15 @@ it('more stacks with volumes are planned with work that grows as they do, in as 
   expect(many.rounds).toBe(few.rounds)
   expect(many.work / few.work).toBeLessThan(LINEAR)
   expect(many.work / 32, 'for each stack').toBeLessThan(10_000)
+})
+
+it('a Compose file is parsed once for each version of the client', async () => {
+  const parse = (client: number) =>
+    operations(() => parseComposeYaml('services: { once: { image: a } }', client))
+  const [first, again, other] = [await parse(26), await parse(26), await parse(29)]
+  const ofCounting = await operations(() => undefined)
+  expect(again - ofCounting).toBeLessThan(5)
+  expect(Math.min(first, other) - ofCounting).toBeGreaterThan(50)
 })
 
 it('a forecast is worked out once for the same plan and facts, and an outline once for the same report', async () => {
