@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process'
 import { loadavg } from 'node:os'
 import { join, resolve } from 'node:path'
 import { bundle, say } from './machine.ts'
@@ -16,6 +17,10 @@ export const OWN_BUILD = 'runbook'
 export function listBuilds(programs: readonly string[]): readonly Build[] {
   const others = programs.map((program, i) => ({ id: `build-${i + 1}`, program: resolve(program) }))
   return [{ id: OWN_BUILD, program: bundle }, ...others]
+}
+
+export function readVersion({ program }: Build): string {
+  return execFileSync(process.execPath, [program, '--version'], { encoding: 'utf8' }).trim()
 }
 
 /** Each build needs a cache folder of its own, or the builds would overwrite each other's compiled code. */

@@ -1,7 +1,7 @@
 // Backups at size: many stacks, and many sets. Each row is a ratio to the first of `--builds`.
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { type Build, listBuilds, nameCacheFolder } from '../builds.ts'
+import { type Build, listBuilds, nameCacheFolder, readVersion } from '../builds.ts'
 import { say } from '../machine.ts'
 import type { Row, Section } from '../results.ts'
 import { measureCommand } from '../runs.ts'
@@ -34,22 +34,18 @@ export async function benchBackups(directory: string, options: BackupsOptions): 
         : { title: `${job.title}, in seconds`, values: own },
     )
   }
-  const otherVersion = builds[1] && (await readVersion(builds[1], directory))
+  const otherVersion = builds[1] && readVersion(builds[1])
   if (options.only?.includes('sets') !== false) await withManySets(directory, measure)
   if (options.only?.includes('stacks') !== false) await withManyStacks(measure)
   const about = `Many stacks and many sets${otherVersion ? `, as a ratio to the time of ${otherVersion}` : ''}.`
   return { heading: 'Backups', about, rows, invalid: [] }
 }
 
-async function runBuild({ program }: Build, job: Pick<Job, 'folder' | 'words'>, directory: string) {
+async function runBuild({ program }: Build, job: Job, directory: string) {
   const output = join(directory, 'output')
   const env = ['env', '-C', job.folder, `XDG_CACHE_HOME=${nameCacheFolder(directory, program)}`]
   const cost = await measureCommand([...env, process.execPath, program, ...job.words], output)
   return { ...cost, text: readFileSync(output, 'utf8') }
-}
-
-async function readVersion(build: Build, directory: string): Promise<string> {
-  return (await runBuild(build, { folder: directory, words: ['--version'] }, directory)).text.trim()
 }
 
 async function timeJob(job: Job, build: Build, directory: string): Promise<number> {

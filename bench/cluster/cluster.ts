@@ -64,7 +64,8 @@ export async function benchCluster(
   directory: string,
   { rounds, only, sides, builds: programs }: ClusterOptions,
 ): Promise<Section> {
-  const runs: (Timed & { readonly id: string; readonly side: string })[] = []
+  const runs: (Timed & { readonly id: string; readonly side: string; readonly parts?: readonly Part[] })[] =
+    []
   const builds = listBuilds(programs)
   const chosen = [{ id: 'script', program: undefined }, ...builds].filter(
     ({ id }) => id.startsWith('build-') || sides?.includes(id) !== false,
@@ -104,12 +105,21 @@ export async function benchCluster(
     heading: 'A whole cluster',
     about:
       "From bare hosts to three managers, three replicas and a balancer, as a ratio to a script of the vendor's commands.",
-    rows: wanted.map(({ id, title }) => ({
-      title,
-      values: listRatios(select(id, OWN_BUILD), select(id, 'script')),
-    })),
+    rows: wanted.flatMap(({ id, title }) => [
+      { title, values: listRatios(select(id, OWN_BUILD), select(id, 'script').map(withoutLoginMove)) },
+      {
+        title: "the same, if the script also moves DTR's logins to the balancer",
+        values: listRatios(select(id, OWN_BUILD), select(id, 'script')),
+      },
+    ]),
     invalid: runs.flatMap(({ id, side, wrong }) => (wrong === undefined ? [] : [`${id}, ${side}: ${wrong}`])),
   }
+}
+
+/** Takes the script's last stage out of its time. The vendor's installation does without that stage. */
+function withoutLoginMove(run: Timed & { readonly parts?: readonly Part[] }): Timed {
+  const move = run.parts?.find(({ what }) => what === 'dtr.balanceLogins')
+  return { ...run, seconds: run.seconds - (move?.commands ?? 0) }
 }
 
 async function startFilledRegistry(directory: string): Promise<Registry> {

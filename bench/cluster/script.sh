@@ -66,4 +66,9 @@ listen dtr
   server d2 d2:443 check
   server d3 d3:443 check
 CONFIG
+
+# Without this, every login to the registry depends on m1.
+begin dtr.balanceLogins
+admin d1 docker run --rm -e UCP_USERNAME -e UCP_PASSWORD "docker/dtr:$DTR_VERSION" reconfigure \
+  --ucp-url https://ucp.lab:8443 --ucp-insecure-tls --existing-replica-id 000000000001
 begin end

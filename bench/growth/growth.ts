@@ -2,7 +2,7 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { must } from '../../test/lab/command.ts'
-import { type Build, listBuilds, nameCacheFolder, OWN_BUILD } from '../builds.ts'
+import { type Build, listBuilds, nameCacheFolder, OWN_BUILD, readVersion } from '../builds.ts'
 import { say } from '../machine.ts'
 import type { Row, Section } from '../results.ts'
 import { type Cost, measureCommand } from '../runs.ts'
@@ -15,9 +15,6 @@ interface Options {
   readonly only: readonly string[] | undefined
   readonly builds: readonly string[]
 }
-
-/** The axes on which other builds are measured too. */
-const COMPARED = [MANY_HOSTS, MANY_STEPS, MANY_STACKS]
 
 interface Case {
   readonly axis: Axis
@@ -38,13 +35,13 @@ export async function benchGrowth(
   const axes = AXES.filter(({ name }) => only?.includes(name) !== false)
   const runs: Run[] = []
   for (const axis of axes) {
-    const measured = COMPARED.includes(axis) ? builds : builds.slice(0, 1)
+    const measured = axis === MANY_STACKS ? builds : builds.slice(0, 1)
     say(`${axis.usual} and ${10 * axis.usual} ${axis.unit ?? axis.name}`)
     // This fills the cache of compiled code.
     for (const build of measured) await runCommands({ axis, size: 1, build }, directory)
     for (let round = 0; round < rounds; round++)
       for (const build of measured)
-        for (const size of [axis.usual, 10 * axis.usual])
+        for (const size of build.id === OWN_BUILD ? [axis.usual, 10 * axis.usual] : [10 * axis.usual])
           runs.push(...(await runCommands({ axis, size, build }, directory)))
   }
   return {
@@ -103,31 +100,27 @@ const divide = (runs: readonly Run[], references: readonly Run[]): readonly numb
     .map((reference, round) => (runs[round]?.cpuSeconds ?? Number.NaN) / reference.cpuSeconds)
 
 function compareBuilds(runs: readonly Run[], builds: readonly Build[]): readonly Row[] {
-  const others = builds.slice(1).map(({ id }) => id)
-  const compare = (title: string, listRatios: (buildId: string) => readonly number[]): Row => ({
-    title,
-    values: listRatios(OWN_BUILD),
-    beside: others.map(id => [id, listRatios(id)]),
-  })
   return [
-    compare('`plan --offline`, 10 hosts × 1,000 steps ÷ 1,000 hosts × 10 steps', id =>
-      divide(
-        selectRuns(runs, MANY_STEPS, 'plan --offline', 10, id),
-        selectRuns(runs, MANY_HOSTS, 'plan --offline', 10, id),
+    {
+      title: '`plan --offline`, 10 hosts × 1,000 steps ÷ 1,000 hosts × 10 steps',
+      values: divide(
+        selectRuns(runs, MANY_STEPS, 'plan --offline', 10),
+        selectRuns(runs, MANY_HOSTS, 'plan --offline', 10),
       ),
-    ),
-    compare('`sandbox up`, 1,000 hosts ÷ 100 hosts', id =>
-      divide(
-        selectRuns(runs, MANY_HOSTS, 'sandbox up', 10, id),
-        selectRuns(runs, MANY_HOSTS, 'sandbox up', 1, id),
+    },
+    {
+      title: '`sandbox up`, 1,000 hosts ÷ 100 hosts',
+      values: divide(
+        selectRuns(runs, MANY_HOSTS, 'sandbox up', 10),
+        selectRuns(runs, MANY_HOSTS, 'sandbox up', 1),
       ),
-    ),
-    ...others.flatMap(id =>
+    },
+    ...builds.slice(1).flatMap(build =>
       ['plan', 'status'].map(command => ({
-        title: `\`${command}\`, 50 stacks of 5 services ÷ ${id}`,
+        title: `\`${command}\`, 50 stacks of 5 services ÷ ${readVersion(build)}`,
         values: divide(
           selectRuns(runs, MANY_STACKS, command, 10),
-          selectRuns(runs, MANY_STACKS, command, 10, id),
+          selectRuns(runs, MANY_STACKS, command, 10, build.id),
         ),
       })),
     ),
