@@ -10,6 +10,7 @@ import type { Facts } from '../../plan/fact.ts'
 import { forecastPlan } from '../../plan/preview.ts'
 import type { Plan, Step } from '../../plan/step.ts'
 import { stepDescriber } from '../../procedures/catalog/describeStep.ts'
+import { withCurrentStackUndos } from '../../products/stacks/undoOps.ts'
 import type { Run } from '../../run/fold.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
 import { planRollback } from '../../run/undo.ts'
@@ -102,7 +103,7 @@ export async function undoRun(
   requireJournalValid(latestRun, readFolderSigns(latestRun), io)
   const run = replayJournal(storedRun)
   const { plan: firstPlan, noReturn } = planRollback(originalPlan, run, past.events)
-  const wholePlan = withoutStepsDoneBy(attempts, firstPlan)
+  const wholePlan = withoutStepsDoneBy(attempts, withCurrentStackUndos(firstPlan))
   for (const line of describeCleanup(originalPlan, run)) io.err(`${line}\n`)
   if (noReturn !== undefined) io.err(explainWhyRollbackStopsAtStep(noReturn))
   const print = args.output === 'json' ? io.err : io.out

@@ -71,7 +71,7 @@ describe.each(releasesWith('status'))('what %s printed', { timeout: 120_000 }, (
     expect(newest).toMatchObject({ number: 5, returnsTo: 1, variables: { TAG: '1.27-alpine' } })
   })
 
-  it('as the last release is rolled back by the scripts in its journal', () => {
+  it('as the last release is rolled back, by requests that are made from the live specs', () => {
     const { cwd, run } = startSandbox(released, 'sandbox')
     const [, , before, last] = parseLines(read('releases.jsonl')) as {
       run: string
@@ -80,7 +80,13 @@ describe.each(releasesWith('status'))('what %s printed', { timeout: 120_000 }, (
     run('sandbox repair')
     const origin = join(cwd, '.runbook/runs', last?.run ?? '', 'run.json')
     writeFileSync(origin, readFileSync(origin, 'utf8').replaceAll('/srv/ops/volumes/sandbox', cwd))
+    const runs = join(cwd, '.runbook/runs')
+    const earlierRuns = readdirSync(runs)
     run(`rollback ${last?.run ?? ''} --yes`)
+    // Only those keep a pin. The simulator would make them for the journal's own script too, so the plan has to tell.
+    const rollback = readdirSync(runs).find(name => /^\d/.test(name) && !earlierRuns.includes(name)) ?? ''
+    const changes = readFileSync(join(runs, rollback, 'plan.json'), 'utf8').match(/(?<="change": ?")[\w-]+/g)
+    expect(changes).toEqual(['undo', 'own-config'])
     expect(parseLines(run('history stack.yml --stack shop --json')).at(-1)).toMatchObject({
       outcome: 'undone',
     })

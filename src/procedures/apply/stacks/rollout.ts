@@ -6,12 +6,11 @@ import type { StackSpec } from '../../../playbook/stacks.ts'
 import { buildChangeOp } from '../../../products/stacks/changes.ts'
 import { type ComparableService, withDigest } from '../../../products/stacks/comparable.ts'
 import { getTasksPerNode } from '../../../products/stacks/compose/placement.ts'
-import { getStackFolder } from '../../../products/stacks/declared.ts'
 import { startsFirst } from '../../../products/stacks/judge.ts'
 import { buildBeginOp, type Release, type ReleaseContent } from '../../../products/stacks/releases.ts'
 import { finishScript, noteScript, reviveScript, sendScript } from '../../../products/stacks/scripts.ts'
 import { buildReleaseCheck, tasksQuery } from '../../../products/stacks/tasks.ts'
-import { dropNoteScript, undoScript } from '../../../products/stacks/undoScripts.ts'
+import { buildDropRecordOp, buildUndoOp } from '../../../products/stacks/undoOps.ts'
 import {
   buildReleaseWaitOps,
   buildUnjamOps,
@@ -191,18 +190,10 @@ function buildUndo({ spec, manager, before }: Rollout, undoRecord: string): Chan
   const query = tasksQuery(spec.name, manager, awaited)
   return {
     run: [
-      buildChangeOp(
-        query,
-        { change: 'undo', note: undoRecord, scaled: listScaledServices(spec) },
-        { script: undoScript, args: [undoRecord, spec.name, getStackFolder(spec.name)] },
-      ),
+      buildUndoOp(query, undoRecord, spec.name, listScaledServices(spec)),
       ...buildUnjamOps(spec, query),
       ...buildReleaseWaitOps(spec, query),
-      buildChangeOp(
-        query,
-        { change: 'own-config' },
-        { script: dropNoteScript, name: 'drop-note', args: [undoRecord] },
-      ),
+      buildDropRecordOp(query, undoRecord),
     ],
     goal: [{ fact: undoableFact.name, host: manager, args: { note: undoRecord }, is: false }],
     withinSeconds: 5,
