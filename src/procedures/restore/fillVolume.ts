@@ -49,6 +49,12 @@ export function canFill(volume: Volume, part: StoredDataPart): boolean {
   return part.how === 'copy' || (findLoading(volume, part) && findDumpingUser(volume)) !== undefined
 }
 
+export function describeUnloadableDump({ decision }: Volume, { database }: StoredDataPart): string {
+  if (decision?.database && !database)
+    return "the set has the output of a 'dump' command, which 'database' cannot load"
+  return 'the set has a dump of it'
+}
+
 export function buildFillOps(
   topology: Topology,
   manager: HostName,

@@ -32,7 +32,7 @@ import { chooseTrialNode } from '../apply/volumes/otherNode.ts'
 import { ownServices } from '../catalog/ownServices.ts'
 import { products } from '../catalog/products.ts'
 import { volumes } from '../catalog/volumes.ts'
-import { buildFillOps, canFill, type Filling, WRITE_LOAD } from './fillVolume.ts'
+import { buildFillOps, canFill, describeUnloadableDump, type Filling, WRITE_LOAD } from './fillVolume.ts'
 import { buildServiceTrial } from './serviceTrial.ts'
 import type { RestoreSource } from './steps.ts'
 
@@ -92,7 +92,7 @@ function listFillings(
 function checkCanBeTried(topology: Topology, facts: Facts, { volume, part }: Filling): Finding | [] {
   const refuse = (why: string, help: string) =>
     createFinding('RB1462', getVolumePath(volume), `${part.name} cannot be tried: ${why}`, help)
-  if (!canFill(volume, part)) return refuse('the set has a dump of it', WRITE_LOAD)
+  if (!canFill(volume, part)) return refuse(describeUnloadableDump(volume, part), WRITE_LOAD)
   const service = findDumpingUser(volume)?.spec.Name ?? ''
   if (part.how === 'copy' || readVolumeUses(topology, facts)?.services?.[service]) return []
   return refuse(

@@ -16,7 +16,7 @@ import { pickStackManager } from '../apply/stacks/survey.ts'
 import { checkServicesCanStop } from '../backup/anonymousVolumes.ts'
 import { adviseOtherNode } from '../apply/volumes/otherNode.ts'
 import { fitsNode } from '../apply/volumes/placement.ts'
-import { canFill, WRITE_LOAD } from './fillVolume.ts'
+import { canFill, describeUnloadableDump, WRITE_LOAD } from './fillVolume.ts'
 import { listWorkersToRejoin } from './rejoinWorkers.ts'
 import type { RestoreSource } from './steps.ts'
 
@@ -77,7 +77,7 @@ export function chooseVolumeTargets(topology: Topology, facts: Facts, source: Re
         `${part.host} may still have newer data, but its engine does not list its volumes`,
         `make \`docker volume inspect ${volume.name}\` answer on ${part.host}, then run the restore again`,
       )
-    else if (!canFill(volume, part)) refuse('the set has a dump of it', WRITE_LOAD)
+    else if (!canFill(volume, part)) refuse(describeUnloadableDump(volume, part), WRITE_LOAD)
     else if (part.how === 'dump' && only && deployed && !deployed[dumper])
       refuse(
         `service ${dumper}, which loads its dump, is not deployed`,

@@ -91,8 +91,10 @@ it("a set is loaded as it was made, and never by a known database's commands if 
     'loaded as postgresql',
   )
   edit('{ dump: a, load: b }', '{ database: postgresql }')
-  expect(await type(12, 'restore FILE --backup own --volume orders')).toContain("write 'dump' and 'load'")
-  expect(await type(12, 'backup trial FILE --backup own --yes')).toContain('RB1462')
+  expect(await type(12, 'restore FILE --backup own --volume orders')).toMatch(
+    /'database' cannot load.*write 'dump' and 'load'/,
+  )
+  expect(await type(12, 'backup trial FILE --backup own --yes')).toMatch(/RB1462.*'database' cannot load/)
 })
 
 it('a volume with SQLite is restored', async () => {
