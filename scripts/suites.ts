@@ -54,7 +54,7 @@ const longLabFiles = {
   store: ['objectStore'],
   'storage-move': ['storageMove'],
   releases: ['releases'],
-  'earlier-versions': ['earlierVersions'],
+  'earlier-versions': ['earlierVersions', 'earlierData'],
   paper: ['paper'],
   package: ['executable'],
 }

@@ -2,6 +2,7 @@ import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
+import { buildCommit } from './buildCommit.ts'
 import { must, sleep, until } from './command.ts'
 import { labDown } from './harness.ts'
 import { whyNoLab } from './machine.ts'
@@ -21,14 +22,6 @@ if (reason !== undefined) console.warn(`skipped: this machine cannot carry a lab
 const registryChanges: { readonly [commit: string]: readonly string[] } = {
   '4a5c0e5': ['registry.member', 'loadBalancer.configure', 'loadBalancer.address'],
   '0d863de0': [],
-}
-
-/** Builds a commit of this repository with the dependencies that it had. */
-async function buildCommit(commit: string, folder: string): Promise<void> {
-  const script = 'git -C "$1" archive "$2" | tar -x -C "$3" && cd "$3" && npm ci --no-audit --no-fund'
-  await must(['sh', '-c', script, 'sh', join(import.meta.dirname, '../..'), commit, folder], {
-    timeoutMs: 600_000,
-  })
 }
 
 describe.skipIf(reason !== undefined).for(Object.keys(registryChanges))(
