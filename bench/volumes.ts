@@ -16,11 +16,8 @@ import { measureCommand } from './runs.ts'
 const DATA = '/var/lib/docker/volumes/shop_uploads/_data'
 const fillWithLargeFiles = (count: number): string =>
   `for n in $(seq ${count}); do head -c 100M /dev/urandom >$n; done`
-const FILL_WITH_SMALL_FILES = `python3 -c '
-import os
-for n in range(200000):
-    os.makedirs(str(n // 1000), exist_ok=True)
-    open(f"{n // 1000}/{n}", "wb").write(os.urandom(1000))'`
+const FILL_WITH_SMALL_FILES =
+  'for n in $(seq 200); do mkdir $n && head -c 1000000 /dev/urandom | split -b 1000 -a 3 - $n/ || exit; done'
 
 export async function benchVolumes(
   directory: string,
