@@ -12,6 +12,7 @@ import { benchCluster, whyNoCluster } from './cluster/cluster.ts'
 import { benchGrowth } from './growth/growth.ts'
 import { removeStaleBridge } from './hosts.ts'
 import { benchLook } from './look/look.ts'
+import { benchManyStacks } from './look/manyStacks.ts'
 import { benchStack } from './look/stack.ts'
 import { describeMachine, findMissingRequirement, root, say } from './machine.ts'
 import { benchMigrate } from './migrate/migrate.ts'
@@ -23,6 +24,7 @@ const USAGE = `usage: npm run bench -- quick|full [--only W1,W4,alone] [--tools 
        npm run bench -- cluster [--only there,outage,pulled] [--tools runbook,script] [--builds MAIN.cjs,…]
        npm run bench -- look [--only lab,fleet] [--keep-lab] [--builds MAIN.cjs,…]
        npm run bench -- stack
+       npm run bench -- stacks [--builds MAIN.cjs]
        npm run bench -- volumes [--only large,small]
        npm run bench -- backups [--only sets,stacks] [--builds MAIN.cjs]
        npm run bench -- migrate [--only small,large,distant,cutover] [--tools crane,runbook,skopeo] [--scale 0.1] [--builds MAIN.cjs,…] [--profile]
@@ -47,7 +49,7 @@ const [only, tools] = [values.only?.split(','), values.tools?.split(',')]
 const builds = values.builds?.split(',') ?? []
 const rounds = Number(values.rounds ?? { cluster: 1, migrate: 1, growth: 3 }[kind] ?? 5)
 const usesLab =
-  ['cluster', 'stack', 'volumes'].includes(kind) ||
+  ['cluster', 'stack', 'stacks', 'volumes'].includes(kind) ||
   (kind === 'look' && only?.includes('lab') !== false) ||
   (kind === 'backups' && only?.includes('stacks') !== false)
 
@@ -56,6 +58,7 @@ function measure(directory: string, save: (section: Section) => void): Promise<S
   if (kind === 'cluster') return benchCluster(directory, { rounds, only, sides: tools, builds })
   if (kind === 'look') return benchLook(directory, { rounds, only, builds, keepLab: values['keep-lab'] })
   if (kind === 'stack') return benchStack(directory, rounds)
+  if (kind === 'stacks') return benchManyStacks(directory, rounds, builds)
   if (kind === 'volumes') return benchVolumes(directory, rounds, only)
   if (kind === 'backups') return benchBackups(directory, { rounds, only, builds })
   if (kind === 'migrate')
@@ -98,7 +101,18 @@ async function run(): Promise<number> {
 
 async function main(): Promise<number> {
   if (
-    !['quick', 'full', 'growth', 'cluster', 'look', 'stack', 'volumes', 'backups', 'migrate'].includes(kind)
+    ![
+      'quick',
+      'full',
+      'growth',
+      'cluster',
+      'look',
+      'stack',
+      'stacks',
+      'volumes',
+      'backups',
+      'migrate',
+    ].includes(kind)
   ) {
     say(USAGE)
     return 2

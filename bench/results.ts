@@ -15,6 +15,7 @@ const HEADINGS = [
   'A whole cluster',
   'A cluster with nothing to do',
   'A stack',
+  'Many stacks',
   'A volume',
   'Backups',
   'Moving images',

@@ -8,8 +8,8 @@ import { say } from '../machine.ts'
 import { layWire } from '../wire.ts'
 import type { Measure } from './job.ts'
 
-const STACKS = 50
-const NODES = ['w1', 'w2', 'w3']
+export const STACKS = 50
+export const NODES = ['w1', 'w2', 'w3']
 const DELAY_MS = 50
 
 /** Measures `backup create` of stacks with one volume each, on three workers behind a delayed link. */
@@ -21,7 +21,7 @@ export async function withManyStacks(measure: Measure): Promise<void> {
   const store = join(site.directory, 'backups')
   try {
     say(`deploying ${STACKS} stacks`)
-    await deployStacks(site)
+    await deployStacks(site, 1)
     // Only the first backup has to record that the volumes are filled.
     await site.done('backup', 'create', site.file, '--yes')
     await wire.set(DELAY_MS)
@@ -42,7 +42,10 @@ export async function withManyStacks(measure: Measure): Promise<void> {
   }
 }
 
-const COMPOSE = `version: '3.8'
+const describeIdleService = (n: number): string =>
+  `  idle${n}: { image: 'app:1', command: [busybox, sleep, 1d], networks: [host] }\n`
+
+const describeStack = (serviceCount: number): string => `version: '3.8'
 services:
   app:
     image: app:1
@@ -50,22 +53,23 @@ services:
     volumes: ['data:/data']
     networks: [host]
     deploy: { placement: { constraints: ['node.hostname == \${NODE}'] } }
-volumes: { data: {} }
+${Array.from({ length: serviceCount - 1 }, (_, n) => describeIdleService(n)).join('')}volumes: { data: {} }
 networks: { host: { external: true } }
 `
 
 const IMPORT_IMAGE = `tar -c -h -C / bin/busybox $(ldd /bin/busybox | grep -o '/[^ ]*') | docker import - app:1`
 
 /** Deploys by Docker's own client, since `apply` would watch each stack for some seconds. */
-async function deployStacks(site: Site): Promise<void> {
+export async function deployStacks(site: Site, serviceCount: number): Promise<void> {
   site.addHost('w3')
   site.set('swarm.workers', NODES)
   site.remove('stacks')
   await site.done('apply', site.file, '--yes')
-  await Promise.all(NODES.map(node => site.lab.host(node).must(IMPORT_IMAGE)))
-  writeFileSync(join(site.directory, 'app.yml'), COMPOSE)
+  await Promise.all(site.lab.hosts.map(host => host.must(IMPORT_IMAGE)))
+  const compose = describeStack(serviceCount)
+  writeFileSync(join(site.directory, 'app.yml'), compose)
   const manager = site.lab.host('m1')
-  await manager.must('cat >app.yml', COMPOSE)
+  await manager.must('cat >app.yml', compose)
   const deployments = Array.from({ length: STACKS }, (_, n) => {
     const NODE = NODES[n % NODES.length] ?? ''
     site.set(`stacks.app${n}`, { files: ['app.yml'], variables: { NODE }, volumes: { data: { copy: true } } })
@@ -73,6 +77,7 @@ async function deployStacks(site: Site): Promise<void> {
   })
   await manager.must('sh -e', deployments.join('\n'))
   const countRunning = "docker service ls --format '{{.Replicas}}' | grep -c 1/1 || true"
-  const areRunning = async () => Number(await manager.must(countRunning)) === STACKS || undefined
+  const areRunning = async () =>
+    Number(await manager.must(countRunning)) === STACKS * serviceCount || undefined
   await until('the services', 300_000, areRunning, 2000)
 }
