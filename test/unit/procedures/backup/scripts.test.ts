@@ -73,6 +73,14 @@ describe('the swarm', () => {
     expect(existsSync(one.at('spool/swarm.tar'))).toBe(false)
   })
 
+  it("the engine comes back although it has used up systemd's limit of starts", async () => {
+    const systemctl = 'case $1 in reset-failed) rm $BENCH/at-limit ;; start) [ ! -e $BENCH/at-limit ] ;; esac'
+    const one = host('', { systemctl })
+    one.put('root/swarm/state.json', '[]')
+    one.put('at-limit', '')
+    expect((await one.run(scripts.ARCHIVE_SWARM, [one.at('spool')])).code).toBe(0)
+  })
+
   it('the engine comes back when the time limit ends the script', async () => {
     const one = host('', { tar: 'kill -TERM $PPID $$' })
     one.put('root/swarm/state.json', '[]')
