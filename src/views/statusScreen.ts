@@ -19,7 +19,7 @@ const MAX_LINES_IF_OK = 15
 const MAX_LINES = 25
 const MAX_CAUSE_LINES = 6
 const MIN_ROW_LINES = 4
-/** One line each for the services, the data and the backup. */
+/** Height of the shortest table: a line each for the services, the data and the backup. */
 const SHORTEST_TABLE_LINES = 3
 const MAX_NAME_WIDTH = 32
 const MAX_NAMES_IN_VERDICT = 3

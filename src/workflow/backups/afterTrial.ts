@@ -55,7 +55,7 @@ export async function concludeTrial(
   io.err(`next: ${formatCommand({ verb: 'backup list', file })}\n`)
 }
 
-/** Of many parts that have passed, only the empty ones and those with a warning get a line each. */
+/** Describes the parts that have passed. Many are only counted, unless they are empty or have a warning. */
 export function describePasses(results: ReadonlyMap<string, Result>): string {
   const passed = [...results].filter(([, { failure }]) => failure === undefined)
   const notable = passed.filter(
