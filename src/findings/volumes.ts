@@ -41,7 +41,7 @@ export const volumePages = {
     blocks: ['apply'],
     acceptable: true,
     title: "An application's data is lost",
-    why: "The swarm records where each volume lies. It is gone from that node, or was created anew or emptied there. A backup set is marked if it has such a volume, or less than a tenth of the data that the last set had, or lacks a volume of that set. `apply` is refused while a set has the data, since the service would go on with an empty volume. So is a recovery that lets the wiped node join. The record of a backed-up volume outlives `docker stack rm`. After a marked set, `status` says 'at risk' until the data is restored, or a later set has it whole.",
+    why: "The swarm records where each volume lies. It is gone from that node, or was created anew or emptied there. A backup set is marked if it has such a volume, or less than a tenth of the data that the last set had, or lacks a volume of that set. `apply` is refused while a set has the data, since the service would go on with an empty volume. So is a recovery that lets the wiped node join; without a leader, it can only warn. The record of a backed-up volume outlives `docker stack rm`. After a marked set, `status` says 'at risk' until the data is restored, or a later set has it whole.",
     fix: 'Run `runbook status FILE`, which names the set to restore. For data that shrank, restore the last set without a mark: `runbook restore FILE --volume NAME`, or `--service NAME`. To go on with what is there, accept this code for one `apply` and one `backup create`. Then delete the entry: it would hide the next loss.',
   },
   RB1444: {

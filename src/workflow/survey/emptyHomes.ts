@@ -1,9 +1,12 @@
 import type { Io } from '../../adapters/terminal/io.ts'
 import { diagnoseHost } from '../../diagnosis/hosts.ts'
-import { listMissingVolumes } from '../../diagnosis/volumes.ts'
-import type { Finding } from '../../findings/finding.ts'
+import { listHostsWithData, listMissingVolumes } from '../../diagnosis/volumes.ts'
+import { createFinding, type Finding } from '../../findings/finding.ts'
+import { DATA_LOST } from '../../findings/volumes.ts'
+import type { Facts } from '../../plan/fact.ts'
+import type { HostName } from '../../plan/step.ts'
 import { listVolumeQueries } from '../../procedures/apply/volumes/converge.ts'
-import { getVolumePath } from '../../products/volumes/declared.ts'
+import { getVolumePath, isBackedUp, listTrackedVolumes } from '../../products/volumes/declared.ts'
 import type { Connection } from './hostSessions.ts'
 import { readMissingFacts } from './knownLoss.ts'
 import type { ValidPlaybook } from './load.ts'
@@ -29,8 +32,25 @@ export async function checkJoiningHomes(
     connection,
   )
   const lost = listMissingVolumes(topology, facts).filter(({ host = '' }) => wiped.includes(host))
-  if (lost.length === 0) return []
+  const hasNoLeader = survey.plan.steps.some(({ kind }) => kind === 'docker.refound')
+  if (lost.length === 0) return hasNoLeader ? warnOfUnlocatedVolumes(playbook, facts, wiped) : []
   const paths = lost.map(({ volume }) => getVolumePath(volume).join())
   const { findings } = await addLostHoldings(playbook, { ...survey, facts, findings: [] }, connection, io)
   return findings.filter(({ path }) => paths.includes(path.join()))
+}
+
+/** A swarm without a leader cannot tell on which node a volume lay. */
+function warnOfUnlocatedVolumes(
+  { topology, without }: ValidPlaybook,
+  facts: Facts,
+  wiped: readonly HostName[],
+): readonly Finding[] {
+  const unlocated = listTrackedVolumes(topology).filter(
+    volume => isBackedUp(volume.decision) && listHostsWithData(topology, facts, volume).length === 0,
+  )
+  const help = `recover with --without ${[...without, ...wiped].join(',')}; \`runbook status FILE\` then says what to restore`
+  return unlocated.map(volume => {
+    const message = `no node shows volume ${volume.name}. If it lay on ${wiped.join(' or ')}, its service starts empty when that host joins`
+    return { ...createFinding(DATA_LOST, getVolumePath(volume), message, help), severity: 'warning' }
+  })
 }

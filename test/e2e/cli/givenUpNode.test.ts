@@ -151,3 +151,21 @@ it('no recovery lets the wiped node join without its data, unless that loss is a
   appendFileSync(join(site.folder, 'wiki.yml'), 'accept: [{ code: RB1443, reason: test data }]\n')
   await succeed(recover)
 })
+
+it('a swarm without a leader warns of its wiped node, and the advice brings the data back', async () => {
+  await backUpDatabase()
+  site.reinstall(['m1', 'm2'])
+  const recover = 'recover swarm-quorum-loss wiki.yml'
+  expect(await succeed(`${recover} --dry-run`)).toMatch(/warning\[RB1443].*blog_data.*--without m1,m2/)
+  await succeed(`${recover} --without m1,m2 --yes`)
+  expect(isServed()).toBe(false)
+  const [restore = ''] = (await run('status wiki.yml')).next
+  await succeed(restore.replace('runbook ', ''))
+  expect(listRows(site.simulation, 'blog_data')).toEqual(['tea'])
+})
+
+it('a swarm without a leader does not warn of a volume that a node still has', async () => {
+  await backUpDatabase('worker')
+  site.reinstall(['m1', 'm2'])
+  expect(await succeed('recover swarm-quorum-loss wiki.yml --dry-run')).not.toContain('RB1443')
+})
