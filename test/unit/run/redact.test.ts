@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { quote } from '../../../src/plan/quote.ts'
 import type { Event, Failure } from '../../../src/run/event.ts'
-import { createRedact } from '../../../src/run/redact.ts'
+import { createRedact, noteResolvedSecret, withOutputWithheld } from '../../../src/run/redact.ts'
 
 const at = '2026-01-01T00:00:00.000Z'
 const check = (text: string) => ({ fact: 'f', host: 'h', args: { [text]: text }, is: [text] })
@@ -187,4 +187,22 @@ describe('redact', () => {
     const plain = 'just \u001B[31mred\u001B[0m'
     expect(redact.text(plain)).toBe(plain)
   })
+})
+
+it('masks a secret that is read after the run began, beside steps whose output is withheld', () => {
+  const redact = withOutputWithheld(createRedact(), new Set(['other']))
+  noteResolvedSecret('Pa55-word')
+  expect(JSON.stringify(everywhere('Pa55-word').map(one => redact.event(one)))).not.toContain('Pa55-word')
+})
+
+it('withholds the output and the last lines of a step that may print an unknown secret, and of no other', () => {
+  const failure: Failure = { why: 'exit', host: 'h', op: 0, shown: 'load', code: 1, lastLines: ['not-read'] }
+  const events: readonly Event[] = [
+    { at, kind: 'output', step: 's', host: 'h', stream: 'err', line: 'not-read' },
+    { at, kind: 'step-failed', step: 's', failure },
+  ]
+  const withhold = (step: string) =>
+    events.map(one => withOutputWithheld(createRedact(), new Set([step])).event(one))
+  expect(JSON.stringify(withhold('s'))).not.toContain('not-read')
+  expect(withhold('other')).toEqual(events)
 })

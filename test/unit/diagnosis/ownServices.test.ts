@@ -1,0 +1,135 @@
+import { expect, it } from 'vitest'
+import {
+  describeSurvivors,
+  diagnoseColdStart,
+  diagnoseOwnService,
+  explainLiveDisagreement,
+  explainMissingServiceData,
+} from '../../../src/diagnosis/ownServices.ts'
+import { compareClusterIds, listHostsOfOtherClusters } from '../../../src/diagnosis/serviceIdentity.ts'
+import { machineQuery } from '../../../src/os/facts.ts'
+import { factKey } from '../../../src/plan/fact.ts'
+import type { Json } from '../../../src/plan/step.ts'
+import type { Topology } from '../../../src/playbook/topology.ts'
+import { planMemberChanges } from '../../../src/procedures/ownServices/membership.ts'
+import { serviceDataQuery } from '../../../src/products/ownServices/data.ts'
+import type { OwnService } from '../../../src/products/ownServices/declared.ts'
+import { healthQuery } from '../../../src/products/ownServices/facts.ts'
+import { identityQuery, NO_ID, UNKNOWN_ID } from '../../../src/products/ownServices/identity.ts'
+import { rosterQuery } from '../../../src/products/ownServices/roster.ts'
+
+const note = { id: 'ours', seconds: 1 }
+const up = { health: { unit: 'running', healthy: true }, id: { id: 'ours', note }, data: { isFilled: true } }
+const sick = { ...up, health: { unit: 'running', healthy: false } }
+const stopped = { ...up, health: { unit: 'stopped', healthy: false } }
+const noData = { id: { id: NO_ID, note }, data: { isFilled: false } }
+const STATES: Record<string, { health?: Json; id?: Json; data?: Json }> = {
+  up,
+  sick,
+  stopped,
+  silent: {},
+  unsure: { ...up, health: { unit: 'running', healthy: null } },
+  unread: { health: stopped.health, id: { id: UNKNOWN_ID, note } },
+  empty: { ...stopped, ...noData },
+  runsEmpty: { ...sick, ...noData },
+  uninstalled: { ...noData, health: null, id: { id: UNKNOWN_ID } },
+  upWithoutId: { ...up, id: noData.id },
+  foreign: { ...up, id: { id: 'theirs', note } },
+  foreignStopped: { ...stopped, id: { id: 'theirs', note } },
+  restored: { ...up, id: { id: 'later', note: { id: 'later', seconds: 2 } } },
+  halfRestored: { ...up, data: { isFilled: true, restore: { done: false } } },
+}
+
+/** Returns a service with the members n1, n2, … in these states, and its facts. */
+function observe(states: string, moreCommands = {}, roster = '') {
+  const commands = { healthy: 'health', identity: 'id', 'data.folder': '/db', ...moreCommands }
+  const answers = states.split(' ').map(state => STATES[state] ?? expect.unreachable(state))
+  const members = answers.map((_, i) => ({ host: `n${i + 1}`, address: `a${i + 1}`, env: {}, commands }))
+  const settings = { name: 'db', path: [], units: ['db'], packages: [], withinSeconds: 1, otherHosts: [] }
+  const needed = Math.floor(members.length / 2) + 1
+  const service: OwnService = { ...settings, needs: 'majority', needed, members }
+  const words = roster.split(' ')
+  const searches = [[], ...words.map(word => [word]), ...members.map(({ host, address }) => [host, address])]
+  const facts = new Map<string, Json>()
+  for (const [i, member] of members.entries()) {
+    const { health, id = null, data } = answers[i] ?? {}
+    if (health === undefined) continue
+    facts.set(factKey(machineQuery(member.host)), {})
+    facts.set(factKey(healthQuery(service, member)), health)
+    facts.set(factKey(identityQuery(service, member)), id)
+    if (data) facts.set(factKey(serviceDataQuery(service, member)), data)
+    for (const sought of searches) {
+      const isListed = sought.some(word => words.includes(word))
+      facts.set(factKey(rosterQuery(service, member, sought)), { words, isListed })
+    }
+  }
+  return [service, facts] as const
+}
+
+it.each([
+  ['up up uninstalled', 'degraded', 'no'],
+  ['up uninstalled uninstalled', 'lost', 'no'],
+  ['up sick silent', 'unknown', 'no'],
+  ['unsure unsure stopped', 'unknown', 'no'],
+  ['unsure stopped stopped', 'lost', 'no'],
+  ['silent silent silent', 'unknown', 'no'],
+  ['sick sick stopped', 'lost', 'no'],
+  ['sick runsEmpty stopped', 'lost', 'due'],
+  ['sick silent silent', 'lost', 'awaitsAnswers'],
+  ['stopped silent silent', 'unknown', 'awaitsAnswers'],
+  ['uninstalled uninstalled silent', 'absent', 'awaitsAnswers'],
+])('with the members %s, the service is %s; cold start: %s', (states, state, coldStart) => {
+  const seen = observe(states, { bootstrap: 'found' })
+  expect([diagnoseOwnService(...seen).is, diagnoseColdStart(...seen)]).toEqual([state, coldStart])
+})
+
+it.each([
+  ['up empty unread', 'agreed', '', false],
+  ['empty empty unread', 'agreed', '', false],
+  ['upWithoutId upWithoutId upWithoutId', 'agreed', '', false],
+  ['empty empty uninstalled', 'gone', '', false],
+  ['foreign foreignStopped silent', 'other', 'n1,n2', true],
+  ['up up foreignStopped', 'split', 'n3', false],
+  ['up restored up', 'split', 'n1,n3', true],
+])('the members %s are %s, with "%s" in another cluster', (states, verdict, hosts, reachesClients) => {
+  const agreement = compareClusterIds(...observe(states))
+  expect([agreement.is, listHostsOfOtherClusters(agreement).join()]).toEqual([verdict, hosts])
+  expect(explainLiveDisagreement(...observe(states)) !== undefined).toBe(reachesClients)
+})
+
+it.each([
+  ['stopped stopped empty', {}, undefined],
+  ['silent unread empty', {}, undefined],
+  ['foreign foreign silent', {}, undefined],
+  ['up empty uninstalled', {}, 'has no data on n2, n3'],
+  ['up empty empty', { bootstrap: 'found' }, undefined],
+  ['stopped empty empty', { bootstrap: 'found' }, 'has no data on n2, n3'],
+  ['up up halfRestored', {}, 'is half restored'],
+])('tells whether the members %s with %j lack their data', (states, commands, why) => {
+  expect(explainMissingServiceData(...observe(states, commands))).toBe(why)
+})
+
+it('offers only data that is seen, and not half restored, as newer than the backup', () => {
+  expect(describeSurvivors(...observe('empty stopped unread'))).toMatch(/^the data on n2 may be newer/)
+  expect(describeSurvivors(...observe('empty stopped halfRestored'))).toBeUndefined()
+})
+
+it.each([
+  ['up up stopped', 'a1 a2 a3', ''],
+  ['up up unread', 'n1 n2 n3', ''],
+  ['up up silent', 'n1 n2', ''],
+  ['up up up', 'id1 id2 id3', ''],
+  ['sick sick sick', 'n1 n2 n3 gone', ''],
+  ['up empty empty', 'n1 n2 n3', ''],
+  ['up up empty', 'n1 n2 n3', 'remove add'],
+  ['up uninstalled', 'n1', 'add'],
+  ['up up stopped uninstalled', 'n1 n2 n3', 'add RB1430'],
+  ['up up empty uninstalled', 'n1 n2 n3', 'remove add add'],
+  ['up up stopped', 'n1 n2 n3 gone', 'remove'],
+  ['up stopped stopped', 'n1 n2 n3 gone', 'remove last'],
+])('for the members %s, listed as %s, --prune plans "%s"', (states, roster, changes) => {
+  const seen = observe(states, { 'members.list': 'ls', 'members.add': 'add', 'members.remove': 'rm' }, roster)
+  const { first, last, findings } = planMemberChanges({ prune: true } as Topology, ...seen)
+  const kinds = [...first.map(({ kind }) => kind), ...last.map(({ kind }) => `${kind} last`)]
+  expect([...kinds, ...findings.map(({ code }) => code)].join(' ').replaceAll('service.', '')).toBe(changes)
+})

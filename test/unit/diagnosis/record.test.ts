@@ -1,0 +1,83 @@
+import { expect, it } from 'vitest'
+import {
+  type ClusterRecord,
+  type Edition,
+  findAppliedEdition,
+  listHostsGivenUpBy,
+  withHostsGivenUp,
+  withHostsRejoined,
+  withRunBegun,
+  withRunDone,
+  withRunUndone,
+} from '../../../src/diagnosis/record.ts'
+import type { Plan } from '../../../src/plan/step.ts'
+import { pickClusterSections } from '../../../src/playbook/clusterSections.ts'
+import type { Playbook } from '../../../src/playbook/generated/schema.gen.ts'
+import type { Topology } from '../../../src/playbook/topology.ts'
+
+const first: Edition = { sections: { docker: { version: '1' } }, run: 'first', at: '', by: '', isWhole: true }
+const second = { ...first, sections: { docker: { version: '2' } }, run: 'second' }
+const older = { revision: 1, applied: first }
+const newer = { revision: 2, applied: second }
+const halfway = { revision: 2, applied: first, begun: second }
+const planWith = (kind: string) =>
+  ({ steps: [{ kind, host: 'm1' }], without: { hosts: ['m2', 'd1', 'w1'] } }) as unknown as Plan
+
+it.each<[string, (ClusterRecord | 'damaged')[], Edition | undefined]>([
+  ['one host answers', [newer], second],
+  ['two of five have the newest', [older, older, older, newer, newer], second],
+  ['one has the newest', [older, older, newer], undefined],
+  ['the second copy is damaged', [newer, 'damaged'], undefined],
+  ['one knows of an unfinished run', [older, older, halfway], undefined],
+])('tells what was applied if %s', (_, copies, edition) => {
+  expect(findAppliedEdition(new Map(copies.map((copy, i) => [`m${i}`, copy])))).toBe(edition)
+})
+
+it('raises the revision even if the clock is behind', () => {
+  expect([0, 50].map(nowMs => withRunBegun(older, second, nowMs)?.revision)).toEqual([2, 50])
+})
+
+it('notes a partial run, but not as the first', () => {
+  const partial = { ...second, isWhole: false }
+  expect([undefined, older].map(one => withRunBegun(one, partial, 0)?.begun)).toEqual([undefined, partial])
+})
+
+it('notes a run back to the applied sections after an unfinished one', () => {
+  expect(withRunBegun(halfway, first, 0)?.begun).toBe(first)
+})
+
+it('is not changed by the end or the rollback of another run', () => {
+  expect(withRunDone(halfway, 'first', 0)).toBe(halfway)
+  expect(withRunUndone(halfway, ['first'], 0)).toBe(halfway)
+  expect(withRunUndone(newer, ['first'], 0)).toBe(newer)
+})
+
+it.each([
+  ['docker.refound', ['m2']],
+  ['swarm.strike', ['m2']],
+  ['ucp.forget', ['m2']],
+  ['dtr.repair', ['d1']],
+  ['dtr.remove', ['d1']],
+  ['dtr.join', []],
+])('%s gives up %j of the hosts that are left out', (kind, hosts) => {
+  const topology = { roles: { manager: ['m1', 'm2'], dtr: ['d1', 'd2'] } } as unknown as Topology
+  expect(listHostsGivenUpBy(planWith(kind), topology)).toEqual(hosts)
+})
+
+it.each([
+  ['swarm.joinManager', ['m2', 'm3']],
+  ['ucp.rejoin', ['m2', 'm3']],
+  ['dtr.join', ['m2', 'm3']],
+  ['docker.install', ['m1', 'm2', 'm3']],
+])('after %s on m1, %j stay given up', (kind, hosts) => {
+  const record = withHostsGivenUp({ revision: 1, givenUp: ['m1', 'm2'] }, ['m1', 'm3'], 0)
+  expect(withHostsRejoined(record, planWith(kind), 0)?.givenUp).toEqual(hosts)
+})
+
+it('holds no login', () => {
+  const playbook = {
+    ucp: { version: '3', adminUsername: 'a', adminPassword: 'b' },
+    swarm: { unlockKey: 'c' },
+  }
+  expect(pickClusterSections(playbook as Playbook)).toEqual({ ucp: { version: '3' }, swarm: {} })
+})

@@ -1,0 +1,135 @@
+import { expect, it } from 'vitest'
+import { chooseWaysBack, type MissingData } from '../../../src/diagnosis/holdings.ts'
+import {
+  chooseSetWithData,
+  chooseSetWithNewestTags,
+  type ListedSet,
+  listLastProvedSets,
+  listMarks,
+} from '../../../src/diagnosis/soundSets.ts'
+import type { Assessment } from '../../../src/products/backupSets/assessment.ts'
+import type { BackupSet, StoredDataPart } from '../../../src/products/backupSets/set.ts'
+import { example } from '../products/dtr/onTwin.ts'
+
+type Sets = readonly Partial<ListedSet>[]
+
+const topology = example('volumes')
+const swarm = { host: 'm1', address: '198.51.100.11', clusterId: 'ours' }
+const manifest = (changes = {}) => ({ set: { cluster: 'volumes', swarm, dtr: {}, ...changes } as BackupSet })
+const copy = (name: string) => ({ name, file: name, count: 100, unit: 'rows' }) as StoredDataPart
+const withDb = (changes: Partial<StoredDataPart>) => ({ data: [{ ...copy('db'), ...changes }, copy('web')] })
+const marked = (more = {}) => ({ assessment: { marked: 'why', ...more } as Assessment })
+const markedFor = (part: string, more = {}) => marked({ marks: [{ part }], ...more })
+const damaged = (file: string) => ({ damage: { [file]: 'differs' } })
+const tried = (result = {}, part = 'db') => ({ trials: { [part]: { at: '', seconds: 1, ...result } } })
+const failed = tried({ failure: 'corrupt' })
+const incomplete = { missing: ['SHA256SUMS'] }
+const ofOtherSwarm = manifest({ swarm: { ...swarm, clusterId: 'theirs' } })
+const withoutDb = { data: [copy('web')] }
+const sound: ListedSet = { name: '', ...manifest(), ...withDb({}), missing: [], damage: {}, trials: {} }
+const list = (sets: Sets) =>
+  sets.map((changes, i) => ({ ...sound, name: i === 0 ? 'new' : 'old', ...changes }))
+
+it.each<[string, string, Sets]>([
+  ['is incomplete', 'old', [incomplete, {}]],
+  ['is of another playbook', 'old', [manifest({ cluster: 'other' }), {}]],
+  ['is of another swarm', 'old', [ofOtherSwarm, {}]],
+  ['lacks it', 'old', [withoutDb, {}]],
+  ['doubts it', 'old', [withDb({ doubt: 'new' }), {}]],
+  ['is marked for it', 'old', [markedFor('db'), {}]],
+  ['is marked for another', 'new', [markedFor('web'), {}]],
+  ['has shrunk, and its mark names no part', 'old', [{ ...marked(), ...withDb({ count: 1 }) }, {}]],
+  ['has it damaged', 'old', [damaged('db'), {}]],
+  ['has a damaged manifest', 'old', [damaged('set.json'), {}]],
+  ['has another damaged', 'new', [damaged('web'), {}]],
+  ['has failed its trial', 'old', [failed, {}]],
+  ['has failed the trial of another', 'new', [tried({ failure: 'corrupt' }, 'web'), {}]],
+  ['is marked, and the old one damaged', 'old', [markedFor('db'), damaged('db')]],
+  ['is damaged, and the old one has failed its trial', 'old', [damaged('db'), failed]],
+])('if the new set %s, a volume comes from the %s one', (_, name, sets) => {
+  const wanted = { parts: ['db'], isAlone: true, swarmIds: ['ours'] }
+  expect(chooseSetWithData(topology, list(sets), wanted)?.name).toBe(name)
+})
+
+it.each<[string, Sets]>([
+  ['any damaged file', [damaged('swarm.tar'), {}]],
+  ['a mark for one of its parts', [markedFor('web'), {}]],
+  ['a mark and only one of its parts', [{ ...marked(), ...withoutDb }, {}]],
+  ['the address of another manager', [manifest({ swarm: { host: 'm1', address: '198.51.100.99' } }), {}]],
+])('a whole restore passes over a set with %s', (_, sets) => {
+  expect(chooseSetWithData(topology, list(sets), { parts: ['db', 'web'] })?.name).toBe('old')
+})
+
+it.each<[Partial<ListedSet>, string]>([
+  [damaged('web'), 'new'],
+  [markedFor('web'), 'new'],
+  [damaged('db'), 'old'],
+  [markedFor('db'), 'old'],
+  [tried({ warning: 'has less' }), 'old'],
+  [tried({}, 'web'), 'old'],
+])('if the new set has %j, pruning spares the %s one as the last that passed', (changes, name) => {
+  expect(listLastProvedSets(list([{ ...tried(), ...changes }, tried()]), ['db'])).toMatchObject([{ name }])
+})
+
+it.each<[string, string, Partial<ListedSet>]>([
+  ['nothing else', 'new', {}],
+  ['tags', 'old', marked()],
+  ['a volume', 'old', markedFor('db', { keepsTags: true })],
+  ['a file', 'old', incomplete],
+  ['is damaged', 'old', damaged('dtr.tar')],
+  ['has failed a trial', 'old', failed],
+  ['DTR', 'old', manifest({ dtr: undefined })],
+  ['has a snapshot', 'old', manifest({ images: { kind: 'snapshot' } })],
+  ['is of another swarm', 'old', ofOtherSwarm],
+])('if the new set lacks layers and %s, DTR comes from the %s one', (_, name, changes) => {
+  const best = { ...sound, name: 'old' }
+  const later = { ...sound, name: 'new', ...marked({ keepsTags: true }), ...changes }
+  expect(chooseSetWithNewestTags([later, best, { ...later, name: 'oldest' }], best).name).toBe(name)
+})
+
+const shrunk = withDb({ count: 9 })
+
+it.each<[string, boolean, Sets]>([
+  ['has a tenth left', false, [withDb({ count: 10 }), {}]],
+  ['has less than a tenth left', true, [shrunk, {}]],
+  ['is counted in another unit', false, [withDb({ count: 9, unit: 'files' }), {}]],
+  ['was larger in another swarm', false, [shrunk, ofOtherSwarm]],
+  ['was larger in another playbook', false, [shrunk, manifest({ cluster: 'other' })]],
+  ['stays small after its mark', true, [shrunk, { ...shrunk, ...markedFor('db') }, {}]],
+  ['stays small after a mark that names no part', true, [shrunk, { ...shrunk, ...marked() }, {}]],
+  ['stays small after an incomplete set', true, [shrunk, { ...shrunk, ...incomplete }, {}]],
+  ['stays small after an accepted loss', false, [shrunk, shrunk, {}]],
+  ['shrinks after the mark of another', true, [shrunk, markedFor('web')]],
+  ['is doubted in the first set', true, [withDb({ doubt: 'new' })]],
+  ['stays absent after its mark', true, [withoutDb, { ...withoutDb, ...markedFor('db') }, {}]],
+  ['stays absent after an accepted loss', false, [withoutDb, withoutDb, {}]],
+])('a volume that %s is marked: %s', (_, isMarked, sets) => {
+  const [created = sound, ...older] = list(sets)
+  expect(listMarks(created, older, ['db', 'web']).map(({ part }) => part)).toEqual(isMarked ? ['db'] : [])
+})
+
+const lost = (part: string, more = {}) =>
+  ({ part, volume: { name: part }, canComeAlone: true, ...more }) as MissingData
+const [db, web] = [lost('db'), lost('web')]
+const wiped = lost('db', { canComeAlone: false })
+
+it.each<[string, MissingData[], Sets, string[], string[]?]>([
+  ['volumes of one set', [db, web], [{}], ['db,web from new', 'db,web from new']],
+  ['volumes of two sets', [db, web], [failed, {}], ['db from old', 'web from new']],
+  ['volumes of which one is doubted', [db, web], [withDb({ doubt: 'new' })], ['web from new']],
+  ['volumes of which one needs its node', [wiped, web], [{}], ['all from new', 'all from new']],
+  ['such a volume while a host is silent', [wiped], [{}], ['db from new'], ['w2']],
+  ['a lost volume with a damaged set', [db], [damaged('db')], ['db from new']],
+  ['an unseen volume with a damaged set', [lost('db', { isUnseen: true })], [damaged('db')], []],
+  [
+    'a service whose last dump is empty',
+    [lost('db', { volume: undefined })],
+    [withDb({ count: 0 }), {}],
+    ['all from old'],
+  ],
+])('chooses the restore for %s', (_, missing, sets, restores, silent = []) => {
+  const ways = chooseWaysBack({ topology, facts: new Map(), lost: silent }, missing, list(sets))
+  expect(ways.map(({ volumes, source }) => `${volumes?.join() ?? 'all'} from ${source.name}`)).toEqual(
+    restores,
+  )
+})
