@@ -71,7 +71,16 @@ function listBackupRecords(topology: Topology, facts: Facts): readonly BackupRec
     .flatMap(query => lookUpAnswer(query, facts) ?? [])
     .filter(({ swarm = '' }) => swarmIds.includes(swarm))
   const records = [...recordsPerHost.flatMap(records => records ?? []), ...ofFormerManagers]
-  return records.sort((a, b) => a.ageSeconds - b.ageSeconds)
+  return shareKnownDamage(records).sort((a, b) => a.ageSeconds - b.ageSeconds)
+}
+
+/** A host that was away when a set was found damaged still calls it verified. */
+function shareKnownDamage(records: readonly BackupRecord[]): BackupRecord[] {
+  const damaged = records.filter(({ damage }) => damage !== undefined)
+  return records.map(record => {
+    const damage = damaged.find(({ set }) => set === record.set)?.damage
+    return damage === undefined ? record : { ...record, verified: false, damage }
+  })
 }
 
 /** Leaves out the records of other playbooks on the same hosts. */

@@ -46,6 +46,11 @@ it.each<[string, string, BackupRecord[]]>([
     'unverified failed damaged',
     [failed, { ...old, verified: false, damage: '' }],
   ],
+  [
+    'damaged, which one host has missed',
+    'stale damaged',
+    [recent, { ...recent, verified: false, damage: '' }, old],
+  ],
   ['sound after a failed one', 'fresh', [recent, { ...old, complete: false }]],
   [
     'sound after a flawed one',
