@@ -40,9 +40,9 @@ if (OWNER !== 4321)
   process.stderr.write('host scripts: foreign owners are not tried, since that needs root\n')
 
 /** Where the temporary folder is put in: for `/host`, and before the system's folders, so that no script changes this machine. */
-const HOST_PATH = /\/host\b|(?<![\w/.}])(?=\/(?:etc|run|var\/lib|usr\/libexec|usr\/local\/sbin)\/)/g
+export const HOST_PATH = /\/host\b|(?<![\w/.}])(?=\/(?:etc|run|var\/lib|usr\/libexec|usr\/local\/sbin)\/)/g
 
-const HELPERS = `set -e
+export const HELPERS = `set -e
 put() { mkdir -p "$(dirname "$1")" && echo "$2" >"$1"; }
 has() { [ "$(cat "$1")" = "$2" ]; }`
 

@@ -1,0 +1,63 @@
+// The commands of known databases, with stand-ins for their clients. The lab runs them on the real servers.
+import { findDumpCommands } from '../../../src/products/volumes/databases.ts'
+import { tryCases } from './shellCases.ts'
+
+const postgresql = {
+  ...findDumpCommands({ database: 'postgresql' }),
+  pg_dumpall: 'echo "$*" >calls; echo "$PGUSER:$PGPASSWORD@$PGHOST"',
+  pg_amcheck: 'exit 2',
+  psql: `case $* in *quote_ident*) echo admin; exit ;; *datallowconn*) echo 3; echo 4000000000; exit ;; esac
+cat >sent; echo "$PGDATABASE"
+case $* in *ON_ERROR_STOP=1*) ! grep -q broken sent ;; esac`,
+}
+tryCases('PostgreSQL', postgresql, '', {
+  'is reached in its own container, with the password in no argument': `put file secret
+export PGHOST=live POSTGRES_PASSWORD_FILE=file; ends 0 dump; has out postgres:secret@; never secret calls`,
+  'loads all but the lines that make its superuser': `printf '%s\n' 'DROP ROLE IF EXISTS admin;' 'a\\b' 'CREATE ROLE admin;' row 'CREATE ROLE admin;' | load
+has sent 'a\\b\nrow\nCREATE ROLE admin;'`,
+  'stops its load at an error': 'echo broken | ends 1 load',
+  'counts all databases': 'ends 0 count; has out 4000000003',
+  'fails its check with pg_amcheck': 'ends 2 check',
+})
+
+const mariadb = {
+  ...findDumpCommands({ database: 'mariadb' }),
+  'mariadb-dump': `printf '[%s]' "$MYSQL_PWD" "$@"; echo; case $* in *"\${BROKEN:-none}") exit 2 ;; esac`,
+  mariadb: `case $* in
+*"\${BROKEN:-none}"* | *'do 1') exit 1 ;;
+*'select table_name'*) echo global_priv ;;
+*'select schema_name'*) echo shop; echo my blog ;;
+*--execute*) echo 'statement;' ;;
+*) cat >sent; printf "$REPORT" ;;
+esac`,
+}
+tryCases('MariaDB', mariadb, 'export MYSQL_ROOT_PASSWORD=secret', {
+  'is dumped in one transaction, with routines, events and accounts': `ends 0 dump; says 'mysql..global_priv'; never '..secret' out
+for word in protocol=socket single-transaction hex-blob routines events; do says "--$word.*shop..my blog.$"; done`,
+  'fails if its accounts or the list of its databases do': `export BROKEN='mysql global_priv'; ends 2 dump; BROKEN='select schema_name'; ends 1 dump`,
+  "is dumped by the application's user without a password for root": `unset MYSQL_ROOT_PASSWORD; ends 1 dump
+export MYSQL_USER=app MYSQL_PASSWORD=own; ends 0 dump; says '^.own.*user=app'; never global_priv out`,
+  'drops what was there before it loads': `echo row | load; [ "$(tail -n 2 sent)" = 'statement;\nrow' ]`,
+  'fails its check if any table has an error': `export REPORT='b\tcheck\tstatus\tOK\n'; check; REPORT="a\tcheck\tError\tbad\n$REPORT"; ends 1 check`,
+})
+
+const redis = {
+  ...findDumpCommands({ database: 'redis' }),
+  'valkey-cli': `echo "$*" >>/host/calls; shift 3
+[ "$REDISCLI_AUTH" = "$WANTED" ] || { echo NOAUTH; exit 1; }
+case $* in
+--rdb*) echo keys >"$2"; echo sent; [ -z "$BROKEN" ] ;;
+'config get appendonly') echo "$3"; echo "$APPENDS" ;;
+'config get'*) echo "$3"; echo "$3" ;;
+info*) echo db0:keys=9,expires=2,avg_ttl=1; echo db1:keys=3,expires=0 ;;
+esac`,
+}
+tryCases('Redis', redis, 'put dir/appenddirname/log empty', {
+  'is dumped whole or not at all, and leaves no file': `ends 0 dump; has out keys; export BROKEN=1; ends 1 dump; has out ''; gone tmp.*`,
+  "takes port and password from the server's arguments": `export WANTED=secret; ends 1 ready
+export CONTAINER_ARGUMENTS='--port\n7000\n--requirepass\nsecret'; ready; grep -q '7000 dbsize' calls; never secret calls`,
+  'does not save over the loaded dump': `echo keys | load; has dir/dbfilename keys; grep -q 'set save $' calls`,
+  'gets the dump as its only log if it appends': `echo keys | APPENDS=yes load; has dir/appendfilename keys; gone dir/appenddirname
+grep -q 'set appendonly no' calls`,
+  'counts the keys that do not expire': 'ends 0 count; has out 10',
+})

@@ -1,0 +1,76 @@
+import { BINARY_MARK } from '../../../src/plan/exactFile.ts'
+import * as scripts from '../../../src/products/stacks/scripts.ts'
+import { dropNoteScript, undoScript } from '../../../src/products/stacks/undoScripts.ts'
+import { tryCases } from './shellCases.ts'
+
+const secrets = {
+  secret: scripts.secretScript,
+  curl: 'echo "[$(cat listed)]"',
+  docker: `echo "$*" >>calls
+case $2 in
+"$BROKEN") exit 1 ;;
+ls) ls s ;;
+rm) rm "s/$3" ;;
+create) cat >"s/$7"; printf '"Spec":{"Name":"%s","runbook.check":"%s","runbook.id":"%s"}' "$7" "\${6#*=}" "\${4#*=}" >>listed ;;
+esac`,
+}
+tryCases(
+  "a stack's secret",
+  secrets,
+  'mkdir s; : >listed; give() { SECRET_a=$1 secret shop a key "$2" key; }',
+  {
+    'gets a generation for each content, which is in no argument': `give first file; give second file; give first last
+has s/key_v2 second; gone s/key_v3; grep -q key_v1 last; never first calls`,
+    'counts on after nine generations': 'touch s/key_v9 s/key_v10; give first; has s/key_v11 first',
+    'has a new salt each time': `give first; before=$(cat listed); rm s/*; : >listed; give first; [ "$(cat listed)" != "$before" ]`,
+    'loses only its own older generations, and only after the new one is there': `SECRET_b=other secret shop b more '' more; give first
+export BROKEN=create; ends 1 give second; has s/key_v1 first; BROKEN=; give second; gone s/key_v1; has s/more_v1 other`,
+    'is not created if the swarm does not list its secrets': `stub curl 'exit 22'; ends 22 give first; gone s/*`,
+    'ends in a line break only if it has several lines': `give a file; printf a | cmp - s/key_v1; give 'a\nb' file; echo 'a\nb' | cmp - s/key_v2`,
+    'from a file has exactly its bytes': `export EXACT=x; give 'a\nb' file; printf 'a\nb' | cmp - s/key_v1; give 'a\nb\n' file; echo 'a\nb' | cmp - s/key_v2
+give ${BINARY_MARK}AP8= file; printf '\\0\\377' | cmp - s/key_v3`,
+  },
+)
+
+const releases = {
+  begin: scripts.beginScript,
+  note: scripts.noteScript,
+  deploy: scripts.deployScript,
+  report: scripts.reportScript,
+  finish: scripts.finishScript,
+  revive: scripts.reviveScript,
+  undo: undoScript,
+  drop: dropNoteScript,
+  docker: 'echo "$*" >>calls',
+  curl: `for url; do :; done; echo "$url" >>calls
+case $* in
+*DELETE*) rm "r/\${url##*release_}" ;;
+*/configs/create) body=$(cat); name=\${body#*release_}; echo "$body" >"r/\${name%%'"'*}" ;;
+*/configs*) cat r/* ;;
+*"\${BROKEN:-none}"*) echo '{"message":"refused"}' ;;
+esac`,
+}
+const BEGUN = `mkdir r run; : >calls; notes=.runbook/undo/shop
+record() { echo '{"Name":"shop_release_'$1'","runbook.run":"first"}' >r/$1; }; record 1`
+tryCases('a release', releases, BEGUN, {
+  'is begun once in a run': 'begin shop first; gone r/2; begin shop second; [ -e r/2 ]',
+  'leaves ten records': 'record 2; record 10; begin shop second; [ "$(echo r/*)" = "r/10 r/11 r/2" ]',
+  'fails with a failed task, and not without':
+    'report shop; gone r/1_*; echo - crashed | ends 1 report shop; [ -e r/1_failed ]',
+  'that is done does not fail later': 'record 1_done; echo - crashed | ends 1 report shop; gone r/1_failed',
+  'that is undone is not done later': 'record 1_undone; finish shop/1 shop first; gone r/1_done',
+  'that is done is undone only by its own run': `record 1_done; put $notes/1/web.json {}; put $notes/1/run second; undo shop/1 shop .; gone r/1_undone
+put $notes/1/run first; undo shop/1 shop .; [ -e r/1_undone ]; never 'stack rm' calls`,
+  'without its undo record removes no stack': `ends 1 undo shop/1 shop .; has calls ''`,
+  'keeps its undo record and sends no more after a refusal': `put $notes/1/web.json {}; export BROKEN=update
+echo 'update web 7 {}\nremove db' | ends 1 drop shop/1; has $notes/1/web.json {}; never 'service rm' calls`,
+  'saves specs in private': 'echo web secret | note shop/1 shop first; mode $notes/1 700',
+  'saves the present specs unless they are both unfinished and unready': `echo web a | note shop/1 shop first; echo web b | note shop/2 shop second
+has $notes/2/web.json b; rm $notes/2/unfinished; echo web c | UNREADY=web note shop/3 shop third; has $notes/3/web.json c`,
+  'gives its client the logins in a private folder, and removes that': `stub docker 'stat -c %a $4; cat $4/config.json; echo "[$LOGINS$STRAY]"'
+export LOGINS='hub a:b\n' STRAY=1; ends 0 deploy . '"$@"' shop; has out '700\n{"auths":{"hub":{"auth":"YTpi"}}}[]'; gone run/*`,
+  'fails at once if its client does': `stub docker 'echo try >>tries; exit 4'; ends 4 deploy . '"$@"' shop; has tries try; [ -e r/1_failed ]; gone run/*`,
+  'is sent again after a conflict': `stub docker '[ -e tried ] || { : >tried; echo update out of sequence; exit 1; }'; deploy . '"$@"' shop; gone r/1_*`,
+  'is not rolled back to an older spec for its ended tasks': `export BROKEN=version=7; echo update web 7 {} | ends 1 revive; never rollback calls`,
+  'fails if its ended tasks cannot be started': `export BROKEN=rollback; echo update web 7 {} | ends 1 revive`,
+})
