@@ -86,11 +86,11 @@ fi
 system="('mysql', 'information_schema', 'performance_schema', 'sys')"
 databases="from information_schema.schemata where schema_name not in $system and schema_name not like '#mysql50#%'"
 quote() { printf "concat('\\140', replace(%s, '\\140', '\\140\\140'), '\\140')" "$1"; }
-run_for_tables() {
-  statements=$(sql --execute "select concat('$1 ', $(quote table_schema), '.', $(quote table_name), ';') from information_schema.tables
-    where table_schema not in $system and table_type in ('BASE TABLE', 'SYSTEM VERSIONED')")
-  printf '%s\\n' "$statements" | sql --force
-}`
+statement_per_table() {
+  sql --execute "select concat('$1 ', $(quote table_schema), '.', $(quote table_name), ';') from information_schema.tables
+    where table_schema not in $system and table_type in ('BASE TABLE', 'SYSTEM VERSIONED')"
+}
+run_all() { printf '%s\\n' "$1" | sql --force; }`
 
 const ACCOUNT_TABLES =
   'global_priv user db tables_priv columns_priv procs_priv proxies_priv roles_mapping global_grants default_roles role_edges'
@@ -102,8 +102,9 @@ options='--single-transaction --no-tablespaces --hex-blob'
 case $("$dumper" --help) in *set-gtid-purged*) options="$options --set-gtid-purged=OFF" ;; esac
 if [ "$user" = root ]; then
   echo 'USE mysql;'
-  for table in $(sql --execute "select table_name from information_schema.tables where table_schema = 'mysql' and table_type = 'BASE TABLE'
-    and instr(' ${ACCOUNT_TABLES} ', concat(' ', table_name, ' '))"); do
+  tables=$(sql --execute "select table_name from information_schema.tables where table_schema = 'mysql' and table_type = 'BASE TABLE'
+    and instr(' ${ACCOUNT_TABLES} ', concat(' ', table_name, ' '))")
+  for table in $tables; do
     case $table in global_priv | user) rows="not (user = 'healthcheck' or user = 'root' and host = 'localhost')" ;; *) rows=true ;; esac
     echo "DELETE FROM $table WHERE $rows;"
     connect "$dumper" $options --no-create-info --complete-insert --skip-add-locks --skip-disable-keys --skip-triggers --where="$rows" mysql "$table"
@@ -124,12 +125,14 @@ drops=$(sql --execute "select concat('DROP DATABASE ', $(quote schema_name), ';'
   cat
 } | sql --binary-mode`,
   count: `${MYSQL}
-run_for_tables 'SELECT count(*) FROM' | sum`,
+counts=$(statement_per_table 'SELECT count(*) FROM')
+run_all "$counts" | sum`,
   unit: 'rows',
   ready: `${MYSQL}
 sql --execute 'do 1'`,
   check: `${MYSQL}
-report=$(run_for_tables 'CHECK TABLE')
+checks=$(statement_per_table 'CHECK TABLE')
+report=$(run_all "$checks")
 printf '%s\\n' "$report" | awk -F '\\t' 'tolower($3) == "error" { print; isCorrupt = 1 } END { exit isCorrupt }'`,
 }
 

@@ -37,6 +37,9 @@ for word in protocol=socket single-transaction hex-blob routines events; do says
   'fails if its accounts or the list of its databases do': `export BROKEN='mysql global_priv'; ends 2 dump; BROKEN='select schema_name'; ends 1 dump`,
   "is dumped by the application's user without a password for root": `unset MYSQL_ROOT_PASSWORD; ends 1 dump
 export MYSQL_USER=app MYSQL_PASSWORD=own; ends 0 dump; says '^.own.*user=app'; never global_priv out`,
+  'is not dumped without the list of its accounts': `export BROKEN='select table_name'; ends 1 dump`,
+  'is not checked without the list of its tables': `export BROKEN='CHECK TABLE'; ends 1 bash bin/check`,
+  'is not counted as empty without the list of its tables': `export BROKEN='SELECT count'; ends 1 count`,
   'drops what was there before it loads': `echo row | load; [ "$(tail -n 2 sent)" = 'statement;\nrow' ]`,
   'fails its check if any table has an error': `export REPORT='b\tcheck\tstatus\tOK\n'; check; REPORT="a\tcheck\tError\tbad\n$REPORT"; ends 1 check`,
 })
