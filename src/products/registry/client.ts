@@ -180,14 +180,15 @@ export function listPushPullTestQueries(
   )
 }
 
-/** Members that do not answer by SSH may still serve. A balancer or a wiped member can tell, and gets no password for that. */
+/** Members that do not answer by SSH may still serve. A balancer's host or a wiped member can tell, and gets no password for that. */
 function listAnonymousQueries(topology: Topology, spec: RegistrySpec, facts: Facts) {
   const { loadBalancer: balancers } = topology
   if (!balancers?.registry || balancers.kind === 'external') return []
   if (spec.hosts.every(host => lookUpAnswer(registryMemberQuery(spec, host), facts) === null)) return []
   const from =
     balancers.hosts.find(host => lookUpAnswer(balancerQuery(balancers.kind, host), facts)) ??
-    spec.hosts.find(host => lookUpAnswer(registryMemberQuery(spec, host), facts) === null)
+    spec.hosts.find(host => lookUpAnswer(registryMemberQuery(spec, host), facts) === null) ??
+    balancers.hosts.find(host => lookUpAnswer(balancerQuery(balancers.kind, host), facts) === null)
   if (from === undefined) return []
   const args = { name: new URL(spec.externalUrl).host, manifest: '', config: '', push: 'no', anonymous: true }
   return listClientUrls(topology, spec, facts, from).map(url => factQuery(clientFact, from, { url, ...args }))
