@@ -20,7 +20,8 @@ export interface SurveyedPlaybook {
 
 /** True if the rest of the run works on the open-source registry, and neither restores nor removes its images. */
 function reliesOnImages(run: StoredRun, { topology: { registry, backup } }: ValidPlaybook): boolean {
-  const steps = listUnfinishedSteps(run)
+  // The storage's client is installed before a loss can be seen, and writes nothing to the storage.
+  const steps = listUnfinishedSteps(run).filter(({ kind }) => kind !== 'storage.client')
   const verb = run.origin.by?.verb
   const willRestore =
     verb === 'restore' &&
