@@ -92,7 +92,11 @@ export function refusePushesStep(
   ownRestart?: (isReadOnly: boolean) => Change,
 ): Step {
   const { topology, facts } = context
-  const order = listRegistryHostsInRestartOrder(topology, spec, facts)
+  // This restart writes no new secret, so the members with the old one stay in service.
+  const order = listRegistryHostsInRestartOrder(topology, spec, facts).map(member => ({
+    ...member,
+    hasOldSecret: false,
+  }))
   const restart = (isReadOnly: boolean): Change => {
     if (ownRestart) return ownRestart(isReadOnly)
     const { path, mode, content } = buildRegistryConfigFile(topology, spec, isReadOnly)
