@@ -2,22 +2,34 @@ import type { Context, Product } from '../../compile/product.ts'
 import { isActiveNode } from '../../diagnosis/hosts.ts'
 import { listHostsWithData, locateVolumes } from '../../diagnosis/volumes.ts'
 import { filterStepsKeepingDependencies } from '../../plan/dependencies.ts'
-import type { Step } from '../../plan/step.ts'
+import type { HostName, Step } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
 
 /** Leaves it to `apply`, which has the guards for that, to drain or upgrade a node that still has a service's data. */
 export function spareNodesWithData(product: Product): Product {
-  const converge = (context: Context) => dropDrainsOfData(context, product.plays.converge(context))
+  const converge = (context: Context) => {
+    const hosts = listNodesWithData(context)
+    const steps = product.plays.converge({ ...context, topology: withoutDrains(context.topology, hosts) })
+    const isKept = ({ kind, host }: Step): boolean => kind !== 'docker.upgrade' || !hosts.includes(host)
+    return steps.every(isKept) ? steps : filterStepsKeepingDependencies(steps, isKept)
+  }
   return { ...product, plays: { ...product.plays, converge } }
 }
 
-function dropDrainsOfData({ topology, facts }: Context, steps: readonly Step[]): readonly Step[] {
+function listNodesWithData({ topology, facts }: Context): readonly HostName[] {
   const hosts = locateVolumes(topology, facts).flatMap(located => {
     if (located.is === 'none') return listHostsWithData(topology, facts, located.volume)
     return 'copy' in located ? located.host : []
   })
-  const drainsData = ({ kind, risk, host }: Step): boolean =>
-    (kind === 'docker.upgrade' || (kind === 'swarm.node' && risk === 'interrupts')) &&
-    hosts.includes(host) &&
-    isActiveNode(facts, host)
-  return steps.some(drainsData) ? filterStepsKeepingDependencies(steps, step => !drainsData(step)) : steps
+  return hosts.filter(host => isActiveNode(facts, host))
+}
+
+/** Drops the settings of these hosts if they drain them. Dropping a step is not enough, since a join sets the availability too. */
+function withoutDrains(topology: Topology, hosts: readonly HostName[]): Topology {
+  const { swarm } = topology
+  if (!swarm?.nodes) return topology
+  const nodes = Object.entries(swarm.nodes).filter(
+    ([host, { availability }]) => availability !== 'drain' || !hosts.includes(host),
+  )
+  return { ...topology, swarm: { ...swarm, nodes: Object.fromEntries(nodes) } }
 }
