@@ -46,6 +46,9 @@ export interface Loss {
   readonly isRestorableFrom: (backupSet: BackupSet) => boolean
 }
 
+/** A plan has an upgrade in place of the installation if workers with an older UCP have outlived the managers. */
+const UCP_SETUP_KINDS: readonly KindName[] = ['ucp.install', 'ucp.upgrade']
+
 /** Finds the components that are gone from the hosts, in the order in which they must be restored. */
 export function findLosses({ topology, facts, lost }: RecoveryContext): readonly Loss[] {
   return [
@@ -103,7 +106,7 @@ function findLostSwarmToRestore(
     symptom: 'no manager belongs to a swarm',
     part: 'cluster',
     is: 'gone',
-    hiddenBy: ['ucp.install', 'swarm.init'],
+    hiddenBy: [...UCP_SETUP_KINDS, 'swarm.init'],
     isRestorableFrom: backupSet => backupSet.parts.includes('swarm'),
   }
 }
@@ -143,7 +146,7 @@ function findLostUcpToRestore(topology: Topology, facts: Facts): Loss | undefine
     symptom: 'no manager has UCP',
     part: 'cluster',
     is: 'gone',
-    hiddenBy: ['ucp.install'],
+    hiddenBy: UCP_SETUP_KINDS,
     isRestorableFrom: backupSet =>
       backupSet.parts.includes('ucp') && swarmIds.includes(backupSet.swarm.clusterId),
   }
