@@ -257,7 +257,7 @@ export const clusterPages = {
     title: "A node's role in the swarm differs from its role in the playbook",
     severity: 'error',
     blocks: ['apply', 'restore', 'rebuild'],
-    why: 'Changing the role of a swarm node means promoting or demoting it. UCP then needs several minutes to add or remove its controller on that node.',
+    why: 'UCP needs several minutes to add or remove its controller on a node. runbook promotes a worker itself, but only if no demotion or upgrade is due.',
     fix: 'Promote first, one node at a time, and wait each time until its UCP answers. Then demote, one at a time, only while all other managers are reachable. Then apply.',
     sources: [
       'https://docs.docker.com/engine/swarm/admin_guide/',

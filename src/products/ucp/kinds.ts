@@ -19,9 +19,9 @@ export const ucpStepKinds: readonly KindPage[] = [
   {
     kind: 'ucp.joinManager',
     title: 'Join a host to the UCP cluster as a manager',
-    when: 'A manager of the playbook is not in the swarm.',
-    does: 'Joins a host to the swarm as a manager, and waits until UCP is healthy on it. Managers join one at a time. The join token is passed through the Docker API, so it never appears on a command line.',
-    care: 'Causes no downtime. Undone by demoting it, leaving the swarm and removing the node.',
+    when: 'A manager of the playbook is not in the swarm, or is a worker there.',
+    does: 'Joins a host to the swarm as a manager, or promotes it, and waits until UCP is healthy on it. Managers join one at a time. The join token is passed through the Docker API, so it never appears on a command line.',
+    care: 'Causes no downtime. A join is undone by demoting it, leaving the swarm and removing the node. A promotion has no undo.',
     sources: [
       'https://docs.docker.com/engine/swarm/admin_guide/',
       'https://github.com/docker/docs/commits/main/ee/ucp/admin/configure/join-nodes/index.md',

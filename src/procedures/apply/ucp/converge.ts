@@ -39,6 +39,7 @@ import {
   MANAGER_JOIN_KINDS,
 } from '../swarm/join.ts'
 import { markIfAlreadyMember } from '../swarm/returning.ts'
+import { joinByPromotion, listWorkersToPromote } from './promote.ts'
 import { buildReplaceCertificateSteps } from './recertify.ts'
 import {
   buildSetUcpConfigSteps,
@@ -92,10 +93,12 @@ export const convergeUcp: StepPlanner = ({ topology, facts: observed, after }) =
       : [buildInstallUcpStep(topology, ucp, primary, stepIdsOrElse(preparation, afterPrimaryImages), facts)]
   steps.push(...installOrUpgrade)
   const primaryReadyId: StepId = installOrUpgrade.at(-1)?.id ?? ''
+  const workersToPromote = listWorkersToPromote(topology, topology.ucp, observed)
   let lastManagerId = primaryReadyId
   for (const host of ucp.managers.filter(manager => manager !== primary)) {
     const join = buildJoinManagerStep(topology, ucp, host, primary, [lastManagerId, ...imagePullsOf(host)])
-    steps.push(join)
+    const worker = workersToPromote.find(node => node.hostname === host)
+    steps.push(worker ? joinByPromotion(join, worker, primary) : join)
     lastManagerId = join.id
   }
   // Workers can join as soon as the first UCP manager is up; they need not wait for the other managers.

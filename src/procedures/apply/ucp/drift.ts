@@ -9,6 +9,7 @@ import { containersQuery } from '../../../products/docker/facts.ts'
 import { networksFact } from '../../../products/docker/swarmFacts.ts'
 import { ucpConfigQuery, ucpPingQuery } from '../../../products/ucp/facts.ts'
 import { checkRenamedHosts, checkDuplicateNodeNames, checkManagerAddresses } from '../swarm/identity.ts'
+import { listWorkersToPromote } from './promote.ts'
 
 /** Reports differences between the running cluster and the playbook that no step can fix. */
 export function checkUcpDrift(
@@ -18,7 +19,7 @@ export function checkUcpDrift(
   facts: Facts,
 ): readonly Finding[] {
   return [
-    ...checkNodeRoles(ucp, primaryManager, facts),
+    ...checkNodeRoles(topology, ucp, primaryManager, facts),
     ...checkRenamedHosts(ucp, facts),
     ...checkDuplicateNodeNames(topology, ucp, primaryManager, facts),
     ...checkManagerAddresses(topology, ucp, facts),
@@ -119,8 +120,15 @@ function checkUndeclaredDtr(topology: Topology, ucp: UcpSpec, facts: Facts): rea
   return [{ code: 'RB0834', severity: 'error', message, path: ['ucp'], help }]
 }
 
-function checkNodeRoles(ucp: UcpSpec, primaryManager: HostName, facts: Facts): readonly Finding[] {
-  return listSwarmNodes(ucp, facts).flatMap((node): readonly Finding[] => {
+function checkNodeRoles(
+  topology: Topology,
+  ucp: UcpSpec,
+  primaryManager: HostName,
+  facts: Facts,
+): readonly Finding[] {
+  const promotedIds = listWorkersToPromote(topology, ucp, facts).map(node => node.id)
+  const otherNodes = listSwarmNodes(ucp, facts).filter(node => !promotedIds.includes(node.id))
+  return otherNodes.flatMap((node): readonly Finding[] => {
     const host = node.hostname
     const isManager = node.role === 'manager'
     const isStaleEntry = isNodeIdStaleForHost(facts, host, node.id)

@@ -118,8 +118,8 @@ describe('recipes', () => {
         ...(ucp && {
           ucp: {
             ...ucp,
-            managers: [...ucp.managers, 'w1', 'w2'],
-            workers: ucp.workers.filter(host => !host.startsWith('w')),
+            managers: ['m1', 'm2', 'w1'],
+            workers: ucp.workers.map(host => (host === 'w1' ? 'm3' : host)),
           },
         }),
       }),

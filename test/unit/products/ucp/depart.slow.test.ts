@@ -120,6 +120,18 @@ describe('a standing cluster', () => {
     expect(joined?.margins['UCP etcd']).toEqual({ up: 3, members: 4, spare: 0 })
   })
 
+  it('promotes the workers that the playbook names as managers', async () => {
+    const topology = changed(['m1', 'm2', 'm3', 'w1', 'w2'], [])
+    const { facts, willRun, failures, second } = await applied(topology, await standing(platform()))
+    expect(collectFindings(topology, products, facts).filter(({ severity }) => severity === 'error')).toEqual(
+      [],
+    )
+    expect(willRun.map(step => step.title)).toContain(
+      'Promote the worker w2 to a manager and wait until its UCP is healthy',
+    )
+    expect([...failures, ...second]).toEqual([])
+  })
+
   it('refuses to make a worker of a manager by joining it again, and names the way', async () => {
     const simulation = await standing(platform())
     const topology = changed(['m1', 'm2', 'w1'], ['m3', 'w2'])
