@@ -84,4 +84,14 @@ describe.skipIf(reason !== undefined)('managers without their majority, on real 
     await membersAre(managers)
     expect(await done('apply', 'lab.yml', '--yes')).toMatch(/\b0 changes\b/)
   }, 900_000)
+
+  test('a manager that was demoted is promoted again', async () => {
+    expect((await lab.host('m1').exec('docker node demote m3')).code).toBe(0)
+    await until('an etcd without m3', 120_000, async () => {
+      const { code, out } = await etcdctl(lab, 'm1', 'member list')
+      return code === 0 && !out.includes(lab.host('m3').address) ? true : undefined
+    })
+    expect(await done('apply', 'lab.yml', '--yes')).toContain('Promote the worker m3')
+    await membersAre(managers)
+  }, 900_000)
 })
