@@ -3,7 +3,12 @@ import { expect, it } from 'vitest'
 import { Unreachable } from '../../../src/hosts/session.ts'
 import type { HostName } from '../../../src/plan/step.ts'
 import { type Lease, takeLease } from '../../../src/run/lease.ts'
-import { type Holder, type HostLease, readLeases } from '../../../src/run/leaseState.ts'
+import {
+  type Holder,
+  type HostLease,
+  deriveLeaseStateFromStatus,
+  readLeases,
+} from '../../../src/run/leaseState.ts'
 import type { Clock, Sessions } from '../../../src/run/world.ts'
 import { createVirtualClock } from '../../../src/twin/clock.ts'
 import { applyLeaseAction } from '../../../src/twin/lease.ts'
@@ -217,4 +222,20 @@ it('a resume trusts the records of its jobs only if no later lock could hide a r
   const withdrawn = JSON.stringify({ how: 'withdrawn', at: '', who: 'r2', before: holder('r1') })
   expect(await listTrusted()).toEqual(['h1'])
   expect(await listTrusted({ ...leftBy('r2'), ended: withdrawn })).toEqual([])
+})
+
+const shortFreeze = { state: 'frozen', ttlSeconds: 60 }
+
+it.each<[string, HostLease['state'], object, object]>([
+  ['a lock with a heartbeat 90 s ago', 'held', { state: 'held' }, { ageSeconds: 90 }],
+  ['a lock with an older heartbeat', 'interrupted', { state: 'held' }, { ageSeconds: 91 }],
+  ['a lock from before a reboot', 'interrupted', { state: 'held' }, { upSeconds: 1 }],
+  ['a freeze in its last second', 'frozen', shortFreeze, { ageSeconds: 60 }],
+  ['a freeze past its time', 'free', shortFreeze, { ageSeconds: 61 }],
+  ['a freeze of unknown age', 'frozen', shortFreeze, {}],
+  ['a freeze from before a recent reboot', 'frozen', shortFreeze, { upSeconds: 1 }],
+  ['a freeze that is shorter than the uptime', 'free', shortFreeze, { upSeconds: 61 }],
+])('a host with %s is %s', (_, state, record, times) => {
+  const status = { epoch: 1, nonce: '', record: JSON.stringify(record), ageSeconds: undefined, ...times }
+  expect(deriveLeaseStateFromStatus('h1', status).state).toBe(state)
 })

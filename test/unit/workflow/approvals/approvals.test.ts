@@ -7,6 +7,7 @@ import type { Io } from '../../../../src/adapters/terminal/io.ts'
 import { digest } from '../../../../src/plan/canonical.ts'
 import { serializeSavedPlan, createSavedPlan } from '../../../../src/plan/saved.ts'
 import { loadStepTools } from '../../../../src/steps/language/interpreters.ts'
+import { parseApprovalRules } from '../../../../src/workflow/approvals/approvalRules.ts'
 import {
   approvalsPath,
   approvePlan,
@@ -181,4 +182,34 @@ describe('approvals', () => {
     git('commit', '-q', '-a', '-m', 'wrong rules')
     expect(() => check()).toThrow(/main:approvals.yml: /)
   })
+})
+
+const people = {
+  ann: { ssh: ['ssh-ed25519 AAAA desk', 'ssh-ed25519 BBBB'], github: 'Ann' },
+  sameKey: 'ssh-ed25519 AAAA laptop',
+  sameAccount: { github: 'ann' },
+  namesake: { gitlab: 'ann' },
+}
+
+it.each([
+  [2, ['ann', 'sameKey'], [], false],
+  [2, ['ann', 'sameAccount'], [], false],
+  [2, ['ann', 'stranger'], [], false],
+  [2, ['ann', 'namesake'], ['ann'], true],
+  [1, ['sameKey'], ['ann', 'sameAccount'], false],
+])('a rule for %i is met by %j at the request of %j: %s', (count, reviewers, requesters, isMet) => {
+  const rules = { people, approvals: { changes: { count, of: Object.keys(people) } } }
+  const saved = loadSavedPlan('plan.json', io())
+  const { unmet } = countApprovals(rules, undefined, saved, io(), { reviewers, requesters })
+  expect(unmet).toHaveLength(isMet ? 0 : 1)
+})
+
+it.each([
+  [{ approvals: { change: { count: 1, of: ['ann'] } } }, 'unknown rule'],
+  [{ approvals: { changes: { of: ['ann'] } } }, "'count' must be"],
+  [{ approvals: { changes: { count: 2, of: ['ann', 'ann'] } } }, "'count' must be"],
+  [{ approvals: { changes: { count: 1, of: ['ann', 'stranger'] } } }, "'of' must list"],
+  [{ approvals: {}, selfApproval: 'no' }, 'true or false'],
+])('refuses the only mistake in %j', (rules, problem) => {
+  expect(() => parseApprovalRules(JSON.stringify({ people, ...rules }), 'approvals.yml')).toThrow(problem)
 })

@@ -99,3 +99,7 @@ it.each(['externalUrl', 'storage'])('never deletes a set of a registry with anot
   const theirs = { ...ours, registry: { ...registry, [key]: 'other' } }
   expect(await listKept(1, [{ set: theirs }, { set: ours }, { set: ours }])).toBe('1 3')
 })
+
+it('deletes older sets if the registry only denies the list of its tags', async () => {
+  expect(await listKept(1, [good, { tags: 'unlisted 401' }])).toBe('2')
+})
