@@ -40,6 +40,7 @@ export function adviseRollbackOfRelease(look: Look): Advice | undefined {
 function findRunWithFailedRelease({ playbook, io }: Look): string | undefined {
   try {
     const lastRun = loadRun(resolve(io.cwd, RUNS_DIR), undefined)
+    if (lastRun.plan.name !== playbook.topology.name) return undefined
     const isPlaybookUnchanged = lastRun.origin.inputs?.playbook === playbook.digest
     const hadSetFlags = lastRun.origin.set !== undefined
     const isApplyUseless = isPlaybookUnchanged || hadSetFlags

@@ -126,6 +126,13 @@ it('a service is scaled while the registry is down, but gets no new tasks of a t
   expect((await type('apply pipe.yml --yes')).code).toBe(exits.failed)
 })
 
+it("status advises no rollback of another playbook's run", async () => {
+  await type('apply pipe.yml --yes --set web=bad')
+  write('other.yml', SWARM.replace('pipe', 'other') + STACKS)
+  expect((await type('status pipe.yml')).next.join()).toMatch(/rollback \d/)
+  expect((await type('status other.yml')).next.join()).not.toMatch(/rollback \d/)
+})
+
 it('history tells who released what, and how it ended', async () => {
   await type('apply pipe.yml --yes --set web=bad')
   await apply('--set web=2')
