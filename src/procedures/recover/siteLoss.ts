@@ -54,6 +54,8 @@ function planDtrRecovery(lostHosts: readonly HostName[]): StepPlanner {
     const recovery = { topology: context.topology, facts: context.facts, lost: lostHosts }
     const cannotRuleOutQuorumLoss = isBeforeFirstQuery(context.facts) || mayDtrHaveLostQuorum(recovery)
     if (cannotRuleOutQuorumLoss) return planDtrRepair(lostHosts)(context)
+    const isNoReplicaLeft = assessDtr(recovery)?.diagnosis.verdict === 'none'
+    if (isNoReplicaLeft) return []
     // A rebuilt host can take a replica only once `apply` has made it a node again.
     const replicaHosts = context.topology.dtr?.replicas.map(({ host }) => host) ?? []
     const hostsOutsideSwarm = replicaHosts.filter(host => reportsNoSwarm(context.facts, host))
