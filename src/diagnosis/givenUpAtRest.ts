@@ -20,6 +20,7 @@ import {
 import { type DtrMembership, type LeftoverReplica, readDtrMembership } from './dtrMembers.ts'
 import { diagnoseHost, hasManagerState } from './hosts.ts'
 import { namePeer } from './peers.ts'
+import { findNewestRecord, readRecordCopies } from './record.ts'
 import { diagnoseSwarm } from './swarm.ts'
 
 export function findGivenUpHostsAtRest(topology: Topology, facts: Facts): readonly HostName[] {
@@ -45,7 +46,7 @@ export function listStoppedManagersDroppedBySwarm(topology: Topology, facts: Fac
   return dropped.filter(host => !currentPeers.includes(host))
 }
 
-function listLastKnownPeers(topology: Topology, facts: Facts, host: HostName): readonly HostName[] {
+export function listLastKnownPeers(topology: Topology, facts: Facts, host: HostName): readonly HostName[] {
   const peers = lookUpAnswer(stoppedEngineQuery(host), facts)?.peers ?? diagnoseHost(facts, host).peers
   return peers.map(peer => namePeer(topology, peer))
 }
@@ -87,6 +88,29 @@ export function findDroppedReplicasAtRest(topology: Topology, facts: Facts): rea
   return isHarmless ? [] : dropped
 }
 
+export function listHostsRecordedAsGivenUp({ name, ucp }: Topology, facts: Facts): readonly HostName[] {
+  return findNewestRecord(readRecordCopies(name, ucp?.managers ?? [], facts))?.givenUp ?? []
+}
+
+/** Finds the hosts whose replica a recovery has given up. The record may be outdated, so a kept replica must have newer data. */
+export function findSupersededReplicaHosts(topology: Topology, facts: Facts): readonly HostName[] {
+  const givenUp = listHostsRecordedAsGivenUp(topology, facts)
+  const lastWrites = (topology.dtr?.replicas ?? []).flatMap(replica => {
+    const seconds =
+      lookUpAnswer(lastWriteQuery(replica), facts)?.writtenSeconds ??
+      lookUpAnswer(stoppedEngineQuery(replica.host), facts)?.writtenSeconds
+    return typeof seconds === 'number' ? { host: replica.host, seconds } : []
+  })
+  const newestKept = Math.max(
+    ...lastWrites.flatMap(({ host, seconds }) => (givenUp.includes(host) ? [] : seconds)),
+  )
+  return lastWrites
+    .filter(
+      ({ host, seconds }) => givenUp.includes(host) && seconds + LAST_WRITE_PRECISION_SECONDS < newestKept,
+    )
+    .map(({ host }) => host)
+}
+
 /**
  * Finds the stopped hosts whose replicas have missed writes of a majority that is stopped too. Only that majority can tell,
  * once it runs, whether DTR has dropped them.
@@ -110,7 +134,7 @@ export function findLaggingReplicaHosts(topology: Topology, facts: Facts): reado
 
 /**
  * DTR's database writes only with a majority. If it has written without half of all replicas, it has dropped them.
- * Fewer outdated replicas count as dropped if the swarm has removed their hosts, since a recovery does both.
+ * Fewer outdated replicas count as dropped if the record says so, or if the swarm has removed their hosts, as a recovery does.
  */
 function inferDroppedReplicas(
   { topology, dtr }: DtrTopology,
@@ -141,5 +165,8 @@ function inferDroppedReplicas(
   const onDisks = dtr.replicas.map(
     replica => lookUpAnswer(lastWriteQuery(replica), facts)?.writtenSeconds ?? 0,
   )
-  return listOlder(onDisks).filter(wasRemoved)
+  const removed = listOlder(onDisks).filter(wasRemoved)
+  // The swarm may need a manager, whatever has become of its replica.
+  const superseded = findSupersededReplicaHosts(topology, facts).filter(host => !hasManagerState(facts, host))
+  return atRest.filter(replica => removed.includes(replica) || superseded.includes(replica.host))
 }

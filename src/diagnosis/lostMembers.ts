@@ -7,7 +7,11 @@ import { classifyNodeState } from '../products/docker/nodeState.ts'
 import { asDtrTopology, dtrReplicaQuery } from '../products/dtr/queries.ts'
 import { readDtrMembership, type ObservedMember } from './dtrMembers.ts'
 import { diagnoseRegistry } from './dtrVerdict.ts'
-import { findDroppedReplicasAtRest, listStoppedManagersDroppedBySwarm } from './givenUpAtRest.ts'
+import {
+  findDroppedReplicasAtRest,
+  findSupersededReplicaHosts,
+  listStoppedManagersDroppedBySwarm,
+} from './givenUpAtRest.ts'
 import { reportsNoSwarm, diagnoseHost, wasGivenUp, getHalt, isEngineStopped } from './hosts.ts'
 import { isOrphanedNode, listPeers } from './orphans.ts'
 import type { RecoveryContext } from './recoveryContext.ts'
@@ -31,6 +35,7 @@ export function countPossibleDtrMembers(context: RecoveryContext): number {
   const replicas = [...(dtr?.replicas ?? []), ...withContainers]
   const hosts = new Set(replicas.map(replica => replica.host))
   for (const { host } of findDroppedReplicasAtRest(context.topology, context.facts)) hosts.delete(host)
+  for (const host of findSupersededReplicaHosts(context.topology, context.facts)) hosts.delete(host)
   const nodes = ucp ? listSwarmNodes(ucp, context.facts) : []
   if (nodes.length === 0) return hosts.size
   const swarmHosts = nodes.map(node => node.hostname)

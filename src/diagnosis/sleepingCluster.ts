@@ -6,7 +6,13 @@ import { listReplicaIds } from '../products/docker/stoppedEngine.ts'
 import { listRequiredContainers } from '../products/dtr/containers.ts'
 import { asDtrTopology } from '../products/dtr/queries.ts'
 import { readDtrMembership } from './dtrMembers.ts'
-import { findGivenUpHostsAtRest, findLaterVotersAtRest } from './givenUpAtRest.ts'
+import {
+  findGivenUpHostsAtRest,
+  findLaterVotersAtRest,
+  findSupersededReplicaHosts,
+  listLastKnownPeers,
+  listStoppedManagersDroppedBySwarm,
+} from './givenUpAtRest.ts'
 import { findManagersWithQuorum, getHalt, isEngineStopped, isStoppedAndEmpty } from './hosts.ts'
 import { assessDtr, countPossibleDtrMembers } from './lostMembers.ts'
 import { holdsNoSwarmState } from './orphans.ts'
@@ -139,9 +145,13 @@ export function listUsableReplicas(context: RecoveryContext): readonly FoundRepl
   const topology = withoutLostHosts(context.topology, lost)
   if (!topology.ucp || !canElectLeader(context)) return []
   const nodes = listSwarmNodes(topology.ucp, facts).map(({ hostname }) => hostname)
+  const superseded = findSupersededReplicaHosts(topology, facts)
   return findInstalledReplicas(topology, facts).filter(
     ({ id, complete, host }) =>
-      complete && (nodes.length === 0 || nodes.includes(host)) && !isRemovedFromDtr(topology, facts, id),
+      complete &&
+      !superseded.includes(host) &&
+      (nodes.length === 0 || nodes.includes(host)) &&
+      !isRemovedFromDtr(topology, facts, id),
   )
 }
 
@@ -163,7 +173,16 @@ export function canElectLeader({ topology, facts, lost }: RecoveryContext): bool
       getHalt(facts, host) !== 'locked' &&
       (known.length > 0 || topology.docker.hosts.includes(host)),
   )
-  return voters.length > managers.length / 2
+  const hasMajority = (group: readonly HostName[]): boolean =>
+    group.filter(host => voters.includes(host)).length > group.length / 2
+  if (known.length > 0) return hasMajority(managers)
+  // After a recovery, the stopped managers may know fewer peers than the playbook lists, and different ones.
+  const dropped = listStoppedManagersDroppedBySwarm(topology, facts)
+  const mayBeElected = (host: HostName): boolean => {
+    const peers = listLastKnownPeers(topology, facts, host)
+    return !dropped.includes(host) && (!peers.includes(host) || hasMajority(peers))
+  }
+  return hasMajority(managers) && voters.some(mayBeElected)
 }
 
 function canStartingReplicasReviveDtr(context: RecoveryContext): boolean {

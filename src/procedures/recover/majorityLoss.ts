@@ -1,6 +1,7 @@
 import type { StepPlanner } from '../../compile/product.ts'
 import { usedHosts } from '../../compile/usedHosts.ts'
 import { findUnlistedInstalledReplicas, mayHaveReplicaAtRest } from '../../diagnosis/dtrMembers.ts'
+import { findSupersededReplicaHosts } from '../../diagnosis/givenUpAtRest.ts'
 import { isEngineStopped, reportsNoSwarm } from '../../diagnosis/hosts.ts'
 import { getSwarmHealth, assessDtr, countPossibleDtrMembers } from '../../diagnosis/lostMembers.ts'
 import type { RecoveryContext } from '../../diagnosis/recoveryContext.ts'
@@ -88,12 +89,12 @@ export function buildDtrRepairPart(
   return {
     productName: 'dtr',
     play: planDtrRepair(lostHosts),
-    listQueries: topology => {
+    listQueries: (topology, facts) => {
       const dtrTopology = asDtrTopology(withoutLostHosts(topology, lostHosts))
       if (!dtrTopology) return []
       const { replicas } = dtrTopology.dtr
       return [
-        ...listDtrQueries(dtrTopology.topology),
+        ...listDtrQueries(dtrTopology.topology, facts),
         ...replicas.flatMap(({ host }) => sharedFilesQuery(topology, host) ?? []),
         ...replicas.flatMap(replica => [
           lastWriteQuery(replica),
@@ -119,7 +120,8 @@ function listHostsToStartForDtrQuorum(context: RecoveryContext): readonly HostNa
   const { facts } = context
   if (!dtrTopology) return []
   const replicaCount = countPossibleDtrMembers(context)
-  const { replicas } = dtrTopology.dtr
+  const superseded = findSupersededReplicaHosts(context.topology, facts)
+  const replicas = dtrTopology.dtr.replicas.filter(({ host }) => !superseded.includes(host))
   const running = replicas.filter(replica => getReplicaRunState(replica, facts) === 'running')
   const nodes = listSwarmNodes(dtrTopology.ucp, facts).map(({ hostname }) => hostname)
   const inSwarm = replicas.filter(({ host }) => nodes.length === 0 || nodes.includes(host))

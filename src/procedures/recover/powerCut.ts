@@ -1,9 +1,8 @@
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import type { StepPlanner } from '../../compile/product.ts'
-import { findLaggingReplicaHosts } from '../../diagnosis/givenUpAtRest.ts'
+import { findLaggingReplicaHosts, listHostsRecordedAsGivenUp } from '../../diagnosis/givenUpAtRest.ts'
 import { isEngineStopped, diagnoseHost } from '../../diagnosis/hosts.ts'
 import { countPossibleDtrMembers } from '../../diagnosis/lostMembers.ts'
-import { findNewestRecord, listRecordQueries, readRecordCopies } from '../../diagnosis/record.ts'
 import { withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
 import {
   findEnginesToStart,
@@ -14,9 +13,9 @@ import {
 } from '../../diagnosis/sleepingCluster.ts'
 import { diagnoseSwarm } from '../../diagnosis/swarm.ts'
 import { stepDefaults } from '../../os/steps.ts'
-import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
-import type { Check, FactRef, HostName, Step, StepId } from '../../plan/step.ts'
-import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
+import { lookUpAnswer } from '../../plan/fact.ts'
+import type { Check, HostName, Step, StepId } from '../../plan/step.ts'
+import type { ReplicaSpec } from '../../playbook/topology.ts'
 import { isBalancedNameDown } from '../../products/balancer/ucpRoute.ts'
 import { swarmQuery } from '../../products/docker/swarmFacts.ts'
 import { startedFact } from '../../products/dtr/facts.ts'
@@ -166,21 +165,10 @@ function withoutGivenUpReplicas(
 ): StepPlanner {
   return context => {
     const { topology, facts } = context
-    const record = findNewestRecord(readRecordCopies(topology.name, topology.ucp?.managers ?? [], facts))
-    const givenUp = findLaggingReplicaHosts(topology, facts).filter(host => record?.givenUp?.includes(host))
+    const recorded = listHostsRecordedAsGivenUp(topology, facts)
+    const givenUp = findLaggingReplicaHosts(topology, facts).filter(host => recorded.includes(host))
     return planStart([...lost, ...givenUp])(context)
   }
-}
-
-function listReplicaQueries(
-  topology: Topology,
-  lost: readonly HostName[],
-  facts?: Facts,
-): readonly FactRef[] {
-  const remaining = withoutLostHosts(topology, lost)
-  const hasLagging = facts !== undefined && findLaggingReplicaHosts(topology, facts).length > 0
-  const keepers = hasLagging ? (remaining.ucp?.managers ?? []) : []
-  return [...listDtrQueries(remaining, facts), ...listRecordQueries(topology.name, keepers)]
 }
 
 /** Keeps the quorums of a swarm with a leader. The plan then locks its managers, and so excludes other runs on the cluster. */
@@ -237,7 +225,7 @@ export const powerCut: Recipe = defineRecoveryRecipe({
     {
       productName: 'dtr',
       play: withoutGivenUpReplicas(startReplicas, lostHosts),
-      listQueries: (topology, facts) => listReplicaQueries(topology, lostHosts, facts),
+      listQueries: (topology, facts) => listDtrQueries(withoutLostHosts(topology, lostHosts), facts),
     },
     {
       productName: 'volumes',

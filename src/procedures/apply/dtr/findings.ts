@@ -3,6 +3,7 @@ import { findNewestDtrBackupOfThisSwarm } from '../../../diagnosis/backupFreshne
 import { isDtrGone, readDtrMembership } from '../../../diagnosis/dtrMembers.ts'
 import { isEngineStopped } from '../../../diagnosis/hosts.ts'
 import { pickPrimaryManager } from '../../../diagnosis/primaryManager.ts'
+import { listRecordQueries } from '../../../diagnosis/record.ts'
 import { type Finding, createFinding } from '../../../findings/finding.ts'
 import { clockFact } from '../../../os/facts.ts'
 import { lookUpAnswer, factQuery, type Facts } from '../../../plan/fact.ts'
@@ -29,6 +30,7 @@ import {
   dtrReplicaQuery,
   dtrSettingsQuery,
   chooseContactReplica,
+  getReplicaRunState,
   type DtrTopology,
   asDtrTopology,
 } from '../../../products/dtr/queries.ts'
@@ -42,6 +44,21 @@ import { allowsRemovingMembers, checkMembership, checkForbiddenSteps } from './m
 import { checkMovedReplicas, checkRegistryOnUnlistedNodes, checkReplicaPorts } from './placementFindings.ts'
 import { checkLocalImageLoss, checkStorageSettings } from './storageFindings.ts'
 import { checkDtrUpgrade } from './upgradeFindings.ts'
+
+/** The last writes can show which stopped replicas were dropped. The record helps while DTR's database does not work. */
+function listDroppedReplicaQueries(
+  { topology, ucp, dtr: { replicas } }: DtrTopology,
+  facts: Facts,
+): readonly FactRef[] {
+  const hasStoppedEngine = replicas.some(({ host }) => isEngineStopped(facts, host))
+  const hasStoppedReplica = replicas.some(replica => getReplicaRunState(replica, facts) === 'stopped')
+  const lastWrites = replicas.map(lastWriteQuery)
+  if (replicas.some(replica => lookUpAnswer(dtrPingQuery(replica), facts)?.database))
+    return hasStoppedEngine ? lastWrites : []
+  return hasStoppedEngine || hasStoppedReplica
+    ? [...lastWrites, ...listRecordQueries(topology.name, ucp.managers)]
+    : []
+}
 
 export function listDtrQueries(topology: Topology, facts?: Facts): readonly FactRef[] {
   const dtrTopology = asDtrTopology(topology)
@@ -75,12 +92,9 @@ export function listDtrQueries(topology: Topology, facts?: Facts): readonly Fact
   const mounts = topology.storage.kind === 'nfs' ? replicas.map(mountQuery) : []
   const keys = replicas.flatMap(replica => s3AccessKeyQuery(dtrTopology, replica) ?? [])
   const clocks = replicas.length > 1 ? replicas.map(({ host }) => factQuery(clockFact, host)) : []
-  // The time of their last writes can show which stopped replicas were dropped.
-  const lastWrites =
-    facts && replicas.some(({ host }) => isEngineStopped(facts, host)) ? replicas.map(lastWriteQuery) : []
   return [
     ...containers,
-    ...lastWrites,
+    ...(facts ? listDroppedReplicaQueries(dtrTopology, facts) : []),
     ...engines,
     ...stoppedEngines,
     ...clocks,
