@@ -66,17 +66,19 @@ export function findEnginesToStart(topology: Topology, facts: Facts): readonly S
   if (!spec || stoppedHosts.length === 0) return []
   if (findManagersWithQuorum(spec.managers, facts).length === 0)
     return stoppedHosts.some(engine => engine.manager || !engine.readable) ? stoppedHosts : []
-  // An upgrade and the backup before it need all voters, and no other step starts a manager that has left the playbook.
+  // The backup before an upgrade or a replica's removal needs all voters, and no other step starts a manager that has left the playbook.
   const hasFormerManager = stoppedHosts.some(
     ({ host, manager }) => manager && !topology.docker.hosts.includes(host),
   )
   const dtrTopology = asDtrTopology(topology)
-  const { database: databaseState, version } = dtrTopology ? readDtrMembership(dtrTopology, facts) : {}
+  const membership = dtrTopology && readDtrMembership(dtrTopology, facts)
+  const { database: databaseState, version, members = [] } = membership ?? {}
+  const hasFormerReplica = members.some(({ id }) => !topology.dtr?.replicas.some(listed => listed.id === id))
   const isUpgrade =
     findOutdatedEngineHosts(topology, facts).length > 0 ||
     (version !== undefined && version !== topology.dtr?.version) ||
     isUcpOutdated(topology, facts)
-  if (hasFormerManager && isUpgrade) return stoppedHosts
+  if (hasFormerManager && (isUpgrade || hasFormerReplica)) return stoppedHosts
   const swarmHostnames = listSwarmNodes(spec, facts).map(node => node.hostname)
   // Only a running engine shows whose worker an unlisted host is: that of a swarm that removed it, or of another one.
   const strayWorkers = stoppedHosts.filter(
