@@ -13,7 +13,7 @@ export interface RollbackPlan {
 
 /**
  * Builds the plan that undoes a run's steps in reverse order, back to the last irreversible step.
- * If an undo fails, the other hosts go on.
+ * If an undo fails, the other hosts go on, except in a rolling change.
  * Failed and interrupted steps are undone too. That is safe, because an undo is skipped if there is nothing to undo.
  * Steps are ordered by their position in `events`, because timestamps from different machines are not comparable.
  */
@@ -55,8 +55,7 @@ export function planRollback(plan: Plan, run: Run, events: readonly Event[]): Ro
       risk: step.risk === 'none' && interrupts === undefined ? 'none' : 'interrupts',
       ...(interrupts && { interrupts }),
       inDoubt: step.inDoubt,
-      // A failed undo may leave its member down, and no quorum keeps the next member of such a group up.
-      ...(!step.interrupts?.length && { mayFail }),
+      ...(!isRollingChange(step) && { mayFail }),
       ...(step.lane !== undefined && { lane: step.lane }),
       takes: step.takes,
       goal: undo?.goal ?? [],
@@ -67,6 +66,16 @@ export function planRollback(plan: Plan, run: Run, events: readonly Event[]): Ro
   })
   const noReturn = touched[irreversibleIndex]
   return { plan: { ...plan, steps: steps.map(rateDeletions) }, ...(noReturn && { noReturn }) }
+}
+
+/**
+ * True if other hosts rely on the step's undo. Either it may leave a member down, and no quorum keeps the next one up,
+ * or it restarts a whole cluster from one host (`lane`), with settings that the next undos take for granted.
+ */
+function isRollingChange({ interrupts = [], lane, risk, within }: Step): boolean {
+  // Within a group, a lane only makes the members take turns.
+  const isClusterWide = lane !== undefined && within === undefined
+  return interrupts.length > 0 || (isClusterWide && risk === 'interrupts')
 }
 
 /** True for a step triggered by another step's change (`onChange`). A rollback reruns it instead of undoing it. */

@@ -59,6 +59,16 @@ describe('a rollback whose undo fails on one host', () => {
     expect((await go(plan, failingOn(), { past: second.events })).run.outcome).toBe('done')
   })
 
+  it('goes on if the members of a group only take turns', async () => {
+    const plan = await planUndo({ risk: 'interrupts', lane: 'move', within: ['move'] })
+    expect(listStarted(await go(plan, failingOn('b')))).toContain('one@a')
+  })
+
+  it('stops if the step restarts a whole cluster from one host', async () => {
+    const plan = await planUndo({ risk: 'interrupts', lane: 'installer' })
+    expect(listStarted(await go(plan, failingOn('b')))).toEqual(['two@c', 'two@b'])
+  })
+
   it('stops if the step takes down the members of a group one at a time, since the failed one may be down', async () => {
     const plan = await planUndo({ risk: 'interrupts', interrupts: ['the web servers, one at a time'] })
     expect(listStarted(await go(plan, failingOn('b')))).toEqual(['two@c', 'two@b'])
