@@ -423,6 +423,8 @@ export type LoadBalancerSpec =
       readonly address?: AddressSpec
       /** The order of the servers in the configuration, if a plan has reordered the playbook's lists. */
       readonly serverOrder?: readonly HostName[]
+      /** The source of the configuration, if a recovery keeps servers in it that it does not wait for. */
+      readonly configuredFrom?: Topology
       readonly ucp?: Frontend
       readonly dtr?: Frontend
       readonly registry?: Frontend

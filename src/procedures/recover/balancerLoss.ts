@@ -1,7 +1,8 @@
 import { diagnoseBalancers } from '../../diagnosis/balancer.ts'
+import { withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
 import { checkHolds } from '../../plan/check.ts'
 import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
-import type { Check } from '../../plan/step.ts'
+import type { Check, HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import {
   listServersInBalancers,
@@ -26,6 +27,7 @@ import { getUrlScheme, registryMemberQuery } from '../../products/registry/facts
 import { listEarlierMembers } from '../../products/registry/newMembers.ts'
 import { endpointQuery, runningQuery } from '../../products/registry/running.ts'
 import { buildUcpHealthyCheck } from '../../products/ucp/cluster.ts'
+import { withoutMove } from '../apply/storage/move.ts'
 import { balancerKinds, reuseApplySteps } from './applySteps.ts'
 import { defineRecoveryRecipe } from './defineRecipe.ts'
 import type { Recipe } from './recipe.ts'
@@ -67,6 +69,7 @@ export const balancerLoss: Recipe = defineRecoveryRecipe({
       lostHosts,
     ).map(part => ({
       ...part,
+      play: context => part.play({ ...context, topology: keepLostPools(context.topology, lostHosts) }),
       listQueries: (topology, facts = new Map()) => [
         ...(part.listQueries?.(topology) ?? []),
         ...listMemberQueries(topology),
@@ -74,6 +77,19 @@ export const balancerLoss: Recipe = defineRecoveryRecipe({
       ],
     })),
 })
+
+/** Keeps a pool in the configuration if all its servers are lost, so that clients are served as soon as one returns. */
+function keepLostPools(topology: Topology, lostHosts: readonly HostName[]): Topology {
+  const { loadBalancer } = topology
+  const kept = listPools(topology)
+    .map(({ servers }) => servers.map(({ host }) => host))
+    .filter(hosts => hosts.every(host => lostHosts.includes(host)))
+    .flat()
+  if (!loadBalancer || loadBalancer.kind === 'external' || kept.length === 0) return topology
+  const leftOut = lostHosts.filter(host => !kept.includes(host))
+  const configuredFrom = withoutLostHosts(withoutMove(topology), leftOut)
+  return { ...topology, loadBalancer: { ...loadBalancer, configuredFrom } }
+}
 
 function listMemberQueries(topology: Topology) {
   const checks = listPools(topology).flatMap(pool => listServingChecks(topology, pool))

@@ -115,7 +115,7 @@ export function activateConfigOps(
 
 /** Builds the step that loads the load balancer's configuration and re-enables drained servers. With HAProxy, it waits until all are up. */
 function configureBalancerStep(context: Context, spec: ManagedSpec, host: HostName): Step {
-  const rendering = renderBalancerConfig(context.topology, spec)
+  const rendering = renderBalancerConfig(spec.configuredFrom ?? context.topology, spec)
   const allPools = listPools(context.topology)
   const servers = allPools.flatMap(pool => pool.servers.map(server => `${pool.name}/${server.host}`))
   const { runtime } = balancerPrograms[spec.kind]
