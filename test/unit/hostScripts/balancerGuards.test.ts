@@ -1,0 +1,35 @@
+import { haproxyActivate, nginxActivate } from '../../../src/products/balancer/activation.ts'
+import * as scripts from '../../../src/products/balancer/scripts.ts'
+import { tryCases } from './shellCases.ts'
+
+const programs = {
+  load_haproxy: haproxyActivate,
+  load_nginx: nginxActivate,
+  await_idle: scripts.haproxyWaitIdleScript,
+  close_old: scripts.closeOldConnectionsScript,
+  reach: scripts.reachRegistriesScript,
+  replace: scripts.replaceServiceScript,
+  systemctl: 'echo $1 >>calls; echo MainPID=none',
+  socat: 'exit 99',
+  getenforce: '',
+  /** Each look at the clock takes five seconds. */
+  date: 'echo tick >>clock; wc -c <clock',
+}
+const GIVEN = `haproxy=/etc/haproxy/haproxy.cfg nginx=/etc/nginx/nginx.conf; mkdir -p /var/lib/haproxy
+offer() { put $1 '# Written by runbook'; put $1.runbook '"new"'; }`
+
+tryCases('a load balancer', programs, GIVEN, {
+  'gets its former configuration back if only the old process answers': `offer $haproxy; stub socat 'echo Pid: 7'
+ends 1 load_haproxy; never new $haproxy; grep -q reload-or-restart calls`,
+  'has not loaded a configuration that answers only now and then': `offer $nginx; stub curl 'if rm turn; then echo new; else touch turn; echo old; fi'
+ends 1 load_nginx; never new $nginx`,
+  'keeps the handwritten configuration through later changes': `offer $nginx; put $nginx.before-runbook mine; stub curl 'echo new'
+load_nginx; has $nginx.before-runbook mine; gone $nginx.former`,
+  'waits for the sessions of the drained servers alone': `put stat 'web,a,0,0,2\nweb,b,0,0,9\napi,a,0,0,9'; stub socat 'cat stat'
+ends 0 await_idle 0 web/a; says ' 2 sessions'; stub sleep 'sed -i s/2/0/ stat'; ends 0 await_idle 5 web/a; has err ''`,
+  'is not idle if it cannot be asked': 'ends 99 await_idle 5 web/a',
+  'ends no process unless it knows the new one': `stub ss 'echo head; echo open'; ends 1 close_old haproxy 0 a:1; never ended out`,
+  'fails if old connections stay open': `stub ss 'echo head; echo open'; ends 1 close_old nginx 0 a:1; says 'still lead there'`,
+  'must reach every registry': `stub curl 'case $* in *//bad*) echo 503 ;; *) echo 401 ;; esac'; reach good:1; ends 1 reach bad:1 good:1`,
+  'is not replaced if it does not stop': 'stub systemctl false; ends 1 replace haproxy touch new; gone new',
+})

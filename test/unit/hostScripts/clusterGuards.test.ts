@@ -1,0 +1,64 @@
+import { STOP_ENGINE_SCRIPT } from '../../../src/products/docker/forceNewCluster.ts'
+import { READ_DATA_FOLDER_SCRIPT } from '../../../src/products/docker/stoppedEngine.ts'
+import { SET_AUTOLOCK_SCRIPT } from '../../../src/products/docker/unlock.ts'
+import * as dtr from '../../../src/products/dtr/scripts.ts'
+import * as ucp from '../../../src/products/ucp/scripts.ts'
+import { tryCases } from './shellCases.ts'
+
+const engine = { halt: STOP_ENGINE_SCRIPT, look: READ_DATA_FOLDER_SCRIPT, autolock: SET_AUTOLOCK_SCRIPT }
+tryCases('an engine', engine, 'root=/var/lib/docker', {
+  'is stopped after the socket that would start it again': `stub systemctl 'echo $2; exit 5'; ends 5 halt; has out 'docker.socket\ndocker'`,
+  'does not show its new unlock key': `stub docker 'echo SWMKEY'; ends 0 autolock true; never SWMKEY out; never SWMKEY err`,
+  'is a manager on disk only with a Raft log': `mkdir -p $root/containers $root/swarm/raft; put $root/swarm/docker-state.json {}
+ends 0 look; has out 'member\nend'; put $root/swarm/raft/wal a; ends 0 look; says manager`,
+  'is not taken for empty if its own data folder has unknown content': `put /etc/docker/daemon.json '{"data-root": "/host/data"}'
+ends 0 look; has out end; put data/other a; ends 0 look; says unreadable`,
+})
+
+const controller = {
+  put_certificate: ucp.CERTIFICATE_PUT,
+  put_licence: ucp.LICENSE_PUT,
+  configure: ucp.CONFIG_SET,
+  count_running: ucp.COUNT_RUNNING_SCRIPT,
+  read_licence: ucp.READ_LICENSE_SCRIPT,
+  release: ucp.RELEASE_WORKER_SCRIPT,
+  curl: `cat >/dev/null; case $* in
+*auth/login) printf '{"auth_token":"t"}\\n200' ;;
+*Accept*) exit \${READING:-0} ;;
+*) : >sent ;;
+esac`,
+}
+tryCases('UCP', controller, '', {
+  'gets its key in private, and never half of one': `stub docker 'echo /host'; echo whole | put_certificate key.pem; mode key.pem 600
+stub cat 'echo half; exit 1'; ends 1 put_certificate key.pem; grep -q whole key.pem`,
+  'gets no configuration if the present one cannot be read':
+    'export READING=22; ends 22 configure 1 a b c; gone sent',
+  'leaves no copy of its configuration or licence':
+    'configure 1 a b c; rm sent; put_licence 1; rm sent; gone tmp.*',
+  'is not called stopped, unlicensed or released if the engine fails':
+    'ends 99 count_running; ends 99 read_licence; ends 99 release node',
+})
+
+const replica = {
+  undo_join: dtr.removeFailedJoinScript,
+  is_stranger: dtr.assertNotMemberScript,
+  whose: dtr.readMarkerScript,
+  finish: dtr.finishInstallScript,
+  run: dtr.guardedRunScript,
+  sweep: dtr.sweepScript,
+  remove_helper: dtr.removeHelperScript,
+  curl: 'cat answer',
+}
+const MEMBER = `put answer '{"replica_health":{"a":"down"}}\n200'; mark=/run/runbook-dtr-a; put $mark ''`
+tryCases('a DTR replica', replica, MEMBER, {
+  'is taken out only if it is listed and runbook began its join': `ends 3 undo_join none 1 a touch removed; undo_join ours 1 b touch removed; gone removed
+undo_join ours 1 a touch removed; [ -e removed ]`,
+  'is not taken out if DTR cannot answer':
+    'put answer 503; ends 22 undo_join ours 1 a touch removed; gone removed',
+  'is not taken for a stranger if DTR names no replicas': `for body in {} '{"replica_health":{}}'; do put answer "$body\n200"; ends 1 is_stranger 1 a; done`,
+  "counts as runbook's attempt for one day": `ends 0 whose a; has out ours; touch -d '25 hours ago' $mark; ends 0 whose a; has out none`,
+  'counts as an attempt until its installation is finished':
+    'ends 1 finish a false; [ -e $mark ]; finish a true; gone $mark',
+  'is not installed over parts that cannot be listed': `for verb in ps volume; do stub docker "[ \\$1 != $verb ]"; ends 1 run b touch installed; done; gone installed`,
+  'is left alone while an installer runs': `stub docker 'echo $1 >>calls; echo true'; ends 3 sweep; ends 3 remove_helper; has calls 'inspect\ninspect'`,
+})
