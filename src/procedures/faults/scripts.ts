@@ -48,15 +48,16 @@ wall() {
   cat >"$dir/undo" <<END
 for hook in INPUT OUTPUT FORWARD; do while iptables -w -D \\$hook -j $chain 2>/dev/null; do :; done; done
 iptables -w -F $chain 2>/dev/null; iptables -w -X $chain 2>/dev/null
-! iptables -w -n -L $chain >/dev/null 2>&1
+# 1 says that there is no such chain.
+iptables -w -n -L $chain >/dev/null 2>&1; [ \\$? = 1 ] || [ ! -e $dir/has-chain ]
 END
 }
 raise() {
-  iptables -w -N $chain || return
+  iptables -w -N $chain && : >"$dir/has-chain" || return
   while read -r rule; do iptables -w -A $chain $rule || return; done <"$dir/rules"
   for hook in INPUT OUTPUT FORWARD; do iptables -w -I $hook 1 -j $chain || return; done
 }
-addresses() { for name in $(echo "$1" | tr , ' '); do getent ahostsv4 "$name" | cut -d ' ' -f 1 | sort -u || echo "$name"; done; }
+addresses() { for name in $(echo "$1" | tr , ' '); do getent ahostsv4 "$name" | cut -d ' ' -f 1 | sort -u; done; }
 server_of() {
   case $1 in
     /*) findmnt -n -o SOURCE --target "$1" | sed -n 's/^\\([^@]*@\\)\\{0,1\\}\\([^:/]*\\):.*/\\2/p' ;;
@@ -69,7 +70,7 @@ case $kind in
     [ -s "$dir/list" ] || refuse "no container whose name begins with $1 runs here"
     cat >"$dir/undo" <<END
 while read -r name; do
-  docker inspect "\\$name" >/dev/null 2>&1 || continue
+  docker inspect "\\$name" >/dev/null 2>&1 || { docker ps >/dev/null || bad=1; continue; }
   docker start "\\$name" >/dev/null || bad=1
 done <$dir/list
 [ -z "\\\${bad-}" ]
@@ -97,6 +98,7 @@ END
     server=$(server_of "$1")
     [ -n "$server" ] || refuse "$1 is on no other host, so it cannot be cut off"
     for one in $(addresses "$server"); do echo "-s $one -j DROP"; echo "-d $one -j DROP"; done >"$dir/rules"
+    [ -s "$dir/rules" ] || refuse "$server has no IPv4 address, so it cannot be cut off"
     wall
     strike() { raise; } ;;
   break-health-check)

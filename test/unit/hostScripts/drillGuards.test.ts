@@ -18,6 +18,9 @@ tryCases("a drill's fault", programs, GIVEN, {
   'is recorded in private': 'inject stop-engine; mode /var/lib/runbook/faults/f1 700',
   'stays on, with its timer, if its undo fails': `inject stop-engine; export BROKEN=start; ends 1 undo; never timer calls; ends 0 list; says 'f1 on'`,
   'is not undone while its firewall rules remain': 'inject partition 192.0.2.1 22; ends 1 undo',
+  'is not undone while iptables fails': `inject partition 192.0.2.1 22; stub iptables 'exit 4'; ends 1 undo`,
+  'is not undone while the engine fails': `stub docker 'echo dtr-api'; inject stop-containers dtr; stub docker 'exit 1'; ends 1 undo`,
+  'cannot cut off a storage without an address': `stub getent 'exit 2'; ends 4 inject cut-storage nas; says 'no IPv4 address'`,
   'takes no data from a service that does not stop':
     'export BROKEN=stop; ends 1 inject lose-service /host/data db; has data/table rows',
   'takes no data from an engine that does not stop':
