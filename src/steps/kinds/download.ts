@@ -23,6 +23,7 @@ const FETCH_SCRIPT_NAME = 'runbook-step-download'
 /** Downloads a file and verifies its sha256, if given. Without a destination, the file stays at its temporary path. */
 const FETCH_SCRIPT = `url=$1 part=$2 sha256=$3 mode=$4 path=$5
 mkdir -p -- "\${part%/*}/" && rm -f -- "$part" || exit
+[ -z "$path" ] || umask 077
 if command -v curl >/dev/null; then
   curl -fsSL --proto-redir =http,https --connect-timeout 30 --speed-time 60 --speed-limit 1 --retry 3 -o "$part" --url "$url"
 elif command -v wget >/dev/null; then wget -q -T 60 -O "$part" "$url"

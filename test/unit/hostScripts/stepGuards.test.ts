@@ -40,6 +40,7 @@ tryCases('a new file', writers, ARRIVED, {
   'is not moved into a folder of its name': `mkdir file; for step in download upload validated extract; do ends 1 $step; says 'is a folder'; done; rmdir file`,
   'keeps its setuid bit when it gets the former owner':
     'put file old; chmod 4755 .runbook-*; upload; mode file 4755; validated; mode file 4755',
+  'is private until its download is whole': `stub curl 'echo new >part; stat -c %a part >seen'; download; has seen 600; mode file 644`,
   'replaces nothing if its download breaks off':
     'put file old; export CODE=18; ends 1 download; has file old; gone part',
   'leaves neither its archive nor the unpacked copy': 'extract; has file new; gone a.tar .runbook-??????',
