@@ -21,7 +21,7 @@ export function formatRegistryComparison(result: CopyResult, names: RegistryName
   const { repositories, images, same: identicalCount, copied, broken, others: onlyInTarget, failed } = result
   const unasked = identicalCount - result.compared
   return formatLines([
-    `${names.from} has ${pluralize(images, 'image')} in ${pluralize(repositories, 'repository', 'repositories')}: ${identicalCount} are in ${names.into} already, ${copied} are missing there or differ`,
+    `${names.from} has ${pluralize(images, 'image')} in ${pluralize(repositories, 'repository', 'repositories')}: ${identicalCount} in ${names.into} already, ${copied} missing there or different`,
     ...(unasked > 0
       ? [`--quick: for ${unasked} of them the ledger was believed, and ${names.into} was not asked`]
       : []),
