@@ -969,3 +969,45 @@ a removed manager rejoins as the only one in the playbook:
 long advice leaves the screen of a cluster that is well short:
   - 'dtr-ha: set dtr.externalUrl "https://registry.example.com"; apply; set dtr.certificates {"ca":"files/ca.pem","cert":"files/dtr-cert.pem","key":"file:files/dtr-key.pem"}'
   - status 0 RB0216
+a dropped replica stays off in a stopped cluster that has lost another one:
+  - 'dtr-ha: power-off d3; follow-advice; days-pass 1; power-on d3; stop-engines; wipe-replica d1'
+  - recover dtr-majority-loss 0 dtr.repair@d2; never apply docker.engine@d3
+a dropped replica is not started to make a majority:
+  - 'dtr-ha: stop-replica d3; power-off d3; follow-advice; days-pass 1; wipe-replica d1'
+  - recover dtr-majority-loss 0 dtr.repair@d2; never dtr.start@d3
+no start waits for a majority with a dropped replica that runs:
+  - 'dtr-ha: power-off d1; follow-advice; days-pass 1; stop-engines; power-on d1; wipe-replica d3'
+  - apply 12 docker.engine@d2; recover dtr-majority-loss 0 dtr.repair@d2
+no start waits for a leader with one of the two managers that a recovery has left:
+  - 'swarm-ha: power-off m1; replace-disk m2; follow-advice; power-off m3; power-on m1; stop-engines; follow-advice'
+  - recover power-cut 0 docker.engine@m2; recover swarm-quorum-loss 0 docker.refound@m2
+the recovery of a site without replicas does not wait for DTR:
+  - 'dtr-ha: wipe-replica d2; replace-disk d3; power-off d1; power-off m2; follow-advice'
+  - recover dc-loss ucp.demote; never resume
+a manager that a failed recovery has demoted is promoted again:
+  - 'dtr-ha: next-run fails 5 0; drill ucp-manager-loss; reboot m3'
+  - apply 0 ucp.join@m3
+a pending upgrade of UCP does not hide the loss of all managers:
+  - 'dtr-ha: backup create; set ucp.version "3.2.7"; replace-disk m1; replace-disk m2; replace-disk m3'
+  - restore 0 restore.swarm@m3
+a former manager is started for the backup before a replica is removed:
+  - 'dtr-ha: set ucp.managers ["m1","m2","m4"]; apply; days-pass 40; stop m3 docker; set dtr.replicas [{"host":"d1"},{"host":"d2"},{"host":"d4"}]'
+  - apply 12 docker.engine@m3
+a restore does not drain a node with data by joining it again:
+  - 'volumes: set swarm.managers ["m1"]; apply --prune; backup create; replace-disk w1; follow-advice; set swarm.nodes.w1.availability "drain"; replace-disk m1'
+  - restore 0 restore.swarm@m1 swarm.join@w1
+a wiped balancer tells that the registry is down:
+  - 'registry-ha: power-off r1; power-off r2; power-off r3; power-off lb2; replace-disk lb1; follow-advice'
+  - recover lb-loss 0 loadBalancer.install@lb1
+a collection that fails after a rotation of the secret leaves the other members in service:
+  - 'registry-ha: rotate REGISTRY_SECRET; next-run host-dies 2 11; collect; stop lb2 haproxy'
+  - collect 17 registry.close@r1
+a run that only installs the NFS client is resumed although images are lost:
+  - 'registry-ha: lose-all-hosts; set storage.url "nfs://198.51.100.41/export/registry"; next-run fails 2 6; power-off r2; follow-advice'
+  - resume 0 storage.client@r3; status RB1120
+a rollback leaves the managers' certificates if DTR cannot follow:
+  - 'dtr-ha: set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}; apply; wipe-replica d1; rollback'
+  - rollback 15 undo:dtr.balanceLogins@d1; never undo:ucp.recertify@m3
+a balancer that is rebuilt without any member serves once they return:
+  - 'registry-ha: set registry.hosts ["r1","r2"]; apply --prune; power-off r2; power-off r1; power-off lb2; replace-disk lb1; follow-advice; power-on r1; power-on r2'
+  - recover lb-loss 0 loadBalancer.configure@lb1; never status 18
