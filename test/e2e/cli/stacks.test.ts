@@ -1,9 +1,10 @@
 import { createHash } from 'node:crypto'
 import { cpSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
+import { powerOff } from '../../../src/models/faults/damage.ts'
 import { findSwarmOfHost } from '../../../src/models/state/docker.ts'
-import { type Operated, operate } from './operated.ts'
+import { type Operated, operate, operateInstalled } from './operated.ts'
 
 const COMPOSE = 'files/shop/compose.yml'
 const [OLD_DIGEST, NEW_DIGEST] = [`sha256:${'a'.repeat(64)}`, `sha256:${'b'.repeat(64)}`]
@@ -24,6 +25,14 @@ async function apply(flags = ''): Promise<void> {
   expect(code, text).toBe(0)
   expect(await plan(flags)).toContain('no changes')
 }
+
+it('status names a service that is not deployed beside another problem', async () => {
+  site = await operateInstalled('stack', '')
+  onTestFinished(site.close)
+  delete getShop()?.services['shop_web']
+  powerOff(site.simulation, 'w1')
+  expect((await site.type('runbook status stack.yml')).text).toContain('service shop_web: not deployed')
+})
 
 describe('the life of a stack', () => {
   beforeAll(async () => {

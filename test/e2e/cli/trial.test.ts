@@ -10,14 +10,17 @@ afterEach(() => site.close())
 
 /** Shell scripts cannot run on simulated hosts, so these answers take the place of those of w1. */
 let answers: { [script: string]: { code: number; out?: string; err?: string } }
+let loaderSpec: string
 
 async function openShop(): Promise<void> {
   answers = {}
+  loaderSpec = '{}'
   site = await operateInstalled('volumes', '', connect => async host => {
     const session = await connect(host)
     return {
       ...session,
       exec(line, options) {
+        if (line.argv[3] === 'runbook-volume-loader') loaderSpec = String(line.stdin)
         const answer = host.name === 'w1' && answers[line.argv[3]?.replace('runbook-volume-', '') ?? '']
         if (!answer) return session.exec(line, options)
         const { code, out: stdout = '', err: stderr = '' } = answer
@@ -49,6 +52,16 @@ it('a trial follows each backup if the playbook asks for it, and names what it l
   expect(text).toMatch(/volume shop_orders: restored on trial in 1s, with 2 rows.*not tried: swarm; practise/)
   expect(await type(0, 'backup list FILE')).toContain('shop_orders: restored on trial')
   expect(await type(0, 'backup trial FILE --volume orders --yes')).toContain('not tried: volume shop_uploads')
+})
+
+it("a trial's copy of a database is only in a network of its own", async () => {
+  await openShop()
+  await type(0, 'backup create FILE --yes')
+  await type(0, 'backup trial FILE --volume orders --yes')
+  expect(JSON.parse(loaderSpec)).toMatchObject({
+    Name: 'loader',
+    TaskTemplate: { Networks: [{ Target: 'loader' }] },
+  })
 })
 
 it('a volume that does not come back fails the trial with its cause, and the others are still tried', async () => {

@@ -675,3 +675,155 @@
   wrong: '...(!isDump && { mayPrint:'
   test: masking.test.ts
   title: in the trial of a dump alone
+
+- name: a service's dump command that fails midway passes as a good backup
+  area: restore
+  blind: true
+  right: esac </dev/null || fail "'dump' of $name has failed"
+  wrong: esac </dev/null || echo >&2 "'dump' of $name has failed"
+  test: ownServices/data.test.ts
+  title: dump fails although it has written a part
+
+- name: a storage move neither copies nor reports files that exist with other content
+  area: comparisons
+  blind: true
+  right: '!($1 in has) || has[$1] != $2 { print $1 }'
+  wrong: '!($1 in has) { print $1 }'
+  test: backupGuards.test.ts
+  title: differ by cut layers, moved tags and extra tags
+
+- name: the backup of DTR's images accepts an unmounted, empty shared storage
+  area: restore
+  blind: true
+  right: '[ -n "$(find "$at" -type f 2>/dev/null | head -n 1)" ]'
+  wrong: '[ -n "$(find "$at" 2>/dev/null | head -n 1)" ]'
+  test: backup/scripts.test.ts
+  title: from a shared storage that is not mounted
+
+- name: release numbers are sorted as text
+  area: comparisons
+  blind: true
+  right: sed 's/.*_release_//; s/_.*//' | sort -n | tail -n 1
+  wrong: sed 's/.*_release_//; s/_.*//' | sort | tail -n 1
+  test: stackGuards.test.ts
+  title: leaves ten records
+
+- name: removing a host's dead swarm entries also force-removes its healthy node of the same name
+  area: deletions
+  blind: true
+  right: |-
+    [ "$state" != Ready ] || continue
+      docker node rm --force "$id" || exit
+  wrong: |-
+    [ "$state" != ready ] || continue
+      docker node rm --force "$id" || exit
+  test: recover/scripts.test.ts
+  title: strikes off what is not ready under that very name
+
+- name: when a running load balancer does not load its new configuration, it is stopped instead of reloaded with the former one
+  area: cutover
+  blind: true
+  right: then undo=reload-or-restart; systemctl reload
+  wrong: then undo=stop; systemctl reload
+  test: balancerGuards.test.ts
+  title: gets its former configuration back
+
+- name: a restore trial's copy of a database service is built without isolation from the live stack
+  area: restore
+  blind: true
+  right: 'host, isIsolated: isTrial === true, volume: volume.name'
+  wrong: 'host, isIsolated: false, volume: volume.name'
+  test: cli/trial.test.ts
+  title: is only in a network of its own
+
+- name: switching DTR's storage, which can lose all tags, is exempted from the demand for a backup instead of always needing one
+  area: guards
+  blind: true
+  right: (topology.backup !== undefined || step.kind === STORAGE_SWITCH_KIND),
+  wrong: (topology.backup !== undefined && step.kind !== STORAGE_SWITCH_KIND),
+  test: backupRequired.test.ts
+  title: whether or not the playbook has backups made
+
+- name: status lists no problem for a declared stack service that is not deployed
+  area: status
+  blind: true
+  right: "state === 'degraded' || state === 'absent' ? { text: `${item}: ${detail}` }"
+  wrong: "state === 'degraded' ? { text: `${item}: ${detail}` }"
+  test: cli/stacks.test.ts
+  title: not deployed beside another problem
+
+- name: the engine upgrade's quorum check takes half of an even group for a majority
+  area: quorums
+  blind: true
+  right: |-
+    const majority = Math.floor(voters.length / 2) + 1
+        const host = outdatedHosts.find
+  wrong: |-
+    const majority = Math.ceil(voters.length / 2)
+        const host = outdatedHosts.find
+  test: docker/upgrade.test.ts
+  title: with one of four managers down
+
+- name: garbage collection checks only its own host for read-only mode
+  area: deletions
+  blind: true
+  right: 'requires: spec.hosts.map(member => buildModeCheck(spec, member, true)),'
+  wrong: 'requires: spec.hosts.map(() => buildModeCheck(spec, host, true)),'
+  test: registry/collect.test.ts
+  title: if another member takes pushes again
+
+- name: a change freeze that an interrupted run had suspended is lost for good when that run is resumed or rolled back
+  area: locks
+  blind: true
+  right: "const suspendedFreeze = state === 'free' ? undefined : holder?.frozen"
+  wrong: "const suspendedFreeze = state !== 'free' ? undefined : holder?.frozen"
+  test: run/lease.test.ts
+  title: a change freeze comes back after a run
+
+- name: shorter secrets are masked first
+  area: secrets
+  blind: true
+  right: patterns.toSorted(([, a], [, b]) => b.length - a.length)
+  wrong: patterns.toSorted(([, a], [, b]) => a.length - b.length)
+  test: run/redact.test.ts
+  title: masks the longer one where one is part of the other
+
+- name: a step whose outcome is unknown and that must not be repeated without asking is started again automatically
+  area: guards
+  blind: true
+  right: if (step.inDoubt === 'ask' || starts >= MAX_STARTS)
+  wrong: if (starts >= MAX_STARTS)
+  test: runStep.test.ts
+  title: does not count as done when no goal can show it
+
+- name: one person listed under two names counts as two approvers of a plan
+  area: guards
+  blind: true
+  right: '!all.slice(0, i).some(other => isSamePerson(rules, other, person))'
+  wrong: '!all.slice(0, i).some(other => other === person)'
+  test: approvals.test.ts
+  title: nor is one person with two names
+
+- name: a volume's restore prefers the node where the backup was made over the node where the volume now lives
+  area: restore
+  blind: true
+  right: "['host' in located ? located.host : '', ...located.runsOn, part?.host, ...places]"
+  wrong: "[part?.host, 'host' in located ? located.host : '', ...located.runsOn, ...places]"
+  test: volumeTargets.test.ts
+  title: has moved since the backup
+
+- name: a backup set with exactly one newly unpullable tag is not marked
+  area: restore
+  blind: true
+  right: if (newlyBroken.length > 0) {
+  wrong: if (newlyBroken.length > 1) {
+  test: lostImages.test.ts
+  title: which marks its set and prunes nothing
+
+- name: quorum recovery may rebuild the swarm from the stale state of a manager that was given up, when exactly one current manager survives
+  area: quorums
+  blind: true
+  right: 'const survivors = current.length > 0 ? current : running'
+  wrong: 'const survivors = current.length > 1 ? current : running'
+  life: a manager that was given up is not chosen as the survivor
+  rule: data

@@ -136,6 +136,15 @@ describe('what cannot be undone', () => {
   })
 })
 
+it("a switch of DTR's storage needs a backup, whether or not the playbook has backups made", () => {
+  const { backup: _, ...without } = topology
+  const switching: Plan = { ...plan, steps: plan.steps.map(step => ({ ...step, kind: 'dtr.migrate' })) }
+  for (const playbook of [topology, without])
+    expect(checkBackupRequired(playbook, switching, knowing([]))).toMatchObject([
+      { code: 'RB0869', severity: 'error' },
+    ])
+})
+
 it('knows which backup a plan relies on, however its finding is worded', () => {
   const reworded = checkBackupRequired(topology, plan, knowing([set(60)])).map(note => ({
     ...note,

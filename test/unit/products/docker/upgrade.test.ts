@@ -1,6 +1,8 @@
 import { describe, expect, it } from 'vitest'
+import { stopService } from '../../../../src/models/faults/damage.ts'
 import { findSwarmOfHost } from '../../../../src/models/state/docker.ts'
 import { checkEngines } from '../../../../src/procedures/apply/docker/findings.ts'
+import { checkUpgradeKeepsQuorum } from '../../../../src/procedures/upgrade/engineQuorum.ts'
 import { swarmNodeFact } from '../../../../src/products/docker/swarmFacts.ts'
 import { classifyVersionChange } from '../../../../src/products/docker/versions.ts'
 import { getOsState } from '../../../../src/os/bareHost.ts'
@@ -63,6 +65,17 @@ describe('an upgrade of engines', () => {
     expect(order).toEqual([...order].sort((a = 0, b = 0) => a - b))
     const after = await look(topology, stageOf(topology, done.simulation))
     expect(forecastPlan(planOf(topology, after), after).filter(({ will }) => will !== 'hold')).toEqual([])
+  })
+
+  it('is refused with one of four managers down, since two are no majority', async () => {
+    const { simulation, topology } = await old(['m1'])
+    const nodes = Object.values(findSwarmOfHost(simulation, 'm1')?.swarm.nodes ?? {})
+    Object.assign(nodes.find(({ hostname }) => hostname === 'w2') ?? {}, { role: 'manager' })
+    stopService(simulation, 'm3', 'docker')
+    const facts = await look(topology, stageOf(topology, simulation))
+    expect(checkUpgradeKeepsQuorum(topology, facts)).toMatchObject([
+      { code: 'RB0824', message: expect.stringContaining('only 3 of 4 members of the swarm') as string },
+    ])
   })
 
   it('names nodes by their ids, since an old node may have the same name', async () => {

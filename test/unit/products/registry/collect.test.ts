@@ -43,6 +43,17 @@ it('closes every member, collects once, and opens every member again', async () 
     )
 })
 
+it('does not collect if another member takes pushes again', async () => {
+  const { plan, stage } = await example('collect registry-ha')
+  const at = plan.steps.findIndex(({ kind }) => kind === 'registry.collect')
+  const open = structuredClone(stage.simulation.hosts['r2'])
+  const { simulation } = await simulateRun({ ...plan, steps: plan.steps.slice(0, at) }, stage, {})
+  Object.assign(simulation.hosts, { r2: open })
+  const steps = plan.steps.slice(at, at + 1).map(step => ({ ...step, needs: [] }))
+  const { run } = await simulateRun({ ...plan, steps }, { ...stage, simulation }, {})
+  expect(run.steps.get('registry.collect@r1')?.failure).toMatchObject({ why: 'diverged' })
+})
+
 it('refuses while a former member may take pushes', () => {
   const topology = playbook('registry-ha')
   const [ask] = listStorageMarkerFileQueries(topology)
