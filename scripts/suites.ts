@@ -84,7 +84,8 @@ export const suites: readonly Suite[] = [
     env: { ALL_CHANGES: '1' },
     runsAlone: true,
   },
-  { id: 'packed', command: '.ci/packed', needsBuild: true },
+  // Beside the lab, the tutorial does not always end within its time limit.
+  { id: 'packed', command: '.ci/packed', needsBuild: true, runsAlone: true },
   { id: 'from-git', command: '.ci/from-git' },
 
   { id: 'sim/sweep', command: `${bundled} test/simulation/sweep/sweep.ts` },
