@@ -33,8 +33,8 @@ export type Whereabouts = {
   | { readonly is: 'lost'; readonly host: HostName; readonly why: string }
 )
 
-/** A record without a birth time is compared with the clock of another host. */
-const CLOCK_SKEW_SECONDS = 60
+/** Allowed for when a copy's birth time is compared with the clock of another machine. */
+export const CLOCK_SKEW_SECONDS = 60
 
 export function listNodeHosts(topology: Topology): readonly HostName[] {
   const { managers = [], workers = [] } = getClusterSpec(topology) ?? {}

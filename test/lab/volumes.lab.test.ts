@@ -221,4 +221,13 @@ describe.skipIf(reason !== undefined)("an application's data on a real swarm", (
     await replaceMachines('m1')
     expect(await followStatus()).toContain('stays as it is: volume shop_uploads')
   })
+
+  test('uploads that have moved since the backup stay where they are when the swarm is restored', async () => {
+    editCompose(site, 'node.hostname == w2', 'node.hostname == w1')
+    await restore('restore', site.file, '--volume', 'shop_uploads', '--to', 'w1')
+    await site.lab.host('w1').must(`${UPLOADS} && echo newer >index.html`)
+    await replaceMachines('m1')
+    expect(await followStatus()).toContain('Keep volume shop_uploads on w1')
+    expect(await site.lab.host('w1').must('curl -s 127.0.0.1:8000')).toBe('newer')
+  })
 })

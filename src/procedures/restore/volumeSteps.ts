@@ -56,7 +56,7 @@ export function buildVolumeRestoreSteps(
     steps: targets.map(target => buildRestoreStep(topology, facts, source, manager, target)),
     group: hasData && targets.length > 0 ? 'restore volumes' : undefined,
   })
-  const loaded = targets.filter(target => !isOriginalStillOnTargetHost(topology, facts, target))
+  const loaded = targets.filter(target => !keepsCopy(topology, facts, target))
   return [
     ...steps.map(step =>
       step.kind === 'volume.stop' ? withAnonymousVolumesSetAside(topology, facts, services, step) : step,
@@ -86,12 +86,13 @@ function withAnonymousVolumesSetAside(
   }
 }
 
-/** True if the volume was moved after the backup and then lost, and the copy that was backed up is still on the target host. */
-function isOriginalStillOnTargetHost(
+/** True if the target host has newer data than the set: the volume has moved there, or has moved away from there and is lost. */
+function keepsCopy(
   topology: Topology,
   facts: Facts,
-  { located, volume, part, host }: VolumeTarget,
+  { located, volume, part, host, hasMovedHere }: VolumeTarget,
 ): boolean {
+  if (hasMovedHere) return true
   const copy = findCopy(topology, facts, volume, host)
   if (located.is !== 'lost' || !copy?.isFilled) return false
   const wasBackedUpFromThisCopy = part.host === host && part.born === copy.born
@@ -167,11 +168,18 @@ function buildRestoreStep(
     takes: { p50Seconds: 60, p90Seconds: 1800 },
     ...(part.how === 'dump' && { mayPrint: listDumpSecrets(topology, volume) }),
   }
-  if (!isOriginalStillOnTargetHost(topology, facts, target)) return step
+  if (!keepsCopy(topology, facts, target)) return step
   return {
     ...step,
-    title: `Use the copy of volume ${name} on ${host} again, of which the set was made`,
-    notes: ['it also has what was written there after the backup; a second restore replaces it by the set'],
+    title: target.hasMovedHere
+      ? `Keep volume ${name} on ${host}, to which it has moved since the backup`
+      : `Use the copy of volume ${name} on ${host} again, of which the set was made`,
+    notes: [
+      'it also has what was written there after the backup; a second restore replaces it by the set',
+      ...(target.hasMovedHere
+        ? [`until its service is stopped, the restored swarm may start it on ${part.host}`]
+        : []),
+    ],
     run: [hold, rehome],
     takes: { p50Seconds: 5, p90Seconds: 60 },
   }

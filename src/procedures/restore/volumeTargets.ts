@@ -1,6 +1,13 @@
 // Decides which volumes a restore brings back, and onto which nodes.
 import { isActiveNode, isEngineStopped } from '../../diagnosis/hosts.ts'
-import { continuesCopy, findCopy, locateVolumes, readVolumeUses } from '../../diagnosis/volumes.ts'
+import {
+  CLOCK_SKEW_SECONDS,
+  continuesCopy,
+  findCopy,
+  listHostsWithData,
+  locateVolumes,
+  readVolumeUses,
+} from '../../diagnosis/volumes.ts'
 import { createFinding, type Finding } from '../../findings/finding.ts'
 import { type Facts, isBeforeFirstQuery, lookUpAnswer } from '../../plan/fact.ts'
 import { listAnsweringHosts } from '../../plan/factChanges.ts'
@@ -27,6 +34,8 @@ export interface VolumeTarget {
   readonly volume: Located['volume']
   readonly part: StoredDataPart
   readonly host: HostName
+  /** True if the data has moved to this host since the backup. It stays, and the restored swarm is told of it. */
+  readonly hasMovedHere?: true
 }
 
 /** Chooses the volumes that `--volume` names, or else those that are lost. */
@@ -38,6 +47,11 @@ export function chooseVolumeTargets(topology: Topology, facts: Facts, source: Re
   for (const located of volumes) {
     const { volume } = located
     const part = data.find(({ name }) => name === nameVolumeData(volume))
+    const newHome = part && findHomeSinceBackup(topology, facts, located, part, source)
+    if (newHome) {
+      targets.push({ located, volume, part, host: newHome, hasMovedHere: true })
+      continue
+    }
     if (only ? !only.volumes.includes(volume.name) : !part || !isMissing(topology, facts, located, part))
       continue
     const refuse = (why: string, help: string) =>
@@ -126,6 +140,26 @@ function checkInnerMounts({ volume, part }: VolumeTarget): readonly Finding[] {
 function isCopyUnread(topology: Topology, facts: Facts, volume: Located['volume'], host: HostName): boolean {
   const isAsked = topology.docker.hosts.includes(host) && listAnsweringHosts(facts).has(host)
   return isAsked && findCopy(topology, facts, volume, host) === undefined
+}
+
+/** Finds the node to which a restore has moved the volume after the backup. A swarm from that backup knows only the old one. */
+function findHomeSinceBackup(
+  topology: Topology,
+  facts: Facts,
+  located: Located,
+  { host: oldHome, born = 0 }: StoredDataPart,
+  source: RestoreSource,
+): HostName | undefined {
+  const isSwarmLost = readVolumeUses(topology, facts) === null
+  if (!isSwarmLost || source.only || source.keptAt === undefined) return undefined
+  const backedUpAt = Math.max(born, Date.parse(source.keptAt) / 1000 - CLOCK_SKEW_SECONDS)
+  const restoredSince = listHostsWithData(topology, facts, located.volume).flatMap(host => {
+    const copy = findCopy(topology, facts, located.volume, host)
+    return copy?.isRestored && !copy.isUncounted && copy.born > backedUpAt ? { host, born: copy.born } : []
+  })
+  const [newest] = restoredSince.toSorted((a, b) => b.born - a.born)
+  if (!newest || newest.host === oldHome) return undefined
+  return listPlaces(topology, facts, located, source).find(place => place === newest.host)
 }
 
 function isMissing(

@@ -1011,3 +1011,6 @@ a rollback leaves the managers' certificates if DTR cannot follow:
 a balancer that is rebuilt without any member serves once they return:
   - 'registry-ha: set registry.hosts ["r1","r2"]; apply --prune; power-off r2; power-off r1; power-off lb2; replace-disk lb1; follow-advice; power-on r1; power-on r2'
   - recover lb-loss 0 loadBalancer.configure@lb1; never status 18
+a restored swarm keeps a volume where it has moved since the backup:
+  - 'volumes: set swarm.managers ["m1"]; set stacks.store.variables.UPLOADS_ON "node.role == worker"; apply; backup create; apply --prune; backup create; restore --volume store_uploads --to w1; replace-disk w2; replace-disk m1'
+  - restore 0 restore.swarm@m1 volume.restore@w1:store_uploads
