@@ -227,7 +227,7 @@ describe.skipIf(reason !== undefined)("an application's data on a real swarm", (
     await restore('restore', site.file, '--volume', 'shop_uploads', '--to', 'w1')
     await site.lab.host('w1').must(`${UPLOADS} && echo newer >index.html`)
     await replaceMachines('m1')
-    expect(await followStatus()).toContain('Keep volume shop_uploads on w1')
+    expect(await followStatus()).toContain('Keep the newer copy of volume shop_uploads [w1]')
     expect(await site.lab.host('w1').must('curl -s 127.0.0.1:8000')).toBe('newer')
   })
 })

@@ -172,7 +172,7 @@ function buildRestoreStep(
   return {
     ...step,
     title: target.hasMovedHere
-      ? `Keep volume ${name} on ${host}, to which it has moved since the backup`
+      ? `Keep the newer copy of volume ${name} on ${host}`
       : `Use the copy of volume ${name} on ${host} again, of which the set was made`,
     notes: [
       'it also has what was written there after the backup; a second restore replaces it by the set',
