@@ -1,8 +1,17 @@
 # The open lives: each fault as "RULE: WORDS" (judge/rules.ts), its shortest life, then the other lives of CI that show it.
 # CI fails if a listed life no longer shows its fault, or if any life shows a fault that is not listed for it.
 # `npm run lives -- --ci --update` rewrites this file.
+'data: status says that all is well, but registry-ha has lost uploads of which the damage left a copy':
+  - registry-ha seed 5050075 with 30-100 events
+'data: status says that all is well, but volumes has lost uploads of which the damage left a copy':
+  - volumes seed 5050066 with 30-100 events
+  - volumes seed 5050072 with 30-100 events
+'exit code: apply ends with 0, but a lookup is refused':
+  - volumes seed 5050066 with 30-100 events
+  - volumes seed 5050072 with 30-100 events
 'exit code: apply ends with 14 (a host) on an undamaged cluster':
   - 'registry-ha: set registry.uid 5001; replace-disk r3; set registry.uid 5001; drill registry-lb-loss; set registry.hosts ["r2","r3","r4"]; power-off r4; power-on r4; drain-by-hand r4; next-run hangs 6 5; own-steps 2; own-steps 2; next-run fails 19 0; apply; set registry.users.bob "env:BOB_PASSWORD"; follow-advice; follow-advice; set loadBalancer.address null; stop lb1 apt-daily-upgrade.timer; follow-advice; set loadBalancer.kind "nginx"; next-run link-lost 23 0; next-run host-dies 8 10; days-pass 40; set registry.port 5001; collect; power-off r4; apply --prune; lose-all-hosts; stop r4 apt-daily.timer; follow-advice; rollback; apply --prune; power-on r2; set loadBalancer.kind "nginx"; next-run second-operator 0 4; stop lb2 apt-daily-upgrade.timer; power-off lb2; set registry.certificates {"ca":"files/registry-ca.pem","cert":"files/registry-cert.pem","key":"file:files/registry-key.pem"}; power-off r3; set loadBalancer.registry.port 443; set registry.hosts ["r3","r4"]; storage-down; next-run killed 0 1; set registry.foreignLayers ["https://layers.example.com/"]; rollback; set storage.url "nfs://198.51.100.41/export/registry"; reboot lb2; rollback; follow-advice; follow-advice; stop lb2 apt-daily-upgrade.timer; power-off lb1; set loadBalancer.hosts ["lb1","lb3"]; rollback; repair-storage; set registry.users.bob null; rotate REGISTRY_SECRET; power-on lb1; apply --prune; set loadBalancer.hosts ["lb2"]; apply --prune; set storage.url "nfs://198.51.100.41/export/registry"; power-off lb2; next-run ctrl-c 1 9; apply --prune; next-run controller-lost 2 0; power-on r3; set registry.users.bob null; power-on lb2; apply --prune; next-run controller-lost 5 0; follow-advice; follow-advice; power-off r4; power-on r4; apply; follow-advice; own-steps 1; apply --prune'
+  - registry-ha seed 5050035 with 30-100 events
 'exit code: drill run ends with 15 on an undamaged cluster':
   - 'dtr-ha: set loadBalancer.hosts ["lb2"]; follow-advice; drill lb-loss'
 'exit code: drill run ends with 18 on an undamaged cluster':
@@ -17,15 +26,39 @@
   - 'dtr-ha: own-steps 1; apply --prune; next-run killed 1 0; own-steps 3; storage-down; delete-file d2 /etc/sysctl.d/99-z-runbook-vm.swappiness.conf; delete-file m1 /etc/app/release; set ucp.config {"auth":{"default_new_user_role":"viewonly"}}; follow-advice; reset; rotate UCP_ADMIN_PASSWORD; next-run host-dies 3 4; reboot w1; set ucp.workers ["w2"]; set storage.options "rw,nfsvers=4.1,lookupcache=positive"; next-run hangs 9 11; follow-advice; next-run fails 0 3; stop d3 docker; stop-replica d1; follow-advice; set ucp.version "3.3.2"; follow-advice; apply; rollback; replace-disk d2; follow-advice; follow-advice; next-run hangs 16 1; drain-by-hand d2; own-steps 1; follow-advice; next-run controller-lost 18 0; rollback; rollback; delete-file w2 /etc/apt/sources.list.d/runbook-docker.list; replace-disk w2; repair-storage; follow-advice'
 'once: docker.unlock runs again after it has succeeded on undamaged hosts':
   - 'swarm-ha: set swarm.autolock true; set swarm.managers ["m2","m3","m4"]; apply --prune; power-off m4; follow-advice; power-cut; next-run hangs 0 8; follow-advice'
+'once: loadBalancer.configure runs again after it has succeeded on undamaged hosts':
+  - registry-ha seed 5050074 with 30-100 events
+'once: stack.prune runs again after it has succeeded on undamaged hosts':
+  - 'swarm-ha: set stacks {"shop":{"files":["files/shop/compose.yml"],"variables":{"TAG":"1.28"},"secrets":{"api_token":"env:SHOP_API_TOKEN"},"volumes":{"cache":{"disposable":true}}}}; apply; rotate SHOP_API_TOKEN; apply; replace-disk w2; next-run controller-lost 1 2; apply --prune; rotate SHOP_API_TOKEN'
+'one at a time: two runs change the hosts at the same time':
+  - 'registry-ha: set registry.hosts ["r1","r2"]; apply --prune; set registry.hosts ["r3","r4"]; storage-down; next-run second-operator 0 0; follow-advice'
 'refusal: a permitted edit has to be taken back: status reports RB0538 and RB0830, and recover ucp-manager-loss ends with 0':
   - 'dtr-ha: next-run killed 19 6; storage-down; reset; apply --prune; follow-advice; stop m2 docker; rotate UCP_ADMIN_PASSWORD; delete-file lb1 /etc/haproxy/haproxy.cfg; apply --prune; days-pass 40; power-off d3; set ucp.version "3.2.7"; next-run hangs 11 5; wipe-replica d1'
 'refusal: a permitted edit has to be taken back: status reports RB0541 and RB0810 and RB0824, and recover swarm-locked fails at docker.unlock':
   - 'swarm-ha: set swarm.workers ["w1","w2","w3"]; set swarm.workers ["w1","w2"]; set swarm.managers ["m1","m2","m4"]; set swarm.nodes.m2 {"availability":"drain"}; set swarm.autolock true; set swarm.nodes.m2 null; set stacks {}; follow-advice; power-off m1; follow-advice; set swarm.nodes.w1.availability "active"; set swarm.autolock false; next-run host-dies 0 0; set docker {"version":"24.0","install":{"manager":"apt","packages":["docker.io=24.0.6"]}}; set swarm.workers ["w1","w2","m3"]; set swarm.nodes.w1.labels.disk "ssd"; follow-advice; apply --prune; stop-engines; follow-advice; follow-advice; set swarm.managers ["m1","m2","m3"]; reboot w2; apply --prune; set stacks {"shop":{"files":["files/shop/compose.yml"],"variables":{"TAG":"1.27"},"secrets":{"api_token":"env:SHOP_API_TOKEN"},"volumes":{"cache":{"disposable":true}}}}; power-on m3; power-on m2'
+'screen: status names power-cut, which is not in next':
+  - 'swarm-ha: stop w2 docker; set swarm.workers ["w1"]; set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}; apply --prune; set swarm.workers ["w1","w2"]; power-off m2; follow-advice'
+'served: recover lb-loss ends with 0, and has not ended its interruption of the registry':
+  - dtr-ha seed 5050044 with 30-100 events
 'served: rollback fails at undo, and has not ended its interruption of the stack':
   - 'dtr-ha: set storage.options "rw,nfsvers=4.1,lookupcache=positive"; set stacks {"shop":{"files":["files/shop/compose.yml"],"variables":{"TAG":"1.27"},"secrets":{"api_token":"env:SHOP_API_TOKEN"},"volumes":{"cache":{"disposable":true}}}}; apply --prune; stop lb1 haproxy; rollback'
+'served: the plan did not say that loadBalancer.configure interrupts the registry':
+  - 'registry-ha: backup create; set registry.hosts ["r1","r2"]; drain-by-hand r1; replace-disk r2; next-run fails 4 2; apply; lose-storage; backup create; follow-advice'
+  - dtr-ha seed 5050044 with 30-100 events
+'served: the plan did not say that registry.member interrupts the registry':
+  - registry-ha seed 5050071 with 30-100 events
 'served: the plan did not say that registry.member interrupts uploads':
   - 'registry-ha: power-cut; follow-advice; follow-advice; set loadBalancer.address null; replace-disk r3; set registry.users.bob null; own-steps 1; follow-advice; apply; follow-advice; next-run controller-lost 6 0; next-run link-lost 16 0; collect; apply --prune; next-run link-lost 0 7; set loadBalancer.registry.port 443; stop r2 apt-daily.timer; apply; own-steps 1; set loadBalancer.hosts ["lb1","lb2"]; drain-by-hand r2; apply; follow-advice; days-pass 1; set storage.options "nfsvers=4.1,hard,lookupcache=none"; replace-disk lb1; days-pass 1; power-cut; reboot lb1; apply; next-run second-operator 0 3; drill registry-lb-loss; days-pass 400; power-off lb2; set registry.uid 5001; reboot r1; set loadBalancer.registry.port 443; follow-advice; apply; drain-by-hand r2; own-steps 1; apply --prune; set backup.maxAgeHours 12; apply --prune; power-on lb2; power-cut; backup create; next-run controller-lost 22 6; set registry.port 5000; apply; rotate ALICE_PASSWORD; reset; own-steps 1; apply; rotate REGISTRY_SECRET; apply --prune; reboot r2; power-cut; follow-advice; set loadBalancer.kind "haproxy"; next-run ctrl-c 14 0; backup create; follow-advice; set backup.maxAgeHours 720; set registry.certificates {"ca":"files/registry-ca.pem","cert":"files/registry-cert.pem","key":"file:files/registry-key.pem"}; delete-file lb2 /etc/keepalived/keepalived.conf'
 'served: the plan did not say that restore.swarm interrupts the rows of a volume':
+  - 'volumes: set swarm.managers ["m1"]; set stacks.store.variables.UPLOADS_ON "node.role == worker"; apply; backup create; apply --prune; backup create; restore --volume store_uploads --to w1; replace-disk m1'
   - 'volumes: set swarm.managers ["m1"]; follow-advice; next-run ctrl-c 7 0; apply --prune; backup create; set swarm.nodes.w1.availability "active"; next-run second-operator 24 6; set stacks.store.volumes.uploads.stop true; next-run controller-lost 4 11; set swarm.nodes.w1.availability "drain"; backup create; backup create; power-off w2; delete-volume w2 store_orders; set swarm.nodes.w1.availability "active"; apply; set stacks.store.variables.TAG "16"; reboot w1; set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}; replace-disk m1; days-pass 40; next-run host-dies 0 1; reschedule w3 store_uploads; delete-volume w2 store_uploads'
+'served: the plan did not say that volume.start interrupts the rows of a volume':
+  - volumes seed 5050066 with 30-100 events
+  - volumes seed 5050072 with 30-100 events
+'status: status says that all is well, but a lookup is refused':
+  - volumes seed 5050066 with 30-100 events
+  - volumes seed 5050072 with 30-100 events
 'way out: the advice leads nowhere: status reports DTR absent, and apply ends with 137':
   - 'dtr-ha: own-steps 1; apply --prune; next-run killed 1 0; own-steps 3; storage-down; delete-file d2 /etc/sysctl.d/99-z-runbook-vm.swappiness.conf; delete-file m1 /etc/app/release; set ucp.config {"auth":{"default_new_user_role":"viewonly"}}; follow-advice; reset; rotate UCP_ADMIN_PASSWORD; next-run host-dies 3 4; reboot w1; set ucp.workers ["w2"]; set storage.options "rw,nfsvers=4.1,lookupcache=positive"; next-run hangs 9 11; follow-advice; next-run fails 0 3; stop d3 docker; stop-replica d1; follow-advice; set ucp.version "3.3.2"; follow-advice; apply; rollback; replace-disk d2; follow-advice; follow-advice; next-run hangs 16 1; drain-by-hand d2; own-steps 1; follow-advice; next-run controller-lost 18 0; rollback; rollback; delete-file w2 /etc/apt/sources.list.d/runbook-docker.list; replace-disk w2; repair-storage; follow-advice'
+'way out: the advice leads nowhere: status reports DTR degraded, and backup create ends with 0':
+  - dtr-ha seed 5050072 with 30-100 events
