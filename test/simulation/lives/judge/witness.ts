@@ -161,7 +161,8 @@ export class Witness {
         isLastOfMajority(this.site, step.host, unit),
       installsBeside: installed ? listDataHosts(this.site)[installed] : [],
     })
-    if (script === 'runbook-volume-swap') forgetRowsTakenBack(this.site, id)
+    // On another node, the restored copy replaces the old one only when the service is led there.
+    if (/^runbook-volume-(swap|rehome)$/.test(script)) forgetRowsTakenBack(this.site, id)
     const orderedBy = isReset ? 'reset' : script === 'runbook-drill-strike' ? 'drill' : undefined
     // A drill shows no plans.
     const announced = step && !isDrill ? listAnnouncedRequests(step) : []
