@@ -37,6 +37,8 @@ export type RunSigns = {
   readonly silentHosts?: readonly HostName[]
   /** Result of making the run's plan again without running it. Undefined if that was not tried, or could not tell. */
   readonly isNewPlanAccepted?: boolean | undefined
+  /** Set for a restore of named volumes or of a service, which replaces their data whether it is lost or not. */
+  readonly namedRestore?: { readonly isDataBack: boolean }
   /** True for a backup or collection of which no command may be deleting data, or running on a silent host. */
   readonly isDispensable?: boolean
   /** True if the cluster does not work until a recovery has run, which the run's locks prevent. */
@@ -74,12 +76,19 @@ export function judgeRun(signs: RunSigns): RunState {
   if (signs.newerCopy) return { is: 'resumedElsewhere', ...signs.newerCopy }
   const cause = OUTDATING_CAUSES.find(name => signs[name] !== undefined)
   const why = cause && signs[cause]
+  if (why !== undefined && mayRestoreTwice(signs))
+    return { is: 'toAbandon', why: `${why}, and a new plan may take restored data back to the backup again` }
   if (cause && why !== undefined && isNewPlanAccepted !== false) return { is: 'outdated', cause, why }
   if (hosts.length > 0 && signs.isRecoveryDue === true)
     return { is: 'toAbandon', why: `${silence}, and its locks keep the recovery from starting` }
   if (hosts.length > 0) return waiting
   if (why !== undefined) return { is: 'toAbandon', why: `${why}; a new plan for it would be refused` }
   return { is: 'resumable', why: 'it can go on where it stopped' }
+}
+
+/** True if the run or a later one may have brought the data back, so that a new plan would drop what clients have written since. */
+function mayRestoreTwice({ namedRestore, overtaken }: RunSigns): boolean {
+  return namedRestore !== undefined && (namedRestore.isDataBack || overtaken !== undefined)
 }
 
 /** Tells a command which run is meant. */

@@ -159,7 +159,11 @@ async function requireResumable(run: StoredRun, evidence: RunSigns, io: Io): Pro
   if (areLocksObsolete) await releaseRun(run, isPlaybookEdited ? 'failed' : 'replaced', io)
   const tryNewPlan = createNewPlanTrial(io)
   const newPlan = state.is === 'outdated' ? await tryNewPlan(run) : undefined
-  const stateForAdvice = judgeRun({ ...evidence, isNewPlanAccepted: newPlan?.isAccepted })
+  const stateForAdvice = judgeRun({
+    ...readFolderSigns(run),
+    ...evidence,
+    isNewPlanAccepted: newPlan?.isAccepted,
+  })
   throw createRunRefusal(run, state, stateForAdvice, io)
 }
 

@@ -110,6 +110,16 @@ export function adviseApply(run: StartedRun, cwd: string): AdvisedCommand {
   return { verb: 'apply', file, flags: { prune, without, only, mayFail } }
 }
 
+export function isNamedRestore({ origin: { by } }: StartedRun): boolean {
+  return by?.verb === 'restore' && by.only !== undefined
+}
+
+/** True if `restore --volume` or `--service` has put all its data in place. A new plan would do that again. */
+export function hasRestoredNamedData(run: StartedRun, journal: Run): boolean {
+  const loads = run.plan.steps.filter(({ kind }) => kind === 'volume.restore' || kind === 'service.load')
+  return isNamedRestore(run) && loads.every(({ id }) => journal.steps.get(id)?.state === 'done')
+}
+
 /** Returns the command that replaces the rest of a failed run with a new plan. */
 function adviseNewPlan(run: StartedRun, cwd: string): AdvisedCommand {
   const command = run.origin.by
@@ -183,7 +193,8 @@ export function createNextCommandSuggesterForFailedRun(
     // A rollback has no new plan: that would repeat the run that it undoes.
     if (startedRun.plan.steps.some(isUndo)) return ending || explainRepeatedFailure(run) ? status : undefined
     const needsNewPlan = (resumed?.isOutdated === true && hasFailed) || ending?.isPlanAtFault === true
-    if (needsNewPlan && (await resumed?.tryNewPlan(startedRun))?.isAccepted !== false)
+    const mayReplan = needsNewPlan && !hasRestoredNamedData(startedRun, run)
+    if (mayReplan && (await resumed?.tryNewPlan(startedRun))?.isAccepted !== false)
       return formatCommand(adviseNewPlan(startedRun, cwd))
     return needsNewPlan || (ending && !mayHaveStepsStillRunning(startedRun)) ? status : undefined
   }

@@ -15,7 +15,7 @@ import type { Sessions, World } from '../../run/world.ts'
 import { listEditedUnfinishedSteps } from './editedSteps.ts'
 import { isExecId } from './lock.ts'
 import { listUnfinishedSteps, mayHaveStepsStillRunning, replayJournal } from './openCommands.ts'
-import { describeEdit } from './outdated.ts'
+import { describeEdit, hasRestoredNamedData, isNamedRestore } from './outdated.ts'
 import type { RunConnection } from './reconnect.ts'
 import { findReplacingRun, type StoredRun } from './runFolder.ts'
 import { listHostsToLock, REPLACED_MARKER } from './runLocked.ts'
@@ -34,7 +34,9 @@ function canRunStepsOf(version: string): boolean {
 }
 
 /** Reads the signs that this machine's folder of runs shows. */
-export function readFolderSigns({ at, origin: { tool: runVersion }, past }: StoredRun): RunSigns {
+export function readFolderSigns(run: StoredRun): RunSigns {
+  const { at, past } = run
+  const runVersion = run.origin.tool
   if (!existsSync(at.journal)) return { unstarted: `run ${at.id} never began, so nothing was changed` }
   const successor = findReplacingRun(at)
   const last = past.events.at(-1)
@@ -49,6 +51,9 @@ export function readFolderSigns({ at, origin: { tool: runVersion }, past }: Stor
     ...(replaced && { replaced }),
     ...(otherVersion && { otherVersion }),
     ...(isDone && { finished: `${at.id} is done already` }),
+    ...(isNamedRestore(run) && {
+      namedRestore: { isDataBack: hasRestoredNamedData(run, replayJournal(run)) },
+    }),
   }
 }
 

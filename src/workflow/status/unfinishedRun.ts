@@ -229,8 +229,9 @@ async function addVerdictOfNewPlan(signs: RunSigns, run: StoredRun, look: Stoppe
       ? { ...signs, givenUp: `${state.why}; type the reset again if it is still wanted` }
       : signs
   // With other `--set` values than the run's, a new plan would differ for no fault of the run.
-  const canCompare =
-    run.origin.by?.verb !== 'migrate' && isDeepStrictEqual(run.origin.set ?? [], look.playbook.set)
+  const hasSameValues = isDeepStrictEqual(run.origin.set ?? [], look.playbook.set)
+  const wouldStartOver = run.origin.by?.verb === 'migrate' || signs.namedRestore?.isDataBack === true
+  const canCompare = hasSameValues && !wouldStartOver
   if (!isOutdated && !(state.is === 'resumable' && canCompare)) return signs
   const trial = await look.tryNewPlan?.(run)
   const rest = getRestOfRun(run, replayJournal(run))

@@ -1014,3 +1014,9 @@ a balancer that is rebuilt without any member serves once they return:
 a restored swarm keeps a volume where it has moved since the backup:
   - 'volumes: set swarm.managers ["m1"]; set stacks.store.variables.UPLOADS_ON "node.role == worker"; apply; backup create; apply --prune; backup create; restore --volume store_uploads --to w1; replace-disk w2; replace-disk m1'
   - restore 0 restore.swarm@m1 volume.restore@w1:store_uploads
+a killed restore of a volume is resumed, and does not load the backup again:
+  - 'volumes: delete-volume w1 store_orders; next-run killed 12 0; follow-advice'
+  - restore 137 volume.start@m1:restore; resume 0 volume.count@w1:store_orders; never --replan
+a restore of a volume is abandoned once a later one has brought the volume back:
+  - 'volumes: power-off w1; replace-disk w2; next-run host-dies 5 8; follow-advice; power-on m1; power-on w1'
+  - restore 0 volume.restore@w2:store_uploads; abandon 0; never --replan
