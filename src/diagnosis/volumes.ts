@@ -70,16 +70,30 @@ export function locateVolume(topology: Topology, facts: Facts, volume: Volume): 
     if (host === undefined || others.length > 0) return { is: host === undefined ? 'none' : 'spread', runsOn }
     return { is: 'home', host, copy: findCopy(topology, facts, volume, host) ?? undefined, runsOn }
   }
-  const { host } = record
+  // A restore that is under way has yet to record the new home.
+  const isHeld = volume.users.some(({ spec }) => uses.held.includes(spec.Name))
+  const moved = isHeld ? undefined : findCopyRestoredSince(topology, facts, volume, record.since)
+  const { host } = moved ?? record
   const copy = findCopy(topology, facts, volume, host)
   const hasLeft = !Object.hasOwn(topology.hosts, host) && !runsOn.includes(host)
   const why = hasLeft
     ? `lay on ${host}, which has left the playbook`
-    : explainVolumeLoss(volume, record, copy)
+    : explainVolumeLoss(volume, moved ? { ...record, ...moved } : record, copy)
   if (why !== undefined) return { is: 'lost', host, why, runsOn, record }
   if (runsOn.length > 1 && runsOn.includes(host)) return { is: 'spread', runsOn, record }
   const is = runsOn.length === 0 || runsOn.includes(host) ? 'home' : 'stranded'
   return { is, host, copy: copy ?? undefined, runsOn, record }
+}
+
+/** Finds the newest copy that a restore has made after a time. A swarm that comes from an older backup does not know that copy. */
+export function findCopyRestoredSince(topology: Topology, facts: Facts, volume: Volume, since: number) {
+  let newest: { readonly host: HostName; readonly born: number } | undefined
+  for (const host of Object.keys(topology.hosts)) {
+    const copy = findCopy(topology, facts, volume, host)
+    const isSoundRestore = copy?.isRestored && copy.isFilled && !copy.isUncounted
+    if (isSoundRestore && copy.born > (newest?.born ?? since)) newest = { host, born: copy.born }
+  }
+  return newest
 }
 
 /** True if a copy is the one that was born at this time, or a later restore has put it in that one's place. */

@@ -64,7 +64,7 @@ export const volumePages = {
     severity: 'error',
     blocks: ['restore'],
     title: 'A volume cannot be restored',
-    why: "The set must have the volume, and a node that answers must meet the constraints of the volume's services. A dump is loaded by the playbook's `load` command. A node that has outlived its managers may have newer data, so its engine must run.",
+    why: "The set must have the volume, and a node that answers must meet the constraints of the volume's services. A dump is loaded by the playbook's `load` command. A node that has outlived its managers may have newer data, so its engine must run, and the playbook must let the services run there.",
     fix: '`runbook backup list FILE` shows the volumes of each set. Change the constraints in the Compose file, or bring a node that meets them.',
   },
   RB1447: {

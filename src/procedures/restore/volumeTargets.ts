@@ -1,10 +1,11 @@
 // Decides which volumes a restore brings back, and onto which nodes.
-import { isActiveNode, isEngineStopped } from '../../diagnosis/hosts.ts'
+import { diagnoseHost, isActiveNode, isEngineStopped } from '../../diagnosis/hosts.ts'
 import {
   CLOCK_SKEW_SECONDS,
   continuesCopy,
   findCopy,
-  listHostsWithData,
+  findCopyRestoredSince,
+  listNodeHosts,
   locateVolumes,
   readVolumeUses,
 } from '../../diagnosis/volumes.ts'
@@ -38,85 +39,122 @@ export interface VolumeTarget {
   readonly hasMovedHere?: true
 }
 
+/** The reason for which a volume cannot be restored, and the way out. */
+interface Obstacle {
+  readonly why: string
+  readonly help: string
+}
+
 /** Chooses the volumes that `--volume` names, or else those that are lost. */
 export function chooseVolumeTargets(topology: Topology, facts: Facts, source: RestoreSource) {
   const { set, data = [], only } = source
   const targets: VolumeTarget[] = []
   const findings: Finding[] = []
-  const volumes = locateVolumes(topology, facts)
-  for (const located of volumes) {
+  for (const located of locateVolumes(topology, facts)) {
     const { volume } = located
     const part = data.find(({ name }) => name === nameVolumeData(volume))
-    const newHome = part && findHomeSinceBackup(topology, facts, located, part, source)
-    if (newHome) {
-      targets.push({ located, volume, part, host: newHome, hasMovedHere: true })
-      continue
-    }
-    if (only ? !only.volumes.includes(volume.name) : !part || !isMissing(topology, facts, located, part))
-      continue
-    const refuse = (why: string, help: string) =>
-      findings.push(
-        createFinding(
-          'RB1446',
-          getVolumePath(volume),
-          `volume ${volume.name} cannot be restored: ${why}`,
-          help,
-        ),
-      )
-    const places = listPlaces(topology, facts, located, source)
-    const preferred = only?.to
-      ? [only.to]
-      : ['host' in located ? located.host : '', ...located.runsOn, part?.host, ...places]
-    const host =
-      preferred.find(name => places.includes(name ?? '')) ??
-      (isBeforeFirstQuery(facts) ? topology.docker.hosts[0] : undefined)
-    const left = volumes.find(
-      other =>
-        other.is === 'home' &&
-        other.copy?.isFilled &&
-        other.host !== host &&
-        only?.volumes.includes(other.volume.name) === false &&
-        other.volume.users.some(({ spec }) => volume.users.some(user => user.spec.Name === spec.Name)),
-    )
-    const deployed = readVolumeUses(topology, facts)?.services
-    const dumper = findDumpingUser(volume)?.spec.Name ?? ''
-    if (!part) refuse(`set ${set.set} does not have it`, '`runbook backup list FILE` shows the sets that do')
-    else if (!only && located.is === 'none' && isEngineStopped(facts, part.host))
-      refuse(
-        `${part.host} may still have newer data, which its stopped engine does not show`,
-        `run \`systemctl start docker\` on ${part.host}, then run the restore again`,
-      )
-    else if (!only && located.is === 'none' && isCopyUnread(topology, facts, volume, part.host))
-      refuse(
-        `${part.host} may still have newer data, but its engine does not list its volumes`,
-        `make \`docker volume inspect ${volume.name}\` answer on ${part.host}, then run the restore again`,
-      )
-    else if (!canFill(volume, part)) refuse(describeUnloadableDump(volume, part), WRITE_LOAD)
-    else if (part.how === 'dump' && only && deployed && !deployed[dumper])
-      refuse(
-        `service ${dumper}, which loads its dump, is not deployed`,
-        '`runbook status FILE` says how to bring it back',
-      )
-    else if (host === undefined)
-      refuse(
-        `${only?.to ? `${only.to} is not an` : 'there is no'} active node that answers and meets the constraints of its services`,
-        places.length > 0
-          ? `choose one of ${places.join(', ')}, or change the constraints in the Compose file`
-          : (adviseOtherNode(topology, facts, volume) ??
-              'change the constraints in the Compose file, or bring a node that meets them'),
-      )
-    else if (left)
-      refuse(
-        `on ${host} its service would lack the data of volume ${left.volume.name}`,
-        `restore both, with --volume ${[...(only?.volumes ?? []), left.volume.name].join()}, or declare ${left.volume.key} \`disposable\``,
-      )
-    else targets.push({ located, volume, part, host })
+    const isMissing = ['none', 'lost'].includes(located.is) || isBeforeFirstQuery(facts)
+    const isWanted = only ? only.volumes.includes(volume.name) : part && isMissing
+    if (!isWanted) continue
+    const choice = part
+      ? chooseTarget(topology, facts, located, part, source)
+      : { why: `set ${set.set} does not have it`, help: '`runbook backup list FILE` shows the sets that do' }
+    if (choice === undefined) continue
+    if ('why' in choice) {
+      const message = `volume ${volume.name} cannot be restored: ${choice.why}`
+      findings.push(createFinding('RB1446', getVolumePath(volume), message, choice.help))
+    } else targets.push(choice)
   }
   findings.push(
     ...checkServicesCanStop(topology, facts, listServicesToHold(targets)),
     ...targets.flatMap(checkInnerMounts),
   )
   return { targets, findings }
+}
+
+/** Returns undefined if the volume needs no step: its node has outlived the swarm. */
+function chooseTarget(
+  topology: Topology,
+  facts: Facts,
+  located: Located,
+  part: StoredDataPart,
+  source: RestoreSource,
+): VolumeTarget | Obstacle | undefined {
+  const { volume } = located
+  const { only } = source
+  const places = listPlaces(topology, facts, located, source)
+  const unread =
+    !only && located.is === 'none' && findHostWithUnreadCopy(topology, facts, located, part, places)
+  if (unread) return describeUnreadCopy(facts, located, unread)
+  const survivor = findSurvivingHome(topology, facts, located, part, source)
+  if (survivor === part.host && listNodeHosts(topology).includes(survivor)) return undefined
+  if (survivor && places.includes(survivor))
+    return { located, volume, part, host: survivor, hasMovedHere: true }
+  if (survivor)
+    return {
+      why: `${survivor} has newer data, but is no active node that meets the constraints of its services`,
+      help: `make ${survivor} such a node until the restore is done. To go on without that data, remove the volume there`,
+    }
+  if (!canFill(volume, part)) return { why: describeUnloadableDump(volume, part), help: WRITE_LOAD }
+  const deployed = readVolumeUses(topology, facts)?.services
+  const dumper = findDumpingUser(volume)?.spec.Name ?? ''
+  if (part.how === 'dump' && only && deployed && !deployed[dumper])
+    return {
+      why: `service ${dumper}, which loads its dump, is not deployed`,
+      help: '`runbook status FILE` says how to bring it back',
+    }
+  const home = 'host' in located ? [located.host] : []
+  const preferred = only?.to ? [only.to] : [...home, ...located.runsOn, part.host, ...places]
+  const assumed = isBeforeFirstQuery(facts) ? topology.docker.hosts[0] : undefined
+  const host = preferred.find(name => places.includes(name)) ?? assumed
+  if (host === undefined) return describeLackOfNode(topology, facts, located, places, only?.to)
+  const target = { located, volume, part, host }
+  return (only && findPartingOfVolumes(topology, facts, target, only.volumes)) ?? target
+}
+
+function describeUnreadCopy(facts: Facts, { volume }: Located, host: HostName): Obstacle {
+  if (isEngineStopped(facts, host))
+    return {
+      why: `${host} may still have newer data, which its stopped engine does not show`,
+      help: `run \`systemctl start docker\` on ${host}, then run the restore again`,
+    }
+  return {
+    why: `${host} may still have newer data, but its engine does not list its volumes`,
+    help: `make \`docker volume inspect ${volume.name}\` answer on ${host}, then run the restore again`,
+  }
+}
+
+function describeLackOfNode(
+  topology: Topology,
+  facts: Facts,
+  { volume }: Located,
+  places: readonly HostName[],
+  wantedHost: HostName | undefined,
+): Obstacle {
+  const subject = wantedHost ? `${wantedHost} is not an` : 'there is no'
+  const why = `${subject} active node that answers and meets the constraints of its services`
+  if (places.length > 0)
+    return { why, help: `choose one of ${places.join(', ')}, or change the constraints in the Compose file` }
+  const generalHelp = 'change the constraints in the Compose file, or bring a node that meets them'
+  return { why, help: adviseOtherNode(topology, facts, volume) ?? generalHelp }
+}
+
+/** Refuses to take a service to a host that lacks another of its volumes. */
+function findPartingOfVolumes(
+  topology: Topology,
+  facts: Facts,
+  { volume, host }: VolumeTarget,
+  restoredNames: readonly string[],
+): Obstacle | undefined {
+  const services = volume.users.map(({ spec }) => spec.Name)
+  const others = locateVolumes(topology, facts).filter(other => !restoredNames.includes(other.volume.name))
+  const elsewhere = others.filter(other => other.is === 'home' && other.copy?.isFilled && other.host !== host)
+  const left = elsewhere.find(other => other.volume.users.some(({ spec }) => services.includes(spec.Name)))
+  if (!left) return undefined
+  return {
+    why: `on ${host} its service would lack the data of volume ${left.volume.name}`,
+    help: `restore both, with --volume ${[...restoredNames, left.volume.name].join()}, or declare ${left.volume.key} \`disposable\``,
+  }
 }
 
 /** Refuses to load a dump through a mount inside of its volume's folder. The loading copy of the service may only read that mount. */
@@ -136,42 +174,40 @@ function checkInnerMounts({ volume, part }: VolumeTarget): readonly Finding[] {
   )
 }
 
-/** True if the host answers, but not about the volume, as when its engine hangs. */
-function isCopyUnread(topology: Topology, facts: Facts, volume: Located['volume'], host: HostName): boolean {
-  const isAsked = topology.docker.hosts.includes(host) && listAnsweringHosts(facts).has(host)
-  return isAsked && findCopy(topology, facts, volume, host) === undefined
-}
-
-/** Finds the node to which a restore has moved the volume after the backup. A swarm from that backup knows only the old one. */
-function findHomeSinceBackup(
+/** Finds a host that may have the volume and answers, but not about that: its engine is stopped, or hangs. */
+function findHostWithUnreadCopy(
   topology: Topology,
   facts: Facts,
-  located: Located,
-  { host: oldHome, born = 0 }: StoredDataPart,
-  source: RestoreSource,
+  { volume }: Located,
+  { host: oldHome }: StoredDataPart,
+  places: readonly HostName[],
 ): HostName | undefined {
   const isSwarmLost = readVolumeUses(topology, facts) === null
-  if (!isSwarmLost || source.only || source.keptAt === undefined) return undefined
-  const backedUpAt = Math.max(born, Date.parse(source.keptAt) / 1000 - CLOCK_SKEW_SECONDS)
-  const restoredSince = listHostsWithData(topology, facts, located.volume).flatMap(host => {
-    const copy = findCopy(topology, facts, located.volume, host)
-    return copy?.isRestored && !copy.isUncounted && copy.born > backedUpAt ? { host, born: copy.born } : []
-  })
-  const [newest] = restoredSince.toSorted((a, b) => b.born - a.born)
-  if (!newest || newest.host === oldHome) return undefined
-  return listPlaces(topology, facts, located, source).find(place => place === newest.host)
+  const laterHomes = isSwarmLost ? places.filter(host => diagnoseHost(facts, host).is !== 'empty') : []
+  const answering = listAnsweringHosts(facts)
+  const asked = [oldHome, ...laterHomes].filter(
+    host => topology.docker.hosts.includes(host) && answering.has(host),
+  )
+  return asked.find(
+    host => isEngineStopped(facts, host) || findCopy(topology, facts, volume, host) === undefined,
+  )
 }
 
-function isMissing(
+/** Finds the host that has outlived the swarm with newer data than the set: the volume's home then, or where it has moved since. */
+function findSurvivingHome(
   topology: Topology,
   facts: Facts,
-  located: Located,
+  { volume }: Located,
   { host, born }: StoredDataPart,
-): boolean {
-  if (located.is !== 'none') return located.is === 'lost' || isBeforeFirstQuery(facts)
-  // A worker may outlive its managers, and its data is newer than the backup's.
-  const copy = readVolumeUses(topology, facts) === null && findCopy(topology, facts, located.volume, host)
-  return !copy || !copy.isFilled || born === undefined || !continuesCopy(copy, born)
+  { only, keptAt }: RestoreSource,
+): HostName | undefined {
+  if (only || readVolumeUses(topology, facts) !== null) return undefined
+  const keptSeconds = keptAt === undefined ? Infinity : Date.parse(keptAt) / 1000
+  const backedUpAt = Math.max(born ?? 0, keptSeconds - CLOCK_SKEW_SECONDS)
+  const moved = findCopyRestoredSince(topology, facts, volume, backedUpAt)
+  if (moved) return moved.host
+  const copy = findCopy(topology, facts, volume, host)
+  return copy?.isFilled && born !== undefined && continuesCopy(copy, born) ? host : undefined
 }
 
 /** Lists the hosts that can take the volume. A restore of volumes alone lets a wiped worker join only if no present node can. */

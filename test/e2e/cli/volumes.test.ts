@@ -5,6 +5,7 @@ import * as damage from '../../../src/models/faults/damage.ts'
 import { getSwarms, readEngineState } from '../../../src/models/state/docker.ts'
 import { newVolume, openVolumeAsClient } from '../../../src/models/volumeUses.ts'
 import { exit } from '../../../src/os/exit.ts'
+import { withPin } from '../../../src/products/stacks/pin.ts'
 import { addRows, listRows } from '../../../src/workflow/sandbox/dataClient.ts'
 import type { SimulationOptions } from '../../support/simulatedCluster.ts'
 import { type Operated, operateInstalled } from './operated.ts'
@@ -467,6 +468,45 @@ describe('a restore', () => {
     site.reinstall(['m1'])
     expect(await followStatus()).toContain('stays as it is: volume shop_orders')
     expect(listOrders()).toEqual([...ROWS, 'late'])
+  })
+
+  /** Backs the shop up, moves its database to w2, and writes a row there. */
+  async function moveDatabaseAfterBackup(): Promise<void> {
+    await openShop()
+    untieDatabase()
+    await succeed('apply FILE --yes')
+    await succeed('backup create FILE --yes')
+    site.simulation.clockMs += 3_600_000
+    await succeed('restore FILE --volume orders --to w2')
+    addRows(site.simulation, 'shop_orders', ['late'])
+  }
+
+  it('of the managers is refused while a volume has moved to a node that no longer fits', async () => {
+    await moveDatabaseAfterBackup()
+    edit(COMPOSE, 'node.role == worker', 'node.hostname == w1')
+    site.reinstall(['m1'])
+    const { code, text } = await run('restore FILE')
+    expect([code, text]).toEqual([12, expect.stringMatching(/RB1446.*w2 has newer data/)])
+    untieDatabase()
+    await followStatus()
+    expect(listOrders()).toEqual([...ROWS, 'late'])
+  })
+
+  it('of a swarm that knows only the former node of a volume is not called well', async () => {
+    await moveDatabaseAfterBackup()
+    const [swarm] = Object.values(getSwarms(site.simulation))
+    const { bornMs = 0 } = readEngineState(site.simulation, 'w1').volumes['shop_orders'] ?? {}
+    const homeInBackup = { host: 'w1', createdMs: bornMs }
+    Object.assign(swarm?.homes ?? {}, { shop_orders: homeInBackup })
+    const service = getService('shop_db')
+    if (service) Object.assign(service, { spec: withPin(service.spec, 'w1'), firstOn: 'w1' })
+    expect((await run('status FILE')).text).toMatch(
+      /DATA LOST.*shop_orders lies on w2, but its service runs on w1/s,
+    )
+    edit(COMPOSE, 'node.role == worker', 'node.hostname == w2')
+    await succeed('apply FILE --yes')
+    expect(listOrders()).toEqual([...ROWS, 'late'])
+    await succeed('status FILE')
   })
 
   it('of the managers deploys no constraint that leads away from the data', async () => {

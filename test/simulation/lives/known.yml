@@ -1020,3 +1020,9 @@ a killed restore of a volume is resumed, and does not load the backup again:
 a restore of a volume is abandoned once a later one has brought the volume back:
   - 'volumes: power-off w1; replace-disk w2; next-run host-dies 5 8; follow-advice; power-on m1; power-on w1'
   - restore 0 volume.restore@w2:store_uploads; abandon 0; never --replan
+a swarm is not restored without the newer data of a worker that has left the playbook:
+  - 'volumes: set swarm.managers ["m1"]; set stacks.store.variables.ORDERS_ON "node.role == worker"; apply; backup create; apply --prune; backup create; set swarm.workers ["w2","w3"]; set swarm.nodes {}; replace-disk m1'
+  - status RB1446; restore 0 restore.swarm@m1; never volume.restore@w2:store_orders
+a swarm is not restored while a stopped worker may have a volume that has moved:
+  - 'volumes: set swarm.managers ["m1"]; set stacks.store.variables.UPLOADS_ON "node.role == worker"; apply; backup create; apply --prune; backup create; set swarm.workers ["w1","w2","w3"]; apply; restore --volume store_uploads --to w3; stop w3 docker; replace-disk w2; replace-disk m1'
+  - status RB1446; restore 0 volume.restore@w3:store_uploads

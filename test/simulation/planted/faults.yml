@@ -579,8 +579,8 @@
 - name: a whole restore takes a volume for lost when its host's engine does not answer about it
   area: restore
   blind: true
-  right: isAsked && findCopy(topology, facts, volume, host) === undefined
-  wrong: isAsked && findCopy(topology, facts, volume, host) === null
+  right: isEngineStopped(facts, host) || findCopy(topology, facts, volume, host) === undefined
+  wrong: isEngineStopped(facts, host) || findCopy(topology, facts, volume, host) === null
   test: cli/volumes.test.ts
   title: is not replaced while its engine hangs
 
@@ -807,8 +807,8 @@
 - name: a volume's restore prefers the node where the backup was made over the node where the volume now lives
   area: restore
   blind: true
-  right: "['host' in located ? located.host : '', ...located.runsOn, part?.host, ...places]"
-  wrong: "[part?.host, 'host' in located ? located.host : '', ...located.runsOn, ...places]"
+  right: '[...home, ...located.runsOn, part.host, ...places]'
+  wrong: '[part.host, ...home, ...located.runsOn, ...places]'
   test: volumeTargets.test.ts
   title: has moved since the backup
 

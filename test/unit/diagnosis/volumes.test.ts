@@ -13,10 +13,11 @@ const topology = example('volumes')
 const name = 'shop_orders'
 const deployed = { host: 'w1', since: 100 }
 const backedUp = { ...deployed, born: 100, wasFilled: true }
+const restoredAt = (born: number) => ({ born, isRestored: true as const })
 
 function observe(home: Home | null, copies: Copies, runsOn: readonly string[] = []) {
   const facts = new Map<string, Json>()
-  facts.set(factKey(usesQuery(topology, 'm1')), { volumes: { [name]: { home, runsOn } } })
+  facts.set(factKey(usesQuery(topology, 'm1')), { volumes: { [name]: { home, runsOn } }, held: [] })
   for (const host of Object.keys(topology.hosts)) {
     const copy = copies[host]
     const key = factKey(volumeCopiesQuery(topology, host))
@@ -35,6 +36,8 @@ it.each<[string, string, Home | null, Copies, string[]?]>([
   ['whose host has left the playbook', 'lost', { ...backedUp, host: 'w9' }, {}],
   ['still in use on such a host', 'home', { ...backedUp, host: 'w9' }, {}, ['w9']],
   ['in use on two other hosts', 'stranded', backedUp, { w1: {} }, ['m1', 'w2']],
+  ['restored elsewhere after its record', 'stranded', backedUp, { w1: {}, w2: restoredAt(161) }, ['w1']],
+  ['restored elsewhere before its record', 'home', backedUp, { w1: {}, w2: restoredAt(99) }, ['w1']],
   ['also in use on another host', 'spread', backedUp, { w1: {} }, ['w1', 'w2']],
   ['without a record, filled on two hosts', 'spread', null, { w1: {}, w2: {} }],
   ['without a record, filled on one of two', 'home', null, { w1: {}, w2: { isFilled: false } }],

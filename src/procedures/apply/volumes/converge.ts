@@ -1,4 +1,5 @@
 import type { StepPlanner } from '../../../compile/product.ts'
+import { listSpareHosts } from '../../../compile/usedHosts.ts'
 import { listNodeHosts, readVolumeUses } from '../../../diagnosis/volumes.ts'
 import { chainSteps } from '../../../plan/dependencies.ts'
 import type { Facts } from '../../../plan/fact.ts'
@@ -18,13 +19,14 @@ export function listVolumeQueries(topology: Topology, facts: Facts = new Map()):
   // A recovery may leave out every manager.
   if (listTrackedVolumes(topology).length === 0 || manager === '') return []
   const uses = readVolumeUses(topology, facts)
-  // A node that has left the playbook's lists keeps its tasks and its data until it is pruned.
+  // A node that has left the playbook's lists keeps its tasks and its data until it is pruned. Without a swarm, any host may be one.
   const hostsWithVolumes = listTrackedVolumes(topology).flatMap(({ name, decision }) => {
     const { home: recordedLocation, runsOn = [] } = uses?.volumes[name] ?? {}
     return recordedLocation && isBackedUp(decision) ? [recordedLocation.host, ...runsOn] : runsOn
   })
   const knownHosts = [
     ...listNodeHosts(topology),
+    ...(uses === null ? listSpareHosts(topology) : []),
     ...hostsWithVolumes.filter(host => Object.hasOwn(topology.hosts, host)),
   ]
   const hostsToAsk = topology.only?.stacks ? [] : [...new Set(knownHosts)]

@@ -23,7 +23,11 @@ const topology = JSON.parse(
 ) as typeof pinned
 const name = 'shop_orders'
 const only = { volumes: [name] }
-const recorded = { services: {}, volumes: { [name]: { home: { host: 'w2', since: 100, born: 100 } } } }
+const recorded = {
+  services: {},
+  held: [],
+  volumes: { [name]: { home: { host: 'w2', since: 100, born: 100 } } },
+}
 
 function observe({ copy, uses = recorded, drained, silent }: Given) {
   const facts = new Map<string, Json>()
