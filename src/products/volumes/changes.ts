@@ -6,7 +6,7 @@ import { changeReplicas } from '../stacks/comparable.ts'
 import type { ServiceSpec } from '../stacks/compose/spec.ts'
 import type { Task } from '../stacks/judge.ts'
 import { parseApiLines } from '../stacks/liveStack.ts'
-import { withPin } from '../stacks/pin.ts'
+import { findPin, withPin } from '../stacks/pin.ts'
 import {
   applyPatch,
   formatSpec,
@@ -23,7 +23,7 @@ export const WHERE_IT_RUNS = '.'
 
 export type ServiceChange = { readonly stack: string; readonly service: string } & (
   | { readonly change: 'pin'; readonly host: HostName }
-  /** Stops the service, and notes that it shall start again on `host`. */
+  /** Stops the service, and notes that it shall start again on `host`. One that runs with a pin returns to that. */
   | { readonly change: 'hold'; readonly host: HostName; readonly constraints?: readonly string[] }
   | { readonly change: 'start' | 'release' }
   | ({ readonly change: 'loader'; readonly host: HostName; readonly isIsolated: boolean } & LoaderVolumes)
@@ -40,7 +40,10 @@ function changeSpec(spec: ServiceSpec, change: ServiceChange, runsOn: string | u
   if (change.change === 'hold') {
     const replicasToSave = savedReplicas ?? spec.Mode.Replicated?.Replicas ?? 1
     const stoppedAndUnpinned = withPin(changeReplicas(spec, 0), undefined)
-    const Labels = { [HELD_LABEL]: `${replicasToSave} ${change.host}` }
+    // A resumed restore stops its services again, of which some have moved with their volumes since the plan.
+    const isRunning = savedHost === undefined && change.constraints === undefined
+    const host = (isRunning ? findPin(spec) : undefined) ?? change.host
+    const Labels = { [HELD_LABEL]: `${replicasToSave} ${host}` }
     const placement = change.constraints && { TaskTemplate: placeOn(change.constraints) }
     return applyPatch(stoppedAndUnpinned, { Labels, ...placement })
   }

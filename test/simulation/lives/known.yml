@@ -1026,3 +1026,6 @@ a swarm is not restored without the newer data of a worker that has left the pla
 a swarm is not restored while a stopped worker may have a volume that has moved:
   - 'volumes: set swarm.managers ["m1"]; set stacks.store.variables.UPLOADS_ON "node.role == worker"; apply; backup create; apply --prune; backup create; set swarm.workers ["w1","w2","w3"]; apply; restore --volume store_uploads --to w3; stop w3 docker; replace-disk w2; replace-disk m1'
   - status RB1446; restore 0 volume.restore@w3:store_uploads
+a resumed move of two volumes leaves the first one's service on its new node:
+  - 'volumes: set stacks.store.variables.ORDERS_ON "node.role == worker"; set stacks.store.variables.UPLOADS_ON "node.role == worker"; set swarm.workers ["w1","w2","w3"]; apply; next-run host-dies 10 0; restore --volume store_orders,store_uploads --to w3'
+  - restore 17 volume.restore@w3:store_orders; resume 0 volume.stop@m1:restore volume.count@w3:store_orders
