@@ -92,7 +92,10 @@ export function listHostsRecordedAsGivenUp({ name, ucp }: Topology, facts: Facts
   return findNewestRecord(readRecordCopies(name, ucp?.managers ?? [], facts))?.givenUp ?? []
 }
 
-/** Finds the hosts whose replica a recovery has given up. The record may be outdated, so a kept replica must have newer data. */
+/**
+ * Finds the hosts whose replica a recovery has given up. The record may be outdated, so a kept replica must have newer data.
+ * If none of those is left, a repair keeps the newest of the others.
+ */
 export function findSupersededReplicaHosts(topology: Topology, facts: Facts): readonly HostName[] {
   const givenUp = listHostsRecordedAsGivenUp(topology, facts)
   const lastWrites = (topology.dtr?.replicas ?? []).flatMap(replica => {
@@ -101,9 +104,9 @@ export function findSupersededReplicaHosts(topology: Topology, facts: Facts): re
       lookUpAnswer(stoppedEngineQuery(replica.host), facts)?.writtenSeconds
     return typeof seconds === 'number' ? { host: replica.host, seconds } : []
   })
-  const newestKept = Math.max(
-    ...lastWrites.flatMap(({ host, seconds }) => (givenUp.includes(host) ? [] : seconds)),
-  )
+  const kept = lastWrites.filter(({ host }) => !givenUp.includes(host))
+  const candidates = kept.length > 0 ? kept : lastWrites
+  const newestKept = Math.max(...candidates.map(({ seconds }) => seconds))
   return lastWrites
     .filter(
       ({ host, seconds }) => givenUp.includes(host) && seconds + LAST_WRITE_PRECISION_SECONDS < newestKept,

@@ -1029,3 +1029,6 @@ a swarm is not restored while a stopped worker may have a volume that has moved:
 a resumed move of two volumes leaves the first one's service on its new node:
   - 'volumes: set stacks.store.variables.ORDERS_ON "node.role == worker"; set stacks.store.variables.UPLOADS_ON "node.role == worker"; set swarm.workers ["w1","w2","w3"]; apply; next-run host-dies 10 0; restore --volume store_orders,store_uploads --to w3'
   - restore 17 volume.restore@w3:store_orders; resume 0 volume.stop@m1:restore volume.count@w3:store_orders
+the older of two dropped replicas stays off once the kept one is lost:
+  - 'dtr-ha: storage-down; power-off d1; days-pass 1; power-off d3; follow-advice; power-on d1; power-on d3; wipe-replica d2; stop d1 docker'
+  - status RB1127; recover dtr-majority-loss 0 dtr.repair@d3; never apply docker.engine@d1
