@@ -7,10 +7,13 @@ import type { HostName, Step, Value } from '../../plan/step.ts'
 import { withSwarmUnlock } from '../../products/docker/unlock.ts'
 import { reuseApplySteps } from './applySteps.ts'
 import { defineRecoveryRecipe } from './defineRecipe.ts'
+import { buildWaitStep } from './powerCut.ts'
 import type { Recipe, ClusterSection } from './recipe.ts'
 import { refuseRecovery, refuseRecoveryForOtherClusterKind } from './refusals.ts'
 
 const UNLOCK_KEY_PROMPT: Value = { join: [{ secret: 'prompt:Key of the swarm (SWMKEY-1-...)' }, '\n'] }
+/** Time for an unlocked manager to find the others. */
+const RETURN_SECONDS = 60
 
 /**
  * Plans unlocking all swarm managers in parallel. An unlocked manager waits for a quorum.
@@ -23,7 +26,7 @@ function planUnlockManagers(lost: readonly HostName[]): StepPlanner {
     const unlockKeyOf = (host: HostName): Value =>
       findSwarmUnlockKey(topology, facts, host) ??
       (unlockKey ? { join: [unlockKey, '\n'] } : UNLOCK_KEY_PROMPT)
-    return listLockedManagers({ topology, facts, lost }).map((host): Step => ({
+    const unlocks = listLockedManagers({ topology, facts, lost }).map((host): Step => ({
       ...stepDefaults,
       id: `docker.unlock@${host}`,
       kind: 'docker.unlock',
@@ -32,10 +35,21 @@ function planUnlockManagers(lost: readonly HostName[]): StepPlanner {
       host,
       needs: after,
       goal: [{ fact: 'docker.swarm', host, is: { state: 'active', manager: true } }],
+      // A pending manager has taken its key in an earlier attempt, so only the last step waits for it.
+      onlyFor: [{ fact: 'docker.swarm', host, is: { state: 'pending' } }],
       run: [{ exec: withSwarmUnlock({ argv: ['true'] }, unlockKeyOf(host)), timeoutSeconds: 150 }],
-      withinSeconds: 60,
+      withinSeconds: RETURN_SECONDS,
       takes: { p50Seconds: 5, p90Seconds: 30 },
     }))
+    const [first] = unlocks
+    if (!first) return []
+    const goal = unlocks.flatMap(step => step.goal)
+    const needs = unlocks.map(({ id }) => id)
+    const description = 'the managers work again'
+    return [
+      ...unlocks,
+      buildWaitStep({ kind: 'docker.awake' }, first.host, description, goal, needs, RETURN_SECONDS),
+    ]
   }
 }
 

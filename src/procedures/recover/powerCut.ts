@@ -177,7 +177,7 @@ function keepHeldQuorums({ quorums }: RecipePart): NonNullable<RecipePart['quoru
     quorums && diagnoseSwarm(topology, facts).quorum === 'held' ? quorums(topology, facts) : []
 }
 
-function buildWaitStep(
+export function buildWaitStep(
   { kind }: { readonly kind: 'docker.awake' | 'dtr.awake' },
   host: HostName,
   description: string,

@@ -18,7 +18,7 @@ export const dockerStepKinds: readonly KindPage[] = [
   {
     kind: 'docker.awake',
     title: 'Wait until restarted managers are healthy',
-    when: 'The swarm had no leader because Docker was stopped on too many managers.',
+    when: 'The swarm had no leader because Docker was stopped on too many managers, or managers were locked.',
     does: 'Waits until each restarted manager sees a swarm leader and its UCP is healthy.',
     care: 'Changes nothing. To unlock locked managers, run `runbook recover ucp-locked` or `swarm-locked`.',
   },

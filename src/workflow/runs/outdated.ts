@@ -164,7 +164,7 @@ export function findRepeatedEnding(
     if (failure?.why === 'goal-not-met' && isStart && isWaitOnlyStep(step) && !isPlaybookAction(step))
       return { why: `${step.id} has waited in vain`, isPlanAtFault: false }
     // The manager has taken its key. Only the other managers can tell why it is not back: they may have gone on without it.
-    if (failure?.why === 'goal-not-met' && step.kind === 'docker.unlock')
+    if (failure?.why === 'goal-not-met' && ['docker.unlock', 'docker.awake'].includes(step.kind))
       return { why: `${step.id} has not brought its manager back`, isPlanAtFault: false }
     if (failure?.why === 'exit' && step.kind === 'volume.start' && attempt > 1)
       return { why: `${step.id} would only start the same failing service again`, isPlanAtFault: false }

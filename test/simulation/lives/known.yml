@@ -1032,3 +1032,6 @@ a resumed move of two volumes leaves the first one's service on its new node:
 the older of two dropped replicas stays off once the kept one is lost:
   - 'dtr-ha: storage-down; power-off d1; days-pass 1; power-off d3; follow-advice; power-on d1; power-on d3; wipe-replica d2; stop d1 docker'
   - status RB1127; recover dtr-majority-loss 0 dtr.repair@d3; never apply docker.engine@d1
+a resume only waits for a manager that has taken its key:
+  - 'swarm-ha: set swarm.autolock true; apply; power-off m3; follow-advice; power-cut; next-run hangs 0 8; follow-advice'
+  - recover swarm-locked 17; resume 15 docker.unlock@m1; recover site-rejoin 0 swarm.rejoin@m3; never resume docker.unlock@m3
