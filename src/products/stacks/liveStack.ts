@@ -3,7 +3,7 @@ import { getProperty, parseJson, requireStringArg, stringOrEmpty } from '../../o
 import { getOrCompute } from '../../plan/cached.ts'
 import { getOwn } from '../../plan/collections.ts'
 import { type Exit, type Fact, factQuery, type TypedQuery } from '../../plan/fact.ts'
-import type { HostName, Json, Value } from '../../plan/step.ts'
+import type { Check, HostName, Json, Value } from '../../plan/step.ts'
 import type { StackSpec } from '../../playbook/stacks.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { isNotSwarmManager } from '../dockerMessages.ts'
@@ -62,6 +62,8 @@ type ServicesArgs = {
   readonly lacksSecrets?: true
   /** The replica counts to assume for services that an autoscaler controls, by service. */
   readonly replicas?: { readonly [name: string]: number }
+  /** Limits `old` to these secrets and configs. */
+  readonly among?: readonly string[]
 }
 
 export function toVariablesEnv(variables: { readonly [name: string]: Value }): { [name: string]: Value } {
@@ -81,7 +83,7 @@ export const servicesFact: Fact<LiveStack> = {
   name: 'stack.services',
   subject: args => `the services of stack ${requireStringArg(args, 'stack')}`,
   about:
-    "A stack's services, secrets and configs, read on a manager, args {stack} and what is wanted: null on a host that is no manager, or {services: {name: {spec, fingerprint, digest}}, extra, missing, old, unused, pins, networks, volumes}. In a spec, values that may be passwords are replaced by marks. extra: services that are not wanted. missing, old: secrets and configs that are wanted and not there, or the other way round. unused: the old ones that no service has. pins: by service, null or the {constraint} by which runbook holds it on a node.",
+    "A stack's services, secrets and configs, read on a manager, args {stack} and what is wanted: null on a host that is no manager, or {services: {name: {spec, fingerprint, digest}}, extra, missing, old, unused, pins, networks, volumes}. In a spec, values that may be passwords are replaced by marks. extra: services that are not wanted. missing, old: secrets and configs that are wanted and not there, or the other way round; the arg `among` limits old. unused: the old ones that no service has. pins: by service, null or the {constraint} by which runbook holds it on a node.",
   scope: 'cluster',
   probe(args) {
     const { stack, secrets, variables } = args as ServicesArgs
@@ -147,7 +149,9 @@ function describeLiveStack(
       wanted || id === args.secrets[0]?.id ? [] : `secret ${name}`,
     ),
     ...configs.flatMap(name => (args.configs.includes(name) ? [] : `config ${name}`)),
-  ].sort()
+  ]
+    .filter(object => args.among?.includes(object) ?? true)
+    .sort()
   const used = specs.flatMap(({ TaskTemplate: { ContainerSpec: container } }) => [
     ...(container.Secrets ?? []).map(one => `secret ${one.SecretName}`),
     ...(container.Configs ?? []).map(one => `config ${one.ConfigName}`),
@@ -239,6 +243,11 @@ export function servicesQuery(topology: Topology, spec: StackSpec, manager: Host
     }
   })
   return factQuery(servicesFact, manager, args as Json)
+}
+
+/** Returns the check that these old secrets and configs are gone. Others may have become old since, as a secret does that is rotated. */
+export function buildObjectsGoneCheck(services: TypedQuery<LiveStack>, among: readonly string[]): Check {
+  return { ...services, args: { ...(services.args as ServicesArgs), among } as Json, is: { old: [] } }
 }
 
 export const formerStacksFact: Fact<readonly string[]> = {

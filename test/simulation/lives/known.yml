@@ -1035,3 +1035,6 @@ the older of two dropped replicas stays off once the kept one is lost:
 a resume only waits for a manager that has taken its key:
   - 'swarm-ha: set swarm.autolock true; apply; power-off m3; follow-advice; power-cut; next-run hangs 0 8; follow-advice'
   - recover swarm-locked 17; resume 15 docker.unlock@m1; recover site-rejoin 0 swarm.rejoin@m3; never resume docker.unlock@m3
+a resumed prune leaves a secret that was rotated meanwhile:
+  - 'swarm-ha: set stacks {"shop":{"files":["files/shop/compose.yml"],"variables":{"TAG":"1.28"},"secrets":{"api_token":"env:SHOP_API_TOKEN"},"volumes":{"cache":{"disposable":true}}}}; apply; rotate SHOP_API_TOKEN; apply; replace-disk w2; next-run controller-lost 1 2; apply --prune; rotate SHOP_API_TOKEN'
+  - resume 0 stack.prune; never resume 15

@@ -14,8 +14,6 @@
   - 'dtr-ha: own-steps 1; apply --prune; next-run killed 1 0; own-steps 3; storage-down; delete-file d2 /etc/sysctl.d/99-z-runbook-vm.swappiness.conf; delete-file m1 /etc/app/release; set ucp.config {"auth":{"default_new_user_role":"viewonly"}}; follow-advice; reset; rotate UCP_ADMIN_PASSWORD; next-run host-dies 3 4; reboot w1; set ucp.workers ["w2"]; set storage.options "rw,nfsvers=4.1,lookupcache=positive"; next-run hangs 9 11; follow-advice; next-run fails 0 3; stop d3 docker; stop-replica d1; follow-advice; set ucp.version "3.3.2"; follow-advice; apply; rollback; replace-disk d2; follow-advice; follow-advice; next-run hangs 16 1; drain-by-hand d2; own-steps 1; follow-advice; next-run controller-lost 18 0; rollback; rollback; delete-file w2 /etc/apt/sources.list.d/runbook-docker.list; replace-disk w2; repair-storage; follow-advice'
 'once: loadBalancer.configure runs again after it has succeeded on undamaged hosts':
   - registry-ha seed 5050074 with 30-100 events
-'once: stack.prune runs again after it has succeeded on undamaged hosts':
-  - 'swarm-ha: set stacks {"shop":{"files":["files/shop/compose.yml"],"variables":{"TAG":"1.28"},"secrets":{"api_token":"env:SHOP_API_TOKEN"},"volumes":{"cache":{"disposable":true}}}}; apply; rotate SHOP_API_TOKEN; apply; replace-disk w2; next-run controller-lost 1 2; apply --prune; rotate SHOP_API_TOKEN'
 'one at a time: two runs change the hosts at the same time':
   - 'registry-ha: set registry.hosts ["r1","r2"]; apply --prune; set registry.hosts ["r3","r4"]; storage-down; next-run second-operator 0 0; follow-advice'
 'refusal: a permitted edit has to be taken back: status reports RB0538 and RB0830, and recover ucp-manager-loss ends with 0':

@@ -6,7 +6,7 @@ import { type Facts, factQuery, lookUpAnswer } from '../../../plan/fact.ts'
 import type { Check, Step } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { buildDeployOps, stackScriptOp } from '../../../products/stacks/deployOps.ts'
-import { formerStacksQuery } from '../../../products/stacks/liveStack.ts'
+import { buildObjectsGoneCheck, formerStacksQuery } from '../../../products/stacks/liveStack.ts'
 import { otherValuesFact } from '../../../products/stacks/releases.ts'
 import { KEPT_RELEASES, removeScript, removeStacksScript } from '../../../products/stacks/scripts.ts'
 import { stackStepDefaults as defaults } from '../../../products/stacks/wait.ts'
@@ -108,7 +108,7 @@ function buildPruneStep({ spec, manager, queries, live }: StackSurvey): readonly
       title: `Remove ${live.old.join(', ')}`,
       host: manager,
       run: [stackScriptOp(removeScript, 'remove', live.old)],
-      goal: [{ ...queries.services, is: { old: [] } }],
+      goal: [buildObjectsGoneCheck(queries.services, live.old)],
       takes: { p50Seconds: 1, p90Seconds: 5 },
     },
   ]
