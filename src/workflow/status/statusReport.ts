@@ -66,9 +66,10 @@ export async function reportStatus(look: Look, options: ReportOptions = {}): Pro
   if (!isServed) return { ...written, unapplied }
   const { recipes = [], services } = applied ?? written
   // While a host is away the edit waits, unless it is about members, and so does a recovery that would carry out a part of it.
+  // Starting what is stopped carries out none.
   const mayAdvise = (repair: Repair): boolean =>
     repair.verb === 'recover'
-      ? recipes.includes(repair.recipe)
+      ? repair.recipe === 'power-cut' || recipes.includes(repair.recipe)
       : repair.verb !== 'apply' || unapplied.some(isMemberKey)
   const isHostAway = usedHosts(look.playbook.topology).some(host => look.diagnosis.silent.includes(host))
   const report = isHostAway ? await reportLook({ ...look, mayAdvise }, options) : written

@@ -1038,3 +1038,6 @@ a resume only waits for a manager that has taken its key:
 a resumed prune leaves a secret that was rotated meanwhile:
   - 'swarm-ha: set stacks {"shop":{"files":["files/shop/compose.yml"],"variables":{"TAG":"1.28"},"secrets":{"api_token":"env:SHOP_API_TOKEN"},"volumes":{"cache":{"disposable":true}}}}; apply; rotate SHOP_API_TOKEN; apply; replace-disk w2; next-run controller-lost 1 2; apply --prune; rotate SHOP_API_TOKEN'
   - resume 0 stack.prune; never resume 15
+an added worker is started while a manager is away:
+  - 'swarm-ha: stop w2 docker; set swarm.workers ["w1"]; set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}; apply --prune; set swarm.workers ["w1","w2"]; power-off m2; follow-advice'
+  - status RB1101 next:recover:power-cut; recover power-cut 0 docker.engine@w2
