@@ -1041,3 +1041,6 @@ a resumed prune leaves a secret that was rotated meanwhile:
 an added worker is started while a manager is away:
   - 'swarm-ha: stop w2 docker; set swarm.workers ["w1"]; set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}; apply --prune; set swarm.workers ["w1","w2"]; power-off m2; follow-advice'
   - status RB1101 next:recover:power-cut; recover power-cut 0 docker.engine@w2
+locked managers that were dropped do not hide the manager that has left the playbook:
+  - 'swarm-ha: set swarm.managers ["m1","m2","m4"]; set swarm.autolock true; apply --prune; power-off m1; follow-advice; power-off m2; follow-advice; set swarm.autolock false; apply; set swarm.managers ["m1","m2","m3"]'
+  - status RB0810 RB1210; recover site-rejoin 0 swarm.rejoin@m1

@@ -1,7 +1,8 @@
 import { getClusterSectionName, getClusterSpec } from '../../../compile/clusterSpec.ts'
 import { listSpareHosts } from '../../../compile/usedHosts.ts'
-import { wasGivenUp, diagnoseHost, hasManagerState } from '../../../diagnosis/hosts.ts'
+import { wasGivenUp, diagnoseHost, getHalt, hasManagerState } from '../../../diagnosis/hosts.ts'
 import { holdsNoSwarmState } from '../../../diagnosis/orphans.ts'
+import { diagnoseSwarm } from '../../../diagnosis/swarm.ts'
 import type { Finding } from '../../../findings/finding.ts'
 import type { Facts } from '../../../plan/fact.ts'
 import type { FactRef, HostName } from '../../../plan/step.ts'
@@ -24,9 +25,13 @@ export function listQueriesToDetectFormerManagers(topology: Topology): readonly 
  */
 export function checkFormerManagers(topology: Topology, facts: Facts): readonly Finding[] {
   const { managers = [], workers = [] } = getClusterSpec(topology) ?? {}
+  const { voters } = diagnoseSwarm(topology, facts)
+  // Nobody can look into a locked manager, so the other nodes' list of managers has to tell.
+  const isLockedAndDropped = (host: HostName): boolean =>
+    getHalt(facts, host) === 'locked' && voters.length > 0 && !voters.includes(host)
   // A manager that was removed from the swarm while switched off keeps its old swarm state, but does not count as a manager.
   const managesNothing = (host: HostName): boolean =>
-    holdsNoSwarmState(topology, facts, host) || wasGivenUp(facts, host)
+    holdsNoSwarmState(topology, facts, host) || wasGivenUp(facts, host) || isLockedAndDropped(host)
   if (!managers.every(managesNothing)) return []
   // Workers that manage a swarm with a leader are reported as RB0848.
   const others = [
