@@ -104,7 +104,7 @@ const replaceManager: Omit<Remedy, 'when'> = {
 
 /** The edit of the playbook for a swarm node that is gone for good. */
 export const RETIRE_NODE =
-  'take it out of `hosts` and `managers` or `workers`, add any successor there, and list it under `absent.nodes`'
+  'take it out of `hosts` and `managers` or `workers`, write `absent: { nodes: [ITS_NAME] }`, and add any successor'
 
 const replaceMachine: Omit<Remedy, 'when'> = {
   say: d =>

@@ -209,7 +209,7 @@ function buildCountStep(
     ...stepDefaults,
     id: `volume.count@${host}:${volume.name}`,
     kind: 'volume.count',
-    title: `Count ${part.name} in service ${user.spec.Name}`,
+    title: `Count ${part.name} in service ${user.spec.Name} on ${host}`,
     section: 'Restore',
     host,
     needs: [],

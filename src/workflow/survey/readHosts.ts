@@ -143,8 +143,8 @@ export async function guardPlan(
   const emptyHomes = purpose === 'recover' ? await checkJoiningHomes(playbook, checked, connection, io) : []
   // Insert the playbook's path into the commands that the help texts suggest, so that they can be copied and run.
   const findings = [
-    ...checked.findings,
     ...givenUpVolumes,
+    ...checked.findings,
     ...emptyHomes,
     ...checkRecord(playbook, survey),
   ].map(finding =>

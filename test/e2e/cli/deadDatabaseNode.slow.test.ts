@@ -77,7 +77,7 @@ it('the way back to the data is on every screen, whole', async () => {
   const restore = 'restore wiki.yml --backup good --volume blog_data'
   expect((await run('status wiki.yml')).next.at(-1)).toBe(`runbook ${restore}`)
   expect(await succeed(restore)).toMatch(
-    /is left behind: the old volume blog_data on m1.* 42 bytes when dumped in service blog_db; the backup had 42/,
+    /is left behind: the old volume blog_data on m1.* blog_db on w1:.* 42 bytes when dumped in service blog_db; the backup had 42/,
   )
   expect(listRows(site.simulation, 'blog_data')).toEqual(['tea', 'milk'])
 })
@@ -124,7 +124,7 @@ it('after the restore on another node, status says how to remove the dead one', 
   powerOff(site.simulation, 'w1')
   place('node.hostname == w2')
   await succeed('restore wiki.yml --volume data')
-  expect((await run('status wiki.yml')).text).toContain('list it under `absent.nodes`')
+  expect((await run('status wiki.yml')).text).toContain('write `absent: { nodes: [ITS_NAME] }`')
   const edited = PLAYBOOK.replace(' w1: 192.0.2.4,', '').replace('[w1, w2]', '[w2]')
   writeFileSync(join(site.folder, 'wiki.yml'), `${edited}${STACKS}absent: { nodes: [w1] }\n`)
   expect(await succeed('apply wiki.yml --yes')).toContain("Remove w1 from the swarm's list of nodes")

@@ -127,7 +127,7 @@ it('status and a refusal name the same edit to retire the node, and it works', a
   await succeed(RESTORE)
   for (const command of ['status wiki.yml', 'reset wiki.yml --dry-run'])
     expect((await run(command)).text).toContain(
-      'take it out of `hosts` and `managers` or `workers`, add any successor there, and list it under `absent.nodes`',
+      'take it out of `hosts` and `managers` or `workers`, write `absent: { nodes: [ITS_NAME] }`, and add any successor',
     )
   edit(' m1: 192.0.2.1,', '')
   edit('[m1, m2, m3], workers: [w1, w2] }', '[w2, m2, m3], workers: [w1] }\nabsent: { nodes: [m1] }')
