@@ -15,6 +15,8 @@ export interface SwarmState {
   readonly node: string
   readonly address: string
   readonly swarm: SimulatedSwarm
+  /** The birth times that the swarm has recorded, by volume. Unlike other times, they are part of its data. */
+  readonly volumeBirths?: { readonly [volume: string]: number | undefined }
 }
 
 export type DtrState = Pick<
@@ -27,11 +29,15 @@ export function buildSwarmArchive(simulation: Simulation, host: string): string 
   const membership = findSwarmOfHost(simulation, host)
   const node = findNodeOfHost(simulation, host)
   if (!membership || !node) return undefined
+  const births = Object.entries(membership.swarm.homes ?? {}).map(
+    ([name, home]) => [name, home.bornMs] as const,
+  )
   const state: SwarmState = {
     id: membership.id,
     node: node.id,
     address: getOsState(simulation, host).address,
     swarm: membership.swarm,
+    ...(births.length > 0 && { volumeBirths: Object.fromEntries(births) }),
   }
   return packTextTar({
     'swarm/docker-state.json': '{"LocalAddr":""}',

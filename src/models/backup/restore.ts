@@ -48,6 +48,11 @@ export function simulateSwarmRestore(
         node.joinedMs = laterSimulation.clockMs
         node.readyMs = laterSimulation.clockMs
       }
+      for (const [name, home] of Object.entries(swarm.homes ?? {})) {
+        const bornMs = state.volumeBirths?.[name]
+        // The time of the record itself differs between equal runs, so the earliest possible one stands in.
+        if (bornMs !== undefined) Object.assign(home, { bornMs, createdMs: bornMs })
+      }
       const swarms = (laterSimulation.shared['swarms'] ??= {}) as unknown as { [id: string]: SimulatedSwarm }
       swarms[state.id] = swarm
       engine.swarm = state.id

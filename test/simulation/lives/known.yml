@@ -1044,3 +1044,6 @@ an added worker is started while a manager is away:
 locked managers that were dropped do not hide the manager that has left the playbook:
   - 'swarm-ha: set swarm.managers ["m1","m2","m4"]; set swarm.autolock true; apply --prune; power-off m1; follow-advice; power-off m2; follow-advice; set swarm.autolock false; apply; set swarm.managers ["m1","m2","m3"]'
   - status RB0810 RB1210; recover site-rejoin 0 swarm.rejoin@m1
+a restored swarm knows that a volume was created anew since the backup:
+  - 'volumes: set swarm.managers ["m1"]; apply; backup create; apply --prune; replace-disk m1; delete-volume w1 store_orders; next-run killed 10 0; restore; follow-advice'
+  - restore 137 restore.swarm@m1; status RB1443; never backup create volume.record@m1
