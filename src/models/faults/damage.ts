@@ -3,7 +3,7 @@ import { createBareHost, getOsState } from '../../os/bareHost.ts'
 import type { Simulation } from '../../twin/simulation.ts'
 import { findNodeOfHost, isEngineUp, simulateEngineStop } from '../state/docker.ts'
 import { getSimulatedDtr } from '../state/dtr.ts'
-import { simulateRegistryLoadingFiles } from '../state/registry.ts'
+import { simulateRegistryBoot } from '../state/registry.ts'
 import { updateSharedIpHeldSinceTimes } from '../state/sharedAddress.ts'
 import { getSimulatedStore, setSimulatedStore, type SimulatedStore } from '../state/storage.ts'
 import { recordWhenHostStoppedResponding, simulateContainerRestart } from './model.ts'
@@ -24,7 +24,7 @@ export function powerOn(simulation: Simulation, name: string): void {
   const { services } = getOsState(simulation, name)
   for (const service of Object.values(services)) service.active = service.enabled
   if (isEngineUp(simulation, name)) simulateContainerRestart(simulation, name)
-  if (services['docker-registry']?.active) simulateRegistryLoadingFiles(simulation, name)
+  if (services['docker-registry']?.active) simulateRegistryBoot(simulation, name)
   updateSharedIpHeldSinceTimes(simulation)
 }
 

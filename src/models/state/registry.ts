@@ -1,7 +1,7 @@
 import { getOsState } from '../../os/bareHost.ts'
 import { managedFiles, registryPaths, REGISTRY_UNIT } from '../../products/registry/paths.ts'
 import { buildAwsS3Endpoint } from '../../products/storage/awsRegions.ts'
-import { readSimulatedHostState } from '../../steps/kinds/simulatedState.ts'
+import { getMutableSimulatedHostState, readSimulatedHostState } from '../../steps/kinds/simulatedState.ts'
 import type { Simulation } from '../../twin/simulation.ts'
 import { isEngineUp } from './docker.ts'
 import { getSimulatedHostStorage, getSimulatedStore } from './storage.ts'
@@ -34,6 +34,22 @@ export function simulateRegistryLoadingFiles(simulation: Simulation, host: strin
     isNamedInUnit(path),
   )
   if (simulatedHost) simulatedHost.state['registry'] = Object.fromEntries(loadedFiles)
+}
+
+/** Simulates a boot. systemd mounts the registry's export from /etc/fstab, and starts the registry only if the marker in its unit exists. */
+export function simulateRegistryBoot(simulation: Simulation, host: string): void {
+  const { files = {} } = simulation.hosts[host] ?? {}
+  const entries = (files['/etc/fstab']?.content ?? '').split('\n').map(line => line.split(' '))
+  const [source, , type = '', options = ''] = entries.find(([, path]) => path === registryPaths.shared) ?? []
+  if (source !== undefined)
+    getMutableSimulatedHostState(simulation, host).mounts[registryPaths.shared] = { source, type, options }
+  const unitText = files[registryPaths.unit]?.content ?? ''
+  const [, folder, marker = ''] = /^ExecStartPre=\S+test -e (.+)\/(.+)$/m.exec(unitText) ?? []
+  const canStart =
+    folder === undefined ||
+    marker in getSimulatedStore(simulation, resolveFolderStore(simulation, host, folder)).files
+  if (canStart) simulateRegistryLoadingFiles(simulation, host)
+  else getOsState(simulation, host).services[REGISTRY_UNIT] = { active: false, enabled: true }
 }
 
 export function resolveStorageName(simulation: Simulation, host: string, config: string): string {

@@ -1047,3 +1047,6 @@ locked managers that were dropped do not hide the manager that has left the play
 a restored swarm knows that a volume was created anew since the backup:
   - 'volumes: set swarm.managers ["m1"]; apply; backup create; apply --prune; replace-disk m1; delete-volume w1 store_orders; next-run killed 10 0; restore; follow-advice'
   - restore 137 restore.swarm@m1; status RB1443; never backup create volume.record@m1
+a member that boots in the middle of a remount takes no uploads onto its own disk:
+  - 'registry-ha: set storage.options "nfsvers=4.1,hard,lookupcache=none"; stop lb1 haproxy; next-run link-lost 23 0; apply; reboot r2; reboot lb1; stop lb2 haproxy; days-pass 1; days-pass 1'
+  - apply 17 registry.member@r2; never client refused

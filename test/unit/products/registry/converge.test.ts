@@ -1,5 +1,8 @@
 import { beforeAll, describe, expect, it } from 'vitest'
 import { collectFindings } from '../../../../src/compile/compile.ts'
+import { powerOff, powerOn } from '../../../../src/models/faults/damage.ts'
+import { getFilesLoadedByRegistry, resolveStorageName } from '../../../../src/models/state/registry.ts'
+import { getMutableSimulatedHostState } from '../../../../src/steps/kinds/simulatedState.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
 import { createBareSimulation } from '../../../../src/os/bareHost.ts'
 import { registryPaths } from '../../../../src/products/registry/paths.ts'
@@ -61,6 +64,20 @@ describe('the open registry on pretended hosts', () => {
       ['storage.prove@r2', 'goal-not-met'],
       ['storage.prove@r3', 'goal-not-met'],
     ])
+  })
+
+  it('mounts its export at boot, and does not start without it', () => {
+    const bootUnmounted = (simulation: Simulation) => {
+      powerOff(simulation, 'r2')
+      Reflect.deleteProperty(getMutableSimulatedHostState(simulation, 'r2').mounts, registryPaths.shared)
+      powerOn(simulation, 'r2')
+      const config = getFilesLoadedByRegistry(simulation, 'r2')?.[registryPaths.config]
+      return config && resolveStorageName(simulation, 'r2', config)
+    }
+    expect(bootUnmounted(structuredClone(whole))).toBe('nfs://198.51.100.40/export/registry')
+    const withoutEntry = structuredClone(whole)
+    delete withoutEntry.hosts['r2']?.files['/etc/fstab']
+    expect(bootUnmounted(withoutEntry)).toBeUndefined()
   })
 
   it('says that a member refuses pushes, and has it take them again', async () => {
