@@ -2,8 +2,9 @@ import { isAccepted } from '../../../compile/accept.ts'
 import type { Context, StepPlanner } from '../../../compile/product.ts'
 import { installByFamilyOp } from '../../../os/packages.ts'
 import { stepDefaults } from '../../../os/steps.ts'
+import { checkHolds } from '../../../plan/check.ts'
 import { lookUpAnswer } from '../../../plan/fact.ts'
-import type { HostName, Step } from '../../../plan/step.ts'
+import type { Check, HostName, Step } from '../../../plan/step.ts'
 import {
   storageMarkersQuery,
   buildHostSeesMarkerFilesCheck,
@@ -80,6 +81,7 @@ function writeMarkerStep(
     section,
     host,
     needs,
+    requires: buildMountedChecks(context, target, host),
     run: [{ exec: writeMarkerFileCommand(target, name, host, isShared), timeoutSeconds: 60 }],
     goal: [
       {
@@ -90,6 +92,23 @@ function writeMarkerStep(
     withinSeconds: 30,
     takes: { p50Seconds: 2, p90Seconds: 10 },
   }
+}
+
+/**
+ * A host's marker lets its registry start. In a folder that has lost its mount, it would send pushes to the local disk, where the
+ * next mount hides them. So a host without a marker must first see that of a host which has one.
+ */
+function buildMountedChecks(
+  { topology, facts }: Context,
+  target: DirectStorage,
+  host: HostName,
+): readonly Check[] {
+  if (target.kind !== 'path' || !topology.registry) return []
+  const marked = topology.registry.hosts.filter(member =>
+    checkHolds(buildHostSeesMarkerFilesCheck(topology, target, member, [member]), facts),
+  )
+  if (marked.length === 0 || marked.includes(host)) return []
+  return [buildHostSeesMarkerFilesCheck(topology, target, host, marked.slice(0, 1))]
 }
 
 function verifyMarkersStep(

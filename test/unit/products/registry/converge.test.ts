@@ -2,6 +2,7 @@ import { beforeAll, describe, expect, it } from 'vitest'
 import { collectFindings } from '../../../../src/compile/compile.ts'
 import { powerOff, powerOn } from '../../../../src/models/faults/damage.ts'
 import { getFilesLoadedByRegistry, resolveStorageName } from '../../../../src/models/state/registry.ts'
+import { getSimulatedStore, updateStorageHost } from '../../../../src/models/state/storage.ts'
 import { getMutableSimulatedHostState } from '../../../../src/steps/kinds/simulatedState.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
 import { createBareSimulation } from '../../../../src/os/bareHost.ts'
@@ -64,6 +65,15 @@ describe('the open registry on pretended hosts', () => {
       ['storage.prove@r2', 'goal-not-met'],
       ['storage.prove@r3', 'goal-not-met'],
     ])
+  })
+
+  it('writes no marker into a folder that has lost its mount, since the marker would let the registry start there', async () => {
+    const path: Topology = { ...topology, storage: { kind: 'path', path: '/mnt/images' } }
+    const { simulation: unmounted } = await apply(path, createBareSimulation(path))
+    updateStorageHost(unmounted, 'r2', { ownDisk: true })
+    const { failures, simulation } = await apply(path, unmounted)
+    expect(getSimulatedStore(simulation, 'path:/mnt/images@r2').files).toEqual({})
+    expect(failures).toEqual([['storage.mark@r2', 'diverged']])
   })
 
   it('mounts its export at boot, and does not start without it', () => {
