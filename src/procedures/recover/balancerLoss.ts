@@ -106,13 +106,22 @@ function listServingChecks({ ucp, dtr, registry }: Topology, { product, name }: 
   return registry.hosts.map(host => ({ ...registryMemberQuery(registry, host), is: { serves: true } }))
 }
 
+/** Lists the members of a pool that have answered, and do not serve. */
+function listDownMembers(topology: Topology, facts: Facts, pool: Pool): readonly HostName[] {
+  return listServingChecks(topology, pool)
+    .filter(check => lookUpAnswer(check, facts) !== undefined && !checkHolds(check, facts))
+    .map(({ host }) => host)
+}
+
 /** The recipe loads the playbook's servers. After an edit that no `apply` has carried out, none of them may serve. */
 function explainWhyClientsWouldBeCutOff(topology: Topology, facts: Facts): string | undefined {
   const { registry } = topology
   const isServed = (pool: Pool): boolean =>
     listServingChecks(topology, pool).some(check => checkHolds(check, facts))
   const unservedPools = listPools(topology).filter(pool => !isServed(pool))
-  const formerMembers = unservedPools.flatMap(pool => listServersLeftInCharge(topology, facts, pool))
+  const formerMembers = unservedPools.flatMap(pool =>
+    listServersLeftInCharge(topology, facts, pool, listDownMembers(topology, facts, pool)),
+  )
   if (registry && unservedPools.some(pool => pool.product === 'registry')) {
     const earlierMembers = listEarlierMembers(topology, registry, facts)
     formerMembers.unshift(...earlierMembers.filter(host => !registry.hosts.includes(host)))

@@ -46,29 +46,39 @@ export function readBalancerServerStates(
 }
 
 /** Lists the servers that any running balancer has in a pool. NGINX knows only addresses, which are mapped to host names if possible. */
-export function listServersInBalancers(
-  { loadBalancer, hosts }: Topology,
-  facts: Facts,
-  pool: string,
-): readonly string[] {
+export function listServersInBalancers(topology: Topology, facts: Facts, pool: string): readonly string[] {
+  return [...new Set(listPoolEntries(topology, facts, pool).map(({ host }) => host))].sort()
+}
+
+/** NGINX tells no states, so all its servers may get clients. */
+function listPoolEntries({ loadBalancer, hosts }: Topology, facts: Facts, pool: string) {
   if (loadBalancer === undefined || loadBalancer.kind === 'external') return []
   const toHostName = (address: string): string =>
     Object.keys(hosts).find(name => hosts[name]?.address === address) ?? address
-  const servers = loadBalancer.hosts.flatMap(host => [
-    ...Object.keys(lookUpAnswer(haproxyQuery(host), facts)?.servers[pool] ?? {}),
-    ...(lookUpAnswer(factQuery(nginxFact, host), facts)?.upstreams?.[pool] ?? []).map(toHostName),
-  ])
-  return [...new Set(servers)].sort()
+  return loadBalancer.hosts.flatMap(balancer => {
+    const states = lookUpAnswer(haproxyQuery(balancer), facts)?.servers[pool] ?? {}
+    const addresses = lookUpAnswer(factQuery(nginxFact, balancer), facts)?.upstreams?.[pool] ?? []
+    return [
+      ...Object.entries(states).map(([host, state]) => ({ host, mayGetClients: state === 'up' })),
+      ...addresses.map(address => ({ host: toHostName(address), mayGetClients: true })),
+    ]
+  })
 }
 
-/** Lists the servers to which the balancers send a pool's clients, if the playbook has none of them in that pool any more. */
-export function listServersLeftInCharge(topology: Topology, facts: Facts, pool: Pool): readonly string[] {
-  const views = readBalancerServerStates(topology.loadBalancer, facts).filter(view => !!view)
-  // NGINX tells no states, so all its servers count.
-  const serving = listServersInBalancers(topology, facts, pool.name).filter(
-    host => views.length === 0 || views.some(({ servers }) => servers[pool.name]?.[host] === 'up'),
-  )
-  return pool.servers.some(({ host }) => serving.includes(host)) ? [] : serving
+/**
+ * Lists the former servers to which the balancers send a pool's clients, if none of the playbook's servers shares that work.
+ * @param downHosts servers of the playbook that serve nobody, whatever the balancers say
+ */
+export function listServersLeftInCharge(
+  topology: Topology,
+  facts: Facts,
+  pool: Pool,
+  downHosts: readonly HostName[] = [],
+): readonly string[] {
+  const serving = listPoolEntries(topology, facts, pool.name)
+    .filter(({ host, mayGetClients }) => mayGetClients && !downHosts.includes(host))
+    .map(({ host }) => host)
+  return pool.servers.some(({ host }) => serving.includes(host)) ? [] : [...new Set(serving)].sort()
 }
 
 /** Builds the query for the configuration that a balancer program has loaded. The answer is null if the program is not running. */

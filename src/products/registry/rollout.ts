@@ -149,7 +149,9 @@ export function balancerOpsFor(
 
 /** Lists the former members that alone serve clients. The balancers drop them before the first new member gets clients. */
 export function listFormerMembersInCharge(topology: Topology, facts: Facts): readonly string[] {
-  return registryPools(topology).flatMap(pool => listServersLeftInCharge(topology, facts, pool))
+  const { registry } = topology
+  const stopped = registry?.hosts.filter(host => lookUpAnswer(runningQuery(registry, host), facts) === null)
+  return registryPools(topology).flatMap(pool => listServersLeftInCharge(topology, facts, pool, stopped))
 }
 
 /** Returns checks that another registry host serves clients while `host` restarts. Empty if no other host can. */

@@ -43,3 +43,20 @@ it.each(Object.entries(PLAYBOOKS))(
     await expectCode('recover lb-loss site.yml --yes', 0)
   },
 )
+
+async function install(product: keyof typeof PLAYBOOKS, members: string) {
+  const text = COMMON + PLAYBOOKS[product].replace('[a]', members)
+  const site = await operate('site', text)
+  onTestFinished(site.close)
+  expect((await site.type('runbook apply site.yml --yes')).code).toBe(0)
+  const edit = (change: (text: string) => string): void =>
+    writeFileSync(join(site.folder, 'site.yml'), change(text))
+  return { ...site, edit }
+}
+
+it('lb-loss does not cut clients off for a listed member that is down, though the other program has it', async () => {
+  const site = await install('DTR', '[a, b, c]')
+  site.edit(text => text.replace('[a, b, c]', '[b]').replace('haproxy', 'nginx'))
+  site.reinstall(['b'])
+  expect((await site.type('runbook recover lb-loss site.yml --yes')).text).toContain('be cut off from a')
+})

@@ -1050,3 +1050,9 @@ a restored swarm knows that a volume was created anew since the backup:
 a member that boots in the middle of a remount takes no uploads onto its own disk:
   - 'registry-ha: set storage.options "nfsvers=4.1,hard,lookupcache=none"; stop lb1 haproxy; next-run link-lost 23 0; apply; reboot r2; reboot lb1; stop lb2 haproxy; days-pass 1; days-pass 1'
   - apply 17 registry.member@r2; never client refused
+a switch of clients is announced although NGINX has a listed member that is wiped:
+  - 'registry-ha: set loadBalancer.kind "nginx"; apply; set registry.hosts ["r3","r4"]; replace-disk r3; apply'
+  - apply 0 RB1058 registry.member@r3
+a change of the balancer program does not cut clients off for a wiped replica:
+  - 'dtr-ha: set loadBalancer.kind "nginx"; set dtr.replicas [{"host":"d3"},{"host":"d4"},{"host":"d5"}]; replace-disk d3; recover lb-loss'
+  - recover lb-loss 12 RB0862

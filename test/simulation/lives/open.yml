@@ -16,15 +16,11 @@
   - 'registry-ha: set registry.hosts ["r1","r2"]; apply --prune; set registry.hosts ["r3","r4"]; storage-down; next-run second-operator 0 0; follow-advice'
 'refusal: a permitted edit has to be taken back: status reports RB0538 and RB0830, and recover ucp-manager-loss ends with 0':
   - 'dtr-ha: next-run killed 19 6; storage-down; reset; apply --prune; follow-advice; stop m2 docker; rotate UCP_ADMIN_PASSWORD; delete-file lb1 /etc/haproxy/haproxy.cfg; apply --prune; days-pass 40; power-off d3; set ucp.version "3.2.7"; next-run hangs 11 5; wipe-replica d1'
-'served: recover lb-loss ends with 0, and has not ended its interruption of the registry':
-  - dtr-ha seed 5050044 with 30-100 events
 'served: rollback fails at undo, and has not ended its interruption of the stack':
   - 'dtr-ha: set storage.options "rw,nfsvers=4.1,lookupcache=positive"; set stacks {"shop":{"files":["files/shop/compose.yml"],"variables":{"TAG":"1.27"},"secrets":{"api_token":"env:SHOP_API_TOKEN"},"volumes":{"cache":{"disposable":true}}}}; apply --prune; stop lb1 haproxy; rollback'
 'served: the plan did not say that loadBalancer.configure interrupts the registry':
   - 'registry-ha: backup create; set registry.hosts ["r1","r2"]; drain-by-hand r1; replace-disk r2; next-run fails 4 2; apply; lose-storage; backup create; follow-advice'
   - dtr-ha seed 5050044 with 30-100 events
-'served: the plan did not say that registry.member interrupts the registry':
-  - registry-ha seed 5050071 with 30-100 events
 'served: the plan did not say that registry.member interrupts uploads':
   - 'registry-ha: power-cut; follow-advice; follow-advice; set loadBalancer.address null; replace-disk r3; set registry.users.bob null; own-steps 1; follow-advice; apply; follow-advice; next-run controller-lost 6 0; next-run link-lost 16 0; collect; apply --prune; next-run link-lost 0 7; set loadBalancer.registry.port 443; stop r2 apt-daily.timer; apply; own-steps 1; set loadBalancer.hosts ["lb1","lb2"]; drain-by-hand r2; apply; follow-advice; days-pass 1; set storage.options "nfsvers=4.1,hard,lookupcache=none"; replace-disk lb1; days-pass 1; power-cut; reboot lb1; apply; next-run second-operator 0 3; drill registry-lb-loss; days-pass 400; power-off lb2; set registry.uid 5001; reboot r1; set loadBalancer.registry.port 443; follow-advice; apply; drain-by-hand r2; own-steps 1; apply --prune; set backup.maxAgeHours 12; apply --prune; power-on lb2; power-cut; backup create; next-run controller-lost 22 6; set registry.port 5000; apply; rotate ALICE_PASSWORD; reset; own-steps 1; apply; rotate REGISTRY_SECRET; apply --prune; reboot r2; power-cut; follow-advice; set loadBalancer.kind "haproxy"; next-run ctrl-c 14 0; backup create; follow-advice; set backup.maxAgeHours 720; set registry.certificates {"ca":"files/registry-ca.pem","cert":"files/registry-cert.pem","key":"file:files/registry-key.pem"}; delete-file lb2 /etc/keepalived/keepalived.conf'
 'served: the plan did not say that restore.swarm interrupts the rows of a volume':
