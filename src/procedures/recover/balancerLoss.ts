@@ -67,6 +67,7 @@ export const balancerLoss: Recipe = defineRecoveryRecipe({
         loadBalancer: balancerKinds,
       },
       lostHosts,
+      withDownServers,
     ).map(part => ({
       ...part,
       play: context => part.play({ ...context, topology: keepLostPools(context.topology, lostHosts) }),
@@ -89,6 +90,19 @@ function keepLostPools(topology: Topology, lostHosts: readonly HostName[]): Topo
   const leftOut = lostHosts.filter(host => !kept.includes(host))
   const configuredFrom = withoutLostHosts(withoutMove(topology), leftOut)
   return { ...topology, loadBalancer: { ...loadBalancer, configuredFrom } }
+}
+
+/** Names the members that no balancer can bring up. DTR's replicas may be down only because they lack the balancer. */
+function withDownServers(topology: Topology, facts: Facts): Topology {
+  const { loadBalancer } = topology
+  if (!loadBalancer || loadBalancer.kind === 'external') return topology
+  const pools = listPools(topology).filter(
+    ({ product }) => product !== 'dtr' || !isBalancedNameDown(topology, facts),
+  )
+  const downServers = Object.fromEntries(
+    pools.map(pool => [pool.name, listDownMembers(topology, facts, pool)]),
+  )
+  return { ...topology, loadBalancer: { ...loadBalancer, downServers } }
 }
 
 function listMemberQueries(topology: Topology) {

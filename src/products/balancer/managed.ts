@@ -119,7 +119,11 @@ function configureBalancerStep(context: Context, spec: ManagedSpec, host: HostNa
   const allPools = listPools(context.topology)
   const servers = allPools.flatMap(pool => pool.servers.map(server => `${pool.name}/${server.host}`))
   const { runtime } = balancerPrograms[spec.kind]
-  const up = runtime ? [serversInStateCheck(runtime, host, allPools, 'up')] : []
+  const awaitedPools = allPools.map(pool => ({
+    ...pool,
+    servers: pool.servers.filter(server => !spec.downServers?.[pool.name]?.includes(server.host)),
+  }))
+  const up = runtime ? [serversInStateCheck(runtime, host, awaitedPools, 'up')] : []
   // A balancer that DTR's logins need is started ahead of this step, and then finds its servers by itself.
   const startsEarlier =
     isBalancedNameDown(context.topology, context.facts) &&
@@ -128,7 +132,7 @@ function configureBalancerStep(context: Context, spec: ManagedSpec, host: HostNa
     ? []
     : startsEarlier
       ? [host]
-      : listBackendHostsNotUp(runtime, context.facts, host, allPools)
+      : listBackendHostsNotUp(runtime, context.facts, host, awaitedPools)
   const replaced = findUnchosenBalancerProgramOnHost(spec, context.facts, host)
   return {
     ...stepDefaults,

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import { powerOff, powerOn } from '../../../src/models/faults/damage.ts'
+import { powerOff, powerOn, stopService } from '../../../src/models/faults/damage.ts'
 import { operate } from './operated.ts'
 
 const COMMON = `runbook: 1
@@ -59,4 +59,12 @@ it('lb-loss does not cut clients off for a listed member that is down, though th
   site.edit(text => text.replace('[a, b, c]', '[b]').replace('haproxy', 'nginx'))
   site.reinstall(['b'])
   expect((await site.type('runbook recover lb-loss site.yml --yes')).text).toContain('be cut off from a')
+})
+
+it('lb-loss does not wait for a member that is down', async () => {
+  const site = await install('the open registry', '[a, b]')
+  stopService(site.simulation, 'b', 'docker-registry')
+  site.reinstall(['lb'])
+  const { text } = await site.type('runbook recover lb-loss site.yml --dry-run --commands')
+  expect(text).toContain('{"registry":{"a":"up"}}')
 })

@@ -1056,3 +1056,6 @@ a switch of clients is announced although NGINX has a listed member that is wipe
 a change of the balancer program does not cut clients off for a wiped replica:
   - 'dtr-ha: set loadBalancer.kind "nginx"; set dtr.replicas [{"host":"d3"},{"host":"d4"},{"host":"d5"}]; replace-disk d3; recover lb-loss'
   - recover lb-loss 12 RB0862
+the repair of a balancer does not wait for a member that is down:
+  - 'registry-ha: stop r2 docker-registry; replace-disk lb1; next-run killed 5 1; recover lb-loss; follow-advice'
+  - resume 0 loadBalancer.address@lb1; never resume 15
