@@ -8,7 +8,12 @@ import type { FactRef, HostName, Op, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { keepalivedQuery } from './addressFacts.ts'
 import { addSharedAddressSteps } from './addressSteps.ts'
-import { balancerQuery, findUnchosenBalancerProgramOnHost, serversInStateCheck } from './facts.ts'
+import {
+  balancerQuery,
+  findUnchosenBalancerProgramOnHost,
+  listServersLeftInCharge,
+  serversInStateCheck,
+} from './facts.ts'
 import { type ManagedSpec, type Pool, listPools } from './pools.ts'
 import type { RuntimeApi } from './program.ts'
 import { balancerPrograms, programNames } from './programs.ts'
@@ -143,6 +148,7 @@ function configureBalancerStep(context: Context, spec: ManagedSpec, host: HostNa
     host,
     needs: [`loadBalancer.install@${host}`],
     run: [
+      ...(runtime ? buildHandOverOps(runtime, context, host) : []),
       ...activateConfigOps(rendering, undefined, replaced),
       ...(runtime ? [runtime.setState('ready', servers), { await: up, withinSeconds: 120 }] : []),
     ],
@@ -156,6 +162,21 @@ function configureBalancerStep(context: Context, spec: ManagedSpec, host: HostNa
     withinSeconds: 30,
     takes: { p50Seconds: 5, p90Seconds: 30 },
   }
+}
+
+/** If only former servers get clients, re-enables the drained ones before the new configuration drops the former. */
+function buildHandOverOps(
+  runtime: RuntimeApi,
+  { topology, facts }: Context,
+  balancer: HostName,
+): readonly Op[] {
+  const states = lookUpAnswer(factQuery(runtime.fact, balancer), facts)?.servers
+  const drained = listPools(topology)
+    .filter(pool => listServersLeftInCharge(topology, facts, pool).length > 0)
+    .flatMap(({ name, servers }) =>
+      servers.filter(({ host }) => states?.[name]?.[host] === 'drain').map(({ host }) => `${name}/${host}`),
+    )
+  return drained.length > 0 ? [runtime.setState('ready', drained)] : []
 }
 
 function listBackendHostsNotUp(

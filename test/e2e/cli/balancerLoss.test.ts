@@ -1,7 +1,9 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
+import { getRecordPath } from '../../../src/diagnosis/record.ts'
 import { powerOff, powerOn, stopService } from '../../../src/models/faults/damage.ts'
+import { getSimulatedBalancer } from '../../../src/models/state/balancer.ts'
 import { operate } from './operated.ts'
 
 const COMMON = `runbook: 1
@@ -67,4 +69,14 @@ it('lb-loss does not wait for a member that is down', async () => {
   site.reinstall(['lb'])
   const { text } = await site.type('runbook recover lb-loss site.yml --dry-run --commands')
   expect(text).toContain('{"registry":{"a":"up"}}')
+})
+
+it('a balancer enables a drained member before it drops the last one that serves', async () => {
+  const site = await install('the open registry', '[a, b]')
+  Object.assign(getSimulatedBalancer(site.simulation, 'lb')?.admin ?? {}, { 'registry/a': 'drain' })
+  site.edit(text => text.replace('[a, b]', '[a]'))
+  for (const host of Object.values(site.simulation.hosts))
+    Reflect.deleteProperty(host.files, getRecordPath('site'))
+  const { text } = await site.type('runbook recover lb-loss site.yml --dry-run --commands')
+  expect(text).toContain('ready registry/a write /etc/haproxy')
 })

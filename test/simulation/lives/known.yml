@@ -1059,3 +1059,6 @@ a change of the balancer program does not cut clients off for a wiped replica:
 the repair of a balancer does not wait for a member that is down:
   - 'registry-ha: stop r2 docker-registry; replace-disk lb1; next-run killed 5 1; recover lb-loss; follow-advice'
   - resume 0 loadBalancer.address@lb1; never resume 15
+a balancer enables a drained member before it drops the last one that serves:
+  - 'registry-ha: set registry.hosts ["r1","r2"]; drain-by-hand r1; replace-disk r2; next-run fails 4 2; apply; recover lb-loss'
+  - recover lb-loss 0 loadBalancer.configure@lb1; never client refused
