@@ -67,7 +67,8 @@ function explainConflictWithNewPlan(rest: RestOfRun, newPlan: NewPlan): string |
   if (rest.verb === 'backup') return undefined
   const due = listDueSteps(newPlan)
   const missing = explainMissingStep(rest, due, disruptiveSteps)
-  return missing ?? (disruptiveSteps.length === 0 ? explainChangedWait(rest, due) : undefined)
+  if (missing !== undefined || disruptiveSteps.length > 0) return missing
+  return explainChangedWait(rest, due) ?? explainNewInterruption(rest, due)
 }
 
 function isGoalMet({ goal }: Step, facts: Facts): boolean {
@@ -116,6 +117,15 @@ function explainChangedWait(rest: RestOfRun, due: readonly Step[]): string | und
   const oldGoals = new Map(rest.steps.filter(onlyWaits).map(({ id, goal }) => [id, canonicalJson(goal)]))
   const changed = due.find(({ id, goal }) => oldGoals.has(id) && oldGoals.get(id) !== canonicalJson(goal))
   return changed && `a new plan would wait for something else in this step: ${changed.title}`
+}
+
+/** A resume shows no plan, so nobody would learn of an interruption that has become necessary, say by a rotated secret. */
+function explainNewInterruption(rest: RestOfRun, due: readonly Step[]): string | undefined {
+  const harmless = new Set(rest.steps.filter(({ risk }) => risk === 'none').map(({ id }) => id))
+  const interrupting = due.find(({ id, risk }) => risk === 'interrupts' && harmless.has(id))
+  return (
+    interrupting && `this step would now interrupt clients, which its plan did not say: ${interrupting.title}`
+  )
 }
 
 /** The check that remains where a new plan proves nothing: the run would need an engine that it never starts. */

@@ -1062,3 +1062,6 @@ the repair of a balancer does not wait for a member that is down:
 a balancer enables a drained member before it drops the last one that serves:
   - 'registry-ha: set registry.hosts ["r1","r2"]; drain-by-hand r1; replace-disk r2; next-run fails 4 2; apply; recover lb-loss'
   - recover lb-loss 0 loadBalancer.configure@lb1; never client refused
+a run is planned anew if a rotated secret makes its rest interrupt uploads:
+  - 'registry-ha: set registry.users.bob "env:BOB_PASSWORD"; next-run killed 3 0; apply; rotate REGISTRY_SECRET; follow-advice'
+  - resume --replan 0 RB1058 registry.member@r1

@@ -36,6 +36,7 @@ it.each<[string, Case, string]>([
   ['a missing step of the user', { added: [buildStep('step.service', 'd2')] }, 'resume'],
   ['another goal of a change', { changed: { ...quick, goal: installer.goal } }, 'resume'],
   ['another goal of a wait', { changed: { ...wait, goal: installer.goal } }, 'in this step: dtr.awake@d1'],
+  ['a step that interrupts now', { changed: { ...quick, risk: 'interrupts' } }, 'did not say: swarm.node@m1'],
   ['a refusal', { refusal: 'no quorum', begun: [quick] }, 'no quorum'],
   ['a refusal while its installer runs', { refusal: 'busy', begun: [installer] }, 'resume'],
   ["work on its installer's host", { added: [buildStep('dtr.clear', 'd3')], begun: [installer] }, 'resume'],
