@@ -25,6 +25,7 @@ import { type DisplayFlags, renderPlanBeforeRun } from '../runs/display.ts'
 import { readRecentDurations } from '../runs/durations.ts'
 import {
   createFreezeExemption,
+  listRunsLeftOnFormerHosts,
   releaseRun,
   requireUnlocked,
   requireUnlockedInLeaseSnapshot,
@@ -247,7 +248,12 @@ async function requirePlanWithoutErrors(
   } catch (error) {
     const mayIgnoreFreeze = createFreezeExemption({ ...args, backup: request.by?.verb === 'backup' })
     if (!args.dryRun)
-      await requireUnlocked(listHostsToLock(survey.plan), sessions, args.continues, mayIgnoreFreeze)
+      await requireUnlocked(
+        listHostsToLock(survey.plan),
+        sessions,
+        listRunsToTakeOver(request, survey, args),
+        mayIgnoreFreeze,
+      )
     throw error
   }
 }
@@ -296,16 +302,22 @@ function requireNoPlaceholders(report: PlanReport): void {
 
 /** Fails before a person is asked to approve a plan whose hosts are locked. */
 function requireUnlockedBeforePrompt(
-  { by }: PlanRequest,
-  { plan, before }: Survey,
+  request: PlanRequest,
+  survey: Survey,
   report: PlanReport,
   args: RunArgs,
   io: Io,
 ): void {
+  const { plan, before } = survey
   const willPrompt = io.interactive && countPendingSteps(report) > 0
   if (!willPrompt || before === undefined || hasLockTimeout(args)) return
-  const mayIgnoreFreeze = createFreezeExemption({ ...args, backup: by?.verb === 'backup' })
-  requireUnlockedInLeaseSnapshot(listHostsToLock(plan), before, args.continues, mayIgnoreFreeze)
+  const mayIgnoreFreeze = createFreezeExemption({ ...args, backup: request.by?.verb === 'backup' })
+  const takenOver = listRunsToTakeOver(request, survey, args)
+  requireUnlockedInLeaseSnapshot(listHostsToLock(plan), before, takenOver, mayIgnoreFreeze)
+}
+
+function listRunsToTakeOver({ playbook }: PlanRequest, { before }: Survey, { continues = [] }: RunArgs) {
+  return [...continues, ...listRunsLeftOnFormerHosts(playbook.topology, before)]
 }
 
 async function requireBackupThatPlanReliesOn(

@@ -4,11 +4,13 @@ import { Quit } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { createSteadyClock } from '../../adapters/terminal/steadyClock.ts'
 import { hasProcessExited, currentProcessId } from '../../adapters/terminal/thisProcess.ts'
+import { usedHosts } from '../../compile/usedHosts.ts'
 import { localUserName } from '../../hosts/login/localUser.ts'
 import type { Unreachable } from '../../hosts/session.ts'
 import { planDigest } from '../../plan/canonical.ts'
 import { listHostsExceptPureJumpHosts } from '../../plan/namedHosts.ts'
 import type { HostName, Plan } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
 import {
   type LeaseSnapshot,
   type LeaseEndResult,
@@ -120,6 +122,24 @@ export async function lockHosts(
 export function createFreezeExemption(run: Pick<LockOptions, 'despiteFreeze' | 'backup'>) {
   return (freeze: Holder): boolean =>
     run.despiteFreeze !== undefined || (run.backup === true && freeze.allows?.includes('backup') === true)
+}
+
+/**
+ * Lists the playbook's runs whose lock is left only on hosts that have lost their role. Such a host was away when its run
+ * released the others. `status` does not ask it, so nothing would ever lead to the release of that lock.
+ */
+export function listRunsLeftOnFormerHosts(
+  topology: Topology,
+  snapshot: LeaseSnapshot | undefined,
+): readonly string[] {
+  const inUse = usedHosts(topology)
+  const locks = [...(snapshot?.leases ?? [])]
+    .map(([host, status]) => deriveLeaseStateFromStatus(host, status))
+    .filter(({ state }) => state !== 'free')
+  const isLeftOver = ({ host, state, holder }: HostLease): boolean =>
+    state === 'interrupted' && holder?.name === topology.name && !inUse.includes(host)
+  const runs = new Set(locks.map(({ holder }) => holder?.run ?? ''))
+  return [...runs].filter(run => locks.filter(({ holder }) => holder?.run === run).every(isLeftOver))
 }
 
 /** Throws if one of the hosts is locked, unless the lock belongs to a run that is being replaced. */

@@ -35,7 +35,7 @@ import type { PlanReport } from '../../views/text.ts'
 import type { ValidPlaybook } from '../survey/load.ts'
 import { requireReachable } from '../survey/readHosts.ts'
 import { reportSlowHostsDuring } from '../survey/slowHosts.ts'
-import { type LockedHosts, lockHosts, unlockHosts } from './lock.ts'
+import { listRunsLeftOnFormerHosts, type LockedHosts, lockHosts, unlockHosts } from './lock.ts'
 import { mayHaveStepsStillRunning } from './openCommands.ts'
 import {
   discardRun,
@@ -55,6 +55,8 @@ import { createRecordUpdater, type Recording, type UpdateRecord } from './update
 export interface LockedRun extends Omit<JournaledRun, 'guard'> {
   readonly lockedHosts: readonly HostName[]
   readonly continues?: readonly string[]
+  /** Earlier runs whose locks are taken over, although this run neither replaces nor undoes them. */
+  readonly leftOverRuns?: readonly string[]
   /** How long to wait for hosts that another run holds, such as '10m'. */
   readonly lockTimeout: string | undefined
   /** The operator's reason for running despite a change freeze on the hosts. */
@@ -237,7 +239,7 @@ function discardUnstartedRun(run: RunFolder, stillLockedHosts: readonly HostName
 }
 
 async function lockScope(job: LockedRun): Promise<LockedHosts> {
-  const { lockedHosts, plan, sessions, at, continues, lockTimeout, despiteFreeze, observed, io } = job
+  const { lockedHosts, plan, sessions, at, lockTimeout, despiteFreeze, observed, io } = job
   let unsure: readonly HostName[] = []
   try {
     const lockTimeoutSeconds = parseDurationFlag(lockTimeout ?? '0s', '--lock-timeout')
@@ -247,7 +249,7 @@ async function lockScope(job: LockedRun): Promise<LockedHosts> {
       backup: by?.verb === 'backup',
       lockTimeoutSeconds,
       io,
-      ...(continues && { continues }),
+      continues: [...(job.continues ?? []), ...(job.leftOverRuns ?? [])],
       ...(despiteFreeze !== undefined && { despiteFreeze }),
       ...(observed.before && { before: observed.before }),
       onUnsure: hosts => void (unsure = hosts),
@@ -336,6 +338,7 @@ export async function lockAndRun(
   return runLocked({
     ...job,
     lockedHosts: listHostsToLock(plan),
+    leftOverRuns: listRunsLeftOnFormerHosts(topology, job.observed.before),
     ...(continues && { continues }),
     ...(onFailure && { onFailure }),
     lockTimeout,

@@ -1065,3 +1065,6 @@ a balancer enables a drained member before it drops the last one that serves:
 a run is planned anew if a rotated secret makes its rest interrupt uploads:
   - 'registry-ha: set registry.users.bob "env:BOB_PASSWORD"; next-run killed 3 0; apply; rotate REGISTRY_SECRET; follow-advice'
   - resume --replan 0 RB1058 registry.member@r1
+a lock that is left on a former member does not keep it from being pruned:
+  - 'registry-ha: stop r2 docker-registry; next-run host-dies 0 15; apply; set registry.hosts ["r2","r3"]; apply; power-on r1; follow-advice'
+  - apply 11; apply --prune 0 registry.remove@r1

@@ -12,6 +12,7 @@ import {
   planAgainstSimulatedHosts,
 } from '../../../../src/workflow/plans/rehearsal.ts'
 import {
+  listRunsLeftOnFormerHosts,
   lockHosts,
   requireUnlocked,
   identifyLocalUserAndProcess,
@@ -65,4 +66,23 @@ it('names what goes on with a run, and what goes on with a drill', async () => {
     exit: 'locked',
     help: expect.stringContaining('runbook drill resume a-drill |') as string,
   })
+})
+
+it.each([
+  ['only a former member', { r1: 'registry-ha' }, undefined, ['a-run']],
+  ['a present member too', { r1: 'registry-ha', r2: 'registry-ha' }, undefined, []],
+  ['a former member, for another playbook', { r1: 'other' }, undefined, []],
+  ['a former member, and still runs', { r1: 'registry-ha' }, 1, []],
+])('judges whether a run is left over that has locked %s', async (_, playbooks, ageSeconds, expected) => {
+  const io = { ...createProcessIo(false, true), err: () => undefined }
+  const { topology } = await loadValidPlaybook(join(findPackageRoot(), 'playbooks', 'registry-ha.yml'), io)
+  const registry = topology.registry && { ...topology.registry, hosts: ['r2', 'r3'] }
+  const leases = Object.entries(playbooks).map(([host, name]) => {
+    const record = JSON.stringify({ state: 'held', run: 'a-run', name })
+    return [host, { epoch: 1, nonce: '', ageSeconds, record }] as const
+  })
+  const snapshot = { atMs: 0, leases: new Map(leases) }
+  expect(listRunsLeftOnFormerHosts({ ...topology, ...(registry && { registry }) }, snapshot)).toEqual(
+    expected,
+  )
 })
