@@ -363,6 +363,8 @@ export interface Plan {
   readonly quorums: readonly Quorum[]
   /** The steps in dependency order. The order is deterministic. */
   readonly steps: readonly Step[]
+  /** Hosts that a run locks although no step names them. */
+  readonly alsoLocks?: readonly HostName[]
   /** The hosts that the plan leaves out, and the steps that are skipped as a result. */
   readonly without?: {
     readonly hosts: readonly HostName[]

@@ -1,3 +1,5 @@
+import { usedHosts } from '../../compile/usedHosts.ts'
+import { listInvolvedHosts } from '../../plan/namedHosts.ts'
 import { forecastPlan } from '../../plan/preview.ts'
 import { type Planned, readHostsAsApplied } from '../survey/appliedPlaybook.ts'
 import type { ValidPlaybook } from '../survey/load.ts'
@@ -22,7 +24,18 @@ export async function planTowardRecord(
   const { plan, facts } = withoutEdits.hosts.seen
   const canDoJob =
     !isRefused(withoutEdits.hosts) && forecastPlan(plan, facts).some(({ will }) => will !== 'hold')
-  const [chosen, discarded] = canDoJob ? [withoutEdits, withEdits] : [withEdits, withoutEdits]
+  const [chosen, discarded] = canDoJob
+    ? [withLocksOnEditedHosts(withoutEdits, withEdits), withEdits]
+    : [withEdits, withoutEdits]
   await discarded.hosts.sessions.closeAll()
   return chosen
+}
+
+/** After an edit that replaces every member, a plan may have no host that `apply` locks or `status` asks. It then locks those too. */
+function withLocksOnEditedHosts({ playbook, hosts }: Planned, withEdits: Planned): Planned {
+  const { plan } = hosts.seen
+  const editedHosts = usedHosts(withEdits.playbook.topology)
+  if (listInvolvedHosts(plan).some(host => editedHosts.includes(host))) return { playbook, hosts }
+  const alsoLocks = editedHosts.filter(host => withEdits.hosts.seen.before?.leases.has(host))
+  return { playbook, hosts: { ...hosts, seen: { ...hosts.seen, plan: { ...plan, alsoLocks } } } }
 }

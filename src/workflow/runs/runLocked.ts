@@ -70,7 +70,8 @@ export interface LockedRun extends Omit<JournaledRun, 'guard'> {
 }
 
 export function listHostsToLock(plan: Plan): readonly HostName[] {
-  return listInvolvedHosts(plan).filter(host => plan.without?.hosts.includes(host) !== true)
+  const hosts = [...listInvolvedHosts(plan), ...(plan.alsoLocks ?? [])]
+  return hosts.filter(host => plan.without?.hosts.includes(host) !== true)
 }
 
 /** Name of the file that marks a run as replaced on the hosts. The file contains the id of the newer run. */

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { parse, stringify } from 'yaml'
 import { type ClusterRecord, getRecordPath, sealRecord } from '../../../src/diagnosis/record.ts'
-import { powerOff, powerOn } from '../../../src/models/faults/damage.ts'
+import { changeStores, powerOff, powerOn } from '../../../src/models/faults/damage.ts'
 import type { SimulationOptions } from '../../support/simulatedCluster.ts'
 import { operateInstalled } from './operated.ts'
 
@@ -212,3 +212,15 @@ it.each(['plan', 'status'])(
     expect(asksForRecord.lastIndexOf(true)).toBe(0)
   },
 )
+
+it('locks the hosts of an edit that replaces every member, while it repairs the former ones', async () => {
+  const site = await openSite()
+  site.edit('registry', { hosts: ['r1', 'r2'] })
+  await site.type(`runbook apply ${FILE} --prune --yes`)
+  site.edit('registry', { hosts: ['r3'] })
+  await site.type(`runbook lock freeze ${FILE} --reason audit`)
+  for (const host of ['r1', 'r2']) delete site.simulation.hosts[host]?.custody
+  changeStores(site.simulation, { down: true })
+  const { code, text } = await site.type(`runbook recover registry-storage-loss ${FILE} --yes`)
+  expect(code, text).toBe(14)
+})

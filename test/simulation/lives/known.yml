@@ -1068,3 +1068,6 @@ a run is planned anew if a rotated secret makes its rest interrupt uploads:
 a lock that is left on a former member does not keep it from being pruned:
   - 'registry-ha: stop r2 docker-registry; next-run host-dies 0 15; apply; set registry.hosts ["r2","r3"]; apply; power-on r1; follow-advice'
   - apply 11; apply --prune 0 registry.remove@r1
+a repair of replaced members does not run beside the apply of the new ones:
+  - 'registry-ha: set registry.hosts ["r1","r2"]; apply --prune; set registry.hosts ["r3","r4"]; storage-down; next-run second-operator 0 0; follow-advice'
+  - recover registry-storage-loss 14
