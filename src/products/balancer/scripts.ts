@@ -63,7 +63,13 @@ done`
 export const closeOldConnectionsScript = `set -u
 service=$1 left=$2; shift 2
 command -v ss >/dev/null || { echo 'runbook: there is no ss (package iproute2) to see connections with' >&2; exit 3; }
-busy() { for at in "$@"; do ss -tn state established dst "$at" | tail -n +2; done | wc -l; }
+count_open() {
+  n=0
+  for at in "$@"; do
+    open=$(ss -tn state established dst "$at") || exit
+    n=$((n + $(printf '%s\\n' "$open" | tail -n +2 | wc -l)))
+  done
+}
 old() {
   main=$(systemctl show -p MainPID "$service" | cut -d= -f2)
   now=
@@ -78,13 +84,13 @@ old() {
     echo "$pid"
   done
 }
-while n=$(busy "$@"); [ "$n" -gt 0 ] && [ "$left" -gt 0 ]; do sleep 1; left=$((left - 1)); done
+while count_open "$@"; [ "$n" -gt 0 ] && [ "$left" -gt 0 ]; do sleep 1; left=$((left - 1)); done
 [ "$n" -gt 0 ] || exit 0
 pids=$(old) || exit
 echo "runbook: $n connections are still open after the time they had; they are ended"
 [ -z "$pids" ] || kill $pids
 left=10
-while n=$(busy "$@"); [ "$n" -gt 0 ]; do
+while count_open "$@"; [ "$n" -gt 0 ]; do
   [ "$left" -gt 0 ] || { echo "runbook: $n connections still lead there: $*" >&2; exit 1; }
   sleep 1; left=$((left - 1))
 done`

@@ -294,9 +294,9 @@ export const lastWriteScript = `v=$(docker volume ls --quiet --filter "name=dtr-
 case $v in *"dtr-rethink-$1"*) ;; *) echo none=1; echo end=1; exit 0 ;; esac
 folder=$(docker volume inspect --format '{{.Mountpoint}}' "dtr-rethink-$1") || exit
 [ -r "$folder" ] && cd "$folder" || { echo "cannot look into $folder" >&2; exit 1; }
-newest() { find . -type f "$@" -exec stat -c %Y {} + | sort -n | tail -n 1; }
-at=$(newest ! -name log_file ! -name '*metadata' ! -path '*/tmp/*')
-[ -n "$at" ] || at=$(newest)
+newest() { times=$(find . -type f "$@" -exec stat -c %Y {} +) && printf '%s\\n' "$times" | sort -n | tail -n 1; }
+at=$(newest ! -name log_file ! -name '*metadata' ! -path '*/tmp/*') || exit
+[ -n "$at" ] || at=$(newest) || exit
 [ -n "$at" ] && echo "written=$at" || echo none=1
 echo end=1`
 

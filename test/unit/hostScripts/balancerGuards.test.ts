@@ -30,6 +30,7 @@ ends 0 await_idle 0 web/a; says ' 2 sessions'; stub sleep 'sed -i s/2/0/ stat'; 
   'is not idle if it cannot be asked': 'ends 99 await_idle 5 web/a',
   'ends no process unless it knows the new one': `stub ss 'echo head; echo open'; ends 1 close_old haproxy 0 a:1; never ended out`,
   'fails if old connections stay open': `stub ss 'echo head; echo open'; ends 1 close_old nginx 0 a:1; says 'still lead there'`,
+  'has not ended its old connections if they cannot be listed': 'stub ss false; ends 1 close_old nginx 0 a:1',
   'must reach every registry': `stub curl 'case $* in *//bad*) echo 503 ;; *) echo 401 ;; esac'; reach good:1; ends 1 reach bad:1 good:1`,
   'is not replaced if it does not stop': 'stub systemctl false; ends 1 replace haproxy touch new; gone new',
 })

@@ -291,6 +291,12 @@ describe("a replica's data", () => {
     expect((await one.run(lastWriteScript, [ID])).stdout).toBe('written=1700000060\nend=1\n')
   })
 
+  it('is not called missing if its files cannot be listed', async () => {
+    const answers = `"volume ls"*) echo dtr-rethink-${ID} ;; "volume inspect"*) echo $BENCH ;;`
+    const one = host(answers, { find: 'exit 1' })
+    expect(await one.run(lastWriteScript, [ID])).toMatchObject({ code: 1, stdout: '' })
+  })
+
   it('is wiped by its very id', async () => {
     const one = host(`
   "ps "*) printf '%s\\n' dtr-nginx-${ID} dtr-nginx-ffffffffffff dtr-phase2 ;;
