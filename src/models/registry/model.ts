@@ -11,6 +11,7 @@ import { isEngineUp, getEngineVersion } from '../state/docker.ts'
 import {
   simulateRegistryHttpStatus,
   readRegistryFilesOnDisk,
+  isMarkerMissing,
   isStoreFull,
   simulateRegistryLoadingFiles,
   NO_SPACE,
@@ -116,8 +117,10 @@ function simulateRegistryServiceStart(simulation: Simulation, host: string): Exi
     unit.active = false
     return exit(1, '', `${REGISTRY_UNIT}.service: Control process exited, code=exited, status=217/USER\n`)
   }
-  unit.active = true
   unit.enabled = true
+  unit.active = !isMarkerMissing(simulation, host)
+  if (!unit.active)
+    return exit(1, '', `${REGISTRY_UNIT}.service: Control process exited, code=exited, status=1/FAILURE\n`)
   simulateRegistryLoadingFiles(simulation, host)
   return exit(0)
 }

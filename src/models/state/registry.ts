@@ -43,13 +43,17 @@ export function simulateRegistryBoot(simulation: Simulation, host: string): void
   const [source, , type = '', options = ''] = entries.find(([, path]) => path === registryPaths.shared) ?? []
   if (source !== undefined)
     getMutableSimulatedHostState(simulation, host).mounts[registryPaths.shared] = { source, type, options }
-  const unitText = files[registryPaths.unit]?.content ?? ''
+  if (isMarkerMissing(simulation, host))
+    getOsState(simulation, host).services[REGISTRY_UNIT] = { active: false, enabled: true }
+  else simulateRegistryLoadingFiles(simulation, host)
+}
+
+/** True if the registry's unit tests for a marker file that the host does not see. */
+export function isMarkerMissing(simulation: Simulation, host: string): boolean {
+  const unitText = simulation.hosts[host]?.files[registryPaths.unit]?.content ?? ''
   const [, folder, marker = ''] = /^ExecStartPre=\S+test -e (.+)\/(.+)$/m.exec(unitText) ?? []
-  const canStart =
-    folder === undefined ||
-    marker in getSimulatedStore(simulation, resolveFolderStore(simulation, host, folder)).files
-  if (canStart) simulateRegistryLoadingFiles(simulation, host)
-  else getOsState(simulation, host).services[REGISTRY_UNIT] = { active: false, enabled: true }
+  if (folder === undefined) return false
+  return !(marker in getSimulatedStore(simulation, resolveFolderStore(simulation, host, folder)).files)
 }
 
 export function resolveStorageName(simulation: Simulation, host: string, config: string): string {

@@ -799,7 +799,7 @@ a former member is pruned although its unit was deleted:
   - 'registry-ha: delete-file r2 /etc/systemd/system/docker-registry.service; set registry.hosts ["r1","r3"]; apply; apply --prune'
   - apply --prune 0 registry.remove@r2
 a recovery that gives the members a new scheme also sets the balancers up:
-  - 'registry-ha: set registry.certificates null; set loadBalancer.kind "nginx"; lose-storage; days-pass 1; stop r2 docker-registry'
+  - 'registry-ha: without-record; set registry.certificates null; set loadBalancer.kind "nginx"; stop r2 docker-registry; recover registry-member-loss'
   - recover registry-member-loss 0 loadBalancer.configure; never recover lb-loss
 no apply is resumed that would start a service without its lost volume:
   - 'volumes: set stacks.store.variables.TAG "17"; next-run killed 1 0; apply; replace-disk w2'
@@ -851,7 +851,7 @@ collect restarts no member while another one is wiped:
   - collect 15 RB1064; never registry.close@r1
 collect notes the loss of a wiped export although the playbook names another:
   - 'registry-ha: lose-storage; days-pass 1; set storage.url "nfs://198.51.100.41/export/registry"; collect'
-  - collect 0 RB1122
+  - collect 15 RB1122
 the peers are asked right before a member's restart:
   - 'service: replace-disk w1; set vars.server "1.pool.example.org"; next-run host-dies 12 0; follow-advice'
   - apply step.service@w1:time-service; resume 0
