@@ -54,14 +54,19 @@ export function listStorageMarkerQueries(topology: Topology) {
   return target ? replicaHosts(topology).map(host => storageMarkersQuery(topology, target, host)) : []
 }
 
+/** Lists the hosts whose marker any member sees in the storage. Undefined if none could look into it. */
+export function findHostsWithMarker(topology: Topology, facts: Facts): readonly HostName[] | undefined {
+  const listings = listStorageMarkerQueries(topology)
+    .map(query => lookUpAnswer(query, facts))
+    .filter(listing => !!listing && 'marks' in listing)
+  return listings.length > 0 ? listings.flatMap(({ marks }) => Object.keys(objectOrEmpty(marks))) : undefined
+}
+
 /** Leaves out the registry hosts that were never set up: they have neither the registry nor a marker file in the storage. */
 export function withoutUninstalledRegistryHosts(topology: Topology, facts: Facts): Topology {
   const { registry } = topology
   if (!registry) return topology
-  const hostsWithMarker = listStorageMarkerQueries(topology).flatMap(query => {
-    const answers = lookUpAnswer(query, facts)
-    return answers && 'marks' in answers ? Object.keys(objectOrEmpty(answers.marks)) : []
-  })
+  const hostsWithMarker = findHostsWithMarker(topology, facts) ?? []
   const isUninstalled = (host: HostName): boolean => {
     const member = lookUpAnswer(registryMemberQuery(registry, host), facts)
     // A host without a marker file counts as not installed if it has no registry, or if its registry does not answer.

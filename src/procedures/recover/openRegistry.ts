@@ -1,6 +1,7 @@
 import type { RecipeName } from '../../diagnosis/recipeName.ts'
 import type { RecoveryContext } from '../../diagnosis/recoveryContext.ts'
 import {
+  findHostsWithMarker,
   groupRegistryHostsByState,
   listStorageMarkerQueries,
   diagnoseOpenRegistry,
@@ -11,6 +12,7 @@ import { type Facts, isBeforeFirstQuery } from '../../plan/fact.ts'
 import type { KindName } from '../../plan/names.gen.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
+import { getStorageFolder } from '../../products/registry/config.ts'
 import {
   hasIncompatibleSettings,
   hasOldScheme,
@@ -91,6 +93,16 @@ function listDrainedOrIncompatibleHosts(topology: Topology, facts: Facts): reado
     .map(member => member.host)
 }
 
+/** A member's unit does not start without its marker in a shared folder. This recipe writes none, as the storage may be the wrong one. */
+function explainWhyMembersWouldNotStart({ topology, facts, lost }: RecoveryContext): string | undefined {
+  const remaining = withoutLostHosts(topology, lost)
+  const marked = findHostsWithMarker(remaining, facts)
+  if (!marked || getStorageFolder(topology.storage) === undefined) return undefined
+  const unmarked = listDrainedOrIncompatibleHosts(remaining, facts).filter(host => !marked.includes(host))
+  if (unmarked.length === 0) return undefined
+  return `the registry cannot start on ${formatHostList(unmarked)} without a marker in the storage, which runbook apply or restore writes`
+}
+
 export const memberLoss: Recipe = defineRecoveryRecipe({
   name: 'registry-member-loss',
   title: 'A host of the open-source registry is lost',
@@ -108,7 +120,10 @@ export const memberLoss: Recipe = defineRecoveryRecipe({
     const members = groupRegistryHostsByState(context)
     if (!members) return refuseRecoveryWithoutRegistryHosts(context, name)
     const state = diagnoseOpenRegistry(context)
-    if (state === 'memberLost') return []
+    if (state === 'memberLost') {
+      const obstacle = explainWhyMembersWouldNotStart(context)
+      return obstacle === undefined ? [] : refuseRecovery(name, obstacle, ['storage'])
+    }
     const reasons = {
       unused: "the playbook has no 'registry'",
       storageFailing: `${formatHostList(members.withoutStorage)} cannot use the storage: that is registry-storage-loss`,

@@ -118,7 +118,7 @@ describe('the open registry, with its sets in a bucket', () => {
     expect(next).toEqual(['runbook restore registry-ha.yml --backup newer'])
     site.reinstall(['r3'])
     const recipe = await site.type('runbook recover registry-member-loss registry-ha.yml --yes')
-    expect(recipe.text).toContain('a rule says no: RB1120')
+    expect(recipe.text).toContain('refused (RB1120, RB0862)')
     expect(await site.type(next[0] ?? '')).toMatchObject({ code: 0 })
     expect(stored()).toMatchObject(IMAGES)
   })

@@ -1071,3 +1071,6 @@ a lock that is left on a former member does not keep it from being pruned:
 a repair of replaced members does not run beside the apply of the new ones:
   - 'registry-ha: set registry.hosts ["r1","r2"]; apply --prune; set registry.hosts ["r3","r4"]; storage-down; next-run second-operator 0 0; follow-advice'
   - recover registry-storage-loss 14
+members that cannot start on a wiped storage are restored, not repaired:
+  - 'registry-ha: lose-storage; power-cut'
+  - restore 0 storage.mark@r1 registry.member@r1; never recover registry-member-loss
