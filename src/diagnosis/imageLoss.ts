@@ -86,12 +86,13 @@ function hasLostTestLayers(topology: DtrTopology, facts: Facts): boolean {
 
 function hasLostTestImages(topology: Topology, registry: RegistrySpec, facts: Facts): boolean {
   const getUsedStorage = (host: HostName) => lookUpAnswer(usedStorageQuery(topology, host), facts)
+  const hasPushed = (host: HostName): boolean => !!getUsedStorage(host) && !getUsedStorage(host)?.isUnfinished
   const getExport = (host: HostName, when: 'now' | 'boot') => {
     const [check] = planNfsMount(topology, host)?.change.goal ?? []
     return check && getProperty(getProperty(lookUpAnswer(check, facts), when), 'source')
   }
   // While all members use one export, that one is watched, even if the playbook names another.
-  const usedExports = registry.hosts.flatMap(host => (getUsedStorage(host) ? [getExport(host, 'boot')] : []))
+  const usedExports = registry.hosts.filter(hasPushed).map(host => getExport(host, 'boot'))
   const wantedExport = planNfsMount(topology, registry.hosts[0] ?? '')?.source
   const watchedExport = (new Set(usedExports).size === 1 ? usedExports[0] : undefined) ?? wantedExport
   const hasExport = (host: HostName, when: 'now' | 'boot'): boolean => getExport(host, when) === watchedExport
@@ -101,15 +102,16 @@ function hasLostTestImages(topology: Topology, registry: RegistrySpec, facts: Fa
       getUsedStorage(host)?.location === getDesiredStorageLocation(topology, registry) &&
       hasExport(host, 'boot'),
   )
-  const inFolder = witnesses.flatMap(host =>
+  const pushers = witnesses.filter(hasPushed)
+  const inFolder = pushers.flatMap(host =>
     hasExport(host, 'now') ? (getUsedStorage(host)?.hasTestRepository ?? []) : [],
   )
   if (inFolder.length > 0) return !inFolder.includes(true)
   const isAbsentAt = (host: HostName): boolean =>
     checkHolds({ ...buildSeesTestImageCheck(topology, registry, host, host), is: 'absent' }, facts)
-  if (getStorageFolder(topology.storage) === undefined && witnesses.some(isAbsentAt)) return true
+  if (getStorageFolder(topology.storage) === undefined && pushers.some(isAbsentAt)) return true
   if (watchedExport !== wantedExport) return false
-  // No member runs or has the export mounted. The markers can be read without either.
+  // No member runs, has the export mounted, or is known to have pushed. Each has written its marker before its files.
   const markerCounts = listStorageMarkerQueries(topology).flatMap(query => {
     const view = witnesses.includes(query.host) ? lookUpAnswer(query, facts) : undefined
     return view && 'marks' in view ? Object.keys(objectOrEmpty(view.marks)).length : []

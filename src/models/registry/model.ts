@@ -168,13 +168,17 @@ function simulateUsedStorageQuery(
   [cluster = '', folder = '']: readonly string[],
 ): Exit {
   const files = readRegistryFilesOnDisk(simulation, host)
-  const isOurs = files[registryPaths.unit]?.startsWith(`# Written by runbook for ${cluster}. `) === true
-  if (!isOurs || registryPaths.unfinished in files) return exit(NOT_FOUND)
-  const location = files[registryPaths.config]?.match(/^ {4}(bucket|container|rootdirectory): .*\n/gm) ?? []
+  const own = files[registryPaths.unit] ?? files[registryPaths.config] ?? ''
+  if (!own.startsWith(`# Written by runbook for ${cluster}. `)) return exit(NOT_FOUND)
+  const location = (files[registryPaths.config] ?? own)
+    .replace(/^RequiresMountsFor=(.*)/m, '    rootdirectory: "$1"')
+    .match(/^ {4}(bucket|container|rootdirectory): .*\n/gm)
+  if (!location) return exit(1)
+  const unfinished = registryPaths.unfinished in files ? 'unfinished=yes\n' : ''
   const store = getSimulatedStore(simulation, resolveFolderStore(simulation, host, folder))
   const isReadable = folder !== '' && !store.down && !getSimulatedHostStorage(simulation, host).cutOff
   const tests = `tests=${Object.values(store.files).includes('image') ? 'yes' : 'no'}\n`
-  return exit(0, location.join('') + (isReadable ? tests : ''))
+  return exit(0, location.join('') + unfinished + (isReadable ? tests : ''))
 }
 
 function readImageVersion(files: LoadedFiles | undefined): string | undefined {

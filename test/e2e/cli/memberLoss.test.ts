@@ -1,5 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest'
-import { emptyStores, powerOff, powerOn } from '../../../src/models/faults/damage.ts'
+import { changeStores, emptyStores, powerOff, powerOn } from '../../../src/models/faults/damage.ts'
+import { registryPaths } from '../../../src/products/registry/paths.ts'
 import { operateInstalled } from './operated.ts'
 
 it('does not repair a member that cannot start for lack of its marker', async () => {
@@ -12,3 +13,17 @@ it('does not repair a member that cannot start for lack of its marker', async ()
   expect(code, text).toBe(12)
   expect(text).toContain('cannot start on r2 without a marker')
 })
+
+it.each(['unit', 'config', 'unfinished'] as const)(
+  'sees a wipe by the last old member, whatever has happened to its file: %s',
+  async name => {
+    const site = await operateInstalled('registry-ha', '')
+    onTestFinished(site.close)
+    changeStores(site.simulation, { files: { 'team/new:1': `sha256:${'c'.repeat(64)}` } })
+    site.reinstall(['r1', 'r2'])
+    const { files = {} } = site.simulation.hosts['r3'] ?? {}
+    if (name === 'unfinished') files[registryPaths.unfinished] = { content: '', mode: '0644' }
+    else Reflect.deleteProperty(files, registryPaths[name])
+    expect((await site.type('runbook plan registry-ha.yml')).text).toContain('storage was wiped or replaced')
+  },
+)

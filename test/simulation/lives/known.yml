@@ -1074,3 +1074,12 @@ a repair of replaced members does not run beside the apply of the new ones:
 members that cannot start on a wiped storage are restored, not repaired:
   - 'registry-ha: lose-storage; power-cut'
   - restore 0 storage.mark@r1 registry.member@r1; never recover registry-member-loss
+a wipe is seen by the last old member although its unit is deleted:
+  - 'registry-ha: backup create; lose-storage; replace-disk r1; replace-disk r2; delete-file r3 /etc/systemd/system/docker-registry.service'
+  - status RB1123; restore 0 restore.images
+a wipe is seen by the last old member although its configuration is deleted:
+  - 'registry-ha: backup create; lose-storage; replace-disk r1; replace-disk r2; delete-file r3 /etc/docker/registry/config.yml'
+  - status RB1123; restore 0 restore.images
+a wipe is seen by the last old member although its restart broke off:
+  - 'registry-ha: backup create; stop r1 docker-registry; next-run fails 6 0; apply; lose-storage; replace-disk r2; replace-disk r3'
+  - status RB1123; restore 0 restore.images

@@ -16,6 +16,7 @@ import {
   RESTORE_OPEN_IMAGES,
   PRINT_STORAGE_STATE,
 } from '../../../../src/products/backupSets/openScripts.ts'
+import { registryPaths } from '../../../../src/products/registry/paths.ts'
 import { usedStorageFact, usedStorageScript } from '../../../../src/products/registry/usedStorage.ts'
 import { verifyRegistryArchive } from '../../../../src/run/verifyRegistryArchive.ts'
 import { digestOf, Members, missing } from '../../products/registry/real.ts'
@@ -156,6 +157,11 @@ describe.skipIf(missing !== undefined)('a backup of real registries over one fol
     })
     expect(await ask('registry-ha')).toMatchObject({ hasTestRepository: true })
     expect(await ask('renamed')).toBeNull()
+    for (const path of [registryPaths.config, registryPaths.unit]) {
+      const withoutFile = members.on('r1', usedStorageScript.replace(path, join(sh.dir, 'deleted')))
+      const { stdout } = await sh.run(withoutFile, ['registry-ha', ''])
+      expect(stdout, path).toBe(`    rootdirectory: "${members.images}"\n`)
+    }
   })
 
   it('cannot tell of a storage that cannot be read, which is not one without images', async () => {
