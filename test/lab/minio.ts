@@ -2,6 +2,7 @@ import { spawn } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { freePort } from '../unit/hosts/sshd.ts'
 import { command, must, until } from './command.ts'
 
 export interface Minio {
@@ -15,11 +16,15 @@ export interface Minio {
   stop(): void
 }
 
-/** Starts MinIO on this machine, with its files in a temporary folder. */
+/**
+ * Starts MinIO on this machine, with its files in a temporary folder. Each server needs a port of its own: whatever its address,
+ * it also listens on loopback, where it shares the port with any other MinIO.
+ */
 export async function startMinio(address: string, buckets: readonly string[]): Promise<Minio> {
   const folder = mkdtempSync(join(tmpdir(), 'runbook-minio-'))
   const [accessKey, secretKey] = ['lab-images', 'lab-secret-key']
-  const clientUrl = `http://${accessKey}:${secretKey}@${address}:9000`
+  const authority = `${address}:${String(await freePort())}`
+  const clientUrl = `http://${accessKey}:${secretKey}@${authority}`
   const env = {
     ...process.env,
     ...{
@@ -30,7 +35,7 @@ export async function startMinio(address: string, buckets: readonly string[]): P
     },
     ...{ HOME: folder, MC_HOST_lab: clientUrl },
   }
-  const server = spawn('minio', ['server', '--address', `${address}:9000`, join(folder, 'data')], {
+  const server = spawn('minio', ['server', '--address', authority, join(folder, 'data')], {
     env,
     stdio: 'ignore',
   })
@@ -49,5 +54,5 @@ export async function startMinio(address: string, buckets: readonly string[]): P
     throw error
   })
   const mc = (...words: string[]) => must(['mc', ...words], { env })
-  return { endpoint: `http://${address}:9000`, accessKey, secretKey, clientUrl, mc, stop }
+  return { endpoint: `http://${authority}`, accessKey, secretKey, clientUrl, mc, stop }
 }
