@@ -75,6 +75,9 @@ const WORDINGS = {
       source: 'containerd: client/pull.go',
     },
   ],
+  swarmInactive: [
+    { pattern: 'when swarm is not active', versions: 'all', source: 'libnetwork: controller.go' },
+  ],
   updateConflict: [
     { pattern: 'update out of sequence', versions: 'all', source: 'swarmkit: manager/state/store/memory.go' },
   ],

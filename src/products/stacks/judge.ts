@@ -56,7 +56,7 @@ export interface Verdict {
   readonly running: readonly Task[]
   /** The healthy tasks that an update has not replaced yet. */
   readonly older: readonly Task[]
-  /** Number of tasks that are up, but have not yet outlived a crashed predecessor. Those in a crash loop do not count. */
+  /** Number of tasks that are up, but have not yet outlived a crashed predecessor. In a crash loop, only those past `WATCH_MS`. */
   readonly restarted: number
   /** The tasks that run, or are about to. */
   readonly live: readonly Task[]
@@ -192,7 +192,15 @@ export function judgeService(
   const crashOfUpdate = tasks.find(
     task => beganSinceDeployment(task, circumstances) && isCrash(spec, task, circumstances),
   )
-  const [taskWithError] = [...live.filter(task => task.Status.Err), ...crashes, ...abandoned]
+  const endedByEngine = tasks.filter(
+    task => beganSinceDeployment(task, circumstances) && wasEndedByEngine(task),
+  )
+  const [taskWithError] = [
+    ...live.filter(task => task.Status.Err),
+    ...crashes,
+    ...abandoned,
+    ...endedByEngine,
+  ]
   return {
     ...(isDone ? { state: running.length === 0 && wanted > 0 ? 'finished' : 'running' } : findTrouble()),
     rollback: updateState.startsWith('rollback')
@@ -205,9 +213,7 @@ export function judgeService(
     finished: finished.length,
     running: updatedTasks,
     older,
-    restarted: unhealthySlots.filter(
-      slot => slot.task && isUp(slot.task) && !isCrashLoop(slot, circumstances),
-    ).length,
+    restarted: unhealthySlots.filter(slot => isServing(slot, circumstances)).length,
     live,
     abandoned: isDone ? [] : abandoned,
     error: isDone ? undefined : taskWithError && describeEnd(spec, taskWithError),
@@ -246,7 +252,7 @@ function judgeSlot(spec: ServiceSpec, tasks: readonly Task[], circumstances: Cir
     candidate =>
       candidate !== task && (candidate.Status.State !== 'pending' || currentTasks.includes(candidate)),
   )
-  const ended = tasks.filter(candidate => !isLive(candidate))
+  const ended = listRecentTasks(tasks, circumstances).filter(candidate => !isLive(candidate))
   const firstNonCrashIndex = ended.findIndex(
     candidate => !hasTemplateOf(spec, candidate) || !isCrash(spec, candidate, circumstances),
   )
@@ -261,6 +267,15 @@ function judgeSlot(spec: ServiceSpec, tasks: readonly Task[], circumstances: Cir
       : 'starting'
   }
   return { state: judgeState(), task, hasSurplus, allCrashes, crashes }
+}
+
+/**
+ * Drops a slot's tasks that were replaced long ago. Their `UpdatedAt` does not tell: it is renewed when their node reconnects.
+ * @param tasks the newest first
+ */
+function listRecentTasks(tasks: readonly Task[], { nowMs }: Circumstances): readonly Task[] {
+  const firstOldIndex = tasks.findIndex(({ CreatedAt }) => nowMs - Date.parse(CreatedAt) >= CRASH_MEMORY_MS)
+  return firstOldIndex < 0 ? tasks : tasks.slice(0, firstOldIndex + 1)
 }
 
 const ENDED_STATES = ['complete', 'failed', 'rejected', 'shutdown', 'orphaned']
@@ -315,10 +330,13 @@ const beganSinceDeployment = ({ CreatedAt }: Task, { deployedMs }: Circumstances
 function isCrash(spec: ServiceSpec, task: Task, { nowMs }: Circumstances): boolean {
   const { State: state } = task.Status
   const isRecent = nowMs - Date.parse(task.UpdatedAt) < CRASH_MEMORY_MS
-  return (
-    isRecent && (state === 'failed' || state === 'rejected' || (state === 'complete' && !mayFinish(spec)))
-  )
+  const hasFailed = state === 'failed' || state === 'rejected' || (state === 'complete' && !mayFinish(spec))
+  return isRecent && hasFailed && !wasEndedByEngine(task)
 }
+
+/** True if a restarting engine has lost the task's container, or has refused the task while it was not back in the swarm. */
+const wasEndedByEngine = ({ Status: { Err = '' } }: Task): boolean =>
+  hasMessage('noContainer', Err) || hasMessage('swarmInactive', Err)
 
 /** True if the only crash was a clash of host ports. The swarm reuses an evicted task's port while its container may still run. */
 const hasOnlyPortClash = ({ crashes }: Slot): boolean =>
@@ -342,6 +360,12 @@ function isCrashLoop({ allCrashes, crashes }: Slot, { deployedMs }: Circumstance
   return (
     crashes.length >= MAX_CRASHES || (isSlowLoop && Date.parse(allCrashes[0]?.UpdatedAt ?? '') >= deployedMs)
   )
+}
+
+/** True if clients get answers from a slot's task. A series of engine restarts can look like a crash loop, and leaves a sound task. */
+function isServing(slot: Slot, circumstances: Circumstances): boolean {
+  if (slot.task === undefined || !isUp(slot.task)) return false
+  return !isCrashLoop(slot, circumstances) || getUptimeMs(slot.task, circumstances) >= WATCH_MS
 }
 
 /** True if a slot's task has run for the service's `monitor` time, after it has outlived the crashes before it. */

@@ -62,6 +62,39 @@ it('a task between two crashes is not healthy, and one that has outlived them is
   expect(judge(createSpec(), [...crashes, ['running/running', 70, 11]]).state).toBe('running')
 })
 
+const NO_CONTAINER = {
+  Status: { State: 'failed', Err: 'No such container: web.1.n37n3qxjx2bj3eormwz4vh2ks' },
+}
+const NO_SWARM = {
+  Status: { State: 'rejected', Err: 'cannot create a swarm scoped network when swarm is not active' },
+}
+
+it.each<[string, Sketch[]]>([
+  [
+    'has rejected its successor',
+    [
+      ['shutdown/complete', 50, 20],
+      ['shutdown/rejected', 20, 15, NO_SWARM],
+    ],
+  ],
+  [
+    'has restarted twice',
+    [
+      ['shutdown/failed', 70, 40, NO_CONTAINER],
+      ['shutdown/failed', 40, 15, NO_CONTAINER],
+    ],
+  ],
+])('a task is in no crash loop if the engine %s', (_, ends) => {
+  const error = ends[1]?.[3]?.Status?.Err
+  expect(judge(createSpec(), [...ends, ['ready/ready', 15, 15]])).toMatchObject({ state: 'starting', error })
+  expect(judge(createSpec(), [...ends, ['running/running', 15, 2]]).state).toBe('running')
+})
+
+it('the ends of earlier days, which a restarted manager has dated anew, are no crash loop', () => {
+  const ends = [3, 2, 1].map((days): Sketch => ['shutdown/complete', days * 86_400, 2])
+  expect(judge(createSpec(), [...ends, ['ready/ready', 2, 2]], {}, -Infinity).state).toBe('starting')
+})
+
 it('a server that exits with 0 again and again is crash-looping, and its health check is named', () => {
   const spec = createSpec('any', {}, { Healthcheck: { Test: ['CMD', 'false'] } })
   const ends = [40, 30, 20].map((at): Sketch => ['shutdown/complete', at, at - 5])

@@ -115,17 +115,18 @@ it('a manager without a leader tells nothing, and a worker has no stacks', () =>
 })
 
 it.each([
-  [1, 1, '1 of 1 tasks run, 1 of them restarted and not yet stable'],
-  [3, 0, '0 of 1 tasks run (in a crash loop: No such container)'],
-])('of a task that is up again after %i crashes, %i serves', (crashes, serving, text) => {
+  [1, 2, 1, '1 of 1 tasks run, 1 of them restarted and not yet stable'],
+  [3, 2, 0, '0 of 1 tasks run (in a crash loop: task: non-zero exit (143))'],
+  [3, 8, 1, '1 of them restarted and not yet stable (in a crash loop: task: non-zero exit (143))'],
+])('of a task that is up again after %i crashes, for %i s, %i serves', (crashes, uptime, serving, text) => {
   const answer = judge(['dns'], recorded => {
     const nowSeconds = Number.parseFloat(recorded.times)
     const ago = (seconds: number): string => new Date((nowSeconds - seconds) * 1000).toISOString()
     const up = changeDnsTask(recorded, { State: 'running' }) as Recorded['tasks'][number]
-    const ended = { DesiredState: 'shutdown', Status: { State: 'failed', Err: 'No such container' } }
+    const ended = { DesiredState: 'shutdown', Status: { State: 'failed', Err: 'task: non-zero exit (143)' } }
     const crash = { ...up, ...ended, CreatedAt: ago(40), UpdatedAt: ago(10) }
     recorded.times = String(nowSeconds)
-    recorded.tasks = [Object.assign(up, { CreatedAt: ago(10), UpdatedAt: ago(5) })]
+    recorded.tasks = [Object.assign(up, { CreatedAt: ago(10), UpdatedAt: ago(uptime) })]
     recorded.tasks.push(...Array<typeof crash>(crashes).fill(crash))
   })
   const { dns } = answer?.services ?? {}
