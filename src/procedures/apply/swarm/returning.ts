@@ -40,5 +40,9 @@ export function markIfAlreadyMember(
   const mayBeDone = SETTINGS_STEP_KINDS.includes(step.kind) ? engine === 'stopped' : mayBeMember
   if (!hasWantedUcp || !mayBeDone) return step
   const hosts = [...new Set([host, ...spec.managers])].sort()
-  return { ...step, mayFollow: { checks: step.goal, hosts } }
+  // Docker refuses to join a member again, so its step only waits.
+  const isOwnNode = !!listed && listed.id === getSwarmField(facts, host, 'nodeId')
+  const isOnlyWait = isJoinStep(step) && isOwnNode && listed.state !== 'ready'
+  const title = isOnlyWait ? `Wait for ${host} to reconnect to the swarm` : step.title
+  return { ...step, title, mayFollow: { checks: step.goal, hosts } }
 }

@@ -48,6 +48,18 @@ describe('a host that may be in already', () => {
     expect(hostsOf({ 'docker.swarm@m2': active, 'ucp.node@m2': null })).toBeUndefined()
     expect(hostsOf({ 'docker.swarm@m2': active, 'ucp.node@m2': { version: '3.1.0' } })).toBeUndefined()
   })
+  it('is waited for, and not joined, while the swarm lists its node as not ready', () => {
+    const titleFor = (node: Json) =>
+      markIfAlreadyMember(
+        join,
+        ucp,
+        'm1',
+        facts({ 'docker.swarm@m2': { ...active, nodeId: 'n' }, [listed]: node }),
+      ).title
+    expect(titleFor({ id: 'n', state: 'unknown' })).toBe('Wait for m2 to reconnect to the swarm')
+    expect(titleFor({ id: 'of a lost machine', state: 'down' })).toBe(join.title)
+    expect(titleFor({ id: 'n', state: 'ready' })).toBe(join.title)
+  })
   it('changes no step of another kind', () => {
     expect(hostsOf(off, { ...join, kind: 'ucp.upgrade' })).toBeUndefined()
   })
