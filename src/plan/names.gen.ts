@@ -210,6 +210,7 @@ export type FactName =
   | 'docker.node'
   | 'docker.nodelabels'
   | 'docker.nodes'
+  | 'docker.nodessettled'
   | 'docker.objects'
   | 'docker.otherengine'
   | 'docker.raft'

@@ -187,11 +187,6 @@ describe.skipIf(reason !== undefined)("an application's data on a real swarm", (
     expect((await site.run(['status', site.file])).out).toContain('Nobody can use web')
     await type('resume')
     expect(await site.lab.host('w2').must('curl -s 127.0.0.1:8000')).toBe('hello')
-    // The backup has restarted the only manager, which lists a worker as ready only once that has connected again.
-    await until('ready workers', 60_000, async () => {
-      const states = await site.lab.host('m1').must("docker node ls --format '{{.Status}}'")
-      return states.includes('Unknown') ? undefined : true
-    })
     expect(await type('plan', site.file)).toContain('no changes')
   })
 

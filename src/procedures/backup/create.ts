@@ -1,6 +1,7 @@
 import { createSwarmUnlockWrapperForOps } from '../../diagnosis/unlockKey.ts'
 import { scriptOp } from '../../os/scriptCall.ts'
 import { stepDefaults } from '../../os/steps.ts'
+import { factQuery } from '../../plan/fact.ts'
 import type { Check, HostName, Op, Step, StepId, Value } from '../../plan/step.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'
 import type { UcpSpec, ReplicaSpec } from '../../playbook/topology.ts'
@@ -23,7 +24,7 @@ import {
 import { archiveFileName, type PartName, substituteSetName } from '../../products/backupSets/set.ts'
 import { putBackIntoBalancers, takeOutOfBalancers } from '../../products/balancer/drain.ts'
 import { FATAL_LINE } from '../../products/docker/api.ts'
-import { buildHasQuorumCheck } from '../../products/docker/swarmFacts.ts'
+import { buildHasQuorumCheck, nodesSettledFact } from '../../products/docker/swarmFacts.ts'
 import { buildBootstrapperCommand } from '../../products/dtr/commands.ts'
 import { chooseHealthyManager, buildReplicaMinVersionChecks } from '../../products/dtr/queries.ts'
 import { pullImageScript } from '../../products/dtr/scripts.ts'
@@ -165,6 +166,11 @@ function buildBackUpSwarmStep(backup: BackupContext, host: HostName): Step {
   }
   const withUnlock = createSwarmUnlockWrapperForOps(topology, facts, host)
   const recovered = [isManager, ...listPassingHealthChecks(topology, facts, host)]
+  // The only manager loses touch with its workers. One that stays away is soon listed as down, and fails no backup.
+  const awaitWorkers: Op = {
+    await: [{ ...factQuery(nodesSettledFact, host), is: true }],
+    withinSeconds: 300,
+  }
   return buildStepForBackupPart(backup, 'swarm', host, {
     kind: 'backup.swarm',
     title: `Archive the swarm's state on ${host}, with its engine stopped`,
@@ -190,6 +196,7 @@ function buildBackUpSwarmStep(backup: BackupContext, host: HostName): Step {
       ...putBackIntoBalancers(topology, facts, host, ['ucp']),
       ...planEngineStop(topology, facts, host).revivals,
       ...buildUploadArchiveOps(backup, 'swarm'),
+      ...(hasOtherManagers ? [] : [awaitWorkers]),
     ],
     goal: [buildArchiveUploadedCheck(host, folder, archiveFileName('swarm')), ...recovered],
     withinSeconds: 300,

@@ -20,7 +20,7 @@ export const backupStepKinds: readonly KindPage[] = [
     kind: 'backup.swarm',
     title: 'Back up the swarm state from one manager',
     when: '`runbook backup create FILE`.',
-    does: 'Backs up /var/lib/docker/swarm on one manager. During the copy, the manager is taken out of the load balancer and Docker is stopped. The step then waits until the manager is healthy again. The swarm leader is chosen only if there is no other manager.',
+    does: 'Backs up /var/lib/docker/swarm on one manager. During the copy, the manager is taken out of the load balancer and Docker is stopped. The step then waits until the manager is healthy again. The swarm leader is chosen only if there is no other manager; the step then also waits until each worker has reconnected or is down.',
     care: 'While the manager is stopped, each quorum has one member less; the plan shows how many more may fail. Docker is restarted even if the backup fails.',
     mayInterrupt: 'the containers on the manager while its engine is stopped',
     sources: ['https://github.com/docker/docs/commits/main/ee/admin/backup/back-up-swarm.md'],

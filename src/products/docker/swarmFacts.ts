@@ -139,6 +139,20 @@ export const nodeListFact: Fact<readonly Node[]> = {
   parse: parseNodeList,
 }
 
+export const nodesSettledFact: Fact<boolean> = {
+  name: 'docker.nodessettled',
+  subject: () => 'the nodes of the swarm',
+  about:
+    'True if a manager knows of every node whether it is up or down; null on a host that is not a manager. A new leader knows it once each node has reconnected or missed its heartbeats.',
+  scope: 'cluster',
+  probe: () => LIST_NODES,
+  parse(exit) {
+    const nodes = parseNodeList(exit)
+    // A failed join leaves a node without a hostname, whose state stays unknown.
+    return nodes && nodes.every(({ id, hostname, state }) => state !== 'unknown' || hostname === id)
+  },
+}
+
 /** Looks up a swarm node by id or hostname. If several nodes share the hostname, prefers one that is up. */
 export const swarmNodeFact: Fact<Omit<Node, 'hostname'> & { readonly doubles: number }> = {
   name: 'docker.node',
@@ -386,6 +400,7 @@ export const swarmFacts: readonly Fact[] = [
   swarmStateFact,
   swarmMembersFact,
   nodeListFact,
+  nodesSettledFact,
   swarmNodeFact,
   nodeDutyFact,
   nodeTasksFact,

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { findSwarmOfHost } from '../../../../src/models/state/docker.ts'
+import { findNodeOfHost, findSwarmOfHost } from '../../../../src/models/state/docker.ts'
 import { checkSwarmRestore } from '../../../../src/procedures/restore/findings.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
 import { forecastPlan } from '../../../../src/plan/preview.ts'
@@ -55,6 +55,21 @@ it('keeps a swarm without UCP in a set of two parts, and brings it back on bare 
     const nodes = Object.values(findSwarmOfHost(again.simulation, 'm3')?.swarm.nodes ?? {})
     expect(nodes.filter(({ role }) => role === 'manager')).toHaveLength(3)
   }
+})
+
+it.each(['reconnects', 'is lost'])('a backup on the only manager is done once a worker %s', async fate => {
+  const { topology: whole } = await checkPlaybook('playbooks/swarm-ha.yml')
+  if (!whole?.swarm) throw new Error('swarm-ha is no good playbook')
+  const topology = backedUp({ ...whole, swarm: { ...whole.swarm, managers: ['m1'] } })
+  const { stage } = await example('swarm-ha')
+  const { simulation } = await simulateRun((await planned(topology, stage, products)).plan, stage, {})
+  const { plan } = await planned(topology, { ...stage, simulation }, creating('swarm-ha'))
+  const readyMs = simulation.clockMs + 90_000
+  Object.assign(findNodeOfHost(simulation, 'w1')?.node ?? {}, { readyMs })
+  Object.assign(simulation.hosts['w1']?.state ?? {}, { cutOff: fate === 'is lost' })
+  const made = await simulateRun(plan, { ...stage, simulation }, {})
+  expect(made.run.outcome).toBe('done')
+  expect(made.simulation.clockMs >= readyMs).toBe(fate === 'reconnects')
 })
 
 it('restores no set of a swarm with UCP into one without', () => {
