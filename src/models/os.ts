@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { getOsState, type OsState } from '../os/bareHost.ts'
 import { exit, exitWithLines } from '../os/exit.ts'
-import { START_SCRIPT_NAME } from '../os/unitScripts.ts'
+import { RESTART_SCRIPT_NAME, START_SCRIPT_NAME } from '../os/unitScripts.ts'
 import type { Exit } from '../plan/fact.ts'
 import type { Simulation, CommandModel } from '../twin/simulation.ts'
 import { simulateEngineStop } from './state/docker.ts'
@@ -21,6 +21,8 @@ export const osModel: CommandModel = (line, host, simulation, within) => {
   if (scriptName === 'runbook-os-zones') return exit(0, 'none\n')
   const scriptArg = args[3] ?? ''
   if (scriptName === START_SCRIPT_NAME) return within?.({ ...line, argv: ['systemctl', 'start', scriptArg] })
+  if (scriptName === RESTART_SCRIPT_NAME)
+    return within?.({ ...line, argv: ['systemctl', 'restart', scriptArg] })
   if (scriptName === 'runbook-os-file') return simulateStat(simulation, host, scriptArg)
   if (scriptName === 'runbook-os-audit') {
     const simulatedHost = simulation.hosts[host]

@@ -3,11 +3,11 @@ import { scriptOp } from './scriptCall.ts'
 
 /**
  * Defines the shell function `start_unit VERB UNIT [CHECK]`. If systemctl or the check fails, it prints the unit's journal
- * since the start, without repetitions. systemd refuses to start a unit that has failed too often, until its counter is reset.
+ * since the start, without repetitions. systemd limits starts, even those that succeed, until `reset-failed` clears the count.
  */
 export const START_UNIT = `start_unit() {
   began=$(date '+%F %T')
-  case $(systemctl show --property=ActiveState "$2") in *=failed) systemctl reset-failed "$2" ;; esac
+  systemctl reset-failed "$2" 2>/dev/null
   systemctl "$1" "$2" && "\${3:-true}" "$2" && return
   journalctl --unit="$2" --since="$began" --lines=200 --output=cat --no-pager | awk '!/restart job|Consumed / && !seen[$0]++' | tail -n 12 >&2
   return 1
@@ -45,6 +45,13 @@ export const START_SCRIPT_NAME = 'runbook-os-start'
 /** Starts a unit that tells systemd when it is ready. */
 export function buildStartOp(unit: string, timeoutSeconds: number): Op {
   return scriptOp(`${START_UNIT}\nstart_unit start "$1"`, START_SCRIPT_NAME, [unit], timeoutSeconds)
+}
+
+export const RESTART_SCRIPT_NAME = 'runbook-os-restart'
+
+/** Restarts a unit that tells systemd when it is ready. */
+export function buildRestartOp(unit: string, timeoutSeconds: number): Op {
+  return scriptOp(`${START_UNIT}\nstart_unit restart "$1"`, RESTART_SCRIPT_NAME, [unit], timeoutSeconds)
 }
 
 /** Starts any unit, and fails unless it stays up. */

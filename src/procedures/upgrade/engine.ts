@@ -3,6 +3,7 @@ import { findManagersWithQuorum, diagnoseHost } from '../../diagnosis/hosts.ts'
 import { isOrphanedNode } from '../../diagnosis/orphans.ts'
 import { createSwarmUnlockWrapperForOps } from '../../diagnosis/unlockKey.ts'
 import { stepDefaults, serviceRunningCheck } from '../../os/steps.ts'
+import { buildRestartOp } from '../../os/unitScripts.ts'
 import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
 import type { Check, HostName, Op, Step, StepId } from '../../plan/step.ts'
 import type { IntermediateEngine, Topology } from '../../playbook/topology.ts'
@@ -76,7 +77,7 @@ export function buildUpgradeEngineStep(
       // Installing Docker's Debian packages restarts Docker, so the swarm may have to be unlocked afterwards.
       ...withUnlock(packages.install),
       { exec: { argv: ['systemctl', 'enable', 'docker'] }, timeoutSeconds: 60 },
-      ...withUnlock([{ exec: { argv: ['systemctl', 'restart', 'docker'] }, timeoutSeconds: 300 }]),
+      ...withUnlock([buildRestartOp('docker', 300)]),
       ...(restartOps.length === 0 ? [] : [{ await: upChecks, withinSeconds: 900 }, ...restartOps]),
       { await: recoveredChecks, withinSeconds: 900 },
       ...putBackIntoBalancers(topology, facts, host, balancedProducts),

@@ -11,7 +11,7 @@ const fileSays = (path: string, text: string): boolean =>
 
 const restarts = `case $1 in
   show) echo LoadState=loaded; echo ActiveState=active; echo UnitFileState=enabled ;;
-  enable | is-active) ;;
+  enable | is-active | reset-failed) ;;
   *) sleep 0.3; echo "$*" >>$root/calls ;;
 esac
 `

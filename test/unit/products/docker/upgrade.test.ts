@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import { RESTART_SCRIPT_NAME } from '../../../../src/os/unitScripts.ts'
 import { stopService } from '../../../../src/models/faults/damage.ts'
 import { findSwarmOfHost } from '../../../../src/models/state/docker.ts'
 import { checkEngines } from '../../../../src/procedures/apply/docker/findings.ts'
@@ -58,9 +59,11 @@ describe('an upgrade of engines', () => {
     expect(words?.[0]).toContain('docker node update --availability drain')
     expect(words?.[0]).toMatch(/ m2$/)
     // Active again before the restart: a drained node's engine leaves containers on overlay networks down.
-    const order = [/--availability active/, /apt-get[^]*install|runbook-apt/, /systemctl restart/].map(part =>
-      words?.findIndex(line => part.test(line)),
-    )
+    const order = [
+      /--availability active/,
+      /apt-get[^]*install|runbook-apt/,
+      /runbook-os-restart docker/,
+    ].map(part => words?.findIndex(line => part.test(line)))
     expect(order).toEqual([2, expect.any(Number), expect.any(Number)])
     expect(order).toEqual([...order].sort((a = 0, b = 0) => a - b))
     const after = await look(topology, stageOf(topology, done.simulation))
@@ -110,7 +113,7 @@ describe('an upgrade of engines', () => {
         { ...stage, facts },
         {
           heard(host, { argv }) {
-            if (host === 'm2' && argv.join(' ') === 'systemctl restart docker') wrongReadings = readings
+            if (host === 'm2' && argv.includes(RESTART_SCRIPT_NAME)) wrongReadings = readings
           },
         },
       )

@@ -38,7 +38,7 @@ describe('an engine upgrade of a host that clients are sent to', () => {
       /haproxy-idle/,
       /availability drain/,
       /availability active/,
-      /systemctl restart docker/,
+      /runbook-os-restart docker/,
       /dtr\.ping[\s\S]*dtr\.cluster/,
       /haproxy-set ready dtr_http\S*\/d2/,
       /loadBalancer\.haproxy.*"d2":"up"/,

@@ -42,7 +42,7 @@ describe('a service that is restarted', () => {
         notInPlan: [],
       })
       expect(readFileSync(`${machine.root}/run/app`, 'utf8')).toBe(content)
-      expect(calls()).toBe('enable app\nrestart app\n')
+      expect(calls()).toBe('enable app\nreset-failed app\nrestart app\n')
       expect(await machine.apply(steps(content))).toMatchObject({
         said: { Settings: 'hold', App: 'hold' },
         changed: [],
@@ -54,7 +54,7 @@ describe('a service that is restarted', () => {
     unit('active enabled\n')
     writeFileSync(`${machine.root}/stale`, '')
     await machine.apply(steps('one', 'reloaded'))
-    expect(calls()).toBe('enable app\ndaemon-reload\nreload-or-restart app\n')
+    expect(calls()).toBe('enable app\ndaemon-reload\nreset-failed app\nreload-or-restart app\n')
   })
 
   it('is started where it does not run, and left alone where it was only to be enabled', async () => {
@@ -63,7 +63,7 @@ describe('a service that is restarted', () => {
     calls()
     unit('inactive enabled\n')
     expect(await machine.apply(steps('one'))).toMatchObject({ changed: ['App'] })
-    expect(calls()).toBe('enable app\nrestart app\n')
+    expect(calls()).toBe('enable app\nreset-failed app\nrestart app\n')
     unit('active disabled\n')
     expect(await machine.apply(steps('one'))).toMatchObject({ changed: ['App'] })
     expect(calls()).toBe('enable app\n')

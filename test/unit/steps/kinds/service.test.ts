@@ -24,9 +24,13 @@ describe('a service', () => {
   beforeAll(loadStepTools)
 
   it.each([
-    ['running', true, ['systemctl enable chrony', 'systemctl start chrony']],
+    ['running', true, ['systemctl enable chrony', 'systemctl reset-failed chrony', 'systemctl start chrony']],
     ['stopped', false, ['systemctl disable chrony', 'systemctl stop chrony']],
-    ['running', false, ['systemctl disable chrony', 'systemctl start chrony']],
+    [
+      'running',
+      false,
+      ['systemctl disable chrony', 'systemctl reset-failed chrony', 'systemctl start chrony'],
+    ],
     ['stopped', true, ['systemctl enable chrony', 'systemctl stop chrony']],
   ] as const)('that is %s, enabled %s', (state, enabled, commands) => {
     const { goal, run, risk } = made(service(state, enabled))
@@ -38,7 +42,7 @@ describe('a service', () => {
   it('is enabled by its real name when the step names an alias', () => {
     const { run } = made(service('running', true, 'mysql'))
     expect(runWithStubs(run, { systemctl: SYSTEMCTL }).stdout).toBe(
-      'systemctl enable mariadb.service\nsystemctl start mysql\n',
+      'systemctl enable mariadb.service\nsystemctl reset-failed mysql\nsystemctl start mysql\n',
     )
   })
 

@@ -41,3 +41,9 @@ it('a unit fails that is active at every look, but never for long', () => {
 it('a start that fails shows the journal', () => {
   expect(start([], 1)).toBe('line 7: no such key\n')
 })
+
+it("a unit starts although it has used up systemd's limit of starts without failing", () => {
+  const { run } = made({ kind: 'service', name: 'app', state: 'running', enabled: true })
+  const systemctl = 'case $1 in reset-failed) : >"$0.reset" ;; start) [ -e "$0.reset" ] ;; esac'
+  expect(runWithStubs(run, { date: '', journalctl: '', systemctl }).code).toBe(0)
+})
