@@ -258,6 +258,15 @@ describe('members', () => {
     expect(events).toEqual(['remove@n1', 'add@n4', 'restart@n4'])
   })
 
+  it('that are stopped leave before their successor joins, although their host answers', async () => {
+    const { type, edit, events, simulation, stop } = await openSite(VOTING)
+    stop('n3')
+    edit(writePlaybook(VOTING, REPLACED))
+    getOsState(simulation, 'n4').archive['db-server'] = { version: '1.0', unit: 'db' }
+    await type('apply --yes --prune', 0)
+    expect(events).toEqual(['remove@n1', 'add@n4', 'restart@n4'])
+  })
+
   it('that have lost their data are removed and added again', async () => {
     const { type, empty, events } = await openSite(VOTING)
     empty('n1')

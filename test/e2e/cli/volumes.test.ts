@@ -316,6 +316,15 @@ describe('a lost volume', () => {
     expect(openVolumeAsClient(site.simulation, 'shop_orders')).toBeUndefined()
   })
 
+  it('whose move to another node fails is served from its old node again', async () => {
+    await openShop(failToLoad(() => true))
+    untieDatabase()
+    await succeed('apply FILE --yes')
+    await succeed('backup create FILE --yes')
+    expect((await run('restore FILE --volume orders --to w2')).code).toBe(15)
+    expect(listOrders()).toEqual(ROWS)
+  })
+
   it('whose restore has failed is started by no other command, and a new plan brings it back', async () => {
     let isFailing = true
     await openShop(failToLoad(() => isFailing))

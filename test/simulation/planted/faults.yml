@@ -827,3 +827,27 @@
   wrong: 'const survivors = current.length > 1 ? current : running'
   life: a manager that was given up is not chosen as the survivor
   rule: data
+
+- name: a failed restore of a volume onto another node starts its service on that node, without its data
+  area: restore
+  blind: true
+  right: 'host: hostWithOldData ?? targetHost }'
+  wrong: 'host: targetHost ?? hostWithOldData }'
+  test: cli/volumes.test.ts
+  title: whose move to another node fails
+
+- name: a stopped former member of a service counts as running, so it is not removed before its replacement joins
+  area: quorums
+  blind: true
+  right: 'hasVotes && !(running && checkHolds(running, facts)))'
+  wrong: 'hasVotes && !running)'
+  test: serviceClusters.test.ts
+  title: that are stopped leave before their successor joins
+
+- name: quorum recovery starts the stopped managers before it has moved the running ones, which can revive the old swarm
+  area: quorums
+  blind: true
+  right: 'Number(isInSwarm(b)) - Number(isInSwarm(a))'
+  wrong: 'Number(isInSwarm(a)) - Number(isInSwarm(b))'
+  test: recover/quorumLoss.test.ts
+  title: before it starts a stopped one

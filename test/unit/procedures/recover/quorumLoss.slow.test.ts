@@ -1,4 +1,5 @@
 import { beforeAll, describe, expect, it } from 'vitest'
+import { stopService } from '../../../../src/models/faults/damage.ts'
 import { ensureEngineState, findNodeOfHost, findSwarmOfHost } from '../../../../src/models/state/docker.ts'
 import { simulateReplicaCrash, getSimulatedDtr } from '../../../../src/models/state/dtr.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
@@ -78,6 +79,15 @@ it('keeps the manager that leads already, also while its databases are off: anot
   const half = new Map([...facts, swarm('m1', false), swarm('m2', false), swarm('m3', true), off])
   const steps = planNewManagerCluster([])({ topology: cluster.topology, facts: half, after: [] })
   expect(steps[0]).toMatchObject({ kind: 'docker.refound', host: 'm3' })
+})
+
+it('moves a running manager to the new swarm before it starts a stopped one', async () => {
+  const simulation: Simulation = structuredClone(cluster.stage.simulation)
+  stopService(simulation, 'm1', 'docker')
+  const { facts } = await cluster.look(simulation, quorumLoss.products([]))
+  const steps = planNewManagerCluster([])({ topology: cluster.topology, facts, after: [] })
+  const rejoined = steps.filter(({ kind }) => kind === 'ucp.rejoin').map(({ host }) => host)
+  expect(rejoined).toEqual(['m3', 'm1'])
 })
 
 it('waits for a manager that has joined and is not well yet, when it is resumed', async () => {
