@@ -24,6 +24,8 @@ import { isBalancedNameDown, listRouteOpenChecks } from './ucpRoute.ts'
 const section = 'Load balancer'
 
 export function planManagedBalancer(context: Context, spec: ManagedSpec): readonly Step[] {
+  // A recovery may leave out every balancer.
+  if (spec.hosts.length === 0) return []
   const steps = spec.hosts.flatMap(host => [
     installBalancerStep(context, spec, host),
     configureBalancerStep(context, spec, host),

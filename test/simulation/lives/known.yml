@@ -1083,3 +1083,6 @@ a wipe is seen by the last old member although its configuration is deleted:
 a wipe is seen by the last old member although its restart broke off:
   - 'registry-ha: backup create; stop r1 docker-registry; next-run fails 6 0; apply; lose-storage; replace-disk r2; replace-disk r3'
   - status RB1123; restore 0 restore.images
+a recovery that leaves out the only balancer of a shared address does not crash:
+  - 'dtr-ha: set loadBalancer.address "198.51.100.7"; apply; power-off lb1; recover lb-loss --without lb1'
+  - recover lb-loss 12
