@@ -9,6 +9,7 @@ import {
 } from '../../products/registry/formerMembers.ts'
 import { listGarbageQueries, reportGarbage } from '../../products/registry/garbage.ts'
 import { planGarbageCollection } from '../apply/registry/collect.ts'
+import { warnOfInterruptions } from '../apply/registry/findings.ts'
 import { products } from './products.ts'
 
 /** The product plugins for garbage collection (`runbook collect`). The load balancer plugin is kept, to re-enable any drained hosts. */
@@ -27,6 +28,7 @@ export const collectProducts: readonly Product[] = products.map(product => {
       findings: (topology, facts) => [
         ...reportHostsBlockingGarbageCollection(topology, facts),
         ...reportGarbage(topology, facts),
+        ...warnOfInterruptions(topology, facts),
       ],
     }
   if (product.name !== 'loadBalancer') return disableProduct(product)

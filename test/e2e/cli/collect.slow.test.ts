@@ -1,4 +1,6 @@
-import { afterAll, beforeAll, expect, it } from 'vitest'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import type { Connect } from '../../../src/hosts/session.ts'
 import { registryPaths } from '../../../src/products/registry/paths.ts'
 import { operate, type Operated } from './operated.ts'
@@ -29,9 +31,20 @@ afterAll(() => site.close())
 it('says in a dry run what goes, and that it does not come back', async () => {
   const { code, text } = await site.type('runbook collect registry-ha.yml --dry-run')
   expect(code).toBe(0)
-  expect(text).not.toContain('nothing is irreversible')
+  expect(text).not.toMatch(/nothing is irreversible|RB1058/)
   expect(text).toMatch(/cannot be undone:? Delete the layers/)
   expect(text).toContain('0 of 9 blobs belong to no image and would be deleted')
+})
+
+it('warns of what clients notice if its restarts carry out an edit', async () => {
+  const path = join(site.folder, 'registry-ha.yml')
+  const playbook = readFileSync(path, 'utf8')
+  onTestFinished(() => writeFileSync(path, playbook))
+  for (const { files } of Object.values(site.simulation.hosts))
+    for (const file of Object.keys(files).filter(name => name.includes('record')))
+      Reflect.deleteProperty(files, file)
+  writeFileSync(path, playbook.replace('env:REGISTRY_SECRET', 'env:CI_PASSWORD'))
+  expect((await site.type('runbook collect registry-ha.yml --dry-run')).text).toContain('RB1058')
 })
 
 it('runs with --yes although the dry run could not tell, and says what went', async () => {

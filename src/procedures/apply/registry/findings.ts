@@ -33,13 +33,17 @@ export function listRegistryFindings(topology: Topology, facts: Facts): readonly
     ...reportLossOfSchema1(spec, facts),
     ...findImagesLeftBehind(topology, spec, facts, order),
     ...findImagesOnEarlierMembers(topology, spec, facts),
-    ...describeInterruptions(topology, spec, facts, order).map((message): Finding => ({
-      code: 'RB1058',
-      severity: 'warning',
-      path: ['registry'],
-      message,
-    })),
+    ...warnOfInterruptions(topology, facts),
   ]
+}
+
+/** Says what clients notice while the members are restarted with the playbook's settings. */
+export function warnOfInterruptions(topology: Topology, facts: Facts): readonly Finding[] {
+  const { registry: spec } = topology
+  if (!spec) return []
+  const order = listRegistryHostsInRestartOrder(topology, spec, facts)
+  const messages = describeInterruptions(topology, spec, facts, order)
+  return messages.map(message => createFinding('RB1058', ['registry'], message))
 }
 
 function reportLossOfSchema1(spec: RegistrySpec, facts: Facts): readonly Finding[] {
