@@ -1,7 +1,12 @@
 /** Decides which backup set has the newest sound copy of some data. `status`, the guards and `restore` all ask here. */
 import type { Topology } from '../playbook/topology.ts'
 import type { Assessment, Damage, Mark } from '../products/backupSets/assessment.ts'
-import { type BackupSet, nameStorage, type StoredDataPart } from '../products/backupSets/set.ts'
+import {
+  archiveFileName,
+  type BackupSet,
+  nameStorage,
+  type StoredDataPart,
+} from '../products/backupSets/set.ts'
 import { describeFailedTrial, isProof, type Trials } from '../products/backupSets/trials.ts'
 import { formatCount } from '../products/inventory/inventory.ts'
 
@@ -117,6 +122,34 @@ export function chooseSetWithNewestTags<Set extends ListedSet>(sets: readonly Se
     set?.dtr !== undefined && set.images?.kind !== 'snapshot' && areOfSameRegistry(set, best.set)
   const laterSets = sets.slice(0, sets.indexOf(best))
   return laterSets.find(later => hasSameDtr(later) && lacksOnlyLayers(later)) ?? best
+}
+
+/**
+ * Finds a later set of the same plain swarm that was passed over only for its volumes or services. It has the newer configs and
+ * secrets. Its manager must still be one, because a swarm comes back only at that address.
+ */
+export function findSetWithNewerSwarm<Set extends ListedSet>(
+  { swarm, hosts }: Topology,
+  sets: readonly Set[],
+  { set: name, swarm: { clusterId } }: BackupSet,
+): Set | undefined {
+  const isManager = ({ host, address }: BackupSet['swarm']): boolean =>
+    swarm?.managers.includes(host) === true && hosts[host]?.address === address
+  const index = sets.findIndex(set => set.name === name)
+  const laterSets = sets.slice(0, Math.max(index, 0)).filter(({ set }) => set?.swarm.clusterId === clusterId)
+  if (laterSets.some(isSoundSet)) return undefined
+  return laterSets.find(({ set, missing, damage }) => {
+    const isIntact = missing.length === 0 && SWARM_FILES.every(file => damage[file] === undefined)
+    return set && isIntact && isManager(set.swarm)
+  })
+}
+
+/** The files of a set from which its swarm is restored. The papers have the unlock key. */
+export const SWARM_FILES = ['set.json', archiveFileName('papers'), archiveFileName('swarm')]
+
+export function withSwarmOf(later: ListedSet | undefined, set: BackupSet): BackupSet {
+  if (!later?.set) return set
+  return { ...set, versions: later.set.versions, swarm: { ...later.set.swarm, laterSet: later.name } }
 }
 
 /**

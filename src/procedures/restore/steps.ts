@@ -74,10 +74,13 @@ export function restoreFolderOf({ spool, set }: RestoreSource): string {
   return `${spool}/restore-${set.set}`
 }
 
+const nameSetOfSwarm = ({ set }: RestoreSource): string => set.swarm.laterSet ?? set.set
+
 export function buildFetchArchiveOp(source: RestoreSource, part: PartName): Op {
   const file = archiveFileName(part)
+  const isOfSwarm = part === 'swarm' || part === 'papers'
   return {
-    fetch: `${source.set.set}/${file}`,
+    fetch: `${isOfSwarm ? nameSetOfSwarm(source) : source.set.set}/${file}`,
     to: `${restoreFolderOf(source)}/${file}`,
     mode: '0600',
     sha256: source.sha256[part] ?? '',
@@ -100,7 +103,7 @@ export function buildRestoreSwarmStep(
     ...stepDefaults,
     id: `restore.swarm@${host}`,
     kind: 'restore.swarm',
-    title: `Restore the swarm from set ${source.set.set} on ${host}, its only manager for now`,
+    title: `Restore the swarm from set ${nameSetOfSwarm(source)} on ${host}, its only manager for now`,
     section: 'Restore',
     host,
     needs,

@@ -55,9 +55,10 @@ function listContents(source: RestoreSource, pending: readonly Step[]) {
   const partsInSet = PARTS.filter(
     ({ part }) => set.parts.includes(part) || (part === 'images' && hasSnapshot),
   )
-  const clusterContents = partsInSet.map(({ data: name, kinds }) => {
+  const clusterContents = partsInSet.map(({ part, data: name, kinds }) => {
     const isRestored = pending.some(step => kinds.includes(step.kind))
-    return { name, isRestored }
+    const laterSet = isRestored && part === 'swarm' && set.swarm.laterSet
+    return { name: laterSet ? `${name}, from the later set ${laterSet}` : name, isRestored }
   })
   const fetchOps = pending.flatMap(step => step.run).filter(op => 'fetch' in op)
   const fetchedFiles = fetchOps.map(op => op.fetch)

@@ -43,6 +43,8 @@ export interface BackupSet {
     readonly clusterId: string
     /** The playbook's managers that the swarm had gone on without. Their state is older than this backup. */
     readonly withoutManagers?: readonly string[]
+    /** The later set from which a restore takes the swarm. It is never stored. */
+    readonly laterSet?: string
   }
   /** Whether UCP encrypted its backup archive with a passphrase. */
   readonly ucp: { readonly encrypted: boolean }

@@ -11,8 +11,10 @@ import { type Loss, listLossQueries, findLosses, wouldHideLoss } from '../../dia
 import {
   chooseSetWithNewestTags,
   explainDamage,
+  findSetWithNewerSwarm,
   listCompleteSetsBestFirst,
   type WantedData,
+  withSwarmOf,
 } from '../../diagnosis/soundSets.ts'
 import { SET_DAMAGED } from '../../findings/backups.ts'
 import { type Finding, means } from '../../findings/finding.ts'
@@ -172,7 +174,9 @@ function judgeLoss(
   const candidates = sets.filter(({ set: backupSet }) => backupSet && loss.isRestorableFrom(backupSet))
   const [best] = listCompleteSetsBestFirst(topology, candidates)
   if (best === undefined) return undefined
-  const newest = chooseSetWithNewestTags(candidates, best)
+  const chosen = chooseSetWithNewestTags(candidates, best)
+  const set = chosen.set && withSwarmOf(findSetWithNewerSwarm(topology, sets, chosen.set), chosen.set)
+  const newest = { ...chosen, ...(set && { set }) }
   const restore = formatCommand({ verb: 'restore', file, flags: { backup: newest.name } })
   const mismatches = newest.set ? checkBackupIsRestorable(topology, newest.set, facts) : []
   const report = reportRestorableBackup(loss, newest, restore, mismatches)

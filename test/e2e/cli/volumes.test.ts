@@ -217,6 +217,24 @@ describe('a lost volume', () => {
     expect(listOrders()).toEqual([...ROWS, 'late'])
   })
 
+  it('comes from the older set, and the lost swarm from the later one unless that is damaged', async () => {
+    await openShop()
+    await succeed('backup create FILE --yes --set first')
+    site.simulation.clockMs += 3_600_000
+    readEngineState(site.simulation, 'w1').volumes['shop_orders'] = newVolume(site.simulation.clockMs)
+    const getSwarm = () => Object.values(getSwarms(site.simulation))[0]
+    Object.assign(getSwarm() ?? {}, { configs: { late: 'made by hand' } })
+    await run('backup create FILE --yes --set second')
+    site.reinstall(['m1', 'w1', 'w2'])
+    expect(await followStatus()).toContain('configs and secrets, from the later set second')
+    expect([listOrders(), getSwarm()?.configs]).toEqual([ROWS, { late: 'made by hand' }])
+    site.reinstall(['m1', 'w1', 'w2'])
+    appendFileSync(join(site.folder, 'backups/second/swarm.tar'), 'damage')
+    const text = await succeed('restore FILE --dry-run')
+    expect(text).toContain('the later set second has a newer copy of the swarm, but cannot be used')
+    expect(text).toContain('Restore the swarm from set first')
+  })
+
   it('comes from the older set if its later copy is damaged, and the restore says so', async () => {
     await openShop()
     await succeed('backup create FILE --yes --set first')
