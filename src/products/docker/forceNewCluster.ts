@@ -31,14 +31,15 @@ export const quorumRecoveryCommands = [
 ] as const
 
 /**
- * Wraps `docker`, so that it repeats a command for up to 30 s while the engine says that it is no manager.
+ * Wraps `docker`, so that it repeats a command for up to two minutes while the engine says that it is no manager.
  * An engine says so, and does nothing, while it restarts its swarm node after an error (moby, daemon/cluster/noderunner.go).
+ * The pause before each restart doubles, up to 30 s.
  */
 const PATIENT_DOCKER_FUNCTION = `docker() {
   repeats=0
   until { refusal=$(command docker "$@" 2>&1 >&3); } 3>&1; do
     docker_code=$? repeats=$((repeats+1))
-    case $refusal in *'not a swarm manager'*) [ "$repeats" -gt 30 ] || { sleep 1; continue; } ;; esac
+    case $refusal in *'not a swarm manager'*) [ "$repeats" -gt 120 ] || { sleep 1; continue; } ;; esac
     printf '%s\\n' "$refusal" >&2; return "$docker_code"
   done
 }`

@@ -70,13 +70,20 @@ describe('founding the swarm anew', () => {
     ])
   })
 
-  it('repeats a command that the engine refuses while it restarts its swarm node', async () => {
-    const one = host(`  "swarm update"*" 1") mkdir $BENCH/restarted 2>/dev/null &&
-      { echo 'Error response from daemon: This node is not a swarm manager.' >&2; exit 1; } ;;${answers}`)
-    const { code, stderr } = await refound(one)
-    expect({ code, stderr }).toEqual({ code: 0, stderr: '' })
-    expect(await one.calls(/snapshot-interval/)).toHaveLength(3)
-  })
+  it.each([
+    ['once', 1, 0],
+    ['for longer than its longest pause of 30 s', 55, 0],
+    ['for more than two minutes', 121, 1],
+  ])(
+    'repeats a command that the engine refuses %s while it restarts its swarm node',
+    async (_, refusals, code) => {
+      const one = host(`  "swarm update"*" 1") [ "$(grep -c 'interval 1$' $BENCH/calls)" -gt ${refusals} ] ||
+      { echo 'This node is not a swarm manager.' >&2; exit 1; } ;;${answers}`)
+      const stderr = code === 0 ? '' : 'This node is not a swarm manager.\n'
+      expect(await refound(one)).toMatchObject({ code, stderr })
+      expect(await one.calls(/snapshot-interval/)).toHaveLength(code === 0 ? refusals + 2 : refusals)
+    },
+  )
 
   it.each([
     ['refuses or ignores connections', 'a:7 b:28', 0],
