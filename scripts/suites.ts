@@ -86,7 +86,7 @@ export const suites: readonly Suite[] = [
   },
   // Beside the lab, the tutorial does not always end within its time limit.
   { id: 'packed', command: '.ci/packed', needsBuild: true, runsAlone: true },
-  { id: 'from-git', command: '.ci/from-git' },
+  { id: 'from-git', command: '.ci/from-git', runsAlone: true },
 
   { id: 'sim/sweep', command: `${bundled} test/simulation/sweep/sweep.ts` },
   { id: 'sim/sweep-changes', command: `${bundled} test/simulation/sweep/sweep.ts --all` },
@@ -132,8 +132,8 @@ export const suites: readonly Suite[] = [
     id: `lab/${name}`,
     command: `${labTests} ${files.map(toLabPath).join(' ')}`,
     env: longLab,
-    // No request may fail in a rolling update. On a busy machine, about one in 600 gets a 502.
-    ...(name === 'stacks' && { runsAlone: true as const }),
+    // No request may fail in a rolling update. On a busy machine, about one in 600 gets a 502. `package` types the tutorial.
+    ...(['stacks', 'package'].includes(name) && { runsAlone: true as const }),
   })),
   { id: 'lab/drills', command: 'tsx test/lab/drills/drills.ts lab', env: longLab, needsBuild: true },
   { id: 'lab/faults', command: 'tsx test/lab/faults/faults.ts', needsBuild: true },
