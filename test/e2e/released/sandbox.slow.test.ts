@@ -92,6 +92,8 @@ describe.each(releasesWith('status'))('what %s printed', { timeout: 120_000 }, (
     })
     const tag = before?.images.web.split(':')[1] ?? ''
     expect(tag).not.toBe(last?.images.web.split(':')[1])
+    // The release's own backup gets older each day, and `status` ends with 0 only if none is due.
+    run('backup create stack.yml --yes')
     expect(run('status stack.yml --verbose')).toContain(`web ${tag}`)
   })
 
