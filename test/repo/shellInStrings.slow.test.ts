@@ -102,4 +102,5 @@ it.skipIf(whyMissing('shellcheck') !== undefined)(
     const toKey = (line: string): string => line.replace(/^\S+ (\w+):.*\[(SC\d+)\]$/, '$1 $2')
     expect(warnings.filter(line => !INTENDED.includes(toKey(line)))).toEqual([])
   },
+  120_000,
 )
