@@ -6,6 +6,7 @@ import { build } from 'esbuild'
 import { compile, type JSONSchema } from 'json-schema-to-typescript'
 import { format, type FormatConfig } from 'oxfmt'
 import { SHORT_LISTS, SHORT_MAPS } from '../src/playbook/shortForms.ts'
+import { storedSchemas } from './storedSchemas.ts'
 
 const root = new URL('../', import.meta.url)
 const headerOf = (schema: string): string =>
@@ -29,7 +30,31 @@ export async function generate(): Promise<{ readonly [path: string]: string }> {
     'src/playbook/generated/team.gen.ts': await types('team', 'TeamFile', JSON.parse(team) as JSONSchema),
     'src/playbook/generated/validateTeam.gen.js': await validator('team', JSON.parse(team) as object),
     'src/playbook/generated/validateTeam.gen.d.ts': `${headerOf('team')}${declarationsOf('TeamFile', 'team')}`,
+    'src/plan/stored.gen.js': await storedValidators(),
+    'src/plan/stored.gen.d.ts': storedDeclarations,
   }
+}
+
+const storedHeader = '// Made from scripts/storedSchemas.ts by `npm run generate`. Do not edit.\n'
+const storedKinds = Object.keys(storedSchemas)
+
+const storedDeclarations = `${storedHeader}interface Validate {
+  (data: unknown): boolean
+  errors?: readonly { instancePath: string; params: { missingProperty?: string } }[] | null
+}
+${storedKinds.map(kind => `export declare const ${kind}: Validate\n`).join('')}`
+
+/** Makes one validator for each kind of stored file. Each stops at the first error, which keeps its code small. */
+async function storedValidators(): Promise<string> {
+  const ajv = new Ajv2020({
+    schemas: storedSchemas,
+    messages: false,
+    strict: true,
+    allowUnionTypes: true,
+    code: { source: true, esm: true, optimize: true },
+  })
+  const made = standalone.default(ajv, Object.fromEntries(storedKinds.map(kind => [kind, kind])))
+  return `${storedHeader}${await minify(made)}`
 }
 
 /** Removes what only short forms and `hostsFrom` allow. Editors need that; types and validator get a playbook written out. */
@@ -111,8 +136,12 @@ async function validator(of: string, schema: object): Promise<string> {
     code: { source: true, esm: true, optimize: true },
   })
   const made = inPlace(standalone.default(ajv, ajv.compile(rulesOf(schema) as object)))
+  return `${headerOf(of)}${await minify(made)}`
+}
+
+async function minify(code: string): Promise<string> {
   const bundled = await build({
-    stdin: { contents: made, resolveDir: fileURLToPath(root), loader: 'js' },
+    stdin: { contents: code, resolveDir: fileURLToPath(root), loader: 'js' },
     bundle: true,
     write: false,
     format: 'esm',
@@ -122,7 +151,7 @@ async function validator(of: string, schema: object): Promise<string> {
     minifySyntax: true,
     minifyIdentifiers: true,
   })
-  return `${headerOf(of)}/* eslint-disable */\n${bundled.outputFiles[0]?.text ?? ''}`
+  return `/* eslint-disable */\n${bundled.outputFiles[0]?.text ?? ''}`
 }
 
 /** What a schema demands, without what it says to people: the validator would carry it along. */

@@ -1,3 +1,5 @@
+import { parseStored } from '../plan/stored.ts'
+
 /** Size and checksum of a stored file, before any encryption by the store. */
 export interface StoredFile {
   readonly bytes: number
@@ -73,20 +75,7 @@ export async function writeRecord(
 /** Reads a file's metadata record. Returns undefined if the record is missing or incomplete. */
 export async function readRecord(store: TextReader, name: string): Promise<StoredRecord | undefined> {
   const text = await store.text(recordFileName(name))
-  return text === undefined ? undefined : parseStoredFileMetadata(text)
-}
-
-function parseStoredFileMetadata(text: string): StoredRecord | undefined {
-  try {
-    const value = JSON.parse(text) as Partial<StoredRecord> | null
-    const isValid =
-      value?.format === 'runbook.kept/1' &&
-      typeof value.bytes === 'number' &&
-      /^[0-9a-f]{64}$/.test(value.sha256 ?? '')
-    return isValid ? (value as StoredRecord) : undefined
-  } catch {
-    return undefined
-  }
+  return text === undefined ? undefined : parseStored<StoredRecord>('fileRecord', text).content
 }
 
 // oxlint-disable-next-line typescript/require-await -- a stream of one piece

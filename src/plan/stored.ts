@@ -1,0 +1,39 @@
+/** Checks the files that hosts and stores hand back, before anything uses them. scripts/storedSchemas.ts has the schemas. */
+import * as validators from './stored.gen.js'
+
+export type StoredKind = keyof typeof validators
+
+/** A file's content, or why it cannot be used, as the rest of a sentence about the file: 'is not JSON'. */
+export type Checked<Content> =
+  | { readonly content: Content; readonly problem?: undefined }
+  | { readonly content?: undefined; readonly problem: string }
+
+const MAX_CHARACTERS = 32 * 2 ** 20
+/** Functions that walk a value call themselves, and must not run out of stack. */
+const MAX_DEPTH = 64
+const MAX_SHOWN_PATH = 80
+
+/** Parses a file and checks it against the schema of its kind, which must guarantee `Content`. Never throws. */
+export function parseStored<Content>(kind: StoredKind, text: string): Checked<Content> {
+  if (text.length > MAX_CHARACTERS) return { problem: 'is too large' }
+  let value: unknown
+  try {
+    value = JSON.parse(text)
+  } catch {
+    return { problem: 'is not JSON' }
+  }
+  if (!isWithinLimits(value, MAX_DEPTH)) return { problem: 'is nested too deeply, or has an infinite number' }
+  const validate = validators[kind]
+  if (validate(value)) return { content: value as Content }
+  const { instancePath = '', params } = validate.errors?.[0] ?? {}
+  const missingKey = params?.missingProperty
+  const path = `${instancePath}/${missingKey ?? ''}`.replace(/^\/|\/$/g, '').slice(0, MAX_SHOWN_PATH)
+  if (path === '') return { problem: 'does not have the expected form' }
+  return { problem: missingKey === undefined ? `has an unexpected value at '${path}'` : `lacks '${path}'` }
+}
+
+function isWithinLimits(value: unknown, depth: number): boolean {
+  if (typeof value === 'number') return Number.isFinite(value)
+  if (typeof value !== 'object' || value === null) return true
+  return depth > 0 && Object.values(value).every(member => isWithinLimits(member, depth - 1))
+}
