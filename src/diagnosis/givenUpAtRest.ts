@@ -20,7 +20,7 @@ import {
 import { type DtrMembership, type LeftoverReplica, readDtrMembership } from './dtrMembers.ts'
 import { diagnoseHost, hasManagerState } from './hosts.ts'
 import { namePeer } from './peers.ts'
-import { findNewestRecord, readRecordCopies } from './record.ts'
+import { findAgreedRecord, readRecordCopies } from './record.ts'
 import { diagnoseSwarm } from './swarm.ts'
 
 export function findGivenUpHostsAtRest(topology: Topology, facts: Facts): readonly HostName[] {
@@ -89,7 +89,7 @@ export function findDroppedReplicasAtRest(topology: Topology, facts: Facts): rea
 }
 
 export function listHostsRecordedAsGivenUp({ name, ucp }: Topology, facts: Facts): readonly HostName[] {
-  return findNewestRecord(readRecordCopies(name, ucp?.managers ?? [], facts))?.givenUp ?? []
+  return findAgreedRecord(readRecordCopies(name, ucp?.managers ?? [], facts))?.givenUp ?? []
 }
 
 /**

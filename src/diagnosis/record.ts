@@ -3,12 +3,12 @@
  * what the cluster was built to be, so that a repair repairs what is there. Facts alone say what is there.
  */
 import { fileTextFact } from '../os/facts.ts'
-import { getProperty, parseJson } from '../os/text.ts'
 import { canonicalJson, digest } from '../plan/canonical.ts'
 import { isObject } from '../plan/check.ts'
 import { factQuery, type Facts, lookUpAnswer } from '../plan/fact.ts'
 import type { HostName, Plan } from '../plan/step.ts'
-import type { ClusterSections } from '../playbook/clusterSections.ts'
+import { parseStored } from '../plan/stored.ts'
+import { type ClusterSections, pickClusterSections } from './clusterSections.ts'
 import type { Topology } from '../playbook/topology.ts'
 
 const FORMAT = 'runbook.record/1'
@@ -22,7 +22,7 @@ export interface Edition {
   readonly by: string
   /** The git commit of the playbook's folder, with its time in seconds since 1970. */
   readonly commit?: { readonly id: string; readonly seconds: number }
-  /** True if the run carries out all of the sections. A repair or `--only` carries out a part. */
+  /** True if the run carries out all of the sections. A repair, `--only` or `--without` carries out a part. */
   readonly isWhole: boolean
 }
 
@@ -60,13 +60,11 @@ export function sealRecord(record: ClusterRecord): object {
 }
 
 function parseRecord(text: string): RecordCopy {
-  const [format, record, sha256] = ['format', 'record', 'sha256'].map(key =>
-    getProperty(parseJson(text), key),
-  )
-  if (typeof format === 'string' && format !== FORMAT && format.startsWith('runbook.record/'))
-    return 'from a later version'
-  const isIntact = isObject(record) && typeof record['revision'] === 'number' && digest(record) === sha256
-  return isIntact ? (record as unknown as ClusterRecord) : 'damaged'
+  const { content } = parseStored<{ format: string; record?: ClusterRecord; sha256?: string }>('record', text)
+  if (!content) return 'damaged'
+  const { format, record, sha256 } = content
+  if (format !== FORMAT) return 'from a later version'
+  return record && digest(record) === sha256 ? record : 'damaged'
 }
 
 export function readRecordCopies(cluster: string, hosts: readonly HostName[], facts: Facts): RecordCopies {
@@ -81,22 +79,59 @@ export function readRecordCopies(cluster: string, hosts: readonly HostName[], fa
 
 const isRecord = (copy: unknown): copy is ClusterRecord => isObject(copy)
 
-export function findNewestRecord(copies: RecordCopies): ClusterRecord | undefined {
-  return [...copies.values()].filter(isRecord).sort((a, b) => b.revision - a.revision)[0]
+/** Returns an edition without the keys that the record may not carry. Version 0.4.0 has written more. */
+function withAllowedKeys(edition: Edition): Edition {
+  const { sections, run, at, by, commit, isWhole } = edition
+  const source = commit && { commit: { id: commit.id, seconds: commit.seconds } }
+  return { sections: pickClusterSections(sections), run, at, by, ...source, isWhole }
+}
+
+function pickEditions({ applied, begun }: ClusterRecord): Pick<ClusterRecord, 'applied' | 'begun'> {
+  return {
+    ...(applied && { applied: withAllowedKeys(applied) }),
+    ...(begun && { begun: withAllowedKeys(begun) }),
+  }
 }
 
 /**
- * Returns the edition that the cluster has. There is none while a run has changed only a part. A copy that one host alone has
- * does not count while others answer, so that no single host can steer their repair.
+ * Returns the newest record that two hosts agree on, so that no single host can steer a repair. One host is enough if no
+ * other answers. Hosts that were given up cannot know of that, so they have no say in it.
  */
+export function findAgreedRecord(copies: RecordCopies): ClusterRecord | undefined {
+  const holders = [...copies.keys()].filter(host => isRecord(copies.get(host)))
+  const records = [...copies.values()].filter(isRecord).sort((a, b) => b.revision - a.revision)
+  const isAgreed = (record: ClusterRecord, pick: (one: ClusterRecord) => unknown, voterCount: number) => {
+    const value = canonicalJson(pick(record))
+    return records.filter(other => canonicalJson(pick(other)) === value).length >= Math.min(2, voterCount)
+  }
+  const listGivenUp = ({ givenUp = [] }: ClusterRecord) => givenUp
+  const countHoldersLeft = (record: ClusterRecord): number =>
+    holders.filter(host => !listGivenUp(record).includes(host)).length
+  const ofEditions = records.find(record => isAgreed(record, pickEditions, copies.size))
+  const ofGivenUp = records.find(record => isAgreed(record, listGivenUp, countHoldersLeft(record)))
+  if (!ofEditions && !ofGivenUp?.givenUp) return undefined
+  return {
+    revision: Math.max(ofEditions?.revision ?? 0, ofGivenUp?.givenUp ? ofGivenUp.revision : 0),
+    ...(ofEditions && pickEditions(ofEditions)),
+    ...(ofGivenUp?.givenUp && { givenUp: ofGivenUp.givenUp }),
+  }
+}
+
+/** Lists the hosts whose copy differs from the agreed record, or from each other's, and not just by being older. */
+export function listDissentingHosts(copies: RecordCopies): readonly HostName[] {
+  const agreed = findAgreedRecord(copies) ?? { revision: 0 }
+  const summarize = (record: ClusterRecord): string =>
+    canonicalJson([pickEditions(record), record.givenUp ?? []])
+  const isDissenting = (copy: RecordCopy | undefined): boolean =>
+    isRecord(copy) && copy.revision >= agreed.revision && summarize(copy) !== summarize(agreed)
+  const hasSeveralCopies = [...copies.values()].filter(isRecord).length > 1
+  return hasSeveralCopies ? [...copies.keys()].filter(host => isDissenting(copies.get(host))) : []
+}
+
+/** Returns the edition that the cluster has. There is none while a run has changed only a part. */
 export function findAppliedEdition(copies: RecordCopies): Edition | undefined {
-  const newest = findNewestRecord(copies)
-  if (!newest?.applied || newest.begun) return undefined
-  const newestDigest = digest(newest.applied)
-  const records = [...copies.values()].filter(isRecord)
-  const agreeing = records.filter(record => digest(record.applied ?? null) === newestDigest)
-  const requiredCount = Math.min(2, copies.size)
-  return agreeing.length >= requiredCount ? newest.applied : undefined
+  const record = findAgreedRecord(copies)
+  return record?.begun ? undefined : record?.applied
 }
 
 /** Lists the keys that differ, such as 'loadBalancer.kind'. A section that only one side has is listed by its name. */

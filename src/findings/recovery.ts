@@ -57,7 +57,7 @@ export const recoveryPages = {
   RB1280: {
     severity: 'note',
     title: 'The repair leaves out an edit that was never applied',
-    why: 'The hosts keep a record of the cluster sections that were last applied. A recovery or a collection plans toward that record, so that it repairs what is there and changes nothing else. So does a drill, and a backup that the edit would refuse. The record is /var/lib/runbook/applied.NAME.json. It has the sections `docker`, `ucp`, `swarm`, `dtr`, `registry` and `loadBalancer`, with secrets as references. Addresses, logins, `storage`, stacks, own steps and the contents of files always come from the playbook. So do the lists of members, if the edit replaces a host that does not answer, or deletes one from `hosts`. A repair follows the whole playbook, and may carry out a part of the edit, if: (1) the edit drops a file or secret that the record needs; (2) the repair toward the record is refused, or has nothing to do; (3) the last change has failed, was rolled back, or was made with `--only`; (4) there is no record yet. An `apply` of version 0.3.0 or earlier does not update the record. `restore` and `drill plan` always follow the playbook.',
+    why: 'The hosts keep a record of what was last applied, in /var/lib/runbook/applied.NAME.json. A recovery or a collection plans toward that record, so that it repairs what is there and changes nothing else. So does a drill, and a backup that the edit would refuse. The record gives members, versions, ports, node labels, the kind of balancer and its shared address. All else comes from the playbook. So do the lists of members, if the edit replaces a host that does not answer, or deletes one from `hosts`. A repair follows the whole playbook, and may carry out a part of the edit, if: (1) a healthy host contradicts the record (RB1284); (2) the repair toward the record is refused, or has nothing to do; (3) the last change has failed, was rolled back, or was limited by `--only` or `--without`; (4) no two hosts have the same record. `restore` and `drill plan` always follow the playbook.',
     fix: 'Nothing needs fixing. `runbook apply FILE` carries the edit out afterwards.',
   },
   RB1281: {
@@ -71,5 +71,17 @@ export const recoveryPages = {
     title: "A host's record of what was applied cannot be read",
     why: "The file is damaged, or a later version of runbook has written it. The other hosts' copies are used. Without them, repairs plan toward the playbook.",
     fix: 'Nothing needs fixing: the next run that changes hosts replaces the file.',
+  },
+  RB1283: {
+    severity: 'warning',
+    title: 'The hosts disagree about what was applied',
+    why: "This host's record differs from the others', and is not older. Somebody has edited it, the host was cloned from a cluster of the same name, or a run could reach no other host. A record counts only if two hosts have it, or only one answers.",
+    fix: 'If no run explains the difference, find out who is root on that host. The next `runbook apply FILE` replaces the file.',
+  },
+  RB1284: {
+    severity: 'warning',
+    title: 'The repair follows the playbook, and may carry out an edit',
+    why: 'A repair normally follows the record of what was applied (RB1280). It does not if a healthy host has other members, ports or versions than the record, as after a change by hand, or an `apply` of version 0.3.0 or earlier. Commands, logins, files, names and URLs are never taken from the record, since a host could then choose what runs, or where a secret goes.',
+    fix: 'Read the plan. If the playbook has an edit that should wait, take the edit back until the repair is done.',
   },
 } satisfies Pages

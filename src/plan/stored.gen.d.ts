@@ -3,4 +3,5 @@ interface Validate {
   (data: unknown): boolean
   errors?: readonly { instancePath: string; params: { missingProperty?: string } }[] | null
 }
+export declare const record: Validate
 export declare const fileRecord: Validate

@@ -1,7 +1,12 @@
 import { usedHosts } from '../../compile/usedHosts.ts'
 import { listInvolvedHosts } from '../../plan/namedHosts.ts'
 import { forecastPlan } from '../../plan/preview.ts'
-import { type Planned, readHostsAsApplied } from '../survey/appliedPlaybook.ts'
+import {
+  chooseBaseline,
+  getRecordCopies,
+  type Planned,
+  readHostsAsApplied,
+} from '../survey/appliedPlaybook.ts'
 import type { ValidPlaybook } from '../survey/load.ts'
 import type { HostsRead, Purpose } from '../survey/readHosts.ts'
 
@@ -19,8 +24,13 @@ export async function planTowardRecord(
   const shouldIgnoreEdits =
     purpose === 'recover' || purpose === 'collect' || (purpose === 'backup' && isRefused(withEdits.hosts))
   if (!shouldIgnoreEdits) return withEdits
-  const withoutEdits = await readHostsAsApplied(withEdits.playbook, withEdits.hosts.seen, read)
-  if (!withoutEdits) return withEdits
+  const { playbook, hosts } = withEdits
+  const baseline = await chooseBaseline(playbook, getRecordCopies(playbook, hosts.seen), hosts)
+  const withoutEdits = await readHostsAsApplied(playbook, baseline, read)
+  if (!withoutEdits) {
+    const findings = [...hosts.seen.findings, ...baseline.findings]
+    return { playbook, hosts: { ...hosts, seen: { ...hosts.seen, findings } } }
+  }
   const { plan, facts } = withoutEdits.hosts.seen
   const canDoJob =
     !isRefused(withoutEdits.hosts) && forecastPlan(plan, facts).some(({ will }) => will !== 'hold')

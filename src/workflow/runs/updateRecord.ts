@@ -4,7 +4,7 @@ import type { Io } from '../../adapters/terminal/io.ts'
 import {
   type ClusterRecord,
   type Edition,
-  findNewestRecord,
+  findAgreedRecord,
   isRecorded,
   listHostsGivenUpBy,
   sealRecord,
@@ -13,7 +13,9 @@ import {
 } from '../../diagnosis/record.ts'
 import { localUserName } from '../../hosts/login/localUser.ts'
 import { canonicalJson } from '../../plan/canonical.ts'
+import { forecastPlan } from '../../plan/preview.ts'
 import type { HostName } from '../../plan/step.ts'
+import type { ClusterSections } from '../../diagnosis/clusterSections.ts'
 import type { Sessions } from '../../run/world.ts'
 import { getRecordCopies } from '../survey/appliedPlaybook.ts'
 import { readHeadCommit } from '../survey/headCommit.ts'
@@ -43,20 +45,43 @@ export function planRecording(
   const givenUp = purpose === 'recover' ? listHostsGivenUpBy(survey.plan, topology) : []
   const changesNoSetting = WITHOUT_NEW_SETTINGS.includes(purpose) || topology.only?.products !== undefined
   if (!cluster || changesNoSetting || copies.size === 0) return { copies, givenUp }
-  if (isRecorded(findNewestRecord(copies), cluster.sections)) return { copies, givenUp }
+  const { plan } = survey
+  const hasSkippedSteps = (plan.without?.left.length ?? 0) > 0
+  const isWhole = purpose === 'apply' && topology.only === undefined && !hasSkippedSteps
+  const record = findAgreedRecord(copies)
+  const sections = isWhole ? cluster.sections : getSectionsAfter(cluster.sections, record, survey)
+  const areCopiesAlike = [...copies.values()].every(
+    copy => canonicalJson(copy) === canonicalJson(record ?? null),
+  )
+  if (isRecorded(record, sections) && areCopiesAlike) return { copies, givenUp }
   const commit = readHeadCommit(folder)
   const edition = {
-    sections: cluster.sections,
+    sections,
     run,
     at: new Date(io.clock.now()).toISOString(),
     by: `${localUserName()}@${hostname()}`,
     ...(commit && { commit }),
-    isWhole: purpose === 'apply' && topology.only === undefined,
+    isWhole,
   }
   return { copies, edition, givenUp }
 }
 
-/** Changes the record, and writes it to each host whose copy differs. */
+/** Returns the sections that a partial run leads to. A section stays as applied unless a step of its product has work. */
+function getSectionsAfter(
+  written: ClusterSections,
+  record: ClusterRecord | undefined,
+  { plan, facts }: Survey,
+) {
+  const dueSteps = forecastPlan(plan, facts).filter(({ will }) => will !== 'hold')
+  const isTouched = ([name]: readonly [string, unknown]): boolean =>
+    dueSteps.some(({ step }) => step.startsWith(`${name}.`))
+  return {
+    ...(record?.applied?.sections ?? written),
+    ...Object.fromEntries(Object.entries(written).filter(isTouched)),
+  }
+}
+
+/** Changes the agreed record, and writes it to each host whose copy differs. */
 export type UpdateRecord = (
   change: (record: ClusterRecord | undefined, nowMs: number) => ClusterRecord | undefined,
 ) => Promise<void>
@@ -69,7 +94,7 @@ export function createRecordUpdater(
 ): UpdateRecord {
   const recordByHost = new Map(copies)
   return async change => {
-    const record = change(findNewestRecord(recordByHost), io.clock.now())
+    const record = change(findAgreedRecord(recordByHost), io.clock.now())
     if (!record) return
     const outdatedHosts = [...recordByHost.keys()].filter(
       host => canonicalJson(recordByHost.get(host)) !== canonicalJson(record),

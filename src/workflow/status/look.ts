@@ -1,7 +1,7 @@
 import type { Io } from '../../adapters/terminal/io.ts'
 import { diagnose } from '../../diagnosis/diagnose.ts'
 import type { Diagnosis } from '../../diagnosis/diagnosis.ts'
-import { findNewestRecord, listRecordKeepers, listRecordQueries } from '../../diagnosis/record.ts'
+import { findAgreedRecord, listRecordKeepers, listRecordQueries } from '../../diagnosis/record.ts'
 import type { Repair } from '../../diagnosis/remedies.ts'
 import type { Unreachable } from '../../hosts/session.ts'
 import { factKey } from '../../plan/fact.ts'
@@ -65,7 +65,7 @@ export async function lookAtCluster(
     { topology, facts, lost: lostHosts },
     {
       data: restorable?.data ?? { is: 'intact' },
-      record: findNewestRecord(getRecordCopies(playbook, survey)),
+      record: findAgreedRecord(getRecordCopies(playbook, survey)),
       hasDrift: listDrift(survey).length > 0,
       loginHelp: [...unreachable.values()].find(isLoginRefused)?.help,
     },

@@ -11,7 +11,7 @@ import {
 import type { Repair } from '../../diagnosis/remedies.ts'
 import type { RunSigns } from '../../diagnosis/run.ts'
 import { judgeHolding, judgeOffer, reachVerdict } from '../../diagnosis/verdict.ts'
-import { isMemberKey } from '../../playbook/clusterSections.ts'
+import { isMemberKey } from '../../diagnosis/clusterSections.ts'
 import { listHoldings, listOffers } from '../../procedures/catalog/offers.ts'
 import { describeCaveat } from '../../products/backupSets/assessment.ts'
 import { deriveLeaseStateFromStatus } from '../../run/leaseState.ts'
@@ -25,7 +25,7 @@ import {
   type StatusReport,
 } from '../../views/status.ts'
 import type { TryNewPlan } from '../runs/outdated.ts'
-import { listUnappliedEdits } from '../survey/appliedPlaybook.ts'
+import { chooseBaseline, getRecordCopies } from '../survey/appliedPlaybook.ts'
 import { adviseOnCluster } from './advice.ts'
 import { inspectClusterWithoutUnappliedEdits } from './asApplied.ts'
 import { findCauses } from './causes.ts'
@@ -51,14 +51,16 @@ interface ReportOptions {
 /** Reports whether clients are served and their data is there, why not, and what to do. An outage comes before an unapplied edit. */
 export async function reportStatus(look: Look, options: ReportOptions = {}): Promise<StatusReport> {
   const written = await reportLook(look, options)
-  const ofCluster = listUnappliedEdits(look.playbook, look.survey)
-  const unapplied = [...ofCluster, ...listEditedStacks(look)]
-  if (unapplied.length === 0 || written.run) return written
-  if (written.verdict === 'ok') return written.drift.length === 0 ? written : { ...written, unapplied }
+  if (written.run || (written.verdict === 'ok' && written.drift.length === 0)) return written
+  const { playbook, survey, connection } = look
+  const baseline = await chooseBaseline(playbook, getRecordCopies(playbook, survey), connection)
+  const unapplied = [...baseline.editedKeys, ...listEditedStacks(look)]
+  if (unapplied.length === 0) return written
+  if (written.verdict === 'ok') return { ...written, unapplied }
   const reportRecoveries = (one: Look) =>
     reportLook({ ...one, mayAdvise: ({ verb }) => verb !== 'apply' }, options)
-  const applied = await (ofCluster.length > 0
-    ? inspectClusterWithoutUnappliedEdits(look, reportRecoveries)
+  const applied = await (baseline.playbooks.length > 0
+    ? inspectClusterWithoutUnappliedEdits(look, baseline, reportRecoveries)
     : reportRecoveries(look))
   if (applied?.next[0]?.startsWith('runbook recover ')) return { ...applied, drift: written.drift, unapplied }
   // Clients use what was applied, so an edit of a port or a name is no outage.

@@ -1,10 +1,12 @@
 /** Compares the playbook with the hosts' record of what was applied (diagnosis/record.ts). */
 import type { Io } from '../../adapters/terminal/io.ts'
+import { explainContradiction, listContradictionQueries } from '../../diagnosis/contradictions.ts'
 import {
   type Edition,
   findAppliedEdition,
-  findNewestRecord,
+  findAgreedRecord,
   getRecordPath,
+  listDissentingHosts,
   listEditedKeys,
   listRecordKeepers,
   listRecordQueries,
@@ -13,13 +15,15 @@ import {
 } from '../../diagnosis/record.ts'
 import { createFinding, type Finding } from '../../findings/finding.ts'
 import type { HostName } from '../../plan/step.ts'
-import { withMembersOf } from '../../playbook/clusterSections.ts'
+import { pickClusterSections, withMembersOf, withRecordedValues } from '../../diagnosis/clusterSections.ts'
 import type { Topology } from '../../playbook/topology.ts'
+import { products } from '../../procedures/catalog/products.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { formatUtcTime } from '../../views/layout.ts'
+import { indexFactDefinitions } from './connect.ts'
 import { readHeadCommit } from './headCommit.ts'
-import { openHostSessions } from './hostSessions.ts'
+import { type Connection, openHostSessions } from './hostSessions.ts'
 import type { ValidPlaybook } from './load.ts'
 import type { HostsRead } from './readHosts.ts'
 import type { Survey } from './survey.ts'
@@ -38,45 +42,63 @@ export function getRecordCopies(
   return readRecordCopies(topology.name, listRecordKeepers(topology), firstRound?.facts ?? new Map())
 }
 
-/** Lists the keys in which the playbook differs from what was applied. Empty if the record does not tell. */
-export function listUnappliedEdits(playbook: ValidPlaybook, survey: FirstRound): readonly string[] {
-  const applied = findAppliedEdition(getRecordCopies(playbook, survey))
-  return applied && playbook.cluster ? listEditedKeys(applied.sections, playbook.cluster.sections) : []
+/** The result of holding the playbook, the record and the healthy hosts against each other. */
+export interface Baseline {
+  /** The keys in which the playbook differs from what was applied. Empty if no record counts. */
+  readonly editedKeys: readonly string[]
+  /** The playbook without its edits, then with only those of the members, as far as no healthy host contradicts each. */
+  readonly playbooks: readonly ValidPlaybook[]
+  /** The warnings for a repair that follows none of these. */
+  readonly findings: readonly Finding[]
 }
 
-/**
- * Lists the playbook without its unapplied edits: first without any, then with only those of the members. Leaves out a form that
- * needs a host, a file or a secret that the playbook no longer names: a host's word never makes this machine read one.
- */
-async function listPlaybooksWithEditsReverted(
+/** Finds out what was applied. Asks the hosts only if the playbook differs from the agreed record, and sends them no secret. */
+export async function chooseBaseline(
   playbook: ValidPlaybook,
   copies: RecordCopies,
-): Promise<readonly ValidPlaybook[]> {
-  const lastApplied = findAppliedEdition(copies)
+  connection: Connection,
+): Promise<Baseline> {
+  const applied = findAppliedEdition(copies)
   const { cluster, ...rest } = playbook
-  if (!lastApplied || !cluster) return []
-  const allowedFilesAndSecrets = listLocalReferences(playbook.topology)
-  const candidates: ValidPlaybook[] = []
-  const withOnlyMemberEdits = withMembersOf(cluster.sections, lastApplied.sections)
-  for (const sections of [lastApplied.sections, withOnlyMemberEdits]) {
-    const revertedKeys = listEditedKeys(sections, cluster.sections)
+  if (!applied || !cluster) return { editedKeys: [], playbooks: [], findings: [] }
+  const playbooks: ValidPlaybook[] = []
+  const findings: Finding[] = []
+  let editedKeys: readonly string[] | undefined
+  for (const sections of [applied.sections, withMembersOf(cluster.sections, applied.sections)]) {
+    const followed = pickClusterSections(withRecordedValues(cluster.written, sections))
+    const revertedKeys = listEditedKeys(followed, cluster.sections)
     const topology = revertedKeys.length > 0 ? await cluster.resolveWith(sections) : undefined
-    if (
-      topology &&
-      listLocalReferences(topology).every(reference => allowedFilesAndSecrets.includes(reference))
-    )
-      candidates.push({ ...rest, topology, findings: [noteEditsLeftOut(lastApplied, revertedKeys)] })
+    const contradiction = topology && (await findContradiction(topology, playbook.topology, connection))
+    if (contradiction !== undefined) {
+      findings.push(warnOfContradiction(applied, contradiction))
+      continue
+    }
+    editedKeys ??= listEditedKeys(sections, cluster.sections)
+    const warnings = warnOfEditsTaken(listEditedKeys(sections, topology ? followed : cluster.sections))
+    if (!topology) findings.push(...warnings)
+    else
+      playbooks.push({ ...rest, topology, findings: [noteEditsLeftOut(applied, revertedKeys), ...warnings] })
   }
-  return candidates
+  return { editedKeys: editedKeys ?? [], playbooks, findings: findings.slice(0, 1) }
+}
+
+async function findContradiction(recorded: Topology, written: Topology, { world, sessions }: Connection) {
+  const queries = listContradictionQueries(recorded, written)
+  const { facts } = await readFactsFromHosts(
+    queries,
+    { ...world, facts: indexFactDefinitions(products) },
+    sessions,
+  )
+  return explainContradiction(recorded, written, facts)
 }
 
 /** Reads the hosts again, without the playbook's unapplied edits. The replacement of a lost host stays, as the repair needs it. */
 export async function readHostsAsApplied(
   edited: ValidPlaybook,
-  survey: FirstRound,
+  { playbooks }: Baseline,
   read: (playbook: ValidPlaybook) => Promise<Planned>,
 ): Promise<Planned | undefined> {
-  for (const reverted of await listPlaybooksWithEditsReverted(edited, getRecordCopies(edited, survey))) {
+  for (const reverted of playbooks) {
     const reading = await read(reverted)
     const lostHosts = [...edited.without, ...reading.hosts.seen.unreachable.keys()]
     const revertsNeededReplacement = isLostHostReplaced(reverted.topology, edited.topology, lostHosts)
@@ -86,17 +108,22 @@ export async function readHostsAsApplied(
   return undefined
 }
 
-/** Reads only the record, and returns the playbook without its unapplied edits. */
+/** Reads only the record and what may contradict it, and returns the playbook without its unapplied edits. */
 export async function readAppliedPlaybook(
   written: ValidPlaybook,
   io: Io,
   hosts = listRecordKeepers(written.topology),
 ): Promise<ValidPlaybook | undefined> {
   const { topology, without, folder } = written
-  const { world, sessions } = await openHostSessions({ ...topology, without }, folder, io, undefined, 'look')
-  const queries = listRecordQueries(topology.name, hosts)
-  const { facts } = await readFactsFromHosts(queries, world, sessions).finally(() => sessions.closeAll())
-  return (await listPlaybooksWithEditsReverted(written, readRecordCopies(topology.name, hosts, facts)))[0]
+  const connection = await openHostSessions({ ...topology, without }, folder, io, undefined, 'look')
+  const { world, sessions } = connection
+  try {
+    const { facts } = await readFactsFromHosts(listRecordQueries(topology.name, hosts), world, sessions)
+    const copies = readRecordCopies(topology.name, hosts, facts)
+    return (await chooseBaseline(written, copies, connection)).playbooks[0]
+  } finally {
+    await sessions.closeAll()
+  }
 }
 
 function noteEditsLeftOut(applied: Edition, edits: readonly string[]): Finding {
@@ -104,13 +131,20 @@ function noteEditsLeftOut(applied: Edition, edits: readonly string[]): Finding {
   return createFinding('RB1280', [], sanitizeOutput(message), '`runbook apply FILE` carries the edit out')
 }
 
-function listLocalReferences(value: unknown): readonly string[] {
-  if (typeof value !== 'object' || value === null) return []
-  return Object.entries(value).flatMap(([key, member]) => {
-    const isReferenceKey = key === 'secret' || key === 'file'
-    if (isReferenceKey && typeof member === 'string') return `${key} ${member}`
-    return listLocalReferences(member)
-  })
+function warnOfContradiction(applied: Edition, contradiction: string): Finding {
+  const message = `this plan follows the playbook, since the record of what was applied ${describeRun(applied)} is out of date: ${contradiction}`
+  return createFinding(
+    'RB1284',
+    [],
+    sanitizeOutput(message),
+    'the next whole `runbook apply FILE` renews the record',
+  )
+}
+
+function warnOfEditsTaken(edits: readonly string[]): readonly Finding[] {
+  if (edits.length === 0) return []
+  const message = `this plan takes ${edits.join(', ')} from the playbook, with an edit that was never applied`
+  return [createFinding('RB1284', [], message, 'to repair without that edit, take it back first')]
 }
 
 /** True if the playbook has taken a role from a lost host. That edit is part of the repair. */
@@ -123,7 +157,7 @@ function isLostHostReplaced(applied: Topology, written: Topology, lost: readonly
 
 const describeRun = ({ at, by }: Edition): string => `on ${formatUtcTime(at)} by ${by}`
 
-/** Warns of copies of the record that cannot be used, and of a playbook that is older than the applied one. */
+/** Warns of copies of the record that are not used, and of a playbook that is older than the applied one. */
 export function checkRecord(playbook: ValidPlaybook, survey: FirstRound): readonly Finding[] {
   const copies = getRecordCopies(playbook, survey)
   const path = getRecordPath(playbook.topology.name)
@@ -135,7 +169,17 @@ export function checkRecord(playbook: ValidPlaybook, survey: FirstRound): readon
       createFinding('RB1282', [], `${path} is ${recordOrDefect}, and is not used`, undefined, host),
     )
   }
-  const record = findNewestRecord(copies)
+  for (const host of listDissentingHosts(copies))
+    findings.push(
+      createFinding(
+        'RB1283',
+        [],
+        `${path} differs from the other hosts' copies, and is not used`,
+        undefined,
+        host,
+      ),
+    )
+  const record = findAgreedRecord(copies)
   const lastEdition = record?.begun ?? record?.applied
   if (lastEdition) findings.push(...checkCommitIsNotOlder(playbook, lastEdition))
   return findings

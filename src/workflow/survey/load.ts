@@ -13,8 +13,9 @@ import type { Digest, HostName } from '../../plan/step.ts'
 import {
   type ClusterSections,
   pickClusterSections,
-  writeWithClusterSections,
-} from '../../playbook/clusterSections.ts'
+  withRecordedValues,
+} from '../../diagnosis/clusterSections.ts'
+import type { Playbook } from '../../playbook/generated/schema.gen.ts'
 import { hasErrors } from '../../playbook/diagnostic.ts'
 import {
   createLocalFileReader,
@@ -45,8 +46,9 @@ export interface ValidPlaybook {
   readonly findings?: readonly Finding[]
   /** True if the playbook sets `ssh.connectTimeoutSeconds`. The topology has the default in the same place. */
   readonly hasOwnConnectTimeout?: boolean
-  /** The sections that the hosts keep a record of, and the topology that other such sections would give. */
+  /** The playbook as written, its sections that the hosts keep a record of, and the topology that recorded sections would give. */
   readonly cluster?: {
+    readonly written: Playbook
     readonly sections: ClusterSections
     readonly resolveWith: (sections: ClusterSections) => Promise<Topology | undefined>
   }
@@ -106,13 +108,13 @@ export async function loadValidPlaybook(
   const excluded = parseWithoutFlag(without, topology)
   const folder = dirname(path)
   const resolveWith = async (sections: ClusterSections): Promise<Topology | undefined> => {
-    const text = writeWithClusterSections(written, sections)
+    const text = JSON.stringify({ ...withRecordedValues(written, sections), hostsFrom: undefined })
     const other = await loadWithAllRules(rules =>
       readPlaybook(text, path, createLocalFileReader(folder), rules, set),
     )
     return other.topology && { ...other.topology, ...additions }
   }
-  const cluster = { sections: pickClusterSections(written), resolveWith }
+  const cluster = { written, sections: pickClusterSections(written), resolveWith }
   const hasOwnConnectTimeout = written.ssh?.connectTimeoutSeconds !== undefined
   const { findings = [] } = loaded
   const common = { file, path, folder, digest, set, place, cluster, findings, hasOwnConnectTimeout }

@@ -5,6 +5,7 @@ import { expect, it, onTestFinished } from 'vitest'
 import { parse, stringify } from 'yaml'
 import { type ClusterRecord, getRecordPath, sealRecord } from '../../../src/diagnosis/record.ts'
 import { changeStores, powerOff, powerOn } from '../../../src/models/faults/damage.ts'
+import type { ClusterSections } from '../../../src/diagnosis/clusterSections.ts'
 import type { SimulationOptions } from '../../support/simulatedCluster.ts'
 import { operateInstalled } from './operated.ts'
 
@@ -24,6 +25,23 @@ async function openSite(name = 'registry-ha', watch?: SimulationOptions['spoil']
     readRecord: (host: string) => (JSON.parse(readCopy(host)) as { record: ClusterRecord }).record,
     putRecord: (host: string, content: string) =>
       void (filesOf(host)[getRecordPath(name)] = { content, mode: '0644' }),
+    /** Gives hosts a newer record, in which a section has other values. */
+    forge(hosts: readonly string[], section: keyof ClusterSections, keys: object) {
+      const { revision, applied } = this.readRecord(hosts[0] ?? '')
+      if (!applied) throw new Error('the installation has left no record')
+      const sections = { ...applied.sections, [section]: { ...applied.sections[section], ...keys } }
+      const forged = sealRecord({ revision: revision + 1, applied: { ...applied, sections } })
+      for (const host of hosts) this.putRecord(host, JSON.stringify(forged))
+    },
+    /** Applies the playbook as version 0.3.0 does, which leaves the record as it is. */
+    async applyWithoutRecording() {
+      const copies = Object.keys(site.simulation.hosts).map(host => [host, readCopy(host)] as const)
+      const { code, text } = await site.type(`runbook apply ${name}.yml --yes`)
+      expect(code, text).toBe(0)
+      for (const [host, copy] of copies)
+        if (copy === '') Reflect.deleteProperty(filesOf(host), getRecordPath(name))
+        else this.putRecord(host, copy)
+    },
     edit(section: string, keys: object) {
       const playbook = parse(readFileSync(join(site.folder, `${name}.yml`), 'utf8')) as {
         [section: string]: object
@@ -157,20 +175,85 @@ it('names a copy that is damaged or from a later version, and recovers all the s
 it.each([
   ['that one host alone has', ['r1'], { port: 6000 }],
   ['that names a secret which the playbook does not', KEEPERS, { port: 6000, secret: 'cmd:touch ran' }],
+  ['that the healthy members contradict', KEEPERS, { port: 6000 }],
 ])('does not follow a record %s', async (_, hosts, keys) => {
   const site = await openSite()
-  const { revision, applied } = site.readRecord('r1')
-  if (!applied) throw new Error('the installation has left no record')
-  const sections = { ...applied.sections, registry: { ...applied.sections.registry, ...keys } }
-  for (const host of hosts)
-    site.putRecord(
-      host,
-      JSON.stringify(sealRecord({ revision: revision + 1, applied: { ...applied, sections } })),
-    )
+  site.forge(hosts, 'registry', keys)
   site.reinstall(['lb2'])
   const { code, text } = await site.type(`runbook recover lb-loss ${FILE} --yes`)
   expect(code, text).toBe(0)
   expect(site.filesOf('lb2')['/etc/haproxy/haproxy.cfg']?.content).toMatch(/:5000\b/)
+})
+
+it('names the copy that one host alone has, and replaces it by the agreed one', async () => {
+  const site = await openSite()
+  const agreed = site.readRecord('r1')
+  site.forge(['lb1'], 'registry', { port: 6000 })
+  site.reinstall(['lb2'])
+  const { text } = await site.type(`runbook recover lb-loss ${FILE} --yes`)
+  expect(text).toMatch(/RB1283.*lb1/)
+  for (const host of KEEPERS) expect(site.readRecord(host), host).toEqual(agreed)
+})
+
+it.each([
+  ['is as the playbook says', {}],
+  ['has been edited again', { registry: { name: 'registry.example.com', port: 6443 } }],
+])(
+  'does not follow a record that an earlier version has left behind, if the balancer %s',
+  async (_, keys) => {
+    const site = await openSite()
+    site.edit('loadBalancer', { registry: { name: 'registry.example.com', port: 5443 } })
+    await site.applyWithoutRecording()
+    site.edit('loadBalancer', keys)
+    site.reinstall(['lb2'])
+    expect((await site.type(`runbook status ${FILE}`)).text).not.toContain('not yet applied')
+    const { text } = await site.type(`runbook recover lb-loss ${FILE} --yes`)
+    expect(text).toMatch(/RB1284.*lb1 contradicts it in the balancer's/)
+    expect(site.filesOf('lb1')['/etc/haproxy/haproxy.cfg']?.content).not.toMatch(/bind .*:443\b/)
+  },
+)
+
+it.each([
+  ['dtr-ha', 'dtr', { replicas: [{ host: 'd1', httpsPort: 4443 }, 'd2', 'd3'] }, "DTR's port"],
+  ['registry-ha', 'registry', { uid: 5123 }, "the registry's files"],
+  ['swarm-ha', 'swarm', { managers: ['m1', 'm2', 'm3', 'w1', 'w2'], workers: [] }, 'role'],
+])('sees in %s that an earlier version has applied %s: %j', async (name, section, keys, setting) => {
+  const site = await openSite(name)
+  site.edit(section, keys)
+  await site.applyWithoutRecording()
+  const lost = name === 'registry-ha' ? 'r3' : 'm3'
+  powerOff(site.simulation, lost)
+  expect((await site.type(`runbook status ${name}.yml`)).text).not.toContain('not yet applied')
+  const { text } = await site.type(`runbook recover power-cut ${name}.yml --without ${lost} --dry-run`)
+  expect(text).toMatch(new RegExp(`RB1284.*${setting}`))
+})
+
+it('says which edit a repair takes from the playbook', async () => {
+  const site = await openSite()
+  site.edit('registry', { port: 5001, foreignLayers: ['https://layers.example.com/'] })
+  site.reinstall(['lb2'])
+  const { text } = await site.type(`runbook recover lb-loss ${FILE} --dry-run`)
+  expect(text).toContain('leaves out the edit of registry.port')
+  expect(text).toMatch(/RB1284.*registry.foreignLayers/)
+})
+
+it('advises a repair, not the edit, also if only the playbook can give the edited key', async () => {
+  const site = await openSite()
+  site.edit('registry', { foreignLayers: ['https://layers.example.com/'] })
+  site.reinstall(['lb2'])
+  expect((await site.type(`runbook status ${FILE}`)).next).toEqual([
+    `runbook recover lb-loss ${FILE} --dry-run`,
+  ])
+})
+
+it('does not take an edit for applied that --without has skipped', async () => {
+  const site = await openSite('dtr-ha')
+  const { applied } = site.readRecord('m1')
+  powerOff(site.simulation, 'm3')
+  site.edit('loadBalancer', { ucp: { name: 'ucp.example.com', port: 9443 } })
+  await site.type('runbook apply dtr-ha.yml --without m3 --yes')
+  expect(site.filesOf('lb1')['/etc/haproxy/haproxy.cfg']?.content).not.toContain('9443')
+  expect(site.readRecord('m1').applied).toEqual(applied)
 })
 
 it('warns of a plan from an older commit than the applied one', async () => {

@@ -647,16 +647,16 @@
 - name: an apply with --only records the whole playbook as applied
   area: guards
   blind: true
-  right: "isWhole: purpose === 'apply' && topology.only === undefined,"
-  wrong: "isWhole: purpose === 'apply',"
+  right: isWhole = purpose === 'apply' && topology.only === undefined && !hasSkippedSteps
+  wrong: isWhole = purpose === 'apply' && !hasSkippedSteps
   test: cli/record.test.ts
   title: after an apply with --only
 
 - name: a record that only one host has steers a repair while the other hosts answer without one
   area: guards
   blind: true
-  right: Math.min(2, copies.size)
-  wrong: Math.min(2, records.length)
+  right: isAgreed(record, pickEditions, copies.size)
+  wrong: isAgreed(record, pickEditions, records.length)
   test: cli/record.test.ts
   title: does not follow the only copy
 

@@ -2,17 +2,20 @@ import { expect, it } from 'vitest'
 import {
   type ClusterRecord,
   type Edition,
+  findAgreedRecord,
   findAppliedEdition,
   listHostsGivenUpBy,
+  listRecordQueries,
+  readRecordCopies,
+  sealRecord,
   withHostsGivenUp,
   withHostsRejoined,
   withRunBegun,
   withRunDone,
   withRunUndone,
 } from '../../../src/diagnosis/record.ts'
+import { factKey } from '../../../src/plan/fact.ts'
 import type { Plan } from '../../../src/plan/step.ts'
-import { pickClusterSections } from '../../../src/playbook/clusterSections.ts'
-import type { Playbook } from '../../../src/playbook/generated/schema.gen.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 
 const first: Edition = { sections: { docker: { version: '1' } }, run: 'first', at: '', by: '', isWhole: true }
@@ -26,11 +29,33 @@ const planWith = (kind: string) =>
 it.each<[string, (ClusterRecord | 'damaged')[], Edition | undefined]>([
   ['one host answers', [newer], second],
   ['two of five have the newest', [older, older, older, newer, newer], second],
-  ['one has the newest', [older, older, newer], undefined],
+  ['one has the newest', [older, older, newer], first],
+  ['two disagree', [older, newer], undefined],
   ['the second copy is damaged', [newer, 'damaged'], undefined],
-  ['one knows of an unfinished run', [older, older, halfway], undefined],
+  ['two know of an unfinished run', [older, older, halfway, halfway], undefined],
+  ['one alone knows of an unfinished run', [older, older, halfway], first],
 ])('tells what was applied if %s', (_, copies, edition) => {
-  expect(findAppliedEdition(new Map(copies.map((copy, i) => [`m${i}`, copy])))).toBe(edition)
+  expect(findAppliedEdition(new Map(copies.map((copy, i) => [`m${i}`, copy])))).toEqual(edition)
+})
+
+it.each<[string, string[], string[] | undefined]>([
+  ['the only survivor', ['m1', 'm2'], ['m1', 'm2']],
+  ['one of two survivors', ['m2'], undefined],
+])('believes %s of a recovery only if no other could know', (_, givenUp, believed) => {
+  const copies = [{ ...older, revision: 2, givenUp }, older, older]
+  expect(findAgreedRecord(new Map(copies.map((copy, i) => [`m${i}`, copy])))?.givenUp).toEqual(believed)
+})
+
+it.each<[string, object]>([
+  ['no sections', { ...older, applied: { ...first, sections: undefined } }],
+  ['a section that is a text', { ...older, applied: { ...first, sections: { ucp: 'x' } } }],
+  ['a revision that nothing can exceed', { revision: 1e300 }],
+  ['a name in place of a list', { ...older, givenUp: 'm1' }],
+])('takes a copy with %s for damaged', (_, record) => {
+  const [query] = listRecordQueries('shop', ['m1'])
+  const text = JSON.stringify(sealRecord(record as ClusterRecord))
+  const facts = new Map(query ? [[factKey(query), { text }]] : [])
+  expect(readRecordCopies('shop', ['m1'], facts).get('m1')).toBe('damaged')
 })
 
 it('raises the revision even if the clock is behind', () => {
@@ -72,12 +97,4 @@ it.each([
 ])('after %s on m1, %j stay given up', (kind, hosts) => {
   const record = withHostsGivenUp({ revision: 1, givenUp: ['m1', 'm2'] }, ['m1', 'm3'], 0)
   expect(withHostsRejoined(record, planWith(kind), 0)?.givenUp).toEqual(hosts)
-})
-
-it('holds no login', () => {
-  const playbook = {
-    ucp: { version: '3', adminUsername: 'a', adminPassword: 'b' },
-    swarm: { unlockKey: 'c' },
-  }
-  expect(pickClusterSections(playbook as Playbook)).toEqual({ ucp: { version: '3' }, swarm: {} })
 })

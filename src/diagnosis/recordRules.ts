@@ -1,0 +1,120 @@
+/** The closed list of the playbook keys that the hosts' record of what was applied may carry. */
+import type { ExternalBalancer, ManagedBalancer, Playbook } from '../playbook/generated/schema.gen.ts'
+
+/**
+ * The treatment of one key:
+ * - 'follow': a repair takes the value from the record. Never for a command, a login, or the destination of a secret.
+ * - A pattern: the same, provided that the recorded value differs from the playbook's only in the part that matches.
+ * - 'compare': the record has the value, but only so that an edit can be named. A repair takes the playbook's.
+ * - 'omit': the record does not have the value, which may contain a password, or is no setting of the cluster.
+ */
+export type RecordRule = 'follow' | RegExp | 'compare' | 'omit' | RecordRules
+export type RecordRules = { readonly [key: string]: RecordRule }
+
+type RulesFor<Section> = { readonly [Key in keyof Required<Section>]: RecordRule }
+type SectionRules<Name extends keyof Playbook> = RulesFor<NonNullable<Playbook[Name]>>
+
+const VERSION = /^[\d.]+(m\d+)?(-(ee|ce|rc|beta|tp)[\d.-]*)?$/
+/** The end of 'docker-ee=5:19.03.5~3-0~ubuntu-bionic' or 'docker-ee-19.03.5-3.el7'. */
+const PACKAGE_VERSION = /(=|-(?=\d+[.:]))\d[a-z\d.:~+_-]*$/
+const IMAGE_VERSION = /(:\d[\d.]*)?(@sha256:[0-9a-f]{64})?$/
+const URL_PORT = /(:\d+)?\/?$/
+
+const FRONTEND = { name: 'compare', port: 'follow', bind: 'compare' } as const
+
+export const RECORD_RULES = {
+  docker: {
+    version: VERSION,
+    install: { manager: 'compare', packages: PACKAGE_VERSION, source: 'omit', key: 'compare' },
+    upgrade: 'compare',
+  } satisfies SectionRules<'docker'>,
+  ucp: {
+    version: VERSION,
+    repository: 'compare',
+    managers: 'follow',
+    workers: 'follow',
+    keepNodes: 'follow',
+    adminUsername: 'omit',
+    adminPassword: 'omit',
+    unlockKey: 'omit',
+    sans: 'compare',
+    controllerPort: 'follow',
+    upgrade: 'compare',
+    config: 'omit',
+    podCidr: 'follow',
+    license: 'compare',
+    certificates: 'compare',
+    extraFlags: 'omit',
+  } satisfies SectionRules<'ucp'>,
+  swarm: {
+    managers: 'follow',
+    workers: 'follow',
+    keepNodes: 'follow',
+    advertiseAddr: 'compare',
+    dataPathAddr: 'compare',
+    dataPathPort: 'follow',
+    defaultAddrPool: 'follow',
+    defaultAddrPoolMaskLength: 'follow',
+    autolock: 'follow',
+    unlockKey: 'omit',
+    nodes: 'follow',
+  } satisfies SectionRules<'swarm'>,
+  dtr: {
+    version: VERSION,
+    repository: 'compare',
+    replicas: 'follow',
+    externalUrl: URL_PORT,
+    certificates: 'compare',
+    moveImages: 'follow',
+    extraFlags: 'omit',
+  } satisfies SectionRules<'dtr'>,
+  registry: {
+    hosts: 'follow',
+    version: VERSION,
+    secret: 'compare',
+    port: 'follow',
+    externalUrl: URL_PORT,
+    certificates: 'compare',
+    users: 'compare',
+    uid: 'follow',
+    mirrorOf: 'compare',
+    image: IMAGE_VERSION,
+    tokenServer: 'omit',
+    redirect: 'follow',
+    moveImages: 'follow',
+    foreignLayers: 'compare',
+  } satisfies SectionRules<'registry'>,
+  loadBalancer: {
+    kind: 'follow',
+    hosts: 'follow',
+    // The test client logs in at this address, so it counts only if a balancer has it (diagnosis/contradictions.ts).
+    address: 'follow',
+    ucp: FRONTEND,
+    dtr: { ...FRONTEND, servedBy: 'compare' },
+    registry: FRONTEND,
+    host: 'compare',
+    add: 'omit',
+    remove: 'omit',
+    list: 'omit',
+  } satisfies RulesFor<ManagedBalancer> & RulesFor<ExternalBalancer>,
+  // After the loss of the storage, the repair needs its new place.
+  storage: 'omit',
+  runbook: 'omit',
+  name: 'omit',
+  ssh: 'omit',
+  hosts: 'omit',
+  hostsFrom: 'omit',
+  roles: 'omit',
+  stacks: 'omit',
+  services: 'omit',
+  bundle: 'omit',
+  bundleStore: 'omit',
+  backup: 'omit',
+  varsFiles: 'omit',
+  vars: 'omit',
+  facts: 'omit',
+  steps: 'omit',
+  absent: 'omit',
+  accept: 'omit',
+  support: 'omit',
+} as const satisfies RulesFor<Playbook>
