@@ -139,7 +139,10 @@ function explainInvalidApprover(name: string, entry: unknown): string | undefine
 
 function explainInvalidApprovalRule(name: string, rule: unknown, people: object): string | undefined {
   if (!ruleNames.some(known => known === name)) return `unknown rule '${name}'`
-  const { of: approvers, count } = isObject(rule) ? rule : { of: undefined, count: undefined }
+  const { of: approvers, count, ...others } = isObject(rule) ? rule : { of: undefined, count: undefined }
+  const [unknownKey] = Object.keys(others)
+  if (unknownKey !== undefined)
+    return `unknown key '${unknownKey}' in rule '${name}'; expected only 'count' and 'of': check the indentation`
   const isListedPerson = (person: unknown) => typeof person === 'string' && Object.hasOwn(people, person)
   if (!Array.isArray(approvers) || !approvers.every(isListedPerson))
     return `in rule '${name}', 'of' must list names from 'people'`

@@ -209,6 +209,11 @@ it.each([
   [{ approvals: { changes: { of: ['ann'] } } }, "'count' must be"],
   [{ approvals: { changes: { count: 2, of: ['ann', 'ann'] } } }, "'count' must be"],
   [{ approvals: { changes: { count: 1, of: ['ann', 'stranger'] } } }, "'of' must list"],
+  [
+    { approvals: { changes: { count: 1, of: ['ann'], interrupts: { count: 2 } } } },
+    "unknown key 'interrupts' in rule 'changes'",
+  ],
+  [{ approvals: { changes: { count: 1, of: ['ann'], selfApproval: false } } }, "unknown key 'selfApproval'"],
   [{ approvals: {}, selfApproval: 'no' }, 'true or false'],
 ])('refuses the only mistake in %j', (rules, problem) => {
   expect(() => parseApprovalRules(JSON.stringify({ people, ...rules }), 'approvals.yml')).toThrow(problem)
