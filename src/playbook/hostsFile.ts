@@ -75,8 +75,9 @@ function parseDocument(file: string, command: string, read: ReadLocal): JsonMap 
   }
   const text = decodeText(content).trim()
   const document = text === '' ? {} : tryParseJson(text)
-  if (!isObject(document) && hasTextAroundJson(text)) {
-    const message = `file '${file}' has other text beside its JSON, such as a warning`
+  const hasTextBeforeJson = text.indexOf('{') > 0
+  if (document === undefined && (hasTextBeforeJson || hasTextAroundJson(text))) {
+    const message = `file '${file}' has other text ${hasTextBeforeJson ? 'before' : 'beside'} its JSON, such as a warning`
     throw new HostsFileError(
       'RB0132',
       message,

@@ -237,10 +237,20 @@ describe.each([
 ])('a file with %s', (names, text) => {
   it('is refused wherever it is cut off', () => {
     const cuts = Array.from({ length: Math.floor(text.length / 20) }, (_, i) => text.slice(0, i * 20))
-    for (const content of ['{}\n', 'null', '[]', `${SECRET}${text}`, ...cuts])
+    for (const content of ['{}\n', 'null', '[]', ...cuts])
       expect(load(content, names).said).toEqual([
         expect.stringMatching(/^3 RB0132 file 'hosts.json' is (empty|cut off)/),
       ])
+  })
+
+  it('is not called cut off if other text stands before it, and that text is not quoted', () => {
+    for (const content of [`${SECRET}${text}`, `[WARNING]: ${SECRET}\n${text}`]) {
+      const { said } = load(content, names)
+      expect(said).toEqual([
+        expect.stringMatching(/^3 RB0132 file 'hosts.json' has other text before its JSON/),
+      ])
+      expect(said.join()).not.toContain(SECRET)
+    }
   })
 
   it('is one of the files of a review, and reaches a sandbox without its secrets', async () => {
