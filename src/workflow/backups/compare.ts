@@ -125,22 +125,25 @@ async function judgeRegistry(
       : []
     return [result, ...describeMovedTags(comparison), ...ending].join('\n')
   }
+  const hasOnlyOtherBrokenTags = missing.length === 0 && otherBroken.length > 0
   const tagsBrokenInSet = new Set(listBrokenTags({ tags: expected.tags ?? [] }).map(({ tag }) => tag))
   if (
     [...missing, ...otherBroken].some(({ tag }) => expected.showsLoss || !tagsBrokenInSet.has(tag)) &&
     !acceptsLostImages(topology)
   ) {
-    const symptom = `after a ${restoredSet === undefined ? 'recovery' : 'restore'}, only ${result}`
+    const shortfall = hasOnlyOtherBrokenTags
+      ? `${nameSomeTags(otherBroken)} cannot be pulled`
+      : `only ${result}`
+    const symptom = `after a ${restoredSet === undefined ? 'recovery' : 'restore'}, ${shortfall}`
     // A restore that knows of no loss may leave the images alone, so only one that knew has tried its set.
     const tried = knownLoss.loss && restoredSet !== undefined && { triedSet: restoredSet }
     const loss = { ...createLoss(topology, knownLoss, symptom, connection), ...tried }
     await writeLossNote(topology, knownLoss.facts, loss, connection, io)
   }
   const details = [...(isEmpty ? ["the registry's storage is empty"] : []), ...listLostTags(comparison)]
-  const headline =
-    missing.length === 0 && otherBroken.length > 0
-      ? `${result}, but images of other tags are missing`
-      : `images are missing: ${result}`
+  const headline = hasOnlyOtherBrokenTags
+    ? `${result}, but images of other tags are missing`
+    : `images are missing: ${result}`
   throw new Quit(
     'failed',
     [headline, ...details.map(line => `  ${line}`)].join('\n'),

@@ -148,6 +148,9 @@ describe('the images of DTR', { timeout: 240_000 }, () => {
       'can be pulled (compared with set good), but images of other tags are missing',
     )
     expect(restore.text).toContain('team/new:1: a layer is missing, and the set does not have it')
+    expect((await site.type('runbook status minimal.yml')).text.replaceAll(/\s+/g, ' ')).toContain(
+      'after a restore, team/new:1 (a layer is missing) cannot be pulled',
+    )
     expect(restore.code).toBe(15)
     expect((await site.type('runbook status minimal.yml')).next).toEqual(['runbook explain RB1123'])
   })
