@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs'
 import { Quit } from '../adapters/terminal/exit.ts'
 import { pickDrillComplianceFields } from '../plan/drill.ts'
 import { toUtf8 } from '../plan/encoding.ts'
+import { pickDrillConditions } from './report/content.ts'
 import type { DrillReport } from './report/report.ts'
 
 /** Type identifiers that the in-toto attestation and DSSE (signing envelope) specifications prescribe. */
@@ -15,7 +16,7 @@ export function buildInTotoStatement(report: DrillReport, json: string): object 
   const objectivesWith = (met: boolean | null): readonly string[] =>
     report.objectives.filter(result => result.met === met).map(result => result.objective)
   const result = report.passed === null ? 'WARNED' : report.passed ? 'PASSED' : 'FAILED'
-  const records = pickDrillComplianceFields(report)
+  const annotations = { ...pickDrillConditions(report), ...pickDrillComplianceFields(report) }
   return {
     _type: STATEMENT,
     subject: [
@@ -26,11 +27,7 @@ export function buildInTotoStatement(report: DrillReport, json: string): object 
     predicate: {
       result,
       configuration: [
-        {
-          name: 'drill',
-          digest: { sha256: report.file },
-          ...(Object.keys(records).length > 0 && { annotations: records }),
-        },
+        { name: 'drill', digest: { sha256: report.file }, annotations },
         { name: 'playbook', digest: { sha256: report.playbook } },
       ],
       passedTests: objectivesWith(true),

@@ -128,10 +128,11 @@ export function drillHistory(
     .filter(({ record }) => args.name === undefined || record.drill.name === args.name)
     .map(buildSavedDrillReport)
   if (args.json) {
-    const drills = drillReports.map(({ id, name, mode, outcome, passed, startedAt, figures }) => ({
+    const drills = drillReports.map(({ id, name, mode, simulated, outcome, passed, startedAt, figures }) => ({
       id,
       name,
       mode,
+      simulated,
       outcome,
       passed,
       startedAt,

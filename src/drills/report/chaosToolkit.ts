@@ -1,5 +1,6 @@
 import type { Service } from '../../plan/drill.ts'
 import type { Event } from '../../run/event.ts'
+import { pickDrillConditions } from './content.ts'
 import type { DrillReport, ReportPhase } from './report.ts'
 
 /**
@@ -45,6 +46,7 @@ export function renderChaosToolkitJournal(report: DrillReport, events: readonly 
       title: report.title,
       description: `Drill ${report.name} (${report.mode}) of runbook, as it was carried out: a record, not to be run again from here.`,
       tags: report.controls,
+      extensions: [{ name: 'runbook', ...pickDrillConditions(report) }],
       ...(services.length > 0 && {
         'steady-state-hypothesis': { title: 'Clients are served', probes: services.map(serviceProbe) },
       }),

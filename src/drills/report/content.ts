@@ -21,6 +21,22 @@ const modeDescriptions: { readonly [mode in DrillReport['mode']]: string } = {
 /** Starts the title of a drill that runs in a sandbox. */
 export const SANDBOX_TITLE_PREFIX = '[sandbox] '
 
+/** Says what a drill ran on. A drill in a sandbox keeps its mode, such as 'live', and is known by its title. */
+export function describeDrillSetting({ mode, title }: Pick<DrillReport, 'mode' | 'title'>) {
+  const isSimulatedMode = mode === 'rehearse' || mode === 'tabletop'
+  return !isSimulatedMode && title.startsWith(SANDBOX_TITLE_PREFIX)
+    ? { simulated: true, setting: 'practice in a sandbox, on simulated hosts' }
+    : { simulated: isSimulatedMode, setting: modeDescriptions[mode] }
+}
+
+/** Names who noticed a fault. The journal's 'monitor' would be mistaken for the site's alerting. */
+export const nameDetector = (by: string): string => (by === 'monitor' ? "the drill's own polling" : by)
+
+/** Picks the fields that every format must carry, so that a simulation cannot pass for a real test. */
+export function pickDrillConditions({ mode, simulated, setting, detectedBy }: DrillReport) {
+  return { mode, simulated, setting, ...(detectedBy !== undefined && { detectedBy }) }
+}
+
 const headlinePrefixes: { readonly [mode in DrillReport['mode']]?: string } = {
   tabletop: 'Tabletop exercise: ',
   readiness: 'Readiness check: ',
@@ -34,14 +50,11 @@ export function formatDrillHeadline({ mode, title }: DrillReport): string {
 
 /** Says in a few sentences when a drill ran, who ran it, and on what. */
 export function describeDrillCircumstances(report: DrillReport): string {
-  const { startedAt, endedAt, by, overview, mode, tool } = report
+  const { startedAt, endedAt, by, overview, setting, tool } = report
   const duration = formatDuration((Date.parse(endedAt) - Date.parse(startedAt)) / 1000)
   const when = startedAt === '' ? '' : ` on ${formatUtcTime(startedAt)} for ${duration}`
   const software = overview?.software.length ? `, declared as ${overview.software.join(', ')}` : ''
   const cluster = overview ? ` Cluster ${overview.cluster}${software}.` : ''
-  const isSandboxTest =
-    report.title.startsWith(SANDBOX_TITLE_PREFIX) && (mode === 'live' || mode === 'isolated')
-  const setting = isSandboxTest ? 'practice in a sandbox, on simulated hosts' : modeDescriptions[mode]
   return `Run by ${by}${when} with runbook ${tool}; ${setting}.${cluster}`
 }
 
@@ -102,7 +115,9 @@ export function formatMeasurement({ objective, seconds }: ObjectiveResult, { fig
   return `${formatSeconds(seconds)}${loss ? `; based on ${countWrites(loss, loss.before)} from before the fault` : ''}`
 }
 
-export function buildMetricRows({ figures }: DrillReport): readonly (readonly [string, string, string])[] {
+export function buildMetricRows(report: DrillReport): readonly (readonly [string, string, string])[] {
+  const { figures, detectedBy } = report
+  const byWhom = detectedBy === undefined ? '' : ` by ${detectedBy}`
   const hadOutage = figures.services.some(service => service.firstFailedAt !== undefined)
   const workEnd = hadOutage ? 'clients were served' : 'all members were back'
   return [
@@ -131,7 +146,7 @@ export function buildMetricRows({ figures }: DrillReport): readonly (readonly [s
             'from the backup to the fault; anything written in between is lost',
           ] as const,
         ]),
-    ['detection', formatSeconds(figures.detectionSeconds), 'from the fault until it was noticed'],
+    ['detection', formatSeconds(figures.detectionSeconds), `from the fault until it was noticed${byWhom}`],
     ['decision', formatSeconds(figures.decisionSeconds), 'from then until the decision to recover'],
     ['work', formatSeconds(figures.workSeconds), `from the start of the recovery until ${workEnd}`],
     [

@@ -7,6 +7,7 @@ import {
   describeDrillResult,
   formatDrillHeadline,
   formatSeconds,
+  pickDrillConditions,
 } from './content.ts'
 import { type Paint, wrapText } from '../../views/layout.ts'
 import { countLostWrites, getRpoSeconds, getRtoSeconds } from '../engine/metrics.ts'
@@ -64,10 +65,14 @@ export function renderDrillJunit(report: DrillReport): string {
     const inner = failure === undefined ? skippedTag : `<failure message="${escapeXml(failure)}"/>`
     return `  <testcase classname="${escapeXml(report.name)}" name="${escapeXml(name)}" time="${seconds}">${inner}</testcase>`
   })
+  const properties = Object.entries(pickDrillConditions(report)).map(
+    ([name, value]) => `<property name="${name}" value="${escapeXml(String(value))}"/>`,
+  )
   const failures = cases.filter(testCase => testCase.failure !== undefined).length
   const skipped = cases.filter(testCase => testCase.skipped !== undefined).length
   return `<?xml version="1.0" encoding="UTF-8"?>
 <testsuite name="${escapeXml(`drill ${report.name} (${report.mode})`)}" tests="${cases.length}" failures="${failures}" skipped="${skipped}" timestamp="${report.startedAt}">
+  <properties>${properties.join('')}</properties>
 ${body.join('\n')}
 </testsuite>
 `
@@ -101,6 +106,9 @@ export function renderDrillCsv(report: DrillReport): string {
       getRpoSeconds(figures, 'data') !== null) && {
       rpo_data_s: getRpoSeconds(figures, 'data'),
     }),
+    simulated: report.simulated,
+    setting: report.setting,
+    detected_by: report.detectedBy ?? null,
   }
   return `${Object.keys(columns).join(',')}\n${Object.values(columns).map(formatCsvCell).join(',')}\n`
 }

@@ -20,9 +20,8 @@ export function renderDrillHtml(report: DrillReport, events: readonly Event[]): 
     return body === '' ? '' : `<section><h2>${escapeMarkup(title)}</h2>${body}</section>`
   })
   const headline = formatDrillHeadline(report)
-  // A rehearsal proves nothing about real hosts, so its success is not green.
-  const resultClass =
-    report.mode === 'rehearse' && report.passed === true ? 'plain' : toCssClass(report.passed)
+  // A simulation proves nothing about real hosts, so its success is not green.
+  const resultClass = report.simulated && report.passed === true ? 'plain' : toCssClass(report.passed)
   const body = `<header>
 <h1>${escapeMarkup(headline)}</h1>
 <p class="result ${resultClass}">${escapeMarkup(describeDrillResult(report))}</p>

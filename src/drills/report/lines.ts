@@ -4,6 +4,7 @@ import { formatQuorumMemberCounts } from '../engine/context.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { listFailureDetails, describeFailure, getFailureOutputTail } from '../../views/failure.ts'
 import { pluralize, formatDuration } from '../../views/layout.ts'
+import { nameDetector } from './content.ts'
 
 /** Returns a listener that logs one line per drill event. Test requests are logged only when a service's status changes. */
 export function createDrillLogger(write: (text: string) => void): (event: Event) => void {
@@ -62,7 +63,7 @@ export function createDrillLogger(write: (text: string) => void): (event: Event)
         return log(`   ${counts}`)
       }
       case 'detected':
-        return log(`   noticed by ${event.by}: ${event.detail}`)
+        return log(`   noticed by ${nameDetector(event.by)}: ${event.detail}`)
       case 'declared':
         return log(`   declared by ${event.by}`)
       case 'manual':

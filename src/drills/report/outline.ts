@@ -5,6 +5,7 @@ import {
   formatObjectiveStatus,
   formatSeconds,
   listMilestones,
+  nameDetector,
 } from './content.ts'
 import { formatDuration } from '../../views/layout.ts'
 
@@ -124,7 +125,7 @@ function buildPhaseSection(phases: readonly ReportPhase[]): Section {
       plannedSeconds === undefined ? '' : formatDuration(plannedSeconds),
       formatElapsed(seconds),
       { text: outcome, detail },
-      [by, answer]
+      [by && nameDetector(by), answer]
         .filter(part => part !== undefined)
         .map(part => (typeof part === 'string' ? part : JSON.stringify(part)))
         .join(': '),

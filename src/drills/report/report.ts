@@ -8,7 +8,7 @@ import {
   evaluateObjectives,
 } from '../engine/metrics.ts'
 import type { Event } from '../../run/event.ts'
-import { explainSeveralFaults, formatSeconds } from './content.ts'
+import { describeDrillSetting, explainSeveralFaults, formatSeconds, nameDetector } from './content.ts'
 
 export interface DrillSource {
   readonly id: string
@@ -54,6 +54,12 @@ export interface DrillReport extends DrillRecords {
   readonly title: string
   readonly owner?: string
   readonly mode: Drill['mode']
+  /** True if no real host took part: in a rehearsal, a tabletop exercise or a sandbox. */
+  readonly simulated: boolean
+  /** What the drill ran on, in words. */
+  readonly setting: string
+  /** Who noticed the first fault: a person, or the drill's own polling. */
+  readonly detectedBy?: string
   readonly outcome: 'done' | 'failed' | 'stopped' | 'aborted' | 'not ended'
   readonly outcomeDetail?: string
   /** True if the drill met every objective. Null if it has no objectives or its measurements are inconclusive. */
@@ -113,6 +119,7 @@ export function buildDrillReport(
   // Ignore 'drill-ended' events from before the drill was last resumed.
   const ended = filterByKind(events.slice(lastStartIndex + 1), 'drill-ended').at(-1)
   const started = filterByKind(events, 'drill-started')[0]
+  const detected = filterByKind(events, 'detected')[0]
   const snapshots = filterByKind(events, 'quorums')
   const phases = drill.phases.map(phase => buildPhaseReport(phase, events))
   const faults = summarizeInjectedFaults(events, phases)
@@ -128,6 +135,8 @@ export function buildDrillReport(
     title: drill.title,
     ...(drill.owner !== undefined && { owner: drill.owner }),
     mode: drill.mode,
+    ...describeDrillSetting(drill),
+    ...(detected && { detectedBy: nameDetector(detected.by) }),
     outcome,
     ...(ended?.detail !== undefined && { outcomeDetail: ended.detail }),
     passed: hasFailed ? false : hasPassed ? true : null,

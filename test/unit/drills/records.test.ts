@@ -4,12 +4,16 @@ import { Ajv2020 } from 'ajv/dist/2020.js'
 import { expect, it } from 'vitest'
 import { readDrill } from '../../../src/drills/file/read.ts'
 import { resolveDrill } from '../../../src/drills/file/resolve.ts'
+import { renderChaosToolkitJournal } from '../../../src/drills/report/chaosToolkit.ts'
+import { renderDrillCsv, renderDrillJunit, renderDrillSummary } from '../../../src/drills/report/formats.ts'
 import { renderDrillHtml } from '../../../src/drills/report/html.ts'
 import { renderDrillMarkdown } from '../../../src/drills/report/markdown.ts'
 import { buildDrillReport } from '../../../src/drills/report/report.ts'
 import { buildInTotoStatement } from '../../../src/drills/statement.ts'
 import { loadPlaybook } from '../../../src/playbook/read.ts'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
+import type { Event } from '../../../src/run/event.ts'
+import { noPaint } from '../../../src/views/layout.ts'
 
 const keys = `analysis: Impact analysis 2026, scenario 4
 suppliers: [Example Hosting Ltd, Example Storage Ltd]
@@ -22,14 +26,17 @@ cluster: x.yml
 phases: [{ recover: { recipe: apply } }]
 `
 
-function reportFrom(text: string) {
+function reportFrom(text: string, events: readonly Event[] = []) {
   const { topology } = loadPlaybook(join(findPackageRoot(), 'playbooks/dtr-ha.yml'))
   const { file, diagnostics } = readDrill(text, 'd.yml')
   expect(diagnostics).toEqual([])
   if (file === undefined || topology === undefined) throw new Error('not read')
   const { drill } = resolveDrill(file, topology, ['apply'])
   const identity = { file: 'a'.repeat(64), playbook: 'b'.repeat(64) }
-  return buildDrillReport({ id: 'd-1', tool: '0', drill, identity, hosts: {}, journal: 'c'.repeat(64) }, [])
+  return buildDrillReport(
+    { id: 'd-1', tool: '0', drill, identity, hosts: {}, journal: 'c'.repeat(64) },
+    events,
+  )
 }
 
 it('carries analysis, suppliers and shortcomings from the file of a drill into every report', () => {
@@ -57,8 +64,35 @@ it('says nothing of them where the file does not', () => {
   const report = reportFrom(plain)
   expect(Object.keys(report)).not.toContain('shortcomings')
   expect(renderDrillMarkdown(report)).not.toContain('Shortcomings')
-  expect(JSON.stringify(buildInTotoStatement(report, ''))).not.toContain('annotations')
+  expect(JSON.stringify(buildInTotoStatement(report, ''))).not.toMatch(/analysis|suppliers|shortcomings/)
 })
+
+it.each([
+  ['mode: rehearse', 'monitor', true, 'rehearsal on simulated hosts', 'own polling'],
+  ["mode: live\ntitle: '[sandbox] d'", 'monitor', true, 'sandbox, on simulated hosts', 'own polling'],
+  ['mode: live', 'carol', false, 'on the cluster itself', 'carol'],
+])(
+  'says in every format what a drill ran on, and who detected: %j',
+  (lines, by, simulated, setting, detector) => {
+    const detected = { kind: 'detected', at: '2026-01-01T00:00:00Z', by, detail: '' } as Event
+    const report = reportFrom(`${plain}${lines}\n`, [detected])
+    const statement = buildInTotoStatement(report, '')
+    for (const text of [
+      JSON.stringify(report),
+      JSON.stringify(statement),
+      renderDrillSummary(report, noPaint).replaceAll(/\s+/g, ' '),
+      renderDrillMarkdown(report),
+      renderDrillHtml(report, []),
+      renderDrillJunit(report),
+      renderDrillCsv(report),
+      renderChaosToolkitJournal(report, []),
+    ]) {
+      expect(text).toContain(setting)
+      expect(text).toContain(detector)
+    }
+    expect(statement).toMatchObject({ predicate: { configuration: [{ annotations: { simulated } }, {}] } })
+  },
+)
 
 it('asks for owner and date of a shortcoming', () => {
   const codes = (one: string): readonly string[] =>

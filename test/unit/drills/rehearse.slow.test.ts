@@ -215,7 +215,7 @@ describe('the report of a drill', () => {
     expect(renderDrillJunit(report)).toMatch(/tests="11" failures="0" skipped="0"/)
     expect(renderDrillCsv(report).trim().split('\n')).toHaveLength(2)
     const withVolumes = { ...report, figures: { ...report.figures, dataRpoSeconds: 75 } }
-    expect(renderDrillCsv(withVolumes)).toMatch(/,rpo_data_s\n.*,75\n$/)
+    expect(renderDrillCsv(withVolumes)).toMatch(/,rpo_data_s,simulated,setting,detected_by\n.*,75,true,/)
     expect(renderDrillCsv({ ...report, by: '=cmd()' })).toContain("'=cmd()")
   })
 
