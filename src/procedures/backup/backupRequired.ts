@@ -8,7 +8,7 @@ import {
 import { readDtrMembership } from '../../diagnosis/dtrMembers.ts'
 import { findNodesToRemove } from '../../diagnosis/nodesToRemove.ts'
 import { listSwarmNodes } from '../../diagnosis/swarmNodes.ts'
-import type { Finding } from '../../findings/finding.ts'
+import { type Finding, means } from '../../findings/finding.ts'
 import type { Facts } from '../../plan/fact.ts'
 import type { KindName } from '../../plan/names.gen.ts'
 import { forecastPlan } from '../../plan/preview.ts'
@@ -96,6 +96,15 @@ export function adjustFindingToBackupState(finding: Finding, topology: Topology,
     message: `${finding.message}; ${summary}`,
     help: `run \`runbook backup create FILE\`, then repeat this command${help === undefined ? '' : `; or: ${help}`}`,
   }
+}
+
+/** Turns a "backup required" error on simulated hosts into a warning, since only real hosts know of backups. */
+export function deferBackupError(finding: Finding, topology: Topology, facts: Facts): Finding {
+  const endsWithBackup = topology.backup !== undefined && means(finding, 'backupRequired')
+  if (finding.severity !== 'error' || !endsWithBackup) return finding
+  const { summary } = describeNewestBackup(topology, facts)
+  const message = finding.message.replace(summary, 'apply will require a recent backup')
+  return { ...finding, severity: 'warning', message, help: 'run `runbook backup create FILE` before `apply`' }
 }
 
 /**

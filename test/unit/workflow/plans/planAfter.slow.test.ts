@@ -1,7 +1,8 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
+import { findPackageRoot } from '../../../../src/adapters/terminal/package.ts'
 import { loadSavedPlan } from '../../../../src/workflow/plans/planFile.ts'
 import { captureIo } from '../../../e2e/cli/captureIo.ts'
 import { typed } from '../../../e2e/cli/readLine.ts'
@@ -57,3 +58,21 @@ it('shows the difference of a copied file, without secrets and not for a private
   expect(text).toMatch(/-time = 02:00\n\s+\+time = 03:15\n\s+\+password = \(hidden\)/)
   expect(await planChange(copy('old.conf', '0600'), copy('new.conf', '0600'))).not.toContain('time =')
 }, 30_000)
+
+it.each([
+  ['RB0882', 'version: 2.7.6', 'version: 2.7.8'],
+  ['RB0830', 'version: 3.2.6', 'version: 3.2.8'],
+])(
+  'announces the backup that an upgrade will need (%s), since no host was asked for one',
+  async (code, from, to) => {
+    cpSync(join(findPackageRoot(), 'playbooks'), folder, { recursive: true })
+    const playbook = `${readFileSync(join(folder, 'minimal.yml'), 'utf8')}backup: { to: { directory: backups }, images: { copy: true } }\n`
+    writeFileSync(join(folder, 'old.yml'), playbook)
+    writeFileSync(join(folder, 'new.yml'), playbook.replace(from, to))
+    const said = captureIo(folder)
+    expect(await typed(['plan', 'new.yml', '--offline', '--after', 'old.yml'], said.io), said.err).toBe(0)
+    const text = said.out.replaceAll(/\s+/g, ' ')
+    expect(text).toMatch(new RegExp(`warning.${code}.*apply will require a recent backup`))
+    expect(text).not.toContain('no record')
+  },
+)
