@@ -7,7 +7,7 @@ import { isRehearsalClean, summarizeRehearsal } from '../../plan/rehearsed.ts'
 import { serializeSavedPlan, type SavedPlan } from '../../plan/saved.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import type { PlanFormat } from '../../views/planFormats.ts'
-import { countStepsByForecast } from '../../views/text.ts'
+import { listPendingSteps } from '../../views/overview.ts'
 import { readCurrentFiles } from '../../workflow/plans/currentFiles.ts'
 import { planAfter } from '../../workflow/plans/planAfter.ts'
 import {
@@ -88,13 +88,15 @@ export async function plan(typed: PlanArgs, io: Io): Promise<number> {
       `the plan did not pass its rehearsal: ${summarizeRehearsal(saved.rehearsed)}`,
       'nothing was changed; this is a fault of runbook itself, please report it with the playbook',
     )
-  const { run, depend } = countStepsByForecast(report.outlooks)
+  const pending = listPendingSteps(report)
+  // The last wait for a service's client changes nothing.
+  const hasWork = pending.some(({ kind }) => kind !== 'service.answer')
+  for (const { title } of hasWork ? [] : pending)
+    io.err(`warning: a client is not served, so this check would fail: ${title}\n`)
   const next =
-    run + depend === 0 || report.unseen
-      ? { verb: 'status', file: args.file }
-      : suggestCommandAfterPlan(args, saved)
+    !hasWork || report.unseen ? { verb: 'status', file: args.file } : suggestCommandAfterPlan(args, saved)
   io.err(`next: ${formatCommand(next)}\n`)
-  return args.detailedExitcode && run + depend > 0 ? exits.changes : exits.ok
+  return args.detailedExitcode && hasWork ? exits.changes : exits.ok
 }
 
 function suggestCommandAfterPlan(args: PlanArgs, { level: planSource }: SavedPlan): AdvisedCommand {

@@ -107,6 +107,21 @@ describe('the client of a service', () => {
     expect(await type('status', 18)).toContain('take it back in the playbook')
   })
 
+  it.each([
+    ['with a leader', writePlaybook('')],
+    ['without one', writePlaybook('').replace('leader: db-leads, identity: db-id, ', '')],
+  ])('that is not served is a warning of the plan, and no change: %s', async (_, playbook) => {
+    const { type, client, edit } = await openSite('')
+    edit(playbook)
+    await type('apply --yes', 0)
+    expect(await type('plan --detailed-exitcode', 0)).not.toContain('is not served')
+    client.refuses = () => true
+    expect(await type('plan --detailed-exitcode', 0)).toMatch(
+      /warning: a client is not served.* db .*next: runbook status/,
+    )
+    await type('plan --detailed-exitcode --set size=2', 2)
+  })
+
   it('that times out everywhere is not said to get an answer', async () => {
     const { type, client } = await openSite('')
     client.refuses = () => true
