@@ -158,6 +158,7 @@ export const flags = {
     default: 'env:UCP_ADMIN_PASSWORD',
   },
   playbook: { ...stringFlag('The playbook with the hosts'), alias: 'f', default: DEFAULT_PLAYBOOK },
+  stdin: booleanFlag('Pass piped input on to the command, on each host: text of up to 4 MiB'),
   write: booleanFlag('The command changes something: lock the hosts, as apply does'),
   timeout: stringFlag('Stop the command after this time; by default 30s, with --write 10m'),
   set: stringFlag('Override a variable of the playbook (NAME=VALUE); may be repeated'),

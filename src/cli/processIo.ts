@@ -1,3 +1,4 @@
+import { fstatSync } from 'node:fs'
 import type { Interface } from 'node:readline/promises'
 import { createColors } from 'picocolors'
 import { Quit } from '../adapters/terminal/exit.ts'
@@ -63,6 +64,7 @@ function createStreamIo(colour: boolean | undefined, noInput: boolean): Io {
     coloured,
     terminal: canRedraw ? { stream: stderr, paint: errPaint, unicode: supportsUnicode(env) } : undefined,
     interactive,
+    ...(mayHavePipedInput() && { readInput: () => process.stdin }),
     env,
     cwd: process.cwd(),
     clock: createSteadyClock(),
@@ -92,6 +94,11 @@ function createStreamIo(colour: boolean | undefined, noInput: boolean): Io {
       }
     },
   }
+}
+
+function mayHavePipedInput(): boolean {
+  const input = fstatSync(0)
+  return input.isFIFO() || input.isSocket() || input.size > 0
 }
 
 /** Writes whole lines, then shows the open question again, with what was typed so far. */

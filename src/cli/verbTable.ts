@@ -340,7 +340,7 @@ export const verbTable: readonly VerbEntry[] = [
     description:
       'Run a command on one host, on all hosts of a role, or on all hosts. Usage: exec ROLE|HOST|all -- CMD. Add --write if the command changes anything',
     positionals: { where: { describe: 'Roles and hosts, separated by commas, or all' } },
-    flags: ['playbook', 'write', 'yes', 'timeout', 'lock-timeout', 'json', 'set'],
+    flags: ['playbook', 'write', 'stdin', 'yes', 'timeout', 'lock-timeout', 'json', 'set'],
     requiredArguments: 'a role or a host, and a command behind --',
     load: async () => (await import('./verbs/exec.ts')).exec,
   }),

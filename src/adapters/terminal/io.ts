@@ -41,6 +41,8 @@ export interface Io {
   /** Terminal for animated progress. Undefined if the output must be plain lines. */
   readonly terminal: Terminal | undefined
   readonly interactive: boolean
+  /** Opens standard input. Absent if that is a terminal, or is known to be empty. */
+  readonly readInput?: () => AsyncIterable<Uint8Array>
   readonly env: NodeJS.ProcessEnv
   readonly cwd: string
   /** Source of time. The demo uses a faster clock. */

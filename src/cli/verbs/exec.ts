@@ -1,9 +1,10 @@
+import { isUtf8 } from 'node:buffer'
 import { createHash } from 'node:crypto'
 import { fetchSecrets, listSecretReferences } from '../../adapters/secrets/secrets.ts'
 import { exits, Quit } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { parseDurationFlag } from '../../adapters/terminal/seconds.ts'
-import { Unreachable } from '../../hosts/session.ts'
+import { type CommandLine, Unreachable } from '../../hosts/session.ts'
 import { auditScript } from '../../os/auditScript.ts'
 import { getOwn } from '../../plan/collections.ts'
 import type { Exit } from '../../plan/fact.ts'
@@ -29,6 +30,7 @@ export interface ExecArgs {
   readonly playbook: string
   /** True if the command changes something, so the hosts must be locked while it runs. */
   readonly write: boolean
+  readonly stdin?: boolean
   readonly yes: boolean
   readonly json: boolean
   readonly timeout?: string
@@ -69,6 +71,9 @@ export async function exec(args: ExecArgs, io: Io): Promise<number> {
       'the command contains a secret, which every user of the host could read',
       'let the command read the secret from a file on the host',
     )
+  if (!args.stdin && io.readInput)
+    io.err('standard input is not passed on to the command; to pass it on, add --stdin\n')
+  const commandLine = { argv: command, env: {}, ...(args.stdin && { stdin: await readPipedText(io) }) }
   if (args.write && !args.yes) await requireConfirmation(`Run ${line}\non ${hosts.join(', ')}?`, io)
   const sessions = openSessions(topology.hosts, world.connect)
   const id = `exec-${createHash('sha256').update(`${world.clock.now()} ${process.pid} ${line}`).digest('hex').slice(0, 16)}`
@@ -79,9 +84,9 @@ export async function exec(args: ExecArgs, io: Io): Promise<number> {
           hosts,
           sessions,
           { id, lockTimeout: args.lockTimeout, io },
-          lockedSessions => runCommandAsJobOnHosts(command, hosts, lockedSessions, id, timeoutMs),
+          lockedSessions => runCommandAsJobOnHosts(commandLine, hosts, lockedSessions, id, timeoutMs),
         )
-      : await runReadOnlyCommand(command, hosts, sessions, timeoutMs)
+      : await runReadOnlyCommand(commandLine, hosts, sessions, timeoutMs)
     const did = args.write ? 'changed' : 'looked'
     printResults(results, line, world, args.json, io)
     await writeAuditLogs(results, sessions, { did, name: topology.name, run: id, command: line }, io)
@@ -89,6 +94,25 @@ export async function exec(args: ExecArgs, io: Io): Promise<number> {
   } finally {
     await sessions.closeAll()
   }
+}
+
+/** The input travels in one message, which the host's shell holds in memory. */
+const MAX_INPUT_MIB = 4
+
+/** Reads all of standard input. Only `--stdin` does so: the input may belong to a `while read` loop, or never end. */
+async function readPipedText({ readInput }: Io): Promise<string> {
+  const help = 'copy the file to the host, and let the command read it there'
+  const chunks: Uint8Array[] = []
+  let size = 0
+  for await (const chunk of readInput?.() ?? []) {
+    chunks.push(chunk)
+    size += chunk.length
+    if (size > MAX_INPUT_MIB * 2 ** 20)
+      throw new Quit('usage', `standard input has more than ${MAX_INPUT_MIB} MiB`, help)
+  }
+  const input = Buffer.concat(chunks)
+  if (!isUtf8(input)) throw new Quit('usage', 'standard input is not UTF-8 text', help)
+  return input.toString()
 }
 
 function selectMatchingHosts(where: string, { hosts, roles }: Topology): readonly HostName[] {
@@ -139,28 +163,24 @@ async function runOnEachHost(
 
 /** Runs a user's read-only command on each host, without locking the host or recording the command there. */
 function runReadOnlyCommand(
-  argv: readonly string[],
+  line: CommandLine,
   hosts: readonly HostName[],
   sessions: Sessions,
   timeoutMs: number,
 ): Promise<Results> {
-  return runOnEachHost(
-    hosts,
-    sessions,
-    async (_, session) => (await session.probe([{ argv, env: {} }], { timeoutMs }))[0],
-  )
+  return runOnEachHost(hosts, sessions, async (_, session) => (await session.probe([line], { timeoutMs }))[0])
 }
 
 /** Runs a user's command on each host as a background job, which keeps running if the SSH connection is lost. */
 function runCommandAsJobOnHosts(
-  argv: readonly string[],
+  line: CommandLine,
   hosts: readonly HostName[],
   sessions: Sessions,
   jobPrefix: string,
   timeoutMs: number,
 ): Promise<Results> {
   return runOnEachHost(hosts, sessions, (host, session) =>
-    session.exec({ argv, env: {} }, { job: `${jobPrefix}-${host}`, timeoutMs, onLine: () => undefined }),
+    session.exec(line, { job: `${jobPrefix}-${host}`, timeoutMs, onLine: () => undefined }),
   )
 }
 

@@ -1,5 +1,9 @@
+import { Readable } from 'node:stream'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { Unreachable } from '../../../src/hosts/session.ts'
+import { type CommandLine, type Connect, Unreachable } from '../../../src/hosts/session.ts'
+import { exit } from '../../../src/os/exit.ts'
+import { createVirtualClock } from '../../../src/twin/clock.ts'
+import { connectTwin } from '../../../src/twin/connect.ts'
 import { exec, type ExecArgs } from '../../../src/cli/verbs/exec.ts'
 import { lock } from '../../../src/cli/verbs/lock.ts'
 import { type Standing, standing } from './standing.ts'
@@ -24,6 +28,48 @@ beforeAll(async () => {
   cluster = await standing('minimal')
 })
 afterAll(() => cluster.close())
+
+describe('exec with piped input', () => {
+  /** Runs `exec`, and returns the standard input of each command that reached a host. */
+  async function pipe(input: Uint8Array | undefined, flags: Partial<ExecArgs>) {
+    const received: string[] = []
+    const readInput = () => (input ? Readable.from([input]) : expect.unreachable('the input was read'))
+    const connect: Connect = async host => {
+      const session = await connectTwin(structuredClone(cluster.simulation), [], createVirtualClock(0))(host)
+      const answer = ({ stdin }: CommandLine) => {
+        if (stdin !== undefined) received.push(stdin)
+        return exit(0)
+      }
+      return {
+        ...session,
+        probe: lines => Promise.resolve(lines.map(answer)),
+        exec: line => Promise.resolve(answer(line)),
+      }
+    }
+    const said = await cluster.run(io =>
+      exec({ ...args, ...flags }, { ...io, readInput, simulation: { connect, onPlan: () => undefined } }),
+    )
+    return { ...said, received }
+  }
+
+  it.each([false, true])('sends it to every host with --stdin (--write: %s)', async write => {
+    const { code, received } = await pipe(Buffer.from('select 42;\n'), { stdin: true, write, yes: true })
+    expect({ code, received }).toEqual({ code: 0, received: ['select 42;\n', 'select 42;\n'] })
+  })
+
+  it('leaves it unread without the flag, for the loop that it may belong to, and says so', async () => {
+    const { code, err, received } = await pipe(undefined, {})
+    expect({ code, received }).toEqual({ code: 0, received: [] })
+    expect(err).toContain('add --stdin')
+  })
+
+  it.each([
+    ['not UTF-8', Buffer.from([0x1f, 0x8b])],
+    ['more than 4 MiB', Buffer.alloc(4 * 2 ** 20 + 1)],
+  ])('refuses input that is %s', async (problem, input) => {
+    await expect(pipe(input, { stdin: true })).rejects.toThrow(problem)
+  })
+})
 
 describe('exec', () => {
   it('shows what each host says, and leaves a line in its audit log', async () => {
