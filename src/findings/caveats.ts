@@ -50,7 +50,7 @@ export const caveatPages = {
     severity: 'warning',
     acceptable: true,
     title: 'An upgrade leaves out packages',
-    why: '`upgrade` leaves out Docker Engine and containerd, whose upgrade restarts containers. It also cannot install a security fix for a package that is held, pinned or excluded, or whose upgrade would remove another. zypper upgrades itself before it shows other fixes, and Amazon Linux 2023 shows none while it is locked to one release. This is a note if none of the packages is known to have a security fix.',
+    why: '`upgrade` leaves out Docker Engine and containerd, whose upgrade restarts containers. It also cannot install a security fix for a package that is held, pinned or excluded, or whose upgrade would remove another. zypper upgrades itself before it shows other fixes, and Amazon Linux 2023 shows none while it is locked to one release. A source that cannot be read is skipped if the package manager allows that. This is a note if none of the packages is known to have a security fix.',
     fix: 'Upgrade the engine with `docker.version`, or name its packages in a step with `state: latest`. Release a held package. After zypper has upgraded itself, apply again.',
   },
   RB1276: {

@@ -20,6 +20,7 @@ NF == 2 && $1 "" == candidate "" { word = "Fix" }`
 /**
  * Shell script that lists the available package upgrades (`Inst`), and the packages that have a security fix (`Fix`). A later,
  * ordinary update includes the fix. The script uses a temporary package index, so the host is unchanged.
+ * If a source fails and the package manager goes on without it, the script prints `skipped`, and stderr names the source.
  * - Debian: needrestart restarts services if it is set to, and by default where Ubuntu's hook calls it with `-m u`.
  * - Red Hat: `check-update` exits with 100 if there are upgrades. yum 3 wraps long rows onto indented lines. dnf starts from a copy
  *   of the host's index, and downloads only what has changed. Amazon Linux 2023 stays at one release unless `releasever` is `latest`.
@@ -31,8 +32,10 @@ trap 'rm -rf -- "$tmp"' EXIT
 export LC_ALL=C
 if ${HAS_APT}; then
   mkdir -p "$tmp/lists/partial" "$tmp/cache/archives/partial"
-  own() { "$@" -q -o Dir::State::lists="$tmp/lists" -o Dir::Cache="$tmp/cache" -o Dir::Cache::pkgcache=pkgcache.bin -o APT::Sandbox::User=root -o APT::Update::Error-Mode=any; }
-  own apt-get update >/dev/null && own apt-get -s --with-new-pkgs upgrade >"$tmp/all" || exit
+  own() { "$@" -q -o Dir::State::lists="$tmp/lists" -o Dir::Cache="$tmp/cache" -o Dir::Cache::pkgcache=pkgcache.bin -o APT::Sandbox::User=root; }
+  own apt-get update -o APT::Update::Error-Mode=any >/dev/null ||
+    { own apt-get update >/dev/null && own apt-get indextargets | grep -qx 'Identifier: Packages' && echo skipped; } || exit
+  own apt-get -s --with-new-pkgs upgrade >"$tmp/all" || exit
   grep '^Inst ' "$tmp/all"
   # shellcheck disable=SC2046 # each name is a word of its own
   own apt-cache policy >"$tmp/policy" && own apt-cache policy $(dpkg-query -W -f='\${binary:Package}\\n') >>"$tmp/policy" || exit
@@ -41,9 +44,11 @@ if ${HAS_APT}; then
   case $mode:$(grep -hs '^[^#/]*Post-Invoke.*needrestart' /etc/apt/apt.conf.d/*) in a:?* | :*'-m u'*) echo restarts ;; esac
 elif command -v zypper >/dev/null; then
   own() { ZYPP_LOCK_TIMEOUT=20 zypper -q -n --cache-dir "$tmp/cache" "$@"; }
-  own refresh >/dev/null && own list-updates >"$tmp/all" || exit
+  own refresh >/dev/null 2>"$tmp/errors" ||
+    { cat "$tmp/errors" >&2; grep -q '^Some of the repositories' "$tmp/errors" && echo skipped; } || exit
+  own list-updates >"$tmp/all" || [ $? = 106 ] || exit
   own --xmlout patch --dry-run --with-interactive --auto-agree-with-licenses --category security >"$tmp/security"
-  case $? in 0 | 102) ;; 103) echo partial ;; *) cat "$tmp/security" >&2; exit 1 ;; esac
+  case $? in 0 | 102 | 106) ;; 103) echo partial ;; *) cat "$tmp/security" >&2; exit 1 ;; esac
   awk -F ' *[|] *' '$1 == "v" { print $(NF - 3), $(NF - 2), $(NF - 1), $NF }' "$tmp/all" | while read -r name old version arch; do
     echo "Inst $name.$arch [$old] ($version [rpm])"
     if grep -qF -e "type=\\"package\\" name=\\"$name\\"" "$tmp/security"; then echo "Fix $name.$arch"; fi
@@ -51,7 +56,7 @@ elif command -v zypper >/dev/null; then
 else
   dnf=$(command -v dnf || command -v yum) || { echo 'this host has no apt-get, dnf, yum or zypper' >&2; exit 3; }
   own() {
-    "$dnf" -q -y --setopt=cachedir="$tmp" --setopt=skip_if_unavailable=0 '--setopt=*.skip_if_unavailable=0' check-update "$@" >"$tmp/new"
+    "$dnf" -y --setopt=cachedir="$tmp" check-update "$@" >"$tmp/new"
     case $? in 0 | 100) ;; *) return 1 ;; esac
   }
   for index in /var/cache/dnf/*.solv* /var/cache/dnf/*/repodata; do
@@ -64,11 +69,12 @@ else
       { row = /^[ \\t]/ ? row $0 : $0 }
       split(row, field) == 3 && field[1] ~ /[.][a-z0-9_]+$/ && field[2] ~ /[0-9].*-/ { print field[1], field[2] }' "$tmp/new"
   }
-  case $dnf in *dnf) own --refresh ;; *) own ;; esac || exit
+  case $dnf in *dnf) set -- --refresh ;; *) set -- ;; esac
+  own -q "$@" --setopt=skip_if_unavailable=0 '--setopt=*.skip_if_unavailable=0' || { own "$@" && echo skipped; } || exit
   list | while read -r name version; do
     echo "Inst $name [$(rpm -q --qf '%{VERSION}-%{RELEASE}\\n' "$name" | tail -n 1)] ($version [rpm])"
   done
-  own --security --setopt=disable_excludes=all 2>/dev/null || own --security || exit
+  own -q --security --setopt=disable_excludes=all 2>/dev/null || own -q --security || exit
   list | sed 's/^/Fix /'
 fi
 echo end`
@@ -85,6 +91,8 @@ export type AvailableUpgrades = {
   readonly packages: readonly AvailableUpgrade[]
   /** Packages with a security fix that the package manager does not offer: they are held, pinned, or in conflict. */
   readonly withheld?: readonly string[]
+  /** Sources that could not be read, and that the package manager went on without. */
+  readonly skipped?: readonly string[]
   /** True if further security fixes show only once the package manager has upgraded itself. */
   readonly partial?: true
   /** True if the sources are those of one fixed release, which gets no fixes. */
@@ -97,15 +105,24 @@ const MAX_ERROR_CHARS = 400
 /** Time limit for downloading the package index, which has tens of megabytes. */
 export const LIST_UPGRADES_MINUTES = 5
 
+/** Reads the sources' names from the errors of dnf and zypper, or their addresses from those of apt and yum. */
+function listFailedSources(stderr: string): readonly string[] {
+  const names = stderr.match(/(?<=(?:metadata for repo|Skipping repository) ')[^']+/g)
+  const addresses = stderr.match(/\S+(?=\/(?:InRelease|repodata\/repomd\.xml)\b)/g)
+  return [...new Set(names ?? addresses)]
+}
+
 export const upgradesFact: Fact<AvailableUpgrades | { readonly error: string }> = {
   name: 'step.upgrades',
   about:
-    'Packages that can be upgraded without removing any, by what the package sources say now: {packages: [{name, from, to, security}], withheld?, partial?, locked?, restarts?}, or {error} if a source fails. withheld: packages whose security fix is not offered. The own lists of the host stay as they are.',
+    'Packages that can be upgraded without removing any, by what the package sources say now: {packages: [{name, from, to, security}], withheld?, skipped?, partial?, locked?, restarts?}, or {error} if a source fails that cannot be skipped. withheld: packages whose security fix is not offered. skipped: sources that could not be read. The own lists of the host stay as they are.',
   scope: 'host',
   timeoutSeconds: LIST_UPGRADES_MINUTES * 60,
   probe: () => ({ argv: ['sh', '-c', LIST_UPGRADES_SCRIPT, LIST_UPGRADES_SCRIPT_NAME] }),
   parse({ code, stdout, stderr }, _, masked = noMasking) {
-    const errors = stderr
+    // The script reads failing sources twice, so their errors repeat.
+    const errors = [...new Set(stderr.split('\n'))]
+      .join('\n')
       .replaceAll(/^[WN]: .*/gm, '')
       .trim()
       .replaceAll(/\s+/g, ' ')
@@ -128,6 +145,7 @@ export const upgradesFact: Fact<AvailableUpgrades | { readonly error: string }> 
     return {
       packages: packages.sort((a, b) => (a.name < b.name ? -1 : 1)),
       ...(withheld.length > 0 && { withheld: withheld.sort() }),
+      ...(lines.includes('skipped') && { skipped: listFailedSources(hideUrlPasswords(masked(stderr))) }),
       ...(lines.includes('partial') && { partial: true }),
       ...(lines.includes('locked') && { locked: true }),
       ...(lines.includes('restarts') && { restarts: true }),

@@ -27,6 +27,7 @@ const UPGRADE_SCRIPT_NAME = 'runbook-step-upgrade'
 /**
  * Shell script that upgrades packages. Each argument is `name=version`, followed by a comment that is ignored.
  * `apt-get install` marks dependencies as manually installed, so the script marks them as automatic again.
+ * `zypper refresh` fails if one source is away, so only the installation decides.
  */
 const UPGRADE_SCRIPT = `${APT}
 ${RPM_TOOL}
@@ -39,7 +40,7 @@ if ${HAS_APT}; then
   for one in "$@"; do
     if printf '%s\\n' "$auto" | grep -qxF -e "\${one%%=*}"; then apt-mark -q auto "\${one%%=*}" >/dev/null; fi
   done
-elif [ "$tool" = zypper ]; then rpm_refresh && rpm_tool install --no-force-resolution --no-recommends "$@"
+elif [ "$tool" = zypper ]; then rpm_refresh; rpm_tool install --no-force-resolution --no-recommends "$@"
 else
   for one in "$@"; do
     name=\${one%%=*}
@@ -169,6 +170,11 @@ export function foreseeUpgrade(
         message: 'zypper upgrades itself first, and shows further security fixes only afterwards',
         help: 'apply the playbook once more after this run',
       },
+    answer.skipped && {
+      code: 'RB1275',
+      message: `upgrades from ${answer.skipped.join(', ') || 'one source'} are left out: the package manager skips a source that it cannot read`,
+      help: 'repair or remove the source',
+    },
     answer.locked && {
       code: 'RB1275',
       message: 'Amazon Linux is locked to one release, so dnf sees no later fix',

@@ -78,7 +78,58 @@ esac`
   expect(list({ zypper })).toMatchObject({ packages: [{ security: true }], partial: true })
 })
 
-it('fails if dnf cannot read a source that the host lets it skip', () => {
-  const dnf = `case $* in *'*.skip_if_unavailable=0'*) echo 'Error: Failed to download metadata' >&2; exit 1 ;; esac`
-  expect(list({ dnf, rpm: '' })).toEqual({ error: 'Error: Failed to download metadata' })
+/** The messages of these tests are those of dnf 4.14, zypper 1.14 and apt 2.6. */
+const dnfError = (name: string) =>
+  `echo "Error: Failed to download metadata for repo '${name}': Cannot download" >&2`
+
+it('names the sources that the host lets dnf skip, and lists the upgrades of the others', () => {
+  const dnf = `case $* in
+*'*.skip_if_unavailable=0'*) ${dnfError('dvd')}; exit 1 ;;
+-q*) ;;
+*) ${dnfError('dvd')}; ${dnfError('vendor')} ;;
+esac
+echo 'bash.x86_64 5.1-9.el9 base'; exit 100`
+  expect(list({ dnf, rpm: '' })).toMatchObject({
+    packages: [{ name: 'bash.x86_64' }],
+    skipped: ['dvd', 'vendor'],
+  })
+})
+
+it('fails if dnf cannot read a source that it may not skip', () => {
+  expect(list({ dnf: `${dnfError('base')}; exit 1`, rpm: '' })).toEqual({
+    error: expect.stringContaining("repo 'base'") as string,
+  })
+})
+
+it('names a source that zypper skips, and fails if it can read none', () => {
+  const zypper = (summary: string) => `case $* in
+*refresh*) echo "Skipping repository 'dvd' because of the above error." >&2; echo '${summary}' >&2; exit 4 ;;
+*list-updates*) echo 'v | local | bash | 1-1 | 2-1 | noarch' ;;
+esac
+exit 106`
+  expect(
+    list({ zypper: zypper('Some of the repositories have not been refreshed because of an error.') }),
+  ).toMatchObject({
+    packages: [{ name: 'bash.noarch' }],
+    skipped: ['dvd'],
+  })
+  expect(list({ zypper: zypper('Could not refresh the repositories because of errors.') })).toHaveProperty(
+    'error',
+  )
+})
+
+it('names a source that apt cannot reach, and fails if it can reach none', () => {
+  const stubs = (indexes: string) => ({
+    'apt-get': `case $* in
+update*=any*) echo 'E: Failed to fetch http://vendor/apt/dists/stable/InRelease  Could not connect' >&2; exit 100 ;;
+indextargets*) echo '${indexes}' ;;
+esac`,
+    'apt-cache': '',
+    'dpkg-query': '',
+  })
+  expect(list(stubs('Identifier: Packages'))).toEqual({
+    packages: [],
+    skipped: ['http://vendor/apt/dists/stable'],
+  })
+  expect(list(stubs(''))).toHaveProperty('error')
 })
