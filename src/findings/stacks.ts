@@ -17,6 +17,13 @@ export const stackRulesPages = {
     fix: 'Change the line that the message names.',
     sources: [STACK_DEPLOY],
   },
+  RB1339: {
+    severity: 'warning',
+    acceptable: true,
+    title: 'A release leaves out a step that belongs before or after the deployment',
+    why: "`--only` with a stack or service, and `rollback --stack`, run none of the playbook's steps. A migration with `before: stack.deploy` is left out too.",
+    fix: 'Run `runbook apply FILE` without `--only`.',
+  },
   RB1303: {
     severity: 'error',
     title: 'A secret or a file of a stack cannot be used',

@@ -13,7 +13,7 @@ import { checkStacks } from '../../products/stacks/rules.ts'
 import { formerStacksFact, servicesFact } from '../../products/stacks/liveStack.ts'
 import { tasksFact, readyFact, releaseFact, buildReadyCheck } from '../../products/stacks/tasks.ts'
 import { convergeStacks } from '../apply/stacks/converge.ts'
-import { listStackFindings } from '../apply/stacks/findings.ts'
+import { listStackFindings, warnOfUnselectedSteps } from '../apply/stacks/findings.ts'
 import { listStackQueries } from '../apply/stacks/queries.ts'
 import { surveyStacks } from '../apply/stacks/survey.ts'
 import { withPinsFirst, withRecordOfVolumes } from '../apply/volumes/converge.ts'
@@ -46,7 +46,7 @@ export const stacks: Product = {
   listProblems: listStackProblems,
   healthy: topology => surveyStacks(topology, new Map()).map(({ queries }) => buildReadyCheck(queries.tasks)),
   status: buildStackStatusRows,
-  rules: checkStacks,
+  rules: topology => [...checkStacks(topology), ...warnOfUnselectedSteps(topology)],
   findings: (topology, facts) => listStackFindings(withPins(topology, facts), facts),
   kinds: stackStepKinds,
   model: stacksModel,

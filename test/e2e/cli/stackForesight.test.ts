@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs'
+import { appendFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { type Operated, operate } from './operated.ts'
@@ -130,4 +130,21 @@ it('names a port that two stacks want, without asking a host', async () => {
   writePlaybook('twice', { blog: web, shop: web })
   const { code, text } = await site.type('runbook plan twice.yml --offline')
   expect([code, text]).toEqual([0, expect.stringContaining('service shop_web publishes port 8080/tcp')])
+})
+
+it('names the steps around the deployment that --only with a stack leaves out', async () => {
+  writePlaybook('release', { shop: "{ web: { image: 'web:1' } }" })
+  const steps = `steps:
+  - { name: Migrate, hosts: m1, before: stack.deploy, command: migrate }
+  - { name: Checks, hosts: m1, after: stacks, steps: [{ name: Smoke, command: smoke }] }
+  - { name: Tune, hosts: m1, after: docker, command: tune }
+`
+  appendFileSync(join(site.folder, 'release.yml'), steps)
+  for (const flags of ['--only shop_web --offline --after release.yml', '--only shop --offline']) {
+    const { code, text } = await site.type(`runbook plan release.yml ${flags}`)
+    expect(code, text).toBe(0)
+    expect(text).toMatch(/RB1339.*'Migrate' \(before: stack.deploy\).*RB1339.*'Checks' \(after: stacks\)/)
+    expect(text.match(/warning.RB1339/g)).toHaveLength(2)
+  }
+  expect((await site.type('runbook plan release.yml')).text).not.toContain('RB1339')
 })

@@ -19,6 +19,17 @@ import { checkReturns } from './returning.ts'
 import { fingerprintSpecs } from './rollout.ts'
 import { pickStackManager, type StackSurvey, surveyStacks } from './survey.ts'
 
+/** Names the playbook's steps that stand before or after the deployment, which `--only` with a stack does not run. */
+export function warnOfUnselectedSteps({ only, steps = [] }: Topology): readonly Finding[] {
+  if (!only?.stacks) return []
+  return steps.flatMap((step, index) => {
+    const key = (['before', 'after'] as const).find(side => /^(stack|volume)(s$|\.)/.test(step[side] ?? ''))
+    if (key === undefined) return []
+    const message = `'${step.name}' (${key}: ${step[key] ?? ''}) is left out, because only stacks are selected`
+    return createFinding('RB1339', ['steps', index, key], message, 'to run it too, apply without --only')
+  })
+}
+
 export function listStackFindings(topology: Topology, facts: Facts): readonly Finding[] {
   const manager = pickStackManager(topology, facts)
   const { only } = topology
