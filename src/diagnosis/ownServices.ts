@@ -19,7 +19,7 @@ import type { Diagnosis } from './diagnosis.ts'
 import type { RecoveryContext } from './recoveryContext.ts'
 import {
   adviseOnDisagreement,
-  compareClusterIds,
+  compareClusters,
   explainDisagreement,
   findClusterIdOfMember,
   listHostsOfOtherClusters,
@@ -119,15 +119,14 @@ export function diagnoseColdStart(service: OwnService, facts: Facts): 'no' | 'du
 
 /** Returns the id that every member must have. There is none for a cluster that is new, lost or split. */
 export function findExpectedClusterId(service: OwnService, facts: Facts): string | undefined {
-  const { is: verdict, sides: hostsByClusterId, notedId: recordedId } = compareClusterIds(service, facts)
+  const { is: verdict, notedId, observedId } = compareClusters(service, facts)
   if (verdict !== 'agreed' || explainMissingServiceData(service, facts) !== undefined) return undefined
-  const [observedId] = hostsByClusterId.keys()
-  return recordedId ?? observedId
+  return notedId ?? observedId
 }
 
 /** Says how the members disagree, if clients can reach one of another cluster. */
 export function explainLiveDisagreement(service: OwnService, facts: Facts): string | undefined {
-  const agreement = compareClusterIds(service, facts)
+  const agreement = compareClusters(service, facts)
   const foreignMembers = service.members.filter(({ host }) =>
     listHostsOfOtherClusters(agreement).includes(host),
   )
@@ -140,7 +139,7 @@ export function explainLiveDisagreement(service: OwnService, facts: Facts): stri
 /** Lists the hosts of the members that are seen to lack their unit or their data. */
 function listHostsWithoutUnitOrData(service: OwnService, facts: Facts): readonly HostName[] {
   // A note shows that `identity` prints something where there is data.
-  const isIdExpected = compareClusterIds(service, facts).notedId !== undefined
+  const isIdExpected = compareClusters(service, facts).notedId !== undefined
   const emptyMembers = service.members.filter(member => {
     const isFolderEmpty = lookUpAnswer(serviceDataQuery(service, member), facts)?.isFilled === false
     const isUnitMissing = lookUpAnswer(healthQuery(service, member), facts) === null
@@ -155,8 +154,8 @@ export function explainMissingServiceData(service: OwnService, facts: Facts): st
   const { members, needed } = service
   const answers = members.map(member => lookUpAnswer(serviceDataQuery(service, member), facts))
   if (answers.some(data => data?.restore?.done === false)) return 'is half restored'
-  const agreement = compareClusterIds(service, facts)
-  const clusterCount = agreement.sides.size
+  const agreement = compareClusters(service, facts)
+  const clusterCount = agreement.sides.length
   const isReplacedByOtherCluster = agreement.is === 'gone' && clusterCount > 0
   if (isReplacedByOtherCluster) return explainDisagreement(agreement)
   const { up, spare } = diagnoseOwnService(service, facts)
@@ -188,7 +187,7 @@ export function describeSurvivors(service: OwnService, facts: Facts): string | u
   const hosts = members.filter(hasFiles).map(({ host }) => host)
   if (hosts.length === 0) return undefined
   const newer = `the data on ${hosts.join(', ')} may be newer than the backup`
-  if (hasCommand(service, 'bootstrap') || compareClusterIds(service, facts).is === 'gone')
+  if (hasCommand(service, 'bootstrap') || compareClusters(service, facts).is === 'gone')
     return `${newer}. To go on from there, accept RB1427 for one apply`
   const procedure =
     whenLost === undefined ? 'as its own manual says' : `by your procedure:${introduceLines(whenLost)}`
@@ -198,8 +197,8 @@ export function describeSurvivors(service: OwnService, facts: Facts): string | u
 /** Advises on the first service whose members disagree, unless the playbook has chosen a side. */
 export function adviseOnSplitService({ topology, facts }: RecoveryContext): string | undefined {
   if (isAccepted(topology, NOT_ONE_CLUSTER)) return undefined
-  const split = listOwnServices(topology).find(service => compareClusterIds(service, facts).is === 'split')
-  return split && adviseOnDisagreement(split, compareClusterIds(split, facts))
+  const split = listOwnServices(topology).find(service => compareClusters(service, facts).is === 'split')
+  return split && adviseOnDisagreement(split, compareClusters(split, facts))
 }
 
 /** True if a service counts on a member that has left the playbook, and is not known to run. */

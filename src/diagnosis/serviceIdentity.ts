@@ -7,6 +7,7 @@ import { getDataFolder } from '../products/ownServices/data.ts'
 import { hasCommand, type OwnService, type ServiceMember } from '../products/ownServices/declared.ts'
 import { healthQuery } from '../products/ownServices/facts.ts'
 import { identityQuery, NO_ID, UNKNOWN_ID } from '../products/ownServices/identity.ts'
+import { groupHostsByMemberList } from './serviceLists.ts'
 
 export interface Agreement {
   /**
@@ -15,8 +16,14 @@ export interface Agreement {
    * - 'gone': all have told, and none belongs to the noted one.
    */
   readonly is: 'agreed' | 'split' | 'other' | 'gone'
-  /** The hosts of each cluster that is seen, by its id. */
-  readonly sides: ReadonlyMap<string, readonly HostName[]>
+  /** Set if the member lists show more clusters than the ids do. */
+  readonly isSplitByLists?: true
+  /** The hosts of each cluster that is seen. */
+  readonly sides: readonly (readonly HostName[])[]
+  /** The hosts that have the noted id. In a split by lists, they must also be on a side with most of the members. */
+  readonly trustedHosts: readonly HostName[]
+  /** The id of the first member that has one. */
+  readonly observedId: string | undefined
   /** The id in the newest note. A host that was off during a restore has an older one. */
   readonly notedId: string | undefined
 }
@@ -37,7 +44,7 @@ export function findClusterIdOfMember(
   return isCommandWrong ? undefined : id
 }
 
-export function compareClusterIds(service: OwnService, facts: Facts): Agreement {
+export function compareClusters(service: OwnService, facts: Facts): Agreement {
   const members = hasCommand(service, 'identity') ? service.members : []
   const savedIds = members.flatMap(member => lookUpAnswer(identityQuery(service, member), facts)?.note ?? [])
   const notedId = savedIds.toSorted((a, b) => b.seconds - a.seconds)[0]?.id
@@ -46,38 +53,50 @@ export function compareClusterIds(service: OwnService, facts: Facts): Agreement 
     member => findClusterIdOfMember(service, member, facts) ?? UNKNOWN_ID,
   )
   const clusters = [...membersById].filter(([id]) => id !== NO_ID && id !== UNKNOWN_ID)
-  const sides = new Map(clusters.map(([id, side]) => [id, side.map(({ host }) => host)]))
-  const seen = { sides, notedId }
-  if (sides.size > 1) return { ...seen, is: 'split' }
-  if (notedId === undefined || sides.has(notedId)) return { ...seen, is: 'agreed' }
+  const hostsById = new Map(clusters.map(([id, side]) => [id, side.map(({ host }) => host)]))
+  const notedHosts = notedId === undefined ? [] : (hostsById.get(notedId) ?? [])
+  const ids = { notedId, observedId: clusters[0]?.[0] }
+  // A member that is bootstrapped by hand keeps its data, and so its id. Only the member lists show that split.
+  const sidesByList = groupHostsByMemberList(service, facts)
+  if (sidesByList.length > Math.max(1, hostsById.size)) {
+    const majority = sidesByList.find(side => side.length > service.members.length / 2) ?? []
+    const trustedHosts = majority.filter(host => notedId === undefined || notedHosts.includes(host))
+    return { ...ids, is: 'split', isSplitByLists: true, sides: sidesByList, trustedHosts }
+  }
+  const sides = [...hostsById.values()]
+  const seen = { ...ids, sides, trustedHosts: notedHosts }
+  if (sides.length > 1) return { ...seen, is: 'split' }
+  if (notedId === undefined || notedHosts.length > 0) return { ...seen, is: 'agreed' }
   const haveAllAnswered = !membersById.has(UNKNOWN_ID)
   if (haveAllAnswered) return { ...seen, is: 'gone' }
-  return { ...seen, is: sides.size === 0 ? 'agreed' : 'other' }
+  return { ...seen, is: sides.length === 0 ? 'agreed' : 'other' }
 }
 
 /** Says how the members disagree, to follow the name of their service. */
 export function explainDisagreement({ is, sides }: Agreement): string | undefined {
-  const hostLists = [...sides.values()].map(hosts => hosts.join(', '))
+  const hostLists = sides.map(hosts => hosts.join(', '))
   if (is === 'agreed') return undefined
-  if (is === 'split') return `is split into ${sides.size} clusters: ${hostLists.join(' | ')}`
-  return sides.size === 0
+  if (is === 'split') return `is split into ${sides.length} clusters: ${hostLists.join(' | ')}`
+  return sides.length === 0
     ? 'has no member with the data of its cluster'
     : `is another cluster than the one that was applied, on ${hostLists.join()}`
 }
 
-/** Lists the hosts that belong to another cluster than the noted one. In a split without a note, no side can be trusted. */
-export function listHostsOfOtherClusters({ is, sides, notedId }: Agreement): readonly HostName[] {
-  return is === 'agreed' ? [] : [...sides].flatMap(([id, hosts]) => (id === notedId ? [] : hosts))
+/** Lists the hosts of all sides but the trusted one. */
+export function listHostsOfOtherClusters({ is, sides, trustedHosts }: Agreement): readonly HostName[] {
+  return is === 'agreed' ? [] : sides.filter(side => !side.some(host => trustedHosts.includes(host))).flat()
 }
 
 export function adviseOnDisagreement(service: OwnService, agreement: Agreement): string {
-  const { sides, notedId = '' } = agreement
+  const { sides, trustedHosts, isSplitByLists } = agreement
+  const whyTrusted = isSplitByLists
+    ? 'Each side may have writes that the other lacks. The majority is'
+    : 'The last apply saw the cluster that is'
   const folder = service.members.map(getDataFolder)[0] ?? 'the data folder'
   const howToWipe = `save what you need, run \`systemctl stop ${service.units.join(' ')}\` and empty ${folder}. Then apply`
-  const hostsOfAppliedCluster = sides.get(notedId)?.join(', ')
-  if (hostsOfAppliedCluster !== undefined)
-    return `choose the side that stays. The last apply saw the cluster that is on ${hostsOfAppliedCluster}. To keep that, on ${listHostsOfOtherClusters(agreement).join(', ')} ${howToWipe}`
-  return sides.size > 1
+  if (trustedHosts.length > 0)
+    return `choose the side that stays. ${whyTrusted} on ${trustedHosts.join(', ')}. To keep that, on ${listHostsOfOtherClusters(agreement).join(', ')} ${howToWipe}`
+  return sides.length > 1
     ? `choose the side that stays. On the other members, ${howToWipe}`
     : `look for the old disks of ${service.name}, or restore a backup. To go on without that data, accept ${NOT_ONE_CLUSTER} for one apply`
 }

@@ -7,8 +7,9 @@ import { getDataFolder, serviceDataQuery } from '../products/ownServices/data.ts
 import { hasCommand, type OwnService, type ServiceMember } from '../products/ownServices/declared.ts'
 import { buildHealthyCheck, healthQuery } from '../products/ownServices/facts.ts'
 import { NO_ID } from '../products/ownServices/identity.ts'
-import { listNameAndAddress, rosterQuery } from '../products/ownServices/roster.ts'
+import { listNameAndAddress } from '../products/ownServices/roster.ts'
 import { findClusterIdOfMember } from './serviceIdentity.ts'
+import { isAmong, readMemberLists } from './serviceLists.ts'
 
 /** A member that the service lists, and the playbook does not. */
 export interface FormerMember {
@@ -29,16 +30,12 @@ export interface Membership {
   readonly emptied: readonly ServiceMember[]
 }
 
-/** Returns undefined if no healthy member gives a list. A list that lacks its own member has other words than the playbook. */
+/** Returns undefined if no healthy member gives a list. */
 export function diagnoseMembership(service: OwnService, facts: Facts): Membership | undefined {
-  if (!hasCommand(service, 'members.list')) return undefined
-  const readWords = (member: ServiceMember) => lookUpAnswer(rosterQuery(service, member), facts)?.words ?? []
-  const isAmong = (words: readonly string[], member: ServiceMember): boolean =>
-    listNameAndAddress(member).some(word => words.includes(word))
+  const [list] = readMemberLists(service, facts)
+  if (!list) return undefined
+  const { member: peer, words } = list
   const healthy = service.members.filter(member => checkHolds(buildHealthyCheck(service, member), facts))
-  const peer = healthy.find(member => isAmong(readWords(member), member))
-  if (!peer) return undefined
-  const words = readWords(peer)
   const formerWords = words.filter(word => !service.members.some(member => isAmong([word], member)))
   const down = hasCommand(service, 'members.add') ? service.members.filter(one => !healthy.includes(one)) : []
   return {

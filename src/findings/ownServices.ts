@@ -69,7 +69,7 @@ export const ownServicePages = {
     acceptable: true,
     means: 'notOneCluster',
     title: 'The members of a service are not one cluster',
-    why: '`identity` differs between members, or from the note of the last `apply`. A member that restarts may replace its data by that of the other side, so a person has to choose the side that stays.',
+    why: '`identity` differs between members, or from the note of the last `apply`. Or `members.list` shows healthy members in separate groups, as after a bootstrap by hand. A member that restarts may replace its data by that of the other side, so a person has to choose the side that stays.',
     fix: 'Save what you need from the side that is to go. On its members, stop the unit and move the data away. `apply` then lets them join the others. If the side that stays is not the noted one, accept this code and RB1427 for that one `apply`.',
   },
   RB1429: {

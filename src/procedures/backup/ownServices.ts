@@ -3,11 +3,7 @@ import {
   doFollowersServeClients,
   listLeaders,
 } from '../../diagnosis/ownServices.ts'
-import {
-  compareClusterIds,
-  explainDisagreement,
-  listHostsOfOtherClusters,
-} from '../../diagnosis/serviceIdentity.ts'
+import { compareClusters, explainDisagreement } from '../../diagnosis/serviceIdentity.ts'
 import { createFinding } from '../../findings/finding.ts'
 import { checkHolds } from '../../plan/check.ts'
 import { type Facts, isBeforeFirstQuery } from '../../plan/fact.ts'
@@ -33,7 +29,7 @@ export function planServiceBackup(topology: Topology, facts: Facts, target: SetT
     steps: sources.map(({ service, member }) => buildServiceStep(target, service, member, facts)),
     findings: choices.flatMap(({ service, member }) => {
       const why =
-        explainMissingServiceData(service, facts) ?? explainDisagreement(compareClusterIds(service, facts))
+        explainMissingServiceData(service, facts) ?? explainDisagreement(compareClusters(service, facts))
       const message = `${service.name} cannot be backed up: it ${why ?? 'has no healthy member'}`
       return member
         ? []
@@ -45,9 +41,9 @@ export function planServiceBackup(topology: Topology, facts: Facts, target: SetT
 /** The leader has the newest data, but is not to be stopped while another member will do. */
 function chooseMemberToBackUp(service: OwnService, facts: Facts): ServiceMember | undefined {
   if (explainMissingServiceData(service, facts) !== undefined) return undefined
-  const foreignHosts = listHostsOfOtherClusters(compareClusterIds(service, facts))
+  const { is: verdict, trustedHosts } = compareClusters(service, facts)
   const isFit = (member: ServiceMember): boolean =>
-    !foreignHosts.includes(member.host) &&
+    (verdict === 'agreed' || trustedHosts.includes(member.host)) &&
     listBackupSourceChecks(service, member, facts).every(check => checkHolds(check, facts))
   const healthy = service.members.filter(member => isBeforeFirstQuery(facts) || isFit(member))
   const leaders = listLeaders(service, facts)
@@ -58,7 +54,7 @@ function chooseMemberToBackUp(service: OwnService, facts: Facts): ServiceMember 
 
 /** Lists the checks that a member is healthy, belongs to the noted cluster, and serves a client as the others do. */
 function listBackupSourceChecks(service: OwnService, member: ServiceMember, facts: Facts): readonly Check[] {
-  const { notedId: id } = compareClusterIds(service, facts)
+  const { notedId: id } = compareClusters(service, facts)
   const sameClusterChecks = id === undefined ? [] : [{ ...identityQuery(service, member), is: { id } }]
   const clientChecks = doFollowersServeClients(service, facts) ? [buildServesCheck(service, member)] : []
   return [buildHealthyCheck(service, member), ...sameClusterChecks, ...clientChecks]

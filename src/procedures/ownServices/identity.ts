@@ -2,7 +2,7 @@ import { isAccepted } from '../../compile/accept.ts'
 import { findExpectedClusterId, explainMissingServiceData } from '../../diagnosis/ownServices.ts'
 import {
   adviseOnDisagreement,
-  compareClusterIds,
+  compareClusters,
   explainDisagreement,
 } from '../../diagnosis/serviceIdentity.ts'
 import { createFinding, type Finding } from '../../findings/finding.ts'
@@ -38,7 +38,7 @@ export function planRecordingClusterId(
 }
 
 export function checkAgreement(topology: Topology, service: OwnService, facts: Facts): readonly Finding[] {
-  const agreement = compareClusterIds(service, facts)
+  const agreement = compareClusters(service, facts)
   const disagreement = explainDisagreement(agreement)
   const isLossAccepted =
     isAccepted(topology, 'RB1427') && explainMissingServiceData(service, facts) !== undefined

@@ -7,7 +7,7 @@ import {
   explainMissingServiceData,
   listLeaders,
 } from '../../diagnosis/ownServices.ts'
-import { compareClusterIds } from '../../diagnosis/serviceIdentity.ts'
+import { compareClusters } from '../../diagnosis/serviceIdentity.ts'
 import { diagnoseMembership } from '../../diagnosis/serviceRoster.ts'
 import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
@@ -53,7 +53,7 @@ export function listServiceHoldings(topology: Topology): readonly Holding[] {
     const { data } = service
     const judge: Holding['judge'] = facts => {
       if (explainMissingServiceData(service, facts) !== undefined) return 'absent'
-      const isOneCluster = compareClusterIds(service, facts).is === 'agreed'
+      const isOneCluster = compareClusters(service, facts).is === 'agreed'
       return isOneCluster && diagnoseOwnService(service, facts).up > 0 ? 'there' : 'unknown'
     }
     const holding = { name: nameServiceData(service), judge }

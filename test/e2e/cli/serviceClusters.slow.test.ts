@@ -40,6 +40,8 @@ const EVENT =
 async function openSite(keys: string, open = operateInstalled) {
   const events: string[] = []
   const client = { refuses: (_host: string): boolean => false, exitCode: 1 }
+  /** What a host answers to `members.list`, in place of the simulated list. */
+  const lists = new Map<string, string>()
   const watch =
     (connect: Connect): Connect =>
     async host => {
@@ -61,7 +63,11 @@ async function openSite(keys: string, open = operateInstalled) {
             lines[i]?.argv[5] === 'client.read' &&
             client.refuses(host.name) &&
             !(lines[i].argv[4]?.includes('db-leads') && host.name !== 'n1')
-          return exits.map((one, i) => (isRefused(i) ? exit(0, `\nrunning ${client.exitCode}\n`) : one))
+          return exits.map((one, i) => {
+            const list = lines[i]?.argv[5] === 'members.list' && lists.get(host.name)
+            if (list) return exit(0, `${list}\nrunning 0\n`)
+            return isRefused(i) ? exit(0, `\nrunning ${client.exitCode}\n`) : one
+          })
         },
       }
     }
@@ -78,6 +84,7 @@ async function openSite(keys: string, open = operateInstalled) {
     ...site,
     events,
     client,
+    lists,
     getHost,
     type,
     typeLine: site.type,
@@ -169,6 +176,18 @@ describe('members that disagree', () => {
     empty('n1')
     await type('apply --yes', 0)
     await type('status', 0)
+  })
+
+  it('only in their lists are split too, and the backup comes from the majority or not at all', async () => {
+    const { type, lists } = await openSite(`${COLD}, members: { list: db-list }`)
+    lists.set('n1', 'n1').set('n2', 'n2 n3').set('n3', 'n2 n3')
+    expect(await type('status', 20)).toMatch(/split into 2 clusters: n1 \| n2, n3.*To keep that, on n1 /)
+    expect(await type('apply --yes', 12)).toContain('RB1428')
+    expect(await type('backup create --yes', 0)).toContain('service db [n2]')
+    lists.set('n2', 'n2').set('n3', 'n3')
+    expect(await type('backup create --yes', 12)).toContain(
+      'db cannot be backed up: it is split into 3 clusters',
+    )
   })
 
   it('with the note have lost their data, although all are healthy and agree', async () => {

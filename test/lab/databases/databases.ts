@@ -20,6 +20,8 @@ export interface Database {
   readonly dumper: string
   /** Shell lines that make a stopped member with an empty folder found a cluster of its own. */
   readonly split: string
+  /** The same for a member that keeps its data, and so its identity. */
+  readonly splitWithData: string
 }
 
 export const galera: Database = {
@@ -36,7 +38,11 @@ export const galera: Database = {
   identityQuery: "show status like 'wsrep_cluster_state_uuid'",
   dumper: 'mariadb-dump',
   split: 'mariadb-install-db --user=mysql --skip-test-db --wsrep-on=OFF && galera_new_cluster',
+  splitWithData: `sed -i 's/^safe_to_bootstrap:.*/safe_to_bootstrap: 1/' /var/lib/mysql/grastate.dat && galera_new_cluster`,
 }
+
+const LEAD_OTHER_SCOPE = `sed -i 's/^scope: .*/scope: other/' /etc/patroni/config.yml && systemctl start patroni
+timeout 120 sh -c 'until curl -fs localhost:8008/primary; do sleep 2; done'`
 
 export const patroni: Database = {
   name: 'patroni',
@@ -51,6 +57,6 @@ export const patroni: Database = {
   sql: 'PGPASSWORD=$PASSWORD PGCONNECT_TIMEOUT=2 timeout 20 /usr/lib/postgresql/15/bin/psql -h "$1" -U shop -XAtqc "$2" shop',
   identityQuery: 'select system_identifier from pg_control_system()',
   dumper: 'pg_dumpall',
-  split: `sed -i 's/^scope: .*/scope: other/' /etc/patroni/config.yml && systemctl start patroni
-timeout 120 sh -c 'until curl -fs localhost:8008/primary; do sleep 2; done'`,
+  split: LEAD_OTHER_SCOPE,
+  splitWithData: LEAD_OTHER_SCOPE,
 }

@@ -40,6 +40,12 @@ export class RowClient {
     )
   }
 
+  /** Runs `action` while the client writes nothing. */
+  async pauseDuring(action: () => Promise<void>): Promise<void> {
+    await this.#host.must('systemctl kill --signal STOP --kill-who main rows')
+    await action().finally(() => this.#host.must('systemctl kill --signal CONT --kill-who main rows'))
+  }
+
   ask(address: string, query: string): Promise<string> {
     return this.#host.must(`/root/sql ${address} ${quote(query)}`)
   }

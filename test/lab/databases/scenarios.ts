@@ -55,6 +55,20 @@ async function backUp(at: DatabaseSite): Promise<number> {
   return length
 }
 
+/** Expects each command to know that n1 is a cluster of its own. Then empties n1, as `status` advises. */
+async function expectSplitOffN1(at: DatabaseSite): Promise<void> {
+  const { name, units, folders } = at.database
+  const status = await expectExit(at, 'status', 20)
+  assert.match(status, /^\S+ DOWN\. Nobody can rely on \w+, which is split into 2 clusters: n1 \| n2, n[34]/)
+  assert.ok(
+    status.includes(`on n1 save what you need, run \`systemctl stop ${units[0]}\` and empty ${folders[0]}`),
+    status,
+  )
+  assert.match(await expectExit(at, 'apply', 12), /RB1428/)
+  assert.match(await expectExit(at, 'backup create', 0), new RegExp(`service ${name} \\[n[234]\\]`))
+  await empty(at.site.lab.host('n1'), units.slice(0, 1), folders.slice(0, 1))
+}
+
 export const scenarios: { readonly [title: string]: Scenario } = {
   async installation(at) {
     await expectExit(at, 'apply', 0)
@@ -138,18 +152,28 @@ export const scenarios: { readonly [title: string]: Scenario } = {
     await Promise.all(listMembers(site).map(host => host.start()))
   },
 
+  async 'a split by hand that keeps the identity is named, restarts nothing, and is not backed up'(at) {
+    const { site, database, client } = at
+    const [n1, peer] = [site.lab.host('n1'), listMembers(site).at(-1)?.address ?? '']
+    // The client would write to n1 first, and those rows would be given up with it.
+    await client.pauseDuring(async () => {
+      await n1.must(`systemctl stop ${database.units[0]}`)
+      await n1.must(database.splitWithData)
+      assert.equal(new Set(await askMembers(at, database.identityQuery)).size, 1)
+      await client.ask(n1.address, 'insert into numbers values (-770)')
+      await client.ask(peer, 'insert into numbers values (-771), (-772), (-773), (-774), (-775)')
+      await expectSplitOffN1(at)
+    })
+    await followAdvice(site)
+    assert.deepEqual(await askMembers(at, 'select count(*) from numbers where n < 0'), ['5', '5', '5'])
+  },
+
   async 'a split by hand is named, restarts nothing, and is not backed up'(at) {
     const { site, database } = at
     const n1 = site.lab.host('n1')
     await empty(n1, database.units.slice(0, 1), database.folders.slice(0, 1))
     await n1.must(database.split)
-    assert.match(
-      await expectExit(at, 'status', 20),
-      /^\S+ DOWN\. Nobody can rely on \w+, which is split into 2 clusters: n1 \| n2, n4/,
-    )
-    assert.match(await expectExit(at, 'apply', 12), /RB1428/)
-    assert.match(await expectExit(at, 'backup create', 0), new RegExp(`service ${database.name} \\[n[24]\\]`))
-    await empty(n1, database.units.slice(0, 1), database.folders.slice(0, 1))
+    await expectSplitOffN1(at)
   },
 
   async 'a trial restore leaves the members alone, and fails for a dump that is empty or cut off'(at) {

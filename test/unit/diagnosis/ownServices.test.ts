@@ -6,7 +6,11 @@ import {
   explainLiveDisagreement,
   explainMissingServiceData,
 } from '../../../src/diagnosis/ownServices.ts'
-import { compareClusterIds, listHostsOfOtherClusters } from '../../../src/diagnosis/serviceIdentity.ts'
+import {
+  compareClusters,
+  explainDisagreement,
+  listHostsOfOtherClusters,
+} from '../../../src/diagnosis/serviceIdentity.ts'
 import { machineQuery } from '../../../src/os/facts.ts'
 import { factKey } from '../../../src/plan/fact.ts'
 import type { Json } from '../../../src/plan/step.ts'
@@ -40,7 +44,7 @@ const STATES: Record<string, { health?: Json; id?: Json; data?: Json }> = {
   halfRestored: { ...up, data: { isFilled: true, restore: { done: false } } },
 }
 
-/** Returns a service with the members n1, n2, … in these states, and its facts. */
+/** Returns a service with the members n1, n2, … in these states, and its facts. @param roster one list for all, or one each between commas */
 function observe(states: string, moreCommands = {}, roster = '') {
   const commands = { healthy: 'health', identity: 'id', 'data.folder': '/db', ...moreCommands }
   const answers = states.split(' ').map(state => STATES[state] ?? expect.unreachable(state))
@@ -48,8 +52,7 @@ function observe(states: string, moreCommands = {}, roster = '') {
   const settings = { name: 'db', path: [], units: ['db'], packages: [], withinSeconds: 1, otherHosts: [] }
   const needed = Math.floor(members.length / 2) + 1
   const service: OwnService = { ...settings, needs: 'majority', needed, members }
-  const words = roster.split(' ')
-  const searches = [[], ...words.map(word => [word]), ...members.map(({ host, address }) => [host, address])]
+  const lists = roster.split(', ')
   const facts = new Map<string, Json>()
   for (const [i, member] of members.entries()) {
     const { health, id = null, data } = answers[i] ?? {}
@@ -58,6 +61,12 @@ function observe(states: string, moreCommands = {}, roster = '') {
     facts.set(factKey(healthQuery(service, member)), health)
     facts.set(factKey(identityQuery(service, member)), id)
     if (data) facts.set(factKey(serviceDataQuery(service, member)), data)
+    const words = (lists[i] ?? roster).split(' ')
+    const searches = [
+      [],
+      ...words.map(word => [word]),
+      ...members.map(({ host, address }) => [host, address]),
+    ]
     for (const sought of searches) {
       const isListed = sought.some(word => words.includes(word))
       facts.set(factKey(rosterQuery(service, member, sought)), { words, isListed })
@@ -92,9 +101,38 @@ it.each([
   ['up up foreignStopped', 'split', 'n3', false],
   ['up restored up', 'split', 'n1,n3', true],
 ])('the members %s are %s, with "%s" in another cluster', (states, verdict, hosts, reachesClients) => {
-  const agreement = compareClusterIds(...observe(states))
+  const agreement = compareClusters(...observe(states))
   expect([agreement.is, listHostsOfOtherClusters(agreement).join()]).toEqual([verdict, hosts])
   expect(explainLiveDisagreement(...observe(states)) !== undefined).toBe(reachesClients)
+})
+
+it.each([
+  ['a member bootstrapped by hand', 'up up up', 'n1, n2 n3, n2 n3', 'n1 | n2, n3', 'n1'],
+  ['the same while a host is silent', 'up up silent', 'n1, n2 n3', 'n1 | n2', 'n1,n2'],
+  [
+    'a member forced out, which the others still list',
+    'up up up',
+    'a1 a2 a3, a2, a1 a2 a3',
+    'n1, n3 | n2',
+    'n2',
+  ],
+  ['each member alone, one with another id', 'foreign up up', 'n1, n2, n3', 'n1 | n2 | n3', 'n1,n2,n3'],
+  ['a noted member beside a new majority', 'up foreign foreign', 'n1, n2 n3, n2 n3', 'n1 | n2, n3', 'n2,n3'],
+])('sees a split in the lists of %s', (_, states, lists, sides, otherHosts) => {
+  const agreement = compareClusters(...observe(states, { 'members.list': 'ls' }, lists))
+  expect(explainDisagreement(agreement)?.split('clusters: ')[1]).toBe(sides)
+  expect(listHostsOfOtherClusters(agreement).join()).toBe(otherHosts)
+})
+
+it.each([
+  ['a member is down', 'up up stopped', 'n1 n2, n1 n2, n3'],
+  ['a member is cut off, and knows it', 'sick up up', 'n1, n2 n3, n2 n3'],
+  ['a member leaves or joins between the answers', 'up up up', 'n1 n2 n3, n2 n3, n2 n3'],
+  ['the second member joins between the answers', 'up up stopped', 'n1, n1 n2, n3'],
+  ['one member returns and the next leaves between the answers', 'up up up', 'n1 n3, n2 n3, n1 n2 n3'],
+  ['the lists have other words than the playbook', 'up up up', 'x, y, z'],
+])('sees no split while %s', (_, states, lists) => {
+  expect(compareClusters(...observe(states, { 'members.list': 'ls' }, lists)).is).toBe('agreed')
 })
 
 it.each([

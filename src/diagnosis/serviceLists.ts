@@ -1,0 +1,47 @@
+/** Compares what `members.list` prints on the members of a declared service. */
+import { checkHolds } from '../plan/check.ts'
+import { type Facts, lookUpAnswer } from '../plan/fact.ts'
+import type { HostName } from '../plan/step.ts'
+import { hasCommand, type OwnService, type ServiceMember } from '../products/ownServices/declared.ts'
+import { buildHealthyCheck } from '../products/ownServices/facts.ts'
+import { listNameAndAddress, rosterQuery } from '../products/ownServices/roster.ts'
+
+interface MemberList {
+  /** The member that has printed the list. */
+  readonly member: ServiceMember
+  readonly words: readonly string[]
+}
+
+export function isAmong(words: readonly string[], member: ServiceMember): boolean {
+  return listNameAndAddress(member).some(word => words.includes(word))
+}
+
+/** Reads the lists of the healthy members. A list that lacks its own member has other words than the playbook, and is left out. */
+export function readMemberLists(service: OwnService, facts: Facts): readonly MemberList[] {
+  if (!hasCommand(service, 'members.list')) return []
+  return service.members
+    .filter(member => checkHolds(buildHealthyCheck(service, member), facts))
+    .map(member => ({ member, words: lookUpAnswer(rosterQuery(service, member), facts)?.words ?? [] }))
+    .filter(({ member, words }) => isAmong(words, member))
+}
+
+/**
+ * True if `list` lacks the other member, and most of that member's list. Hosts do not answer at the same moment,
+ * so a smaller difference may be a member that restarts or joins.
+ */
+function excludesCluster(list: MemberList, other: MemberList): boolean {
+  const missing = other.words.filter(word => !list.words.includes(word))
+  return !isAmong(list.words, other.member) && missing.length > other.words.length / 2
+}
+
+/** Groups the healthy members into clusters. One list is enough to part two: etcd goes on listing a member that was forced out. */
+export function groupHostsByMemberList(service: OwnService, facts: Facts): readonly (readonly HostName[])[] {
+  const sides: MemberList[][] = []
+  for (const list of readMemberLists(service, facts)) {
+    const isApart = (other: MemberList) => excludesCluster(list, other) || excludesCluster(other, list)
+    const side = sides.find(lists => !lists.some(isApart))
+    if (side) side.push(list)
+    else sides.push([list])
+  }
+  return sides.map(lists => lists.map(({ member }) => member.host))
+}
