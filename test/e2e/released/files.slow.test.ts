@@ -7,7 +7,10 @@ import { openLedger } from '../../../src/adapters/imageCopy/ledger.ts'
 import { makeUpSecret } from '../../../src/adapters/secrets/madeUp.ts'
 import { openStore } from '../../../src/adapters/stores/open.ts'
 import { listBackupSummaries } from '../../../src/adapters/stores/sets.ts'
+import { listRecordQueries, readRecordCopies } from '../../../src/diagnosis/record.ts'
 import { getServiceKeys } from '../../../src/models/state/ownServices.ts'
+import { factKey } from '../../../src/plan/fact.ts'
+import { identityFact, NOTES_DIR } from '../../../src/products/ownServices/identity.ts'
 import type { OpenImageCopy } from '../../../src/run/images.ts'
 import { readInventory } from '../../../src/workflow/backups/assessedSets.ts'
 import { loadSettingsFile } from '../../../src/workflow/migrate/settingsFile.ts'
@@ -161,7 +164,9 @@ it.each(releasesWith('notes/registry-member.json'))(
     Object.assign(simulation.hosts['r1']?.files ?? {}, notes)
     await run('inspect registry-ha.yml --out snapshot.json')
     const { seen } = readSnapshot('snapshot.json', captureIo(join(released, 'backups')).io)
-    expect(seen.volatile?.['backup.sets@r1']).toMatchObject([{ set, complete: true, verified: true }])
+    const remembered = seen.volatile?.['backup.sets@r1']
+    expect(remembered).toHaveLength(Object.keys(notes).filter(path => /backups\/.*json$/.test(path)).length)
+    expect(remembered).toContainEqual(expect.objectContaining({ set, complete: true, verified: true }))
   },
 )
 
@@ -176,7 +181,9 @@ it.each(releasesWith('notes/marked-sets'))(
     const note = { content: readFileSync(join(released, 'notes', name), 'utf8'), mode: '0600' }
     for (const host of ['r1', 'r2', 'r3'])
       Object.assign(simulation.hosts[host]?.files ?? {}, { [`/var/lib/runbook/${name}`]: note })
-    expect(await run('status registry-ha.yml --json', 18)).toContain('first seen 2026-12-30 19:41')
+    const { since } = (JSON.parse(note.content) as { readonly loss: { readonly since: string } }).loss
+    const minute = since.slice(0, 16).replace('T', ' ')
+    expect(await run('status registry-ha.yml --json', 18)).toContain(`first seen ${minute}`)
   },
   180_000,
 )
@@ -208,3 +215,45 @@ it.each(releasesWith('inventory'))(
       )
   },
 )
+
+it.each(releasesWith('inventory/lists.yml'))(
+  'the lists of addresses of %s give its hosts',
+  async (_, released) => {
+    const cwd = join(released, 'inventory')
+    expect(JSON.parse(await openFolder(cwd).run('inventory lists.yml --json'))).toMatchObject(
+      JSON.parse(readFileSync(join(cwd, 'lists.inventory.json'), 'utf8')) as object,
+    )
+  },
+)
+
+it.each(releasesWith('service-host'))(
+  'the sets of services that %s tried are whole, and have their trials',
+  async (_, released) => {
+    for (const folder of ['backups-service', 'service-host']) {
+      const { run } = openFolder(join(released, folder))
+      const [set = ''] = readdirSync(join(released, folder, 'backups'))
+      const stored = readFileSync(join(released, folder, 'backups', set, 'trials.json'), 'utf8')
+      const { parts: trials } = JSON.parse(stored) as { readonly parts: object }
+      expect(await run('backup verify site.yml')).toContain(`set ${set} is complete`)
+      expect(JSON.parse(await run('backup list site.yml --json'))).toMatchObject({ sets: [{ set, trials }] })
+    }
+  },
+)
+
+it.each(releasesWith('notes/identity.db'))('the identity that %s noted is recognized', (_, released) => {
+  const { argv } = identityFact.probe({ command: 'echo cluster-one', service: 'identity.db', group: '{}' })
+  const words = (argv.slice(1) as string[]).map(word => word.replace(NOTES_DIR, join(released, 'notes')))
+  const stdout = execFileSync('sh', words, { encoding: 'utf8' })
+  expect(identityFact.parse({ code: 0, stdout, stderr: '' }, undefined)).toMatchObject({ isNoted: true })
+})
+
+it.each(releasesWith('notes/applied.stack.json'))('the records of %s are read whole', (_, released) => {
+  for (const cluster of ['stack', 'dtr-ha']) {
+    const content = readFileSync(join(released, `notes/applied.${cluster}.json`), 'utf8')
+    const facts = new Map(
+      listRecordQueries(cluster, ['m1']).map(query => [factKey(query), { text: content }]),
+    )
+    const { record } = JSON.parse(content) as { readonly record: object }
+    expect(readRecordCopies(cluster, ['m1'], facts).get('m1')).toEqual(record)
+  }
+})

@@ -24,11 +24,12 @@ describe.each(unpackReleases())('what %s recorded', { timeout: 60_000 }, (versio
     return said.out
   }
 
-  const interrupted = readdirSync(join(here, 'interrupted'))
+  const interrupted = readdirSync(join(here, 'interrupted')).filter(name => name !== 'host.key')
   it.each([
     ['runs/.runbook/runs', 'done'],
     ['backups/runs', 'done'],
     ...(existsSync(join(here, 'demo')) ? [['demo/.runbook/runs', 'done']] : []),
+    ...(existsSync(join(here, 'service-host')) ? [['service-host/.runbook/runs', 'done']] : []),
     ...interrupted.map((name): [string, string] => [`interrupted/${name}/.runbook/runs`, 'not ended']),
   ])('the runs in %s: %s', async (runsDir, outcome) => {
     const ids = readdirSync(join(here, runsDir)).sort()

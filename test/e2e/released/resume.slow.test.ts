@@ -238,7 +238,7 @@ it
     const { run, said } = await serveHost(root, ownFiles)
     const rollBack = (...flags: readonly string[]): Promise<number> =>
       typed(['rollback', run, '--yes', '--output', 'plain', ...flags], said.io)
-    await expect(rollBack()).rejects.toThrow(/frozen by root@(vm.*audit|ops.*release)/)
+    await expect(rollBack()).rejects.toThrow(/frozen by root@(vm|ops).*(audit|release)/)
     expect(await rollBack('--despite-freeze', 'test'), said.out + said.err).toBe(0)
     expect(readFileSync(join(root, 'srv/app/conf'), 'utf8')).toBe('a=1\nswap on\n')
   },

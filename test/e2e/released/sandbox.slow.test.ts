@@ -1,8 +1,9 @@
-import { spawnSync } from 'node:child_process'
-import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { execFileSync, spawnSync } from 'node:child_process'
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { brotliDecompressSync } from 'node:zlib'
 import { Ajv2020 } from 'ajv/dist/2020.js'
-import { describe, expect, it, onTestFinished } from 'vitest'
+import { beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import { shipped } from '../../support/shipped.ts'
 import { unpackReleases } from './versions.ts'
@@ -21,10 +22,12 @@ function startSandbox(released: string, folder: string, upLine = 'sandbox up') {
     return stdout
   }
   const greeting = runIn(copy, upLine)
-  const cwd = folder === 'sandbox' ? copy : join(copy, 'sandbox')
+  const cwd = folder.endsWith('sandbox') ? copy : join(copy, 'sandbox')
   onTestFinished(() => void runIn(cwd, 'sandbox down'))
   return { cwd, greeting, run: (line: string, code?: number) => runIn(cwd, line, code) }
 }
+
+const listSeries = (metrics: string): readonly string[] => metrics.match(/^runbook_.*\}/gm) ?? []
 
 const parseLines = (text: string): object[] =>
   text
@@ -49,73 +52,147 @@ it.each(releasesWith('backups-volumes'))(
   (_, released) => {
     const { cwd, run } = startSandbox(released, 'backups-volumes', 'sandbox up stack.yml --bare')
     cpSync(join(released, 'backups-volumes/backups'), join(cwd, 'backups'), { recursive: true })
-    expect(run('backup verify stack.yml')).toContain('is complete')
+    const [soundSet = ''] = readdirSync(join(cwd, 'backups')).sort()
+    expect(run(`backup verify stack.yml --set ${soundSet}`)).toContain('is complete')
     run('restore stack.yml --yes-name stack')
     expect(run('sandbox data shop_orders')).toMatch(/milk[^]*tea|tea[^]*milk/)
     expect(run('sandbox data shop_uploads')).toMatch(/a\.png[^]*b\.png/)
+    if (!existsSync(join(cwd, 'backups/damaged'))) return
+    // The later set has `sugar` too, and only its dump of shop_jobs is damaged.
+    const volumes = ['shop_orders', 'shop_jobs', 'shop_pages', '/srv/reports']
+    const contents = volumes.map(volume => run(`sandbox data ${volume}`))
+    expect(contents.join('')).toMatch(/sugar[^]*mail[^]*home[^]*q1\.pdf/)
   },
   120_000,
 )
 
-describe.each(releasesWith('status'))('what %s printed', { timeout: 120_000 }, (_, released) => {
-  const read = (name: string): string => readFileSync(join(released, 'status', name), 'utf8')
+describe.each(releasesWith('status/stack-down.json'))(
+  'what %s printed',
+  { timeout: 120_000 },
+  (_, released) => {
+    const read = (name: string): string => readFileSync(join(released, 'status', name), 'utf8')
 
-  it("of a stack's releases is still listed, and the stack returns to the first one", () => {
-    const { run } = startSandbox(released, 'sandbox')
+    it("of a stack's releases is still listed, and the stack returns to the first one", () => {
+      const { run } = startSandbox(released, 'sandbox')
+      expect(parseLines(run('history stack.yml --stack shop --json'))).toMatchObject(
+        parseLines(read('releases.jsonl')),
+      )
+      run('sandbox repair')
+      run('rollback --stack shop --to 1 -f stack.yml --yes')
+      const newest = parseLines(run('history stack.yml --stack shop --json')).at(-1)
+      expect(newest).toMatchObject({ number: 5, returnsTo: 1, variables: { TAG: '1.27-alpine' } })
+    })
+
+    it('as the last release is rolled back, by requests that are made from the live specs', () => {
+      const { cwd, run } = startSandbox(released, 'sandbox')
+      const [, , before, last] = parseLines(read('releases.jsonl')) as {
+        run: string
+        images: { web: string }
+      }[]
+      run('sandbox repair')
+      const origin = join(cwd, '.runbook/runs', last?.run ?? '', 'run.json')
+      writeFileSync(origin, readFileSync(origin, 'utf8').replaceAll('/srv/ops/volumes/sandbox', cwd))
+      const runs = join(cwd, '.runbook/runs')
+      const earlierRuns = readdirSync(runs)
+      run(`rollback ${last?.run ?? ''} --yes`)
+      // Only those keep a pin. The simulator would make them for the journal's own script too, so the plan has to tell.
+      const rollback = readdirSync(runs).find(name => /^\d/.test(name) && !earlierRuns.includes(name)) ?? ''
+      const changes = readFileSync(join(runs, rollback, 'plan.json'), 'utf8').match(
+        /(?<="change": ?")[\w-]+/g,
+      )
+      expect(changes).toEqual(['undo', 'own-config'])
+      expect(parseLines(run('history stack.yml --stack shop --json')).at(-1)).toMatchObject({
+        outcome: 'undone',
+      })
+      const tag = before?.images.web.split(':')[1] ?? ''
+      expect(tag).not.toBe(last?.images.web.split(':')[1])
+      // The release's own backup gets older each day, and `status` ends with 0 only if none is due.
+      run('backup create stack.yml --yes')
+      expect(run('status stack.yml --verbose')).toContain(`web ${tag}`)
+    })
+
+    it('for monitoring has the same series, keys and verdict today, and names the home of a volume', () => {
+      const { run } = startSandbox(released, 'sandbox')
+      const series = listSeries(run('status stack.yml --format prometheus'))
+      expect(series).toEqual(expect.arrayContaining([...listSeries(read('stack-down.prom'))]))
+      const [verdict = ''] = read('stack-down.check.txt').split('.')
+      expect(run('status stack.yml --check', 2)).toContain(verdict)
+      const report = run('status stack.yml --json', 11)
+      const earlierKeys = Object.keys(JSON.parse(read('stack-down.json')) as object)
+      expect(Object.keys(JSON.parse(report) as object)).toEqual(expect.arrayContaining(earlierKeys))
+      expect(report).toContain('volume shop_orders lies on w1')
+    })
+  },
+)
+
+describe.each(releasesWith('sandboxes.tar.br'))('a sandbox of %s', { timeout: 120_000 }, (_, released) => {
+  const read = (name: string): string => readFileSync(join(released, 'status', name), 'utf8')
+  beforeAll(() => {
+    const input = brotliDecompressSync(readFileSync(join(released, 'sandboxes.tar.br')))
+    mkdirSync(join(released, 'sandboxes'))
+    execFileSync('tar', ['-x', '-C', join(released, 'sandboxes')], { input })
+  })
+
+  /** Starts a sandbox, and tells its only run where the playbook is now. */
+  function startInterrupted(name: string) {
+    const { cwd, run } = startSandbox(released, `sandboxes/${name}/sandbox`)
+    const [id = ''] = readdirSync(join(cwd, '.runbook/runs'))
+    const origin = join(cwd, '.runbook/runs', id, 'run.json')
+    writeFileSync(origin, readFileSync(origin, 'utf8').replaceAll(`/srv/ops/${name}/sandbox`, cwd))
+    return run
+  }
+
+  it('has its releases, pins and series, and the trials and damage of its sets', () => {
+    const { greeting, run } = startSandbox(released, 'sandboxes/shop/sandbox')
+    expect(greeting).toMatch(/w1: .*off/)
+    run('sandbox repair')
     expect(parseLines(run('history stack.yml --stack shop --json'))).toMatchObject(
       parseLines(read('releases.jsonl')),
     )
-    run('sandbox repair')
-    run('rollback --stack shop --to 1 -f stack.yml --yes')
-    const newest = parseLines(run('history stack.yml --stack shop --json')).at(-1)
-    expect(newest).toMatchObject({ number: 5, returnsTo: 1, variables: { TAG: '1.27-alpine' } })
+    expect(JSON.parse(run('backup list stack.yml --json'))).toMatchObject(
+      JSON.parse(read('backups.json')) as object,
+    )
+    expect(listSeries(run('status stack.yml --format prometheus'))).toEqual(
+      expect.arrayContaining([...listSeries(read('stack-damaged.prom'))]),
+    )
+    run('plan stack.yml --detailed-exitcode')
   })
 
-  it('as the last release is rolled back, by requests that are made from the live specs', () => {
-    const { cwd, run } = startSandbox(released, 'sandbox')
-    const [, , before, last] = parseLines(read('releases.jsonl')) as {
-      run: string
-      images: { web: string }
-    }[]
-    run('sandbox repair')
-    const origin = join(cwd, '.runbook/runs', last?.run ?? '', 'run.json')
-    writeFileSync(origin, readFileSync(origin, 'utf8').replaceAll('/srv/ops/volumes/sandbox', cwd))
-    const runs = join(cwd, '.runbook/runs')
-    const earlierRuns = readdirSync(runs)
-    run(`rollback ${last?.run ?? ''} --yes`)
-    // Only those keep a pin. The simulator would make them for the journal's own script too, so the plan has to tell.
-    const rollback = readdirSync(runs).find(name => /^\d/.test(name) && !earlierRuns.includes(name)) ?? ''
-    const changes = readFileSync(join(runs, rollback, 'plan.json'), 'utf8').match(/(?<="change": ?")[\w-]+/g)
-    expect(changes).toEqual(['undo', 'own-config'])
-    expect(parseLines(run('history stack.yml --stack shop --json')).at(-1)).toMatchObject({
-      outcome: 'undone',
-    })
-    const tag = before?.images.web.split(':')[1] ?? ''
-    expect(tag).not.toBe(last?.images.web.split(':')[1])
-    // The release's own backup gets older each day, and `status` ends with 0 only if none is due.
-    run('backup create stack.yml --yes')
-    expect(run('status stack.yml --verbose')).toContain(`web ${tag}`)
+  it('finishes the trial that was killed', () => {
+    const run = startInterrupted('trial')
+    const listTrialTimes = (): string[] => run('backup list stack.yml --json').match(/"at":"[^"]*"/g) ?? []
+    const earlierTimes = listTrialTimes()
+    run('resume')
+    expect(listTrialTimes().filter(time => !earlierTimes.includes(time))).toHaveLength(5)
+    expect(run('sandbox data shop_orders')).toBe('shop_orders: tea, milk\n')
   })
 
-  it('for monitoring has the same series, keys and verdict today, and names the home of a volume', () => {
-    const { run } = startSandbox(released, 'sandbox')
-    const listSeries = (metrics: string): readonly string[] => metrics.match(/^runbook_.*\}/gm) ?? []
-    const series = listSeries(run('status stack.yml --format prometheus'))
-    expect(series).toEqual(expect.arrayContaining([...listSeries(read('stack-down.prom'))]))
-    const [verdict = ''] = read('stack-down.check.txt').split('.')
-    expect(run('status stack.yml --check', 2)).toContain(verdict)
-    const report = run('status stack.yml --json', 11)
-    const earlierKeys = Object.keys(JSON.parse(read('stack-down.json')) as object)
-    expect(Object.keys(JSON.parse(report) as object)).toEqual(expect.arrayContaining(earlierKeys))
-    expect(report).toContain('volume shop_orders lies on w1')
+  it('finishes the restore that was killed while its service was stopped', () => {
+    const run = startInterrupted('restore')
+    expect(run('resume')).toContain('2 rows in service shop_db; the backup had 2')
+    expect(run('sandbox data shop_orders')).toBe('shop_orders: tea, milk\n')
   })
 
+  it("has a service whose members' notes need no change", () => {
+    startSandbox(released, 'sandboxes/etcd/sandbox').run('plan site.yml --detailed-exitcode')
+  })
+
+  it('serves without the replicas that were given up', () => {
+    const { run } = startSandbox(released, 'sandboxes/dtr/sandbox')
+    expect(run('status site.yml', 11)).toMatch(/All is served[^]*1 of 1 replica/)
+  })
+})
+
+describe.each(releasesWith('status'))('the status that %s printed', (_, released) => {
   const schema = JSON.parse(
     readFileSync(join(findPackageRoot(), 'schemas/status.schema.json'), 'utf8'),
   ) as object
-  const reports = readdirSync(join(released, 'status')).filter(name => name.endsWith('.json'))
+  const reports = readdirSync(join(released, 'status')).filter(
+    name => name.endsWith('.json') && name !== 'backups.json',
+  )
   it.each(reports)("in %s fits today's schema", name => {
     const validate = new Ajv2020({ strict: true, strictRequired: false }).compile(schema)
-    expect(validate(JSON.parse(read(name))), JSON.stringify(validate.errors)).toBe(true)
+    const report: unknown = JSON.parse(readFileSync(join(released, 'status', name), 'utf8'))
+    expect(validate(report), JSON.stringify(validate.errors)).toBe(true)
   })
 })
