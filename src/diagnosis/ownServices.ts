@@ -159,11 +159,18 @@ export function explainMissingServiceData(service: OwnService, facts: Facts): st
   const isReplacedByOtherCluster = agreement.is === 'gone' && clusterCount > 0
   if (isReplacedByOtherCluster) return explainDisagreement(agreement)
   const { up, spare } = diagnoseOwnService(service, facts)
+  const healthyWithoutData = members.filter(
+    member =>
+      checkHolds(buildHealthyCheck(service, member), facts) &&
+      findClusterIdOfMember(service, member, facts) === NO_ID,
+  )
+  const upWithData = up - healthyWithoutData.length
   const isBootstrapped = hasCommand(service, 'bootstrap') && clusterCount === 1
-  const canFetchFromHealthyMember = up > 0 && (spare >= 0 || isBootstrapped)
-  if (up >= needed || canFetchFromHealthyMember) return undefined
+  const canFetchFromHealthyMember = upWithData > 0 && (spare >= 0 || isBootstrapped)
+  if (upWithData >= needed || canFetchFromHealthyMember) return undefined
   const bare = listHostsWithoutUnitOrData(service, facts)
-  return members.length - bare.length < needed ? `has no data on ${bare.join(', ')}` : undefined
+  const sign = healthyWithoutData.length > 0 ? ", where 'identity' prints nothing" : ''
+  return members.length - bare.length < needed ? `has no data on ${bare.join(', ')}${sign}` : undefined
 }
 
 /** Prepares the user's text to follow a colon. Several lines begin on a line of their own. */

@@ -36,12 +36,12 @@ export function findClusterIdOfMember(
 ): string | undefined {
   if (!hasCommand(service, 'identity')) return undefined
   const health = lookUpAnswer(healthQuery(service, member), facts)
-  const { id = UNKNOWN_ID } = lookUpAnswer(identityQuery(service, member), facts) ?? {}
+  const { id = UNKNOWN_ID, note } = lookUpAnswer(identityQuery(service, member), facts) ?? {}
   const isUninstalled = health === null
   if (id === UNKNOWN_ID) return isUninstalled ? NO_ID : undefined
-  // A healthy member has data.
-  const isCommandWrong = id === NO_ID && health?.healthy
-  return isCommandWrong ? undefined : id
+  // A member can be healthy without data. Only its note shows that the command has ever printed an id.
+  const mayCommandBeWrong = id === NO_ID && health?.healthy && !note
+  return mayCommandBeWrong ? undefined : id
 }
 
 export function compareClusters(service: OwnService, facts: Facts): Agreement {

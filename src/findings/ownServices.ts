@@ -60,7 +60,7 @@ export const ownServicePages = {
     blocks: ['apply'],
     acceptable: true,
     title: "A service's data is lost, and a backup has it",
-    why: 'Fewer members than the service needs have its unit and something in its folder, or a restore of it is unfinished. Or all members belong to another cluster than the noted one. `apply` would start it empty.',
+    why: 'Fewer members than the service needs have its unit and something in its folder, or a restore of it is unfinished. A member that has a note, and on which `identity` prints nothing, has lost its data even if it is healthy. Or all members belong to another cluster than the noted one. `apply` would start it empty.',
     fix: 'Run the restore that the message names; on new hosts the service runs empty for a moment. Members that still have files may be newer than the backup: with `bootstrap`, accept this code for one `apply` to go on from the newest. To begin anew, accept this code for one `apply`; after an unfinished restore, also delete /var/lib/runbook/restores/NAME on the members.',
   },
   RB1428: {

@@ -5,6 +5,7 @@ import {
   doFollowersServeClients,
   listLeaders,
 } from '../../diagnosis/ownServices.ts'
+import { findClusterIdOfMember } from '../../diagnosis/serviceIdentity.ts'
 import { machineQuery } from '../../os/facts.ts'
 import { checkHolds } from '../../plan/check.ts'
 import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
@@ -18,7 +19,7 @@ import {
   listReplyQueries,
 } from '../../products/ownServices/facts.ts'
 import { buildHandOverOps } from '../../products/ownServices/handOver.ts'
-import { listHasIdChecks } from '../../products/ownServices/identity.ts'
+import { listHasIdChecks, NO_ID } from '../../products/ownServices/identity.ts'
 import { planColdStart } from './coldStart.ts'
 import { planMemberChanges } from './membership.ts'
 import { listReturnChecks } from './returnChecks.ts'
@@ -75,6 +76,8 @@ export function explainInconclusiveCommand(
   const isHealthUnknown = health === undefined || health?.healthy === null
   if (isHealthUnknown) return describeHealth(health)
   if (!health?.healthy) return undefined
+  if (findClusterIdOfMember(service, member, facts) === NO_ID)
+    return "runs without data: 'identity' prints nothing"
   const hasClusterId = listHasIdChecks(service, member).every(check => checkHolds(check, facts))
   if (!hasClusterId) return "could not tell its cluster: 'identity' fails, or prints nothing"
   const leaderQuery = listReplyQueries(service, 'leader').find(({ host }) => host === member.host)

@@ -8,6 +8,7 @@ import { getClusterKey } from '../../../src/models/state/serviceCluster.ts'
 import { getOsState } from '../../../src/os/bareHost.ts'
 import { exit } from '../../../src/os/exit.ts'
 import { parseScriptCall } from '../../../src/os/scriptCall.ts'
+import { IDENTITY_SCRIPT_NAME, NO_ID } from '../../../src/products/ownServices/identity.ts'
 import { operate, operateInstalled } from './operated.ts'
 
 const COLD = 'bootstrap: db-found, position: db-position'
@@ -42,6 +43,8 @@ async function openSite(keys: string, open = operateInstalled) {
   const client = { refuses: (_host: string): boolean => false, exitCode: 1 }
   /** What a host answers to `members.list`, in place of the simulated list. */
   const lists = new Map<string, string>()
+  /** While `isLost`, `identity` prints nothing on any member. A load ends that. */
+  const identity = { isLost: false }
   const watch =
     (connect: Connect): Connect =>
     async host => {
@@ -51,6 +54,7 @@ async function openSite(keys: string, open = operateInstalled) {
         exec(line, options) {
           const event = EVENT.exec(parseScriptCall(line)?.name ?? '')?.findLast(Boolean)
           if (event !== undefined) events.push(`${event}@${host.name}`)
+          if (event === 'load') identity.isLost = false
           if (!line.argv.includes('db-breaks')) return session.exec(line, options)
           // The two streams of a real host arrive in any order.
           options.onLine('out', 'failed 0 service db')
@@ -64,6 +68,8 @@ async function openSite(keys: string, open = operateInstalled) {
             client.refuses(host.name) &&
             !(lines[i].argv[4]?.includes('db-leads') && host.name !== 'n1')
           return exits.map((one, i) => {
+            if (identity.isLost && lines[i]?.argv.includes(IDENTITY_SCRIPT_NAME))
+              return exit(0, one.stdout.replace(/.*/, NO_ID))
             const list = lines[i]?.argv[5] === 'members.list' && lists.get(host.name)
             if (list) return exit(0, `${list}\nrunning 0\n`)
             return isRefused(i) ? exit(0, `\nrunning ${client.exitCode}\n`) : one
@@ -85,6 +91,7 @@ async function openSite(keys: string, open = operateInstalled) {
     events,
     client,
     lists,
+    identity,
     getHost,
     type,
     typeLine: site.type,
@@ -197,6 +204,18 @@ describe('members that disagree', () => {
     expect(await type('status', 20)).toMatch(/DATA LOST.*another cluster than the one that was applied/)
     await type('backup create --yes', 12)
     await type('restore --yes-name site', 0)
+    expect(await type('apply --yes', 0)).toContain('0 changes')
+  })
+
+  it('with the note, being healthy without an id, get their data back from the advised restore', async () => {
+    const { type, identity, events } = await openSite('')
+    await type('backup create --yes', 0)
+    identity.isLost = true
+    expect(await type('status', 18)).toMatch(/DATA LOST.*next: runbook restore site.yml/)
+    expect(await type('apply --yes', 12)).toContain('RB1427')
+    await type('backup create --yes', 12)
+    expect(await type('restore --yes-name site', 0)).toMatch(/comes back: .*db/)
+    expect(events).toContain('load@n1')
     expect(await type('apply --yes', 0)).toContain('0 changes')
   })
 

@@ -37,7 +37,8 @@ const STATES: Record<string, { health?: Json; id?: Json; data?: Json }> = {
   empty: { ...stopped, ...noData },
   runsEmpty: { ...sick, ...noData },
   uninstalled: { ...noData, health: null, id: { id: UNKNOWN_ID } },
-  upWithoutId: { ...up, id: noData.id },
+  upWithoutId: { ...up, id: { id: NO_ID } },
+  restartedEmpty: { ...up, id: noData.id },
   foreign: { ...up, id: { id: 'theirs', note } },
   foreignStopped: { ...stopped, id: { id: 'theirs', note } },
   restored: { ...up, id: { id: 'later', note: { id: 'later', seconds: 2 } } },
@@ -96,6 +97,7 @@ it.each([
   ['up empty unread', 'agreed', '', false],
   ['empty empty unread', 'agreed', '', false],
   ['upWithoutId upWithoutId upWithoutId', 'agreed', '', false],
+  ['restartedEmpty restartedEmpty restartedEmpty', 'gone', '', false],
   ['empty empty uninstalled', 'gone', '', false],
   ['foreign foreignStopped silent', 'other', 'n1,n2', true],
   ['up up foreignStopped', 'split', 'n3', false],
@@ -142,6 +144,15 @@ it.each([
   ['up empty uninstalled', {}, 'has no data on n2, n3'],
   ['up empty empty', { bootstrap: 'found' }, undefined],
   ['stopped empty empty', { bootstrap: 'found' }, 'has no data on n2, n3'],
+  ['upWithoutId upWithoutId upWithoutId', {}, undefined],
+  ['up restartedEmpty restartedEmpty', {}, undefined],
+  [
+    'restartedEmpty restartedEmpty restartedEmpty',
+    {},
+    "has no data on n1, n2, n3, where 'identity' prints nothing",
+  ],
+  ['restartedEmpty restartedEmpty stopped', {}, "has no data on n1, n2, where 'identity' prints nothing"],
+  ['restartedEmpty restartedEmpty unread', {}, "has no data on n1, n2, where 'identity' prints nothing"],
   ['up up halfRestored', {}, 'is half restored'],
 ])('tells whether the members %s with %j lack their data', (states, commands, why) => {
   expect(explainMissingServiceData(...observe(states, commands))).toBe(why)
