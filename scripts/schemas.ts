@@ -40,7 +40,7 @@ const storedKinds = Object.keys(storedSchemas)
 
 const storedDeclarations = `${storedHeader}interface Validate {
   (data: unknown): boolean
-  errors?: readonly { instancePath: string; params: { missingProperty?: string } }[] | null
+  errors?: readonly { instancePath: string; params?: { missingProperty?: string } }[] | null
 }
 ${storedKinds.map(kind => `export declare const ${kind}: Validate\n`).join('')}`
 
@@ -54,7 +54,9 @@ async function storedValidators(): Promise<string> {
     code: { source: true, esm: true, optimize: true },
   })
   const made = standalone.default(ajv, Object.fromEntries(storedKinds.map(kind => [kind, kind])))
-  return `${storedHeader}${await minify(made)}`
+  // Of an error, `parseStored` needs only the place and the missing key. The rest is half of the code.
+  const unusedDetails = /,schemaPath:"[^"]*",keyword:"[^"]*"(,params:\{(?!missingProperty)(?:"(?:[^"\\]|\\.)*"|[^}"])*\})?/g
+  return `${storedHeader}${await minify(made.replaceAll(unusedDetails, ''))}`
 }
 
 /** Removes what only short forms and `hostsFrom` allow. Editors need that; types and validator get a playbook written out. */

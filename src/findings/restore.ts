@@ -77,6 +77,12 @@ export const restorePages = {
     why: 'The restore fills the storage in the playbook with the images of the backup. If the earlier storage has survived, it also has the images that were pushed since. The restore is refused while that NFS export answers and has images (RB1057).',
     fix: 'If the earlier storage is gone, go on: `status` then asks about an NFS export until you accept RB0560. Otherwise name it under `storage` and run `runbook apply FILE`.',
   },
+  RB0554: {
+    severity: 'warning',
+    title: 'The backup names another command for its snapshot than the playbook',
+    why: 'A restore takes host and command from `backup.images.snapshot`, never from the store. The playbook was edited since the backup, or somebody has changed the set.',
+    fix: "Check that the playbook's command can restore this snapshot. If nobody has edited the playbook, find out who can write to the store before you trust the set.",
+  },
   RB0560: {
     severity: 'error',
     acceptable: true,

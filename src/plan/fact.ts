@@ -3,6 +3,7 @@ import type { Check, Command, FactRef, HostName, Json } from './step.ts'
 import { canonicalJson } from './canonical.ts'
 import type { ShellCheck } from './shellCheck.ts'
 import type { Shortcut } from './shortcut.ts'
+import type { ReportBadFile } from './stored.ts'
 
 /** The result of a command. `code` is undefined if the outcome is unknown, as after a lost connection. */
 export interface Exit {
@@ -76,8 +77,14 @@ export interface Fact<Answer extends Json = Json> {
   /**
    * Parses the command's output. An implementation that shortens the output must first pass it through `masked`,
    * which hides secrets. A secret that has been cut in half would no longer be recognized.
+   * A parser of a file that runbook has stored calls `report` if the file is bad.
    */
-  parse(exit: Exit, args: Json | undefined, masked?: (text: string) => string): Answer | null | undefined
+  parse(
+    exit: Exit,
+    args: Json | undefined,
+    masked?: (text: string) => string,
+    report?: ReportBadFile,
+  ): Answer | null | undefined
   /**
    * Returns glob patterns that tell from the command's output whether the answer matches the expected value `is`.
    * The host's shell can then decide the check by itself, which saves a round trip.

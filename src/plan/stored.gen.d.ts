@@ -1,7 +1,15 @@
 // Made from scripts/storedSchemas.ts by `npm run generate`. Do not edit.
 interface Validate {
   (data: unknown): boolean
-  errors?: readonly { instancePath: string; params: { missingProperty?: string } }[] | null
+  errors?: readonly { instancePath: string; params?: { missingProperty?: string } }[] | null
 }
 export declare const record: Validate
 export declare const fileRecord: Validate
+export declare const backupSet: Validate
+export declare const assessment: Validate
+export declare const damage: Validate
+export declare const trials: Validate
+export declare const backupRecord: Validate
+export declare const lossNote: Validate
+export declare const release: Validate
+export declare const serviceSpec: Validate

@@ -8,6 +8,9 @@ export type Checked<Content> =
   | { readonly content: Content; readonly problem?: undefined }
   | { readonly content?: undefined; readonly problem: string }
 
+/** Tells the user of a file that cannot be used. */
+export type ReportBadFile = (file: string, problem: string) => void
+
 const MAX_CHARACTERS = 32 * 2 ** 20
 /** Functions that walk a value call themselves, and must not run out of stack. */
 const MAX_DEPTH = 64
@@ -30,6 +33,19 @@ export function parseStored<Content>(kind: StoredKind, text: string): Checked<Co
   const path = `${instancePath}/${missingKey ?? ''}`.replace(/^\/|\/$/g, '').slice(0, MAX_SHOWN_PATH)
   if (path === '') return { problem: 'does not have the expected form' }
   return { problem: missingKey === undefined ? `has an unexpected value at '${path}'` : `lacks '${path}'` }
+}
+
+/** Like `parseStored`, but reports a bad file and returns undefined for it. */
+// oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- the schema guarantees the type
+export function parseOrReport<Content>(
+  kind: StoredKind,
+  text: string,
+  file: string,
+  report: ReportBadFile | undefined,
+): Content | undefined {
+  const { content, problem } = parseStored<Content>(kind, text)
+  if (problem !== undefined) report?.(file, problem)
+  return content
 }
 
 function isWithinLimits(value: unknown, depth: number): boolean {

@@ -3,6 +3,7 @@ import { type CommandLine, Unreachable } from '../hosts/session.ts'
 import { type Exit, type Fact, factKey, type Facts } from '../plan/fact.ts'
 import { uniqueQueries } from '../plan/refs.ts'
 import type { FactRef, HostName, Json } from '../plan/step.ts'
+import type { ReportBadFile } from '../plan/stored.ts'
 import { resolveCommandPlaceholders, type LateFactReader, UnboundValueError } from './bind.ts'
 import type { Sessions, World } from './world.ts'
 import { getOrCompute } from '../plan/cached.ts'
@@ -82,13 +83,14 @@ export async function readFactsFromHosts(
         })
         const asking = { askedMs, answeredMs: world.clock.now() }
         const exitsByCommand = new Map([...distinct.keys()].map((commandKey, i) => [commandKey, exits[i]]))
+        const report: ReportBadFile = (file, problem) => world.reportBadFile?.(`${file} on ${host}`, problem)
         for (const { ref, key, fact, commandKey } of queries) {
           const exit = exitsByCommand.get(commandKey)
           if (exit?.code !== undefined) completed.add(key)
           const answer =
             exit?.code === undefined
               ? undefined
-              : tryParseQueryOutput(fact, { ...exit, asking }, ref.args, world)
+              : tryParseQueryOutput(fact, { ...exit, asking }, ref.args, { redact: world.redact, report })
           if (answer === undefined) {
             const reason = fact.secret ? SECRET_ANSWER_REASON : describeFailedQuery(exit, world)
             failureReasons.set(key, reason)
@@ -181,10 +183,10 @@ export function tryParseQueryOutput(
   fact: Fact,
   exit: Exit,
   args: Json | undefined,
-  { redact }: Pick<World, 'redact'>,
+  { redact, report }: Pick<World, 'redact'> & { readonly report?: ReportBadFile },
 ): Json | undefined {
   try {
-    return fact.parse(exit, args, text => redact.text(text))
+    return fact.parse(exit, args, text => redact.text(text), report)
   } catch {
     return undefined
   }

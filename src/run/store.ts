@@ -1,4 +1,4 @@
-import { parseStored } from '../plan/stored.ts'
+import { parseOrReport, type ReportBadFile, type StoredKind } from '../plan/stored.ts'
 
 /** Size and checksum of a stored file, before any encryption by the store. */
 export interface StoredFile {
@@ -23,9 +23,20 @@ export interface Store {
   /** Lists the top-level folders, sorted. */
   folders(): Promise<readonly string[]>
   remove(folder: string): Promise<void>
+  readonly reportBadFile?: ReportBadFile | undefined
 }
 
-export type TextReader = Pick<Store, 'text'>
+export type TextReader = Pick<Store, 'text' | 'reportBadFile'>
+
+/** Reads a JSON file of the store. Returns undefined if it does not exist, or if it is bad, which is reported. */
+export async function readStoredFile<Content>(
+  store: TextReader,
+  kind: StoredKind,
+  name: string,
+): Promise<Content | undefined> {
+  const text = await store.text(name)
+  return text === undefined ? undefined : parseOrReport<Content>(kind, text, name, store.reportBadFile)
+}
 
 /** An operation on the backup store failed. `mayBeDone` is true if the change may have happened anyway. */
 export class StoreError extends Error {
@@ -73,9 +84,8 @@ export async function writeRecord(
 }
 
 /** Reads a file's metadata record. Returns undefined if the record is missing or incomplete. */
-export async function readRecord(store: TextReader, name: string): Promise<StoredRecord | undefined> {
-  const text = await store.text(recordFileName(name))
-  return text === undefined ? undefined : parseStored<StoredRecord>('fileRecord', text).content
+export function readRecord(store: TextReader, name: string): Promise<StoredRecord | undefined> {
+  return readStoredFile(store, 'fileRecord', recordFileName(name))
 }
 
 // oxlint-disable-next-line typescript/require-await -- a stream of one piece

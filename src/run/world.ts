@@ -1,6 +1,7 @@
 import type { Connect, Session } from '../hosts/session.ts'
 import type { Fact } from '../plan/fact.ts'
 import type { Digest, Host, HostName, Json, StoreAddress } from '../plan/step.ts'
+import type { ReportBadFile } from '../plan/stored.ts'
 import type { CopyImages } from './images.ts'
 import type { Bytes, Store } from './store.ts'
 import type { Redact } from './redact.ts'
@@ -54,6 +55,7 @@ export interface World {
    */
   readonly maxPollPauseMs?: number
   readonly redact: Redact
+  readonly reportBadFile?: ReportBadFile
   /** Reads secrets that a host may print, so that they are masked. Returns the references that cannot be read. */
   readonly readSecretsToMask?: (references: readonly string[]) => Promise<readonly string[]>
   /** True if a command that ended with these lines has changed nothing, and may succeed a moment later. */

@@ -2,7 +2,9 @@ import { createHash } from 'node:crypto'
 import { existsSync, readFileSync, realpathSync } from 'node:fs'
 import { basename, dirname, isAbsolute, join, resolve } from 'node:path'
 import { decodeIfDigestMatches } from '../../plan/encoding.ts'
+import { formatBackupLocation } from '../../plan/show.ts'
 import type { StoreAddress } from '../../plan/step.ts'
+import type { ReportBadFile } from '../../plan/stored.ts'
 import { type Bytes, type Store, StoreError } from '../../run/store.ts'
 import type { Sessions } from '../../run/world.ts'
 import { requireSameSandbox } from '../terminal/sandbox.ts'
@@ -19,6 +21,7 @@ export interface OpenStoreOptions {
   readonly sessions: Sessions
   /** Environment with the proxy settings for S3. */
   readonly env?: NodeJS.ProcessEnv
+  readonly reportBadFile?: ReportBadFile | undefined
 }
 
 /** Opens the backup store that a playbook declares. Makes no request yet. */
@@ -49,6 +52,8 @@ export function openStore(declared: StoreAddress, options: OpenStoreOptions): St
     text: (name, mayBlock) => raw.text(name, mayBlock),
     folders: async () => [...(await raw.folders())].sort(),
     remove: folder => raw.remove(folder),
+    reportBadFile: (file, problem) =>
+      options.reportBadFile?.(`${file} in ${formatBackupLocation(declared)}`, problem),
   }
 }
 

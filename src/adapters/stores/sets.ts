@@ -1,16 +1,17 @@
 import type { ListedSet } from '../../diagnosis/soundSets.ts'
+import { parseStored } from '../../plan/stored.ts'
 import {
+  type Assessment,
   ASSESSMENT_FILE,
   type Damage,
   DAMAGE_FILE,
-  parseAssessment,
-  parseDamage,
 } from '../../products/backupSets/assessment.ts'
-import { archiveFileName, type PartName, parseBackupSet } from '../../products/backupSets/set.ts'
-import { parseTrials, type Trials, TRIALS_FILE } from '../../products/backupSets/trials.ts'
+import { archiveFileName, type BackupSet, isSetName, type PartName } from '../../products/backupSets/set.ts'
+import { type Trials, TRIALS_FILE } from '../../products/backupSets/trials.ts'
 import {
   ignoreStoreError,
   readRecord,
+  readStoredFile,
   type Store,
   type StoredRecord,
   type TextReader,
@@ -35,7 +36,7 @@ const SETS_READ_AT_ONCE = 16
 export async function listBackupSummaries(store: Store): Promise<readonly SetSummary[]> {
   const names = (await store.folders()).toReversed()
   // The store has just answered, so its mount does not hang.
-  const reader: TextReader = { text: name => store.text(name, true) }
+  const reader: TextReader = { text: name => store.text(name, true), reportBadFile: store.reportBadFile }
   const summaries: SetSummary[] = []
   await forEachConcurrently(names.entries(), SETS_READ_AT_ONCE, async ([i, name]) => {
     summaries[i] = await readBackupSummary(reader, name)
@@ -46,13 +47,14 @@ export async function listBackupSummaries(store: Store): Promise<readonly SetSum
 
 export async function readBackupSummary(store: TextReader, name: string): Promise<SetSummary> {
   const text = await store.text(`${name}/set.json`)
-  const parsed = text === undefined ? undefined : parseBackupSet(text)
+  const { content, problem } = parseStored<BackupSet>('backupSet', text ?? '')
   // The backup's folder may have been renamed, so the folder name overrides the name in set.json.
-  const set = parsed && { ...parsed, set: name }
+  const set = content && isSetName(name) ? { ...content, set: name } : undefined
   const setRecord = await readRecord(store, `${name}/set.json`)
   const missing: string[] = []
   if (text === undefined) missing.push('its document set.json is not there')
-  else if (set === undefined) missing.push('its document set.json is not one of a set')
+  else if (problem !== undefined) missing.push(`its document set.json ${problem}`)
+  else if (set === undefined) missing.push("its folder needs a name of letters, digits, '.', '_' and '-'")
   const records = new Map<string, StoredRecord>()
   for (const file of [
     ...(set?.parts ?? []).map(archiveFileName),
@@ -77,7 +79,8 @@ export async function readBackupSummary(store: TextReader, name: string): Promis
   if (sums === undefined) missing.push('it was never read back whole: no SHA256SUMS')
   else if ([...records].some(([file, { sha256 }]) => listed.get(file) !== sha256))
     missing.push('it was never read back whole: SHA256SUMS names other files')
-  const assessment = set && parseAssessment(await store.text(`${name}/${ASSESSMENT_FILE}`))
+  const assessment =
+    set && (await readStoredFile<Assessment>(store, 'assessment', `${name}/${ASSESSMENT_FILE}`))
   return {
     name,
     damage: set ? await readDamage(store, name) : {},
@@ -94,11 +97,13 @@ export async function readBackupSummary(store: TextReader, name: string): Promis
 
 /** Another user may have written this note. A restore checks the files itself, and so can do without it. */
 export async function readDamage(store: TextReader, name: string): Promise<Damage> {
-  return parseDamage(await store.text(`${name}/${DAMAGE_FILE}`).catch(ignoreStoreError))
+  const note = readStoredFile<{ files: Damage }>(store, 'damage', `${name}/${DAMAGE_FILE}`)
+  return (await note.catch(ignoreStoreError))?.files ?? {}
 }
 
 export async function readTrials(store: TextReader, name: string): Promise<Trials> {
-  return parseTrials(await store.text(`${name}/${TRIALS_FILE}`).catch(ignoreStoreError))
+  const note = readStoredFile<{ parts: Trials }>(store, 'trials', `${name}/${TRIALS_FILE}`)
+  return (await note.catch(ignoreStoreError))?.parts ?? {}
 }
 
 export function parseChecksumFile(text: string): ReadonlyMap<string, string> {

@@ -185,7 +185,7 @@ function simulateListBackupSets(folder: string, simulation: Simulation, host: st
   }
   const lines = Object.entries(files)
     .filter(([path]) => path.startsWith(`${folder}/`) && path.endsWith('.json'))
-    .map(([path, { content }]) => `set=${getStartTime(path)} ${content.replaceAll('\n', '')}\n`)
+    .map(([path, { content }]) => `file=${path}\nset=${getStartTime(path)} ${content.replaceAll('\n', '')}\n`)
   return exit(0, `now=${String(now)}\n${lines.join('')}end=1\n`)
 }
 

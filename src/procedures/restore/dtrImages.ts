@@ -11,6 +11,7 @@ import {
   buildFetchArchiveOp,
   buildRequireDiskSpaceOp,
   buildRestoreSnapshotStep,
+  findSnapshotRestore,
   imageRestoreDefaults,
   restoreFolderOf,
   type RestoreSource,
@@ -27,8 +28,9 @@ export function buildRestoreImageSteps(
   const folder = restoreFolderOf(source)
   const { host, id } = replica
   const goal = [{ fact: 'backup.part', host, args: { folder, file: 'images.restored' }, is: { kept: true } }]
-  if (images?.kind === 'snapshot') {
-    const step = buildRestoreSnapshotStep(source, images, needs)
+  const snapshot = findSnapshotRestore(topology)
+  if (images?.kind === 'snapshot' && snapshot) {
+    const step = buildRestoreSnapshotStep(source, snapshot, needs)
     const markRestored = scriptOp(MARK_IMAGES_RESTORED, 'runbook-restore-mark', [folder, id], 60)
     return [{ ...step, run: [...step.run, { ...markRestored, on: host }], goal, withinSeconds: 10 }]
   }

@@ -10,7 +10,7 @@ import type { FactRef, Step, StepId, Check } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { storedImagesFact, storedImagesQuery } from '../../products/backupSets/facts.ts'
 import { RESTORE_OPEN_IMAGES } from '../../products/backupSets/openScripts.ts'
-import { nameStorage, substituteSetName } from '../../products/backupSets/set.ts'
+import { nameStorage } from '../../products/backupSets/set.ts'
 import { listRegistryAccesses } from '../../products/inventory/facts.ts'
 import { getStorageFolder } from '../../products/registry/config.ts'
 import { registryMemberQuery } from '../../products/registry/facts.ts'
@@ -19,6 +19,7 @@ import { folderScript, registryScriptOp, unmountScript } from '../../products/re
 import { exportRemainsQuery } from '../../products/storage/facts.ts'
 import { ARCHIVE_TIMEOUT_SECONDS } from '../../products/backupSets/limits.ts'
 import { buildSnapshotSteps, inspectSnapshotTarget, listSnapshotTargetQueries } from './openSnapshot.ts'
+import { checkSnapshotCommand, reportSkippedSnapshot } from './snapshotFindings.ts'
 import {
   buildFetchArchiveOp,
   type RestoreSource,
@@ -84,12 +85,13 @@ export function checkRegistryRestore(
       'if these are all its images, `runbook apply FILE` is all that is needed. If clients pushed them after a loss, `runbook explain RB0536` shows how to keep both'
     return [createFinding('RB0536', ['storage'], message, help)]
   }
-  if (images?.kind === 'snapshot' && snapshotTarget === 'filled') {
-    const message = `the registry still exists, so its images are kept and snapshot ${set} is not restored`
-    const help = `restoring the snapshot would delete the images pushed since; to do it anyway, run on ${images.host}: ${substituteSetName(images.restore, source.set.set).join(' ')}`
-    return [createFinding('RB0535', ['registry'], message, help)]
-  }
-  if (registry.storage !== nameStorage(topology.storage)) {
+  if (snapshotTarget === 'filled') return [reportSkippedSnapshot(topology, set, 'registry')]
+  return [...checkSnapshotCommand(topology, source.set), ...checkFormerStorage(topology, facts, source)]
+}
+
+function checkFormerStorage(topology: Topology, facts: Facts, source: RestoreSource): readonly Finding[] {
+  const { set, registry } = source.set
+  if (registry && registry.storage !== nameStorage(topology.storage)) {
     const message = `set ${set} was made of ${registry.storage}, but the playbook names ${nameStorage(topology.storage)}`
     const hasSurvived = listFormerStorageIsEmptyChecks(topology, source).some(check =>
       checkHolds({ ...check, is: { hasImages: true } }, facts),
@@ -116,7 +118,7 @@ export function withImageRestoreStep(source: RestoreSource, planSteps: StepPlann
     const needs = earlierSteps.length > 0 ? earlierSteps.map(({ id }) => id) : context.after
     const restoreSteps =
       images?.kind === 'snapshot'
-        ? buildSnapshotSteps(context.topology, context.facts, source, images, needs)
+        ? buildSnapshotSteps(context.topology, context.facts, source, needs)
         : [buildImageRestoreStep(context, source, needs) ?? []].flat()
     // New hosts can look into an export only once they have an NFS client. Once they mount the new one, going back is a move.
     const isGone = listFormerStorageIsEmptyChecks(context.topology, source)

@@ -1,7 +1,7 @@
 import { scriptOp } from '../../os/scriptCall.ts'
 import { checkHolds } from '../../plan/check.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
-import type { Check, FactRef, HostName, Step, StepId } from '../../plan/step.ts'
+import type { Check, FactRef, Step, StepId } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { storedImagesQuery } from '../../products/backupSets/facts.ts'
 import { MARK_IMAGES_PENDING, UNMARK_IMAGES_PENDING } from '../../products/backupSets/scripts.ts'
@@ -10,6 +10,7 @@ import { bucketImagesQuery } from '../../products/storage/facts.ts'
 import {
   buildRestoreSnapshotStep,
   buildSnapshotPendingCheck,
+  findSnapshotRestore,
   imageRestoreDefaults,
   restoreFolderOf,
   type RestoreSource,
@@ -69,11 +70,11 @@ export function buildSnapshotSteps(
   topology: Topology,
   facts: Facts,
   source: RestoreSource,
-  snapshot: { readonly host: HostName; readonly restore: readonly string[] },
   needs: readonly StepId[],
 ): readonly Step[] {
   const target = inspectSnapshotTarget(topology, facts, source)
-  if (target.is === 'filled') return []
+  const snapshot = findSnapshotRestore(topology)
+  if (target.is === 'filled' || !snapshot) return []
   const isPending = buildPendingCheck(topology, source)
   const { host } = isPending
   const folder = restoreFolderOf(source)

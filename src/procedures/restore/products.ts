@@ -9,7 +9,6 @@ import { checkHolds } from '../../plan/check.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Step } from '../../plan/step.ts'
 import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
-import { substituteSetName } from '../../products/backupSets/set.ts'
 import { asDtrTopology, chooseContactReplica, getReplicaRunState } from '../../products/dtr/queries.ts'
 import { listSampleQueriesOfAllHosts } from '../../products/inventory/facts.ts'
 import { buildSeesTestImageCheck } from '../../products/registry/facts.ts'
@@ -45,6 +44,7 @@ import {
   leaveOutOutdatedManagers,
 } from './replaceOutdated.ts'
 import { describeCommandsAfterRestore, hasUcpSurvived, hasClusterSurvived, mustPostponeDtr } from './scope.ts'
+import { checkSnapshotCommand, reportSkippedSnapshot } from './snapshotFindings.ts'
 import { spareNodesWithData } from './spareNodes.ts'
 import { type RestoreSource, buildSnapshotPendingCheck } from './steps.ts'
 import { checkRestoreStorage } from './storage.ts'
@@ -121,7 +121,7 @@ function adaptBackupToRestore(product: Product, source: RestoreSource): Product 
       ...(source.set.parts.includes('swarm') ? checkSwarmRestore(topology, source.set, facts) : []),
       ...checkRestoreStorage(topology, source.set, facts),
       ...checkRegistryRestore(topology, facts, source),
-      ...warnOfSkippedSnapshot(topology, facts, source),
+      ...checkDtrSnapshot(topology, facts, source),
     ],
   }
 }
@@ -302,12 +302,11 @@ function isDtrFindingResolvedByRestore(finding: Finding, { set }: RestoreSource,
   return isUcpMissing && means(finding, 'followsFromLostUcp')
 }
 
-function warnOfSkippedSnapshot(topology: Topology, facts: Facts, source: RestoreSource): readonly Finding[] {
-  const { images, set } = source.set
-  if (images?.kind !== 'snapshot' || !mustSkipImageSnapshotRestore(topology, facts, source)) return []
-  const message = `the registry still exists, so its images are kept and snapshot ${set} is not restored`
-  const help = `restoring the snapshot would delete the images pushed since; to do it anyway, run on ${images.host}: ${substituteSetName(images.restore, set).join(' ')}`
-  return [createFinding('RB0535', ['dtr'], message, help)]
+function checkDtrSnapshot(topology: Topology, facts: Facts, source: RestoreSource): readonly Finding[] {
+  if (!topology.dtr || !source.set.dtr) return []
+  return mustSkipImageSnapshotRestore(topology, facts, source)
+    ? [reportSkippedSnapshot(topology, source.set.set, 'dtr')]
+    : checkSnapshotCommand(topology, source.set)
 }
 
 /** Marks the steps that push a test image as possibly unnecessary, because the restored backup may already contain that image. */

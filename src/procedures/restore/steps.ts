@@ -300,6 +300,11 @@ export function buildRequireDiskSpaceOp(source: RestoreSource): Op {
   return scriptOp(REQUIRE_DISK_SPACE, 'runbook-restore-room', [restoreFolderOf(source), neededMb], 60)
 }
 
+/** Returns the host and command that restore a snapshot. They come from the playbook, since whoever writes the store could choose a set's. */
+export function findSnapshotRestore({ backup }: Topology) {
+  return backup?.images?.kind === 'snapshot' ? backup.images : undefined
+}
+
 export function buildRestoreSnapshotStep(
   { set }: RestoreSource,
   { host, restore }: { readonly host: HostName; readonly restore: readonly string[] },

@@ -1,6 +1,4 @@
 import { CHANGED_DURING_COPY, UNCHECKED_PIPE } from '../../findings/volumes.ts'
-import { parseJson, getProperty } from '../../os/text.ts'
-import { isObject } from '../../plan/check.ts'
 import {
   compareInventories,
   formatTagShare,
@@ -113,21 +111,6 @@ export function describeDataPart({ name, count, unit, laterSet, warnings = [] }:
   return `${name} (${formatCount(count)} ${count === 1 ? singularUnit : unit}${origin}${caveats})`
 }
 
-export function parseAssessment(text: string | undefined): Assessment | undefined {
-  const value = parseJson(text ?? '')
-  return getProperty(value, 'format') === 'runbook.assessment/1'
-    ? (value as unknown as Assessment)
-    : undefined
-}
-
 export function formatDamage(files: Damage): string {
   return `${JSON.stringify({ format: 'runbook.damage/1', files }, null, 2)}\n`
-}
-
-export function parseDamage(text: string | undefined): Damage {
-  const files = getProperty(parseJson(text ?? ''), 'files')
-  const entries = isObject(files) ? Object.entries(files) : []
-  return Object.fromEntries(
-    entries.filter((entry): entry is [string, string] => typeof entry[1] === 'string'),
-  )
 }

@@ -1,7 +1,7 @@
-import { parseKeyValueLines, getProperty, parseJson, requireStringArg } from '../../os/text.ts'
-import { isObject } from '../../plan/check.ts'
+import { parseKeyValueLines, getProperty, requireStringArg } from '../../os/text.ts'
 import { factQuery, type Fact, type TypedQuery } from '../../plan/fact.ts'
-import type { Check, HostName } from '../../plan/step.ts'
+import type { Check, HostName, Json } from '../../plan/step.ts'
+import { parseOrReport, parseStored } from '../../plan/stored.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { getStorageFolder } from '../registry/config.ts'
 import type { Caveat, Mark } from './assessment.ts'
@@ -54,8 +54,7 @@ export const backupSetFact: Fact = {
     if (exit.code !== 0 || lines.pop() !== 'end=1') return undefined
     const [text] = lines
     if (text === undefined) return null
-    const record = parseJson(text)
-    return isObject(record) ? record : undefined
+    return parseStored<Json>('backupRecord', text).content
   },
 }
 
@@ -96,15 +95,16 @@ export const backupSetsFact: Fact<readonly BackupRecord[]> = {
   scope: 'host',
   volatile: true,
   probe: () => ({ argv: ['sh', '-c', PRINT_BACKUP_RECORDS, 'runbook-backup-sets', BACKUP_RECORDS_DIR] }),
-  parse(exit) {
+  parse(exit, _args, _masked, report) {
     const lines = exit.stdout.split('\n').filter(line => line !== '')
     const now = Number(/^now=(\d+)$/.exec(lines[0] ?? '')?.[1] ?? Number.NaN)
     if (exit.code !== 0 || lines.at(-1) !== 'end=1' || Number.isNaN(now)) return undefined
-    const records = lines.slice(1, -1).flatMap(line => {
-      const [, startedAt = '', json = ''] = /^set=(\d+) (.*)$/.exec(line) ?? []
-      const record = parseJson(json)
-      if (!isObject(record)) return []
-      return [{ ...(record as Omit<BackupRecord, 'ageSeconds'>), ageSeconds: now - Number(startedAt) }]
+    const records = lines.flatMap((line, i) => {
+      const [, startedAt, json = ''] = /^set=(\d+) (.*)$/s.exec(line) ?? []
+      if (startedAt === undefined) return []
+      const file = lines[i - 1]?.replace(/^file=/, '') ?? ''
+      const record = parseOrReport<BackupRecord>('backupRecord', json, file, report)
+      return record ? [{ ...record, ageSeconds: now - Number(startedAt) }] : []
     })
     // Sets of the same second are ordered by name, the later name first.
     return records.toReversed().sort((a, b) => a.ageSeconds - b.ageSeconds)

@@ -153,6 +153,7 @@ echo end=1`
 export const PRINT_BACKUP_RECORDS = `echo "now=$(date +%s)"
 for one in "$1"/*.json; do
   [ -f "$one" ] || continue
+  echo "file=$one"
   echo "set=$(stat -c %Y "\${one%.json}.begun" 2>/dev/null || stat -c %Y "$one") $(tr -d '\\n' <"$one")"
 done
 echo end=1`

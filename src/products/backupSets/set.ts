@@ -5,8 +5,7 @@ import type { DatabaseName } from '../../playbook/stacks.ts'
 import type { BackupSpec, StorageSpec } from '../../playbook/topology.ts'
 
 /** The parts of a backup set, in the order in which they are created. */
-const partNames = ['papers', 'swarm', 'ucp', 'dtr', 'images'] as const
-export type PartName = (typeof partNames)[number]
+export type PartName = 'papers' | 'swarm' | 'ucp' | 'dtr' | 'images'
 
 /** A file of a set with the data of an application, such as a volume. */
 export interface DataPart {
@@ -63,7 +62,7 @@ export interface BackupSet {
   }
   /** True if the set has a list of the registry's tags. */
   readonly inventory?: true
-  /** How the images are backed up; absent without a registry or without `backup.images`. */
+  /** How the images are backed up; absent without a registry or without `backup.images`. A snapshot's commands are never run from here. */
   readonly images?: NonNullable<BackupSpec['images']>
   readonly data?: readonly DataPart[]
   /** The addresses of the services' members, in a set with neither swarm nor registry. */
@@ -175,23 +174,8 @@ const expectedSetFields: ArchiveCriteria = {
   atLeast: 6,
 }
 
-export function parseBackupSet(text: string): BackupSet | undefined {
-  try {
-    const value = JSON.parse(text) as Partial<BackupSet> | null
-    const isValid =
-      value?.format === 'runbook.backup/1' &&
-      typeof value.set === 'string' &&
-      typeof value.cluster === 'string' &&
-      Array.isArray(value.parts) &&
-      value.parts.every((part: unknown) => (partNames as readonly unknown[]).includes(part)) &&
-      (value.data ?? []).every(({ file }) => /^\w[\w.-]*$/.test(file)) &&
-      typeof value.versions?.ucp === 'string' &&
-      typeof value.swarm?.host === 'string'
-    return isValid ? (value as BackupSet) : undefined
-  } catch {
-    return undefined
-  }
-}
+/** True for a name that is safe in a path, and in the place of `{set}` in a command. */
+export const isSetName = (name: string): boolean => /^[A-Za-z0-9][\w.-]*$/.test(name)
 
 /** Maximum number of data parts that a screen lists in full. Of more, it names those that need attention. */
 export const MAX_NAMED_PARTS = 5

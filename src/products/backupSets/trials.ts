@@ -1,6 +1,3 @@
-import { getProperty, parseJson } from '../../os/text.ts'
-import { isObject } from '../../plan/check.ts'
-
 /** The last trial restore of each volume and service of a set. */
 export const TRIALS_FILE = 'trials.json'
 
@@ -24,13 +21,6 @@ export type Trials = { readonly [part: string]: Trial }
 
 export function formatTrials(parts: Trials): string {
   return `${JSON.stringify({ format: 'runbook.trials/1', parts }, null, 2)}\n`
-}
-
-export function parseTrials(text: string | undefined): Trials {
-  const parts = getProperty(parseJson(text ?? ''), 'parts')
-  const isTrial = (entry: [string, unknown]): entry is [string, Trial] =>
-    isObject(entry[1]) && typeof entry[1].at === 'string' && typeof entry[1].seconds === 'number'
-  return Object.fromEntries((isObject(parts) ? Object.entries<unknown>(parts) : []).filter(isTrial))
 }
 
 export function describeFailedTrial(part: string, failure: string): string {

@@ -1,6 +1,7 @@
 import { scriptCommand } from '../../os/scriptCall.ts'
-import { getProperty, parseJson, requireStringArg } from '../../os/text.ts'
+import { requireStringArg } from '../../os/text.ts'
 import { factQuery, type Fact } from '../../plan/fact.ts'
+import { parseOrReport } from '../../plan/stored.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { replicaHosts } from '../storage/target.ts'
 
@@ -46,11 +47,15 @@ export const lossNoteFact: Fact<LossNote> = {
     scriptCommand('[ ! -e "$1" ] || exec cat "$1"', 'runbook-loss-note', [
       getLossNotePath(requireStringArg(args, 'name')),
     ]),
-  parse({ code, stdout }) {
+  parse({ code, stdout }, args, _masked, report) {
     if (code !== 0) return undefined
     if (stdout === '') return null
-    const note = parseJson(stdout)
-    return getProperty(note, 'format') === LOSS_NOTE_FORMAT ? (note as LossNote) : undefined
+    return parseOrReport<LossNote>(
+      'lossNote',
+      stdout,
+      getLossNotePath(requireStringArg(args, 'name')),
+      report,
+    )
   },
 }
 

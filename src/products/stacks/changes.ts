@@ -8,7 +8,7 @@ import { PIN, type ServiceSpec } from './compose/spec.ts'
 import { stackScriptOp } from './deployOps.ts'
 import type { Task } from './judge.ts'
 import { keepPin } from './pin.ts'
-import { type ApiConfig, unzipConfigData } from './releases.ts'
+import { type ApiConfig, splitSavedSpecs, unzipConfigData } from './releases.ts'
 import { END_OF_SAVED, OUTDATED_CODE, specsScript } from './scripts.ts'
 import {
   applyPatch,
@@ -210,7 +210,7 @@ export const stackRequestsFact: Fact<{ readonly lines: string }> = {
     const tasksArgs = tasksFact.probe(args).argv.slice(4)
     return scriptCommand(specsScript, 'runbook-stack-specs', [...tasksArgs, note, release])
   },
-  parse(exit, args) {
+  parse(exit, args, _masked, report) {
     const change = args as StackChange & { readonly stack: string }
     const lines = exit.stdout.split('\n')
     const end = lines.indexOf(END_OF_SAVED)
@@ -219,11 +219,12 @@ export const stackRequestsFact: Fact<{ readonly lines: string }> = {
     const [services, tasks] = lines.slice(end + 1, end + 3).map(parseExactly) as [StoredService[], Task[]]
     const savedText = lines.slice(0, end).join('\n')
     const saved = change.release ? unzipConfigData(JSON.parse(savedText) as ApiConfig) : savedText
+    const savedIn = change.release ? `release ${change.release}` : `the undo record ${change.note ?? ''}`
     const splitWord = (word: string) => [...word.split('='), ''].slice(0, 2) as [string, string]
     const now: StackNow = {
       services: new Map(services.map(service => [service.Spec.Name, service])),
       tasks,
-      saved: saved.split('\n').filter(Boolean).map(parseSavedSpec),
+      saved: splitSavedSpecs(saved, savedIn, report).map(parseSavedSpec),
       isReady: name => verdict.services[name.replace(`${change.stack}_`, '')]?.ready === true,
       list: member => new Map(verdict[member]?.match(/\S+/g)?.map(splitWord)),
     }

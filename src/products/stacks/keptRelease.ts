@@ -11,7 +11,7 @@ import { changeReplicas, type ComparableService, toComparableService } from './c
 import { compareValues } from './compose/service.ts'
 import type { ServiceSpec, Texts } from './compose/spec.ts'
 import { parseApiLines, readNetworkNames } from './liveStack.ts'
-import { type ApiConfig, unzipConfigData } from './releases.ts'
+import { type ApiConfig, splitSavedSpecs, unzipConfigData } from './releases.ts'
 import { keptScript } from './scripts.ts'
 
 type Services = { readonly [name: string]: ComparableService }
@@ -34,7 +34,7 @@ export const keptReleaseFact: Fact<KeptRelease> = {
     const { stack, release } = args as KeptArgs
     return scriptCommand(keptScript, 'runbook-stack-kept', [stack, String(release)])
   },
-  parse(exit, args) {
+  parse(exit, args, _masked, report) {
     const answers = parseApiLines(exit, 2)
     if (!answers) return answers
     const [services = [], networks = []] = answers
@@ -44,10 +44,9 @@ export const keptReleaseFact: Fact<KeptRelease> = {
     const record = parseJson(recordLine)
     if (getProperty(record, 'Spec') === undefined)
       return hasMessage('noConfig', recordLine) ? null : undefined
-    const specs = unzipConfigData(record as unknown as ApiConfig)
-      .split('\n')
-      .filter(Boolean)
-      .map(parseJson) as unknown as ServiceSpec[]
+    const config = record as unknown as ApiConfig
+    const specLines = splitSavedSpecs(unzipConfigData(config, report), `config ${config.Spec.Name}`, report)
+    const specs = specLines.map(parseJson) as unknown as ServiceSpec[]
     const networkNames = readNetworkNames(networks, lines)
     const toComparable = createComparableConverter(args as KeptArgs, networkNames)
     const kept = toComparable(specs)

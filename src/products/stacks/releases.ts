@@ -1,10 +1,11 @@
 // The releases that a swarm keeps of a stack. `scripts.ts` says how they are stored.
 import { gunzipSync } from 'node:zlib'
 import { scriptCommand } from '../../os/scriptCall.ts'
-import { getProperty, parseJson, requireStringArg } from '../../os/text.ts'
+import { getProperty, requireStringArg } from '../../os/text.ts'
 import { getOwn } from '../../plan/collections.ts'
 import { type Exit, type Fact, factQuery } from '../../plan/fact.ts'
 import type { HostName, Json, Op } from '../../plan/step.ts'
+import { parseOrReport, type ReportBadFile } from '../../plan/stored.ts'
 import type { Texts } from './compose/spec.ts'
 import { stackScriptOp } from './deployOps.ts'
 import { parseApiLines } from './liveStack.ts'
@@ -42,11 +43,28 @@ export interface ApiConfig {
   readonly Spec: { readonly Name: string; readonly Labels?: Texts; readonly Data?: string }
 }
 
-export function unzipConfigData({ Spec }: ApiConfig): string {
-  return gunzipSync(Buffer.from(Spec.Data ?? '', 'base64')).toString()
+const MAX_UNZIPPED_BYTES = 32 * 2 ** 20
+
+/** @throws Error if the config's data is no gzip, or too large */
+export function unzipConfigData({ Spec }: ApiConfig, report?: ReportBadFile): string {
+  try {
+    return gunzipSync(Buffer.from(Spec.Data ?? '', 'base64'), {
+      maxOutputLength: MAX_UNZIPPED_BYTES,
+    }).toString()
+  } catch (error) {
+    report?.(`config ${Spec.Name}`, 'cannot be unzipped')
+    throw error
+  }
 }
 
-function parseReleases(exit: Exit): readonly Release[] | null | undefined {
+/** Splits saved specs into lines, one for each service. @throws Error if one of them is no spec */
+export function splitSavedSpecs(text: string, file: string, report?: ReportBadFile): readonly string[] {
+  const lines = text.split('\n').filter(Boolean)
+  if (lines.every(line => parseOrReport('serviceSpec', line, file, report))) return lines
+  throw new Error(`${file} is damaged`)
+}
+
+function parseReleases(exit: Exit, report?: ReportBadFile): readonly Release[] | null | undefined {
   const answers = parseApiLines(exit, 1)
   if (!answers) return answers
   const configs = new Map(
@@ -55,10 +73,14 @@ function parseReleases(exit: Exit): readonly Release[] | null | undefined {
   const releases = [...configs].flatMap(([name, config]): Release | [] => {
     const number = Number(/_release_(\d+)$/.exec(name)?.[1])
     if (Number.isNaN(number)) return []
-    const [operator = '', content = ''] = unzipConfigData(config).split('\n')
+    const [operator = '', json = ''] = unzipConfigData(config, report).split('\n')
+    const content = parseOrReport<ReleaseContent>('release', json, `config ${name}`, report)
+    // Without this release, an earlier one would pass for the present one.
+    if (!content) throw new Error(`config ${name} is damaged`)
+    const { images, variables, given, fingerprint, returnsTo } = content
     const findEndRecord = (outcome: Release['outcome']) => configs.get(`${name}_${outcome}`)
     const [specs, reason] = [findEndRecord('done'), findEndRecord('failed')].map(
-      record => record && unzipConfigData(record),
+      record => record && unzipConfigData(record, report),
     )
     return {
       number,
@@ -66,7 +88,7 @@ function parseReleases(exit: Exit): readonly Release[] | null | undefined {
       operator,
       run: config.Spec.Labels?.[RUN_LABEL] ?? '',
       outcome: (['undone', 'done', 'failed'] as const).find(findEndRecord) ?? 'unfinished',
-      ...(parseJson(content) as ReleaseContent),
+      ...{ images, variables, given, fingerprint, ...(returnsTo !== undefined && { returnsTo }) },
       ...(specs === undefined
         ? reason && { reason: reason.trim() }
         : { objects: listSecretsAndConfigs(specs) }),
@@ -93,7 +115,7 @@ export const releasesFact: Fact<readonly Release[]> = {
       shortcut: releasesShortcut(stack),
     }
   },
-  parse: parseReleases,
+  parse: (exit, _args, _masked, report) => parseReleases(exit, report),
 }
 
 export function releasesQuery(stack: string, manager: HostName) {

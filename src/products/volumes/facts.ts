@@ -5,6 +5,7 @@ import { getOrCompute } from '../../plan/cached.ts'
 import { groupByKey } from '../../plan/collections.ts'
 import { type Exit, type Fact, factKey, factQuery } from '../../plan/fact.ts'
 import type { HostName, Json } from '../../plan/step.ts'
+import type { ReportBadFile } from '../../plan/stored.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { ServiceSpec, Texts } from '../stacks/compose/spec.ts'
 import type { Service, Task } from '../stacks/judge.ts'
@@ -135,7 +136,7 @@ interface ApiNode {
 interface ApiConfig {
   readonly CreatedAt: string
   readonly Version: { readonly Index: number }
-  readonly Spec: { readonly Labels: Texts; readonly Data: string }
+  readonly Spec: { readonly Name: string; readonly Labels: Texts; readonly Data: string }
 }
 
 function parseSwarm(exit: Exit, args: Json | undefined) {
@@ -156,8 +157,17 @@ function parseSwarm(exit: Exit, args: Json | undefined) {
   }
 }
 
-function parseHome({ CreatedAt, Spec }: ApiConfig): Home {
-  const [host = '', born, state, restore] = Buffer.from(Spec.Data, 'base64').toString().trim().split(' ')
+/** Matches `HOST [BORN STATE [RESTORE]]`, and words that a later version may add. */
+const HOME_RECORD = /^(\w[\w.-]*)(?: (\d{1,15})(?: (\w+)(?: ([\w.-]+)(?: .*)?)?)?)?$/
+
+/** @throws Error if the record is bad, since a volume without one may be placed anywhere */
+function parseHome({ CreatedAt, Spec }: ApiConfig, report?: ReportBadFile): Home {
+  const [, host, born, state, restore] =
+    HOME_RECORD.exec(Buffer.from(Spec.Data, 'base64').toString().trim()) ?? []
+  if (host === undefined) {
+    report?.(`config ${Spec.Name}`, 'does not have the expected form')
+    throw new Error(`config ${Spec.Name} is damaged`)
+  }
   return {
     host,
     since: Math.floor(Date.parse(CreatedAt) / 1000),
@@ -189,7 +199,7 @@ export const usesFact: Fact<VolumeUses> = {
       shortcut: printAnswersShortcut(paths),
     }
   },
-  parse(exit, args) {
+  parse(exit, args, _masked, report) {
     const swarm = parseSwarm(exit, args)
     if (!swarm) return swarm
     const volumes = Object.entries((args as UsesArgs).volumes).map(([name, stack]) => {
@@ -198,7 +208,7 @@ export const usesFact: Fact<VolumeUses> = {
         Spec.ContainerSpec.Mounts?.some(mount => nameMount(mount) === name),
       )
       const runsOn = [...new Set(mountingTasks.map(({ host }) => host))].sort()
-      return { name, stack, home: record ? parseHome(record) : null, runsOn }
+      return { name, stack, home: record ? parseHome(record, report) : null, runsOn }
     })
     return {
       volumes: Object.fromEntries(volumes.map(({ name, home, runsOn }) => [name, { home, runsOn }])),

@@ -23,7 +23,7 @@ import { productsForBackup } from '../../procedures/catalog/forBackup.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import type { RestoreSource } from '../../procedures/restore/steps.ts'
 import { DAMAGE_FILE, formatDamage } from '../../products/backupSets/assessment.ts'
-import { listSetFiles, type BackupSet } from '../../products/backupSets/set.ts'
+import { isSetName, listSetFiles, type BackupSet } from '../../products/backupSets/set.ts'
 import { ignoreStoreError, readRecord, type Store, StoreError, streamText } from '../../run/store.ts'
 import { describeVerifiedArchive, verifyArchive } from '../../run/verifyArchive.ts'
 import { openSessions, type Sessions } from '../../run/world.ts'
@@ -56,7 +56,7 @@ export async function openBackups(file: string, io: Io): Promise<OpenBackups> {
   return {
     playbook,
     spec,
-    store: openStore(spec.store, { folder, secret: world.secret, sessions, env: io.env }),
+    store: openStore(spec.store, { folder, secret: world.secret, sessions, env: io.env, reportBadFile: world.reportBadFile }),
     secret: world.secret,
     sessions,
   }
@@ -262,7 +262,7 @@ export async function findNamedOrBestSet(
 ): Promise<SetSummary> {
   const listCommand = formatCommand({ verb: 'backup list', file })
   if (name !== undefined) {
-    if (!/^[A-Za-z0-9][A-Za-z0-9._-]*$/.test(name))
+    if (!isSetName(name))
       throw new Quit('usage', `'${name}' is not a valid name for a backup set`, listCommand)
     if ((await store.folders()).includes(name)) return readBackupSummary(store, name)
     throw new Quit('usage', `there is no backup set ${name}`, `${listCommand} shows the existing sets`)

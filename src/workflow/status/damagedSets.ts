@@ -15,7 +15,7 @@ export async function addDamageOfSets(
 ): Promise<Facts> {
   const address = topology.backup?.store
   if (!address || 's3' in address || ('host' in address && unreachable.has(address.host))) return facts
-  const store = openStore(address, { folder, secret: world.secret, sessions })
+  const store = openStore(address, { folder, secret: world.secret, sessions, reportBadFile: world.reportBadFile })
   let corrected = facts
   try {
     for (const set of listVerifiedSets(topology, facts)) {

@@ -16,6 +16,8 @@ import { getProperty } from '../../os/text.ts'
 import { decodeIfDigestMatches } from '../../plan/encoding.ts'
 import type { Fact } from '../../plan/fact.ts'
 import type { Digest, HostName, Json, Plan } from '../../plan/step.ts'
+import type { ReportBadFile } from '../../plan/stored.ts'
+import { escapeToOneLine } from '../../plan/visible.ts'
 import type { SshSpec } from '../../playbook/topology.ts'
 import { isSwarmUpdateConflict } from '../../products/errorHints.ts'
 import { MAX_POLL_PAUSE_MS } from '../../run/longPoll.ts'
@@ -53,6 +55,7 @@ export function connectWorld(options: WorldOptions): World {
     const help = 'when the host is back, run the command again without --without'
     return Promise.reject(new Unreachable(host.name, 'lost', `${host.name} is left out`, help))
   }
+  const reportBadFile = createBadFileReporter(io)
   return {
     hosts,
     connect: may === 'look' ? connectReadOnly(connect) : connect,
@@ -65,13 +68,26 @@ export function connectWorld(options: WorldOptions): World {
     clock: io.clock,
     ...(io.simulation === undefined && detour === undefined && { maxPollPauseMs: MAX_POLL_PAUSE_MS }),
     redact: createRedact(),
+    reportBadFile,
     isTransientError: isSwarmUpdateConflict,
-    openStore: (store, sessions) => openStore(store, { folder, secret, sessions, env: io.env }),
+    openStore: (store, sessions) =>
+      openStore(store, { folder, secret, sessions, env: io.env, reportBadFile }),
     copyImages: async (request, options) =>
       (await import('../../adapters/imageCopy/copyImages.ts')).createImageCopier(io.clock)(request, {
         ...options,
         extraCaFile: io.env['NODE_EXTRA_CA_CERTS'],
       }),
+  }
+}
+
+/** Returns a function that warns once of each bad file. */
+function createBadFileReporter(io: Io): ReportBadFile {
+  const reported = new Set<string>()
+  return (file, problem) => {
+    if (reported.has(file)) return
+    reported.add(file)
+    const warning = `${file} ${problem}, so runbook could not tell what it says. Mend or remove it`
+    io.err(`warning: ${escapeToOneLine(warning)}\n`)
   }
 }
 

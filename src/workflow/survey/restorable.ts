@@ -124,14 +124,14 @@ type Listing = readonly SetSummary[] | { readonly unreadable: string }
 export async function listSets(
   address: StoreAddress,
   folder: string,
-  { sessions }: Connection,
+  { sessions, world: { reportBadFile } }: Connection,
   { env }: Io,
 ): Promise<Listing> {
   try {
     // Listing backups decrypts nothing, so only the S3 credentials are read, not the decryption key.
     const references = listSecretReferences('s3' in address ? address.s3 : [])
     const secret = await fetchSecrets(references, { env, folder })
-    return await listBackupSummaries(openStore(address, { folder, secret, sessions, env }))
+    return await listBackupSummaries(openStore(address, { folder, secret, sessions, env, reportBadFile }))
   } catch (error) {
     if (error instanceof Quit && error.exit !== 'unanswered') throw error
     if (!(error instanceof StoreError || error instanceof Unreachable || error instanceof Quit)) throw error

@@ -1,10 +1,11 @@
 import { readFileSync } from 'node:fs'
 import { createHash } from 'node:crypto'
 import { fileURLToPath } from 'node:url'
+import { parseStored } from '../../../../src/plan/stored.ts'
 import { productsForBackup } from '../../../../src/procedures/catalog/forBackup.ts'
 import type { RestoreSource } from '../../../../src/procedures/restore/steps.ts'
 import { productsForRestore } from '../../../../src/procedures/restore/products.ts'
-import { archiveFileName, parseBackupSet } from '../../../../src/products/backupSets/set.ts'
+import { archiveFileName, type BackupSet } from '../../../../src/products/backupSets/set.ts'
 import { createBareSimulation } from '../../../../src/os/bareHost.ts'
 import type { Product } from '../../../../src/compile/product.ts'
 import { type Survey, surveyHosts } from '../../../../src/workflow/survey/survey.ts'
@@ -76,7 +77,7 @@ export function restoring(simulation: Simulation, only?: RestoreSource['only']):
 
 export function describeStoredSet(simulation: Simulation, only?: RestoreSource['only']): RestoreSource {
   const kept = simulation.shared['store'] as { readonly [name: string]: string }
-  const set = parseBackupSet(kept[`${SET}/set.json`] ?? '')
+  const set = parseStored<BackupSet>('backupSet', kept[`${SET}/set.json`] ?? '').content
   if (set === undefined) throw new Error('the store holds no set')
   const readRecord = (file: string) =>
     JSON.parse(kept[`${SET}/${file}.record.json`] ?? '{}') as Required<StoredRecord>

@@ -1,6 +1,7 @@
+import { parseStored } from '../../../../src/plan/stored.ts'
 import { describe, expect, it } from 'vitest'
 import { rateNewestBackup } from '../../../../src/diagnosis/backupFreshness.ts'
-import { parseBackupSet } from '../../../../src/products/backupSets/set.ts'
+import type { BackupSet } from '../../../../src/products/backupSets/set.ts'
 import { ensureEngineState, type SimulatedSwarm } from '../../../../src/models/state/docker.ts'
 import { withDtrVersion } from '../../../../src/products/dtr/upgradePath.ts'
 import { simulateReplicaCrash, getSimulatedDtr } from '../../../../src/models/state/dtr.ts'
@@ -145,7 +146,7 @@ describe('a backup of a registry that is not as it should be', () => {
     const { plan } = await planned(topology, stage, creating('dtr-ha'))
     const { run, simulation, events } = await simulateRun(plan, stage, {})
     const kept = simulation.shared['store'] as { readonly [name: string]: string } | undefined
-    const set = parseBackupSet(kept?.[`${SET}/set.json`] ?? '')
+    const set = parseStored<BackupSet>('backupSet', kept?.[`${SET}/set.json`] ?? '').content
     const failed = events.flatMap(event => (event.kind === 'step-failed' ? [event.step] : []))
     return { outcome: run.outcome, version: set?.versions.dtr, host: set?.dtr?.host, failed }
   }
