@@ -55,7 +55,8 @@ async function storedValidators(): Promise<string> {
   })
   const made = standalone.default(ajv, Object.fromEntries(storedKinds.map(kind => [kind, kind])))
   // Of an error, `parseStored` needs only the place and the missing key. The rest is half of the code.
-  const unusedDetails = /,schemaPath:"[^"]*",keyword:"[^"]*"(,params:\{(?!missingProperty)(?:"(?:[^"\\]|\\.)*"|[^}"])*\})?/g
+  const unusedDetails =
+    /,schemaPath:"[^"]*",keyword:"[^"]*"(,params:\{(?!missingProperty)(?:"(?:[^"\\]|\\.)*"|[^}"])*\})?/g
   return `${storedHeader}${await minify(made.replaceAll(unusedDetails, ''))}`
 }
 

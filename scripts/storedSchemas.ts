@@ -2,6 +2,7 @@
  * The JSON schemas of the files that hosts and stores hand back. `npm run generate` makes a validator of each, for
  * `parseStored` in src/plan/stored.ts. A schema must accept all that a release has written.
  */
+import playbookSchema from '../schemas/playbook.schema.json' with { type: 'json' }
 
 type Schema = object | boolean
 type Properties = { readonly [key: string]: Schema }
@@ -33,10 +34,12 @@ const storageName = matching(/^(?!nfs:)|^nfs:\/\/\w[\w.-]*\/[\w./-]*$/)
 const marks = listOf(object({ part: text, file: text, why: text }, { hasShrunk: boolean }))
 const trials = mapOf(object({ at: text, seconds: number }, { failure: text, warning: text }))
 
+const databases = playbookSchema.$defs.stack.properties.volumes.additionalProperties.properties.database.enum
+
 /** `laterSet` and `warnings` are never stored: a restore adds them. */
 const dataPart = object(
   { name: text, file: word, how: oneOf('copy', 'dump'), host: text, unit: word },
-  { database: word, born: number, doubt: text, laterSet: false, warnings: false },
+  { database: oneOf(...databases), born: number, doubt: text, laterSet: false, warnings: false },
 )
 
 const backupSet = object(
@@ -95,6 +98,78 @@ const clusterRecord = object(
   { applied: edition, begun: edition, givenUp: listOf(text) },
 )
 
+const leaseHolder = (more: Properties): Schema =>
+  object(
+    {
+      ...{ state: oneOf('held', 'frozen'), run: wordOrEmpty, process: object({ table: text, pid: number }) },
+      ...{ plan: text, name: text, who: text, from: text, since: text },
+    },
+    { ci: text, reason: text, ttlSeconds: number, allows: listOf(text), ...more },
+  )
+const lease = leaseHolder({ frozen: leaseHolder({}) })
+
+const query = object({ fact: text, host: text })
+const OP_KINDS = ['exec', 'await', 'write', 'ask', 'send', 'capture', 'keep', 'fetch', 'prove', 'copy']
+/** An op has at most one kind, so that it cannot be shown as one and run as another. */
+const op = {
+  ...(object({}, { on: text, await: listOf(query), exec: object({ argv: { type: 'array' } }) }) as object),
+  dependentSchemas: Object.fromEntries(
+    ['exec', 'await'].map(kind => [
+      kind,
+      { propertyNames: { not: oneOf(...OP_KINDS.filter(other => other !== kind)) } },
+    ]),
+  ),
+}
+const change = { goal: listOf(query), run: listOf(op) }
+
+/** What it takes to judge a run and to show its commands. No schema can make those commands safe. */
+const runPlan = object(
+  {
+    format: oneOf('runbook.plan/1'),
+    name: text,
+    hosts: { type: 'object', propertyNames: word, additionalProperties: object({ name: word }) },
+    quorums: listOf(object({ voters: listOf(object({ member: query, up: query })) })),
+    steps: listOf(
+      object(
+        {
+          id: text,
+          kind: text,
+          title: text,
+          host: word,
+          needs: listOf(text),
+          requires: listOf(query),
+          ...change,
+        },
+        { undo: object(change) },
+      ),
+    ),
+  },
+  { without: object({ hosts: listOf(word) }), only: object({ chosen: listOf(text), hosts: listOf(word) }) },
+)
+
+const planCommand = object(
+  { verb: oneOf('reset', 'collect', 'recover', 'backup', 'restore', 'migrate') },
+  {
+    ...{
+      recipe: word,
+      set: word,
+      trial: listOf(text),
+      services: listOf(text),
+      to: text,
+      options: object({}),
+    },
+    only: object({ volumes: listOf(text) }, { to: word, service: text }),
+  },
+)
+
+const runOrigin = object(
+  { format: oneOf('runbook.run/1') },
+  {
+    ...{ tool: version, winds: listOf(word), mayFail: number, set: listOf(text), by: planCommand },
+    inputs: object({ playbook: text, branches: listOf(object({ ref: query, commit: text })) }),
+  },
+)
+
 export const storedSchemas: Properties = {
   record: {
     anyOf: [
@@ -127,4 +202,10 @@ export const storedSchemas: Properties = {
   ),
   /** A service's spec in a kept release or in a stack's undo record. The swarm checks the rest. */
   serviceSpec: object({ Name: word, TaskTemplate: object({}), Mode: object({}) }),
+  lease,
+  leaseEnding: object({ how: text }, { before: lease }),
+  auditEntry: object({}, { did: text, run: text, who: text, from: text }),
+  runPlan,
+  runOrigin,
+  runEvent: object({ kind: text, at: text }),
 }

@@ -189,6 +189,7 @@ const managerScripts: { readonly [name: string]: (call: Call, swarm: SimulatedSw
         Version: { Index: 1 },
         CreatedAt: new Date(createdMs ?? simulation.clockMs).toISOString(),
         Spec: {
+          Name: `runbook_volume_${createdMs ?? 0}`,
           Labels: { [HOME_LABEL]: name },
           Data: btoa(bornMs === undefined ? host : `${host} ${bornMs / 1000} ${rest}`),
         },

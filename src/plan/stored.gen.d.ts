@@ -13,3 +13,9 @@ export declare const backupRecord: Validate
 export declare const lossNote: Validate
 export declare const release: Validate
 export declare const serviceSpec: Validate
+export declare const lease: Validate
+export declare const leaseEnding: Validate
+export declare const auditEntry: Validate
+export declare const runPlan: Validate
+export declare const runOrigin: Validate
+export declare const runEvent: Validate

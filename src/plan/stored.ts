@@ -17,8 +17,12 @@ const MAX_DEPTH = 64
 const MAX_SHOWN_PATH = 80
 
 /** Parses a file and checks it against the schema of its kind, which must guarantee `Content`. Never throws. */
-export function parseStored<Content>(kind: StoredKind, text: string): Checked<Content> {
-  if (text.length > MAX_CHARACTERS) return { problem: 'is too large' }
+export function parseStored<Content>(
+  kind: StoredKind,
+  text: string,
+  maxCharacters = MAX_CHARACTERS,
+): Checked<Content> {
+  if (text.length > maxCharacters) return { problem: 'is too large' }
   let value: unknown
   try {
     value = JSON.parse(text)

@@ -2,6 +2,7 @@ import type { Fence, LeaseStatus } from '../hosts/agent/lease.ts'
 import { guardEffects } from '../hosts/guard.ts'
 import { Unreachable } from '../hosts/session.ts'
 import type { HostName } from '../plan/step.ts'
+import { parseStored } from '../plan/stored.ts'
 import {
   sendLeaseRequest,
   pickAuditFields,
@@ -137,7 +138,8 @@ async function waitForCompetitorToWithdrawLease(
   for (;;) {
     const status = await sendLeaseRequest(host, sessions, { verb: 'look' })
     if (status.epoch !== epoch) return true
-    if (status.ended !== undefined) return (JSON.parse(status.ended) as LeaseEnding).how === 'withdrawn'
+    if (status.ended !== undefined)
+      return parseStored<LeaseEnding>('leaseEnding', status.ended).content?.how === 'withdrawn'
     if (monotonicMs(clock) >= untilMs) return false
     await clock.sleep(POLL_MS)
   }

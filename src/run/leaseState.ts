@@ -1,6 +1,7 @@
 import type { LeaseAction, LeaseStatus } from '../hosts/agent/lease.ts'
 import { Unreachable } from '../hosts/session.ts'
 import type { Digest, HostName } from '../plan/step.ts'
+import { parseStored } from '../plan/stored.ts'
 import type { Sessions } from './world.ts'
 
 /** Describes who holds a host's lock (lease). Stored on the hosts, so it must contain no secrets. */
@@ -69,10 +70,14 @@ export function deriveLeaseStateFromStatus(host: HostName, status: LeaseStatus):
   const { epoch, ageSeconds } = status
   // The host is free if it was never locked, or if a power loss left its lock record empty.
   if (epoch === 0 || status.record === '') return { host, state: 'free', epoch }
-  const holder = JSON.parse(status.record) as Holder
+  const { content: holder, problem } = parseStored<Holder>('lease', status.record)
+  const ending =
+    status.ended === undefined ? undefined : parseStored<LeaseEnding>('leaseEnding', status.ended)
+  if (!holder) return describeBadLease(host, epoch, `${epoch}.is ${problem}`)
+  if (ending?.problem !== undefined) return describeBadLease(host, epoch, `${epoch}.end ${ending.problem}`)
   const lease = { host, holder, epoch, ...(ageSeconds !== undefined && { ageSeconds }) }
-  if (status.ended !== undefined) {
-    const { how, before: earlierHolder } = JSON.parse(status.ended) as LeaseEnding
+  if (ending) {
+    const { how, before: earlierHolder } = ending.content
     if (earlierHolder?.state === 'frozen')
       return markLeaseFrozenUnlessExpired({ ...lease, holder: earlierHolder, since: true }, status)
     if (earlierHolder !== undefined)
@@ -81,6 +86,18 @@ export function deriveLeaseStateFromStatus(host: HostName, status: LeaseStatus):
   }
   if (holder.state === 'frozen') return markLeaseFrozenUnlessExpired(lease, status)
   return { ...lease, state: ageSeconds === undefined || ageSeconds > STALE_SECONDS ? 'interrupted' : 'held' }
+}
+
+/** A lease that cannot be read counts as a change freeze: it refuses changes until a person ends it. */
+function describeBadLease(host: HostName, epoch: number, fileAndProblem: string): HostLease {
+  const reason = `runbook could not tell who has the lock, because lease/${fileAndProblem}`
+  const nobody = { who: 'unknown', from: 'unknown', since: 'an unknown time', process: { table: '', pid: 0 } }
+  return {
+    host,
+    epoch,
+    state: 'frozen',
+    holder: { state: 'frozen', run: '', plan: '', name: '', ...nobody, reason },
+  }
 }
 
 function markLeaseFrozenUnlessExpired(

@@ -101,6 +101,7 @@ async function repeatCommand(
     case 'migrate':
       return (await import('./migrate.ts')).migrate(
         {
+          ...by.options,
           ...common,
           yes,
           json: false,
@@ -108,7 +109,6 @@ async function repeatCommand(
           cutover: by.way === 'cutover',
           back: by.way === 'back',
           ...(by.except !== undefined && { except: by.except }),
-          ...by.options,
         },
         io,
       )
@@ -119,10 +119,9 @@ async function repeatCommand(
           set: by.set,
           trustsArchives: common.dryRun,
           ...confirmation,
-          ...(by.only && {
-            ...by.only,
-            ...(by.only.volumes.length > 0 && { volume: by.only.volumes.join() }),
-          }),
+          ...(by.only?.volumes.length && { volume: by.only.volumes.join() }),
+          ...(by.only?.to !== undefined && { to: by.only.to }),
+          ...(by.only?.service !== undefined && { service: by.only.service }),
         },
         io,
       )

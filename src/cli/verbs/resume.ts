@@ -11,8 +11,10 @@ import { answerOpenQuestions } from '../../workflow/runs/answerFlag.ts'
 import { concludeRun, suggestCommandInSummary } from '../../workflow/runs/conclude.ts'
 import type { DisplayFlags } from '../../workflow/runs/display.ts'
 import { loadOrFetchRun } from '../../workflow/runs/fetchRun.ts'
+import { confirmFetchedWork } from '../../workflow/runs/fetchedWork.ts'
 import { releaseRun } from '../../workflow/runs/lock.ts'
 import { explainLostData, noteLossBeforeResume } from '../../workflow/runs/lostData.ts'
+import { listUnfinishedSteps, replayJournal } from '../../workflow/runs/openCommands.ts'
 import {
   findMovedBranches,
   hasPlaybookChanged,
@@ -69,6 +71,10 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
       '--answer does not go with --replan: a new plan asks its own questions',
       'remove one of them',
     )
+  // A collection that fails must not leave the registry read-only.
+  const onFailure = origin.by?.verb === 'collect' && !plan.steps.some(isUndo) ? 'rollback' : args.onFailure
+  if (origin.fetched)
+    await confirmFetchedWork(storedRun, listWorkAhead(storedRun, onFailure), args.yes === true, io)
   if (args.replan === true) return replanRun(args, storedRun, io)
   const folderSigns = readFolderSigns(storedRun)
   if (folderSigns.unstarted !== undefined) {
@@ -83,8 +89,6 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
   if (isEdited) await requireResumable(storedRun, { edited: await explainEditedSteps(storedRun, io) }, io)
   await requireResumable(storedRun, { lostData: await explainLostData(storedRun, io) }, io)
   await loadToolsToRun(plan)
-  // A collection that fails must not leave the registry read-only.
-  const onFailure = origin.by?.verb === 'collect' && !plan.steps.some(isUndo) ? 'rollback' : args.onFailure
   const { world, sessions, refs } = await connectToContinueRun(origin, plan, io)
   try {
     await requireResumable(storedRun, await readHostSigns(storedRun, { world, sessions }), io)
@@ -141,6 +145,14 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
   } finally {
     await sessions.closeAll()
   }
+}
+
+/** Lists what a resume may run. After a cleanup, finished steps begin again. */
+function listWorkAhead(run: StoredRun, onFailure: OnFailure | undefined) {
+  const { steps } = run.plan
+  const mayRepeat = replayJournal(run).cleanup !== undefined || steps.some(({ cleanup }) => cleanup)
+  const undos = steps.map(({ host, undo }) => ({ host, run: undo?.run ?? [] }))
+  return [...(mayRepeat ? steps : listUnfinishedSteps(run)), ...(onFailure === 'rollback' ? undos : [])]
 }
 
 async function tryResumedBackup(args: ResumeArgs, run: StoredRun, set: string, io: Io): Promise<number> {

@@ -56,7 +56,13 @@ export async function openBackups(file: string, io: Io): Promise<OpenBackups> {
   return {
     playbook,
     spec,
-    store: openStore(spec.store, { folder, secret: world.secret, sessions, env: io.env, reportBadFile: world.reportBadFile }),
+    store: openStore(spec.store, {
+      folder,
+      secret: world.secret,
+      sessions,
+      env: io.env,
+      reportBadFile: world.reportBadFile,
+    }),
     secret: world.secret,
     sessions,
   }

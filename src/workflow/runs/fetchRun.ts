@@ -2,14 +2,20 @@ import { Quit } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { lockableHosts } from '../../compile/usedHosts.ts'
+import { errorMessage } from '../../hosts/errors.ts'
 import { Unreachable } from '../../hosts/session.ts'
+import { planDigest } from '../../plan/canonical.ts'
 import type { Plan } from '../../plan/step.ts'
+import { parseStored, type StoredKind } from '../../plan/stored.ts'
+import type { Event } from '../../run/event.ts'
+import { applyEvents, createRunState } from '../../run/fold.ts'
 import { readLeases } from '../../run/leaseState.ts'
 import { downloadRunFile, listRunsStoredOnHost } from '../../run/replicate.ts'
 import type { Sessions } from '../../run/world.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { openHostSessions } from '../survey/hostSessions.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../survey/load.ts'
+import { listWork } from './fetchedWork.ts'
 import { isExecId } from './lock.ts'
 import { storeFetchedRun, type RunOrigin, type StoredRun, loadRun } from './runFolder.ts'
 
@@ -62,6 +68,37 @@ export async function loadOrFetchRun(
   return loadRun(runsDir, id)
 }
 
+/** The plan of a large cluster is far larger than any other stored file. */
+const MAX_RUN_CHARACTERS = 2 ** 28
+
+/** Downloads and checks one copy of a run. Returns undefined if the host lacks a part. @throws Error if it is damaged */
+async function downloadRun(host: string, id: string, sessions: Sessions) {
+  const download = async (part: string): Promise<Buffer | undefined> => {
+    const content = await downloadRunFile(host, `${id}/${part}.kept`, sessions)
+    if (content?.length === 0) throw new Error(`its ${part} is empty, as after a loss of power`)
+    return content
+  }
+  const parse = (part: string, kind: StoredKind, text: string): unknown => {
+    const { content, problem } = parseStored(kind, text, MAX_RUN_CHARACTERS)
+    if (problem !== undefined) throw new Error(`its ${part} ${problem}`)
+    return content
+  }
+  const [planFile, runFile, journal] = [
+    await download('plan'),
+    await download('run'),
+    await download('journal'),
+  ]
+  if (planFile === undefined || runFile === undefined || journal === undefined) return undefined
+  const plan = parse('plan', 'runPlan', planFile.toString()) as Plan
+  const origin = parse('run', 'runOrigin', runFile.toString()) as RunOrigin
+  const completeLines = journal.toString().split('\n').slice(0, -1)
+  const events = completeLines.map(line => parse('journal', 'runEvent', line) as Event)
+  // Both throw for what no schema can tell, such as an impossible order of events.
+  applyEvents(createRunState(id, plan, planDigest(plan)), events)
+  listWork({ plan, origin }, plan.steps)
+  return { plan, origin, journal }
+}
+
 /** Downloads the run that last locked a host, or else the host's newest run of this playbook. */
 export async function fetchRun(
   named: string,
@@ -79,32 +116,25 @@ export async function fetchRun(
     for await (const [host, id] of listJournalCopies(named, playbook, sessions)) {
       // After finding a damaged copy of a run, try only other copies of the same run, never an older run.
       if (damaged && damaged.id !== id) break
-      const download = async (part: string): Promise<Buffer | undefined> => {
-        try {
-          const content = await downloadRunFile(host, `${id}/${part}.kept`, sessions)
-          if (content?.length === 0) throw new Error(`its ${part} is empty, as after a loss of power`)
-          return content
-        } catch (error) {
-          if (error instanceof Unreachable) throw error
-          const reason = error instanceof Error ? error.message : String(error)
-          damaged ??= { id, message: `the copy of run ${id} on ${host} is damaged: ${reason}` }
-          return undefined
-        }
-      }
-      const [plan, run, journal] = [await download('plan'), await download('run'), await download('journal')]
-      if (plan === undefined || run === undefined || journal === undefined) continue
-      const fetchedPlan = JSON.parse(plan.toString()) as Plan
-      if (fetchedPlan.name !== name) {
-        otherNames.add(fetchedPlan.name)
+      const copy = await downloadRun(host, id, sessions).catch((error: unknown) => {
+        if (error instanceof Unreachable) throw error
+        const message = sanitizeOutput(`the copy of run ${id} on ${host} is damaged: ${errorMessage(error)}`)
+        damaged ??= { id, message }
+        return undefined
+      })
+      if (!copy) continue
+      if (copy.plan.name !== name) {
+        otherNames.add(copy.plan.name)
         continue
       }
       const origin: RunOrigin = {
-        ...(JSON.parse(run.toString()) as RunOrigin),
+        ...copy.origin,
         playbook: playbook.path,
         named: file,
         ssh: playbook.topology.ssh,
+        fetched: { from: host, hosts },
       }
-      storeFetchedRun(runsDir, id, { plan: fetchedPlan, origin, journal })
+      storeFetchedRun(runsDir, id, { ...copy, origin })
       return { id, host }
     }
   } catch (error) {

@@ -1,5 +1,7 @@
 import { dirname } from 'node:path'
 import type { Io } from '../../adapters/terminal/io.ts'
+import { mapValues } from '../../plan/collections.ts'
+import type { Facts } from '../../plan/fact.ts'
 import { listPlanQueries } from '../../plan/refs.ts'
 import type { FactRef, Plan, HostName } from '../../plan/step.ts'
 import { products } from '../../procedures/catalog/products.ts'
@@ -11,10 +13,21 @@ import type { RunOrigin } from './runFolder.ts'
 export interface RunConnection {
   readonly world: World
   readonly sessions: Sessions
+  /** Answers that stand in for the run's own queries, which must not be sent. */
+  readonly knownFacts?: Facts
 }
 
-export function connectToRunHosts({ playbook, ssh }: RunOrigin, { hosts }: Plan, io: Io) {
-  return openHostSessions({ hosts, ssh }, dirname(playbook), io)
+/** Returns how to log in to the hosts of a run. Those of a fetched run that the playbook lacks are left out. */
+function chooseLogins({ ssh, fetched }: RunOrigin, { hosts }: Plan, without: readonly HostName[] = []) {
+  if (!fetched) return { hosts, ssh, without }
+  const strangers = Object.keys(hosts).filter(name => !Object.hasOwn(fetched.hosts, name))
+  const noLogin = { address: '', port: 0, user: '', roles: [], sudo: 'no' } as const
+  const placeholders = mapValues(hosts, (_, name) => ({ name, ...noLogin }))
+  return { hosts: { ...placeholders, ...fetched.hosts }, ssh, without: [...without, ...strangers] }
+}
+
+export function connectToRunHosts(origin: RunOrigin, plan: Plan, io: Io) {
+  return openHostSessions(chooseLogins(origin, plan), dirname(origin.playbook), io)
 }
 
 /**
@@ -28,10 +41,12 @@ export async function connectToContinueRun(
   look?: { readonly silentHosts: readonly HostName[] },
 ): Promise<RunConnection & { readonly refs: readonly FactRef[] }> {
   const without = [...(plan.without?.hosts ?? []), ...(look?.silentHosts ?? [])]
-  const refs = listPlanQueries(plan).filter(ref => !without.includes(ref.host))
+  // A query may carry a command or name a secret, and nobody has seen those of a fetched run yet.
+  const allRefs = look && origin.fetched ? [] : listPlanQueries(plan)
+  const refs = allRefs.filter(ref => !without.includes(ref.host))
   const definitions = indexFactDefinitions(products)
   const queries = refs.map(ref => definitions.get(ref.fact)?.probe(ref.args))
-  const target = { hosts: plan.hosts, ssh: origin.ssh, without }
+  const target = chooseLogins(origin, plan, without)
   const secrets = [look ? refs : plan.steps, queries]
   return {
     refs,

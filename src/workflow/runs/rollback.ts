@@ -18,6 +18,7 @@ import type { PlanReport } from '../../views/text.ts'
 import { requireReachable } from '../survey/readHosts.ts'
 import { describeCleanup } from './describeCleanup.ts'
 import { type DisplayFlags, renderPlanBeforeRun } from './display.ts'
+import { confirmFetchedWork } from './fetchedWork.ts'
 import { releaseRun } from './lock.ts'
 import { mayHaveStepsStillRunning, replayJournal } from './openCommands.ts'
 import { connectToContinueRun } from './reconnect.ts'
@@ -118,6 +119,7 @@ export async function undoRun(
       'a rollback needs confirmation, but this session is not interactive',
       `runbook rollback ${formatRunArgument(old, io.cwd)} --yes`,
     )
+  await confirmFetchedWork(storedRun, wholePlan.steps, args.yes, io)
   const { world, sessions: allSessions, refs } = await connectToContinueRun(origin, wholePlan, io)
   try {
     const { silent, sessions } = await leaveOutSilentHosts(storedRun, wholePlan, allSessions, io)

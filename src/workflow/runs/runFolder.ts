@@ -19,7 +19,7 @@ import { requireSupportedPlatform } from '../../adapters/terminal/platform.ts'
 import { digest } from '../../plan/canonical.ts'
 import type { Facts } from '../../plan/fact.ts'
 import { quote } from '../../plan/quote.ts'
-import type { Digest, FactRef, Json, Plan } from '../../plan/step.ts'
+import type { Digest, FactRef, HostName, Json, Plan } from '../../plan/step.ts'
 import type { SshSpec } from '../../playbook/topology.ts'
 import { type JournalContents, readJournal } from '../../run/journal.ts'
 import type { MigrationOptions } from './migrationOptions.ts'
@@ -45,6 +45,8 @@ export interface RunOrigin {
   readonly by?: PlanCommand
   /** Fingerprints of the plan's inputs, to detect later edits. Rollbacks, migrations and runs of older versions have none. */
   readonly inputs?: PlanInputs
+  /** Set if the run was fetched from a host, which may have forged it. So its logins are those of the playbook. */
+  readonly fetched?: { readonly from: HostName; readonly hosts: Plan['hosts'] }
 }
 
 /** Fingerprints of a plan's inputs. `runbook resume` uses them to detect that the inputs were edited after a failure. */

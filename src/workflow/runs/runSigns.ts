@@ -4,9 +4,10 @@ import { describeVersion, packageVersion } from '../../adapters/terminal/package
 import type { RunSigns } from '../../diagnosis/run.ts'
 import { errorMessage } from '../../hosts/errors.ts'
 import { checkHolds } from '../../plan/check.ts'
-import { factKey } from '../../plan/fact.ts'
+import { factKey, type Facts } from '../../plan/fact.ts'
 import { listInvolvedHosts } from '../../plan/namedHosts.ts'
-import type { HostName, Step } from '../../plan/step.ts'
+import type { FactRef, HostName, Step } from '../../plan/step.ts'
+import { parseStored } from '../../plan/stored.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'
 import { type HostLease, readLeases } from '../../run/leaseState.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
@@ -151,7 +152,9 @@ export async function findLaterRun(
       // A rollback has not locked a host that did not answer, so the run that it undoes was the last one there.
       if (origin.winds?.includes(holder.run)) return []
       const text = await (await sessions.to(host)).audit?.(AUDIT_LINES)
-      const lines = (text ?? '').split('\n').flatMap(parseAuditLine)
+      const lines = (text ?? '')
+        .split('\n')
+        .flatMap(line => parseStored<AuditEntry>('auditEntry', line).content ?? [])
       const lastOwnIndex = lines.findLastIndex(({ run }) => run === at.id)
       const laterEntries = lastOwnIndex < 0 ? [{ ...holder, did: 'began' }] : lines.slice(lastOwnIndex + 1)
       return laterEntries
@@ -172,14 +175,6 @@ interface AuditEntry {
   readonly backup?: boolean
   readonly result?: string
   readonly unstarted?: boolean
-}
-
-function parseAuditLine(line: string): readonly AuditEntry[] {
-  try {
-    return [JSON.parse(line) as AuditEntry]
-  } catch {
-    return []
-  }
 }
 
 function isAuditEntryStartOfConflictingRun(entry: AuditEntry, laterEntries: readonly AuditEntry[]): boolean {
@@ -217,7 +212,7 @@ async function explainRebuiltHost(
 async function explainRebuiltPeer(
   run: StoredRun,
   leases: readonly HostLease[],
-  { world, sessions }: RunConnection,
+  connection: RunConnection,
 ): Promise<string | undefined> {
   const { steps } = replayJournal(run)
   const questions = listUnfinishedSteps(run)
@@ -229,10 +224,9 @@ async function explainRebuiltPeer(
       )
       return ofPeers.filter(check => hasNewDisk(check.host, leases)).map(check => ({ step, check }))
     })
-  const { facts } = await readFactsFromHosts(
+  const facts = await readFactsOfRun(
     questions.map(({ check }) => check),
-    world,
-    sessions,
+    connection,
   )
   const futile = questions.find(({ check }) => facts.get(factKey(check)) === null)
   if (!futile) return undefined
@@ -258,10 +252,15 @@ function hasNewDisk(host: HostName, leases: readonly HostLease[]): boolean {
 export async function listStepsLostWithDisk(
   steps: readonly Step[],
   leases: readonly HostLease[],
-  { world, sessions }: Pick<RunConnection, 'world' | 'sessions'>,
+  connection: RunConnection,
 ): Promise<readonly Step[]> {
   const suspects = steps.filter(({ host }) => hasNewDisk(host, leases))
   const goals = suspects.flatMap(({ goal }) => goal)
-  const { facts } = await readFactsFromHosts(goals, world, sessions)
+  const facts = await readFactsOfRun(goals, connection)
   return suspects.filter(({ goal }) => !goal.every(check => checkHolds(check, facts)))
+}
+
+async function readFactsOfRun(queries: readonly FactRef[], connection: RunConnection): Promise<Facts> {
+  const { world, sessions, knownFacts } = connection
+  return knownFacts ?? (await readFactsFromHosts(queries, world, sessions)).facts
 }

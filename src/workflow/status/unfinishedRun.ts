@@ -193,7 +193,10 @@ async function readSignsOfRun(run: StoredRun, look: StoppedRunLook, io: Io): Pro
   const wasResumed = run.past.events.filter(({ kind }) => kind === 'run-started').length > 1
   const silentHosts = [...look.survey.unreachable.keys()]
   const connection = await connectToContinueRun(run.origin, run.plan, quiet, { silentHosts })
-  const hostSigns = await readHostSigns(run, connection).finally(() => connection.sessions.closeAll())
+  const knownFacts = run.origin.fetched && { knownFacts: look.survey.facts }
+  const hostSigns = await readHostSigns(run, { ...connection, ...knownFacts }).finally(() =>
+    connection.sessions.closeAll(),
+  )
   const gone = hostSigns.silentHosts?.find(host => !lockableHosts(look.playbook.topology).includes(host))
   const journal = replayJournal(run)
   // A file can change without changing the playbook's meaning, which a step has then found.
@@ -228,6 +231,8 @@ async function addVerdictOfNewPlan(signs: RunSigns, run: StoredRun, look: Stoppe
     return isOutdated
       ? { ...signs, givenUp: `${state.why}; type the reset again if it is still wanted` }
       : signs
+  // A migration's flags name another playbook, a login and a program.
+  if (run.origin.fetched && run.origin.by?.verb === 'migrate') return signs
   // With other `--set` values than the run's, a new plan would differ for no fault of the run.
   const hasSameValues = isDeepStrictEqual(run.origin.set ?? [], look.playbook.set)
   const wouldStartOver = run.origin.by?.verb === 'migrate' || signs.namedRestore?.isDataBack === true

@@ -1,0 +1,57 @@
+// A run that was fetched from a host is the one place where commands come from a host. So they are shown before they run.
+import { Quit } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import { canonicalJson } from '../../plan/canonical.ts'
+import { groupByKey } from '../../plan/collections.ts'
+import { showOp } from '../../plan/show.ts'
+import type { FactRef, Step } from '../../plan/step.ts'
+import { escapeToOneLine } from '../../plan/visible.ts'
+import type { StoredRun } from './runFolder.ts'
+
+/** Lists the queries at any depth of a value. Their arguments may have commands and secrets. */
+function listQueries(value: unknown): readonly FactRef[] {
+  if (typeof value !== 'object' || value === null) return []
+  const inner = Object.values(value).flatMap(listQueries)
+  return 'fact' in value && typeof value.fact === 'string' ? [value as FactRef, ...inner] : inner
+}
+
+/** Lists the flags of a run, the queries of its plan that have arguments, and the ops of these steps. Each names its hosts. */
+export function listWork(
+  { plan, origin }: Pick<StoredRun, 'plan' | 'origin'>,
+  steps: readonly Pick<Step, 'host' | 'run'>[],
+): readonly string[] {
+  const queries = listQueries([plan.steps, plan.quorums, origin.inputs]).flatMap(({ fact, host, args }) =>
+    args === undefined ? [] : { host, text: `query ${fact} ${canonicalJson(args)}` },
+  )
+  const ops = steps.flatMap(({ host, run }) =>
+    run
+      .filter(op => !('await' in op))
+      .map(op => ({
+        host: ('on' in op ? op.on : undefined) ?? host,
+        // `showOp` leaves out what a file gets, and how a store or registry is logged in to.
+        text: 'exec' in op ? showOp(op) : canonicalJson(op),
+      })),
+  )
+  const onHosts = [...groupByKey([...queries, ...ops], ({ text }) => text)].map(
+    ([text, uses]) => `${[...new Set(uses.map(({ host }) => host))].join(', ')}: ${text}`,
+  )
+  const flags = (origin.set ?? []).map(assignment => `--set ${assignment}`)
+  return [...(origin.by ? [`made by ${canonicalJson(origin.by)}`] : []), ...flags, ...onHosts]
+}
+
+/** Shows what a fetched run would send, and asks at a terminal. A script goes on, as it did in earlier versions. */
+export async function confirmFetchedWork(
+  run: Pick<StoredRun, 'at' | 'plan' | 'origin'>,
+  steps: readonly Pick<Step, 'host' | 'run'>[],
+  isConfirmed: boolean,
+  io: Io,
+): Promise<void> {
+  const { from } = run.origin.fetched ?? {}
+  if (from === undefined) return
+  const lines = listWork(run, steps).map(line => `  ${escapeToOneLine(line)}\n`)
+  io.err(lines.join(''))
+  io.err(`These commands come from the copy of run ${run.at.id} on ${from}, not from the playbook.\n`)
+  if (isConfirmed || !io.interactive) return
+  if (!/^y(es)?$/i.test((await io.question('Run them? [y/N] ')).trim()))
+    throw new Quit('unanswered', 'the commands were not confirmed; nothing was changed')
+}
