@@ -28,8 +28,8 @@ export interface Operated {
   readonly folder: string
   readonly topology: Topology
   readonly simulation: Simulation
-  /** Runs a command line at a terminal whose operator agrees to everything. */
-  readonly type: (command: string) => Promise<Screen>
+  /** Runs a command line at a terminal whose operator agrees to everything, or else gives `answer`. */
+  readonly type: (command: string, answer?: string) => Promise<Screen>
   /** Replaces hosts by new machines. */
   readonly reinstall: (hosts: readonly string[]) => void
   readonly close: () => Promise<void>
@@ -95,10 +95,11 @@ async function openSite(
     folder,
     topology,
     simulation,
-    async type(command) {
+    async type(command, answer) {
       said.clear()
       const { words, set } = extractSetOptions(command.split(' ').slice(1))
-      const code = await typed(words, { ...io, set }).catch((error: unknown) => {
+      const question = answer === undefined ? io.question : () => Promise.resolve(answer)
+      const code = await typed(words, { ...io, set, question }).catch((error: unknown) => {
         if (!(error instanceof Quit)) throw error
         said.err += `${error.message}\n${error.help ?? ''}\n`
         return exits[error.exit]
