@@ -92,12 +92,9 @@ export function deriveLeaseStateFromStatus(host: HostName, status: LeaseStatus):
 function describeBadLease(host: HostName, epoch: number, fileAndProblem: string): HostLease {
   const reason = `runbook could not tell who has the lock, because lease/${fileAndProblem}`
   const nobody = { who: 'unknown', from: 'unknown', since: 'an unknown time', process: { table: '', pid: 0 } }
-  return {
-    host,
-    epoch,
-    state: 'frozen',
-    holder: { state: 'frozen', run: '', plan: '', name: '', ...nobody, reason },
-  }
+  const holder: Holder = { state: 'frozen', run: '', plan: '', name: '', ...nobody, reason }
+  // With `since`, a release writes a new lease, and does not merely end the bad one.
+  return { host, epoch, state: 'frozen', holder, since: true }
 }
 
 function markLeaseFrozenUnlessExpired(

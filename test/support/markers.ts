@@ -65,23 +65,27 @@ export function recordTraffic(): { readonly sent: Sent[]; readonly spoil: (conne
     async host => {
       sent.push({ active: `login ${JSON.stringify(host)}`, data: '' })
       const session = await connect(host)
-      const { probe, exec, write, stream, take } = { ...session }
+      const inner = { ...session }
       // The session is changed in place, because its batches call its own methods.
       return Object.assign(session, {
-        probe: (...args) => (args[0].forEach(noteCommand), probe(...args)),
-        exec: (...args) => (noteCommand(args[0]), exec(...args)),
+        probe: (...args) => (args[0].forEach(noteCommand), inner.probe(...args)),
+        exec: (...args) => (noteCommand(args[0]), inner.exec(...args)),
         write(...args) {
           const [path, content] = args
           sent.push({
             active: `write ${path}`,
             data: NOTE_PATH.test(path) ? '' : Buffer.from(content).toString(),
           })
-          return write(...args)
+          return inner.write(...args)
         },
-        ...(stream && { stream: (...args) => (noteCommand(args[0]), stream(...args)) }),
-        ...(take && {
-          take: (...args) => (sent.push({ active: `write ${args[0]}`, data: '' }), take(...args)),
-        }),
+        stream: (...args) => (
+          noteCommand(args[0]),
+          inner.stream?.(...args) ?? Promise.reject(new Error('no stream'))
+        ),
+        take(...args) {
+          sent.push({ active: `write ${args[0]}`, data: '' })
+          return inner.take?.(...args) ?? Promise.reject(new Error('no upload'))
+        },
       } satisfies Partial<Session>)
     }
   return { sent, spoil }

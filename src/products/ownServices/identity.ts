@@ -59,10 +59,13 @@ export const identityFact: Fact<Identity> = {
       : `the member on ${host} belongs to another cluster than the others`,
   provesStep: true,
   probe: args => buildCommand(IDENTITY_SCRIPT, IDENTITY_SCRIPT_NAME, args),
-  parse({ code, stdout }) {
+  parse({ code, stdout }, args, _masked, report) {
     const [id = '', notedId, seconds] = stdout.trim().split(/\s+/)
     if (code !== 0 || id === '') return undefined
-    const note = notedId !== undefined && { id: notedId, seconds: Number(seconds) || 0 }
+    const isBadNote = notedId !== undefined && !/^[0-9a-f]{1,12}$/.test(notedId)
+    if (isBadNote)
+      report?.(`${NOTES_DIR}/${requireStringArg(args, 'service')}`, 'does not begin with a digest')
+    const note = notedId !== undefined && !isBadNote && { id: notedId, seconds: Number(seconds) || 0 }
     return { id, hasId: id !== NO_ID && id !== UNKNOWN_ID, isNoted: id === notedId, ...(note && { note }) }
   },
 }

@@ -6,7 +6,7 @@ import { describe, expect, it, onTestFinished } from 'vitest'
 import { emptyStores } from '../../../src/models/faults/damage.ts'
 import { findSwarmOfHost } from '../../../src/models/state/docker.ts'
 import { planDigest } from '../../../src/plan/canonical.ts'
-import type { Plan } from '../../../src/plan/step.ts'
+import type { Plan, Step } from '../../../src/plan/step.ts'
 import type { Event } from '../../../src/run/event.ts'
 import { openJournal } from '../../../src/run/journal.ts'
 import { decodeJournalCopy } from '../../../src/run/replicate.ts'
@@ -254,14 +254,13 @@ steps:
       const events = read('journal')
         .trim()
         .split('\n')
-        .map(line => JSON.parse(line) as Event)
+        .map(line => JSON.parse(line) as Event & { sum: string })
       const ends = events.flatMap((event, i) => (event.kind === 'step-done' ? i + 1 : []))
       const path = join(site.folder, 'forged.jsonl')
       const journal = openJournal(path)
-      for (const event of events.slice(0, ends[doneSteps - 1] ?? 1))
+      for (const { sum: _, ...event } of events.slice(0, ends[doneSteps - 1] ?? 1))
         journal.append({
           ...event,
-          sum: undefined,
           ...('plan' in event && { plan: planDigest(plan) }),
         })
       journal.close()
@@ -309,7 +308,7 @@ steps:
       run: { ...run, by: { verb: 'restore', set: 'a', only } },
     }))
     mkdirSync(join(site.folder, 'backups'))
-    writeFileSync(join(site.folder, MARKER), `${PLAYBOOK.replace('100.1,', `100.1${MARKER},`)}`)
+    writeFileSync(join(site.folder, MARKER), PLAYBOOK.replace('100.1,', `100.1${MARKER},`))
     await site.type('status')
     expect(listMarked(site.sent)).toEqual([])
   })
@@ -329,7 +328,7 @@ steps:
   })
 
   it('is called damaged if it lacks a part', async () => {
-    const site = await openForged(({ plan, run }) => ({ plan: { ...plan, steps: [{}] } as Plan, run }))
+    const site = await openForged(({ plan, run }) => ({ plan: { ...plan, steps: [{} as Step] }, run }))
     expect((await site.type('status')).text).toMatch(
       /copy of run \S+ on e1 is damaged: its plan lacks 'steps\/0\/id'/,
     )

@@ -133,7 +133,7 @@ it('a copy that a host lost with its power is named, and another host has one', 
 it('somebody else goes on with it from an empty folder', async () => {
   const hosts = Object.keys(cluster.simulation.hosts).sort()
   const code = await run(io =>
-    resume({ ...running, run: file, fromHost: hosts[0] ?? '', runsDir: 'elsewhere' }, io),
+    resume({ ...running, run: file, fromHost: hosts[0] ?? '', runsDir: 'elsewhere', yes: true }, io),
   )
   expect(code).toBe(0)
   expect(out).toMatch(/fetched run \S+-minimal-1\w{4} from/)

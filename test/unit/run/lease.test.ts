@@ -236,6 +236,12 @@ it.each<[string, HostLease['state'], object, object]>([
   ['a freeze from before a recent reboot', 'frozen', shortFreeze, { upSeconds: 1 }],
   ['a freeze that is shorter than the uptime', 'free', shortFreeze, { upSeconds: 61 }],
 ])('a host with %s is %s', (_, state, record, times) => {
-  const status = { epoch: 1, nonce: '', record: JSON.stringify(record), ageSeconds: undefined, ...times }
+  const status = {
+    epoch: 1,
+    nonce: '',
+    record: JSON.stringify({ ...holder('r1'), ...record }),
+    ageSeconds: undefined,
+    ...times,
+  }
   expect(deriveLeaseStateFromStatus('h1', status).state).toBe(state)
 })

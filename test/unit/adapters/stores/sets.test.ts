@@ -9,9 +9,18 @@ const [verified, other] = ['a'.repeat(64), 'b'.repeat(64)]
 /** Lists the flaws of a set of two archives. The first is as it was verified, and the second has this checksum now. */
 async function listFlaws(sha256: string): Promise<readonly string[]> {
   const set = { format: 'runbook.backup/1', set: 's', cluster: 'c', parts: ['swarm', 'ucp'] }
+  const swarm = { host: 'm1', address: '192.0.2.1', clusterId: 'a' }
   const record = { format: 'runbook.kept/1', bytes: 1, sha256: verified }
   const files = new Map([
-    ['s/set.json', JSON.stringify({ ...set, versions: { ucp: '' }, swarm: { host: 'm1' } })],
+    [
+      's/set.json',
+      JSON.stringify({
+        ...set,
+        versions: { engine: '', ucp: '', dtr: '' },
+        swarm,
+        ucp: { encrypted: false },
+      }),
+    ],
     ['s/SHA256SUMS', `${verified}  swarm.tar\n${verified}  ucp.tar\n`],
     [recordFileName('s/swarm.tar'), JSON.stringify(record)],
     [recordFileName('s/ucp.tar'), JSON.stringify({ ...record, sha256 })],

@@ -64,10 +64,11 @@ it('a trial replaces only the verdict on its own set and part', async () => {
   expect(written).toEqual([{ ...a, trials: { db, files: passed } }])
 })
 
-const marked = { ...a, marks: [{ file: 'db.tar' }, { file: 'files.tar' }] }
+const markOf = (file: string) => ({ part: 'volume a', file, why: 'it is empty' })
+const marked = { ...a, marks: [markOf('db.tar'), markOf('files.tar')] }
 
 it.each([
-  ['a-2/db.tar', [{ ...a, marks: [{ file: 'files.tar' }] }]],
+  ['a-2/db.tar', [{ ...a, marks: [markOf('files.tar')] }]],
   ['a/db.tar', []],
   ['b/other.tar', []],
 ])('a restore of %s clears only the mark of that file in another set', async (path, written) => {

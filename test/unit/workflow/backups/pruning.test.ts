@@ -23,7 +23,13 @@ function writeSet(folder: string, day: number, { set, missingFile, tags = 'ok te
   const record = { format: 'runbook.kept/1', bytes: 1, sha256, keptAt: `2026-01-0${day}T00:00:00Z` }
   const own = { format: 'runbook.backup/1', set: '', cluster: 'shop', parts: ['swarm'], inventory: true }
   const files = {
-    'set.json': JSON.stringify({ ...own, versions: { ucp: '' }, swarm, ...set }),
+    'set.json': JSON.stringify({
+      ...own,
+      versions: { engine: '', ucp: '', dtr: '' },
+      swarm,
+      ucp: { encrypted: false },
+      ...set,
+    }),
     [recordFileName('set.json')]: JSON.stringify(record),
     [recordFileName('swarm.tar')]: JSON.stringify(record),
     SHA256SUMS: `${sha256}  swarm.tar\n`,

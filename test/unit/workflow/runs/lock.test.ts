@@ -77,8 +77,9 @@ it.each([
   const io = { ...createProcessIo(false, true), err: () => undefined }
   const { topology } = await loadValidPlaybook(join(findPackageRoot(), 'playbooks', 'registry-ha.yml'), io)
   const registry = topology.registry && { ...topology.registry, hosts: ['r2', 'r3'] }
+  const starter = { who: 'ann', from: 'desk', since: '', process: { table: '', pid: 1 } }
   const leases = Object.entries(playbooks).map(([host, name]) => {
-    const record = JSON.stringify({ state: 'held', run: 'a-run', name })
+    const record = JSON.stringify({ state: 'held', run: 'a-run', name, plan: '', ...starter })
     return [host, { epoch: 1, nonce: '', ageSeconds, record }] as const
   })
   const snapshot = { atMs: 0, leases: new Map(leases) }
