@@ -103,7 +103,8 @@ export function listMarked(sent: readonly Sent[], isData = false): readonly stri
 }
 
 export interface MarkedFile {
-  readonly kind: StoredKind
+  /** Absent if another schema checks the strings. Each then gets both an active form and a word. */
+  readonly kind?: StoredKind
   /** The sound content. */
   readonly content: unknown
   /** Puts a changed content in its place, with the checksums that its writer could make too. */
@@ -147,11 +148,11 @@ export async function findLeaks(
   const seed = Number(process.env['SEED'] ?? 1)
   const forms = fc.sample(fc.constantFrom(...ACTIVE_FORMS), { seed, numRuns: paths.length })
   const isAccepted = ({ path, mark }: Marking): boolean =>
-    parseStored(kind, JSON.stringify(markStrings(content, [path], mark))).problem === undefined
+    !kind || parseStored(kind, JSON.stringify(markStrings(content, [path], mark))).problem === undefined
   const isData = ({ path, mark }: Marking): boolean => mark === asWord && words?.test(path.join('/')) === true
   const markings = paths.flatMap((path, i) => {
     const accepted = [forms[i] ?? asWord, asWord].map(mark => ({ path, mark })).filter(isAccepted)
-    return accepted.filter((marking, rank) => rank === 0 || isData(marking))
+    return accepted.filter((marking, rank) => rank === 0 || !kind || isData(marking))
   })
   const together = isMarkedAtOnce ? markings.filter(marking => !isData(marking)) : []
   const alone = markings.filter(marking => !together.includes(marking)).map(marking => [marking])

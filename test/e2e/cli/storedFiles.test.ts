@@ -3,6 +3,8 @@ import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { describe, expect, it, onTestFinished } from 'vitest'
+import type { ClusterSections } from '../../../src/diagnosis/clusterSections.ts'
+import { type ClusterRecord, getRecordPath, sealRecord } from '../../../src/diagnosis/record.ts'
 import { emptyStores } from '../../../src/models/faults/damage.ts'
 import { findSwarmOfHost } from '../../../src/models/state/docker.ts'
 import { planDigest } from '../../../src/plan/canonical.ts'
@@ -10,6 +12,7 @@ import type { Plan, Step } from '../../../src/plan/step.ts'
 import type { Event } from '../../../src/run/event.ts'
 import { openJournal } from '../../../src/run/journal.ts'
 import { decodeJournalCopy } from '../../../src/run/replicate.ts'
+import type { StoredKind } from '../../../src/plan/stored.ts'
 import { addRows } from '../../../src/workflow/sandbox/dataClient.ts'
 import {
   findLeaks,
@@ -78,16 +81,12 @@ async function openBackedUp(name: string, playbook: string) {
     writeFileSync(locate('SHA256SUMS'), read('SHA256SUMS').replace(sha256(before), sha256(after)))
   }
   const setFile: MarkedFile = { kind: 'backupSet', content: JSON.parse(read('set.json')), write: writeSet }
-  const inSet = (
-    kind: MarkedFile['kind'],
-    file: string,
-    content: unknown = JSON.parse(read(file)),
-  ): MarkedFile => ({
+  const inSet = (kind: StoredKind, file: string, content: unknown = JSON.parse(read(file))): MarkedFile => ({
     kind,
     content,
     write: marked => writeFileSync(locate(file), JSON.stringify(marked)),
   })
-  const onHosts = (kind: MarkedFile['kind'], path: string, content: unknown): MarkedFile => ({
+  const onHosts = (kind: StoredKind, path: string, content: unknown): MarkedFile => ({
     kind,
     content,
     write: marked => site.writeOnHosts(path, JSON.stringify(marked)),
@@ -135,6 +134,34 @@ describe('a marker in a stored file reaches no command, and stands beside no sec
     ]
     for (const file of files)
       expect(await site.findLeaks({ ...file, isMarkedAtOnce: true }, 'status'), file.kind).toEqual([])
+  })
+
+  const [add, remove, list] = ['add', 'remove', 'list'].map(word => [`${word} {product} {host}`])
+  const external = { kind: 'external', host: 'm1', add, remove, list, hosts: undefined }
+  it.each<[keyof ClusterSections, string, string[], string, object]>([
+    [
+      'registry',
+      'shop',
+      ['r1'],
+      'recover registry-member-loss --yes',
+      { externalUrl: 'http://a.example:5000' },
+    ],
+    ['loadBalancer', 'dtr-ha', ['lb1'], 'status', external],
+    ['docker', 'dtr-ha', ['d2'], 'recover dtr-replica-loss --yes', {}],
+    ['ucp', 'dtr-ha', ['d2'], 'recover dtr-replica-loss --yes', { adminUsername: 'ann' }],
+    ['dtr', 'dtr-ha', ['d2'], 'recover dtr-replica-loss --yes', { repository: 'a', extraFlags: ['--debug'] }],
+  ])('the section %s of the applied record', async (section, name, wiped, command, added) => {
+    const site = await open(name, name === 'shop' ? REGISTRY : '')
+    const path = getRecordPath(name)
+    const sealed = site.simulation.hosts[wiped[0] ?? '']?.files[path]?.content ?? ''
+    const { applied } = (JSON.parse(sealed) as { record: Required<ClusterRecord> }).record
+    site.reinstall(wiped)
+    const write = (marked: unknown): void => {
+      const sections = { ...applied.sections, [section]: marked }
+      site.writeOnHosts(path, JSON.stringify(sealRecord({ revision: 1, applied: { ...applied, sections } })))
+    }
+    const content: unknown = JSON.parse(JSON.stringify({ ...applied.sections[section], ...added }))
+    expect(await site.findLeaks({ content, write }, command)).toEqual([])
   })
 
   it('a release', async () => {
