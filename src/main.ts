@@ -1,4 +1,4 @@
-import { start } from './cli/start.ts'
+import { endProcess, start } from './cli/start.ts'
 
 // Entry point when running from source. The built program starts in cli/bundled.ts.
-process.exitCode = await start(process.argv.slice(2))
+endProcess(await start(process.argv.slice(2)))

@@ -10,11 +10,11 @@ declare const START: string
 
 function loadAndRunCli(argv: readonly string[]): void {
   const chunkLoader = createChunkLoader(import.meta.dirname, getV8CodeCachePath(argv[0], process.env))
-  const { start } = chunkLoader.load(START) as typeof startModule
+  const { endProcess, start } = chunkLoader.load(START) as typeof startModule
   // If the event loop drains before the command has returned an exit code, report a failure.
   process.once('beforeExit', () => (process.exitCode ??= 1))
   void start(argv).then(code => {
-    process.exitCode = code
+    endProcess(code)
     if (code === 0) chunkLoader.saveCache()
   })
 }

@@ -12,7 +12,9 @@ export async function start(argv: readonly string[]): Promise<number> {
   handleSignalsAsPid1()
   // Handle uncaught errors here, because Node would print them without masking secrets.
   process.on('uncaughtException', error => {
-    void reportFatalError(error, argv).then(code => process.exit(code))
+    void reportFatalError(error, argv)
+      .catch(() => exits.bug)
+      .then(exitAfterOutput)
   })
   try {
     // Answer --version and --help without loading yargs, which saves about 150 ms.
@@ -35,6 +37,22 @@ export async function start(argv: readonly string[]): Promise<number> {
   } catch (error) {
     return reportFatalError(error, argv)
   }
+}
+
+/** Time for the connections of a finished command to close by themselves. */
+const CLOSING_MS = 1000
+
+/** Ends the process with this code, even if an error has left connections or timers open. */
+export function endProcess(code: number): void {
+  process.exitCode = code
+  setTimeout(() => void exitAfterOutput(code), CLOSING_MS).unref()
+}
+
+/** Waits for stdout and stderr first, because `process.exit` discards what a pipe has not yet taken. */
+async function exitAfterOutput(code: number): Promise<never> {
+  const flush = (stream: NodeJS.WriteStream) => new Promise(resolve => stream.write('', resolve))
+  await Promise.all([process.stdout, process.stderr].filter(stream => stream.writableLength > 0).map(flush))
+  process.exit(code)
 }
 
 async function answerVersionOrHelp(argv: readonly string[]): Promise<string | undefined> {

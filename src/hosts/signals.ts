@@ -4,7 +4,7 @@ import { constants } from 'node:os'
  * Terminates the process with the signal. The kernel ignores unhandled signals for PID 1 in a container, so PID 1 exits
  * explicitly. See https://docs.docker.com/engine/containers/run/.
  */
-export function exitBySignal(signal: 'SIGINT' | 'SIGTERM'): void {
+function exitBySignal(signal: 'SIGINT' | 'SIGTERM'): void {
   if (process.pid === 1) process.exit(128 + constants.signals[signal])
   process.kill(process.pid, signal)
 }
@@ -24,4 +24,33 @@ export function hasOtherSignalHandler(
 function exitUnlessHandled(signal: NodeJS.Signals): void {
   if (signal !== 'SIGINT' && signal !== 'SIGTERM') return
   if (!hasOtherSignalHandler(signal, exitUnlessHandled)) exitBySignal(signal)
+}
+
+const exitHandlers = new Set<() => void>()
+
+/** Runs `cleanUp` when the process ends, also by a signal. Returns a function that cancels this. */
+export function cleanUpAtExit(cleanUp: () => void): () => void {
+  if (exitHandlers.size === 0)
+    process.on('exit', runExitHandlers).on('SIGINT', cleanUpOnSignal).on('SIGTERM', cleanUpOnSignal)
+  exitHandlers.add(cleanUp)
+  return () => {
+    exitHandlers.delete(cleanUp)
+    if (exitHandlers.size === 0)
+      process.off('exit', runExitHandlers).off('SIGINT', cleanUpOnSignal).off('SIGTERM', cleanUpOnSignal)
+  }
+}
+
+function runExitHandlers(): void {
+  for (const handler of exitHandlers) handler()
+}
+
+/**
+ * Cleans up when a signal arrives, because Node emits no 'exit' event if a signal kills the process.
+ * Does nothing if other code handles the signal.
+ */
+function cleanUpOnSignal(signal: 'SIGINT' | 'SIGTERM'): void {
+  if (hasOtherSignalHandler(signal, cleanUpOnSignal)) return
+  runExitHandlers()
+  process.off(signal, cleanUpOnSignal)
+  exitBySignal(signal)
 }

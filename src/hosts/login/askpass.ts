@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { isSea } from 'node:sea'
 import { quote } from '../../plan/quote.ts'
-import { exitBySignal, hasOtherSignalHandler } from '../signals.ts'
+import { cleanUpAtExit } from '../signals.ts'
 import { ASKPASS_FLAG, ASKPASS_SCRIPT } from './askpassScript.ts'
 import { getHomeFolder } from './home.ts'
 
@@ -22,23 +22,6 @@ export interface PrivateFolder {
 export interface AskpassSession {
   readonly env: NodeJS.ProcessEnv
   end(): void
-}
-
-const exitHandlers = new Set<() => void>()
-
-function runExitHandlers(): void {
-  for (const handler of exitHandlers) handler()
-}
-
-/**
- * Cleans up when a signal arrives, because Node emits no 'exit' event if a signal kills the process.
- * Does nothing if other code handles the signal.
- */
-function cleanUpOnSignal(signal: 'SIGINT' | 'SIGTERM'): void {
-  if (hasOtherSignalHandler(signal, cleanUpOnSignal)) return
-  runExitHandlers()
-  process.off(signal, cleanUpOnSignal)
-  exitBySignal(signal)
 }
 
 /** macOS limits socket paths to 103 bytes, and `ssh` appends 17 characters while it creates its socket. */
@@ -103,13 +86,10 @@ export function createPrivateFolder(temporary = tmpdir()): PrivateFolder {
   const servers = new Set<Server>()
   const tasks = new Set<() => void>()
   let count = 0
-  const onExit = (): void => {
+  const cancelCleanUp = cleanUpAtExit(() => {
     for (const task of tasks) task()
     remove()
-  }
-  if (exitHandlers.size === 0)
-    process.on('exit', runExitHandlers).on('SIGINT', cleanUpOnSignal).on('SIGTERM', cleanUpOnSignal)
-  exitHandlers.add(onExit)
+  })
   const file = (kind: string): string => join(folder, `${kind}${count++}`)
   return {
     file,
@@ -155,9 +135,7 @@ export function createPrivateFolder(temporary = tmpdir()): PrivateFolder {
       return () => tasks.delete(task)
     },
     end() {
-      exitHandlers.delete(onExit)
-      if (exitHandlers.size === 0)
-        process.off('exit', runExitHandlers).off('SIGINT', cleanUpOnSignal).off('SIGTERM', cleanUpOnSignal)
+      cancelCleanUp()
       for (const server of servers) server.close()
       remove()
     },

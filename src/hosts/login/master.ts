@@ -130,6 +130,7 @@ async function startMasterProcess(
   const stderrFile = privateFolder.file('e')
   const stderrFd = openSync(stderrFile, 'w', 0o600)
   const stdio: StdioOptions = ['ignore', 'ignore', stderrFd]
+  const cancelExitTask = privateFolder.atExit(() => child?.kill())
   const code = await new Promise<number | string>(resolve => {
     // Detach `ssh` from the terminal, so that it neither receives Ctrl-C nor prompts there.
     child = spawn(program, [...args, '--', address], { stdio, detached: true, env: askpass.env })
@@ -139,6 +140,7 @@ async function startMasterProcess(
     child.once('exit', (ended, signal) => resolve(ended ?? signal ?? ''))
   })
   clearTimeout(timer)
+  cancelExitTask()
   askpass.end()
   closeSync(stderrFd)
   return { code, late, stderr: readLogOrEmpty(stderrFile) }

@@ -1,5 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { Duplex } from 'node:stream'
+import { cleanUpAtExit } from '../signals.ts'
 import { resultWithinTimeout } from '../timeout.ts'
 
 /** A running ProxyCommand whose stdin and stdout carry the SSH connection. */
@@ -16,6 +17,8 @@ export function startProxyCommand(command: string, env: NodeJS.ProcessEnv = proc
   const shell = env['SHELL']?.startsWith('/') === true ? env['SHELL'] : '/bin/sh'
   // Run the command in its own process group, so that Ctrl-C does not reach it and its children can be killed too.
   const child = spawn(shell, ['-c', `exec ${command}`], { stdio: 'pipe', detached: true, env })
+  const cancelCleanUp = cleanUpAtExit(() => killProcessGroup(child))
+  child.once('close', cancelCleanUp)
   let stderr = ''
   child.stderr.on('data', (chunk: Buffer) => (stderr = (stderr + chunk.toString()).slice(-MAX_STDERR_CHARS)))
   const ended = new Promise<string>(resolve => {
