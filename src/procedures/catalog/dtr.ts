@@ -27,7 +27,7 @@ import { registrationFact } from '../../products/dtr/registration.ts'
 import { checkDtrSpec } from '../../products/dtr/rules.ts'
 import { serviceImagesFact } from '../../products/dtr/serviceImages.ts'
 import { storeKeyFact } from '../../products/dtr/storeKey.ts'
-import { convergeDtr } from '../apply/dtr/converge.ts'
+import { convergeDtr, recoverDtr } from '../apply/dtr/converge.ts'
 import { listDtrQueries, listDtrFindings } from '../apply/dtr/findings.ts'
 import { dtrStatus } from '../status/dtr.ts'
 import { assessDtrHealth, listDtrStatusQueries } from '../status/dtrHealth.ts'
@@ -63,7 +63,7 @@ export const dtr: Product = {
     routeCaFact,
   ],
   listPlanningQueries: listDtrQueries,
-  plays: { converge: convergeDtr },
+  plays: { converge: convergeDtr, present: context => recoverDtr(context) },
   quorums: getDtrQuorums,
   serves: listDtrOffers,
   holds: listDtrHoldings,

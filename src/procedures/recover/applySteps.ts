@@ -51,7 +51,7 @@ export function reuseApplySteps(
     if (allowedKinds.length > 0) work.push('rebuild')
     if (allowedKinds.some(kind => MANAGER_JOIN_KINDS.includes(kind))) work.push('joinManager')
     const isWanted = (topology: Topology): boolean => product.wanted(topology)
-    // A recovery must not upgrade Docker, so prefer the planner 'present', which starts whatever version is installed.
+    // A recovery must not upgrade Docker, nor leave a replica drained, so prefer a product's planner 'present'.
     const play = product.plays['present'] ?? product.plays.converge
     return [
       {

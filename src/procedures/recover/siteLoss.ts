@@ -9,7 +9,7 @@ import { isBeforeFirstQuery } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { asDtrTopology } from '../../products/dtr/queries.ts'
-import { convergeDtr } from '../apply/dtr/converge.ts'
+import { recoverDtr } from '../apply/dtr/converge.ts'
 import { convergeUcp } from '../apply/ucp/converge.ts'
 import { dtrMembershipKinds } from './applySteps.ts'
 import { defineRecoveryRecipe } from './defineRecipe.ts'
@@ -63,7 +63,7 @@ function planDtrRecovery(lostHosts: readonly HostName[]): StepPlanner {
     const withoutHealthWait = dtrMembershipKinds.filter(kind => kind !== 'dtr.whole')
     // No replica becomes healthy without its storage, which another recipe repairs.
     const kinds = isDtrStorageFailing(recovery) ? withoutHealthWait : dtrMembershipKinds
-    return asDtrTopology(topology) ? filterStepsByKind(convergeDtr({ ...context, topology }), kinds) : []
+    return asDtrTopology(topology) ? filterStepsByKind(recoverDtr({ ...context, topology }), kinds) : []
   }
 }
 

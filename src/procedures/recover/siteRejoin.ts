@@ -25,7 +25,7 @@ import { buildStopEngineOp, swarmObjectsQuery } from '../../products/docker/forc
 import { isBackedUp } from '../../products/volumes/declared.ts'
 import { ensureEnginesRunning } from '../apply/docker/converge.ts'
 import { deleteDroppedReplicasAtStart } from '../apply/docker/droppedReplicas.ts'
-import { planDtrSteps } from '../apply/dtr/converge.ts'
+import { recoverDtr } from '../apply/dtr/converge.ts'
 import { convergeSwarm } from '../apply/swarm/converge.ts'
 import { buildRemoveDeadNodeSteps } from '../apply/swarm/depart.ts'
 import { buildLeaveStaleSwarmOp, buildRejoinManagerStep } from '../apply/swarm/forceNewCluster.ts'
@@ -155,7 +155,7 @@ function planReplicaRejoin(lostHosts: readonly HostName[]): StepPlanner {
     const canJoin = hasQuorum && listUnhealthyUnlistedReplicas(recovery).length === 0
     if (!canJoin) return []
     const wipesOldReplicaData = true
-    return filterStepsByKind(planDtrSteps({ ...context, topology }, wipesOldReplicaData), dtrMembershipKinds)
+    return filterStepsByKind(recoverDtr({ ...context, topology }, wipesOldReplicaData), dtrMembershipKinds)
   }
 }
 

@@ -18,7 +18,7 @@ export const dtrStepKinds: readonly KindPage[] = [
   {
     kind: 'dtr.putBack',
     title: 'Put a replaced replica back into the balancers',
-    when: 'A replica has joined in place of one that was removed.',
+    when: 'A replica has joined in place of one that was removed, in this run or before this recovery.',
     does: 'Ends the drain with which the removal began, and waits until the balancers send clients to the host.',
     care: 'Causes no downtime.',
   },

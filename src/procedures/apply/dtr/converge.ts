@@ -1,6 +1,8 @@
 import type { Context, StepPlanner } from '../../../compile/product.ts'
 import { usedHosts } from '../../../compile/usedHosts.ts'
 import { mayHaveReplicaAtRest, type ObservedMember } from '../../../diagnosis/dtrMembers.ts'
+import { NO_UNDO } from '../../../os/steps.ts'
+import { checkHolds } from '../../../plan/check.ts'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
 import type { Check, Step } from '../../../plan/step.ts'
 import type { ReplicaSpec } from '../../../playbook/topology.ts'
@@ -44,6 +46,18 @@ const UNSEEN_MEMBER = {
 
 export const convergeDtr: StepPlanner = context => planDtrSteps(context, false)
 
+/** Plans DTR for a recovery. No balancer step follows there, so joined hosts are undrained: last, as NGINX gets all at once. */
+export function recoverDtr(context: Context, wipesStrays = false): readonly Step[] {
+  const steps = [...planDtrSteps(context, wipesStrays)]
+  for (const { host, goal } of steps.filter(({ kind }) => kind === 'dtr.join')) {
+    const isPutBack = steps.some(step => step.kind === 'dtr.putBack' && step.host === host)
+    if (isPutBack || goal.every(check => checkHolds(check, context.facts))) continue
+    const afterLast = steps.slice(-1).map(({ id }) => id)
+    steps.push(...planPutBack(context, host, afterLast).map(step => ({ ...step, undo: NO_UNDO })))
+  }
+  return steps
+}
+
 /**
  * Plans the steps that bring the registry to the playbook's state, one installer run at a time:
  * 1. Start stopped replicas.
@@ -53,7 +67,7 @@ export const convergeDtr: StepPlanner = context => planDtrSteps(context, false)
  * 5. Upgrade, reconfigure and verify.
  * @param wipesStrays true to delete the old data of a replica that is no member before it joins
  */
-export function planDtrSteps(
+function planDtrSteps(
   { topology, facts: observedFacts, after }: Context,
   wipesStrays: boolean,
 ): readonly Step[] {
@@ -131,7 +145,7 @@ export function planDtrSteps(
     if (replica !== contactReplica && !toStart.includes(replica) && !hasId(changes.portChanges, replica.id)) {
       const isReplacement = reusesRemovedIdOrAddress(changes, replica)
       steps.push(buildJoinReplicaStep(joinContext, replica, needs(), isReplacement, wipesStrays))
-      if (isReplacement) steps.push(...planPutBack(joinContext, replica, needs()))
+      if (isReplacement) steps.push(...planPutBack(joinContext, replica.host, needs()))
     }
     memberIds.add(replica.id)
   }

@@ -1,6 +1,6 @@
 import { stepDefaults } from '../../../os/steps.ts'
 import { lookUpAnswer } from '../../../plan/fact.ts'
-import type { Change, Check, Step, StepId } from '../../../plan/step.ts'
+import type { Change, Check, HostName, Step, StepId } from '../../../plan/step.ts'
 import type { ReplicaSpec } from '../../../playbook/topology.ts'
 import { putBackIntoBalancers, takeOutOfBalancers } from '../../../products/balancer/drain.ts'
 import {
@@ -114,8 +114,8 @@ export function buildJoinReplicaStep(
  * because a step that fails begins again, and a replica that has joined cannot join once more.
  */
 export function planPutBack(
-  { topology, facts }: DtrContext,
-  { host }: ReplicaSpec,
+  { topology, facts }: Pick<DtrContext, 'topology' | 'facts'>,
+  host: HostName,
   needs: readonly StepId[],
 ): readonly Step[] {
   const run = putBackIntoBalancers(topology, facts, host)
