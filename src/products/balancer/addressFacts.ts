@@ -110,7 +110,7 @@ export const keepalivedFact: Fact<KeepalivedState> = {
   },
 }
 
-/** Like `keepalivedFact`, this is `volatile` because it is asked only with `--prune`. */
+/** Like `keepalivedFact`, this is `volatile` because it is not always asked. */
 const checkScriptFact: Fact = {
   name: 'loadBalancer.checkScript',
   about:

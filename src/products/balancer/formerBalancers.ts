@@ -13,9 +13,11 @@ interface FormerBalancer {
 
 /** With `--prune` every host is asked, because the balancers that knew a former one may have been rebuilt. */
 export function listKeepalivedQueries(topology: Topology, spec: ManagedSpec): readonly FactRef[] {
-  if (!topology.prune) return spec.hosts.map(keepalivedQuery)
-  const withoutAddress = spec.address ? [] : spec.hosts
-  return [...lockableHosts(topology).map(keepalivedQuery), ...withoutAddress.map(checkScriptQuery)]
+  return topology.prune ? listQueriesForAllHosts(topology) : spec.hosts.map(keepalivedQuery)
+}
+
+function listQueriesForAllHosts(topology: Topology): readonly FactRef[] {
+  return lockableHosts(topology).flatMap(host => [keepalivedQuery(host), checkScriptQuery(host)])
 }
 
 /** Asks all hosts if the shared address is in use, but by none of the balancers: a former one may have it. */
@@ -25,10 +27,10 @@ export function listAddressHolderQueries(topology: Topology, facts: Facts): read
   const { address, hosts } = spec
   const isUsed = hosts.some(host => lookUpAnswer(networkSurveyQuery(address, host), facts)?.used)
   const isHeld = hosts.some(host => lookUpAnswer(holdsAddressQuery(address, host), facts)?.holds)
-  return isUsed && !isHeld ? lockableHosts(topology).map(keepalivedQuery) : []
+  return isUsed && !isHeld ? listQueriesForAllHosts(topology) : []
 }
 
-/** Finds former balancers among the peers of the current ones, and by their own configuration if they were asked. */
+/** Finds former balancers among the peers of the current ones, and by their own files if they were asked. */
 export function listFormerBalancers(
   topology: Topology,
   spec: ManagedSpec,
@@ -37,10 +39,12 @@ export function listFormerBalancers(
   const ipByHost = new Map<HostName, string>()
   for (const host of Object.keys(topology.hosts)) {
     const config = lookUpAnswer(keepalivedQuery(host), facts)
+    // keepalived goes on running when its configuration is deleted. Its check script, or a peer, still shows it then.
+    const hasOnlyCheckScript = config === null && !!lookUpAnswer(checkScriptQuery(host), facts)
+    if (hasOnlyCheckScript && !ipByHost.has(host)) ipByHost.set(host, spec.address?.ip ?? '')
     if (!config?.ours) continue
     if (spec.hosts.includes(host)) for (const peer of config.peers) ipByHost.set(peer, config.ip)
     else if (config.playbook === topology.name) {
-      // keepalived goes on running when its configuration is deleted.
       const withoutConfig = config.peers.filter(peer => lookUpAnswer(keepalivedQuery(peer), facts) === null)
       for (const former of [host, ...withoutConfig]) ipByHost.set(former, config.ip)
     }
