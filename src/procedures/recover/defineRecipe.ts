@@ -7,6 +7,7 @@ import { mapChecks } from '../../plan/refs.ts'
 import type { HostName, Quorum, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { products } from '../catalog/products.ts'
+import { spareNodesWithData } from '../restore/spareNodes.ts'
 import type { Recipe } from './recipe.ts'
 
 /** Removes the Docker Engine version checks from a step. A recovery never upgrades Docker, so they might never pass. */
@@ -53,7 +54,7 @@ function buildRecoveryProducts(
     const part = parts.find(({ productName }) => productName === product.name)
     if (!part) return disableProduct(product)
     const isLastPart = product.name === last
-    return {
+    return spareNodesWithData({
       ...disableProduct(product),
       wanted: () => true,
       listPlanningQueries: part.listQueries ?? (() => []),
@@ -63,6 +64,6 @@ function buildRecoveryProducts(
         ...(part.findings?.(topology, facts) ?? []),
         ...(isLastPart ? applies({ topology, facts, lost }) : []),
       ],
-    }
+    })
   })
 }
