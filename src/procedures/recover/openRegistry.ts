@@ -8,14 +8,17 @@ import {
 } from '../../diagnosis/registry.ts'
 import { withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
 import { filterStepsKeepingDependencies } from '../../plan/dependencies.ts'
-import { type Facts, isBeforeFirstQuery } from '../../plan/fact.ts'
+import { type Facts, isBeforeFirstQuery, lookUpAnswer } from '../../plan/fact.ts'
 import type { KindName } from '../../plan/names.gen.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
+import { balancerQuery } from '../../products/balancer/facts.ts'
+import { listFormerBalancers } from '../../products/balancer/formerBalancers.ts'
 import { getStorageFolder } from '../../products/registry/config.ts'
 import {
   hasIncompatibleSettings,
   hasOldScheme,
+  leavesOldSecretOnFormerMembers,
   listRegistryHostsInRestartOrder,
 } from '../../products/registry/rollout.ts'
 import { balancerKinds, reuseApplySteps, hostSetupKinds } from './applySteps.ts'
@@ -103,6 +106,18 @@ function explainWhyMembersWouldNotStart({ topology, facts, lost }: RecoveryConte
   return `the registry cannot start on ${formatHostList(unmarked)} without a marker in the storage, which runbook apply or restore writes`
 }
 
+/** A repair drops former members only from the playbook's running balancers, and a former balancer may have the address. */
+function explainWhyUploadsWouldFail({ topology, facts }: RecoveryContext): string | undefined {
+  const { registry, loadBalancer: spec } = topology
+  if (!registry || !spec || spec.kind === 'external') return undefined
+  const canDropFormerMembers =
+    spec.hosts.some(host => lookUpAnswer(balancerQuery(spec.kind, host), facts)) &&
+    listFormerBalancers(topology, spec, facts).length === 0
+  const order = listRegistryHostsInRestartOrder(topology, registry, facts)
+  if (canDropFormerMembers || !leavesOldSecretOnFormerMembers(topology, facts, order)) return undefined
+  return 'former members would keep the old secret and their clients, so uploads would fail: runbook apply --prune also stops them'
+}
+
 export const memberLoss: Recipe = defineRecoveryRecipe({
   name: 'registry-member-loss',
   title: 'A host of the open-source registry is lost',
@@ -121,7 +136,7 @@ export const memberLoss: Recipe = defineRecoveryRecipe({
     if (!members) return refuseRecoveryWithoutRegistryHosts(context, name)
     const state = diagnoseOpenRegistry(context)
     if (state === 'memberLost') {
-      const obstacle = explainWhyMembersWouldNotStart(context)
+      const obstacle = explainWhyMembersWouldNotStart(context) ?? explainWhyUploadsWouldFail(context)
       return obstacle === undefined ? [] : refuseRecovery(name, obstacle, ['storage'])
     }
     const reasons = {

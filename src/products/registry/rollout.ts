@@ -9,6 +9,7 @@ import { type BalancerOps, planDrainAroundRestart, NO_OPS, type PoolState } from
 import { renderRegistryConfig } from './config.ts'
 import { buildRestartFinishedCheck, buildRegistryHostChecks } from './desiredState.ts'
 import { registryMemberQuery, getUrlScheme } from './facts.ts'
+import { findFormerRegistryHosts } from './formerMembers.ts'
 import { planNfsMount, findOutdatedNfsExport } from './mount.ts'
 import { runningQuery, parseStorageLocation } from './running.ts'
 
@@ -84,6 +85,16 @@ export function hasIncompatibleSettings(spec: RegistrySpec, member: MemberState)
 
 export function hasOldScheme(spec: RegistrySpec, { oldEndpoint }: MemberState): boolean {
   return oldEndpoint !== undefined && oldEndpoint.scheme !== getUrlScheme(spec)
+}
+
+/** True if the secret changes on a storage that former members still use. Uploads then fail until the balancers drop those. */
+export function leavesOldSecretOnFormerMembers(
+  topology: Topology,
+  facts: Facts,
+  order: readonly MemberState[],
+): boolean {
+  const changesSecret = order.some(member => member.hasOldSecret && member.oldStorage === undefined)
+  return changesSecret && findFormerRegistryHosts(topology, facts).length > 0
 }
 
 /** True if a registry host is out of service because its configuration is outdated or its restart was interrupted. */

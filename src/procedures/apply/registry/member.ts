@@ -32,6 +32,7 @@ import {
   balancerOpsFor,
   buildOtherMemberServingChecks,
   hasIncompatibleSettings,
+  leavesOldSecretOnFormerMembers,
   listFormerMembersInCharge,
   type MemberState,
 } from '../../../products/registry/rollout.ts'
@@ -98,6 +99,8 @@ export function buildMemberStep(context: Context, spec: RegistrySpec, turn: Memb
   const returnsIncompatible =
     previous === undefined && order.some(one => one.state === 'serving' && hasIncompatibleSettings(spec, one))
   const takesOverClients = previous === undefined && listFormerMembersInCharge(topology, facts).length > 0
+  const needsBalancer =
+    leavesOldSecretOnFormerMembers(topology, facts, order) || (changesEndpoint && current.state === 'serving')
   return {
     ...stepDefaults,
     id: `registry.member@${host}`,
@@ -109,7 +112,7 @@ export function buildMemberStep(context: Context, spec: RegistrySpec, turn: Memb
     requires: [
       ...otherMemberChecks.map(check => ({ ...check, withinSeconds: BACK_IN_SERVICE_SECONDS })),
       ...buildSameStorageChecks(topology, spec, facts, host),
-      ...(changesEndpoint && current.state === 'serving' ? buildUnseenBalancerChecks(context) : []),
+      ...(needsBalancer ? buildUnseenBalancerChecks(context) : []),
     ],
     run: [
       ...buildMirrorUpstreamCheckOps(spec),
@@ -152,7 +155,7 @@ function hasFormerBalancer({ topology, facts }: Context): boolean {
   return !!spec && spec.kind !== 'external' && listFormerBalancers(topology, spec, facts).length > 0
 }
 
-/** If no balancer has answered, none would learn of a new port or scheme. These checks let `--without` leave the step for later. */
+/** If no balancer has answered, none would learn of a new port, scheme or pool. These checks let `--without` leave the step for later. */
 function buildUnseenBalancerChecks({ topology, facts }: Context): readonly Check[] {
   const spec = topology.loadBalancer
   if (!spec || spec.kind === 'external' || topology.only) return []
