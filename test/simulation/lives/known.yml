@@ -1086,3 +1086,21 @@ a wipe is seen by the last old member although its restart broke off:
 a recovery that leaves out the only balancer of a shared address does not crash:
   - 'dtr-ha: set loadBalancer.address "198.51.100.7"; apply; power-off lb1; recover lb-loss --without lb1'
   - recover lb-loss 12
+a former balancer that has lost its configuration is pruned, although no peer names it:
+  - 'registry-ha: set loadBalancer.hosts ["lb1"]; apply --prune; delete-file lb1 /etc/keepalived/keepalived.conf; set loadBalancer.hosts ["lb2"]'
+  - status RB0639; apply --prune 0 loadBalancer.addressGone@lb1
+a replica that rejoins in a later run is put back into HAProxy:
+  - 'dtr-ha: drill dtr-node-loss'
+  - drill run 0 failback.dtr.putBack@d3; never RB0875
+a replica that rejoins in a later run is put back into NGINX:
+  - 'dtr-ha: set loadBalancer.kind "nginx"; follow-advice; drill dtr-node-loss'
+  - drill run 0 failback.dtr.putBack@d3
+a recovery does not drain the node of a database that it lets rejoin:
+  - 'volumes: without-record; power-off m2; power-off m3; follow-advice; set swarm.nodes.w1.availability "drain"; replace-disk m1; power-on m3; follow-advice'
+  - recover site-rejoin 0 swarm.join@w1; never swarm.node@w1
+a new secret waits for a balancer that can drop the former members:
+  - 'registry-ha: set registry.hosts ["r2","r3"]; set loadBalancer.hosts ["lb2"]; power-off lb2; rotate REGISTRY_SECRET; apply --without lb2'
+  - apply --without 0; apply --prune 0 registry.member@r2 registry.remove@r1
+a repair does not bring a new secret while a former balancer sends clients to former members:
+  - 'registry-ha: without-record; set registry.hosts ["r2","r3"]; stop r3 docker-registry; set loadBalancer.hosts ["lb2"]; rotate REGISTRY_SECRET; recover registry-member-loss'
+  - recover registry-member-loss 12; apply --prune 0 registry.member@r3
