@@ -136,22 +136,17 @@ describe('a marker in a stored file reaches no command, and stands beside no sec
       expect(await site.findLeaks({ ...file, isMarkedAtOnce: true }, 'status'), file.kind).toEqual([])
   })
 
+  const mirrorOf = { url: 'https://other.example', username: 'ann', password: 'env:REGISTRY_SECRET' }
   const [add, remove, list] = ['add', 'remove', 'list'].map(word => [`${word} {product} {host}`])
   const external = { kind: 'external', host: 'm1', add, remove, list, hosts: undefined }
   it.each<[keyof ClusterSections, string, string[], string, object]>([
-    [
-      'registry',
-      'shop',
-      ['r1'],
-      'recover registry-member-loss --yes',
-      { externalUrl: 'http://a.example:5000' },
-    ],
+    ['registry', 'registry-ha', ['r2'], 'recover registry-member-loss --yes', { mirrorOf }],
     ['loadBalancer', 'dtr-ha', ['lb1'], 'status', external],
     ['docker', 'dtr-ha', ['d2'], 'recover dtr-replica-loss --yes', {}],
     ['ucp', 'dtr-ha', ['d2'], 'recover dtr-replica-loss --yes', { adminUsername: 'ann' }],
     ['dtr', 'dtr-ha', ['d2'], 'recover dtr-replica-loss --yes', { repository: 'a', extraFlags: ['--debug'] }],
   ])('the section %s of the applied record', async (section, name, wiped, command, added) => {
-    const site = await open(name, name === 'shop' ? REGISTRY : '')
+    const site = await open(name, '')
     const path = getRecordPath(name)
     const sealed = site.simulation.hosts[wiped[0] ?? '']?.files[path]?.content ?? ''
     const { applied } = (JSON.parse(sealed) as { record: Required<ClusterRecord> }).record
