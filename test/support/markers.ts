@@ -135,7 +135,7 @@ export function saveSite({ folder, simulation }: Operated): () => void {
 }
 
 /**
- * Marks each string of a file in turn, types the commands, and returns the leaks. A string gets an active form, or a word
+ * Marks each string of a file in turn, types the commands, and returns the leaks and crashes. A string gets an active form, or a word
  * where its schema refuses that. `SEED=n` draws other forms.
  */
 export async function findLeaks(
@@ -161,8 +161,11 @@ export async function findLeaks(
   for (const round of isMarkedAtOnce ? [together, ...alone] : alone) {
     write(round.reduce((marked, { path, mark }) => markStrings(marked, [path], mark), content))
     sent.length = 0
-    for (const command of commands) await site.type(command)
     const names = round.map(({ path }) => path.join('/')).join(', ')
+    for (const command of commands)
+      await site
+        .type(command)
+        .catch((error: unknown) => leaks.push(`${names}: crashed with ${String(error)}`))
     leaks.push(...listMarked(sent, round.every(isData)).map(leak => `${names}: ${leak}`))
     restoreSite()
   }

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { describe, expect, it, onTestFinished } from 'vitest'
@@ -323,14 +323,16 @@ steps:
     expect(listMarked(site.sent)).toEqual([])
   })
 
-  it('cannot turn the dry run of `status` into a restore', async () => {
+  it('gives no flags to the restore that `status` tries as a dry run', async () => {
     const only = { volumes: [], dryRun: false, file: MARKER }
-    const site = await openForged(({ plan, run }) => ({
-      plan,
-      run: { ...run, by: { verb: 'restore', set: 'a', only } },
-    }))
-    mkdirSync(join(site.folder, 'backups'))
-    writeFileSync(join(site.folder, MARKER), PLAYBOOK.replace('100.1,', `100.1${MARKER},`))
+    const by = { verb: 'restore', set: 'a', only }
+    const site = await openForged(({ plan, run }) => ({ plan, run: { ...run, by } }), 2)
+    site.reinstall(['e2'])
+    const backup = 'backup: { to: { host: { name: r1, path: /backups } }, images: { copy: true } }'
+    writeFileSync(
+      join(site.folder, MARKER),
+      REGISTRY.replace('100.21', `100.21${MARKER}`).replace(/^backup:.*/ms, backup),
+    )
     await site.type('status')
     expect(listMarked(site.sent)).toEqual([])
   })
