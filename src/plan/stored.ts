@@ -16,13 +16,9 @@ const MAX_CHARACTERS = 32 * 2 ** 20
 const MAX_DEPTH = 64
 const MAX_SHOWN_PATH = 80
 
-/** Parses a file and checks it against the schema of its kind, which must guarantee `Content`. Never throws. */
-export function parseStored<Content>(
-  kind: StoredKind,
-  text: string,
-  maxCharacters = MAX_CHARACTERS,
-): Checked<Content> {
-  if (text.length > maxCharacters) return { problem: 'is too large' }
+/** Parses a file and checks it against the schema of its kind, which must guarantee `T`. Never throws. */
+export function parseStored<T>(kind: StoredKind, text: string, maxLength = MAX_CHARACTERS): Checked<T> {
+  if (text.length > maxLength) return { problem: 'is too large' }
   let value: unknown
   try {
     value = JSON.parse(text)
@@ -31,7 +27,7 @@ export function parseStored<Content>(
   }
   if (!isWithinLimits(value, MAX_DEPTH)) return { problem: 'is nested too deeply, or has an infinite number' }
   const validate = validators[kind]
-  if (validate(value)) return { content: value as Content }
+  if (validate(value)) return { content: value as T }
   const { instancePath = '', params } = validate.errors?.[0] ?? {}
   const missingKey = params?.missingProperty
   const path = `${instancePath}/${missingKey ?? ''}`.replace(/^\/|\/$/g, '').slice(0, MAX_SHOWN_PATH)
@@ -41,13 +37,8 @@ export function parseStored<Content>(
 
 /** Like `parseStored`, but reports a bad file and returns undefined for it. */
 // oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- the schema guarantees the type
-export function parseOrReport<Content>(
-  kind: StoredKind,
-  text: string,
-  file: string,
-  report: ReportBadFile | undefined,
-): Content | undefined {
-  const { content, problem } = parseStored<Content>(kind, text)
+export function parseOrReport<T>(kind: StoredKind, text: string, file: string, report?: ReportBadFile) {
+  const { content, problem } = parseStored<T>(kind, text)
   if (problem !== undefined) report?.(file, problem)
   return content
 }

@@ -275,8 +275,6 @@ async function downloadEncodedJournalCopy(
 export async function listRunsStoredOnHost(host: HostName, sessions: Sessions): Promise<readonly string[]> {
   const session = await sessions.to(host)
   const names = Buffer.from((await session.keep?.({ verb: 'list' })) ?? '').toString()
-  return names
-    .split('\n')
-    .filter(name => /^\w[\w.-]*$/.test(name))
-    .sort()
+  const isRunId = (name: string): boolean => /^\w[\w.-]*$/.test(name)
+  return names.split('\n').filter(isRunId).sort()
 }

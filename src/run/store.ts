@@ -29,11 +29,7 @@ export interface Store {
 export type TextReader = Pick<Store, 'text' | 'reportBadFile'>
 
 /** Reads a JSON file of the store. Returns undefined if it does not exist, or if it is bad, which is reported. */
-export async function readStoredFile<Content>(
-  store: TextReader,
-  kind: StoredKind,
-  name: string,
-): Promise<Content | undefined> {
+export async function readStoredFile<Content>(store: TextReader, kind: StoredKind, name: string) {
   const text = await store.text(name)
   return text === undefined ? undefined : parseOrReport<Content>(kind, text, name, store.reportBadFile)
 }
@@ -85,7 +81,7 @@ export async function writeRecord(
 
 /** Reads a file's metadata record. Returns undefined if the record is missing or incomplete. */
 export function readRecord(store: TextReader, name: string): Promise<StoredRecord | undefined> {
-  return readStoredFile(store, 'fileRecord', recordFileName(name))
+  return readStoredFile<StoredRecord>(store, 'fileRecord', recordFileName(name))
 }
 
 // oxlint-disable-next-line typescript/require-await -- a stream of one piece

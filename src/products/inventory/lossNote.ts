@@ -50,12 +50,8 @@ export const lossNoteFact: Fact<LossNote> = {
   parse({ code, stdout }, args, _masked, report) {
     if (code !== 0) return undefined
     if (stdout === '') return null
-    return parseOrReport<LossNote>(
-      'lossNote',
-      stdout,
-      getLossNotePath(requireStringArg(args, 'name')),
-      report,
-    )
+    const path = getLossNotePath(requireStringArg(args, 'name'))
+    return parseOrReport<LossNote>('lossNote', stdout, path, report)
   },
 }
 

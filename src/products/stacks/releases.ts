@@ -47,10 +47,9 @@ const MAX_UNZIPPED_BYTES = 32 * 2 ** 20
 
 /** @throws Error if the config's data is no gzip, or too large */
 export function unzipConfigData({ Spec }: ApiConfig, report?: ReportBadFile): string {
+  const zipped = Buffer.from(Spec.Data ?? '', 'base64')
   try {
-    return gunzipSync(Buffer.from(Spec.Data ?? '', 'base64'), {
-      maxOutputLength: MAX_UNZIPPED_BYTES,
-    }).toString()
+    return gunzipSync(zipped, { maxOutputLength: MAX_UNZIPPED_BYTES }).toString()
   } catch (error) {
     report?.(`config ${Spec.Name}`, 'cannot be unzipped')
     throw error

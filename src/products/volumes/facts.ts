@@ -158,7 +158,7 @@ function parseSwarm(exit: Exit, args: Json | undefined) {
 }
 
 /** Matches `HOST [BORN STATE [RESTORE]]`, and words that a later version may add. */
-const HOME_RECORD = /^(\w[\w.-]*)(?: (\d{1,15})(?: (\w+)(?: ([\w.-]+)(?: .*)?)?)?)?$/
+const HOME_RECORD = /^(\w[\w.-]*)(?: (\d{1,15})(?: (\w+)(?: (\S+)(?: .*)?)?)?)?$/
 
 /** @throws Error if the record is bad, since a volume without one may be placed anywhere */
 function parseHome({ CreatedAt, Spec }: ApiConfig, report?: ReportBadFile): Home {

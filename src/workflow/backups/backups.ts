@@ -53,16 +53,11 @@ export async function openBackups(file: string, io: Io): Promise<OpenBackups> {
   })
   const world = connectWorld({ hosts, ssh, folder, products, secret, may: 'change', io })
   const sessions = openSessions(hosts, world.connect)
+  const { reportBadFile } = world
   return {
     playbook,
     spec,
-    store: openStore(spec.store, {
-      folder,
-      secret: world.secret,
-      sessions,
-      env: io.env,
-      reportBadFile: world.reportBadFile,
-    }),
+    store: openStore(spec.store, { folder, secret: world.secret, sessions, env: io.env, reportBadFile }),
     secret: world.secret,
     sessions,
   }

@@ -83,11 +83,8 @@ async function downloadRun(host: string, id: string, sessions: Sessions) {
     if (problem !== undefined) throw new Error(`its ${part} ${problem}`)
     return content
   }
-  const [planFile, runFile, journal] = [
-    await download('plan'),
-    await download('run'),
-    await download('journal'),
-  ]
+  const [planFile, runFile] = [await download('plan'), await download('run')]
+  const journal = await download('journal')
   if (planFile === undefined || runFile === undefined || journal === undefined) return undefined
   const plan = parse('plan', 'runPlan', planFile.toString()) as Plan
   const origin = parse('run', 'runOrigin', runFile.toString()) as RunOrigin

@@ -8,6 +8,8 @@ import type { FactRef, Step } from '../../plan/step.ts'
 import { escapeToOneLine } from '../../plan/visible.ts'
 import type { StoredRun } from './runFolder.ts'
 
+type Work = readonly Pick<Step, 'host' | 'run'>[]
+
 /** Lists the queries at any depth of a value. Their arguments may have commands and secrets. */
 function listQueries(value: unknown): readonly FactRef[] {
   if (typeof value !== 'object' || value === null) return []
@@ -16,21 +18,16 @@ function listQueries(value: unknown): readonly FactRef[] {
 }
 
 /** Lists the flags of a run, the queries of its plan that have arguments, and the ops of these steps. Each names its hosts. */
-export function listWork(
-  { plan, origin }: Pick<StoredRun, 'plan' | 'origin'>,
-  steps: readonly Pick<Step, 'host' | 'run'>[],
-): readonly string[] {
+export function listWork({ plan, origin }: Pick<StoredRun, 'plan' | 'origin'>, steps: Work) {
   const queries = listQueries([plan.steps, plan.quorums, origin.inputs]).flatMap(({ fact, host, args }) =>
     args === undefined ? [] : { host, text: `query ${fact} ${canonicalJson(args)}` },
   )
   const ops = steps.flatMap(({ host, run }) =>
-    run
-      .filter(op => !('await' in op))
-      .map(op => ({
-        host: ('on' in op ? op.on : undefined) ?? host,
-        // `showOp` leaves out what a file gets, and how a store or registry is logged in to.
-        text: 'exec' in op ? showOp(op) : canonicalJson(op),
-      })),
+    run.flatMap(op => {
+      // `showOp` leaves out what a file gets, and how a store or registry is logged in to.
+      const text = 'exec' in op ? showOp(op) : canonicalJson(op)
+      return 'await' in op ? [] : { host: ('on' in op ? op.on : undefined) ?? host, text }
+    }),
   )
   const onHosts = [...groupByKey([...queries, ...ops], ({ text }) => text)].map(
     ([text, uses]) => `${[...new Set(uses.map(({ host }) => host))].join(', ')}: ${text}`,
@@ -40,12 +37,7 @@ export function listWork(
 }
 
 /** Shows what a fetched run would send, and asks at a terminal. A script goes on, as it did in earlier versions. */
-export async function confirmFetchedWork(
-  run: Pick<StoredRun, 'at' | 'plan' | 'origin'>,
-  steps: readonly Pick<Step, 'host' | 'run'>[],
-  isConfirmed: boolean,
-  io: Io,
-): Promise<void> {
+export async function confirmFetchedWork(run: StoredRun, steps: Work, isConfirmed: boolean, io: Io) {
   const { from } = run.origin.fetched ?? {}
   if (from === undefined) return
   const lines = listWork(run, steps).map(line => `  ${escapeToOneLine(line)}\n`)

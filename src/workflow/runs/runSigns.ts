@@ -152,9 +152,8 @@ export async function findLaterRun(
       // A rollback has not locked a host that did not answer, so the run that it undoes was the last one there.
       if (origin.winds?.includes(holder.run)) return []
       const text = await (await sessions.to(host)).audit?.(AUDIT_LINES)
-      const lines = (text ?? '')
-        .split('\n')
-        .flatMap(line => parseStored<AuditEntry>('auditEntry', line).content ?? [])
+      const parseLine = (line: string) => parseStored<AuditEntry>('auditEntry', line).content ?? []
+      const lines = (text ?? '').split('\n').flatMap(parseLine)
       const lastOwnIndex = lines.findLastIndex(({ run }) => run === at.id)
       const laterEntries = lastOwnIndex < 0 ? [{ ...holder, did: 'began' }] : lines.slice(lastOwnIndex + 1)
       return laterEntries
@@ -224,10 +223,8 @@ async function explainRebuiltPeer(
       )
       return ofPeers.filter(check => hasNewDisk(check.host, leases)).map(check => ({ step, check }))
     })
-  const facts = await readFactsOfRun(
-    questions.map(({ check }) => check),
-    connection,
-  )
+  const checks = questions.map(({ check }) => check)
+  const facts = await readFactsOfRun(checks, connection)
   const futile = questions.find(({ check }) => facts.get(factKey(check)) === null)
   if (!futile) return undefined
   return `${futile.check.host} has no record of run ${run.at.id} and seems to be reinstalled: step ${futile.step.id} would wait for it in vain`

@@ -15,12 +15,8 @@ export async function addDamageOfSets(
 ): Promise<Facts> {
   const address = topology.backup?.store
   if (!address || 's3' in address || ('host' in address && unreachable.has(address.host))) return facts
-  const store = openStore(address, {
-    folder,
-    secret: world.secret,
-    sessions,
-    reportBadFile: world.reportBadFile,
-  })
+  const { secret, reportBadFile } = world
+  const store = openStore(address, { folder, secret, sessions, reportBadFile })
   let corrected = facts
   try {
     for (const set of listVerifiedSets(topology, facts)) {

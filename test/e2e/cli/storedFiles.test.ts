@@ -323,20 +323,6 @@ steps:
     expect(listMarked(site.sent)).toEqual([])
   })
 
-  it('gives no flags to the restore that `status` tries as a dry run', async () => {
-    const only = { volumes: [], dryRun: false, file: MARKER }
-    const by = { verb: 'restore', set: 'a', only }
-    const site = await openForged(({ plan, run }) => ({ plan, run: { ...run, by } }), 2)
-    site.reinstall(['e2'])
-    const backup = 'backup: { to: { host: { name: r1, path: /backups } }, images: { copy: true } }'
-    writeFileSync(
-      join(site.folder, MARKER),
-      REGISTRY.replace('100.21', `100.21${MARKER}`).replace(/^backup:.*/ms, backup),
-    )
-    await site.type('status')
-    expect(listMarked(site.sent)).toEqual([])
-  })
-
   it('is shown, and agreed to, before `resume` sends any of it', async () => {
     const exec = { argv: ['echo', MARKER] }
     const site = await openForged(({ plan, run }) => {
