@@ -14,7 +14,12 @@ import type { Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { hasCommand, type OwnService, type ServiceMember } from '../../products/ownServices/declared.ts'
 import { buildHealthyCheck } from '../../products/ownServices/facts.ts'
-import { buildNoteOp, identityQuery, readIdAtRunTime } from '../../products/ownServices/identity.ts'
+import {
+  buildNoteOp,
+  identityQuery,
+  listHasIdChecks,
+  readIdAtRunTime,
+} from '../../products/ownServices/identity.ts'
 import { buildServiceStep } from './steps.ts'
 
 /** Plans the member's note. If the plan cannot know the id, the member must agree with the first healthy one. */
@@ -27,10 +32,14 @@ export function planRecordingClusterId(
   const id = findExpectedClusterId(service, facts)
   const healthy = service.members.find(peer => checkHolds(buildHealthyCheck(service, peer), facts))
   const referenceMember = healthy ?? service.members[0] ?? member
+  // Another member may lead first, and the reference member gets its id from that one.
+  const isReferenceAwaited = id === undefined && referenceMember !== member
+  const waitForId = { await: listHasIdChecks(service, referenceMember), withinSeconds: service.withinSeconds }
+  const note = buildNoteOp(service, member, id ?? readIdAtRunTime(service, referenceMember))
   const step = buildServiceStep(service, member.host, {
     kind: 'service.note',
     title: `Note on ${member.host} which cluster ${service.name} is`,
-    run: [buildNoteOp(service, member, id ?? readIdAtRunTime(service, referenceMember))],
+    run: isReferenceAwaited ? [waitForId, note] : [note],
     goal: [{ ...identityQuery(service, member), is: { isNoted: true, ...(id !== undefined && { id }) } }],
     undo: NO_UNDO,
   })

@@ -15,6 +15,7 @@ import { machineQuery } from '../../../src/os/facts.ts'
 import { factKey } from '../../../src/plan/fact.ts'
 import type { Json } from '../../../src/plan/step.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
+import { planRecordingClusterId } from '../../../src/procedures/ownServices/identity.ts'
 import { planMemberChanges } from '../../../src/procedures/ownServices/membership.ts'
 import { serviceDataQuery } from '../../../src/products/ownServices/data.ts'
 import type { OwnService } from '../../../src/products/ownServices/declared.ts'
@@ -181,4 +182,11 @@ it.each([
   const { first, last, findings } = planMemberChanges({ prune: true } as Topology, ...seen)
   const kinds = [...first.map(({ kind }) => kind), ...last.map(({ kind }) => `${kind} last`)]
   expect([...kinds, ...findings.map(({ code }) => code)].join(' ').replaceAll('service.', '')).toBe(changes)
+})
+
+it('compares the id of a new member with that of the first only once the first has one', () => {
+  const [service, facts] = observe('uninstalled uninstalled uninstalled')
+  const notes = service.members.flatMap(member => planRecordingClusterId(service, member, facts))
+  const waitForFirst = { await: [{ fact: 'service.identity', host: 'n1', is: { hasId: true } }] }
+  expect(notes.map(({ run }) => run.slice(0, -1))).toMatchObject([[], [waitForFirst], [waitForFirst]])
 })
