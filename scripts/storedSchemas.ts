@@ -179,7 +179,13 @@ export const storedSchemas: Properties = {
   },
   fileRecord: object(
     { format: oneOf('runbook.kept/1'), bytes: number, sha256 },
-    { host: text, keptAt: matching(/^[\dT:.Z+-]*$/), count: number, warnings: listOf(text) },
+    {
+      host: text,
+      keptAt: matching(/^[\dT:.Z+-]*$/),
+      count: number,
+      megabytes: number,
+      warnings: listOf(text),
+    },
   ),
   backupSet,
   assessment: object(

@@ -34,19 +34,21 @@ export async function captureOutput(
   { capture: command, as: name, timeoutSeconds }: Extract<Transfer, { capture: unknown }>,
   { session, store, meter, log }: Capture,
   { world, stop }: StepContext,
-): Promise<Pick<StoredRecord, 'bytes' | 'sha256' | 'count' | 'warnings'>> {
+): Promise<Pick<StoredRecord, 'bytes' | 'sha256' | 'count' | 'megabytes' | 'warnings'>> {
   const line = await resolveCommandPlaceholders(command, world, () => Promise.resolve(undefined))
   const output = new PassThrough({ highWaterMark: BUFFER_BYTES }).on('error', () => undefined)
   const cutOff = (why: string) =>
     new StoreError(`${name} was cut off: ${why}`, 'resume, which begins it anew')
   const cancel = () => output.destroy(cutOff('the run was stopped'))
-  let count: number | undefined
+  const amounts: { count?: number; megabytes?: number } = {}
   let warnings: string[] = []
   const runCommand = async (): Promise<void> => {
     const exit = await session.stream?.(line, output, timeoutSeconds * 1000)
     if (exit?.code === undefined) throw cutOff(exit?.stderr ?? 'this way to the host cannot stream')
     const lines = exit.stderr.split('\n').filter(text => text !== '')
-    if (/^count \d+$/.test(lines.at(-1) ?? '')) count = Number(lines.pop()?.split(' ')[1])
+    for (const amount of ['count', 'megabytes'] as const)
+      if (new RegExp(`^${amount} \\d+$`).test(lines.at(-1) ?? ''))
+        amounts[amount] = Number(lines.pop()?.split(' ')[1])
     warnings = [...new Set(lines.flatMap(text => findWarningCode(text) ?? []))]
     const masked = lines.slice(-MAX_LOGGED_LINES).flatMap(text => maskAndSplitLine(text, world.redact))
     for (const text of masked) log(text)
@@ -69,7 +71,7 @@ export async function captureOutput(
   const ended = runCommand().catch((error: unknown) => output.destroy(toError(error)))
   try {
     const stored = await store.put(name, readOutput())
-    return { ...stored, ...(count !== undefined && { count }), ...(warnings.length > 0 && { warnings }) }
+    return { ...stored, ...amounts, ...(warnings.length > 0 && { warnings }) }
   } finally {
     stop.removeEventListener('abort', cancel)
     output.destroy()

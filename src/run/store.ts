@@ -66,6 +66,8 @@ export interface StoredRecord extends StoredFile {
   readonly keptAt: string
   /** The amount of data, such as files or rows, that the command which printed the file has counted. */
   readonly count?: number
+  /** The room that the data took on its host. A database is larger than its dump. */
+  readonly megabytes?: number
   /** The codes of that command's warnings. Their texts may name files, and a record is never encrypted. */
   readonly warnings?: readonly string[]
 }

@@ -218,4 +218,53 @@ describe.skipIf(reason !== undefined)('known databases on a real swarm', () => {
     // The crashes before this start do not count against it.
     await type(0, 'restore', site.file, '--backup', 'good', '--volume', 'stock', '--yes-name', 'volumes')
   })
+
+  test("a volumes' disk without room refuses a trial and a restore, and no write fails", async () => {
+    const w1 = site.lab.host('w1')
+    const DISK = '/var/lib/docker/volumes'
+    const leaveFree = (megabytes: number) =>
+      w1.must(
+        `rm -f ${DISK}/ballast; fallocate -l $(($(df -m --output=avail ${DISK} | sed 1d) - ${megabytes}))M ${DISK}/ballast`,
+      )
+    await w1.must(`set -e; systemctl stop docker.socket docker; mv ${DISK} ${DISK}.old; mkdir ${DISK}
+      mount -t tmpfs -o size=1g,mode=701 volumes ${DISK}; cp -a ${DISK}.old/. ${DISK}; systemctl start docker`)
+    for (const service of SERVICES)
+      await until(service, 180_000, () =>
+        expectEntries(service, 1).then(
+          () => true,
+          () => undefined,
+        ),
+      )
+    site.set('stacks.shop.volumes.orders', { database: 'postgresql' })
+    await type(0, 'backup', 'create', site.file, '--backup', 'room', '--yes')
+    const trial = ['backup', 'trial', site.file, '--volume', 'orders', '--yes']
+    const restore = ['restore', site.file, '--volume', 'orders', '--yes-name', 'volumes']
+
+    await leaveFree(30)
+    expect(await withWriters(type(15, ...trial))).toMatch(
+      /the trial needs \d+ MB on \/var\/lib\/docker\/volumes/,
+    )
+    // The dump would fit, and the loaded database would not.
+    await leaveFree(140)
+    expect(await withWriters(type(15, ...restore))).toMatch(
+      /the restore needs \d+ MB on \/var\/lib\/docker\/volumes/,
+    )
+
+    await leaveFree(400)
+    const shrinkDuringLoad = until('the loader', 120_000, async () =>
+      (await w1.must('docker ps')).includes('runbook-loader')
+        ? w1.must(`fallocate -l $(($(df -m --output=avail ${DISK} | sed 1d) - 60))M ${DISK}/more`)
+        : undefined,
+    )
+    const [ended] = await withWriters(Promise.all([type(15, ...trial), shrinkDuringLoad]))
+    expect(ended).toMatch(/the trial was ended.* on \/var\/lib\/docker\/volumes.*next: runbook resume/)
+    expect(await type(0, 'backup', 'list', site.file)).toMatch(
+      /^room .*?volume shop_orders: not restored on trial/,
+    )
+
+    await w1.must(`rm ${DISK}/ballast ${DISK}/more`)
+    expect(await withWriters(type(0, 'resume'))).toContain('volume shop_orders: restored on trial')
+    await type(0, ...restore)
+    await expectEntries('postgres', 5000)
+  })
 })

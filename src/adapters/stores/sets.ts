@@ -71,8 +71,15 @@ export async function readBackupSummary(store: TextReader, name: string): Promis
   const data = (set?.data ?? []).flatMap(part => {
     const record = records.get(part.file)
     if (!record) return []
-    const { sha256, bytes, count = bytes, warnings } = record
-    return { ...part, sha256, bytes, count, ...(warnings && { warnings }) }
+    const { sha256, bytes, count = bytes, megabytes, warnings } = record
+    return {
+      ...part,
+      sha256,
+      bytes,
+      count,
+      ...(megabytes !== undefined && { megabytes }),
+      ...(warnings && { warnings }),
+    }
   })
   const sums = await store.text(`${name}/SHA256SUMS`)
   const listed = parseChecksumFile(sums ?? '')

@@ -24,7 +24,7 @@ export interface SetTarget {
   readonly manager: HostName
 }
 
-/** Builds the step that streams a command's output into the set. The command may end with `count N` on standard error. */
+/** Builds the step that streams a command's output into the set. The command may end with the lines `megabytes N` and `count N` on standard error. */
 export function buildCaptureStep({ spec, name, folder }: SetTarget, part: DataPart, command: Command): Step {
   const { host, file, how } = part
   return {

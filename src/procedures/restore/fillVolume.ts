@@ -55,6 +55,13 @@ export function describeUnloadableDump({ decision }: Volume, { database }: Store
   return 'the set has a dump of it'
 }
 
+/** Lists the arguments by which a script knows the room for an archive and its new volume. */
+export function listSizeArgs({ volume, part, staging, archive }: Filling): readonly string[] {
+  const archiveMegabytes = Math.ceil(part.bytes / 1024 ** 2)
+  const dataMegabytes = part.megabytes ?? (part.how === 'copy' ? archiveMegabytes : '')
+  return [staging, archive, archiveMegabytes, volume.name, dataMegabytes].map(String)
+}
+
 export function buildFillOps(
   topology: Topology,
   manager: HostName,

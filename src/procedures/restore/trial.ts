@@ -32,7 +32,14 @@ import { chooseTrialNode } from '../apply/volumes/otherNode.ts'
 import { ownServices } from '../catalog/ownServices.ts'
 import { products } from '../catalog/products.ts'
 import { volumes } from '../catalog/volumes.ts'
-import { buildFillOps, canFill, describeUnloadableDump, type Filling, WRITE_LOAD } from './fillVolume.ts'
+import {
+  buildFillOps,
+  canFill,
+  describeUnloadableDump,
+  type Filling,
+  listSizeArgs,
+  WRITE_LOAD,
+} from './fillVolume.ts'
 import { buildServiceTrial } from './serviceTrial.ts'
 import type { RestoreSource } from './steps.ts'
 
@@ -112,7 +119,6 @@ function buildTrialSteps(
   const isDump = part.how === 'dump'
   const service = findDumpingUser(volume)?.spec.Name ?? ''
   const removeLoader = isDump ? [volumeScriptOp(manager, removeLoaderScript, 'unload', [service])] : []
-  const megabytes = String(Math.ceil(part.bytes / 1024 ** 2))
   const group = `trial ${volume.name}`
   const common = {
     ...stepDefaults,
@@ -131,13 +137,7 @@ function buildTrialSteps(
     title: `Restore ${describeDataPart(part)} on trial, beside the live one`,
     run: [
       ...removeLoader,
-      volumeScriptOp(
-        host,
-        beginScript,
-        'begin',
-        [staging, archive, megabytes, isDump ? volume.name : ''],
-        long,
-      ),
+      volumeScriptOp(host, beginScript, 'begin', listSizeArgs(filling), long),
       ...buildFillOps(topology, manager, source, filling),
     ],
     within: [group],

@@ -2,14 +2,15 @@
 import { findCopy, listAnonymousVolumes, locateVolumes, readVolumeUses } from '../../diagnosis/volumes.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import { digest } from '../../plan/canonical.ts'
-import { type Facts, factQuery } from '../../plan/fact.ts'
+import { groupByKey } from '../../plan/collections.ts'
+import { type Facts, factQuery, lookUpAnswer } from '../../plan/fact.ts'
 import type { HostName, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { describeDataPart } from '../../products/backupSets/assessment.ts'
 import { ARCHIVE_TIMEOUT_SECONDS } from '../../products/backupSets/limits.ts'
 import { findDumpingUser, getRecordOwner, listDumpSecrets } from '../../products/volumes/declared.ts'
 import { countScript } from '../../products/volumes/dumpScripts.ts'
-import { copiesFact, dumperQuery, usesQuery } from '../../products/volumes/facts.ts'
+import { copiesFact, dumperQuery, usesQuery, volumeCopiesQuery } from '../../products/volumes/facts.ts'
 import { toPlainName } from '../../products/volumes/folders.ts'
 import {
   buildHoldOp,
@@ -21,7 +22,7 @@ import {
 } from '../../products/volumes/ops.ts'
 import { prepareScript, setAsideScript, swapScript } from '../../products/volumes/scripts.ts'
 import { pickStackManager } from '../apply/stacks/survey.ts'
-import { buildFillOps, findLoading } from './fillVolume.ts'
+import { buildFillOps, type Filling, findLoading, listSizeArgs } from './fillVolume.ts'
 import { LEFT_BEHIND, restoreFolderOf, type RestoreSource, SET_ASIDE } from './steps.ts'
 import { chooseVolumeTargets, type VolumeTarget } from './volumeTargets.ts'
 
@@ -58,9 +59,11 @@ export function buildVolumeRestoreSteps(
   })
   const loaded = targets.filter(target => !keepsCopy(topology, facts, target))
   return [
-    ...steps.map(step =>
-      step.kind === 'volume.stop' ? withAnonymousVolumesSetAside(topology, facts, services, step) : step,
-    ),
+    ...steps.map(step => {
+      if (step.kind !== 'volume.stop') return step
+      const stop = withAnonymousVolumesSetAside(topology, facts, services, step)
+      return { ...stop, run: [...buildRoomOps(topology, facts, source, loaded), ...stop.run] }
+    }),
     ...loaded.flatMap(target => buildCountStep(topology, manager, target)),
   ]
 }
@@ -108,6 +111,37 @@ export function listStoppedServices(targets: readonly VolumeTarget[]): readonly 
   return listServicesToHold(locations)
 }
 
+function locateFilling(source: RestoreSource, { volume, part, host }: VolumeTarget): Filling {
+  const staging = `${toPlainName(volume.name)}.restoring`
+  return { volume, part, host, staging, archive: `${restoreFolderOf(source)}/${part.file}` }
+}
+
+function identifyRestore({ set }: RestoreSource, { located, volume, part, host }: VolumeTarget) {
+  // The same set may be restored again, so the record before this restore is part of its id.
+  const restore = digest([set.set, host, located.record?.restore ?? '']).slice(0, 12)
+  // A whole restore may take this volume from a later set, so the set's name alone does not identify the copy.
+  return { restore, copyId: digest([restore, part.sha256, volume.decision?.load ?? '']).slice(0, 12) }
+}
+
+/** Builds the ops that check each node's room for all its volumes, while the services still run. A node without an engine is checked later. */
+function buildRoomOps(
+  topology: Topology,
+  facts: Facts,
+  source: RestoreSource,
+  targets: readonly VolumeTarget[],
+) {
+  const measurable = targets.filter(
+    ({ located, host }) => located.is !== 'none' && lookUpAnswer(volumeCopiesQuery(topology, host), facts),
+  )
+  return [...groupByKey(measurable, ({ host }) => host)].map(([host, ofHost]) => {
+    const args = ofHost.flatMap(target => [
+      ...listSizeArgs(locateFilling(source, target)),
+      identifyRestore(source, target).copyId,
+    ])
+    return volumeScriptOp(host, prepareScript, 'prepare', args, { timeoutSeconds: 3600 })
+  })
+}
+
 function buildRestoreStep(
   topology: Topology,
   facts: Facts,
@@ -117,12 +151,9 @@ function buildRestoreStep(
 ): Step {
   const { located, volume, part, host } = target
   const { name, stack } = volume
-  const [staging, archive] = [`${toPlainName(name)}.restoring`, `${restoreFolderOf(source)}/${part.file}`]
+  const filling = locateFilling(source, target)
   const hold = buildHoldOp(manager, listStoppedServices([target]))
-  // The same set may be restored again, so the record before this restore is part of its id.
-  const restore = digest([source.set.set, host, located.record?.restore ?? '']).slice(0, 12)
-  // A whole restore may take this volume from a later set, so the set's name alone does not identify the copy.
-  const copyId = digest([restore, part.sha256, volume.decision?.load ?? '']).slice(0, 12)
+  const { restore, copyId } = identifyRestore(source, target)
   const born = { fact: factQuery(copiesFact, host, [name]), pick: '0.born' }
   const state = part.unit === 'files' && part.count === 0 ? 'empty' : 'filled'
   const isReplacing = findCopy(topology, facts, volume, host)?.isFilled === true
@@ -150,15 +181,13 @@ function buildRestoreStep(
     needs: [],
     run: [
       hold,
-      volumeScriptOp(host, prepareScript, 'prepare', [
-        staging,
-        archive,
-        String(Math.ceil(part.bytes / 1024 ** 2)),
-      ]),
-      ...buildFillOps(topology, manager, source, { ...target, staging, archive }),
+      volumeScriptOp(host, prepareScript, 'prepare', [...listSizeArgs(filling), ''], {
+        timeoutSeconds: 3600,
+      }),
+      ...buildFillOps(topology, manager, source, filling),
       // Holding the services again removes the copy of the service that has loaded a dump.
       hold,
-      volumeScriptOp(host, swapScript, 'swap', [name, staging, stack.name, copyId], {
+      volumeScriptOp(host, swapScript, 'swap', [name, filling.staging, stack.name, copyId], {
         timeoutSeconds: 3600,
       }),
       rehome,

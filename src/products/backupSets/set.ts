@@ -76,6 +76,8 @@ export interface StoredDataPart extends DataPart {
   readonly sha256: string
   readonly bytes: number
   readonly count: number
+  /** The room that the data took on its host. Older sets lack it. */
+  readonly megabytes?: number
   /** The codes of the warnings of its copy or dump. */
   readonly warnings?: readonly string[]
   /** The set that has the file, if a restore takes it from a later one than the rest. */

@@ -4,7 +4,7 @@ import { COPY_HAS_LESS } from '../../findings/volumes.ts'
 import { scriptCommand } from '../../os/scriptCall.ts'
 import type { Op } from '../../plan/step.ts'
 import { ARCHIVE_TIMEOUT_SECONDS } from '../backupSets/limits.ts'
-import { ROOM } from '../volumes/scripts.ts'
+import { AWAIT_TRIAL, ROOM } from '../volumes/room.ts'
 import { DATA_SCRIPT_PREFIX, listServiceArgs, SHELL_FUNCTIONS } from './data.ts'
 import type { OwnService, ServiceMember } from './declared.ts'
 
@@ -57,10 +57,14 @@ ${ROOM}
 rm -rf "$1" && (umask 077 && mkdir -p "$1/data") && mkdir -m 1777 "$1/tmp" || exit
 chown "$(stat -L -c %u:%g "$folder")" "$1/data" && chmod "$(stat -L -c %a "$folder")" "$1/data" || exit
 size=$(du -sm "$folder/" 2>/dev/null | cut -f 1)
-require_room 'the trial' "$1" $((\${size:-0} + $2))`,
+claims=$(claim "$1" $((\${size:-0} + $2))) && echo "$claims" | require_room 'the trial'`,
   /** Takes the arguments of `LOAD_AND_COUNT`, whose end takes the server with it. A dump that does not load is a verdict. */
   try: `find "$4/data" -mindepth 1 -delete || exit
-unshare --mount --net --ipc --pid --fork --mount-proc sh -c "$LOAD_AND_COUNT" sh "$@"
+${AWAIT_TRIAL}
+unshare --mount --net --ipc --pid --fork --mount-proc sh -c "$LOAD_AND_COUNT" sh "$@" &
+job=$!
+end_trial() { grep -ls "^PPid:.$job$" /proc/[0-9]*/status | cut -d / -f 3 | xargs -r kill -KILL; }
+await_trial $job "$4"
 code=$?
 [ $code = 3 ] || exit $code
 echo "failed 0 service $1"`,

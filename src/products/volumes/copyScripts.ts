@@ -2,7 +2,8 @@
 import { COUNT_FAILED } from '../../findings/volumes.ts'
 import { WARN_OF_CHANGES } from '../backupSets/dataScripts.ts'
 import { SQLITE } from './databases.ts'
-import { ROOM, VOLUMES } from './scripts.ts'
+import { ROOM } from './room.ts'
+import { VOLUMES } from './scripts.ts'
 
 /** The times that fit into a tar header: from 1970 to 2242. */
 const HEADER_TIMES = `-newermt @-1 ! -newermt @${8 ** 11 - 1}`
@@ -33,6 +34,7 @@ find_volume "$1" || fail "there is no volume $1 on this host"
 began=$(date +%s.%N)
 pack --directory "$data"
 warn_of_changes "volume $1" "$data" "$began"
+echo "megabytes $(measure_volume)" >&2
 echo "count $files" >&2`
 
 /**
@@ -71,7 +73,7 @@ list_sqlite "$data" >databases
 [ -s databases ] || fail "volume $1 has no SQLite database. Is it mounted where the service keeps that?"
 while IFS= read -r path; do
   file=$data/$path
-  require_room "the snapshot of $path" . "$(du -m "$file" | cut -f 1)" || exit
+  claims=$(claim . "$(du -m "$file" | cut -f 1)") && echo "$claims" | require_room "the snapshot of $path" || exit
   ${SQLITE.snapshot} </dev/null || fail "database $path of volume $1 cannot be read"
   chown --reference="$file" snapshot.db && chmod --reference="$file" snapshot.db || exit
   mkdir -p "$(dirname "new/$path")" && mv snapshot.db "new/$path" || exit
@@ -80,6 +82,7 @@ while IFS= read -r path; do
 done <databases
 count_sqlite "$scratch/new" databases || warn_of_uncounted "volume $1"
 pack --anchored --no-wildcards --exclude-from=replaced --transform='s,^new/,./,S' --null --files-from=snapshots --directory "$data"
+echo "megabytes $(measure_volume)" >&2
 echo "count $rows" >&2`
 
 /** Arguments: the staging volume, the archive, its count, the name to print, and the count's unit: files, or rows of SQLite. */

@@ -48,6 +48,7 @@ find_container "$1" "$2"
 [ -z "$4" ] || count_rows "$4"
 print_dump "$3" || fail "the dump of volume $1 has failed, or was cut off"
 note_count "$1" a-x
+! find_volume "$1" || echo "megabytes $(measure_volume)" >&2
 [ -z "$4" ] || echo "count $rows" >&2`
 
 /**

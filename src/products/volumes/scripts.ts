@@ -1,8 +1,8 @@
 // The shell scripts that find and replace volumes on their nodes, and stop and start their services on a manager.
-import { SPARE_MB } from '../backupSets/scripts.ts'
 import { STACK_LABEL } from '../stacks/compose/spec.ts'
 import { API, SEND_REQUESTS, SHOW_FAILED_TASK } from '../stacks/scripts.ts'
 import { NO_STACK } from './declared.ts'
+import { SIZE_COPY } from './room.ts'
 
 /** The label of the configs in which a swarm records where a volume lies. Its value is the volume's name. */
 export const HOME_LABEL = 'runbook.volume'
@@ -20,6 +20,7 @@ const FOLDER_MARKS = '/var/lib/runbook/restored-folders'
 /**
  * - `find_volume NAME` sets `$data` to the volume's folder and `$mark` to the path of its mark, or returns 1 if there is none.
  *   A second argument is the engine's answer about it, followed by the status.
+ * - `measure_volume` prints the megabytes that `$data` takes on its disk.
  * - `await_unused NAME` waits until no container runs with the volume.
  */
 export const VOLUMES = `${API}
@@ -45,6 +46,7 @@ is_filled() {
   first=$(find "$data" -mindepth 1 -print -quit) || [ -n "$first" ] || exit
   [ -n "$first" ]
 }
+measure_volume() { du -sm "$data" 2>/dev/null | cut -f 1; }
 await_unused() {
   for _ in $(seq 120); do
     users=$(docker ps --format '{{.Names}}' --filter "volume=$1") || exit
@@ -203,24 +205,35 @@ export const reportStartScript = `read -r task reason
 echo "$reason" >&2
 ${SHOW_FAILED_TASK}`
 
-/** `require_room WORK FOLDER MB …` fails unless each disk has the room for all its folders. */
-export const ROOM = `require_room() {
-  work=$1
-  shift
-  while [ $# -gt 0 ]; do echo "$2 $(df -Pk "$1" | sed 1d)" && shift 2; done | awk -v work="$work" '{ need[$7] += $1; free[$7] = int($5 / 1024) } END {
-    for (disk in need) if (free[disk] < need[disk] + ${SPARE_MB}) {
-      print "runbook: " work " needs " need[disk] " MB on " disk ", and ${SPARE_MB} MB to spare, but " free[disk] " MB are free" >"/dev/stderr"
-      exit 3
-    }
-  }'
-}`
-
-/** Arguments: the staging volume, the archive's path, its megabytes. Clears what an earlier attempt has left, and checks the room. */
+/**
+ * Clears what an earlier attempt has left, and checks the room for the largest archive and all new copies.
+ * Six arguments for each volume: the staging volume, the archive's path, its megabytes, the volume, the megabytes that its data took
+ * or '', and the id of its new copy or ''. A copy with that id is in place, and needs no more room.
+ * A bind mount's copy goes on to the folder's disk. What a mount point had goes to the disk around it.
+ */
 export const prepareScript = `${VOLUMES}
-${ROOM}
-remove_volume "$1" && rm -f "$2" && (umask 077 && mkdir -p "\${2%/*}") || exit
-root=$(docker info --format '{{.DockerRootDir}}') || exit
-require_room 'the restore' "\${2%/*}" "$3" "$root" "$3"`
+${SIZE_COPY}
+claim_folder() {
+  if mountpoint -q "$data"; then
+    claim "$data" "$size" && claim "\${data%/*}/" "$(measure_volume)"
+  elif [ "$(claim "\${data%/*}/" 0 | cut -d ' ' -f 4-)" != "$(claim "$volumes" 0 | cut -d ' ' -f 4-)" ]; then
+    claim "\${data%/*}/" "$size"
+  fi
+}
+claims=$(
+  spool=\${2%/*} largest=0
+  while [ $# -gt 0 ]; do
+    remove_volume "$1" && rm -f "$2" && (umask 077 && mkdir -p "$spool") || exit
+    if ! { find_volume "$4" && grep -qsxF -e "$6" "$mark"; }; then
+      [ "$3" -le $largest ] || largest=$3
+      size_copy "$4" "$5" "$3" && claim "$volumes" "$size" || exit
+      [ "$4" = "\${4#/}" ] || claim_folder || exit
+    fi
+    shift 6
+  done
+  claim "$spool" $largest
+) || exit
+echo "$claims" | require_room 'the restore'`
 
 /**
  * Shell functions that put `$staged` in the place of `$live`. A bind mount's data first goes to its own disk. A mount point

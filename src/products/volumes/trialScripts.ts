@@ -5,7 +5,8 @@ import { COMPARE_DATABASE, COMPARE_EMPTY_COPY } from './compareWithLive.ts'
 import { unpackScript } from './copyScripts.ts'
 import { SQLITE } from './databases.ts'
 import { checkScript, loadScript } from './dumpScripts.ts'
-import { LOADER_NAME, ROOM, VOLUMES } from './scripts.ts'
+import { AWAIT_TRIAL, SIZE_COPY } from './room.ts'
+import { LOADER_NAME, VOLUMES } from './scripts.ts'
 
 /** Argument: the service. Removes its loader, and that loader's network, which is in use until the swarm has told the task to end. */
 export const removeLoaderScript = `${API}
@@ -23,24 +24,30 @@ exit 1`
 export const discardScript = `${VOLUMES}
 remove_volume "$1" && rm -rf "\${2%/*}"`
 
-/** Further arguments: the archive's megabytes, and for a dump the live volume, since a database is larger than its dump. */
+/** Further arguments: the archive's megabytes, the live volume, and the megabytes that its data took or ''. */
 export const beginScript = `${discardScript} || exit
-${ROOM}
-(umask 077 && mkdir -p "\${2%/*}") && root=$(docker info --format '{{.DockerRootDir}}') || exit
-size=0
-if [ -n "$4" ] && find_volume "$4"; then size=$(du -sm "$data" 2>/dev/null | cut -f 1); fi
-[ "\${size:-0}" -gt "$3" ] || size=$3
-require_room 'the trial' "\${2%/*}" "$3" "$root" "$size" || { rmdir "\${2%/*}"; exit 3; }
+${SIZE_COPY}
+size_copy "$4" "$5" "$3"
+claims=$(claim "$2" "$3" && claim "$volumes" "$size") && echo "$claims" | require_room 'the trial' || exit
+(umask 077 && mkdir -p "\${2%/*}") || exit
 date +%s >"$2.began"`
 
-/** Runs a script unless the trial has failed. Its own failure, which ends with 3, is noted as the verdict if the engine still answers. */
+/** Runs a script unless the trial has failed. Its own failure, which ends with 3, is noted as the verdict if the engine still answers and the disk has room. */
 const asPartOfTrial = (script: string): string => `[ ! -e "$2.verdict" ] || exit 0
 [ -e "$2.began" ] || { echo "runbook: the trial's files are gone" >&2; exit 1; }
 is_trial=true
 measure() { took=$(($(date +%s) - $(cat "$1.began"))); }
+${VOLUMES}
+${AWAIT_TRIAL}
+copy=$1 volumes=$(docker info --format '{{.DockerRootDir}}')/volumes || exit
+end_trial() {
+  docker ps --quiet --filter "volume=$copy" | xargs -r docker kill
+  (find_volume "$copy" && rm -rf "$data")
+}
 (
 ${script}
-)
+) &
+await_trial $! "$volumes"
 code=$?
 [ $code = 3 ] && docker version >/dev/null || exit $code
 measure "$2" && echo "failed $took $4" >"$2.verdict"`

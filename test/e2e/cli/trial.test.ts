@@ -11,6 +11,7 @@ afterEach(() => site.close())
 /** Shell scripts cannot run on simulated hosts, so these answers take the place of those of w1. */
 let answers: { [script: string]: { code: number; out?: string; err?: string } }
 let loaderSpec: string
+let scripts: unknown[] = []
 
 async function openShop(): Promise<void> {
   answers = {}
@@ -20,6 +21,7 @@ async function openShop(): Promise<void> {
     return {
       ...session,
       exec(line, options) {
+        scripts.push(line.argv[3])
         if (line.argv[3] === 'runbook-volume-loader') loaderSpec = String(line.stdin)
         const answer = host.name === 'w1' && answers[line.argv[3]?.replace('runbook-volume-', '') ?? '']
         if (!answer) return session.exec(line, options)
@@ -94,6 +96,17 @@ it.each(['resume', 'resume --replan'])(
     expect(await type(0, `${resume} --yes`)).toContain('shop_orders: restored on trial')
   },
 )
+
+it('a restore without room stops no service', async () => {
+  await openShop()
+  await type(0, 'backup create FILE --yes')
+  answers = { prepare: { code: 3, err: 'runbook: the restore needs 9 MB on /data' } }
+  scripts = []
+  expect(await type(15, 'restore FILE --volume orders')).toContain('needs 9 MB on /data')
+  expect(scripts).not.toContain('runbook-volume-hold')
+  answers = {}
+  expect(await type(0, 'resume')).toContain('shop_orders: 2 rows')
+})
 
 it("a set is loaded as it was made, and never by a known database's commands if it has another dump", async () => {
   await openShop()

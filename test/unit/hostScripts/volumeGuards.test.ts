@@ -62,8 +62,8 @@ ends 0 swap /host/app new shop id; [ "$(ls -A app) $(stat -c %i app)" = "table $
 mode app 750; mode app.before-* 710; has app.before-*/.own live`,
     'tells empty, missing and unknown volumes apart': `rm v/db/_data/table; ends 0 copies db; says ' empty$'
 ends 0 copies lost; has out ''; stub curl 'echo {} 500'; ends 3 copies db`,
-    'needs a private spool, and room for archive and data': `stub df 'echo; echo disk 0 0 $((1224 * 1024)) 0 /'
-ends 0 prepare new spool/a 100; mode spool 700; ends 3 prepare new spool/a 101`,
+    'needs a private spool, and room for archive and data': `stub df 'echo; echo disk 99999999 0 $((1224 * 1024)) 0 /'
+ends 0 prepare new spool/a 100 db 100 ''; mode spool 700; ends 3 prepare new spool/a 101 db 100 ''`,
   },
 )
 
@@ -81,7 +81,8 @@ echo remove web | ends 1 rehome web; gone home; rehome web; has home h2`,
 const { dumpScript: dump, countScript: count, startLoaderScript: start } = dumps
 tryCases('a dump', { ...engine, dump, count }, `${LIVE}; export USED=db`, {
   'fails although its command has printed rows': `ends 3 dump db web 'echo row; false' ''`,
-  'keeps each byte, and is counted': String.raw`printf 'a\0\377\n\nb' >rows; ends 0 dump db web 'cat rows' 'echo " 7"'; cmp out rows; has err 'count 7'`,
+  'keeps each byte, and is counted': String.raw`printf 'a\0\377\n\nb' >rows; ends 0 dump db web 'cat rows' 'echo " 7"'; cmp out rows; has err 'megabytes 1
+count 7'`,
   'must come back with half of its rows': `ends 0 count db web 10 db '' 'echo 5' 0 rows; ends 3 count db web 11 db '' 'echo 5' 0 rows`,
 })
 
@@ -119,6 +120,6 @@ ends 1 loading 'touch loaded'; gone loaded t/a.verdict`,
 unpacking $file 1 changed; verdict failed; done; unpacking ibdata1 1; verdict passed`,
   'warns of an empty copy, and fails for a mistyped mount': `export USED=db WRITTEN=/srv/cache/a; unpacking empty 0; verdict 'passed.*wrong path'
 WRITTEN=/srv/uploads/a; unpacking empty 0; verdict failed`,
-  'begins anew, in private, with room for the live size': `USED=; put t/a.verdict passed; stub df 'echo; echo disk 0 0 $((1100 * 1024)) 0 /'; stub du 'echo 500'
-begin new t/a 1 ''; gone t/a.verdict v/new; mode t 700; ends 3 begin new t/a 1 db`,
+  'begins anew, in private, with room for the live size': `USED=; put t/a.verdict passed; stub df 'echo; echo disk 99999999 0 $((1100 * 1024)) 0 /'; stub du 'echo 500'
+begin new t/a 1 db 1; gone t/a.verdict v/new; mode t 700; ends 3 begin new t/a 1 db`,
 })

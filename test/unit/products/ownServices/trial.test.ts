@@ -2,7 +2,7 @@
 import { spawn, spawnSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { describe, expect, it, onTestFinished } from 'vitest'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import type { OwnService, ServiceMember } from '../../../../src/products/ownServices/declared.ts'
 import { buildTrialOp } from '../../../../src/products/ownServices/trial.ts'
 
@@ -52,6 +52,20 @@ describe.skipIf(!canIsolate)("the trial of a service's dump", () => {
     const trial = 'echo FATAL: no start; exit 7'
     expect(tryDump(rows(10), { trial })).toEqual([1, matching(/with 7: FATAL: no start\n$/)])
     expect(tryDump(rows(10), { trial, live: '' })).toEqual([0, matching(/no start\nfailed /)])
+  })
+
+  it('is ended without a verdict if its disk runs full', () => {
+    const programs = mkdtempSync('/var/tmp/runbook-df-')
+    onTestFinished(() => rmSync(programs, { recursive: true }))
+    const df =
+      'echo; if [ -e "${2%/data}/data/big" ]; then echo a 1 0 1024 0 /data; else echo a 1 0 9999999 0 /data; fi'
+    writeFileSync(join(programs, 'df'), `#!/bin/sh\n${df}`, { mode: 0o755 })
+    vi.stubEnv('PATH', `${programs}:${process.env['PATH']}`)
+    onTestFinished(() => void vi.unstubAllEnvs())
+    expect(tryDump(rows(10), { trial: 'touch "$FOLDER/big"; sleep 9', live: '' })).toEqual([
+      1,
+      matching(/only 1 MB were free on \/data.*\n$/),
+    ])
   })
 
   it('writes nowhere else, sees no live process or interface, and leaves no process', () => {

@@ -41,12 +41,12 @@ describe('a copy', () => {
   it('names the files that changed meanwhile, also after tar has read them', async () => {
     const data = join(sh.dir, 'volumes/db/_data')
     for (const name of ['n.db', 'still']) writeFileSync(join(data, name), 'old')
-    expect((await sh.run(copyScript, ['db', ''])).stderr).toBe('count 2\n')
+    expect((await sh.run(copyScript, ['db', ''])).stderr).toBe('megabytes 1\ncount 2\n')
     const busyTar = `#!/bin/sh\n${findProgram('tar')} "$@" && sleep 0.05 && echo new >>${data}/n.db`
     writeFileSync(join(sh.dir, 'bin/tar'), busyTar, { mode: 0o755 })
     const { code, stderr } = await sh.run(copyScript, ['db', ''])
     expect(code).toBe(0)
-    expect(stderr).toMatch(/^warning\[RB1452\] volume db .*: \.\/n\.db\. .*stop: true.*dump'\ncount 2\n$/)
+    expect(stderr).toMatch(/^warning\[RB1452\] volume db .*: \.\/n\.db\. .*stop: true.*dump'\nmegabytes 1\ncount 2\n$/)
   })
 
   it('names a folder only if no file has changed', async () => {
@@ -71,14 +71,14 @@ describe.skipIf(whyMissing('busybox', 'dash'))('a dump that fails before a pipe'
   it("fails in BusyBox's shell", async () => {
     installShell('busybox')
     expect((await dump('cat missing | gzip')).code).toBe(3)
-    expect(await dump('echo row | cat')).toEqual({ code: 0, stdout: 'row\n', stderr: '' })
+    expect(await dump('echo row | cat')).toEqual({ code: 0, stdout: 'row\n', stderr: 'megabytes 1\n' })
   })
 
   it('is warned of in a shell without pipefail', async () => {
     const oldShell = `#!/bin/sh\n[ "$1" != -o ] || exit 2\nexec ${findProgram('dash')} "$@"`
     writeFileSync(join(sh.dir, 'image/sh'), oldShell, { mode: 0o755 })
     expect((await dump('false | echo row')).stderr).toMatch(/^warning\[RB1453\]/)
-    expect(await dump('false || echo row')).toEqual({ code: 0, stdout: 'row\n', stderr: '' })
+    expect(await dump('false || echo row')).toEqual({ code: 0, stdout: 'row\n', stderr: 'megabytes 1\n' })
   })
 })
 

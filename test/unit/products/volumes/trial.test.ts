@@ -20,6 +20,7 @@ import {
 } from '../../../../src/products/volumes/copyScripts.ts'
 import { loadScript } from '../../../../src/products/volumes/dumpScripts.ts'
 import { listLoaderMounts } from '../../../../src/products/volumes/loaderMounts.ts'
+import { prepareScript } from '../../../../src/products/volumes/scripts.ts'
 import {
   beginScript,
   discardScript,
@@ -76,6 +77,69 @@ it('a trial needs room, and removes only its own files', async () => {
   expect([code, stderr]).toEqual([3, expect.stringContaining('the trial needs 1999999998 MB on')])
   expect([readdirSync(inBench('volumes')), readdirSync(inBench('spool'))]).toEqual([['db'], []])
   expect(readFileSync(live('table'), 'utf8')).toBe('rows')
+})
+
+describe('room', () => {
+  /** The volumes and the folder `binds` each get a disk of 100 GB. The volumes' disk has the megabytes in the file `free`. */
+  function mountDisks(freeMegabytes: number): void {
+    writeFileSync(inBench('free'), String(freeMegabytes))
+    mkdirSync(inBench('binds'))
+    const df = `echo; case $2 in
+*/volumes*) echo a 104857600 0 $(($(cat ${inBench('free')}) * 1024)) 0 /volumes ;;
+*/binds*) echo b 104857600 0 1126400 0 /my binds ;;
+*) echo c 104857600 0 99999999 0 / ;;
+esac`
+    writeFileSync(inBench('bin/df'), `#!/bin/sh\n${df}`, { mode: 0o755 })
+  }
+  const prepare = async (...restores: (readonly [volume: string, size: string])[]) => {
+    const args = restores.flatMap(([volume, size]) => ['new', archive, '1', volume, size, 'id'])
+    return (await sh.run(prepareScript, args)).stderr
+  }
+
+  it("is measured on the volumes' disk, for what the loaded data takes", async () => {
+    mountDisks(1500)
+    expect((await sh.run(beginScript, ['db.trial', archive, '1', 'db', '700'])).stderr).toContain(
+      'the trial needs 700 MB on /volumes',
+    )
+    expect(await prepare(['db', '400'])).toBe('')
+    expect(await prepare(['db', '400'], ['other', '300'])).toContain('the restore needs 700 MB on /volumes')
+    writeFileSync(inBench('volumes/db/runbook-restored'), 'id\n')
+    expect(await prepare(['db', '400'], ['other', '300'])).toBe('')
+  })
+
+  it('is that of the live volume, if a set does not say', async () => {
+    mountDisks(1026)
+    writeFileSync(live('table'), Buffer.alloc(3e6, 1))
+    expect(await prepare(['db', ''])).toContain('the restore needs 3 MB on /volumes')
+  })
+
+  it("is also measured on a bind mount's disk, even if its folder is gone", async () => {
+    mountDisks(5000)
+    expect(await prepare([inBench('binds/gone/db'), '100'])).toContain('needs 100 MB on /my binds')
+  })
+
+  it('is measured by the backup', async () => {
+    writeFileSync(live('table'), Buffer.alloc(3e6, 1))
+    expect((await sh.run(`exec >${archive}\n${copyScript}`, ['db', ''])).stderr).toBe(
+      'megabytes 3\ncount 1\n',
+    )
+  })
+
+  it.each([
+    ['that goes on', 'while [ -d VOLUME ]; do sleep 0.1; done'],
+    ['that fails', 'exit 1'],
+  ])('running out under a load %s ends the trial without a verdict', async (_, rest) => {
+    mountDisks(999)
+    for (const name of ['sh', 'sleep']) symlinkSync(findProgram(name) ?? '', inBench(`image/${name}`))
+    writeFileSync(inBench('containers/1'), 'shop|shop_db|true\n')
+    mkdirSync(tried(''), { recursive: true })
+    writeFileSync(archive, '')
+    const load = `echo 67 1<>${inBench('free')}; ${rest.replace('VOLUME', tried(''))}`
+    const args = ['db.trial', archive, '1', 'volume db', '', load, '', 'rows', 'true', '9', 'restart']
+    const { code, stderr } = await sh.run(TRIAL_SCRIPTS.load, args)
+    expect([code, stderr]).toEqual([1, expect.stringContaining('only 67 MB were free on /volumes')])
+    expect([await readVerdict(), existsSync(tried(''))]).toEqual(['', false])
+  })
 })
 
 describe.skipIf(whyMissing('sqlite3'))('SQLite', () => {
