@@ -19,6 +19,7 @@ import { isFolder } from '../../products/volumes/folders.ts'
 import { buildHeldLabel, volumeScriptOp } from '../../products/volumes/ops.ts'
 import { barScript } from '../../products/volumes/scripts.ts'
 import { convergeStacks } from '../apply/stacks/converge.ts'
+import { listKeptVariables } from '../apply/stacks/keptValues.ts'
 import { listPlannedNodes } from '../apply/stacks/placement.ts'
 import { pickStackManager, surveyStacks } from '../apply/stacks/survey.ts'
 import { listAnonymousQueries } from '../backup/anonymousVolumes.ts'
@@ -169,7 +170,14 @@ export function planStacksOfRestore(context: Context, source: RestoreSource) {
   return { deployments: filterStepsKeepingDependencies(steps, isDeployment), finishes }
 }
 
-/** Lists the stacks that a restore does not deploy, since that would start them before their data is back, or on a node without it. */
+/** True if the swarm knows values of the stack that a deployment must keep. */
+const hasKeptValues = (stack: StackSpec): boolean =>
+  listKeptVariables(stack).length > 0 || (stack.keep?.replicas ?? []).length > 0
+
+/**
+ * Lists the stacks that a restore does not deploy. That would start them before their data is back, or on a node without it,
+ * or replace kept values, which cannot be read until the swarm is back.
+ */
 function listStacksUnsafeToRedeploy(
   topology: Topology,
   facts: Facts,
@@ -183,9 +191,13 @@ function listStacksUnsafeToRedeploy(
     ...listServicesPlacedAwayFromData(topology, facts),
   ]
   const stackNames = servicesWithoutData.map(service => service.stack.name)
-  const candidates = (topology.stacks ?? []).filter(stack => stackNames.includes(stack.name))
-  if (!runningServices) return candidates
-  return candidates.filter(stack => runningServices.some(service => service.stack === stack.name))
+  const isInSet = ({ name }: StackSpec): boolean =>
+    Object.keys(source.set.services ?? {}).some(service => service.startsWith(`${name}_`))
+  return (topology.stacks ?? []).filter(stack => {
+    const lacksData = stackNames.includes(stack.name)
+    if (runningServices) return lacksData && runningServices.some(service => service.stack === stack.name)
+    return lacksData || (hasKeptValues(stack) && isInSet(stack))
+  })
 }
 
 /** Names the services that end up with another image than the backup had, or than the playbook has. */
@@ -195,7 +207,8 @@ function warnOfOtherRelease(topology: Topology, facts: Facts, source: RestoreSou
   const keeping = listStacksUnsafeToRedeploy(topology, facts, source).map(({ name }) => name)
   const isSwarmLost = running === null || readVolumeUses(topology, facts) === null
   const withoutDigest = (image: string | undefined) => image?.split('@')[0]
-  return surveyStacks(topology, facts).flatMap(({ spec: { name: stack }, services }) => {
+  return surveyStacks(topology, facts).flatMap(({ spec, services }) => {
+    const stack = spec.name
     const isKept = keeping.includes(stack)
     const differences = services.flatMap(({ name, image: declared }) => {
       const fullName = `${stack}_${name}`
@@ -209,7 +222,7 @@ function warnOfOtherRelease(topology: Topology, facts: Facts, source: RestoreSou
     const outcome = !isSwarmLost
       ? `it keeps the release that runs; \`runbook rollback --stack ${stack}\` returns to an earlier one`
       : isKept
-        ? "it comes back with the backup's release; `runbook apply FILE` then deploys the playbook's"
+        ? `it comes back with the backup's release; \`runbook apply FILE\` then deploys the playbook's${hasKeptValues(spec) ? ', with the kept values' : ''}`
         : "the restore deploys the playbook's release"
     const message = `set ${set} has another release of stack ${stack}: ${differences.join('; ')}`
     return createFinding('RB1447', ['stacks', stack], message, outcome)

@@ -1,0 +1,71 @@
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterEach, expect, it } from 'vitest'
+import { forgetSetValues } from '../../../src/adapters/terminal/setValues.ts'
+import { getSwarms } from '../../../src/models/state/docker.ts'
+import { exit } from '../../../src/os/exit.ts'
+import { operate, type Operated } from './operated.ts'
+
+let site: Operated
+afterEach(() => site.close())
+
+const describeSite = (keep: string) => `runbook: 1
+name: site
+hosts: { m1: 198.51.100.11, w1: 198.51.100.31 }
+docker: { version: '26.1', install: { manager: apt, packages: [docker.io] } }
+swarm: { managers: [m1], workers: [w1] }
+backup: { to: { directory: backups } }
+vars: { tag: '1.27' }
+stacks:
+  shop: { files: [files/web.yml], variables: { TAG: "\${{ vars.tag }}" }, keep: ${keep} }
+`
+const getWeb = () =>
+  Object.values(getSwarms(site.simulation)).at(-1)?.stacks?.['shop']?.services['shop_web']?.spec
+let isJoinBroken = false
+
+async function type(code: number, command: string): Promise<string> {
+  const ended = await site.type(`runbook ${command}`)
+  expect(ended.code, ended.text).toBe(code)
+  return ended.text
+}
+
+async function openSite(keep: string): Promise<void> {
+  isJoinBroken = false
+  site = await operate('site', describeSite(keep).replace(/stacks:.*/s, ''), connect => async host => {
+    const session = await connect(host)
+    return {
+      ...session,
+      exec: (line, options) =>
+        isJoinBroken && host.name === 'w1' && /swarm.join/.test(line.argv.join(' '))
+          ? Promise.resolve(exit(1))
+          : session.exec(line, options),
+    }
+  })
+  writeFileSync(join(site.folder, 'files/web.yml'), 'services: { web: { image: "nginx:${TAG}" } }')
+  writeFileSync(join(site.folder, 'site.yml'), describeSite(keep))
+}
+
+it.each(['restore', 'resume'])('a kept variable runs after the %s of a lost swarm', async verb => {
+  await openSite('{ variables: [TAG] }')
+  await type(0, 'apply site.yml --set tag=1.29 --yes')
+  forgetSetValues()
+  await type(0, 'backup create site.yml --yes')
+  site.reinstall(['m1', 'w1'])
+  isJoinBroken = verb === 'resume'
+  expect(await type(isJoinBroken ? 15 : 0, 'restore site.yml')).toMatch(
+    /comes back with the backup's release; `runbook apply site.yml` then deploys the playbook's, with the kept values/,
+  )
+  isJoinBroken = false
+  await type(0, 'resume')
+  expect(getWeb()?.TaskTemplate.ContainerSpec.Image).toContain('nginx:1.29')
+})
+
+it('kept replicas run after the restore of a lost swarm', async () => {
+  await openSite('{ replicas: [web] }')
+  await type(0, 'apply site.yml --yes')
+  Object.assign(getWeb()?.Mode ?? {}, { Replicated: { Replicas: 3 } })
+  await type(0, 'backup create site.yml --yes')
+  site.reinstall(['m1', 'w1'])
+  await type(0, 'restore site.yml')
+  expect(getWeb()?.Mode.Replicated?.Replicas).toBe(3)
+})
