@@ -143,6 +143,7 @@ const nodeScripts: { readonly [name: string]: (call: Call) => Exit } = {
     return exit(0, `${partName}: ${result.replace(/^(1 \w+)s in/, '$1 in')}; the backup had ${expected}\n`)
   },
   bar: () => exit(0),
+  room: () => exit(0),
   begin: discardTrial,
   discard: discardTrial,
   verdict: ({ simulation, host, args: [, archive = ''] }) =>

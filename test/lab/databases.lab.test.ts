@@ -246,9 +246,8 @@ describe.skipIf(reason !== undefined)('known databases on a real swarm', () => {
     )
     // The dump would fit, and the loaded database would not.
     await leaveFree(140)
-    expect(await withWriters(type(15, ...restore))).toMatch(
-      /the restore needs \d+ MB on \/var\/lib\/docker\/volumes/,
-    )
+    const refused = await withWriters(type(15, ...restore))
+    expect(refused).toMatch(/the restore needs \d+ MB on \/var\/lib\/docker\/volumes/)
 
     await leaveFree(400)
     const shrinkDuringLoad = until('the loader', 120_000, async () =>
@@ -264,7 +263,7 @@ describe.skipIf(reason !== undefined)('known databases on a real swarm', () => {
 
     await w1.must(`rm ${DISK}/ballast ${DISK}/more`)
     expect(await withWriters(type(0, 'resume'))).toContain('volume shop_orders: restored on trial')
-    await type(0, ...restore)
+    await type(0, 'resume', refused.match(/next: runbook resume (\S+)/)?.[1] ?? '')
     await expectEntries('postgres', 5000)
   })
 })

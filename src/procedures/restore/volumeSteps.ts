@@ -20,11 +20,13 @@ import {
   pauseServices,
   volumeScriptOp,
 } from '../../products/volumes/ops.ts'
-import { prepareScript, setAsideScript, swapScript } from '../../products/volumes/scripts.ts'
+import { prepareScript, roomScript, setAsideScript, swapScript } from '../../products/volumes/scripts.ts'
 import { pickStackManager } from '../apply/stacks/survey.ts'
 import { buildFillOps, type Filling, findLoading, listSizeArgs } from './fillVolume.ts'
 import { LEFT_BEHIND, restoreFolderOf, type RestoreSource, SET_ASIDE } from './steps.ts'
 import { chooseVolumeTargets, type VolumeTarget } from './volumeTargets.ts'
+
+const LONG = { timeoutSeconds: 3600 }
 
 /** Returns the manager through which the volumes are restored. A restored swarm has only one at first. */
 export function pickRestoreManager(topology: Topology, facts: Facts, { set }: RestoreSource): HostName {
@@ -58,11 +60,15 @@ export function buildVolumeRestoreSteps(
     group: hasData && targets.length > 0 ? 'restore volumes' : undefined,
   })
   const loaded = targets.filter(target => !keepsCopy(topology, facts, target))
+  // A node that has no engine yet is measured when its volume is restored.
+  const measurable = loaded.filter(
+    ({ located, host }) => located.is !== 'none' && lookUpAnswer(volumeCopiesQuery(topology, host), facts),
+  )
   return [
     ...steps.map(step => {
       if (step.kind !== 'volume.stop') return step
       const stop = withAnonymousVolumesSetAside(topology, facts, services, step)
-      return { ...stop, run: [...buildRoomOps(topology, facts, source, loaded), ...stop.run] }
+      return { ...stop, run: [...buildRoomOps(source, measurable), ...stop.run] }
     }),
     ...loaded.flatMap(target => buildCountStep(topology, manager, target)),
   ]
@@ -123,23 +129,13 @@ function identifyRestore({ set }: RestoreSource, { located, volume, part, host }
   return { restore, copyId: digest([restore, part.sha256, volume.decision?.load ?? '']).slice(0, 12) }
 }
 
-/** Builds the ops that check each node's room for all its volumes, while the services still run. A node without an engine is checked later. */
-function buildRoomOps(
-  topology: Topology,
-  facts: Facts,
-  source: RestoreSource,
-  targets: readonly VolumeTarget[],
-) {
-  const measurable = targets.filter(
-    ({ located, host }) => located.is !== 'none' && lookUpAnswer(volumeCopiesQuery(topology, host), facts),
+/** Builds an op for each node that checks the room for all its volumes, while their services still run. */
+function buildRoomOps(source: RestoreSource, targets: readonly VolumeTarget[]) {
+  const listArgs = (target: VolumeTarget) =>
+    listSizeArgs(locateFilling(source, target)).concat(identifyRestore(source, target).copyId)
+  return [...groupByKey(targets, ({ host }) => host)].map(([host, ofHost]) =>
+    volumeScriptOp(host, roomScript, 'room', ofHost.flatMap(listArgs), LONG),
   )
-  return [...groupByKey(measurable, ({ host }) => host)].map(([host, ofHost]) => {
-    const args = ofHost.flatMap(target => [
-      ...listSizeArgs(locateFilling(source, target)),
-      identifyRestore(source, target).copyId,
-    ])
-    return volumeScriptOp(host, prepareScript, 'prepare', args, { timeoutSeconds: 3600 })
-  })
 }
 
 function buildRestoreStep(
@@ -181,15 +177,11 @@ function buildRestoreStep(
     needs: [],
     run: [
       hold,
-      volumeScriptOp(host, prepareScript, 'prepare', [...listSizeArgs(filling), ''], {
-        timeoutSeconds: 3600,
-      }),
+      volumeScriptOp(host, prepareScript, 'prepare', [...listSizeArgs(filling), ''], LONG),
       ...buildFillOps(topology, manager, source, filling),
       // Holding the services again removes the copy of the service that has loaded a dump.
       hold,
-      volumeScriptOp(host, swapScript, 'swap', [name, filling.staging, stack.name, copyId], {
-        timeoutSeconds: 3600,
-      }),
+      volumeScriptOp(host, swapScript, 'swap', [name, filling.staging, stack.name, copyId], LONG),
       rehome,
     ],
     goal: [{ ...usesQuery(topology, manager), is: { volumes: { [name]: { home: { restore } } } } }],

@@ -2,7 +2,7 @@
 import { COUNT_FAILED } from '../../findings/volumes.ts'
 import { WARN_OF_CHANGES } from '../backupSets/dataScripts.ts'
 import { SQLITE } from './databases.ts'
-import { ROOM } from './room.ts'
+import { ROOM, VOLUME_MB } from './room.ts'
 import { VOLUMES } from './scripts.ts'
 
 /** The times that fit into a tar header: from 1970 to 2242. */
@@ -34,7 +34,7 @@ find_volume "$1" || fail "there is no volume $1 on this host"
 began=$(date +%s.%N)
 pack --directory "$data"
 warn_of_changes "volume $1" "$data" "$began"
-echo "megabytes $(measure_volume)" >&2
+echo "megabytes ${VOLUME_MB}" >&2
 echo "count $files" >&2`
 
 /**
@@ -82,7 +82,7 @@ while IFS= read -r path; do
 done <databases
 count_sqlite "$scratch/new" databases || warn_of_uncounted "volume $1"
 pack --anchored --no-wildcards --exclude-from=replaced --transform='s,^new/,./,S' --null --files-from=snapshots --directory "$data"
-echo "megabytes $(measure_volume)" >&2
+echo "megabytes ${VOLUME_MB}" >&2
 echo "count $rows" >&2`
 
 /** Arguments: the staging volume, the archive, its count, the name to print, and the count's unit: files, or rows of SQLite. */

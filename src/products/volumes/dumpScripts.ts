@@ -2,6 +2,7 @@
 import { LOAD_COMPLAINED } from '../../findings/volumes.ts'
 import { RUN_USER_COMMAND } from '../backupSets/dataScripts.ts'
 import { API } from '../stacks/scripts.ts'
+import { VOLUME_MB } from './room.ts'
 import { ANONYMOUS, LOADER_NAME, SERVICE_LABEL, VOLUMES } from './scripts.ts'
 
 const DUMP_END = 'runbook-dump-ends-here-5b1f0c7e'
@@ -48,7 +49,7 @@ find_container "$1" "$2"
 [ -z "$4" ] || count_rows "$4"
 print_dump "$3" || fail "the dump of volume $1 has failed, or was cut off"
 note_count "$1" a-x
-! find_volume "$1" || echo "megabytes $(measure_volume)" >&2
+! find_volume "$1" || echo "megabytes ${VOLUME_MB}" >&2
 [ -z "$4" ] || echo "count $rows" >&2`
 
 /**

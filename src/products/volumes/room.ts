@@ -2,6 +2,8 @@
 import { SPARE_MB } from '../backupSets/scripts.ts'
 
 const LEAST_SPARE_MB = 128
+/** The megabytes that the folder `$data` takes on its disk. */
+export const VOLUME_MB = '$(du -sm "$data" 2>/dev/null | cut -f 1)'
 
 /**
  * - `claim FOLDER MB` prints a line `MB FREE SPARE DEVICE MOUNT` about the disk on which the folder lies, or will lie.
@@ -51,6 +53,6 @@ export const SIZE_COPY = `${ROOM}
 volumes=$(docker info --format '{{.DockerRootDir}}')/volumes || exit
 size_copy() {
   size=$2
-  if [ -z "$size" ] && find_volume "$1"; then size=$(measure_volume); fi
+  if [ -z "$size" ] && find_volume "$1"; then size=${VOLUME_MB}; fi
   [ "\${size:-0}" -gt "$3" ] || size=$3
 }`

@@ -2,7 +2,7 @@
 import { STACK_LABEL } from '../stacks/compose/spec.ts'
 import { API, SEND_REQUESTS, SHOW_FAILED_TASK } from '../stacks/scripts.ts'
 import { NO_STACK } from './declared.ts'
-import { SIZE_COPY } from './room.ts'
+import { SIZE_COPY, VOLUME_MB } from './room.ts'
 
 /** The label of the configs in which a swarm records where a volume lies. Its value is the volume's name. */
 export const HOME_LABEL = 'runbook.volume'
@@ -20,7 +20,6 @@ const FOLDER_MARKS = '/var/lib/runbook/restored-folders'
 /**
  * - `find_volume NAME` sets `$data` to the volume's folder and `$mark` to the path of its mark, or returns 1 if there is none.
  *   A second argument is the engine's answer about it, followed by the status.
- * - `measure_volume` prints the megabytes that `$data` takes on its disk.
  * - `await_unused NAME` waits until no container runs with the volume.
  */
 export const VOLUMES = `${API}
@@ -46,7 +45,6 @@ is_filled() {
   first=$(find "$data" -mindepth 1 -print -quit) || [ -n "$first" ] || exit
   [ -n "$first" ]
 }
-measure_volume() { du -sm "$data" 2>/dev/null | cut -f 1; }
 await_unused() {
   for _ in $(seq 120); do
     users=$(docker ps --format '{{.Names}}' --filter "volume=$1") || exit
@@ -206,16 +204,16 @@ echo "$reason" >&2
 ${SHOW_FAILED_TASK}`
 
 /**
- * Clears what an earlier attempt has left, and checks the room for the largest archive and all new copies.
+ * Checks the room for the largest archive and all new copies. What an earlier attempt has left counts towards them.
  * Six arguments for each volume: the staging volume, the archive's path, its megabytes, the volume, the megabytes that its data took
  * or '', and the id of its new copy or ''. A copy with that id is in place, and needs no more room.
  * A bind mount's copy goes on to the folder's disk. What a mount point had goes to the disk around it.
  */
-export const prepareScript = `${VOLUMES}
+export const roomScript = `${VOLUMES}
 ${SIZE_COPY}
 claim_folder() {
   if mountpoint -q "$data"; then
-    claim "$data" "$size" && claim "\${data%/*}/" "$(measure_volume)"
+    claim "$data" "$size" && claim "\${data%/*}/" "${VOLUME_MB}"
   elif [ "$(claim "\${data%/*}/" 0 | cut -d ' ' -f 4-)" != "$(claim "$volumes" 0 | cut -d ' ' -f 4-)" ]; then
     claim "\${data%/*}/" "$size"
   fi
@@ -223,10 +221,11 @@ claim_folder() {
 claims=$(
   spool=\${2%/*} largest=0
   while [ $# -gt 0 ]; do
-    remove_volume "$1" && rm -f "$2" && (umask 077 && mkdir -p "$spool") || exit
+    staged=0
+    ! find_volume "$1" || staged=${VOLUME_MB}
     if ! { find_volume "$4" && grep -qsxF -e "$6" "$mark"; }; then
-      [ "$3" -le $largest ] || largest=$3
-      size_copy "$4" "$5" "$3" && claim "$volumes" "$size" || exit
+      [ "$3" -le $largest ] || [ -e "$2" ] || largest=$3
+      size_copy "$4" "$5" "$3" && claim "$volumes" $((size - \${staged:-0})) || exit
       [ "$4" = "\${4#/}" ] || claim_folder || exit
     fi
     shift 6
@@ -234,6 +233,11 @@ claims=$(
   claim "$spool" $largest
 ) || exit
 echo "$claims" | require_room 'the restore'`
+
+/** Takes the arguments of `roomScript` for one volume. Clears what an earlier attempt has left, and checks the room. */
+export const prepareScript = `${VOLUMES}
+remove_volume "$1" && rm -f "$2" && (umask 077 && mkdir -p "\${2%/*}") || exit
+${roomScript}`
 
 /**
  * Shell functions that put `$staged` in the place of `$live`. A bind mount's data first goes to its own disk. A mount point

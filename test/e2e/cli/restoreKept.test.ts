@@ -60,12 +60,13 @@ it.each(['restore', 'resume'])('a kept variable runs after the %s of a lost swar
   expect(getWeb()?.TaskTemplate.ContainerSpec.Image).toContain('nginx:1.29')
 })
 
-it('kept replicas run after the restore of a lost swarm', async () => {
+it('kept replicas run after the restore of a lost swarm whose stack was edited', async () => {
   await openSite('{ replicas: [web] }')
   await type(0, 'apply site.yml --yes')
   Object.assign(getWeb()?.Mode ?? {}, { Replicated: { Replicas: 3 } })
   await type(0, 'backup create site.yml --yes')
   site.reinstall(['m1', 'w1'])
+  writeFileSync(join(site.folder, 'site.yml'), describeSite('{ replicas: [web] }').replace('1.27', '1.28'))
   await type(0, 'restore site.yml')
   expect(getWeb()?.Mode.Replicated?.Replicas).toBe(3)
 })

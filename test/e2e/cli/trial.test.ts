@@ -100,7 +100,7 @@ it.each(['resume', 'resume --replan'])(
 it('a restore without room stops no service', async () => {
   await openShop()
   await type(0, 'backup create FILE --yes')
-  answers = { prepare: { code: 3, err: 'runbook: the restore needs 9 MB on /data' } }
+  answers = { room: { code: 3, err: 'runbook: the restore needs 9 MB on /data' } }
   scripts = []
   expect(await type(15, 'restore FILE --volume orders')).toContain('needs 9 MB on /data')
   expect(scripts).not.toContain('runbook-volume-hold')

@@ -20,7 +20,7 @@ import {
 } from '../../../../src/products/volumes/copyScripts.ts'
 import { loadScript } from '../../../../src/products/volumes/dumpScripts.ts'
 import { listLoaderMounts } from '../../../../src/products/volumes/loaderMounts.ts'
-import { prepareScript } from '../../../../src/products/volumes/scripts.ts'
+import { roomScript } from '../../../../src/products/volumes/scripts.ts'
 import {
   beginScript,
   discardScript,
@@ -91,9 +91,9 @@ describe('room', () => {
 esac`
     writeFileSync(inBench('bin/df'), `#!/bin/sh\n${df}`, { mode: 0o755 })
   }
-  const prepare = async (...restores: (readonly [volume: string, size: string])[]) => {
+  const checkRoom = async (...restores: (readonly [volume: string, size: string])[]) => {
     const args = restores.flatMap(([volume, size]) => ['new', archive, '1', volume, size, 'id'])
-    return (await sh.run(prepareScript, args)).stderr
+    return (await sh.run(roomScript, args)).stderr
   }
 
   it("is measured on the volumes' disk, for what the loaded data takes", async () => {
@@ -101,21 +101,29 @@ esac`
     expect((await sh.run(beginScript, ['db.trial', archive, '1', 'db', '700'])).stderr).toContain(
       'the trial needs 700 MB on /volumes',
     )
-    expect(await prepare(['db', '400'])).toBe('')
-    expect(await prepare(['db', '400'], ['other', '300'])).toContain('the restore needs 700 MB on /volumes')
+    expect(await checkRoom(['db', '400'])).toBe('')
+    expect(await checkRoom(['db', '400'], ['other', '300'])).toContain('the restore needs 700 MB on /volumes')
     writeFileSync(inBench('volumes/db/runbook-restored'), 'id\n')
-    expect(await prepare(['db', '400'], ['other', '300'])).toBe('')
+    expect(await checkRoom(['db', '400'], ['other', '300'])).toBe('')
   })
 
   it('is that of the live volume, if a set does not say', async () => {
     mountDisks(1026)
     writeFileSync(live('table'), Buffer.alloc(3e6, 1))
-    expect(await prepare(['db', ''])).toContain('the restore needs 3 MB on /volumes')
+    expect(await checkRoom(['db', ''])).toContain('the restore needs 3 MB on /volumes')
+  })
+
+  it('that an interrupted restore has filled counts, and stays filled for its resume', async () => {
+    mountDisks(1026)
+    mkdirSync(inBench('volumes/new/_data'), { recursive: true })
+    writeFileSync(inBench('volumes/new/_data/table'), Buffer.alloc(3e6, 1))
+    expect(await checkRoom(['db', '5'])).toBe('')
+    expect(await checkRoom(['db', '6'])).toContain('the restore needs 3 MB on /volumes')
   })
 
   it("is also measured on a bind mount's disk, even if its folder is gone", async () => {
     mountDisks(5000)
-    expect(await prepare([inBench('binds/gone/db'), '100'])).toContain('needs 100 MB on /my binds')
+    expect(await checkRoom([inBench('binds/gone/db'), '100'])).toContain('needs 100 MB on /my binds')
   })
 
   it('is measured by the backup', async () => {
