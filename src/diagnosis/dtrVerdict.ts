@@ -13,10 +13,7 @@ export interface DtrDiagnosis {
   readonly hasEvenReplicaCount: boolean
   readonly vanishedIds: readonly string[]
   readonly leftoverIds: readonly string[]
-  readonly failedIds: readonly string[]
   readonly stoppedIds: readonly string[]
-  /** Ids of the DTR replicas that an interrupted install or join left incomplete. */
-  readonly incompleteIds: readonly string[]
   readonly healthyIds: readonly string[]
 }
 
@@ -68,9 +65,7 @@ export function diagnoseRegistry(membership: DtrMembership): DtrDiagnosis {
     hasEvenReplicaCount: membership.members.length > 0 && membership.members.length % 2 === 0,
     vanishedIds: listIdsInState('ghost'),
     leftoverIds: membership.leftovers.map(({ id }) => id),
-    failedIds: listIdsInState('failed'),
     stoppedIds: listIdsInState('stopped'),
-    incompleteIds: listIdsInState('half'),
     healthyIds: listIdsInState('healthy'),
   }
   return { verdict: classifyRegistryHealth(membership, details.healthyIds.length), ...details }

@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto'
 import type { Change, Check, Command, HostName, Step, StepId, Op } from '../plan/step.ts'
 import type { PackageManager } from '../playbook/topology.ts'
 import { aptScript } from './apt.ts'
@@ -28,31 +27,6 @@ export function execOp(argv: Command['argv'], timeoutSeconds: number, on?: HostN
 
 export function fileDigestCheck(host: HostName, path: string, sha256: string, mode: string): Check {
   return { fact: 'os.file', host, args: { path }, is: { kind: 'file', mode, sha256 } }
-}
-
-/** Builds a step that writes a file. Not for secrets, because the file's checksum must be known at planning time. */
-export function writeFileStep(
-  place: StepPlacement,
-  options: {
-    readonly path: string
-    readonly mode: string
-    readonly content: string | { readonly file: string; readonly sha256: string }
-    readonly title: string
-  },
-): Step {
-  const { content, mode, path } = options
-  const sha256 =
-    typeof content === 'string' ? createHash('sha256').update(content).digest('hex') : content.sha256
-  return {
-    ...stepDefaults,
-    ...place,
-    id: `os.file@${place.host}:${path}`,
-    title: options.title,
-    goal: [fileDigestCheck(place.host, path, sha256, mode)],
-    run: [{ write: path, content, mode }],
-    withinSeconds: 5,
-    takes: { p50Seconds: 1, p90Seconds: 3 },
-  }
 }
 
 export function serviceRunningCheck(host: HostName, name: string): Check {

@@ -54,12 +54,3 @@ export function createVirtualClock(startMs: number): VirtualClock & {
       }),
   }
 }
-
-/** Creates a clock that runs `factor` times faster than real time, for the demo. */
-export function createScaledClock(startMs: number, factor: number): VirtualClock {
-  const realStartMs = performance.now()
-  return {
-    now: () => Math.round(startMs + (performance.now() - realStartMs) * factor),
-    sleep: ms => new Promise(resolve => setTimeout(resolve, ms / factor)),
-  }
-}

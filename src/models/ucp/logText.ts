@@ -49,16 +49,6 @@ export function formatLogLine(level: 'info' | 'warning' | 'error' | 'fatal', mes
   return `time="2024-01-01T00:00:00Z" level=${level} msg=${JSON.stringify(message)}`
 }
 
-/** Formats a log line as UCP prints it on a terminal: `INFO[0004] text`. */
-export function formatTerminalLogLine(
-  level: 'info' | 'warning' | 'error' | 'fatal',
-  seconds: number,
-  message: string,
-): string {
-  const short = { info: 'INFO', warning: 'WARN', error: 'ERRO', fatal: 'FATA' }[level]
-  return `${short}[${String(seconds).padStart(4, '0')}] ${message}`
-}
-
 export function nameConflictMessage(): string {
   return `docker: Error response from daemon: Conflict. The container name "/ucp" is already in use by container "${'0'.repeat(64)}". You have to remove (or rename) that container to be able to reuse that name.\nSee 'docker run --help'.\n`
 }

@@ -4,10 +4,6 @@ import type { Topology } from '../../playbook/topology.ts'
 import { checkS3Endpoint } from './s3Rules.ts'
 
 export function listStorageRuleFindings(topology: Topology): readonly Finding[] {
-  return checkStorageSpec(topology)
-}
-
-function checkStorageSpec(topology: Topology): readonly Finding[] {
   const { storage, dtr, registry } = topology
   if (storage.kind === 's3' && (dtr || registry)) return checkS3Storage(topology, storage)
   if (dtr === undefined) return []

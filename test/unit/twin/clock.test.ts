@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { createScaledClock, createVirtualClock } from '../../../src/twin/clock.ts'
+import { createVirtualClock } from '../../../src/twin/clock.ts'
 
 describe('virtual time', () => {
   it('wakes everybody in the order of their times, ties in the order they went to sleep', async () => {
@@ -57,15 +57,4 @@ describe('virtual time', () => {
     await createVirtualClock(0).sleep(86_400_000)
     expect(performance.now() - startedMs).toBeLessThan(1000)
   })
-})
-
-it('time sped up goes by as many times as fast as real time', async () => {
-  const clock = createScaledClock(5000, 100)
-  expect(clock.now()).toBeGreaterThanOrEqual(5000)
-  const realMs = performance.now()
-  const fromMs = clock.now()
-  await clock.sleep(2000)
-  const tookMs = performance.now() - realMs
-  expect(tookMs).toBeLessThan(1500)
-  expect(clock.now() - fromMs).toBeGreaterThanOrEqual(1900)
 })

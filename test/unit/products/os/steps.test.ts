@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { createBareHost, getOsState } from '../../../../src/os/bareHost.ts'
 import { os } from '../../../../src/procedures/catalog/os.ts'
-import { writeFileStep, startServiceStep } from '../../../../src/os/steps.ts'
+import { startServiceStep } from '../../../../src/os/steps.ts'
 import type { Plan, Step } from '../../../../src/plan/step.ts'
 import { simulateRun } from '../../../../src/twin/play.ts'
 
@@ -26,27 +26,6 @@ function planOf(steps: readonly Step[]): Plan {
 }
 
 describe('steps of the operating system', () => {
-  it('put a file in place once, with its mode', async () => {
-    const plan = planOf([
-      writeFileStep(place, { path: '/etc/motd', mode: '0600', content: 'hello\n', title: 'Greet' }),
-    ])
-    const first = await simulateRun(plan, stage(), { guardProbes: true })
-    expect(first.simulation.hosts['h1']?.files['/etc/motd']).toEqual({ content: 'hello\n', mode: '0600' })
-    const again = await simulateRun(plan, { ...stage(), simulation: first.simulation }, {})
-    expect(again.run.steps.get('os.file@h1:/etc/motd')).toMatchObject({ state: 'done', how: 'already' })
-  })
-
-  it('put back a file that somebody changed', async () => {
-    const plan = planOf([
-      writeFileStep(place, { path: '/etc/motd', mode: '0644', content: 'hello\n', title: 'Greet' }),
-    ])
-    const changed = stage()
-    changed.simulation.hosts.h1.files['/etc/motd'] = { content: 'bye\n', mode: '0644' }
-    expect((await simulateRun(plan, changed, {})).simulation.hosts['h1']?.files['/etc/motd']?.content).toBe(
-      'hello\n',
-    )
-  })
-
   it('start a unit, also at boot', async () => {
     const plan = planOf([startServiceStep(place, { name: 'web', title: 'Serve' })])
     const done = await simulateRun(plan, stage(), { guardProbes: true })

@@ -1,11 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { FATAL_LINE } from '../../../../src/products/docker/api.ts'
-import {
-  buildInstallLogLines,
-  formatInstallLog,
-  formatLogLine,
-  formatTerminalLogLine,
-} from '../../../../src/models/ucp/logText.ts'
+import { buildInstallLogLines, formatInstallLog, formatLogLine } from '../../../../src/models/ucp/logText.ts'
 import { recordedText } from '../os/recorded.ts'
 
 const told = {
@@ -48,7 +43,7 @@ describe('fatal lines', () => {
       'FATA[0461] unable to find local task container ',
     ])
     expect(fatal.test(formatLogLine('fatal', 'no'))).toBe(true)
-    expect(fatal.test(formatTerminalLogLine('fatal', 3, 'no'))).toBe(true)
+    expect(fatal.test('FATA[0003] no')).toBe(true)
     expect(fatal.test('\u001b[31mFATA\u001b[0m[0003] no')).toBe(true)
     expect(fatal.test('{"level":"fatal","msg":"no","time":"2024-01-01T00:00:00Z"}')).toBe(true)
   })
