@@ -3,7 +3,13 @@ import { exit } from '../../os/exit.ts'
 import type { Exit } from '../../plan/fact.ts'
 import { FINISHING_MARKER, RESTORING_MARKER } from '../../products/backupSets/scripts.ts'
 import type { Simulation, MutableJson, PendingCommand } from '../../twin/simulation.ts'
-import { ensureEngineState, isNodeUp, findSwarmOfHost, type SimulatedSwarm } from '../state/docker.ts'
+import {
+  ensureEngineState,
+  isNodeUp,
+  findSwarmOfHost,
+  type SimulatedSwarm,
+  createRunningContainer,
+} from '../state/docker.ts'
 import { unpackTextTar } from '../state/textTar.ts'
 import { splitImageTag, type SimulatedUcp } from '../state/ucp.ts'
 import { listSimulatedUcpContainers, sha256 } from '../ucp/bootstrapper.ts'
@@ -134,13 +140,7 @@ export function simulateUcpRestore(
   if (state === undefined) return fatal('unable to parse the backup file')
   if (majorMinorOf(state.version) !== majorMinorOf(version))
     return fatal(`the backup is of ${state.version}, this is ${version}`)
-  engine.containers['ucp'] = {
-    image,
-    startsMs: simulation.clockMs,
-    healthyMs: null,
-    exitCode: null,
-    labels: {},
-  }
+  engine.containers['ucp'] = createRunningContainer(simulation, image)
   return {
     tookMs: 120_000,
     finish(laterSimulation) {

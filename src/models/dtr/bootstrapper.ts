@@ -20,6 +20,7 @@ import {
   readEngineState,
   findSwarmOfHost,
   findHostByHostname,
+  createRunningContainer,
 } from '../state/docker.ts'
 import { type SimulatedDtr, getSimulatedDtr } from '../state/dtr.ts'
 import { unpackTextTar } from '../state/textTar.ts'
@@ -176,13 +177,7 @@ function simulateNewReplica(
   if (joinFailure) return joinFailure
   const { containers, volumes } = ensureEngineState(simulation, host)
   const [, version] = splitImageTag(image)
-  containers['dtr-phase2'] = {
-    image,
-    startsMs: simulation.clockMs,
-    healthyMs: null,
-    exitCode: null,
-    labels: {},
-  }
+  containers['dtr-phase2'] = createRunningContainer(simulation, image)
   for (const name of VOLUMES) volumes[`dtr-${name}-${id}`] = { driver: 'local', options: {}, files: {} }
   const dtr = getSimulatedDtr(simulation)
   const nfsUrl = verb === 'install' ? flag('--nfs-storage-url') : stringOrEmpty(dtr?.storage['url'])

@@ -14,6 +14,11 @@ export interface SimulatedContainer {
   labels: { [name: string]: string }
 }
 
+/** Creates a container that starts now, and has no health check. */
+export function createRunningContainer(simulation: Simulation, image: string): SimulatedContainer {
+  return { image, startsMs: simulation.clockMs, healthyMs: null, exitCode: null, labels: {} }
+}
+
 /** State of a simulated Docker Engine, stored in the host's `state.docker`. */
 export interface EngineState {
   /** Id of the swarm that this Docker Engine belongs to, or null if it is in no swarm. */

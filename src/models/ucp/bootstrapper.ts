@@ -13,6 +13,7 @@ import {
   startSwarm,
   findSwarmOfHost,
   type SimulatedGlobalService,
+  createRunningContainer,
 } from '../state/docker.ts'
 import {
   splitImageTag,
@@ -64,13 +65,7 @@ export function simulateBootstrapper(
     return fatalExit('this node is a worker of a swarm: UCP is installed on a manager')
   if (isImageMissingWithPullDisabled(flags, image, host, simulation))
     return fatalExit(`images of ${image} are missing on this node`)
-  engine.containers['ucp'] = {
-    image,
-    startsMs: simulation.clockMs,
-    healthyMs: null,
-    exitCode: null,
-    labels: {},
-  }
+  engine.containers['ucp'] = createRunningContainer(simulation, image)
   // A test can make the simulated installer exit with an error before UCP is fully deployed.
   const failsEarly = simulation.shared['ucpTrouble'] === 'leaves'
   const finish = failsEarly ? failInstallEarly : finishInstall
@@ -118,13 +113,10 @@ function failInstallEarly(
   finishInstall(simulation, host, image, flags, line)
   for (const agent of findSwarmOfHost(simulation, host)?.swarm.agents ?? [])
     agent.sinceMs = simulation.clockMs + 60_000
-  ensureEngineState(simulation, host).containers['ucp-manager-agent.1'] = {
-    image: image.replace(/ucp:/, 'ucp-agent:'),
-    startsMs: simulation.clockMs,
-    healthyMs: null,
-    exitCode: null,
-    labels: {},
-  }
+  ensureEngineState(simulation, host).containers['ucp-manager-agent.1'] = createRunningContainer(
+    simulation,
+    image.replace(/ucp:/, 'ucp-agent:'),
+  )
   return fatalExit('lost contact with the engine')
 }
 
@@ -265,13 +257,7 @@ function simulateUpgrade(
     return fatalExit(`images of ${image} are missing on this node`)
   if (minor(version) >= 3 && !flags.has('--force-recent-backup') && ucp.backedUpMs === undefined)
     return fatalExit('no recent backup of this cluster was found')
-  engine.containers['ucp'] = {
-    image,
-    startsMs: simulation.clockMs,
-    healthyMs: null,
-    exitCode: null,
-    labels: {},
-  }
+  engine.containers['ucp'] = createRunningContainer(simulation, image)
   return {
     tookMs: UPGRADE_TAKES_MS,
     goesOn: true,

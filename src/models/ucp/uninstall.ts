@@ -2,7 +2,12 @@ import { exit } from '../../os/exit.ts'
 import type { Exit } from '../../plan/fact.ts'
 import { CERTIFICATE_VOLUME } from '../../products/ucp/commands.ts'
 import type { Simulation, PendingCommand } from '../../twin/simulation.ts'
-import { ensureEngineState, findNodeOfHost, findSwarmOfHost } from '../state/docker.ts'
+import {
+  ensureEngineState,
+  findNodeOfHost,
+  findSwarmOfHost,
+  createRunningContainer,
+} from '../state/docker.ts'
 import { getSimulatedUcp, deleteKeysWhere } from '../state/ucp.ts'
 import { fatalExit } from './bootstrapper.ts'
 import { nameConflictMessage, formatLogLine } from './logText.ts'
@@ -24,13 +29,7 @@ export function simulateUninstall(
   if (args[args.indexOf('--id') + 1] !== ucp.swarm)
     return fatalExit('the instance id does not match the one of this cluster')
   const image = `${ucp.repository}:${ucp.version}`
-  engine.containers['ucp'] = {
-    image,
-    startsMs: simulation.clockMs,
-    healthyMs: null,
-    exitCode: null,
-    labels: {},
-  }
+  engine.containers['ucp'] = createRunningContainer(simulation, image)
   return {
     tookMs: TAKES_MS,
     finish: laterSimulation =>

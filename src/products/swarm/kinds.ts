@@ -2,6 +2,29 @@ import type { KindPage } from '../../plan/kind.ts'
 
 const ADMIN_GUIDE = 'https://docs.docker.com/engine/swarm/admin_guide/'
 
+/** The pages of the steps by which a node departs, which are the same with and without UCP. */
+export const departurePages = {
+  drain: {
+    title: 'Drain a swarm node before it is removed',
+    when: 'A node was removed from the playbook and its host is reachable.',
+    does: 'Drains the node and waits until all of its tasks have stopped.',
+    care: 'Tasks move to other nodes. A rollback makes the node active again.',
+    mayInterrupt: 'the tasks on each drained node, which move to other nodes',
+  },
+  leave: {
+    title: 'Make a node leave the swarm',
+    when: 'A node that is being removed has been drained.',
+    does: 'Makes the host leave the swarm with `docker swarm leave`. --force is not needed, because managers are demoted to workers first.',
+    care: 'Cannot be undone: joining again creates a new node.',
+  },
+  strikeLeft: {
+    title: "Remove a departed node from the swarm's node list",
+    when: 'After the node left the swarm itself.',
+    does: 'Waits until the managers list the node as down, then runs `docker node rm` without --force.',
+    care: 'Cannot be undone.',
+  },
+}
+
 export const swarmStepKinds: readonly KindPage[] = [
   {
     kind: 'swarm.init',
@@ -59,28 +82,9 @@ export const swarmStepKinds: readonly KindPage[] = [
     care: 'With autolock on, a manager whose engine restarts takes no part until it is unlocked. Where runbook restarts an engine, it unlocks it; for all other restarts there is `runbook recover swarm-locked`.',
     sources: ['https://docs.docker.com/engine/swarm/swarm_manager_locking/'],
   },
-  {
-    kind: 'swarm.drain',
-    title: 'Drain a swarm node before it is removed',
-    when: 'A node was removed from the playbook and its host is reachable.',
-    does: 'Drains the node and waits until all of its tasks have stopped.',
-    care: 'Tasks move to other nodes. A rollback makes the node active again.',
-    mayInterrupt: 'the tasks on each drained node, which move to other nodes',
-  },
-  {
-    kind: 'swarm.leave',
-    title: 'Make a node leave the swarm',
-    when: 'A node that is being removed has been drained.',
-    does: 'Makes the host leave the swarm with `docker swarm leave`. --force is not needed, because managers are demoted to workers first.',
-    care: 'Cannot be undone: joining again creates a new node.',
-  },
-  {
-    kind: 'swarm.strikeLeft',
-    title: "Remove a departed node from the swarm's node list",
-    when: 'After the node left the swarm itself.',
-    does: 'Waits until the managers list the node as down, then runs `docker node rm` without --force.',
-    care: 'Cannot be undone.',
-  },
+  { kind: 'swarm.drain', ...departurePages.drain },
+  { kind: 'swarm.leave', ...departurePages.leave },
+  { kind: 'swarm.strikeLeft', ...departurePages.strikeLeft },
   {
     kind: 'swarm.strike',
     title: 'Remove a node from the swarm without contacting its host',

@@ -1,4 +1,5 @@
 import type { KindPage } from '../../plan/kind.ts'
+import { departurePages } from '../swarm/kinds.ts'
 
 export const ucpStepKinds: readonly KindPage[] = [
   {
@@ -113,28 +114,9 @@ export const ucpStepKinds: readonly KindPage[] = [
       'https://github.com/docker/docs/commits/main/ee/ucp/admin/configure/scale-your-cluster.md',
     ],
   },
-  {
-    kind: 'ucp.drain',
-    title: 'Drain a swarm node before it is removed',
-    when: 'A node was removed from the playbook and its host is reachable.',
-    does: 'Drains the node and waits until all of its tasks have stopped.',
-    care: 'Tasks move to other nodes. A rollback makes the node active again.',
-    mayInterrupt: 'the tasks on each drained node, which move to other nodes',
-  },
-  {
-    kind: 'ucp.leave',
-    title: 'Make a node leave the swarm',
-    when: 'A node that is being removed has been drained.',
-    does: 'Makes the host leave the swarm with `docker swarm leave`. --force is not needed, because managers are demoted to workers first.',
-    care: 'Cannot be undone: joining again creates a new node.',
-  },
-  {
-    kind: 'ucp.strikeLeft',
-    title: "Remove a departed node from the swarm's node list",
-    when: 'After the node left the swarm itself.',
-    does: 'Waits until the managers list the node as down, then runs `docker node rm` without --force.',
-    care: 'Cannot be undone.',
-  },
+  { kind: 'ucp.drain', ...departurePages.drain },
+  { kind: 'ucp.leave', ...departurePages.leave },
+  { kind: 'ucp.strikeLeft', ...departurePages.strikeLeft },
   {
     kind: 'ucp.strike',
     title: 'Remove a node from the swarm without contacting its host',
