@@ -4,7 +4,7 @@ import { Quit } from '../adapters/terminal/exit.ts'
 import type { Io } from '../adapters/terminal/io.ts'
 import { localUserName } from '../hosts/login/localUser.ts'
 import { isObject } from '../plan/check.ts'
-import { getOwn } from '../plan/collections.ts'
+import { getOwn, mapValues } from '../plan/collections.ts'
 import type { AnswerType, Drill, Phase } from '../plan/drill.ts'
 import { decodeText } from '../plan/encoding.ts'
 import type { Json } from '../plan/step.ts'
@@ -66,11 +66,7 @@ export function buildSimulatedOperatorAnswers(drill: Drill): Answers {
       .filter(phase => needsHumanAnswer(phase, 'rehearse'))
       .map(phase => {
         const answer =
-          phase.kind === 'manual'
-            ? Object.fromEntries(
-                Object.entries(phase.expect).map(([name, type]) => [name, placeholderValues[type] ?? '']),
-              )
-            : true
+          phase.kind === 'manual' ? mapValues(phase.expect, type => placeholderValues[type] ?? '') : true
         return [phase.id, { by: 'the plan', answer, afterSeconds: phase.plannedSeconds ?? 60 }]
       }),
   )

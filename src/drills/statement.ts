@@ -1,6 +1,7 @@
-import { createHash, createPrivateKey, createPublicKey, type KeyObject, sign } from 'node:crypto'
+import { createPrivateKey, createPublicKey, type KeyObject, sign } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { Quit } from '../adapters/terminal/exit.ts'
+import { sha256Hex } from '../plan/canonical.ts'
 import { pickDrillComplianceFields } from '../plan/drill.ts'
 import { toUtf8 } from '../plan/encoding.ts'
 import { pickDrillConditions } from './report/content.ts'
@@ -20,7 +21,7 @@ export function buildInTotoStatement(report: DrillReport, json: string): object 
   return {
     _type: STATEMENT,
     subject: [
-      { name: `${report.id}/report.json`, digest: { sha256: sha256(json) } },
+      { name: `${report.id}/report.json`, digest: { sha256: sha256Hex(json) } },
       { name: `${report.id}/journal.jsonl`, digest: { sha256: report.journal } },
     ],
     predicateType: PREDICATE,
@@ -47,12 +48,10 @@ export function signDsseEnvelope(statement: object, keyFile: string): string {
   const isEdwards = key.asymmetricKeyType === 'ed25519' || key.asymmetricKeyType === 'ed448'
   const publicKey = createPublicKey(key).export({ type: 'spki', format: 'der' })
   const sig = sign(isEdwards ? null : 'sha256', preAuthEncoding, key).toString('base64')
-  const signatures = [{ keyid: sha256(publicKey), sig }]
+  const signatures = [{ keyid: sha256Hex(publicKey), sig }]
   const envelope = { payload: body.toString('base64'), payloadType: PAYLOAD_TYPE, signatures }
   return `${JSON.stringify(envelope, null, 1)}\n`
 }
-
-const sha256 = (data: string | Buffer): string => createHash('sha256').update(data).digest('hex')
 
 function readPrivateKey(file: string): KeyObject {
   try {

@@ -41,7 +41,11 @@ function createNotJsonError(value: unknown): TypeError {
 }
 
 export function digest(value: Json | object): Digest {
-  return createHash('sha256').update(canonicalJson(value)).digest('hex')
+  return sha256Hex(canonicalJson(value))
+}
+
+export function sha256Hex(data: string | Buffer): string {
+  return createHash('sha256').update(data).digest('hex')
 }
 
 const planDigestCache = new WeakMap<Plan, Digest>()

@@ -1,4 +1,3 @@
-import { getOrCompute } from '../plan/cached.ts'
 import { parseVersionNumbers } from '../plan/version.ts'
 
 export type UpgradeComponent = 'engine' | 'ucp' | 'dtr'
@@ -66,16 +65,9 @@ export function findViolatedCompatibilityRules(versions: VersionCombination): re
 
 /** Compares only the numbers that both versions have: '25.0' is not older than '25.0.12', but '25.0.3' is. */
 function isOlderThan(version: string, minimum: string): boolean {
-  const [actual, required] = [parseVersionCached(version), parseVersionCached(minimum)]
+  const [actual, required] = [parseVersionNumbers(version), parseVersionNumbers(minimum)]
   const firstDifference = actual.findIndex((number, i) => number !== (required[i] ?? number))
   return firstDifference >= 0 && (actual[firstDifference] ?? 0) < (required[firstDifference] ?? 0)
-}
-
-/** Cache of parsed versions; the search for an upgrade order compares the same versions many times. */
-const parsedVersions = new Map<string, readonly number[]>()
-
-function parseVersionCached(version: string): readonly number[] {
-  return getOrCompute(parsedVersions, version, () => parseVersionNumbers(version))
 }
 
 const componentNames: { readonly [component in UpgradeComponent]: string } = {

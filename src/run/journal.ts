@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto'
 import {
   closeSync,
   fstatSync,
@@ -12,6 +11,7 @@ import {
   writeSync,
 } from 'node:fs'
 import { dirname } from 'node:path'
+import { sha256Hex } from '../plan/canonical.ts'
 import type { HostName, StepId } from '../plan/step.ts'
 import type { Event } from './event.ts'
 
@@ -75,7 +75,7 @@ export function openJournal(path: string, past?: JournalContents, defersSync = f
   return {
     append(event) {
       const body = JSON.stringify({ ...event, prev: lastSum })
-      lastSum = sha256(body)
+      lastSum = sha256Hex(body)
       const line = Buffer.from(`${body.slice(0, -1)},"sum":"${lastSum}"}\n`)
       if (event.kind === 'sent-ahead')
         batchedSteps.set(event.host, new Set(event.steps.map(({ step }) => step)))
@@ -245,7 +245,7 @@ function parseAndVerifyJournalRecord(line: Buffer, location: string) {
   const body = Buffer.concat([line.subarray(0, checksumOffset), Buffer.from('}')])
   const [, sum] = CHECKSUM_SUFFIX.exec(line.subarray(checksumOffset).toString('latin1')) ?? []
   if (sum === undefined) throw new Error(`${location}: not a journal record`)
-  if (sha256(body) !== sum) throw new Error(`${location}: this record was changed after it was written`)
+  if (sha256Hex(body) !== sum) throw new Error(`${location}: this record was changed after it was written`)
   const { prev, ...event } = JSON.parse(body.toString('utf8')) as Event & { readonly prev: string }
   return { event, prev, sum }
 }
@@ -261,8 +261,4 @@ function syncFolder(path: string): void {
   } finally {
     closeSync(folder)
   }
-}
-
-function sha256(text: string | Buffer): string {
-  return createHash('sha256').update(text).digest('hex')
 }

@@ -1,3 +1,4 @@
+import { cacheByText } from '../plan/cached.ts'
 import type { Event } from '../run/event.ts'
 import type { Redact } from '../run/redact.ts'
 
@@ -23,12 +24,8 @@ interface SecretEncoding {
 }
 
 /** Caches the encodings of each secret, because thousands of simulated runs search for the same secrets. */
-const encodingCache = new Map<string, readonly SecretEncoding[]>()
-
-function encodingsOfSecret(secret: string): readonly SecretEncoding[] {
-  const cached = encodingCache.get(secret)
-  if (cached) return cached
-  const encodings = secret
+const encodingsOfSecret = cacheByText((secret): readonly SecretEncoding[] =>
+  secret
     .split('\n')
     .map(part => part.trim())
     .filter(part => part.length >= MIN_SECRET_LENGTH && !part.startsWith('-----'))
@@ -37,10 +34,8 @@ function encodingsOfSecret(secret: string): readonly SecretEncoding[] {
       encodeURIComponent(part),
       Buffer.from(part).toString('base64').replace(/=+$/, ''),
     ])
-    .map(plain => ({ plain, inJson: JSON.stringify(plain).slice(1, -1) }))
-  encodingCache.set(secret, encodings)
-  return encodings
-}
+    .map(plain => ({ plain, inJson: JSON.stringify(plain).slice(1, -1) })),
+)
 
 /** Lists the events and command lines that contain a secret in plain, URL-encoded or base64 form. */
 export function findSecretLeaks(

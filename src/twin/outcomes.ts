@@ -1,4 +1,5 @@
 import { canonicalJson } from '../plan/canonical.ts'
+import { mapValues } from '../plan/collections.ts'
 import type { Plan, StepId } from '../plan/step.ts'
 import type { Simulation } from './simulation.ts'
 import type { SimulatedRun } from './play.ts'
@@ -54,9 +55,7 @@ export function findWhereAndWhyRunStopped({ run, events }: SimulatedRun): {
 }
 
 export function serializeSimulationWithoutJobsAndTimestamps(simulation: Simulation): string {
-  const hosts = Object.fromEntries(
-    Object.entries(simulation.hosts).map(([name, host]) => [name, { ...host, jobs: {} }]),
-  )
+  const hosts = mapValues(simulation.hosts, host => ({ ...host, jobs: {} }))
   return canonicalJson(stripTimestamps({ hosts, shared: simulation.shared }))
 }
 

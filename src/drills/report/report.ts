@@ -1,4 +1,5 @@
 import type { ClusterOverview } from '../../plan/clusterOverview.ts'
+import { mapValues } from '../../plan/collections.ts'
 import { type Drill, type DrillRecords, type Phase, pickDrillComplianceFields } from '../../plan/drill.ts'
 import type { Digest, Host, Json } from '../../plan/step.ts'
 import {
@@ -176,9 +177,7 @@ export function buildDrillReport(
 }
 
 function formatUpCountsByQuorum(groups: EventOfKind<'quorums'>['groups'] | undefined) {
-  return Object.fromEntries(
-    Object.entries(groups ?? {}).map(([name, { up, members }]) => [name, `${up}/${members}`]),
-  )
+  return mapValues(groups ?? {}, ({ up, members }) => `${up}/${members}`)
 }
 
 function secondsBetween(from: string, to: string): number {

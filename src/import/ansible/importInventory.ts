@@ -1,5 +1,6 @@
 import { getOrCompute } from '../../plan/cached.ts'
 import { canonicalJson } from '../../plan/canonical.ts'
+import { mapValues } from '../../plan/collections.ts'
 import { isSecretName } from '../../plan/secretNames.ts'
 import type { Json } from '../../plan/step.ts'
 import type { Remark } from '../../playbook/draft.ts'
@@ -256,17 +257,12 @@ function findMostFrequentLogin(hosts: { readonly [name: string]: HostSpec }): Lo
 }
 
 function omitDefaultLoginFromHosts(hosts: { readonly [name: string]: HostSpec }, login: Login): typeof hosts {
-  return Object.fromEntries(
-    Object.entries(hosts).map(([name, { address, user, sudo, ...host }]) => [
-      name,
-      {
-        address,
-        ...(user !== undefined && user !== login.user && { user }),
-        ...(sudo !== undefined && sudo !== login.sudo && { sudo }),
-        ...host,
-      },
-    ]),
-  )
+  return mapValues(hosts, ({ address, user, sudo, ...host }) => ({
+    address,
+    ...(user !== undefined && user !== login.user && { user }),
+    ...(sudo !== undefined && sudo !== login.sudo && { sudo }),
+    ...host,
+  }))
 }
 
 /** Splits a path such as 'hosts.web1.example.com.vars' without splitting the host name at its dots. */

@@ -1,6 +1,7 @@
 import { getOsState } from '../../os/bareHost.ts'
 import { exit } from '../../os/exit.ts'
 import { stringOrEmpty } from '../../os/text.ts'
+import { mapValues } from '../../plan/collections.ts'
 import type { Exit } from '../../plan/fact.ts'
 import type { Simulation, MutableJson } from '../../twin/simulation.ts'
 import {
@@ -161,14 +162,11 @@ function renderClusterStatus(simulation: Simulation, dtr: SimulatedDtr): string 
     },
     replica_health: Object.fromEntries(ids.map(id => [id, health(id)])),
     // Each DTR replica dates its health report by its own host's clock, which may be skewed.
-    replica_timestamp: Object.fromEntries(
-      Object.entries(dtr.members).map(([id, { host }]) => [
-        id,
-        formatSimulatedTime(
-          (getLastHealthReportMs(simulation, dtr, id) ?? 0) +
-            (simulation.hosts[host] ? getOsState(simulation, host).skewMs : 0),
-        ),
-      ]),
+    replica_timestamp: mapValues(dtr.members, ({ host }, id) =>
+      formatSimulatedTime(
+        (getLastHealthReportMs(simulation, dtr, id) ?? 0) +
+          (simulation.hosts[host] ? getOsState(simulation, host).skewMs : 0),
+      ),
     ),
     replica_readonly: Object.fromEntries(ids.map(id => [id, false])),
     gc_lock_holder: '',
@@ -182,12 +180,11 @@ function renderSettings(dtr: SimulatedDtr, id: string): string {
     sso: true,
     createRepositoryOnPush: false,
     replicaID: id,
-    replicaSettings: Object.fromEntries(
-      Object.entries(dtr.members).map(([key, member]) => [
-        key,
-        { HTTPPort: member.httpPort, HTTPSPort: member.httpsPort, node: member.host },
-      ]),
-    ),
+    replicaSettings: mapValues(dtr.members, member => ({
+      HTTPPort: member.httpPort,
+      HTTPSPort: member.httpsPort,
+      node: member.host,
+    })),
     // DTR serves a self-generated certificate unless a custom one was set.
     webTLSCert: dtr.webCertificate ?? dtr.ca,
     webTLSCA: dtr.webAuthority ?? dtr.ca,

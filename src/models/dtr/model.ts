@@ -4,6 +4,7 @@ import { exit } from '../../os/exit.ts'
 import type { Exit } from '../../plan/fact.ts'
 import { SETTINGS_PATHS } from '../../products/dtr/shortcuts.ts'
 import type { Simulation, CommandModel, PendingCommand } from '../../twin/simulation.ts'
+import { daemonUnreachable } from '../docker/errors.ts'
 import { commandNotFound, formatContainerStatus } from '../docker/model.ts'
 import {
   listContainersOnHost,
@@ -50,9 +51,6 @@ const API_SCRIPTS = ['cluster', 'unknown', 'settings', 'keep', 'images', 'storek
   name => `runbook-dtr-${name}`,
 )
 
-const DAEMON_DOWN_ERROR =
-  'Cannot connect to the Docker daemon at unix:///var/run/docker.sock. Is the docker daemon running?\n'
-
 function simulateScript(
   scriptName: string,
   args: readonly string[],
@@ -79,7 +77,7 @@ function simulateScript(
     return exit(0, `notAfter=${expiry}\nnames=DNS:dtr.example.com\nend=1\n`)
   }
   if (getEngineVersion(simulation, host) === undefined) return commandNotFound('docker')
-  if (!isEngineUp(simulation, host)) return exit(1, '', DAEMON_DOWN_ERROR)
+  if (!isEngineUp(simulation, host)) return daemonUnreachable()
   switch (scriptName) {
     case 'runbook-dtr-replica':
       return simulateReplicaListing(host, simulation)

@@ -3,6 +3,7 @@ import { readDtrMembership } from '../../diagnosis/dtrMembers.ts'
 import { findOutdatedEngineHosts } from '../../diagnosis/outdatedEngines.ts'
 import { getUcpVersion } from '../../diagnosis/ucpNodes.ts'
 import { isObject } from '../../plan/check.ts'
+import { mapValues } from '../../plan/collections.ts'
 import { lookUpAnswer, factKey, type Facts } from '../../plan/fact.ts'
 import type { Json, FactRef } from '../../plan/step.ts'
 import { compareVersions, coversVersion } from '../../plan/version.ts'
@@ -104,13 +105,10 @@ export function predictFactsAfter(
   if (component === 'dtr')
     for (const host of usedHosts(topology))
       updateFact(dtrReplicaQuery({ host }), replicas =>
-        Object.fromEntries(
-          Object.entries(replicas).map(([id, replica]) => [
-            id,
-            isObject(replica) && 'version' in replica && replica['version'] !== ''
-              ? { ...replica, version: to }
-              : replica,
-          ]),
+        mapValues(replicas, replica =>
+          isObject(replica) && 'version' in replica && replica['version'] !== ''
+            ? { ...replica, version: to }
+            : replica,
         ),
       )
   return predicted

@@ -2,6 +2,7 @@ import { isAccepted } from '../../compile/accept.ts'
 import type { Context } from '../../compile/product.ts'
 import { scriptOp } from '../../os/scriptCall.ts'
 import { fileDigestCheck, stepDefaults, serviceRunningCheck } from '../../os/steps.ts'
+import { sha256Hex } from '../../plan/canonical.ts'
 import { checkHolds } from '../../plan/check.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import { parseIpBytes, isSameIp } from '../../plan/ip.ts'
@@ -26,7 +27,6 @@ import {
   renderKeepalivedDropIn,
 } from './keepalivedConfig.ts'
 import type { ManagedSpec } from './pools.ts'
-import { sha256Hex } from './renderConfig.ts'
 
 export type SharedAddressSpec = ManagedSpec & { readonly address: AddressSpec }
 

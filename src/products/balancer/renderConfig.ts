@@ -1,5 +1,5 @@
-import { createHash } from 'node:crypto'
 import { serviceRunningCheck } from '../../os/steps.ts'
+import { sha256Hex } from '../../plan/canonical.ts'
 import type { Check, HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { storageNeedsStickySessions } from '../storage/lookupCache.ts'
@@ -40,10 +40,6 @@ export function renderBalancerConfig(
     candidate,
     test: [...program.testCommand, candidate],
   }
-}
-
-export function sha256Hex(text: string): string {
-  return createHash('sha256').update(text).digest('hex')
 }
 
 export function configLoadedChecks(

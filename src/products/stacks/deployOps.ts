@@ -1,13 +1,13 @@
 import { join } from 'node:path'
 import { isPair, isScalar, parseDocument, visit } from 'yaml'
 import { scriptCommand } from '../../os/scriptCall.ts'
+import { isObject } from '../../plan/check.ts'
 import { getOwn, mapValues } from '../../plan/collections.ts'
 import { EXACT_FILE } from '../../plan/exactFile.ts'
 import type { Command, Op, Value } from '../../plan/step.ts'
 import type { StackSpec } from '../../playbook/stacks.ts'
 import { parseComposeYaml } from './compose/parseYaml.ts'
 import type { StackService } from './compose/readStack.ts'
-import { isMapping } from './compose/refusal.ts'
 import { PIN, STACK_LABEL, type Texts } from './compose/spec.ts'
 import {
   type DeclaredStack,
@@ -181,14 +181,14 @@ function editServices(
     ([key]) => !key.startsWith('x-'),
   )
   const file = mapValues(Object.fromEntries(sections), (section, key) =>
-    isMapping(section)
+    isObject(section)
       ? Object.fromEntries(Object.entries(section).filter(([name]) => !omitted[key]?.includes(name)))
       : section,
   )
-  const services = mapValues(isMapping(file['services']) ? file['services'] : {}, (service, name) => {
-    if (!isMapping(service)) return service
+  const services = mapValues(isObject(file['services']) ? file['services'] : {}, (service, name) => {
+    if (!isObject(service)) return service
     const [added, host] = [getOwn(stopped, name), getOwn(pins, name)]
-    const deploy = isMapping(service['deploy']) ? service['deploy'] : {}
+    const deploy = isObject(service['deploy']) ? service['deploy'] : {}
     const edits = {
       ...(scaled.includes(name) && { replicas: `$${nameReplicasVariable(scaled.indexOf(name))}` }),
       ...(added && { replicas: 0, labels: addLabels(deploy['labels'], added) }),
@@ -200,7 +200,7 @@ function editServices(
 }
 
 function addPin(placement: unknown, host: string): unknown {
-  const { constraints, ...others } = isMapping(placement) ? placement : {}
+  const { constraints, ...others } = isObject(placement) ? placement : {}
   return {
     ...others,
     constraints: [PIN + host, ...(Array.isArray(constraints) ? (constraints as unknown[]) : [])],

@@ -1,5 +1,5 @@
 // Changes a service's spec as data, and words the requests that bring it to the swarm. `SEND_REQUESTS` carries them out.
-import type { Json } from '../../plan/step.ts'
+import { isObject } from '../../plan/check.ts'
 import type { ServiceSpec } from './compose/spec.ts'
 import type { Service } from './judge.ts'
 
@@ -22,9 +22,6 @@ export const formatSpec = (spec: ServiceSpec): string => JSON.stringify(spec).re
 
 /** Applies a JSON merge patch (RFC 7386): objects are merged, null removes a member, and anything else replaces it. */
 export const applyPatch = (spec: ServiceSpec, patch: object): ServiceSpec => merge(spec, patch) as ServiceSpec
-
-const isObject = (value: unknown): value is { readonly [key: string]: Json } =>
-  typeof value === 'object' && value !== null && !Array.isArray(value)
 
 function merge(target: unknown, patch: unknown): unknown {
   if (!isObject(patch)) return patch

@@ -1,5 +1,6 @@
 import { noMasking, getProperty } from '../../os/text.ts'
 import { getOrCompute } from '../../plan/cached.ts'
+import { mapValues } from '../../plan/collections.ts'
 import { lookUpAnswer, type Exit, type Fact, type Facts } from '../../plan/fact.ts'
 import { showCommand } from '../../plan/show.ts'
 import type { FactRef, HostName, Json } from '../../plan/step.ts'
@@ -79,9 +80,7 @@ export const secretPlaybookFact: Fact<{ readonly value: string }> = {
 
 export function getFactCelTypes({ facts = {} }: Topology): { readonly [name: string]: string } {
   const types = { text: 'string', lines: 'list<string>', json: 'dyn' }
-  return Object.fromEntries(
-    Object.entries(facts).map(([name, { secret, format }]) => [name, secret ? 'Secret' : types[format]]),
-  )
+  return mapValues(facts, ({ secret, format }) => (secret ? 'Secret' : types[format]))
 }
 
 export type FactQueries = ReadonlyMap<string, ReadonlyMap<HostName, FactRef | StepError>>

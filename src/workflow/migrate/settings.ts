@@ -1,5 +1,3 @@
-import { writeFileSync } from 'node:fs'
-import { resolve } from 'node:path'
 import { requireHarborApiLogin } from '../../adapters/imageCopy/harborApi.ts'
 import { withRegistry } from '../../adapters/imageCopy/registry.ts'
 import { hasStatus } from '../../adapters/imageCopy/requests.ts'
@@ -9,6 +7,7 @@ import { convertSettings, type HarborProjects } from '../../procedures/migrate/h
 import { matchesAny, type Selection, stripDigest } from '../../products/repositoryNames.ts'
 import { type OpenImageRegistry, RegistryError } from '../../run/images.ts'
 import { pluralize } from '../../views/layout.ts'
+import { writeOutputFile } from '../plans/planFile.ts'
 import { quitOnRegistryError } from './access.ts'
 import { formatLines } from './copyText.ts'
 import { type HarborChange, planHarborChanges } from './harborChanges.ts'
@@ -40,15 +39,7 @@ export async function exportSettings(
       "give the repositories' full names in DTR, such as team/app",
     )
   const conversion = convertSettings(settings, selection)
-  try {
-    writeFileSync(resolve(io.cwd, file), renderHarborSettingsYaml(conversion), { mode: 0o600 })
-  } catch (error) {
-    throw new Quit(
-      'usage',
-      `${file} cannot be written: ${(error as Error).message}`,
-      'choose a path in a folder that you can write to',
-    )
-  }
+  writeOutputFile(file, renderHarborSettingsYaml(conversion), io, 0o600)
   const { projects, reasons, notMigrated } = conversion
   io.out(
     `${file}: ${pluralize(Object.keys(projects).length, 'project')}, ${pluralize(reasons.size, 'membership')}; ${pluralize(notMigrated.length, 'setting')} without a counterpart, listed under notMigrated\n`,

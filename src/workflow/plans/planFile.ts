@@ -199,9 +199,9 @@ export function loadSavedPlan(file: string, io: Io): SavedPlan {
   }
 }
 
-export function writeOutputFile(file: string, text: string, io: Io): void {
+export function writeOutputFile(file: string, text: string, io: Io, mode = 0o666): void {
   try {
-    writeFileSync(resolve(io.cwd, file), text)
+    writeFileSync(resolve(io.cwd, file), text, { mode })
   } catch (error) {
     throw new Quit(
       'usage',

@@ -1,5 +1,6 @@
 import type { Finding } from '../../../findings/finding.ts'
 import { machineQuery, fileFact, packageFact, serviceFact } from '../../../os/facts.ts'
+import { sha256Hex } from '../../../plan/canonical.ts'
 import { lookUpAnswer, factQuery, type Facts } from '../../../plan/fact.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { balancerQuery, haproxyQuery } from '../../../products/balancer/facts.ts'
@@ -12,7 +13,7 @@ import { type ManagedSpec, MIGRATED_POOL, listPools } from '../../../products/ba
 import { findTakenPorts } from '../../../products/balancer/ports.ts'
 import type { ServerStates } from '../../../products/balancer/program.ts'
 import type { ProgramName } from '../../../products/balancer/programs.ts'
-import { renderBalancerConfig, sha256Hex } from '../../../products/balancer/renderConfig.ts'
+import { renderBalancerConfig } from '../../../products/balancer/renderConfig.ts'
 import { checkSharedAddress } from './addressFindings.ts'
 
 type StateCheck = (topology: Topology, spec: ManagedSpec, facts: Facts) => readonly Finding[]

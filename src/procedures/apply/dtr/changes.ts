@@ -8,6 +8,7 @@ import {
 import { diagnoseRegistry, type DtrDiagnosis } from '../../../diagnosis/dtrVerdict.ts'
 import { formatJsonValue } from '../../../os/text.ts'
 import { contradictsExpectedJson, matchesSubset } from '../../../plan/check.ts'
+import { mapValues } from '../../../plan/collections.ts'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
 import type { Json } from '../../../plan/step.ts'
 import { isVersionAtLeast } from '../../../plan/version.ts'
@@ -228,9 +229,7 @@ function normalizeStorage(storage: { readonly [name: string]: Json }): { readonl
   return {
     ...(storage['kind'] === 's3' && { regionendpoint: '' }),
     ...('bucket' in storage && { rootdirectory: '' }),
-    ...Object.fromEntries(
-      Object.entries(storage).map(([name, value]) => [name, normalizers[name]?.(value) ?? value]),
-    ),
+    ...mapValues(storage, (value, name) => normalizers[name]?.(value) ?? value),
   }
 }
 

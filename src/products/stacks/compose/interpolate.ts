@@ -1,6 +1,7 @@
 // Puts variables into a Compose file's values, as Docker's client does. Its language is smaller than that of `docker compose`.
+import { isObject } from '../../../plan/check.ts'
 import { mapValues } from '../../../plan/collections.ts'
-import { isMapping, type Path, refuse } from './refusal.ts'
+import { type Path, refuse } from './refusal.ts'
 
 /** Looks up a variable. `hasDefault` tells that the file provides for its absence. */
 export type Lookup = (name: string, hasDefault: boolean, path: Path) => string | undefined
@@ -16,7 +17,7 @@ const BOOLEANS =
 
 export function interpolate(value: unknown, lookup: Lookup, path: Path = []): unknown {
   if (Array.isArray(value)) return value.map((item, index) => interpolate(item, lookup, [...path, index]))
-  if (isMapping(value)) return mapValues(value, (member, key) => interpolate(member, lookup, [...path, key]))
+  if (isObject(value)) return mapValues(value, (member, key) => interpolate(member, lookup, [...path, key]))
   if (typeof value !== 'string' || !value.includes('$')) return value
 
   const key = path.map(part => (typeof part === 'number' ? '[]' : part)).join('.')

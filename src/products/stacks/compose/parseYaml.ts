@@ -12,8 +12,9 @@ import {
   type YAMLError,
 } from 'yaml'
 import { cacheByText, getOrCompute } from '../../../plan/cached.ts'
+import { isObject } from '../../../plan/check.ts'
 import { hasHiddenSpace, HIDDEN_SPACE_HELP } from '../../../plan/hiddenSpace.ts'
-import { isMapping, type Path, refuse } from './refusal.ts'
+import { type Path, refuse } from './refusal.ts'
 
 export interface ParsedYaml {
   readonly value: { readonly [key: string]: unknown }
@@ -123,7 +124,7 @@ function parseLines(text: string, client: number): ParsedYaml {
       else
         for (const source of isSeq(value) ? value.items.toReversed() : [value]) {
           const merged = convert(source, path, depth + 1)
-          if (!isMapping(merged))
+          if (!isObject(merged))
             refuse('yaml: map merge requires map or sequence of maps as the value', lineOf(key))
           for (const entry of Object.entries(merged)) members.set(...entry)
         }
@@ -132,7 +133,7 @@ function parseLines(text: string, client: number): ParsedYaml {
   }
 
   const value = convert(document.contents, [], 0)
-  if (!isMapping(value)) refuse('top-level object must be a mapping', 1)
+  if (!isObject(value)) refuse('top-level object must be a mapping', 1)
   const findKey = (path: Path): KeyPlace =>
     places.get(path.join('\n')) ??
     (path.length > 1 ? findKey(path.slice(0, -1)) : { line: 1, start: 0, end: 0 })

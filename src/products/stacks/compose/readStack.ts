@@ -1,11 +1,12 @@
 // Reads a stack's Compose files as `docker stack deploy` does, to tell beforehand what it will do or why it will refuse.
 import { getOrCompute } from '../../../plan/cached.ts'
+import { isObject } from '../../../plan/check.ts'
 import { getOwn } from '../../../plan/collections.ts'
 import { convertService, type Declared, findDeclared, type Scope, type Section, SECTIONS } from './convert.ts'
 import { interpolate, type Lookup } from './interpolate.ts'
 import { type ApiNetwork, convertNetwork } from './network.ts'
 import { parseComposeYaml, type ParsedYaml } from './parseYaml.ts'
-import { isMapping, type Path, Refusal, refuse, within } from './refusal.ts'
+import { type Path, Refusal, refuse, within } from './refusal.ts'
 import { checkSchema } from './schema.ts'
 import {
   expandService,
@@ -244,8 +245,8 @@ function getAt(value: unknown, path: Path): unknown {
 }
 
 function listServiceKeys({ services }: ParsedYaml['value']): (readonly [service: string, key: string])[] {
-  return Object.entries(isMapping(services) ? services : {}).flatMap(([name, service]) =>
-    Object.keys(isMapping(service) ? service : {}).map(key => [name, key] as const),
+  return Object.entries(isObject(services) ? services : {}).flatMap(([name, service]) =>
+    Object.keys(isObject(service) ? service : {}).map(key => [name, key] as const),
   )
 }
 

@@ -23,7 +23,3 @@ export function within<Result>(path: Path, read: () => Result): Result {
     throw error
   }
 }
-
-export function isMapping(value: unknown): value is { readonly [key: string]: unknown } {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
-}

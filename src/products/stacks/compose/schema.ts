@@ -1,6 +1,7 @@
 // The keys and types of Compose files 3.0 to 3.13, with the messages of Docker's client for what does not fit.
+import { isObject } from '../../../plan/check.ts'
 import { getOwn } from '../../../plan/collections.ts'
-import { isMapping, type Path, Refusal } from './refusal.ts'
+import { type Path, Refusal } from './refusal.ts'
 import { isDuration } from './shortSyntax.ts'
 
 type Type = 'string' | 'integer' | 'number' | 'boolean' | 'null' | 'mapping' | 'list'
@@ -166,7 +167,7 @@ function check(value: unknown, shape: Shape, path: Path, minor: number): Refusal
       ])
     return value.flatMap((item, index) => check(item, items, [...path, index], minor))
   }
-  if (!isMapping(value)) return []
+  if (!isObject(value)) return []
   const missing = shape.required?.find(key => !(key in value))
   if (missing !== undefined) return problem(`${missing} is required`)
   return Object.entries(value).flatMap(([key, member]) => {
@@ -183,7 +184,7 @@ function check(value: unknown, shape: Shape, path: Path, minor: number): Refusal
 
 function hasType(value: unknown, type: Type): boolean {
   if (type === 'integer') return Number.isInteger(value)
-  if (type === 'mapping') return isMapping(value)
+  if (type === 'mapping') return isObject(value)
   if (type === 'list') return Array.isArray(value)
   return type === 'null' ? value === null : typeof value === type
 }

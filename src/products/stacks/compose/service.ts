@@ -1,7 +1,8 @@
 // A service of a Compose file in its long forms, and how Docker's client merges it with that of a later file.
 import { posix } from 'node:path'
+import { isObject } from '../../../plan/check.ts'
 import { getOwn, mapValues } from '../../../plan/collections.ts'
-import { isMapping, refuse, within } from './refusal.ts'
+import { refuse, within } from './refusal.ts'
 import {
   type ComposePort,
   type ComposeVolume,
@@ -206,8 +207,7 @@ const ZERO_OVERRIDES = ['replicas', 'parallelism', 'max_attempts', 'retries']
 
 function mergeValues(base: unknown, later: unknown, zeroOverrides: readonly string[]): unknown {
   if (isList(later)) return later.length === 0 ? base : [...(isList(base) ? base : []), ...later]
-  if (!isMapping(base) || !isMapping(later))
-    return later || base === undefined || base === null ? later : base
+  if (!isObject(base) || !isObject(later)) return later || base === undefined || base === null ? later : base
   const mergeMember = (value: unknown, key: string): unknown =>
     zeroOverrides.includes(key) ? value : mergeValues(getOwn(base, key), value, zeroOverrides)
   return { ...base, ...mapValues(later, mergeMember) }
