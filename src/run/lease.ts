@@ -102,8 +102,9 @@ export async function takeLease(
     }
     snapshot = undefined
     if (hasCollided && (await waitForCompetitorToWithdrawLease(blocked, sessions, clock))) continue
-    if (blocked.state === 'interrupted' || monotonicMs(clock) >= untilMs || signal?.aborted === true)
-      return { blocked }
+    const isDeadBackup = blocked.holder?.backup === true && options.hasProcessExited(blocked.holder)
+    const isWaitOver = monotonicMs(clock) >= untilMs || signal?.aborted === true
+    if (blocked.state === 'interrupted' || isDeadBackup || isWaitOver) return { blocked }
     onWait(blocked)
     await clock.sleep(Math.max(0, Math.min(RETRY_MS, untilMs - monotonicMs(clock))))
   }

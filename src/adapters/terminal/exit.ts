@@ -62,7 +62,7 @@ export class Quit extends Error {
 /** Replaces the placeholder FILE with the playbook's path in the help text of a `Quit` error. */
 export function withPlaybookPath(error: unknown, file: string): unknown {
   if (!(error instanceof Quit) || !error.help?.includes('FILE')) return error
-  return new Quit(error.exit, error.message, insertPlaybookPath(error.help, file))
+  return Object.assign(error, { help: insertPlaybookPath(error.help, file) })
 }
 
 export function exitCodeOfRun(outcome: Outcome | undefined, stoppedBy: NodeJS.Signals | undefined): number {

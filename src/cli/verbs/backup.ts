@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto'
+import { resolve } from 'node:path'
 import { fetchSecrets, listSecretReferences } from '../../adapters/secrets/secrets.ts'
 import { type SetSummary, listBackupSummaries, readBackupSummary } from '../../adapters/stores/sets.ts'
 import { confirmPlan } from '../../adapters/terminal/consent.ts'
@@ -30,6 +31,7 @@ import {
   rememberCheck,
 } from '../../workflow/backups/backups.ts'
 import { noteFailedBackup } from '../../workflow/backups/hostRecords.ts'
+import { findDeadBackup } from '../../workflow/runs/deadBackup.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../../workflow/survey/load.ts'
 import { tryBackupSet, tryNewBackupSet } from './backupTrial.ts'
 
@@ -49,6 +51,7 @@ export async function backup(args: BackupArgs, io: Io): Promise<number> {
   return args.what === 'list' ? listBackupSets(args, io) : verifyBackupSet(args, io)
 }
 
+const SET_NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/
 const OBSTACLES: readonly number[] = [exits.unreachable, exits.refused, exits.unanswered]
 
 async function createBackupSet(args: BackupArgs, io: Io): Promise<number> {
@@ -56,7 +59,7 @@ async function createBackupSet(args: BackupArgs, io: Io): Promise<number> {
   const playbook = await loadValidPlaybook(args.file, io)
   requireBackupSpec(playbook)
   const setName = await chooseSetName(args, io)
-  if (!/^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/.test(setName))
+  if (!SET_NAME.test(setName))
     throw new Quit(
       'usage',
       `'${setName}' is not a valid name for a backup set`,
@@ -65,9 +68,10 @@ async function createBackupSet(args: BackupArgs, io: Io): Promise<number> {
   const isNew = args.continues === undefined
   if (isNew && args.set !== undefined) await requireUnusedBackupName(args.set, args.file, io)
   const help = 'the backup is complete anyway, because it needs no data from the skipped hosts'
+  const hasLogin = await hasRegistryLogin(playbook, io)
   const request: PlanRequest = {
     playbook,
-    products: createBackupProducts(playbook, setName, await hasRegistryLogin(playbook, io)),
+    products: createBackupProducts(playbook, setName, hasLogin),
     by: { verb: 'backup', set: setName },
     // Skip unreachable hosts that the backup does not need, so that one dead worker node cannot block the backup.
     skipsUnneededHosts: true,
@@ -79,7 +83,14 @@ async function createBackupSet(args: BackupArgs, io: Io): Promise<number> {
     if (args.yes && !args.dryRun && OBSTACLES.includes(code))
       await noteFailedBackup(playbook, setName, false, io)
   }
-  const { code, steps } = await planAndRun(request, args, io).catch(async (error: unknown) => {
+  const attempt = planAndRun(request, args, io).catch((error: unknown) => {
+    const dead = isNew && findDeadBackup(error, playbook.topology, resolve(io.cwd, args.runsDir))
+    if (!dead || !SET_NAME.test(dead.set)) throw error
+    io.err(`run ${dead.run} has died, and left nothing stopped; this backup takes its place\n`)
+    const products = createBackupProducts(playbook, setName, hasLogin, dead.set)
+    return planAndRun({ ...request, products }, { ...args, continues: [dead.run] }, io)
+  })
+  const { code, steps } = await attempt.catch(async (error: unknown) => {
     if (error instanceof Quit) await noteRefusal(exits[error.exit])
     throw error
   })

@@ -63,6 +63,10 @@ function simulateFileScript(
       files[`${folder}/${file}.kept`] = { content: '', mode: '0600' }
       Reflect.deleteProperty(files, `${folder}/${file}`)
       return exit(0)
+    case 'runbook-backup-discard':
+      for (const path of Object.keys(files))
+        if (path.startsWith(`${folder}/`)) Reflect.deleteProperty(files, path)
+      return exit(0)
     case 'runbook-backup-sets':
       return simulateListBackupSets(folder, simulation, host)
     case 'runbook-backup-names': {

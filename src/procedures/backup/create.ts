@@ -2,6 +2,7 @@ import { createSwarmUnlockWrapperForOps } from '../../diagnosis/unlockKey.ts'
 import { scriptOp } from '../../os/scriptCall.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import { factQuery } from '../../plan/fact.ts'
+import { listAnsweringHosts } from '../../plan/factChanges.ts'
 import type { Check, HostName, Op, Step, StepId, Value } from '../../plan/step.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'
 import type { UcpSpec, ReplicaSpec } from '../../playbook/topology.ts'
@@ -54,6 +55,8 @@ import { ARCHIVE_TIMEOUT_SECONDS } from '../../products/backupSets/limits.ts'
 import { buildVerifyBackupStep } from './verify.ts'
 
 export interface CreateBackupArgs {
+  /** The set of a dead backup, whose files in the spool are removed. */
+  readonly deadSet?: string | undefined
   readonly playbook: { readonly file: string; readonly sha256: string }
 }
 
@@ -132,13 +135,15 @@ function describeConfigBackup(
   }
 }
 
-function buildBackUpConfigStep(backup: BackupContext, { playbook }: CreateBackupArgs): Step {
+function buildBackUpConfigStep(backup: BackupContext, { playbook, deadSet }: CreateBackupArgs): Step {
   const { manager, managers, folder, set, spec } = backup
   const { script, ...head } = describeConfigBackup(backup)
+  const discard = scriptOp('rm -rf "$1"', 'runbook-backup-discard', [`${spec.spool}/${deadSet}`], 3600)
   return buildStepForBackupPart(backup, 'papers', manager, {
     kind: 'backup.papers',
     ...head,
     run: [
+      ...(deadSet ? [...listAnsweringHosts(backup.facts)].sort() : []).map(on => ({ ...discard, on })),
       { write: `${folder}/set.json`, content: `${JSON.stringify(set, null, 2)}\n`, mode: '0600' },
       { keep: `${folder}/set.json`, as: `${set.set}/set.json`, store: spec.store, timeoutSeconds: 600 },
       // Record the start of the backup on each manager. The backup's age is later measured from this file.

@@ -93,10 +93,11 @@ export function createBackupProducts(
   { path }: ValidPlaybook,
   setName: string,
   hasLogin = true,
+  deadSet?: string,
 ): readonly Product[] {
   return productsForBackup(
     setName,
-    { playbook: { file: basename(path), sha256: hashPlaybookFile(path) } },
+    { playbook: { file: basename(path), sha256: hashPlaybookFile(path) }, deadSet },
     hasLogin,
   )
 }

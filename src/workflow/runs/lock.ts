@@ -115,7 +115,7 @@ export async function lockHosts(
     ...(options.onUnsure && { onUnsure: options.onUnsure }),
   })
   if ('lease' in taken) return { ...taken, holder }
-  throw createLockedError(taken.blocked)
+  throw new HostLocked(taken.blocked)
 }
 
 /** A run may ignore a change freeze if it has `--despite-freeze`, or if it is a backup and the freeze allows backups. */
@@ -176,7 +176,7 @@ function requireNoBlockingLease(
     const isIgnoredFreeze = state === 'frozen' && holder !== undefined && mayIgnoreFreeze?.(holder) === true
     return !isIgnoredFreeze
   })
-  if (blocked) throw createLockedError(blocked)
+  if (blocked) throw new HostLocked(blocked)
 }
 
 export function newNonce(): string {
@@ -212,8 +212,12 @@ export function isExecId(run: string): boolean {
   return run.startsWith('exec-')
 }
 
-function createLockedError(blocked: HostLease): Quit {
-  return new Quit('locked', `${formatLease(blocked)}\nnothing was changed`, suggestHowToUnlockHost(blocked))
+export class HostLocked extends Quit {
+  readonly lease: HostLease
+  constructor(lease: HostLease) {
+    super('locked', `${formatLease(lease)}\nnothing was changed`, suggestHowToUnlockHost(lease))
+    this.lease = lease
+  }
 }
 
 function suggestHowToUnlockHost({ host, state, holder }: HostLease): string {
