@@ -1,5 +1,7 @@
+import { isAccepted } from '../compile/accept.ts'
 import { getClusterSectionName, getClusterSpec } from '../compile/clusterSpec.ts'
 import { usedHosts } from '../compile/usedHosts.ts'
+import { FORMER_COPY } from '../findings/volumes.ts'
 import { checkHolds } from '../plan/check.ts'
 import type { HostName } from '../plan/step.ts'
 import { describeFullDataRoot } from '../products/docker/dataRoot.ts'
@@ -44,6 +46,7 @@ import {
   listHomesOfBackedUpVolumes,
   listUncountedVolumes,
   locateVolumes,
+  warnOfFormerCopies,
 } from './volumes.ts'
 
 /** The states that need more than the hosts' facts: the plan of `apply`, the backup store, the record and the connections. */
@@ -69,6 +72,7 @@ export function diagnose(look: RecoveryContext, { record, ...surroundings }: Sur
       : recorded.filter(host => topology.roles['dtr']?.includes(host))
   const volumes = locateVolumes(look.topology, facts)
   const isVolumeMissing = volumes.some(({ is }) => is === 'lost' || is === 'none')
+  const [formerCopy] = isAccepted(topology, FORMER_COPY) ? [] : warnOfFormerCopies(look.topology, facts)
   const silentHomes = listHomesOfBackedUpVolumes(look.topology, facts).filter(host => lost.includes(host))
   return {
     ...surroundings,
@@ -97,6 +101,7 @@ export function diagnose(look: RecoveryContext, { record, ...surroundings }: Sur
     strandedVolume: findStrandedVolume(volumes),
     hasHiddenData: listHiddenDataBesideBackups(topology, facts).length > 0,
     isVolumeUncounted: listUncountedVolumes(look.topology, facts).length > 0,
+    formerCopyAdvice: formerCopy && `${formerCopy.message}: ${formerCopy.help}`,
     isVolumeLost: volumes.some(({ is }) => is === 'lost'),
     servicesWithoutQuorum: listServicesWithoutQuorum(context),
     splitAdvice: adviseOnSplitService(context),

@@ -17,7 +17,7 @@ export type DataState =
       readonly recipe?: RecipeName
       /** True if nobody has seen the storage, which may still have the images. */
       readonly isUnseen?: true
-      /** Advice on the members of a service that still have its data. */
+      /** Advice on the hosts that may still have the data. */
       readonly survivors?: string
       /** Why the set may not restore, if it is advised although it has failed its trial. */
       readonly failedTrial?: string
@@ -87,6 +87,8 @@ export interface Diagnosis {
   /** A volume whose service runs on another node than its data. */
   readonly strandedVolume: { readonly name: string; readonly host: HostName } | undefined
   readonly isVolumeLost: boolean
+  /** Advice on a node that is back with the copy that a restore has replaced. */
+  readonly formerCopyAdvice: string | undefined
   /** True if a restore has not found a volume's data in its service. */
   readonly isVolumeUncounted: boolean
   /** 'required': `apply` is refused without a new backup. 'marked': a new backup would be marked again. */

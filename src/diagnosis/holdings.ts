@@ -29,7 +29,7 @@ export interface MissingData {
   readonly canComeAlone?: boolean
   /** True if it lies on a silent host, which may still have it. */
   readonly isUnseen?: true
-  /** Advice on the members of a service whose data is newer than any set. */
+  /** Advice on the hosts whose data is newer than any set. */
   readonly survivors?: string
 }
 
@@ -59,6 +59,10 @@ export function listMissingData(
     volume,
     canComeAlone:
       !!host && isActiveNode(facts, host) && volume.users.every(({ spec }) => deployed[spec.Name]),
+    ...(host &&
+      !Object.hasOwn(topology.hosts, host) && {
+        survivors: `if ${host} can still be started, put it back into the playbook first: it has all the data`,
+      }),
   })
   const lost = listMissingVolumes(topology, facts).map(describeVolume)
   const unseen = locateVolumes(topology, facts).flatMap((located): MissingData | [] => {

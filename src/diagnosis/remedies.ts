@@ -372,6 +372,7 @@ const remedies: readonly Remedy[] = [
       "if a setting locks the client out, take it back in the playbook and apply. Otherwise check 'client'",
     isHint: true,
   },
+  { when: d => d.formerCopyAdvice !== undefined, say: d => `mind that ${d.formerCopyAdvice}`, isHint: true },
   { when: d => d.hasEvenGroup, say: () => 'add or remove a member in the playbook', isHint: true },
 ]
 

@@ -1,12 +1,14 @@
 /** Where the data of a volume lies, from the swarm's record and from what the nodes have. */
 import { isAccepted } from '../compile/accept.ts'
 import { getClusterSpec } from '../compile/clusterSpec.ts'
-import { ANONYMOUS_DATA } from '../findings/volumes.ts'
+import { createFinding, type Finding } from '../findings/finding.ts'
+import { ANONYMOUS_DATA, FORMER_COPY } from '../findings/volumes.ts'
 import { type Facts, lookUpAnswer } from '../plan/fact.ts'
 import type { HostName } from '../plan/step.ts'
 import type { Topology } from '../playbook/topology.ts'
+import { classifyNodeState } from '../products/docker/nodeState.ts'
 import { findDumpCommands } from '../products/volumes/databases.ts'
-import { isBackedUp, listTrackedVolumes, type Volume } from '../products/volumes/declared.ts'
+import { getVolumePath, isBackedUp, listTrackedVolumes, type Volume } from '../products/volumes/declared.ts'
 import {
   anonymousQuery,
   volumeCopiesQuery,
@@ -14,8 +16,11 @@ import {
   type Home,
   usesQuery,
 } from '../products/volumes/facts.ts'
+import { nameMount } from '../products/volumes/folders.ts'
 import { wasGivenUp } from './hosts.ts'
+import { findNodesToRemove } from './nodesToRemove.ts'
 import { areManagersEmpty } from './swarm.ts'
+import { listSwarmNodes } from './swarmNodes.ts'
 
 export type Whereabouts = {
   /** The hosts on which a task has the volume. */
@@ -133,6 +138,27 @@ export function listUncountedVolumes(topology: Topology, facts: Facts): readonly
 export function listHomesOfBackedUpVolumes(topology: Topology, facts: Facts): readonly HostName[] {
   const backedUp = locateVolumes(topology, facts).filter(({ volume }) => isBackedUp(volume.decision))
   return backedUp.filter(located => 'copy' in located).map(located => located.host)
+}
+
+/** Warns of the copies that a restore has replaced while their nodes were away, once such a node is back or is to be removed. */
+export function warnOfFormerCopies(topology: Topology, facts: Facts): readonly Finding[] {
+  const cluster = getClusterSpec(topology)
+  const nodes = cluster ? listSwarmNodes(cluster, facts) : []
+  const isBackOrLeaving = (host: HostName): boolean =>
+    nodes.some(node => node.hostname === host && classifyNodeState(node) === 'up') ||
+    findNodesToRemove(topology, facts).some(({ name }) => name === host)
+  return locateVolumes(topology, facts).flatMap(({ volume, record, runsOn }) =>
+    (record?.formerHosts ?? []).flatMap(host => {
+      const copy = findCopy(topology, facts, volume, host)
+      const mayHaveCopy = copy === undefined ? isBackOrLeaving(host) : copy?.isFilled
+      if (!mayHaveCopy || runsOn.includes(host)) return []
+      const { Image = '', Mounts = [] } = volume.users[0]?.spec.TaskTemplate.ContainerSpec ?? {}
+      const path = Mounts.find(mount => nameMount(mount) === volume.name)?.Target ?? ''
+      const message = `${host} ${copy ? 'still has' : 'may still have'} the former volume ${volume.name}, the only copy of what was written after the restored backup`
+      const help = `before you wipe ${host}, open that copy there with \`docker run --network none -v ${volume.name}:${path} ${Image}\`, and carry the later data over. Then remove the copy or the node`
+      return createFinding(FORMER_COPY, getVolumePath(volume), message, help)
+    }),
+  )
 }
 
 interface MissingVolume {

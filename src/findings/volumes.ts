@@ -4,6 +4,7 @@ export const DATA_LOST = 'RB1443'
 export const ANONYMOUS_DATA = 'RB1450'
 export const CHANGED_DURING_COPY = 'RB1452'
 export const UNCHECKED_PIPE = 'RB1453'
+export const FORMER_COPY = 'RB1455'
 export const LOAD_COMPLAINED = 'RB1460'
 export const TRIAL_FAILED = 'RB1461'
 export const COPY_HAS_LESS = 'RB1463'
@@ -71,7 +72,7 @@ export const volumePages = {
     severity: 'warning',
     acceptable: true,
     title: 'A backup was made with another release',
-    why: "A stack whose volume is restored keeps its release: the backup's if the swarm is restored too, and otherwise the one that runs. The data may be of an older schema. Other stacks get the playbook's release.",
+    why: "A stack whose volume is restored keeps its release: the backup's if the swarm is restored too, and otherwise the one that runs. The data may be of an older schema. A stack with `keep` also comes back with a restored swarm as it was. Other stacks get the playbook's release.",
     fix: 'If the running release cannot read the data, return to the older one with `runbook rollback --stack NAME --to NUMBER`. `runbook history` lists the releases.',
   },
   RB1448: {
@@ -126,6 +127,13 @@ export const volumePages = {
     why: "With `order: start-first`, the new task starts while the old one still runs. A database's lock file does not stop the second server, because each container has its own process ids. Two servers on one data folder corrupt it.",
     fix: 'Use `order: stop-first`, which is the default. If several processes may share the files, as with uploads, accept this code.',
     sources: ['https://docs.mirantis.com/mke/current/ops/deploy-apps-swarm/interlock/single_deployment.html'],
+  },
+  RB1455: {
+    severity: 'warning',
+    acceptable: true,
+    title: 'A former node has later data than the restored backup',
+    why: 'The volume was restored on another node while this one was away. What was written between the backup and the outage is only in the old copy. runbook cannot look at a host that has left the playbook.',
+    fix: "On the old node, start the service's image on the old copy, export the later rows or files, and add them to the live service. Then run `docker volume rm NAME` there, or remove the node.",
   },
   RB1460: {
     severity: 'warning',

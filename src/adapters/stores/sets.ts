@@ -72,14 +72,7 @@ export async function readBackupSummary(store: TextReader, name: string): Promis
     const record = records.get(part.file)
     if (!record) return []
     const { sha256, bytes, count = bytes, megabytes, warnings } = record
-    return {
-      ...part,
-      sha256,
-      bytes,
-      count,
-      ...(megabytes !== undefined && { megabytes }),
-      ...(warnings && { warnings }),
-    }
+    return { ...part, sha256, bytes, count, ...(megabytes && { megabytes }), ...(warnings && { warnings }) }
   })
   const sums = await store.text(`${name}/SHA256SUMS`)
   const listed = parseChecksumFile(sums ?? '')

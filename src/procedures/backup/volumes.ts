@@ -21,7 +21,7 @@ import {
   nameVolumeData,
   type Volume,
 } from '../../products/volumes/declared.ts'
-import { type Copy, type Home, usesQuery } from '../../products/volumes/facts.ts'
+import { type Copy, formatFormerHosts, type Home, usesQuery } from '../../products/volumes/facts.ts'
 import { toPlainName } from '../../products/volumes/folders.ts'
 import {
   buildRecordOp,
@@ -153,8 +153,8 @@ function buildRecordStep(topology: Topology, manager: HostName, sources: readonl
   const due = sources.filter(source => !isRecorded(source) && !source.doubt)
   if (due.length === 0) return []
   const lines = due.map(
-    ({ volume, host, copy }) =>
-      `${volume.name} ${getRecordOwner(volume)} ${host} ${copy.born} ${copy.isFilled ? 'filled' : 'empty'}\n`,
+    ({ volume, host, copy, record }) =>
+      `${volume.name} ${getRecordOwner(volume)} ${host} ${copy.born} ${copy.isFilled ? 'filled' : 'empty'}${formatFormerHosts(record?.formerHosts)}\n`,
   )
   const homes = due.map(
     ({ volume, host, copy }) =>

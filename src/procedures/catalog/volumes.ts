@@ -1,5 +1,6 @@
 import { emptyProduct } from '../../compile/idle.ts'
 import type { Product } from '../../compile/product.ts'
+import { warnOfFormerCopies } from '../../diagnosis/volumes.ts'
 import { volumesModel } from '../../models/volumes.ts'
 import { volumeRequestsFact } from '../../products/volumes/changes.ts'
 import {
@@ -35,6 +36,7 @@ export const volumes: Product = {
   rules: checkVolumeDecisions,
   findings: (topology, facts) => [
     ...foreseeVolumes(topology, facts).flatMap(({ finding }) => finding ?? []),
+    ...warnOfFormerCopies(topology, facts),
     ...checkAnonymousVolumes(topology, facts),
     ...checkUpdateOrders(topology, facts),
   ],

@@ -10,7 +10,13 @@ import { describeDataPart } from '../../products/backupSets/assessment.ts'
 import { ARCHIVE_TIMEOUT_SECONDS } from '../../products/backupSets/limits.ts'
 import { findDumpingUser, getRecordOwner, listDumpSecrets } from '../../products/volumes/declared.ts'
 import { countScript } from '../../products/volumes/dumpScripts.ts'
-import { copiesFact, dumperQuery, usesQuery, volumeCopiesQuery } from '../../products/volumes/facts.ts'
+import {
+  copiesFact,
+  dumperQuery,
+  formatFormerHosts,
+  usesQuery,
+  volumeCopiesQuery,
+} from '../../products/volumes/facts.ts'
 import { toPlainName } from '../../products/volumes/folders.ts'
 import {
   buildHoldOp,
@@ -153,8 +159,11 @@ function buildRestoreStep(
   const born = { fact: factQuery(copiesFact, host, [name]), pick: '0.born' }
   const state = part.unit === 'files' && part.count === 0 ? 'empty' : 'filled'
   const isReplacing = findCopy(topology, facts, volume, host)?.isFilled === true
+  const isHomeUnseen = 'host' in located && findCopy(topology, facts, volume, located.host) === undefined
+  const formerHosts = [...(located.record?.formerHosts ?? []), ...(isHomeUnseen ? [located.host] : [])]
+  const former = formatFormerHosts(formerHosts.filter(other => other !== host))
   const rehome = buildMoveToVolumeHostOp(manager, listServicesToHold([target]), {
-    join: [`${name} ${getRecordOwner(volume)} ${host} `, born, ` ${state} ${restore}\n`],
+    join: [`${name} ${getRecordOwner(volume)} ${host} `, born, ` ${state} ${restore}${former}\n`],
   })
   const step: Step = {
     ...stepDefaults,

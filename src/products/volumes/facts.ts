@@ -104,7 +104,13 @@ export type Home = {
   readonly wasFilled?: boolean
   /** Identifies the restore that has put the data there. */
   readonly restore?: string
+  /** The nodes that were away while the volume was restored elsewhere. Their copies may have later data than the backup. */
+  readonly formerHosts?: readonly HostName[]
 }
+
+/** Formats the end of a record's line, which `parseHome` reads. */
+export const formatFormerHosts = (hosts: readonly HostName[] = []): string =>
+  hosts.map(host => ` former=${host}`).join('')
 
 type VolumeUses = {
   /** `runsOn`: the hosts on which a task runs or starts with the volume. */
@@ -159,11 +165,13 @@ function parseSwarm(exit: Exit, args: Json | undefined) {
 
 /** Matches `HOST [BORN STATE [RESTORE]]`, and words that a later version may add. */
 const HOME_RECORD = /^(\w[\w.-]*)(?: (\d{1,15})(?: (\w+)(?: (\S+)(?: .*)?)?)?)?$/
+const FORMER_HOSTS = /(?<= former=)\w[\w.-]*/g
 
 /** @throws Error if the record is bad, since a volume without one may be placed anywhere */
 function parseHome({ CreatedAt, Spec }: ApiConfig, report?: ReportBadFile): Home {
-  const [, host, born, state, restore] =
-    HOME_RECORD.exec(Buffer.from(Spec.Data, 'base64').toString().trim()) ?? []
+  const line = Buffer.from(Spec.Data, 'base64').toString().trim()
+  const formerHosts = line.match(FORMER_HOSTS) ?? []
+  const [, host, born, state, restore] = HOME_RECORD.exec(line.split(' former=')[0] ?? '') ?? []
   if (host === undefined) {
     report?.(`config ${Spec.Name}`, 'does not have the expected form')
     throw new Error(`config ${Spec.Name} is damaged`)
@@ -173,6 +181,7 @@ function parseHome({ CreatedAt, Spec }: ApiConfig, report?: ReportBadFile): Home
     since: Math.floor(Date.parse(CreatedAt) / 1000),
     ...(born !== undefined && { born: Number(born), wasFilled: state === 'filled' }),
     ...(restore !== undefined && { restore }),
+    ...(formerHosts.length > 0 && { formerHosts }),
   }
 }
 
@@ -189,7 +198,7 @@ export const usesFact: Fact<VolumeUses> = {
   name: 'volume.uses',
   subject: () => "the swarm's record of the volumes",
   about:
-    "Where the stacks' volumes lie and are used, read on a manager, args {volumes, stacks}: null on a host that is no manager, or {volumes: {name: {home, runsOn}}, held, services, unrecorded}. home: the swarm's record, as null or {host, since, born, wasFilled, restore}. held: the services that runbook has stopped.",
+    "Where the stacks' volumes lie and are used, read on a manager, args {volumes, stacks}: null on a host that is no manager, or {volumes: {name: {home, runsOn}}, held, services, unrecorded}. home: the swarm's record, as null or {host, since, born, wasFilled, restore, formerHosts}. held: the services that runbook has stopped.",
   scope: 'cluster',
   probe(args) {
     const { stacks } = args as UsesArgs

@@ -154,7 +154,7 @@ done
 api http://localhost/nodes "http://localhost/configs?$(filter ${HOME_LABEL})" "$@"`
 
 /**
- * Standard input: a line `VOLUME STACK HOST [BORN filled|empty [RESTORE]]` for each volume whose home to record, or `VOLUME` alone to
+ * Standard input: a line `VOLUME STACK HOST [BORN filled|empty [RESTORE] [former=HOST …]]` for each volume whose home to record, or `VOLUME` alone to
  * forget it. A config cannot change, so the newest counts. A volume that was barred on this host is opened again.
  */
 export const recordScript = `${VOLUMES}

@@ -596,6 +596,25 @@ describe('a restore', () => {
     expect(listOrders()).toEqual(ROWS)
   })
 
+  it('is advised after the old machine, which is named when it returns and before it is pruned', async () => {
+    await openShop()
+    await succeed('backup create FILE --yes')
+    damage.powerOff(site.simulation, 'w1')
+    edit('volumes.yml', / {2}w1: .*\n/, '')
+    edit('volumes.yml', '[w1, w2]', '[w2]')
+    edit(COMPOSE, /== w1/g, '== w2')
+    expect((await run('status FILE')).text).toMatch(/If w1 can still be started.*Otherwise restore/)
+    await followStatus()
+    await succeed('restore FILE --volume orders')
+    const laterRows = /w1 may still have the former volume shop_orders.*docker run .*shop_orders:\/var\/lib/
+    expect((await run('status FILE')).text).not.toMatch(laterRows)
+    expect(await succeed('plan FILE --prune')).toMatch(laterRows)
+    damage.powerOn(site.simulation, 'w1')
+    expect((await run('status FILE')).text).toMatch(laterRows)
+    await succeed('apply FILE --yes --prune')
+    expect((await run('status FILE')).text).not.toMatch(laterRows)
+  })
+
   it('is announced while the constraint names a silent node, and advised once it names another', async () => {
     await openShop()
     await succeed('backup create FILE --yes')

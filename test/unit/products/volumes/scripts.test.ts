@@ -46,7 +46,9 @@ describe('a copy', () => {
     writeFileSync(join(sh.dir, 'bin/tar'), busyTar, { mode: 0o755 })
     const { code, stderr } = await sh.run(copyScript, ['db', ''])
     expect(code).toBe(0)
-    expect(stderr).toMatch(/^warning\[RB1452\] volume db .*: \.\/n\.db\. .*stop: true.*dump'\nmegabytes 1\ncount 2\n$/)
+    expect(stderr).toMatch(
+      /^warning\[RB1452\] volume db .*: \.\/n\.db\. .*stop: true.*dump'\nmegabytes 1\ncount 2\n$/,
+    )
   })
 
   it('names a folder only if no file has changed', async () => {
