@@ -1,4 +1,4 @@
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { type ExitName, Quit } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { lockableHosts } from '../../compile/usedHosts.ts'
@@ -71,21 +71,26 @@ export async function loadOrFetchRun(
 /** The plan of a large cluster is far larger than any other stored file. */
 const MAX_RUN_CHARACTERS = 2 ** 28
 
-/** Downloads and checks one copy of a run. Returns undefined if the host lacks a part. @throws Error if it is damaged */
-async function downloadRun(host: string, id: string, sessions: Sessions) {
+type RunCopy = { readonly [part in 'plan' | 'run' | 'journal']: Buffer }
+
+/** Downloads one copy of a run. Returns undefined if the host lacks a part. @throws Error if a part cannot be unpacked */
+async function downloadRun(host: string, id: string, sessions: Sessions): Promise<RunCopy | undefined> {
   const download = async (part: string): Promise<Buffer | undefined> => {
     const content = await downloadRunFile(host, `${id}/${part}.kept`, sessions)
     if (content?.length === 0) throw new Error(`its ${part} is empty, as after a loss of power`)
     return content
   }
+  const [plan, run, journal] = [await download('plan'), await download('run'), await download('journal')]
+  return plan && run && journal && { plan, run, journal }
+}
+
+/** @throws Error if a part of the copy is malformed, or does not fit the others */
+function parseRun(id: string, { plan: planFile, run: runFile, journal }: RunCopy) {
   const parse = (part: string, kind: StoredKind, text: string): unknown => {
     const { content, problem } = parseStored(kind, text, MAX_RUN_CHARACTERS)
     if (problem !== undefined) throw new Error(`its ${part} ${problem}`)
     return content
   }
-  const [planFile, runFile] = [await download('plan'), await download('run')]
-  const journal = await download('journal')
-  if (planFile === undefined || runFile === undefined || journal === undefined) return undefined
   const plan = parse('plan', 'runPlan', planFile.toString()) as Plan
   const origin = parse('run', 'runOrigin', runFile.toString()) as RunOrigin
   const completeLines = journal.toString().split('\n').slice(0, -1)
@@ -108,17 +113,22 @@ export async function fetchRun(
   if (!Object.hasOwn(hosts, named))
     throw new Quit('usage', `${file} has no host '${named}'`, `its hosts: ${Object.keys(hosts).join(', ')}`)
   const otherNames = new Set<string>()
-  let damaged: { readonly id: string; readonly message: string } | undefined
+  let damaged: { readonly id: string; readonly exit: ExitName; readonly message: string } | undefined
   try {
     for await (const [host, id] of listJournalCopies(named, playbook, sessions)) {
       // After finding a damaged copy of a run, try only other copies of the same run, never an older run.
       if (damaged && damaged.id !== id) break
-      const copy = await downloadRun(host, id, sessions).catch((error: unknown) => {
+      const noteDamage = (exit: ExitName) => (error: unknown) => {
         if (error instanceof Unreachable) throw error
         const message = sanitizeOutput(`the copy of run ${id} on ${host} is damaged: ${errorMessage(error)}`)
-        damaged ??= { id, message }
+        damaged ??= { id, exit, message }
         return undefined
-      })
+      }
+      // A copy that was changed is refused, like a changed run on this machine.
+      const copy = await downloadRun(host, id, sessions)
+        .catch(noteDamage('invalid'))
+        .then(files => files && parseRun(id, files))
+        .catch(noteDamage('refused'))
       if (!copy) continue
       if (copy.plan.name !== name) {
         otherNames.add(copy.plan.name)
@@ -141,7 +151,7 @@ export async function fetchRun(
   const withoutCopy = `If no copy is left: check with ps that no host still runs its commands, then ${formatCommand({ verb: 'lock break', file })} --reason WHY, and ${formatCommand({ verb: 'plan', file })}`
   if (damaged)
     throw new Quit(
-      'invalid',
+      damaged.exit,
       damaged.message,
       `two hosts have a copy of each run: try --from-host with the other host. ${withoutCopy}`,
     )

@@ -175,7 +175,7 @@ async function fetchAndInspectRunFromHost(host: string, look: RunLook, io: Io): 
   const tempDir = mkdtempSync(join(tmpdir(), 'runbook-run-'))
   try {
     const runOrError = await fetchRun(host, look.playbook, look.sessions, tempDir).catch((error: unknown) => {
-      if (!(error instanceof Quit) || (error.exit !== 'usage' && error.exit !== 'invalid')) throw error
+      if (!(error instanceof Quit) || !['usage', 'invalid', 'refused'].includes(error.exit)) throw error
       return error
     })
     if (runOrError instanceof Quit)
