@@ -31,6 +31,10 @@ const version = matching(/^(\w[\w.+~:-]*)?$/)
 /** Where an open registry kept its images. A host mounts an NFS export read-only, to see whether it still has any. */
 const storageName = matching(/^(?!nfs:)|^nfs:\/\/\w[\w.-]*\/[\w./-]*$/)
 
+/** A placement constraint that a swarm accepts, and so `parseConstraint` too. */
+const constraint = matching(/^\s*[A-Za-z_][\w.-]+\s*[=!]=(?!\s*$)[\w\s:.*()?+[\]\\^$|/-]+$/)
+const taskTemplate = object({}, { Placement: object({}, { Constraints: listOf(constraint) }) })
+
 const marks = listOf(object({ part: text, file: text, why: text }, { hasShrunk: boolean }))
 const trials = mapOf(object({ at: text, seconds: number }, { failure: text, warning: text }))
 
@@ -207,7 +211,7 @@ export const storedSchemas: Properties = {
     { returnsTo: number },
   ),
   /** A service's spec in a kept release or in a stack's undo record. The swarm checks the rest. */
-  serviceSpec: object({ Name: word, TaskTemplate: object({}), Mode: object({}) }),
+  serviceSpec: object({ Name: word, TaskTemplate: taskTemplate, Mode: object({}) }),
   lease,
   leaseEnding: object({ how: text }, { before: lease }),
   auditEntry: object({}, { did: text, run: text, who: text, from: text }),

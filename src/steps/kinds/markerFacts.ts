@@ -32,6 +32,9 @@ function parseRunIdsByName({ code, stdout }: Exit): { readonly [name: string]: s
     : Object.fromEntries(markers.map(([name = '', runId = '']) => [name, runId]))
 }
 
+/** Matches the name of a handler's folder, STEP@HOST. It may go back to its host, as the folder to delete. */
+const HANDLER_FOLDER = /^[\w.-]*@\w[\w.-]*(\+boot)?$/
+
 /** Lists the steps that have triggered one `onChange` handler, each with the id of the run in which it did so. */
 export const pendingMarkersFact: Fact<{ readonly [cause: string]: string }> = {
   name: PENDING_MARKERS_FACT,
@@ -66,7 +69,13 @@ export const allMarkersFact: Fact<PendingMarkers> = {
   scope: 'host',
   quick: true,
   probe: createScriptProbe(LIST_ALL_SCRIPT, LIST_ALL_SCRIPT_NAME, ['playbook']),
-  parse: parseRunIdsByName,
+  parse(output, _args, _masked, report) {
+    const notes = parseRunIdsByName(output)
+    if (!notes) return notes
+    const badNames = Object.keys(notes).filter(name => !HANDLER_FOLDER.test(name))
+    for (const name of badNames) report?.(`the note of the owed step '${name}'`, 'has an unexpected name')
+    return Object.fromEntries(Object.entries(notes).filter(([name]) => !badNames.includes(name)))
+  },
 }
 
 /**
