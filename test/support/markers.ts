@@ -113,6 +113,10 @@ export interface MarkedFile {
   readonly words?: RegExp
   /** Marks the strings together, which is quicker. Not for a file in which one wrong string ends the command early. */
   readonly isMarkedAtOnce?: true
+  /** Matches the paths that are marked alone even so, because a wrong value there ends the command early. */
+  readonly links?: RegExp
+  /** True if any string may go back as data to where it came from. */
+  readonly goesBack?: true
 }
 
 interface Marking {
@@ -141,7 +145,7 @@ export function saveSite({ folder, simulation }: Operated): () => void {
 export async function findLeaks(
   site: Operated,
   sent: Sent[],
-  { kind, content, write, words, isMarkedAtOnce }: MarkedFile,
+  { kind, content, write, words, isMarkedAtOnce, links, goesBack }: MarkedFile,
   commands: readonly string[],
 ): Promise<readonly string[]> {
   const paths = listStringPaths(content)
@@ -154,11 +158,12 @@ export async function findLeaks(
     const accepted = [forms[i] ?? asWord, asWord].map(mark => ({ path, mark })).filter(isAccepted)
     return accepted.filter((marking, rank) => rank === 0 || !kind || isData(marking))
   })
-  const together = isMarkedAtOnce ? markings.filter(marking => !isData(marking)) : []
+  const isLink = ({ path }: Marking): boolean => links?.test(path.join('/')) === true
+  const together = isMarkedAtOnce ? markings.filter(marking => !isData(marking) && !isLink(marking)) : []
   const alone = markings.filter(marking => !together.includes(marking)).map(marking => [marking])
   const restoreSite = saveSite(site)
   const leaks: string[] = []
-  for (const round of isMarkedAtOnce ? [together, ...alone] : alone) {
+  for (const round of isMarkedAtOnce ? [...alone, together] : alone) {
     write(round.reduce((marked, { path, mark }) => markStrings(marked, [path], mark), content))
     sent.length = 0
     const names = round.map(({ path }) => path.join('/')).join(', ')
@@ -166,7 +171,7 @@ export async function findLeaks(
       await site
         .type(command)
         .catch((error: unknown) => leaks.push(`${names}: crashed with ${String(error)}`))
-    leaks.push(...listMarked(sent, round.every(isData)).map(leak => `${names}: ${leak}`))
+    leaks.push(...listMarked(sent, goesBack ?? round.every(isData)).map(leak => `${names}: ${leak}`))
     restoreSite()
   }
   return leaks

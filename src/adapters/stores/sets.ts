@@ -6,7 +6,7 @@ import {
   type Damage,
   DAMAGE_FILE,
 } from '../../products/backupSets/assessment.ts'
-import { archiveFileName, type BackupSet, isSetName, type PartName } from '../../products/backupSets/set.ts'
+import { archiveFileName, type BackupSet, type PartName } from '../../products/backupSets/set.ts'
 import { type Trials, TRIALS_FILE } from '../../products/backupSets/trials.ts'
 import {
   ignoreStoreError,
@@ -49,12 +49,11 @@ export async function readBackupSummary(store: TextReader, name: string): Promis
   const text = await store.text(`${name}/set.json`)
   const { content, problem } = parseStored<BackupSet>('backupSet', text ?? '')
   // The backup's folder may have been renamed, so the folder name overrides the name in set.json.
-  const set = content && isSetName(name) ? { ...content, set: name } : undefined
+  const set = content && { ...content, set: name }
   const setRecord = await readRecord(store, `${name}/set.json`)
   const missing: string[] = []
   if (text === undefined) missing.push('its document set.json is not there')
   else if (problem !== undefined) missing.push(`its document set.json ${problem}`)
-  else if (set === undefined) missing.push("its folder needs a name of letters, digits, '.', '_' and '-'")
   const records = new Map<string, StoredRecord>()
   for (const file of [
     ...(set?.parts ?? []).map(archiveFileName),

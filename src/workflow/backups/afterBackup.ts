@@ -7,7 +7,7 @@ import { DATA_LOST } from '../../findings/volumes.ts'
 import type { HostName } from '../../plan/step.ts'
 import { describeDataOutsideBackups } from '../../procedures/catalog/offers.ts'
 import { describeDataPart, listCaveats } from '../../products/backupSets/assessment.ts'
-import { identifyCluster, MAX_NAMED_PARTS } from '../../products/backupSets/set.ts'
+import { identifyCluster, isSetName, MAX_NAMED_PARTS } from '../../products/backupSets/set.ts'
 import {
   formatCount,
   formatTagShare,
@@ -137,6 +137,7 @@ async function reportInventory(store: Store, created: SetSummary, io: Io): Promi
 /**
  * Deletes the sets that are older than the newest `keptCount` sound sets, except the last that passed a trial.
  * Other clusters may share the store, so only sets of the same cluster as the new set are deleted.
+ * A set under a name that runbook would not give is neither counted nor deleted.
  */
 async function pruneOlderSets(
   store: Store,
@@ -147,7 +148,10 @@ async function pruneOlderSets(
 ): Promise<void> {
   if (!created || identifyCluster(created) === '') return
   const clusterSets = sets.filter(
-    ({ set }) => set?.cluster === created.cluster && identifyCluster(set) === identifyCluster(created),
+    ({ name, set }) =>
+      isSetName(name) &&
+      set?.cluster === created.cluster &&
+      identifyCluster(set) === identifyCluster(created),
   )
   const oldestKept = clusterSets.filter(isSoundSet)[keptCount - 1]
   if (oldestKept === undefined) return

@@ -23,7 +23,7 @@ import { productsForBackup } from '../../procedures/catalog/forBackup.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import type { RestoreSource } from '../../procedures/restore/steps.ts'
 import { DAMAGE_FILE, formatDamage } from '../../products/backupSets/assessment.ts'
-import { isSetName, listSetFiles, type BackupSet } from '../../products/backupSets/set.ts'
+import { isSetName, listSetFiles, RENAME_SET_HELP, type BackupSet } from '../../products/backupSets/set.ts'
 import { ignoreStoreError, readRecord, type Store, StoreError, streamText } from '../../run/store.ts'
 import { describeVerifiedArchive, verifyArchive } from '../../run/verifyArchive.ts'
 import { openSessions, type Sessions } from '../../run/world.ts'
@@ -233,7 +233,14 @@ function chooseSet(
   return (wanted && chooseSetWithData(topology, sets, wanted)) ?? listCompleteSetsBestFirst(topology, sets)[0]
 }
 
+/** @throws Quit if the set's name is not safe in paths on hosts, and in a snapshot's command */
 export function describeRestoreSource(spec: BackupSpec, summary: SetSummary, set: BackupSet): RestoreSource {
+  if (!isSetName(set.set))
+    throw new Quit(
+      'refused',
+      `set '${sanitizeOutput(set.set)}' cannot be restored under this name`,
+      RENAME_SET_HELP,
+    )
   const imagesBytes = summary.parts.find(({ part }) => part === 'images')?.record?.bytes ?? 0
   return {
     set,
@@ -265,7 +272,11 @@ export async function findNamedOrBestSet(
   const listCommand = formatCommand({ verb: 'backup list', file })
   if (name !== undefined) {
     if (!isSetName(name))
-      throw new Quit('usage', `'${name}' is not a valid name for a backup set`, listCommand)
+      throw new Quit(
+        'usage',
+        `'${name}' is not a valid name for a backup set`,
+        `${listCommand} shows the existing sets; if it is among them, ${RENAME_SET_HELP}`,
+      )
     if ((await store.folders()).includes(name)) return readBackupSummary(store, name)
     throw new Quit('usage', `there is no backup set ${name}`, `${listCommand} shows the existing sets`)
   }

@@ -9,6 +9,7 @@ import { findRecipeByName, doesRecipeFit } from '../../procedures/recover/recipe
 import { productsForRestore } from '../../procedures/restore/products.ts'
 import { isWaitOnlyStep } from '../../run/waitFor.ts'
 import { chooseStarter } from '../apply/startClusterThenRun.ts'
+import { isSetName } from '../../products/backupSets/set.ts'
 import { describeRestoreSource } from '../backups/backups.ts'
 import { indexFactDefinitions } from '../survey/connect.ts'
 import { excludeUnneededUnreachable } from '../survey/excludeHosts.ts'
@@ -60,6 +61,8 @@ export async function foreseeRepair(repair: Repair, look: Look): Promise<Prospec
     case 'restore': {
       const { source } = findFirstLoss(losses) ?? {}
       if (!topology.backup || !source?.set) return NOTHING_TO_DO
+      // The restore stays the advice, and itself asks for another name.
+      if (!isSetName(source.name)) return { errors: [], hasWork: true }
       const only = repair.volumes && { volumes: repair.volumes }
       const restoreProducts = productsForRestore({
         ...describeRestoreSource(topology.backup, source, source.set),

@@ -1,10 +1,11 @@
 import { createHash } from 'node:crypto'
-import { readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import type { ClusterSections } from '../../../src/diagnosis/clusterSections.ts'
 import { type ClusterRecord, getRecordPath, sealRecord } from '../../../src/diagnosis/record.ts'
+import { readSimulatedHostState } from '../../../src/steps/kinds/simulatedState.ts'
 import { emptyStores } from '../../../src/models/faults/damage.ts'
 import { findSwarmOfHost } from '../../../src/models/state/docker.ts'
 import { planDigest } from '../../../src/plan/canonical.ts'
@@ -35,7 +36,19 @@ backup:
   images:
     snapshot: { host: r1, command: [echo, '{set}'], restore: [echo, reviewed, '{set}'] }
 `
+const SERVICE = `runbook: 1
+name: site
+hosts: { e1: 198.51.100.1 }
+services:
+  kv: { healthy: kv-health, identity: kv-id }
+steps:
+  - { name: kv package, package: kv-server }
+  - { name: kv service, service: kv }
+`
 const LOSS_NOTE = '/var/lib/runbook/lost-images.shop.json'
+
+/** For a test that restores once for each of some thirty strings. Marked together, one string would hide the next. */
+const MANY_RESTORES = { timeout: 300_000 }
 
 const sha256 = (text: string): string => createHash('sha256').update(text).digest('hex')
 
@@ -43,7 +56,8 @@ async function open(name: string, playbook: string) {
   const { sent, spoil } = recordTraffic()
   const site = await operateInstalled(name, playbook, spoil)
   onTestFinished(site.close)
-  const toLine = (words: string): string => `runbook ${words.replace(/ -|$/, ` ${name}.yml$&`)}`
+  const toLine = (words: string): string =>
+    words.startsWith('runbook ') ? words : `runbook ${words.replace(/ -|$/, ` ${name}.yml$&`)}`
   const type = (words: string) => site.type(toLine(words))
   return {
     ...site,
@@ -100,8 +114,25 @@ async function openWipedRegistry() {
   return site
 }
 
+/** Deploys a second release of the stack, in which only the service `web` differs. */
+async function openReleased() {
+  const site = await open('volumes', '')
+  const compose = join(site.folder, 'files/orders/compose.yml')
+  writeFileSync(compose, readFileSync(compose, 'utf8').replace('nginx:1.27', 'nginx:1.28'))
+  expect((await site.type('apply --yes')).code).toBe(0)
+  return site
+}
+
+/** A service's spec may go back to its swarm. */
+const SPEC = {
+  kind: 'serviceSpec',
+  isMarkedAtOnce: true,
+  goesBack: true,
+  links: /^Name$|Constraints|Networks\/\d\/Target$|Secret(ID|Name)$/,
+} as const
+
 describe('a marker in a stored file reaches no command, and stands beside no secret', () => {
-  it('set.json of a snapshot', async () => {
+  it('set.json of a snapshot', MANY_RESTORES, async () => {
     const site = await openWipedRegistry()
     // A host mounts the former export read-only, to see whether it still has images.
     const file = { ...site.setFile, words: /^registry\/storage$/ }
@@ -110,7 +141,7 @@ describe('a marker in a stored file reaches no command, and stands beside no sec
     expect(site.sent).toContainEqual({ active: `echo reviewed ${site.set}`, data: '[[],{},null]' })
   })
 
-  it('set.json of volumes', async () => {
+  it('set.json of volumes', MANY_RESTORES, async () => {
     const site = await openBackedUp('volumes', '')
     // The scripts print the unit, and the file's name ends the path of its download.
     const file = { ...site.setFile, words: /^data\/\d\/(unit|file)$/ }
@@ -180,12 +211,100 @@ describe('a marker in a stored file reaches no command, and stands beside no sec
     ).toEqual([])
   })
 
+  it('trials.json', async () => {
+    const site = await openBackedUp('volumes', '')
+    const trial = { at: '2027-01-01T00:00:00Z', seconds: 1, failure: 'cut', warning: 'slow' }
+    const [part] = (site.setFile.content as { data: { name: string }[] }).data
+    const file = site.inSet('trials', 'trials.json', { parts: { [part?.name ?? '']: trial } })
+    const restore = `restore --backup ${site.set} --volume orders,uploads --yes-name volumes`
+    expect(await site.findLeaks({ ...file, isMarkedAtOnce: true }, 'status', restore)).toEqual([])
+  })
+
+  it("a stack's undo record", async () => {
+    const site = await openReleased()
+    const listRecords = () => Object.values(readSimulatedHostState(site.simulation, 'm1').undo ?? {})
+    const specs = JSON.parse(listRecords().at(-1)?.text ?? '') as { shop_db: object }
+    const [runs, savedRuns] = [join(site.folder, '.runbook'), join(site.folder, 'runs.saved')]
+    cpSync(runs, savedRuns, { recursive: true })
+    const write = (marked: unknown): void => {
+      cpSync(savedRuns, runs, { recursive: true })
+      for (const record of listRecords())
+        Object.assign(record, { text: JSON.stringify({ ...specs, shop_db: marked }) })
+    }
+    const file = { ...SPEC, content: specs.shop_db, write }
+    expect(await site.findLeaks(file, 'runbook rollback --yes')).toEqual([])
+    expect(listMarked(site.sent)).not.toEqual([])
+  })
+
+  it('the kept specs of a release', async () => {
+    const site = await openReleased()
+    const getRecord = () =>
+      findSwarmOfHost(site.simulation, 'm1')?.swarm.stacks?.['shop']?.records?.['1_done']
+    const [db = '', ...others] = getRecord()?.text.split('\n') ?? []
+    const write = (marked: unknown) =>
+      Object.assign(getRecord() ?? {}, { text: [JSON.stringify(marked), ...others].join('\n') })
+    const file = { ...SPEC, content: JSON.parse(db) as unknown, write }
+    expect(await site.findLeaks(file, 'runbook rollback --stack shop -f volumes.yml --yes')).toEqual([])
+    expect(listMarked(site.sent)).not.toEqual([])
+  })
+
+  it("a volume's home", async () => {
+    const site = await openBackedUp('volumes', '')
+    const write = (marked: unknown): void => {
+      const swarm = findSwarmOfHost(site.simulation, 'm1')?.swarm
+      const homes = { ...swarm?.homes, ...swarm?.stacks?.['shop']?.homes }
+      Object.assign(homes['shop_orders'] ?? expect.fail('the volume has no home'), marked)
+    }
+    const file = { content: { host: 'w1', rest: 'filled a' }, write, words: /^host$/ }
+    expect(await site.findLeaks(file, 'restore --volume orders --yes-name volumes')).toEqual([])
+  })
+
+  it('the notes of an identity and of an owed step', async () => {
+    const site = await open('site', SERVICE)
+    const identityPath = '/var/lib/runbook/services/kv'
+    const [id, seconds] = site.simulation.hosts['e1']?.files[identityPath]?.content.trim().split(' ') ?? []
+    expect(seconds).toBeDefined()
+    const content = { id, seconds, step: 'gone@e1', cause: 'conf', run: 'a' }
+    const write = (marked: unknown): void => {
+      const notes = marked as typeof content
+      site.writeOnHosts(identityPath, `${notes.id} ${notes.seconds}\n`)
+      site.writeOnHosts(`/var/lib/runbook/owed/site/${notes.step}/${notes.cause}`, `${notes.run}\n`)
+    }
+    // The folder of a step that the playbook no longer has is deleted by its name.
+    expect(await site.findLeaks({ content, write, words: /^step$/ }, 'apply --yes')).toEqual([])
+    write({ ...content, step: `a;${MARKER}` })
+    expect((await site.type('apply --yes')).text).toContain('has an unexpected name')
+    expect(listMarked(site.sent)).toEqual([])
+  })
+
+  it('a lease, and a line of the audit log', async () => {
+    const site = await open('shop', REGISTRY)
+    const getCustody = () => site.simulation.hosts['r1']?.custody ?? expect.fail('r1 was never locked')
+    const lease: MarkedFile = {
+      kind: 'lease',
+      content: JSON.parse(getCustody().leases.at(-1)?.record ?? ''),
+      write: marked => Object.assign(getCustody().leases.at(-1) ?? {}, { record: JSON.stringify(marked) }),
+    }
+    const auditLine: MarkedFile = {
+      kind: 'auditEntry',
+      content: JSON.parse(getCustody().audit.at(-1) ?? ''),
+      write: marked => getCustody().audit.push(JSON.stringify(marked)),
+    }
+    for (const file of [lease, auditLine]) {
+      const commands = ['status', 'history', 'backup create --yes']
+      expect(await site.findLeaks({ ...file, isMarkedAtOnce: true }, ...commands), file.kind).toEqual([])
+    }
+  })
+
   it("the name of a set's folder", async () => {
     const site = await openWipedRegistry()
     renameSync(site.locate(''), join(site.folder, 'backups', `a;${MARKER}`))
+    expect((await site.type('backup list')).text).toMatch(/a;zzmark .* complete/)
+    expect((await site.type('backup verify')).code).toBe(0)
+    expect((await site.type('status')).text).toContain(`a;${MARKER}`)
     const { code, text } = await site.type('restore --yes-name shop')
     expect(listMarked(site.sent)).toEqual([])
-    expect([code, text]).toEqual([12, expect.stringContaining('its folder needs a name of letters')])
+    expect([code, text]).toEqual([12, expect.stringContaining('folder a name of letters')])
   })
 })
 
@@ -335,6 +454,20 @@ steps:
     expect((await site.typeLine('runbook resume', 'n')).text).toContain('not confirmed')
     expect(await site.typeLine('runbook resume --yes', 'n')).toMatchObject({ code: 0 })
     expect(listMarked(site.sent)).not.toEqual([])
+  })
+
+  it('is refused if its plan is not that of its journal', async () => {
+    const site = await openForged(copy => copy)
+    for (const { custody } of Object.values(site.simulation.hosts)) {
+      const { kept = {} } = custody ?? {}
+      for (const path of Object.keys(kept).filter(name => name.endsWith('/plan.kept'))) {
+        const plan = decodeJournalCopy(Buffer.from(kept[path] ?? '')).toString()
+        kept[path] = `${gzipSync(plan.replaceAll('kv-server', MARKER)).toString('base64')}\n`
+      }
+    }
+    const { code, text } = await site.typeLine('runbook resume --from-host e1 site.yml --yes')
+    expect([code, text]).toEqual([12, expect.stringContaining('is of another plan')])
+    expect((await site.type('status')).text).toMatch(/copy of run \S+ on e1 is damaged/)
   })
 
   it('is called damaged if it lacks a part', async () => {

@@ -11,6 +11,8 @@ interface Flaws {
   /** Members of its set.json. */
   readonly set?: object
   readonly missingFile?: string
+  /** What a person has appended to the name of its folder. */
+  readonly suffix?: string
   /** The lines of its inventory, behind the format. */
   readonly tags?: string
 }
@@ -53,7 +55,8 @@ async function listKept(keep: number | undefined, sets: readonly Flaws[]): Promi
     backup: { to: { directory: 'backups' }, keep },
   }
   writeFileSync(join(folder, 'shop.yml'), JSON.stringify(playbook))
-  for (const [i, flaws] of sets.entries()) writeSet(join(folder, `backups/${i + 1}`), i + 1, flaws)
+  for (const [i, flaws] of sets.entries())
+    writeSet(join(folder, `backups/${i + 1}${flaws.suffix ?? ''}`), i + 1, flaws)
   const simulation = { connect: () => expect.fail('pruning asks no host'), onPlan: () => undefined }
   await concludeBackup('shop.yml', String(sets.length), captureIo(folder, { simulation }).io)
   return readdirSync(join(folder, 'backups')).join(' ')
@@ -92,6 +95,11 @@ it.each<readonly [string, Flaws]>([
   ['has no list of tags, as the registry did not answer', { tags: 'unlisted 000' }],
 ])('deletes nothing if the new set %s', async (_, flawed) => {
   expect(await listKept(1, [good, good, flawed])).toBe('1 2 3')
+})
+
+it('neither deletes nor counts a set that was renamed to several words', async () => {
+  const renamed = { suffix: ' (keep!)' }
+  expect(await listKept(2, [renamed, good, good, renamed, good])).toBe('1 (keep!) 3 4 (keep!) 5')
 })
 
 it('deletes nothing if the sets do not say which cluster they are of', async () => {
