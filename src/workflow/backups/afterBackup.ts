@@ -147,12 +147,11 @@ async function pruneOlderSets(
   io: Io,
 ): Promise<void> {
   if (!created || identifyCluster(created) === '') return
-  const clusterSets = sets.filter(
-    ({ name, set }) =>
-      isSetName(name) &&
-      set?.cluster === created.cluster &&
-      identifyCluster(set) === identifyCluster(created),
-  )
+  const clusterSets = sets
+    .filter(({ name }) => isSetName(name))
+    .filter(
+      ({ set }) => set?.cluster === created.cluster && identifyCluster(set) === identifyCluster(created),
+    )
   const oldestKept = clusterSets.filter(isSoundSet)[keptCount - 1]
   if (oldestKept === undefined) return
   const provedSets = listLastProvedSets(

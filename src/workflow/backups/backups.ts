@@ -23,7 +23,7 @@ import { productsForBackup } from '../../procedures/catalog/forBackup.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import type { RestoreSource } from '../../procedures/restore/steps.ts'
 import { DAMAGE_FILE, formatDamage } from '../../products/backupSets/assessment.ts'
-import { isSetName, listSetFiles, RENAME_SET_HELP, type BackupSet } from '../../products/backupSets/set.ts'
+import { isSetName, listSetFiles, RENAME_HELP, type BackupSet } from '../../products/backupSets/set.ts'
 import { ignoreStoreError, readRecord, type Store, StoreError, streamText } from '../../run/store.ts'
 import { describeVerifiedArchive, verifyArchive } from '../../run/verifyArchive.ts'
 import { openSessions, type Sessions } from '../../run/world.ts'
@@ -238,8 +238,8 @@ export function describeRestoreSource(spec: BackupSpec, summary: SetSummary, set
   if (!isSetName(set.set))
     throw new Quit(
       'refused',
-      `set '${sanitizeOutput(set.set)}' cannot be restored under this name`,
-      RENAME_SET_HELP,
+      `the name '${sanitizeOutput(set.set)}' is not safe to restore from`,
+      RENAME_HELP,
     )
   const imagesBytes = summary.parts.find(({ part }) => part === 'images')?.record?.bytes ?? 0
   return {
@@ -272,11 +272,7 @@ export async function findNamedOrBestSet(
   const listCommand = formatCommand({ verb: 'backup list', file })
   if (name !== undefined) {
     if (!isSetName(name))
-      throw new Quit(
-        'usage',
-        `'${name}' is not a valid name for a backup set`,
-        `${listCommand} shows the existing sets; if it is among them, ${RENAME_SET_HELP}`,
-      )
+      throw new Quit('usage', `'${name}' is not a valid name for a backup set`, RENAME_HELP)
     if ((await store.folders()).includes(name)) return readBackupSummary(store, name)
     throw new Quit('usage', `there is no backup set ${name}`, `${listCommand} shows the existing sets`)
   }

@@ -12,12 +12,7 @@ import type { Facts } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { describeImageLoss } from '../../procedures/backup/lossFindings.ts'
 import { wasResetSince } from '../../procedures/backup/resetNote.ts'
-import {
-  isSetName,
-  RENAME_SET_HELP,
-  substituteSetName,
-  type BackupSet,
-} from '../../products/backupSets/set.ts'
+import { isSetName, RENAME_HELP, substituteSetName, type BackupSet } from '../../products/backupSets/set.ts'
 import { getSample, listRegistryAccesses } from '../../products/inventory/facts.ts'
 import {
   compareInventories,
@@ -235,7 +230,7 @@ function chooseWayBack(
     return adviseManualRepair(
       `set ${set} has no copy of the images. It says where they are kept: ${images.where}`,
     )
-  if (images && !isSetName(set)) return adviseManualRepair(`set '${set}' has the images: ${RENAME_SET_HELP}`)
+  if (images && !isSetName(set)) return adviseManualRepair(`set '${set}' has the images: ${RENAME_HELP}`)
   // A snapshot replaces the whole storage, and is never restored below a DTR that runs.
   if (images?.kind === 'snapshot' && (dtr || !isEmpty)) {
     const command = substituteSetName(images.restore, set).join(' ')
