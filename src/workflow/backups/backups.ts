@@ -236,11 +236,7 @@ function chooseSet(
 /** @throws Quit if the set's name is not safe in paths on hosts, and in a snapshot's command */
 export function describeRestoreSource(spec: BackupSpec, summary: SetSummary, set: BackupSet): RestoreSource {
   if (!isSetName(set.set))
-    throw new Quit(
-      'refused',
-      `the name '${sanitizeOutput(set.set)}' is not safe to restore from`,
-      RENAME_HELP,
-    )
+    throw new Quit('refused', `set '${sanitizeOutput(set.set)}' has an unsafe name`, RENAME_HELP)
   const imagesBytes = summary.parts.find(({ part }) => part === 'images')?.record?.bytes ?? 0
   return {
     set,
