@@ -12,6 +12,7 @@ import type { Facts } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { describeImageLoss } from '../../procedures/backup/lossFindings.ts'
 import { wasResetSince } from '../../procedures/backup/resetNote.ts'
+import { findSnapshotRestore } from '../../procedures/restore/steps.ts'
 import { isSetName, RENAME_HELP, substituteSetName, type BackupSet } from '../../products/backupSets/set.ts'
 import { getSample, listRegistryAccesses } from '../../products/inventory/facts.ts'
 import {
@@ -221,7 +222,7 @@ async function readPullableTags(
 }
 
 function chooseWayBack(
-  { dtr }: Topology,
+  topology: Topology,
   { set, images }: BackupSet,
   isEmpty: boolean,
   file: string,
@@ -232,11 +233,12 @@ function chooseWayBack(
     )
   if (images && !isSetName(set)) return adviseManualRepair(`set '${set}' has the images: ${RENAME_HELP}`)
   // A snapshot replaces the whole storage, and is never restored below a DTR that runs.
-  if (images?.kind === 'snapshot' && (dtr || !isEmpty)) {
-    const command = substituteSetName(images.restore, set).join(' ')
-    return adviseManualRepair(
-      `snapshot ${set} has the images, but not those that were pushed since. To restore it, run on ${images.host}: ${command}`,
-    )
+  if (images?.kind === 'snapshot' && (topology.dtr || !isEmpty)) {
+    const declared = findSnapshotRestore(topology)
+    const how = declared
+      ? `To restore it, run on ${declared.host}: ${substituteSetName(declared.restore, set).join(' ')}`
+      : 'The playbook has no command to restore it'
+    return adviseManualRepair(`snapshot ${set} has the images, but not those that were pushed since. ${how}`)
   }
   if (!images) return adviseManualRepair(NO_BACKUP_HELP)
   const restore = formatCommand({ verb: 'restore', file, flags: { backup: set } })

@@ -230,6 +230,15 @@ backup: { to: { directory: backups }, images: ${images}, keep: 1 }
     expect(status.code).toBe(18)
   })
 
+  it("are advised back by the playbook's command for a snapshot, not by the set's", async () => {
+    const site = await installAndBackUp(NFS, EXPORT, SNAPSHOT)
+    writeFileSync(join(site.folder, 'own.yml'), playbookOn(NFS, SNAPSHOT.replace('put-back', 'reviewed')))
+    wipe(site, EXPORT)
+    put(site, EXPORT, { 'team/new:1': digestOf('new') })
+    await site.type('runbook apply own.yml --yes')
+    expect((await site.type('runbook status own.yml')).text).toContain('run on r1: echo reviewed')
+  })
+
   it('are not replaced by a snapshot if only the members were lost', async () => {
     const site = await installAndBackUp(S3, BUCKET, SNAPSHOT)
     put(site, BUCKET, { 'team/new:1': digestOf('new') })
