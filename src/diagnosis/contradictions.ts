@@ -26,7 +26,11 @@ interface Setting {
   readonly isSet: Check
   /** Passes while the member is healthy. Absent if damage or a repair also makes `isSet` fail. */
   readonly isHealthy?: Check
+  /** True if a host keeps the setting after it has left, so that it does not show the host to be a member. */
+  readonly outlastsMember?: true
 }
+
+const outlasting = (setting: Setting): Setting => ({ ...setting, outlastsMember: true })
 
 const expecting = (query: FactRef, is: Json): Check => ({ ...query, is })
 
@@ -38,13 +42,18 @@ function defineSetting(name: string, query: FactRef, value: Json, whileHealthy?:
 function listNodeSettings(topology: Topology): readonly Setting[] {
   const { docker, ucp, swarm } = topology
   const { managers = [], workers = [] } = getClusterSpec(topology) ?? {}
-  const settings = docker.hosts.map(host =>
-    defineSetting("the engine's version", engineQuery(topology, host), { asWanted: true }, { running: true }),
-  )
+  const settings = docker.hosts
+    .map(host => engineQuery(topology, host))
+    .map(query =>
+      outlasting(defineSetting("the engine's version", query, { asWanted: true }, { running: true })),
+    )
   for (const host of [...managers, ...workers]) {
     const role = { state: 'active', manager: managers.includes(host) }
     settings.push(defineSetting('its role', swarmQuery(host), role))
-    if (ucp) settings.push(defineSetting("UCP's version", ucpNodeQuery(host), { version: ucp.version }, {}))
+    if (ucp)
+      settings.push(
+        outlasting(defineSetting("UCP's version", ucpNodeQuery(host), { version: ucp.version }, {})),
+      )
   }
   for (const [node, { labels, availability = 'active' }] of Object.entries(swarm?.nodes ?? {}))
     for (const manager of managers) {
@@ -78,7 +87,7 @@ function listRegistrySettings(topology: Topology): readonly Setting[] {
     return [
       defineSetting("the registry's port", endpointQuery(host), { port: registry.port }, {}),
       defineSetting("the registry's version", memberQuery, { asWanted: true }, { serves: true }),
-      ...digests.map(isSet => ({ name: "the registry's files", isSet })),
+      ...digests.map(isSet => outlasting({ name: "the registry's files", isSet })),
     ]
   })
 }
@@ -142,10 +151,12 @@ export function explainContradiction(
     !!isHealthy &&
     checkHolds(isHealthy, facts) &&
     contradictsExpectedJson(isSet.is, facts.get(factKey(isSet)))
-  const isSetAsRecorded = (name: string, host: HostName): boolean =>
-    ofRecord.some(one => one.name === name && one.isSet.host === host && checkHolds(one.isSet, facts))
-  const isSetOnlyAsWritten = ({ name, isSet }: Setting): boolean =>
-    checkHolds(isSet, facts) && !isSetAsRecorded(name, isSet.host)
+  const isSetOnlyAsWritten = ({ name, isSet, isHealthy = isSet, outlastsMember }: Setting): boolean => {
+    const counterparts = ofRecord.filter(one => one.name === name && one.isSet.host === isSet.host)
+    if (outlastsMember && counterparts.length === 0) return false
+    const isSetAsRecorded = counterparts.some(one => checkHolds(one.isSet, facts))
+    return checkHolds(isHealthy, facts) && checkHolds(isSet, facts) && !isSetAsRecorded
+  }
   const setting =
     ofRecord.find(isViolated) ?? listDifferingSettings(written, recorded).find(isSetOnlyAsWritten)
   if (setting) return `${setting.isSet.host} contradicts it in ${setting.name}`

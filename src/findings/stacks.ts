@@ -17,13 +17,6 @@ export const stackRulesPages = {
     fix: 'Change the line that the message names.',
     sources: [STACK_DEPLOY],
   },
-  RB1339: {
-    severity: 'warning',
-    acceptable: true,
-    title: 'A release leaves out a step that belongs before or after the deployment',
-    why: "`--only` with a stack or service, and `rollback --stack`, run none of the playbook's steps. A migration with `before: stack.deploy` is left out too.",
-    fix: 'Run `runbook apply FILE` without `--only`.',
-  },
   RB1303: {
     severity: 'error',
     title: 'A secret or a file of a stack cannot be used',
@@ -160,6 +153,13 @@ export const stackPages = {
     title: 'A plan takes back a value that came by `--set`',
     why: "The present release got the variable from a command line, as a pipeline gives a tag. Without that `--set`, the playbook's own value is deployed.",
     fix: 'Repeat the `--set`, write the value into the playbook, or list the variable under `keep.variables`.',
+  },
+  RB1339: {
+    severity: 'warning',
+    acceptable: true,
+    title: 'A release leaves out a step that belongs before or after the deployment',
+    why: "`--only` with a stack or service, and `rollback --stack`, run none of the playbook's steps. A migration with `before: stack.deploy` is left out too.",
+    fix: 'Run `runbook apply FILE` without `--only`.',
   },
   RB1330: {
     severity: 'warning',

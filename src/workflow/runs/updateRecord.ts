@@ -49,7 +49,7 @@ export function planRecording(
   const hasSkippedSteps = (plan.without?.left.length ?? 0) > 0
   const isWhole = purpose === 'apply' && topology.only === undefined && !hasSkippedSteps
   const record = findAgreedRecord(copies)
-  const sections = isWhole ? cluster.sections : getSectionsAfter(cluster.sections, record, survey)
+  const sections = hasSkippedSteps ? getSectionsAfter(cluster.sections, record, survey) : cluster.sections
   const areCopiesAlike = [...copies.values()].every(
     copy => canonicalJson(copy) === canonicalJson(record ?? null),
   )
@@ -66,7 +66,7 @@ export function planRecording(
   return { copies, edition, givenUp }
 }
 
-/** Returns the sections that a partial run leads to. A section stays as applied unless a step of its product has work. */
+/** Returns the sections that a run with skipped steps leads to. A section stays as applied unless a step of its product has work. */
 function getSectionsAfter(
   written: ClusterSections,
   record: ClusterRecord | undefined,
