@@ -23,7 +23,8 @@ function printReleases(history: string) {
   const configs = history.split(' ').flatMap((ends, i) => {
     const name = `shop_release_${i + 8}`
     const endRecords = (ends.match(/\w+/g) ?? []).map(end => config(`${name}_${end}`, ''))
-    return [config(name, `ann\n{"variables":{"TAG":"v${i + 8}"}}`), ...endRecords]
+    const content = { images: {}, variables: { TAG: `v${i + 8}` }, given: {}, fingerprint: '' }
+    return [config(name, `ann\n${JSON.stringify(content)}`), ...endRecords]
   })
   return print(configs)
 }

@@ -68,6 +68,8 @@ describe('a copy', () => {
 })
 
 describe.skipIf(whyMissing('busybox', 'dash'))('a dump that fails before a pipe', () => {
+  // Without a file, the volume takes no room on a tmpfs.
+  beforeEach(() => writeFileSync(join(sh.dir, 'volumes/db/_data/table'), 'row'))
   const dump = (command: string) => sh.run(dumpScript, ['db', 'shop_db', command, ''])
 
   it("fails in BusyBox's shell", async () => {
