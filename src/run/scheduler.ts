@@ -1,13 +1,12 @@
 import { listContinuableSteps } from '../plan/failing.ts'
-import type { Plan, Step, StepId } from '../plan/step.ts'
-import { runBatch } from './batch.ts'
-import { selectBatch } from './batchable.ts'
+import type { Check, Plan, Step, StepId } from '../plan/step.ts'
+import { Batcher } from './batcher.ts'
 import type { Cleanup } from './cleanup.ts'
 import type { HeldStep } from './event.ts'
 import type { ExecuteOptions } from './execute.ts'
 import type { StepRun, StepState } from './fold.ts'
 import type { Recorder } from './recorder.ts'
-import { isGoalKnownToHold, runStep } from './runStep.ts'
+import { runStep } from './runStep.ts'
 import {
   type InDoubtTracker,
   trackStepsInDoubt,
@@ -32,17 +31,9 @@ export class Scheduler {
   private readonly running = new Map<StepId, { readonly step: Step; readonly ended: Promise<void> }>()
   /** Interrupted steps, which may still be running on their hosts and therefore block other steps. */
   private readonly inDoubt: InDoubtTracker
-  private readonly inBatch = new Set<StepId>()
-  private readonly unbatchable = new Set<StepId>()
-  /** Steps whose working folders were created on the host in advance. Used only when batching is off. */
-  private readonly prepared = new Set<StepId>()
   /** Updated dependencies of each step, after removing the steps that were cancelled because their host failed. */
   private readonly reducedNeeds = new Map<StepId, readonly StepId[]>()
-  /**
-   * True if the cluster's health has been read again since the last step started.
-   * Ensures that steps held back to protect a quorum trigger only one such recheck.
-   */
-  private hasRecounted = false
+  private readonly batcher: Batcher
   private readonly plan: Plan
   private readonly recorder: Recorder
   private readonly options: ExecuteOptions
@@ -74,43 +65,54 @@ export class Scheduler {
         return isAnyStepActing ? [] : checksToPrefetch(step, recorder.run, context.cache)
       },
     }
+    this.batcher = new Batcher(recorder, this.context, options.oneByOne === true)
   }
 
   /** Runs steps until no step is running and no further step can start. Returns the steps that were held back for a quorum. */
   async runSteps(): Promise<readonly HeldStep[]> {
-    const { recorder, options, running } = this
-    const { cache } = this.context
-    const runningSteps = (): Promise<void>[] => [...running.values()].map(({ ended }) => ended)
+    const { recorder, options, context } = this
+    let hasRechecked = false
     try {
       for (;;) {
-        if (recorder.hasNewFailure && !recorder.isHalted) {
-          // A host that may fail is cleaned up before the next hosts begin.
-          if (this.plan.steps.some(({ cleanup }) => cleanup)) {
-            await Promise.all(runningSteps())
-            await this.cleanup.start(recorder.failing.hosts())
-          }
-          this.dropStepsOfFailedHosts()
-          // The failed step may have left a member down.
-          if (this.plan.quorums.length > 0) await cache.ask(listVoterChecks(this.plan.quorums))
-        }
-        if (options.atRest && this.isAtRest()) options.atRest(recorder.run, cache)
+        while (recorder.hasNewFailure && !recorder.isHalted) await this.excludeFailedHosts()
+        if (options.atRest && this.isAtRest()) options.atRest(recorder.run, context.cache)
         const held = this.startReadySteps()
-        if (running.size > 0) {
-          await Promise.race(runningSteps())
+        if (this.running.size > 0) {
+          hasRechecked = false
+          await Promise.race(this.listRunning())
           continue
         }
-        // Before giving up on steps that would break a quorum, check once whether the missing members are back, or the work is done.
-        const checks = [
-          ...listChecksOfQuorumsAtRisk(this.plan, held),
-          ...held.flatMap(({ step }) => this.waiting.get(step)?.goal ?? []),
-        ]
-        if (this.hasRecounted || cache.isFresh(checks)) return held
-        this.hasRecounted = true
-        await cache.ask(checks)
+        const checks = this.listChecksThatCouldRelease(held)
+        if (hasRechecked || context.cache.isFresh(checks)) return held
+        hasRechecked = true
+        await context.cache.ask(checks)
       }
     } finally {
-      await Promise.allSettled(runningSteps())
+      await Promise.allSettled(this.listRunning())
     }
+  }
+
+  private listRunning(): readonly Promise<void>[] {
+    return [...this.running.values()].map(({ ended }) => ended)
+  }
+
+  /** Lets the run go on after the failure of a host that may fail. */
+  private async excludeFailedHosts(): Promise<void> {
+    const { steps, quorums } = this.plan
+    // The failed host is cleaned up before the next hosts begin.
+    if (steps.some(({ cleanup }) => cleanup)) {
+      await Promise.all(this.listRunning())
+      await this.cleanup.start(this.recorder.failing.hosts())
+    }
+    this.dropStepsOfFailedHosts()
+    // The failed step may have left a member down.
+    if (quorums.length > 0) await this.context.cache.ask(listVoterChecks(quorums))
+  }
+
+  /** Lists the checks that tell whether a quorum's missing members are back, or the held steps' work is done. */
+  private listChecksThatCouldRelease(held: readonly HeldStep[]): readonly Check[] {
+    const goals = held.flatMap(({ step }) => this.waiting.get(step)?.goal ?? [])
+    return [...listChecksOfQuorumsAtRisk(this.plan, held), ...goals]
   }
 
   /** Starts every step that may start now. Returns the steps that were held back to protect a quorum. */
@@ -119,7 +121,7 @@ export class Scheduler {
     const held: HeldStep[] = []
     for (const step of this.waiting.values()) {
       if (options.signal.aborted || recorder.isHalted || running.size >= options.width) break
-      if (this.inBatch.has(step.id)) continue
+      if (this.batcher.isInFlight(step.id)) continue
       const before = recorder.run.steps.get(step.id)
       if (!before || !areNeedsDone(this.reducedNeeds.get(step.id) ?? step.needs, recorder.run)) continue
       // A rescue whose turn comes is not needed: all steps before it are done.
@@ -141,9 +143,8 @@ export class Scheduler {
   }
 
   private start(step: Step, before: StepRun): void {
-    this.hasRecounted = false
-    const batch = this.findBatch(step, before)
-    const ended = (batch.length === 0 ? this.runAlone(step, before) : this.runAsBatch(batch))
+    const batch = before.state === 'waiting' ? this.batcher.select(step, this.waiting.values()) : []
+    const ended = (batch.length === 0 ? this.runAlone(step, before) : this.batcher.run(batch, this.waiting))
       .catch((error: unknown) => {
         this.recorder.abort(error)
         throw error
@@ -152,32 +153,12 @@ export class Scheduler {
     this.running.set(step.id, { step, ended })
   }
 
-  private findBatch(step: Step, before: StepRun): readonly Step[] {
-    const { cache, world } = this.context
-    if (before.state !== 'waiting' || isGoalKnownToHold(step, cache)) return []
-    const candidates = this.prepared.has(step.id) ? [step] : this.waiting.values()
-    return selectBatch(step, candidates, this.recorder.run, world, id => this.unbatchable.has(id))
-  }
-
   private async runAlone(step: Step, before: StepRun): Promise<void> {
     this.waiting.delete(step.id)
     this.inDoubt.resolve(step)
     await runStep(step, before, this.context)
     if (this.recorder.run.steps.get(step.id)?.failure?.why === 'exit')
       recordUnstartedSteps(step, this.plan, this.recorder)
-  }
-
-  private async runAsBatch(batch: readonly Step[]): Promise<void> {
-    const steps = this.options.oneByOne ? batch.slice(0, 1) : batch
-    const later = batch.slice(steps.length)
-    for (const { id } of later) this.prepared.add(id)
-    for (const { id } of steps) this.inBatch.add(id)
-    const attemptOf = (id: StepId): number => this.recorder.run.steps.get(id)?.attempt ?? 0
-    for (const id of await runBatch(steps, attemptOf, this.context, later)) this.unbatchable.add(id)
-    for (const { id } of steps) {
-      this.inBatch.delete(id)
-      if (this.stateOf(id) !== 'waiting') this.waiting.delete(id)
-    }
   }
 
   private dropStepsOfFailedHosts(): void {
@@ -190,7 +171,7 @@ export class Scheduler {
     this.reducedNeeds.clear()
     for (const { id, needs } of remaining) this.reducedNeeds.set(id, needs)
     for (const id of [...this.waiting.keys()]) {
-      if (this.reducedNeeds.has(id) || this.inBatch.has(id)) continue
+      if (this.reducedNeeds.has(id) || this.batcher.isInFlight(id)) continue
       this.waiting.delete(id)
     }
   }
@@ -202,7 +183,7 @@ export class Scheduler {
       !this.recorder.isHalted &&
       this.recorder.failing.hosts().length === 0 &&
       !this.options.signal.aborted &&
-      [...this.waiting.keys()].every(id => !this.unbatchable.has(id) && !this.prepared.has(id))
+      [...this.waiting.keys()].every(id => !this.batcher.hasAffected(id))
     )
   }
 
