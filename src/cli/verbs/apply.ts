@@ -7,12 +7,8 @@ import { rememberSetValues } from '../../adapters/terminal/setValues.ts'
 import type { SavedPlan } from '../../plan/saved.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import type { PlanReport } from '../../views/text.ts'
-import {
-  planAndRun,
-  type PlanRequest,
-  requireRunnable,
-  type RunArgs,
-} from '../../workflow/apply/planAndRun.ts'
+import { planAndRun, requireRunnable } from '../../workflow/apply/planAndRun.ts'
+import type { PlanRequest, RunArgs } from '../../workflow/apply/planRequest.ts'
 import { startClusterThenRun } from '../../workflow/apply/startClusterThenRun.ts'
 import { findRequiredApprovals } from '../../workflow/approvals/approvals.ts'
 import { resolveApplyInput, requireSamePlan, describePlanChanges } from '../../workflow/runs/stale.ts'

@@ -15,12 +15,8 @@ import type { Trial, Trials } from '../../products/backupSets/trials.ts'
 import { formatCount } from '../../products/inventory/inventory.ts'
 import { chooseTestAccount } from '../../products/registry/facts.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
-import {
-  planAndRun,
-  requireRunnable,
-  type RunArgs,
-  type PlanRequest,
-} from '../../workflow/apply/planAndRun.ts'
+import { planAndRun, requireRunnable } from '../../workflow/apply/planAndRun.ts'
+import type { RunArgs, PlanRequest } from '../../workflow/apply/planRequest.ts'
 import {
   findNamedOrBestSet,
   openBackups,

@@ -6,12 +6,8 @@ import type { RestoreSource } from '../../procedures/restore/steps.ts'
 import { productsForTrial } from '../../procedures/restore/trial.ts'
 import { listTriableServices, nameServiceData } from '../../products/ownServices/data.ts'
 import { listTrackedVolumes, nameVolumeData } from '../../products/volumes/declared.ts'
-import {
-  type PlanRequest,
-  planAndRun,
-  requireRunnable,
-  type RunArgs,
-} from '../../workflow/apply/planAndRun.ts'
+import { planAndRun, requireRunnable } from '../../workflow/apply/planAndRun.ts'
+import type { PlanRequest, RunArgs } from '../../workflow/apply/planRequest.ts'
 import { describeUntried } from '../../workflow/backups/afterTrial.ts'
 import {
   describeRestoreSource,

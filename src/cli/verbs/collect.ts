@@ -2,12 +2,8 @@ import { confirmPlan } from '../../adapters/terminal/consent.ts'
 import { Quit } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { collectProducts } from '../../procedures/catalog/forCollect.ts'
-import {
-  planAndRun,
-  requireRunnable,
-  type RunArgs,
-  type PlanRequest,
-} from '../../workflow/apply/planAndRun.ts'
+import { planAndRun, requireRunnable } from '../../workflow/apply/planAndRun.ts'
+import type { RunArgs, PlanRequest } from '../../workflow/apply/planRequest.ts'
 import { loadValidPlaybook } from '../../workflow/survey/load.ts'
 
 export interface CollectArgs extends RunArgs {

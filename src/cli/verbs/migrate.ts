@@ -4,7 +4,8 @@ import type { Io } from '../../adapters/terminal/io.ts'
 import { quote } from '../../plan/quote.ts'
 import { buildProductsThatOnlyQueryDtr } from '../../procedures/catalog/forMigration.ts'
 import { buildRegistryEndpoint, TEST_IMAGE_REPOSITORY } from '../../procedures/migrate/registries.ts'
-import { requireRunnable, type RunArgs } from '../../workflow/apply/planAndRun.ts'
+import { requireRunnable } from '../../workflow/apply/planAndRun.ts'
+import type { RunArgs } from '../../workflow/apply/planRequest.ts'
 import {
   loadDtrAccess,
   loadRegistryCredentials,

@@ -17,12 +17,8 @@ import {
 } from '../../procedures/recover/recipes.ts'
 import { renderRecipeList } from '../../views/recipes.ts'
 import { renderShortStatus } from '../../views/statusScreen.ts'
-import {
-  planAndRun,
-  requireRunnable,
-  type RunArgs,
-  type PlanRequest,
-} from '../../workflow/apply/planAndRun.ts'
+import { planAndRun, requireRunnable } from '../../workflow/apply/planAndRun.ts'
+import type { RunArgs, PlanRequest } from '../../workflow/apply/planRequest.ts'
 import { requireApprovals } from '../../workflow/approvals/approvals.ts'
 import { loadSavedPlan } from '../../workflow/plans/planFile.ts'
 import { requireSamePlan } from '../../workflow/runs/stale.ts'

@@ -15,12 +15,8 @@ import { sanitizeOutput } from '../../views/clean.ts'
 import { formatUtcTime, wrapText } from '../../views/layout.ts'
 import { listPendingSteps } from '../../views/overview.ts'
 import type { PlanReport } from '../../views/text.ts'
-import {
-  planAndRun,
-  requireRunnable,
-  type RunArgs,
-  type PlanRequest,
-} from '../../workflow/apply/planAndRun.ts'
+import { planAndRun, requireRunnable } from '../../workflow/apply/planAndRun.ts'
+import type { RunArgs, PlanRequest } from '../../workflow/apply/planRequest.ts'
 import {
   type CheckOptions,
   openBackups,

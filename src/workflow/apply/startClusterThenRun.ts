@@ -14,7 +14,8 @@ import { powerCut } from '../../procedures/recover/powerCut.ts'
 import type { Recipe } from '../../procedures/recover/recipe.ts'
 import { listStepEntries } from '../../steps/entries.ts'
 import type { Survey } from '../survey/survey.ts'
-import { planAndRun, type PlanRequest, type RunArgs } from './planAndRun.ts'
+import { planAndRun } from './planAndRun.ts'
+import type { PlanRequest, RunArgs } from './planRequest.ts'
 
 /**
  * Most plans that only start. Just running managers can tell whether the swarm counts on a stopped one that has left the

@@ -1,0 +1,139 @@
+/** The guards between showing a plan and asking for its approval. Each throws before anything is changed. */
+import { fetchSecrets } from '../../adapters/secrets/secrets.ts'
+import { requireWorkingDecryptionKey } from '../../adapters/stores/tryIdentity.ts'
+import { countPendingSteps } from '../../adapters/terminal/consent.ts'
+import { Quit } from '../../adapters/terminal/exit.ts'
+import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import { parseDurationFlag } from '../../adapters/terminal/seconds.ts'
+import { isPlaceholderCommand, PLACEHOLDER_TAG } from '../../plan/placeholder.ts'
+import { findBackupThatPlanReliesOn } from '../../procedures/backup/backupRequired.ts'
+import { listPendingSteps } from '../../views/overview.ts'
+import type { PlanReport } from '../../views/text.ts'
+import {
+  createFreezeExemption,
+  listRunsLeftOnFormerHosts,
+  requireUnlocked,
+  requireUnlockedInLeaseSnapshot,
+} from '../runs/lock.ts'
+import { listHostsToLock } from '../runs/runLocked.ts'
+import type { ValidPlaybook } from '../survey/load.ts'
+import { requireNoErrorFindings } from '../survey/readHosts.ts'
+import type { Survey } from '../survey/survey.ts'
+
+import { choosePlanStream, type PlannedRun, type RunArgs } from './planRequest.ts'
+
+/** Throws if the plan is wrong in itself. A dry run ends with the same error. */
+export async function requireValidPlan(planned: PlannedRun): Promise<void> {
+  const { request, saved, args, io } = planned
+  await requirePlanWithoutErrors(planned)
+  request.compare?.(saved, choosePlanStream(args, io))
+  await requireReadableBackups(planned)
+}
+
+/** Throws if a valid plan cannot run here and now. */
+export async function requireReadyToRun(planned: PlannedRun): Promise<void> {
+  const { playbook } = planned.request
+  const { hosts, report, io } = planned
+  requireNoPlaceholders(report)
+  requireUnlockedBeforePrompt(planned)
+  if (playbook.topology.bundle)
+    await (await import('../bundle/verify.ts')).verifyBundleFiles(playbook, report, io)
+  await requireBackupThatPlanReliesOn(playbook, hosts.seen, io)
+  requireClusterSeen(report, playbook.file)
+}
+
+/**
+ * Throws if the plan has errors. If another run has locked the hosts, throws an error about that lock instead, because that
+ * run's unfinished changes are the likely cause.
+ */
+async function requirePlanWithoutErrors(planned: PlannedRun): Promise<void> {
+  const { seen: survey, sessions } = planned.hosts
+  try {
+    requireNoErrorFindings(survey)
+  } catch (error) {
+    if (!planned.args.dryRun)
+      await requireUnlocked(
+        listHostsToLock(survey.plan),
+        sessions,
+        listRunsToTakeOver(planned),
+        exemptFromFreeze(planned),
+      )
+    throw error
+  }
+}
+
+function requireClusterSeen(report: PlanReport, file: string): void {
+  if (!report.unseen) return
+  const help = `nothing was changed\nnext: ${formatCommand({ verb: 'status', file })}`
+  throw new Quit('unreachable', 'no plan is run for a cluster that could not be seen', help)
+}
+
+/** Throws if the plan makes an encrypted backup that the playbook's decryption key could not decrypt. */
+async function requireReadableBackups({ request, hosts, report, args, io }: PlannedRun): Promise<void> {
+  const { topology, folder } = request.playbook
+  const { dryRun } = args
+  const age = topology.backup?.store.age
+  const makesBackup = listPendingSteps(report).some(({ kind }) => kind === 'backup.verify')
+  if (age === undefined || !makesBackup) return
+  try {
+    const secret = dryRun
+      ? await fetchSecrets([age.identity.secret], { env: io.env, folder })
+      : hosts.world.secret
+    await requireWorkingDecryptionKey(age, secret)
+  } catch (error) {
+    // A dry run must work even if the decryption key is not on this machine, so a missing secret is only a warning.
+    if (!dryRun || !(error instanceof Quit) || error.exit !== 'unanswered') throw error
+    io.err(
+      `the decryption key ${age.identity.secret} cannot be read on this machine, so decrypting backups was not tested\n`,
+    )
+  }
+}
+
+/** Throws if the run would come to a task that an import has not converted, and fail there with its work half done. */
+function requireNoPlaceholders(report: PlanReport): void {
+  const [first] = listPendingSteps(report).filter(({ run }) =>
+    run.some(op => 'exec' in op && isPlaceholderCommand(op.exec.argv)),
+  )
+  if (first === undefined) return
+  throw new Quit(
+    'invalid',
+    `the plan has tasks that were not translated from Ansible, first '${first.title}'; nothing was done`,
+    `write these steps anew (RB0965), or leave them out with --skip-tags ${PLACEHOLDER_TAG}`,
+  )
+}
+
+/** Fails before a person is asked to approve a plan whose hosts are locked. */
+function requireUnlockedBeforePrompt(planned: PlannedRun): void {
+  const { hosts, report, args, io } = planned
+  const { plan, before: leases } = hosts.seen
+  const willPrompt = io.interactive && countPendingSteps(report) > 0
+  if (!willPrompt || leases === undefined || hasLockTimeout(args)) return
+  requireUnlockedInLeaseSnapshot(
+    listHostsToLock(plan),
+    leases,
+    listRunsToTakeOver(planned),
+    exemptFromFreeze(planned),
+  )
+}
+
+function listRunsToTakeOver({ request, hosts, args: { continues = [] } }: PlannedRun): readonly string[] {
+  return [...continues, ...listRunsLeftOnFormerHosts(request.playbook.topology, hosts.seen.before)]
+}
+
+function exemptFromFreeze({ request, args }: PlannedRun) {
+  return createFreezeExemption({ ...args, backup: request.by?.verb === 'backup' })
+}
+
+async function requireBackupThatPlanReliesOn(
+  playbook: ValidPlaybook,
+  { findings }: Survey,
+  io: Io,
+): Promise<void> {
+  const set = findBackupThatPlanReliesOn(playbook.topology, findings)
+  if (set !== undefined) await (await import('../backups/backups.ts')).requireBackupInStore(set, playbook, io)
+}
+
+function hasLockTimeout({ lockTimeout }: RunArgs): boolean {
+  return lockTimeout !== undefined && parseDurationFlag(lockTimeout, '--lock-timeout') > 0
+}

@@ -1,0 +1,79 @@
+import type { Io } from '../../adapters/terminal/io.ts'
+import type { OnFailure } from '../../adapters/terminal/options.ts'
+import type { Product } from '../../compile/product.ts'
+import type { PinnedHostKeys } from '../../hosts/login/pins.ts'
+import type { SavedPlan } from '../../plan/saved.ts'
+import type { PlanReport } from '../../views/text.ts'
+import type { DisplayFlags } from '../runs/display.ts'
+import type { ConsultRemedies } from '../runs/outdated.ts'
+import type { PlanCommand } from '../runs/runFolder.ts'
+import type { ValidPlaybook } from '../survey/load.ts'
+import type { HostsRead, Purpose } from '../survey/readHosts.ts'
+import type { Survey } from '../survey/survey.ts'
+
+/** Options shared by all commands that show a plan and run it. */
+export interface RunArgs extends DisplayFlags {
+  readonly dryRun: boolean
+  readonly yes?: boolean
+  readonly parallel: number
+  /** Sends steps to a host one at a time instead of in batches. */
+  readonly oneByOne?: boolean
+  readonly runsDir: string
+  /** How long to wait for hosts that another run holds. By default there is no wait. */
+  readonly lockTimeout?: string
+  /** The operator's reason for running despite a change freeze on the hosts. */
+  readonly despiteFreeze?: string
+  readonly onFailure?: OnFailure
+  /** Ids of the interrupted runs that this run replaces. This run takes over their host locks. */
+  readonly continues?: readonly string[]
+  /** Called with the plan before it is judged. */
+  readonly onPlan?: (report: PlanReport) => void
+}
+
+export interface PlanRequest {
+  readonly consultRemedies?: ConsultRemedies
+  readonly playbook: ValidPlaybook
+  readonly products: readonly Product[]
+  /** The command that requested the plan, stored so that a resume can plan again. Undefined means `runbook apply`. */
+  readonly by?: PlanCommand
+  /** Default: the verb of `by`. */
+  readonly purpose?: Purpose
+  readonly pins?: PinnedHostKeys
+  /** Hosts that are allowed to be unreachable. If undefined, every host must respond. */
+  readonly optionalHosts?: readonly string[]
+  /** If true, unreachable hosts are skipped, provided that no step needs them. */
+  readonly skipsUnneededHosts?: true
+  readonly excludedHostsHelp?: Survey['excludedHostsHelp']
+  /** Returns text to print before the plan. */
+  readonly introduce?: (report: PlanReport) => string
+  readonly brief?: boolean
+  /** Treat an interrupted run as failed, so that `--on-failure rollback` applies to it too. */
+  readonly rollsBackIfInterrupted?: true
+  /**
+   * Called before the plan is shown. If it returns true, the plan is neither shown nor run, so that the caller can run
+   * another plan first.
+   */
+  readonly defer?: (seen: Survey) => boolean
+  readonly out?: string
+  /** Compares the new plan with a previously saved plan, and throws if they differ. Also called in a dry run. */
+  readonly compare?: (current: SavedPlan, show: (text: string) => void) => void
+  /** Asks for the plan's approval, and throws if it is not given. */
+  readonly requireApproval: (report: PlanReport, current: SavedPlan) => Promise<void> | void
+}
+
+/** A request with its plan, which each phase after the planning gets. */
+export interface PlannedRun {
+  readonly request: PlanRequest
+  readonly args: RunArgs
+  readonly hosts: HostsRead
+  readonly saved: SavedPlan
+  readonly report: PlanReport
+  readonly io: Io
+}
+
+export const getPurpose = ({ purpose, by }: PlanRequest): Purpose => purpose ?? by?.verb ?? 'apply'
+
+/** Returns stderr if stdout is reserved for JSON, and stdout otherwise. */
+export function choosePlanStream({ output }: RunArgs, io: Io): (text: string) => void {
+  return output === 'json' ? io.err : io.out
+}

@@ -1,0 +1,137 @@
+import { resolve } from 'node:path'
+import { countPendingSteps } from '../../adapters/terminal/consent.ts'
+import { exits } from '../../adapters/terminal/exit.ts'
+import { withoutSecretFacts } from '../../compile/compile.ts'
+import { concludeRun, suggestCommandInSummary } from '../runs/conclude.ts'
+import { releaseRun } from '../runs/lock.ts'
+import {
+  createClusterAdviser,
+  createNextCommandSuggesterForFailedRun,
+  listPinnedBranches,
+} from '../runs/outdated.ts'
+import { rollBackIfRequested } from '../runs/rollback.ts'
+import {
+  type StoredRun,
+  loadRun,
+  createRunFolder,
+  type RunOrigin,
+  formatRunArgument,
+} from '../runs/runFolder.ts'
+import { lockAndRun, type NewJob } from '../runs/lockAndRun.ts'
+import { listHostsToLock } from '../runs/runLocked.ts'
+import { planRecording } from '../runs/updateRecord.ts'
+import { isLossNoted, noteLossUnlessOutdated } from '../survey/knownLoss.ts'
+import { warnOfNewAnonymousVolumes } from './afterDeployment.ts'
+
+import { getPurpose, type PlannedRun } from './planRequest.ts'
+
+type NewRun = Pick<StoredRun, 'at' | 'plan' | 'origin'>
+
+/** Runs an approved plan, and rolls back after a failure if requested. Returns the exit code. */
+export async function runPlan(planned: PlannedRun): Promise<number> {
+  const { request, hosts, report, args, io } = planned
+  const { playbook, products } = request
+  await releaseHostsLeftBehind(planned)
+  const run = createRun(planned)
+  const code = await lockAndRun(playbook, report, { ...args, products }, buildJob(planned, run))
+  if (code !== exits.ok) return rollBackAfter(code, planned, run)
+  await warnOfNewAnonymousVolumes(playbook, run.plan, hosts, io)
+  await concludeRun(run, io)
+  return code
+}
+
+function createRun({ request, hosts, report: { plan }, args, io }: PlannedRun): NewRun {
+  const { playbook, products, by: command } = request
+  const { seen, world, hostKeys } = hosts
+  const origin: RunOrigin = {
+    format: 'runbook.run/1',
+    playbook: playbook.path,
+    named: playbook.file,
+    ssh: { ...playbook.topology.ssh, pins: hostKeys },
+    ...(playbook.topology.prune && { prune: playbook.topology.prune }),
+    ...(playbook.topology.mayFail !== undefined && { mayFail: playbook.topology.mayFail }),
+    ...(playbook.set.length > 0 && { set: playbook.set }),
+    ...(command && { by: command }),
+    ...(args.continues && { winds: args.continues }),
+  }
+  // Store the playbook's digest and git commits, so that `runbook resume` can detect later edits. Skip this for a migration,
+  // because it has two playbooks.
+  const inputs =
+    command?.verb === 'migrate'
+      ? undefined
+      : { playbook: playbook.digest, branches: listPinnedBranches(seen.refs, seen.facts) }
+  const facts = command === undefined ? withoutSecretFacts(products, seen.facts) : undefined
+  const runFolder = createRunFolder(
+    resolve(io.cwd, args.runsDir),
+    plan,
+    origin,
+    world.clock.now(),
+    inputs,
+    facts,
+  )
+  return { at: runFolder, plan, origin }
+}
+
+/**
+ * Releases the hosts that the replaced run has locked and the new plan does not take over, such as one that has left the
+ * playbook. This comes before the new run, because `status` would not see such a lock after that run was killed.
+ */
+async function releaseHostsLeftBehind({ report: { plan }, args, io }: PlannedRun): Promise<void> {
+  const { continues, runsDir } = args
+  const [replacedId] = continues ?? []
+  if (replacedId === undefined) return
+  const replaced = loadRun(resolve(io.cwd, runsDir), replacedId)
+  const takenOver = listHostsToLock(plan)
+  const leftBehind = listHostsToLock(replaced.plan).filter(host => !takenOver.includes(host))
+  if (leftBehind.length > 0) await releaseRun(replaced, 'replaced', io, leftBehind)
+}
+
+function buildJob(planned: PlannedRun, run: NewRun): NewJob {
+  const { request, hosts, report, args, io } = planned
+  const { seen, world, sessions } = hosts
+  const { at, plan, origin } = run
+  return {
+    plan,
+    at,
+    observed: { facts: seen.facts, refs: seen.refs, ...(seen.before && { before: seen.before }) },
+    world,
+    sessions,
+    output: args.output,
+    verbose: args.verbose === true,
+    report,
+    parallel: args.parallel,
+    ...(args.oneByOne && { oneByOne: true }),
+    next: {
+      done: suggestCommandInSummary(origin, plan),
+      resume: `runbook resume ${formatRunArgument(at, io.cwd)}`,
+      failed: createNextCommandSuggesterForFailedRun(run, io.cwd),
+      remedy: createClusterAdviser(run, request.consultRemedies),
+    },
+    recording: planRecording(request.playbook, getPurpose(request), seen, at.id, io),
+    beforeSteps: () => noteKnownLoss(planned),
+    io,
+  }
+}
+
+async function noteKnownLoss({ request, hosts, report, io }: PlannedRun): Promise<void> {
+  const { topology } = request.playbook
+  const { knownLoss } = hosts.seen
+  if (!knownLoss) return
+  // A run without changes holds no lock, so it leaves missing copies of the note to the next one.
+  if (countPendingSteps(report) === 0 && isLossNoted(topology, knownLoss)) return
+  await noteLossUnlessOutdated(topology, knownLoss, hosts, io)
+}
+
+/** Rolls a run back if `--on-failure` asks for that. An interrupted run keeps its exit code. */
+async function rollBackAfter(
+  code: number,
+  { request, args, io }: PlannedRun,
+  { at }: NewRun,
+): Promise<number> {
+  const rollbackArgs = { ...args, runsDir: resolve(io.cwd, args.runsDir) }
+  const isInterrupted = code === exits.interrupted || code === exits.terminated
+  if (!isInterrupted || !request.rollsBackIfInterrupted)
+    return rollBackIfRequested(code, args.onFailure, at.id, rollbackArgs, io)
+  await rollBackIfRequested(exits.failed, args.onFailure, at.id, rollbackArgs, io)
+  return code
+}

@@ -1,0 +1,131 @@
+import { countPendingSteps } from '../../adapters/terminal/consent.ts'
+import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { compilePlan, withoutVolatileOrSecretFacts } from '../../compile/compile.ts'
+import type { Product } from '../../compile/product.ts'
+import { withRunBegun, withRunDone } from '../../diagnosis/record.ts'
+import { factKey, type Facts } from '../../plan/fact.ts'
+import { diffFacts } from '../../plan/factChanges.ts'
+import { type WorkChange, comparePendingWork } from '../../plan/pendingWork.ts'
+import { listPlanQueries } from '../../plan/refs.ts'
+import type { Plan } from '../../plan/step.ts'
+import { planWithoutHosts } from '../../plan/without.ts'
+import { deriveLeaseStateFromStatus } from '../../run/leaseState.ts'
+import { readFactsFromHosts } from '../../run/observe.ts'
+import { limitLines } from '../../views/lists.ts'
+import type { PlanReport } from '../../views/text.ts'
+import type { ValidPlaybook } from '../survey/load.ts'
+import { listRunsLeftOnFormerHosts } from './lock.ts'
+import { type JournaledRun, runPlanWithJournal } from './runJournaled.ts'
+import { createRecordUpdater } from './updateRecord.ts'
+
+import { listHostsToLock, type LockedRun, runLocked } from './runLocked.ts'
+
+const WORK_CHANGES: { readonly [how in WorkChange['how']]: string } = {
+  undone: 'the plan showed this step as done, but it would run now',
+  added: 'this step is needed now, and was not in the plan',
+  dropped: 'this step is no longer part of the plan',
+  changed: 'this step would be done in another way',
+  reordered: 'this step would have to wait for another',
+}
+
+interface LockAndRunOptions extends Partial<
+  Pick<LockedRun, 'lockTimeout' | 'despiteFreeze' | 'continues' | 'onFailure'>
+> {
+  /** The software modules (such as Docker, UCP and DTR) that contributed steps to the plan. */
+  readonly products: readonly Product[]
+}
+
+/** A run that has not begun before. */
+export type NewJob = JournaledRun & Pick<LockedRun, 'beforeSteps' | 'recording'>
+
+/** Locks the hosts, verifies that they still match the new plan, and runs it. Returns the exit code. */
+export async function lockAndRun(
+  { topology, digest }: Pick<ValidPlaybook, 'topology' | 'digest'>,
+  { plan, outlooks }: Pick<PlanReport, 'plan' | 'outlooks'>,
+  { lockTimeout, despiteFreeze, continues, onFailure, products }: LockAndRunOptions,
+  job: NewJob,
+): Promise<number> {
+  // A plan that replaces an interrupted run must take over that run's locks in order to release them.
+  const needsLocks = countPendingSteps({ outlooks }) > 0 || continues !== undefined
+  if (!needsLocks) return runWithoutChanges(job)
+  return runLocked({
+    ...job,
+    lockedHosts: listHostsToLock(plan),
+    leftOverRuns: listRunsLeftOnFormerHosts(topology, job.observed.before),
+    ...(continues && { continues }),
+    ...(onFailure && { onFailure }),
+    lockTimeout,
+    despiteFreeze,
+    async requireStillFits(current) {
+      const facts = withUnstableFactsAsPlanned(current, job)
+      const recompiled = compilePlan(topology, digest, products, facts)
+      const changes = await listChangedWork({ plan, outlooks }, recompiled, facts, job)
+      if (changes.length === 0) return
+      throw createStalePlanError(changes, withoutVolatileOrSecretFacts(products, job.observed.facts), facts)
+    },
+  })
+}
+
+async function runWithoutChanges(job: NewJob): Promise<number> {
+  await job.beforeSteps?.()
+  const code = await runPlanWithJournal(job)
+  if (code === exits.ok) await recordRunWithoutChanges(job)
+  return code
+}
+
+/** Lists how the work of a plan that was compiled under the lock differs from that of the approved plan. */
+async function listChangedWork(
+  { plan, outlooks }: Pick<PlanReport, 'plan' | 'outlooks'>,
+  recompiled: Plan,
+  facts: Facts,
+  { observed, world, sessions }: NewJob,
+): Promise<readonly WorkChange[]> {
+  const currentPlan = planWithoutHosts(recompiled, plan.without?.hosts ?? [], facts).plan
+  // Only the answers to its own queries tell which steps of the new plan have nothing to do.
+  const asked = new Set([...observed.refs, ...listPlanQueries(plan)].map(factKey))
+  const unasked = listPlanQueries(currentPlan).filter(ref => !asked.has(factKey(ref)))
+  const more = await readFactsFromHosts(unasked, world, sessions)
+  return comparePendingWork(plan, outlooks, currentPlan, new Map([...facts, ...more.facts]))
+}
+
+function createStalePlanError(changes: readonly WorkChange[], before: Facts, current: Facts): Quit {
+  // Compare only the facts that were read both before and after locking.
+  const after = new Map([...current].filter(([key]) => before.has(key)))
+  const hosts = [...new Set(diffFacts(before, after).map(({ host }) => host))]
+  const lines = [
+    'the cluster was changed between the plan and the lock on its hosts',
+    ...(hosts.length === 0 ? [] : [`  hosts that answer differently: ${hosts.join(', ')}`]),
+    ...limitLines(changes.map(({ how, step }) => `  ${WORK_CHANGES[how]}: ${step.title} (${step.id})`)),
+  ]
+  const help = 'nothing was changed by this run; run the same command again to see the new plan'
+  return new Quit('stale', lines.join('\n'), help)
+}
+
+/** Records an `apply` that had nothing to do, and so took no lock. The record is left to any run that has one. */
+async function recordRunWithoutChanges(job: NewJob): Promise<void> {
+  const { plan, at, observed, recording, sessions, io } = job
+  const leases = [...(observed.before?.leases ?? [])].map(([host, seen]) =>
+    deriveLeaseStateFromStatus(host, seen),
+  )
+  const playbookVersion = recording?.edition
+  const coversWholePlaybook = playbookVersion?.isWhole === true
+  const isAnyHostLocked = leases.some(({ state }) => state !== 'free')
+  if (!recording || !coversWholePlaybook || isAnyHostLocked) return
+  const updateRecord = createRecordUpdater(plan.name, recording.copies, sessions, io)
+  await updateRecord((record, nowMs) =>
+    withRunDone(withRunBegun(record, playbookVersion, nowMs), at.id, nowMs),
+  )
+}
+
+/** Age up to which a plan's answer is as good as a new one, if that answer flickers. */
+const FRESH_PLAN_MS = 60_000
+
+/** Keeps a fresh plan's answers for facts that flicker. New ones would refuse the plan by chance for as long as the hosts retry. */
+function withUnstableFactsAsPlanned(current: Facts, { observed: atPlanning, world }: JournaledRun): Facts {
+  const planAgeMs = world.clock.now() - (atPlanning.before?.atMs ?? 0)
+  if (planAgeMs > FRESH_PLAN_MS) return current
+  const unstableQueries = atPlanning.refs.filter(ref => world.facts.get(ref.fact)?.flickers)
+  const unstableKeys = new Set(unstableQueries.map(factKey))
+  const plannedAnswers = [...atPlanning.facts].filter(([key]) => unstableKeys.has(key) && current.has(key))
+  return new Map([...current, ...plannedAnswers])
+}
