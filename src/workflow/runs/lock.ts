@@ -11,13 +11,8 @@ import { planDigest } from '../../plan/canonical.ts'
 import { listHostsExceptPureJumpHosts } from '../../plan/namedHosts.ts'
 import type { HostName, Plan } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import {
-  type LeaseSnapshot,
-  type LeaseEndResult,
-  type Lease,
-  takeLease,
-  type TakeLeaseOptions,
-} from '../../run/lease.ts'
+import type { LeaseSnapshot, LeaseEndResult, Lease } from '../../run/lease.ts'
+import { takeLease, type TakeLeaseOptions } from '../../run/takeLease.ts'
 import {
   pickAuditFields,
   type LeaseEnding,

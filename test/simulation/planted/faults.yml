@@ -228,8 +228,8 @@
 - name: a resume trusts old job records on a host that rebooted before another process briefly locked it
   area: locks
   blind: true
-  right: 'before.run === holder.run && !since && '
-  wrong: 'before.run === holder.run && '
+  right: '!replaced.since &&'
+  wrong: ''
   test: run/lease.test.ts
   title: a resume trusts the records of its jobs only if
 

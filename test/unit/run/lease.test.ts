@@ -2,7 +2,8 @@ import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { Unreachable } from '../../../src/hosts/session.ts'
 import type { HostName } from '../../../src/plan/step.ts'
-import { type Lease, takeLease } from '../../../src/run/lease.ts'
+import type { Lease } from '../../../src/run/lease.ts'
+import { takeLease } from '../../../src/run/takeLease.ts'
 import {
   type Holder,
   type HostLease,

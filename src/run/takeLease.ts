@@ -1,0 +1,264 @@
+import type { Fence, LeaseStatus } from '../hosts/agent/lease.ts'
+import { Unreachable } from '../hosts/session.ts'
+import type { HostName } from '../plan/step.ts'
+import { parseStored } from '../plan/stored.ts'
+import {
+  createLease,
+  type Lease,
+  type LeaseSnapshot,
+  shortenChangeFreeze,
+  type SuspendedFreeze,
+} from './lease.ts'
+import {
+  sendLeaseRequest,
+  pickAuditFields,
+  type LeaseEnding,
+  type Holder,
+  type HostLease,
+  deriveLeaseStateFromStatus,
+  readLeases,
+} from './leaseState.ts'
+import { type Clock, monotonicMs, type Sessions } from './world.ts'
+
+export interface TakeLeaseOptions {
+  readonly nonce: string
+  /** Ids of the runs being resumed or rolled back. The host locks that they left behind may be taken over. */
+  readonly continues: readonly string[]
+  /** True if the holder's process is known to have exited. */
+  readonly hasProcessExited: (holder: Holder) => boolean
+  /** True if this run may proceed although the hosts are under a change freeze. */
+  readonly mayBypassFreeze?: (freeze: Holder) => boolean
+  /** Lifts the change freeze permanently, instead of restoring it after the run. */
+  readonly thaws?: true
+  /** How long to wait for a host lock that another runbook process holds. */
+  readonly waitSeconds: number
+  readonly onWait: (blocked: HostLease) => void
+  readonly clock: Clock
+  readonly signal?: AbortSignal
+  /** An earlier snapshot of the hosts' locks. Passing it saves one round trip. */
+  readonly before?: LeaseSnapshot
+  /** Called if locking fails, with the hosts that did not respond and may therefore still be locked. */
+  readonly onUnsure?: (hosts: readonly HostName[]) => void
+}
+
+export type TakeLeaseResult =
+  | {
+      readonly lease: Lease
+      /** True if no other runbook process has locked any of the hosts since their locks were last read. */
+      readonly untouched: boolean
+    }
+  | { readonly blocked: HostLease }
+
+const RETRY_MS = 2_000
+/** Time within which a competing runbook process releases its host locks after failing to get all of them. */
+const WITHDRAW_WITHIN_MS = 2_000
+const POLL_MS = 100
+/** How long a host is certain to keep the records of a run's jobs. */
+const JOB_RETENTION_SECONDS = 30 * 86_400
+
+/**
+ * Locks all hosts or none. The first attempt asks all hosts in parallel. If two runbook processes collide, both release
+ * their locks and retry one host at a time in name order, so that one process wins.
+ * @throws Unreachable, after releasing the locks already taken
+ */
+export async function takeLease(
+  hosts: readonly HostName[],
+  sessions: Sessions,
+  holder: Holder,
+  options: TakeLeaseOptions,
+): Promise<TakeLeaseResult> {
+  const { clock, waitSeconds, onWait, signal } = options
+  const untilMs = monotonicMs(clock) + waitSeconds * 1000
+  const sorted = [...hosts].sort()
+  let snapshot = getCachedLeasesIfAllCanBeTaken(sorted, options)
+  let hasCollided = false
+  for (;;) {
+    const leases = snapshot ?? (await readLeasesOrThrow(sorted, sessions))
+    let blocked = leases.find(state => !canTakeLease(state, options))
+    if (blocked === undefined) {
+      const order = hasCollided ? 'oneByOne' : 'allAtOnce'
+      const taken = await tryTakeAll(leases, order, { ...options, sessions, holder })
+      if ('lease' in taken) return { ...taken, untouched: taken.untouched && snapshot !== undefined }
+      blocked = taken.blocked
+      hasCollided = true
+    }
+    snapshot = undefined
+    if (hasCollided && (await waitForCompetitorToWithdrawLease(blocked, sessions, clock))) continue
+    const isDeadBackup = blocked.holder?.backup === true && options.hasProcessExited(blocked.holder)
+    const isWaitOver = monotonicMs(clock) >= untilMs || signal?.aborted === true
+    if (blocked.state === 'interrupted' || isDeadBackup || isWaitOver) return { blocked }
+    onWait(blocked)
+    await clock.sleep(Math.max(0, Math.min(RETRY_MS, untilMs - monotonicMs(clock))))
+  }
+}
+
+async function readLeasesOrThrow(hosts: readonly HostName[], sessions: Sessions) {
+  const { seen: leases, unreachable: connectionErrors } = await readLeases(hosts, sessions)
+  if (connectionErrors[0]) throw connectionErrors[0]
+  return leases
+}
+
+function getCachedLeasesIfAllCanBeTaken(hosts: readonly HostName[], options: TakeLeaseOptions) {
+  const cachedStatusByHost = options.before?.leases
+  const leases = hosts.flatMap(host => {
+    const status = cachedStatusByHost?.get(host)
+    return status === undefined ? [] : [deriveLeaseStateFromStatus(host, status)]
+  })
+  const areAllAvailable =
+    leases.length === hosts.length && leases.every(lease => canTakeLease(lease, options))
+  return areAllAvailable ? leases : undefined
+}
+
+/** Waits briefly to see whether a competing runbook process gives up its lock because it could not lock all hosts. */
+async function waitForCompetitorToWithdrawLease(
+  { host, epoch, state, ageSeconds = 0 }: HostLease,
+  sessions: Sessions,
+  clock: Clock,
+): Promise<boolean> {
+  const untilMs = monotonicMs(clock) + WITHDRAW_WITHIN_MS
+  if (state === 'free') return true
+  if (state !== 'held' || ageSeconds * 1000 > WITHDRAW_WITHIN_MS) return false
+  for (;;) {
+    const status = await sendLeaseRequest(host, sessions, { verb: 'look' })
+    if (status.epoch !== epoch) return true
+    if (status.ended !== undefined)
+      return parseStored<LeaseEnding>('leaseEnding', status.ended).content?.how === 'withdrawn'
+    if (monotonicMs(clock) >= untilMs) return false
+    await clock.sleep(POLL_MS)
+  }
+}
+
+interface Taker extends TakeLeaseOptions {
+  readonly sessions: Sessions
+  readonly holder: Holder
+}
+
+interface TakenLock {
+  readonly outcome: 'taken'
+  readonly host: HostName
+  readonly fence: Fence
+  /** The lock that this one has replaced. */
+  readonly replaced: HostLease
+  /** The change freeze that this run suspends, and restores when it releases the host. */
+  readonly suspended: SuspendedFreeze | undefined
+  readonly isFirstTry: boolean
+}
+
+type Attempt =
+  | TakenLock
+  | { readonly outcome: 'blocked'; readonly lease: HostLease }
+  | {
+      readonly outcome: 'failed'
+      readonly host: HostName
+      readonly error: unknown
+      readonly mayBeLocked: boolean
+    }
+
+/** Asks each host for its lock. Unless all give it, gives back those that did. */
+async function tryTakeAll(
+  leases: readonly HostLease[],
+  order: 'allAtOnce' | 'oneByOne',
+  taker: Taker,
+): Promise<TakeLeaseResult> {
+  const attempts = await (order === 'oneByOne'
+    ? takeUntilRefused(leases, taker)
+    : Promise.all(leases.map(lease => takeLock(lease, taker))))
+  const taken = attempts.filter(attempt => attempt.outcome === 'taken')
+  if (taken.length === leases.length)
+    return { lease: combineLocks(taken, taker), untouched: taken.every(lock => lock.isFirstTry) }
+
+  const failures = attempts.filter(attempt => attempt.outcome === 'failed')
+  const unanswered = failures.filter(failure => failure.mayBeLocked).map(failure => failure.host)
+  const unreleased = await Promise.all(taken.map(lock => withdrawLock(lock, taker)))
+  const unsureHosts = [...unanswered, ...unreleased.flat()].sort()
+  if (unsureHosts.length > 0) taker.onUnsure?.(unsureHosts)
+
+  const blocked = attempts.find(attempt => attempt.outcome === 'blocked')
+  if (blocked) return { blocked: blocked.lease }
+  throw failures[0]?.error
+}
+
+async function takeUntilRefused(leases: readonly HostLease[], taker: Taker): Promise<readonly Attempt[]> {
+  const attempts: Attempt[] = []
+  for (const lease of leases) {
+    const attempt = await takeLock(lease, taker)
+    attempts.push(attempt)
+    if (attempt.outcome !== 'taken') break
+  }
+  return attempts
+}
+
+/** Takes one host's lock. Tries again if another process came first, and has already released it. */
+async function takeLock(current: HostLease, taker: Taker, isFirstTry = true): Promise<Attempt> {
+  const { host, epoch } = current
+  const { nonce, holder, sessions, clock } = taker
+  const freeze = taker.thaws ? undefined : findActiveChangeFreeze(current)
+  const suspended = freeze && { freeze, fromMs: monotonicMs(clock) }
+  const record = JSON.stringify({ ...holder, ...(freeze && { frozen: freeze }) })
+  const audit = JSON.stringify(buildAuditEntry(holder, holder.state === 'frozen' ? 'froze' : 'began'))
+  let status: LeaseStatus
+  try {
+    status = await sendLeaseRequest(host, sessions, { verb: 'take', nonce, record, audit, over: epoch })
+  } catch (error) {
+    return { outcome: 'failed', host, error, mayBeLocked: true }
+  }
+  if (status.writeError !== undefined) {
+    const message = `${host} cannot write its lock file: ${status.writeError}`
+    const error = new Unreachable(host, 'lost', message, 'Look at the disk of this host (full, read-only?).')
+    return { outcome: 'failed', host, error, mayBeLocked: false }
+  }
+  const isOurs = status.nonce === nonce && status.ended === undefined
+  const fence = { epoch: status.epoch, nonce }
+  if (isOurs) return { outcome: 'taken', host, fence, replaced: current, suspended, isFirstTry }
+  const lease = deriveLeaseStateFromStatus(host, status)
+  const isAvailableAgain = lease.epoch !== epoch && canTakeLease(lease, taker)
+  return isAvailableAgain ? takeLock(lease, taker, false) : { outcome: 'blocked', lease }
+}
+
+function buildAuditEntry(holder: Holder, did: string): object {
+  return { at: holder.since, ...pickAuditFields(holder), did }
+}
+
+function combineLocks(locks: readonly TakenLock[], { holder, sessions, clock }: Taker): Lease {
+  const isContinued = ({ replaced }: TakenLock): boolean =>
+    replaced.state !== 'free' &&
+    replaced.holder?.run === holder.run &&
+    !replaced.since &&
+    (replaced.ageSeconds ?? Infinity) < JOB_RETENTION_SECONDS
+  const fences = new Map(locks.map(({ host, fence }) => [host, fence]))
+  const continued = new Set(locks.filter(isContinued).map(({ host }) => host))
+  const freezes = new Map(locks.map(({ host, suspended }) => [host, suspended]))
+  return createLease(fences, continued, sessions, { freezes, clock })
+}
+
+/** Gives a lock back to the freeze or the unfinished run that had it. Returns the host if that has failed. */
+async function withdrawLock({ host, fence, replaced, suspended }: TakenLock, { holder, sessions }: Taker) {
+  const freeze = replaced.state === 'frozen' ? suspended?.freeze : undefined
+  const before = replaced.state === 'free' ? undefined : (freeze ?? replaced.holder)
+  const ending: LeaseEnding = {
+    how: 'withdrawn',
+    at: holder.since,
+    who: holder.who,
+    ...(before && { before }),
+  }
+  const lease = createLease(new Map([[host, fence]]), new Set(), sessions)
+  return (await lease.end(ending, buildAuditEntry(holder, 'stepped back'))).unreleasedHosts
+}
+
+function findActiveChangeFreeze(lease: HostLease): Holder | undefined {
+  const { state, holder, leftSeconds, ageSeconds = 0 } = lease
+  if (state === 'frozen' && holder !== undefined)
+    return { ...holder, ...(leftSeconds !== undefined && { ttlSeconds: leftSeconds }) }
+  const suspendedFreeze = state === 'free' ? undefined : holder?.frozen
+  return suspendedFreeze && shortenChangeFreeze(suspendedFreeze, ageSeconds)
+}
+
+function canTakeLease(
+  { state, holder }: HostLease,
+  { continues: resumedRunIds, hasProcessExited, mayBypassFreeze }: TakeLeaseOptions,
+): boolean {
+  if (state === 'free') return true
+  if (state === 'frozen') return holder !== undefined && mayBypassFreeze?.(holder) === true
+  if (holder === undefined || !resumedRunIds.includes(holder.run)) return false
+  return state === 'interrupted' || hasProcessExited(holder)
+}
