@@ -5,39 +5,10 @@ import { Quit } from '../../../src/adapters/terminal/exit.ts'
 import { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
 import { createSimulatedHosts, planAgainstSimulatedHosts } from '../../../src/workflow/plans/rehearsal.ts'
 import { forecastPlan } from '../../../src/plan/preview.ts'
-import { resolveSchemaRef, playbookSchema, type SchemaNode } from '../../../src/playbook/schemaAt.ts'
 import type { Simulation } from '../../../src/twin/simulation.ts'
 import { all, type Edit, ioIn, playbookFolder, set } from './changes.ts'
 import { clusters } from './keys.ts'
-
-/** Every key that has a value, with what the schema says of it and of the sections that it stands in. */
-function* keysOf(node: SchemaNode | undefined, way = '', told = ''): Generator<readonly [string, string]> {
-  const own = resolveSchemaRef(node)
-  // What is in a group has the keys of every step.
-  if (/^steps\[\]\.(steps|rescue|always)$/.test(way)) {
-    yield [way, told]
-    return
-  }
-  const text = [told, node?.description, own?.description].join(' ')
-  for (const variant of own?.oneOf ?? []) {
-    const kind = resolveSchemaRef(variant)?.properties?.['kind']
-    yield* keysOf(variant, `${way}(${(kind?.enum ?? [kind?.const]).join('|')})`, text)
-  }
-  for (const [key, child] of Object.entries(own?.properties ?? {}))
-    yield* keysOf(child, way === '' ? key : `${way}.${key}`, text)
-  const each = typeof own?.additionalProperties === 'object' ? own.additionalProperties : undefined
-  if (each) yield* keysOf(each, `${way}.*`, text)
-  const isList = resolveSchemaRef(own?.items)?.properties !== undefined
-  if (isList) yield* keysOf(own?.items, `${way}[]`, text)
-  if (!own?.oneOf && !own?.properties && !each && !isList) yield [way, text]
-}
-const schema = new Map(keysOf(playbookSchema))
-
-it('says of every key what becomes of a change to it: a new one has to be decided about', () => {
-  const decided = Object.values(clusters).flatMap(({ keys }) => Object.keys(keys))
-  expect(schema.size).toBeGreaterThan(190)
-  expect([...decided].sort()).toEqual([...schema.keys()].sort())
-})
+import { schemaKeys } from './schemaKeys.ts'
 
 const licence = (expiration: string): string => {
   const base64 = (value: object): string => Buffer.from(JSON.stringify(value)).toString('base64')
@@ -112,6 +83,7 @@ describe.each(Object.entries(clusters))('on a cluster that stands, %s', (_, { as
       return
     }
     expect(more).toEqual([])
-    if (fate.silent === 'installed') expect(schema.get(key)).toMatch(/installed already|when it is missing/)
+    if (fate.silent === 'installed')
+      expect(schemaKeys.get(key)).toMatch(/installed already|when it is missing/)
   })
 })
