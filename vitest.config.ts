@@ -4,7 +4,7 @@ import { defineConfig } from 'vitest/config'
 export default defineConfig({
   test: {
     include: ['test/**/*.test.ts'],
-    globalSetup: 'test/support/shipped.ts',
+    globalSetup: ['scripts/updateValidators.mjs', 'test/support/shipped.ts'],
     setupFiles: 'test/support/forgetSecrets.ts',
     // The lab needs root and real engines; it has its own configuration.
     exclude: ['test/lab/**'],

@@ -15,6 +15,7 @@ import { fileURLToPath } from 'node:url'
 import { build, transform } from 'esbuild'
 import { licenseSeparator, listBundledPackages, renderSbom } from './contents.mjs'
 import { linkByValue, PROLOGUE } from './linkChunks.mjs'
+import updateValidators from './updateValidators.mjs'
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '..')
 const outdir = join(root, 'dist')
@@ -72,6 +73,7 @@ const common = {
   minifyWhitespace: true,
   logLevel: 'warning',
 }
+updateValidators()
 rmSync(outdir, { recursive: true, force: true })
 mkdirSync(outdir)
 const { metafile, outputFiles } = await build({

@@ -4,6 +4,7 @@ import { existsSync, readFileSync, rmSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { build } from 'esbuild'
+import updateValidators from './updateValidators.mjs'
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '..')
 const [, , program, ...given] = process.argv
@@ -33,6 +34,7 @@ const inTheirPlaces = {
   },
 }
 
+updateValidators()
 await build({
   entryPoints: [entry],
   outfile: file,

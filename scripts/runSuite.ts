@@ -1,6 +1,7 @@
 import { spawn } from 'node:child_process'
 import { isStale } from './stale.mjs'
 import type { Suite } from './suites.ts'
+import updateValidators from './updateValidators.mjs'
 
 const stopSignals = ['SIGINT', 'SIGTERM'] as const
 
@@ -12,6 +13,7 @@ export interface SuiteEnd {
 
 /** @param output a file descriptor; without one, the suite has this terminal */
 export function runSuite(suite: Suite, args: readonly string[], output?: number): Promise<SuiteEnd> {
+  updateValidators()
   const build = suite.needsBuild && isStale() ? 'npm run --silent build && ' : ''
   const child = spawn('sh', ['-c', `${build}exec ${suite.command} "$@"`, suite.id, ...args], {
     stdio: output === undefined ? 'inherit' : ['ignore', output, output],
