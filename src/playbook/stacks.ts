@@ -1,3 +1,5 @@
+import type { StackVolume } from './generated/schema.gen.ts'
+
 type SecretReference = { readonly secret: string }
 type ByName<Value> = { readonly [name: string]: Value }
 
@@ -37,7 +39,7 @@ export interface StackSpec {
   readonly lacksSecrets?: true
 }
 
-export type DatabaseName = 'postgresql' | 'mariadb' | 'mysql' | 'redis' | 'valkey' | 'sqlite'
+export type DatabaseName = NonNullable<StackVolume['database']>
 
 /** The rules allow exactly one of `copy`, `dump`, `elsewhere` and `disposable`. Commands are shell lines. */
 export interface VolumeDecision {

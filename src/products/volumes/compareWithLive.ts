@@ -2,17 +2,19 @@
 // A function that only warns also sets `$warning`, for the verdict.
 import { COPY_HAS_LESS, COUNT_FAILED } from '../../findings/volumes.ts'
 import { SQLITE_FILES } from './copyScripts.ts'
-import { findDumpCommands } from './databases.ts'
+import { SERVERS } from './databases.ts'
 
 /** Up to this age of a set, growth cannot explain why the live service has twice its data. */
 const FRESH_SECONDS = 3600
 
+const RECOGNIZED_SERVERS = Object.entries(SERVERS).filter(([, { files }]) => files.length > 0)
+const SERVER_BRANCHES = RECOGNIZED_SERVERS.map(
+  ([name, { files }]) => `has_file ${files.join(' || has_file ')}; then kind=${name}`,
+).join('\n  elif ')
+
 /** The variables of the shell functions below. @param keptAt the time of the set, in RFC 3339 format */
 export function buildComparisonEnv(volume: string, keptAt: string | undefined, hasOwnDump: boolean) {
-  const countCommands = (['postgresql', 'mariadb', 'redis'] as const).map(database => [
-    `COUNT_${database}`,
-    findDumpCommands({ database })?.count ?? '',
-  ])
+  const countCommands = RECOGNIZED_SERVERS.map(([name, { commands }]) => [`COUNT_${name}`, commands.count])
   const backupSeconds = Math.floor(Date.parse(keptAt ?? '') / 1000)
   const freshUntilSeconds = Number.isNaN(backupSeconds) ? 0 : backupSeconds + FRESH_SECONDS
   return {
@@ -35,9 +37,7 @@ count_all() (
 ) 2>/dev/null
 compare_database() {
   [ -n "\${COUNT_redis:-}" ] && find_volume "$LIVE" || return 0
-  if has_file PG_VERSION; then kind=postgresql
-  elif has_file ibdata1; then kind=mariadb
-  elif has_file '*.rdb' || has_file '*.aof'; then kind=redis
+  if ${SERVER_BRANCHES}
   else kind=sqlite
   fi
   in_live=$(count_all "$LIVE") in_copy=$(count_all "$staging")

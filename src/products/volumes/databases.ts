@@ -1,6 +1,6 @@
 // The databases that a playbook names in one line. The commands follow the variables and entrypoints of the official images:
 // github.com/docker-library/{postgres,mysql,redis}, github.com/MariaDB/mariadb-docker and github.com/valkey-io/valkey-container.
-import type { VolumeDecision } from '../../playbook/stacks.ts'
+import type { DatabaseName, VolumeDecision } from '../../playbook/stacks.ts'
 import { isDatabaseServer } from './declared.ts'
 
 /** Shell commands that run in a service's container. `$CONTAINER_ARGUMENTS` has the container's arguments, one in each line. */
@@ -177,7 +177,21 @@ cli dbsize`,
   check: '',
 }
 
-const SERVERS = { postgresql, mariadb: mysql, mysql, redis, valkey: redis }
+interface Server {
+  readonly commands: DumpCommands
+  /** Shell words for `find -name`, by which a trial recognizes the server's volume. Empty if another row has the same files. */
+  readonly files: readonly string[]
+  /** True if a trial accepts a copy of these files that was made while they changed. */
+  readonly allowsLiveCopy?: true
+}
+
+export const SERVERS: Record<Exclude<DatabaseName, 'sqlite'>, Server> = {
+  postgresql: { commands: postgresql, files: ['PG_VERSION'] },
+  mariadb: { commands: mysql, files: ['ibdata1'] },
+  mysql: { commands: mysql, files: [] },
+  redis: { commands: redis, files: ["'*.rdb'", "'*.aof'"], allowsLiveCopy: true },
+  valkey: { commands: redis, files: [] },
+}
 
 /**
  * SQLite has no server, and most images lack its program. So its volume is copied, with a snapshot in place of each database.
@@ -193,7 +207,8 @@ export const SQLITE = {
 /** Returns the commands of a known server, or else the decision's own. Undefined if the volume is not dumped. */
 export function findDumpCommands(decision: VolumeDecision | undefined): DumpCommands | undefined {
   const { database, dump, load = '', count } = decision ?? {}
-  if (isDatabaseServer(database)) return { ...SERVERS[database], ...(count !== undefined && { count }) }
+  if (isDatabaseServer(database))
+    return { ...SERVERS[database].commands, ...(count !== undefined && { count }) }
   if (dump === undefined) return undefined
   return { dump, load, count: count ?? '', unit: count ? 'rows' : 'bytes', ready: '', check: '' }
 }

@@ -3,7 +3,7 @@
 import { API } from '../stacks/scripts.ts'
 import { COMPARE_DATABASE, COMPARE_EMPTY_COPY } from './compareWithLive.ts'
 import { unpackScript } from './copyScripts.ts'
-import { SQLITE } from './databases.ts'
+import { SERVERS, SQLITE } from './databases.ts'
 import { checkScript, loadScript } from './dumpScripts.ts'
 import { AWAIT_TRIAL, SIZE_COPY } from './room.ts'
 import { LOADER_NAME, VOLUMES } from './scripts.ts'
@@ -54,8 +54,11 @@ measure "$2" && echo "failed $took $4" >"$2.verdict"`
 
 const PASS = 'echo "passed $took $4: $found${warning:+, but $warning}" >"$2.verdict"'
 
-/** The files by which PostgreSQL, MariaDB and MySQL are known. */
-const SERVER_FILES = '-name PG_VERSION -o -name ibdata1'
+/** The test of `find` for the files of servers that must not change during a copy. */
+const SERVER_FILES = Object.values(SERVERS)
+  .filter(server => !server.allowsLiveCopy)
+  .flatMap(server => server.files.map(file => `-name ${file}`))
+  .join(' -o ')
 
 /** The scripts that fill a volume, for a trial. `unpack` also takes 'changed' if the volume changed while it was copied, and `check` its command. */
 export const TRIAL_SCRIPTS = {
