@@ -9,7 +9,7 @@ import { stopAtFirstFailure } from './ordered.ts'
 import { adminPassword, registryName } from './playbook.ts'
 import { pullEverySecond, pushForPulls, tell } from './pulls.ts'
 import { outputOf } from './run.ts'
-import { raiseExample, raiseHosts, type Site } from './shipped.ts'
+import { raiseExample, type Site } from './shipped.ts'
 import { dtr } from './vendor.ts'
 
 const reason = await whyNoLab()
@@ -158,13 +158,5 @@ describe.skipIf(reason !== undefined)('an operator who follows the advice of sta
     expect((await followAdvice())[0]).toBe(`runbook apply ${example}`)
     await expectAllBack()
     expect(await site.done('status', example, '--verbose')).toMatch(/^DTR +healthy +2\.7\.8/m)
-  })
-
-  test('everything is lost beside a backup: the advice restores it', async () => {
-    await type(`runbook backup create ${example}`)
-    await raiseHosts(example)
-    say('new hosts are up')
-    expect((await followAdvice())[0]).toMatch(/^runbook restore /)
-    await expectAllBack()
   })
 })

@@ -1,3 +1,6 @@
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { generateIdentity, identityToRecipient } from 'age-encryption'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { products } from '../../src/procedures/catalog/products.ts'
 import { loadValidPlaybook } from '../../src/workflow/survey/load.ts'
@@ -123,12 +126,17 @@ describe.skipIf(reason !== undefined)(
       expect(await estateOf(lab)).toEqual(before)
     })
 
-    test('a client pushes four tags, which the backup lists', async () => {
+    test('a client pushes four tags, which an encrypted backup lists', async () => {
       pushed = await pushImages(site, 'w1', ['1', '2'])
-      site.set('backup', { to: { directory: 'backups' }, images: { copy: true } })
+      const identity = await generateIdentity()
+      writeFileSync(join(site.directory, 'backup.agekey'), `${identity}\n`, { mode: 0o600 })
+      const encrypt = { recipients: [await identityToRecipient(identity)], identity: 'file:backup.agekey' }
+      site.set('backup', { to: { directory: 'backups' }, images: { copy: true }, encrypt })
       const { code, printed } = await typeCommand(site, `runbook backup create ${site.file}`)
       expect(code).toBe(0)
       expect(printed).toContain('4 of 4 tags can be pulled')
+      expect(printed).not.toContain(adminPassword)
+      await site.done('backup', 'verify', site.file)
     })
 
     test('two of three managers are lost: the advice recovers the last one, and every image can be pulled', async () => {

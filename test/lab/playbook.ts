@@ -27,8 +27,8 @@ export interface PlaybookOptions {
   readonly dtrVersion?: string
   /** Findings that an operator has looked at, with the reason. */
   readonly accept?: Readonly<Record<string, string>>
-  /** Backups beside the playbook, encrypted by `recipient` where there is one; with the images, unless somebody else keeps them. */
-  readonly backup?: { readonly recipient?: string; readonly imagesElsewhere?: string }
+  /** Backups beside the playbook, without the images, which somebody else keeps. */
+  readonly backup?: { readonly imagesElsewhere: string }
   /** Folder with the images: nothing is pulled. */
   readonly bundle?: string
   /** In place of the example's section. */
@@ -115,7 +115,7 @@ export function editedExample(own: OwnValues, options: PlaybookOptions): Documen
     'loadBalancer.hosts': [balancer],
     storage: options.storage,
     bundle: options.bundle,
-    backup: backup && backupSection(backup),
+    backup: backup && { to: { directory: 'backups' }, images: { elsewhere: backup.imagesElsewhere } },
     accept: options.accept && Object.entries(options.accept).map(([code, reason]) => ({ code, reason })),
   }
   for (const [path, value] of Object.entries(edits))
@@ -123,12 +123,4 @@ export function editedExample(own: OwnValues, options: PlaybookOptions): Documen
   if (balancer === undefined) playbook.delete('loadBalancer')
   if (Object.keys(options.accept ?? {}).length === 0) playbook.delete('accept')
   return playbook
-}
-
-function backupSection({ recipient, imagesElsewhere }: NonNullable<PlaybookOptions['backup']>): object {
-  return {
-    to: { directory: 'backups' },
-    images: imagesElsewhere === undefined ? { copy: true } : { elsewhere: imagesElsewhere },
-    ...(recipient !== undefined && { encrypt: { recipients: [recipient], identity: 'file:backup.agekey' } }),
-  }
 }

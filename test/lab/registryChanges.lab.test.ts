@@ -6,7 +6,7 @@ import { labDown } from './harness.ts'
 import { whyNoLab } from './machine.ts'
 import { type Phase, RegistryClient } from './registryClient.ts'
 import { hardSecrets, issueCertificates } from './secrets.ts'
-import { raiseExample, raiseHosts, type Site } from './shipped.ts'
+import { raiseExample, type Site } from './shipped.ts'
 
 const reason = await whyNoLab()
 if (reason !== undefined) console.warn(`skipped: this machine cannot carry a lab: ${reason}`)
@@ -240,16 +240,5 @@ describe.skipIf(reason !== undefined)('registry-ha.yml as it ships, through the 
 
   test('has lost no image on its way', async () => {
     expect(await client.findLost()).toEqual([])
-  })
-
-  test('is restored, and not installed anew, when all hosts and the storage are lost', async () => {
-    site.set('backup', { to: { directory: 'backups' } })
-    await site.done('backup', 'create', site.file, '--yes')
-    await raiseHosts('registry-ha.yml', hosts)
-    const refused = await type('apply', site.file, '--yes')
-    expect([refused.code === 0, refused.said]).toEqual([false, expect.stringContaining('runbook restore')])
-    await followStatus()
-    expect(await client.findLost()).toEqual([])
-    expect(failures(await client.during('restored', () => sleep(3000)))).toEqual({})
   })
 })

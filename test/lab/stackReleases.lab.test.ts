@@ -271,6 +271,16 @@ describe.skipIf(reason !== undefined)('releases that go wrong, on real swarms', 
     )
   })
 
+  test('a server that crashes after 12 s fails its release, if the swarm watches it for longer', async () => {
+    await shop.replaceServices(`\n  web:
+    image: busybox:1
+    command: [sh, -c, 'case \${TAG} in late) sleep 12; exit 4 ;; esac; sleep 9999']
+    stop_grace_period: 1s
+    deploy: { update_config: { monitor: 20s } }`)
+    await shop.release('good')
+    expect(await shop.releaseBroken('late')).toContain('non-zero exit (4)')
+  })
+
   test.each(['any', 'on-failure'])('a health check that never passes is named: %s', async condition => {
     await shop.replaceServices(`\n  web:${SERVER}
     healthcheck: { test: [CMD, sh, -c, 'echo no database; exit 1'], interval: 1s, retries: 2 }

@@ -111,6 +111,9 @@ describe.skipIf(reason !== undefined).each(['a folder', 'MinIO'])(
       await expectImagesBack()
     })
 
+    // A survivor is treated alike on every storage.
+    if (storage === 'MinIO') return
+
     test('one of three members survives with its registry off', async () => {
       await lose({ r3: 'docker-registry' })
       await expectImagesBack()

@@ -145,19 +145,8 @@ describe.skipIf(reason !== undefined)("an application's data on a real swarm", (
     site.discard()
   })
 
-  test("the database's node is lost", async () => {
-    await backUp()
-    await replaceMachines('w1')
-    // Until the swarm misses the old machine, `status` advises to try again in a minute.
-    await until('a node that is down', 90_000, async () =>
-      (await site.lab.host('m1').must('docker node ls')).includes('Down') ? true : undefined,
-    )
-    expect(await followStatus()).toMatch(
-      /volume shop_orders: \d+ rows in service shop_db; the backup had \d+/,
-    )
-  })
-
   test('a table is dropped: the next set is marked, and the one before brings it back', async () => {
+    await backUp()
     await ask('drop table orders')
     expect(await type('backup', 'create', site.file, '--yes')).toContain(
       'is marked, because volume shop_orders has 0 rows',

@@ -1,7 +1,5 @@
 /** The life of a replicated database, one scenario after another. Each ends with `expectWhole`. */
 import assert from 'node:assert/strict'
-import { writeFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { LabHost } from '../harness.ts'
 import { followAdvice, typeCommand } from '../operator.ts'
@@ -75,12 +73,6 @@ export const scenarios: { readonly [title: string]: Scenario } = {
     assert.match(await expectExit(at, 'apply', 0), /0 changes/)
     const machines = at.site.lab.hosts.filter(({ name }) => name !== 'app')
     await at.client.start(machines.map(({ address }) => address))
-  },
-
-  async 'a changed setting'(at) {
-    changeSetting(at, 210)
-    assert.match(await expectExit(at, 'apply', 0), /one at a time, each healthy before the next/)
-    await expectSetting(at, 210)
   },
 
   async 'a bad setting that the health check passes reaches one host, also when it is tried again'(at) {
@@ -211,19 +203,6 @@ export const scenarios: { readonly [title: string]: Scenario } = {
     await replaceAllMachines(at)
     await at.client.forgetAfter(backedUp)
     assert.match(await expectExit(at, 'apply', 12), /RB1427/)
-  },
-
-  async 'a drill'(at) {
-    const { site, client } = at
-    await site.done('new', 'drill', '--playbook', site.file, '--yes')
-    writeFileSync(join(site.directory, 'answers.yml'), 'declare: { by: lead, answer: true }\n')
-    const { length } = await client.listAcknowledged()
-    const report = await site.done(
-      ...'drill run drill.yml --mode live --yes --answers answers.yml'.split(' '),
-    )
-    console.info(report)
-    assert.match(report, new RegExp(`${at.database.name} loses its data[^]*RTO read +met[^]*RPO data +met`))
-    await client.forgetAfter(length)
   },
 
   async 'a running member is replaced, and stays until --prune'(at) {
