@@ -1,0 +1,3 @@
+import { describeTakeover } from './describeTakeover.ts'
+
+describeTakeover('0779a06d', [])
