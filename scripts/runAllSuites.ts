@@ -2,7 +2,7 @@ import { appendFileSync, closeSync, existsSync, mkdirSync, openSync, readFileSyn
 import { join } from 'node:path'
 import { cannotExitCode } from '../test/lab/machine.ts'
 import { runSuite } from './runSuite.ts'
-import { extendedIds, type Suite } from './suites.ts'
+import type { Suite } from './suites.ts'
 import { countTests } from './vitestReport.mjs'
 
 /** A suite that is not run by vitest counts as one test. */
@@ -20,8 +20,20 @@ export interface Round {
   readonly readCommit: () => string
   /** Also runs suites that have a result at this commit. */
   readonly again: boolean
+  /** How many suites run at once, each with a lab of its own. */
+  readonly lanes: 1 | 2 | 3
   readonly print: (line: string) => void
 }
+
+const NIGHTS = 3
+const DAY_MS = 86_400_000
+
+/** One lab for each lane. */
+const LABS = [
+  { RUNBOOK_LAB_PREFIX: 'labt', RUNBOOK_LAB_NETWORK: '78' },
+  { RUNBOOK_LAB_PREFIX: 'labu', RUNBOOK_LAB_NETWORK: '80' },
+  { RUNBOOK_LAB_PREFIX: 'labx', RUNBOOK_LAB_NETWORK: '82' },
+]
 
 const resultsPath = (folder: string): string => join(folder, 'results.jsonl')
 
@@ -37,15 +49,38 @@ export function readResults(folder: string): readonly SuiteResult[] {
   return lines.filter(line => line !== '').map(line => JSON.parse(line) as SuiteResult)
 }
 
-/** @param names ids, groups or `extended`. A group, and no name at all, leave out the extended suites. */
-export function selectSuites(suites: readonly Suite[], names: readonly string[]): readonly Suite[] {
-  const isNamed = ({ id }: Suite, name: string): boolean =>
-    id === name || (extendedIds.includes(id) ? name === 'extended' : id.startsWith(`${name}/`))
-  const unknown = names.filter(name => !suites.some(suite => isNamed(suite, name)))
+const sortLongestFirst = (suites: readonly Suite[]): readonly Suite[] =>
+  suites.toSorted((a, b) => b.minutes - a.minutes)
+
+/** Lists the suites of every night, and this night's third of those that rotate. @param night 0, 1 or 2 */
+function listNightSuites(suites: readonly Suite[], night: number): readonly Suite[] {
+  const rotating = sortLongestFirst(suites.filter(({ tier }) => tier === 'rotation' || tier === 'release'))
+  return [
+    ...suites.filter(({ tier }) => tier === 'night'),
+    ...rotating.filter((_, i) => i % NIGHTS === night),
+  ]
+}
+
+function listNamedSuites(suites: readonly Suite[], name: string, nowMs: number): readonly Suite[] {
+  if (name === 'release') return suites.filter(({ tier }) => tier === 'release')
+  if (name === 'night') return listNightSuites(suites, Math.floor(nowMs / DAY_MS) % NIGHTS)
+  if (/^night-[123]$/.test(name)) return listNightSuites(suites, Number(name.at(-1)) - 1)
+  return suites.filter(({ id, tier }) => id === name || (id.startsWith(`${name}/`) && tier !== 'manual'))
+}
+
+/** @param names `release`, `night` (the date chooses the third), `night-1` to `night-3`, groups or ids */
+export function selectSuites(
+  suites: readonly Suite[],
+  names: readonly string[],
+  nowMs = Date.now(),
+): readonly Suite[] {
+  const unknown = names.filter(name => listNamedSuites(suites, name, nowMs).length === 0)
   if (unknown.length > 0)
-    throw new Error(`no such suite: ${unknown.join(', ')}\nsuites: ${suites.map(({ id }) => id).join(', ')}`)
-  if (names.length === 0) return suites.filter(({ id }) => !extendedIds.includes(id))
-  return suites.filter(suite => names.some(name => isNamed(suite, name)))
+    throw new Error(
+      `no such suite: ${unknown.join(', ')}\ntiers: release, night\nsuites: ${suites.map(({ id }) => id).join(', ')}`,
+    )
+  const named = names.flatMap(name => listNamedSuites(suites, name, nowMs))
+  return suites.filter(suite => named.includes(suite))
 }
 
 /** @returns undefined when it was interrupted */
@@ -53,7 +88,8 @@ async function measureSuite(suite: Suite, commit: string, folder: string): Promi
   const report = `${logPath(folder, suite)}.json`
   rmSync(report, { force: true })
   const isVitest = suite.command.startsWith('vitest ')
-  const args = isVitest ? ['--reporter=default', '--reporter=json', `--outputFile.json=${report}`] : []
+  const reportArgs = isVitest ? ['--reporter=default', '--reporter=json', `--outputFile.json=${report}`] : []
+  const args = [...(suite.tierArgs ?? []), ...reportArgs]
   const startedMs = Date.now()
   const log = openSync(logPath(folder, suite), 'w')
   const { exitCode, isInterrupted } = await runSuite(suite, args, log).finally(() => closeSync(log))
@@ -71,10 +107,6 @@ async function runLane(
 ): Promise<readonly SuiteResult[] | undefined> {
   const results: SuiteResult[] = []
   for (const suite of suites) {
-    if (suite.leftOut !== undefined) {
-      print(`== ${suite.id}: left out, as ${suite.leftOut}`)
-      continue
-    }
     const commit = readCommit()
     const earlier = readResults(folder).findLast(one => one.suite === suite.id && one.commit === commit)
     const kept = again ? undefined : earlier
@@ -85,40 +117,34 @@ async function runLane(
     results.push(result)
     if (result === kept) continue
     appendFileSync(resultsPath(folder), `${JSON.stringify(result)}\n`)
-    if (!isGreen(result)) print(`${readFileSync(log, 'utf8')}== ${suite.id}: FAILED`)
+    const counts = `${result.passed} passed, ${result.failed} failed, ${result.minutes.toFixed(1)} minutes`
+    if (isGreen(result)) print(`== ${suite.id}: ok, ${counts}`)
+    else print(`${readFileSync(log, 'utf8')}== ${suite.id}: FAILED, ${counts}`)
   }
   return results
 }
 
-/** A lab beside those of vitest.lab.config.ts. */
-const secondLab = { RUNBOOK_LAB_PREFIX: 'labu', RUNBOOK_LAB_NETWORK: '80' }
-
-function* joinLabQueue(first: readonly Suite[], labQueue: Iterable<Suite>): Iterable<Suite> {
-  yield* first
-  for (const suite of labQueue) yield { ...suite, env: { ...suite.env, ...secondLab } }
+function* placeInLab(queue: Iterable<Suite>, lab: Suite['env']): Iterable<Suite> {
+  for (const suite of queue) yield { ...suite, env: { ...suite.env, ...lab } }
 }
 
-/** After the suites that must run alone, one lane takes the lab's suites. The other takes the rest, and then shares the lab's. */
+/** After the suites that must run alone, each lane takes the longest suite that is left. */
 export async function runAllSuites(
   suites: readonly Suite[],
   round: Round,
 ): Promise<'green' | 'red' | 'interrupted'> {
   mkdirSync(round.folder, { recursive: true })
-  const isLab = ({ id }: Suite): boolean => id.startsWith('lab/')
   const alone = await runLane(
     suites.filter(suite => suite.runsAlone),
     round,
   )
   if (alone === undefined) return 'interrupted'
-  const rest = suites.filter(suite => !suite.runsAlone)
-  const withoutLab = rest.filter(suite => !isLab(suite))
-  const labQueue = rest.filter(isLab).values()
-  const [lab, others] = await Promise.all([
-    runLane(labQueue, round),
-    runLane(joinLabQueue(withoutLab, labQueue), round),
-  ])
-  if (others === undefined || lab === undefined) return 'interrupted'
-  const red = [...alone, ...others, ...lab].filter(result => !isGreen(result)).map(({ suite }) => suite)
+  const queue = sortLongestFirst(suites.filter(suite => !suite.runsAlone)).values()
+  const lanes = await Promise.all(
+    LABS.slice(0, round.lanes).map(lab => runLane(placeInLab(queue, lab), round)),
+  )
+  if (!lanes.every(lane => lane !== undefined)) return 'interrupted'
+  const red = [...alone, ...lanes.flat()].filter(result => !isGreen(result)).map(({ suite }) => suite)
   if (red.length > 0) round.print(`== failed, or ran no test: ${red.join(', ')}`)
   return red.length === 0 ? 'green' : 'red'
 }

@@ -1,147 +1,119 @@
-// Every test suite. `npm run test:GROUP NAME` runs one, `npm run test:all` all but the extended ones.
+// Every test suite, with its tier: see test/README.md.
+
+/**
+ * - `change`: `.ci/run` runs it.
+ * - `night`: every night.
+ * - `rotation`: every third night.
+ * - `release`: before a release, and every third night.
+ * - `manual`: only by name, as it needs arguments.
+ */
+export type Tier = 'change' | 'night' | 'rotation' | 'release' | 'manual'
 
 export interface Suite {
-  /** `GROUP/NAME`, or a name alone for what has a command of its own. */
+  /** `GROUP/NAME` runs with `npm run test:GROUP NAME`. */
   readonly id: string
+  readonly tier: Tier
+  /** Rough duration on two slow cores. It orders the suites, and divides them among the nights. */
+  readonly minutes: number
   /** One shell command. The caller's arguments are appended. */
   readonly command: string
+  /** The arguments that `test:all` appends. */
+  readonly tierArgs?: readonly string[]
   readonly env?: { readonly [name: string]: string }
   readonly needsBuild?: true
   /** True if the load of a suite beside it would make it fail. */
   readonly runsAlone?: true
-  /** Why `test:all` leaves it out. */
-  readonly leftOut?: string
 }
 
-/** The long tests on real hosts, with their files in test/lab. Every other `*.lab.test.ts` is part of `lab/quick`, which CI runs. */
-const longLabFiles = {
-  standins: ['standins', 'hosts'],
-  registry: ['registry'],
-  changes: ['registryChanges'],
-  container: ['registryContainer'],
-  migrate: ['migrateAnywhere'],
-  swarm: ['swarm'],
-  today: ['today'],
-  systems: ['systems'],
-  stacks: ['stacks'],
-  'broken-releases': ['stackReleases'],
-  pipelines: ['stackPipelines'],
-  volumes: ['volumes'],
-  databases: ['databases'],
-  folders: ['folders'],
-  'release-day': ['releaseDay'],
-  compose: ['composeEdits'],
-  terraform: ['terraform'],
-  everyday: ['everyday'],
-  library: ['library'],
-  'own-steps': ['ownSteps'],
-  etcd: ['etcd'],
-  galera: ['galera'],
-  patroni: ['patroni'],
-  ansible: ['ansible'],
-  families: ['families', 'familiesRegistry'],
-  advice: ['advice'],
-  anyHost: ['anyHost'],
-  scale: ['scale'],
-  recover: ['recover'],
-  quorum: ['quorum'],
-  restore: ['restore'],
-  'total-loss': ['totalLoss', 'totalLossRegistry'],
-  climb: ['climb'],
-  autolock: ['autolock'],
-  hangs: ['hangs'],
-  offline: ['offline'],
-  store: ['objectStore'],
-  'storage-move': ['storageMove'],
-  releases: ['releases'],
-  'earlier-versions': ['earlierVersions', 'earlierData'],
-  paper: ['paper'],
-  package: ['executable'],
+type Row = readonly [name: string, tier: Tier, minutes: number, command: string, more?: Partial<Suite>]
+
+function defineGroup(group: string, rows: readonly Row[]): readonly Suite[] {
+  return rows.map(([name, tier, minutes, command, more]) => ({
+    id: `${group}/${name}`,
+    tier,
+    minutes,
+    command,
+    ...more,
+  }))
 }
 
-const toLabPath = (name: string): string => `test/lab/${name}.lab.test.ts`
-export const longLabPaths = Object.values(longLabFiles).flat().map(toLabPath)
-
-/** Suites for which the two and a half hours of `test:all` have no room. `npm run test:all extended` runs them. */
-export const extendedIds: readonly string[] = Object.entries({
-  sim: 'sweep-changes states memory team killed-drill',
-  external: 'ansible ansible-projects',
-  lab: `standins registry changes migrate compose library own-steps ansible families systems advice anyHost scale total-loss
-    autolock store releases paper drills faults life terraform pipelines release-day broken-releases databases folders`,
-}).flatMap(([group, names]) => names.split(/\s+/).map(name => `${group}/${name}`))
-
-const labTests = 'vitest run --config vitest.lab.config.ts'
-const longLab = { RUNBOOK_LAB_LONG: '1' }
 const bundled = 'node scripts/runBundled.mjs'
 const lives = 'npm run --silent lives --'
+const withLoopbackOnly = `unshare -rn sh -c 'ip link set lo up && exec "$@"' sh`
+const built = { needsBuild: true } as const
+const long = { env: { RUNBOOK_LAB_LONG: '1' } }
+const longAlone = { ...long, runsAlone: true } as const
+const faultRuns = { env: { RUNS: process.env['RUNS'] ?? '200' } }
+
+/** @param names files in test/lab, without their ending */
+function runLabFiles(names: string): string {
+  const paths = names.split(' ').map(name => `test/lab/${name}.lab.test.ts`)
+  return `vitest run --config vitest.lab.config.ts ${paths.join(' ')}`
+}
 
 export const suites: readonly Suite[] = [
-  { id: 'check', command: 'npm run --silent check' },
-  // `sim/faults` runs the long form of that folder.
-  {
-    id: 'test',
-    command: "vitest run --exclude 'test/simulation/faults/**'",
-    env: { ALL_CHANGES: '1' },
-    runsAlone: true,
-  },
-  // Beside the lab, the tutorial does not always end within its time limit.
-  { id: 'packed', command: '.ci/packed', needsBuild: true, runsAlone: true },
-  { id: 'from-git', command: '.ci/from-git', runsAlone: true },
+  // It types the tutorial, which has a time limit. So does `lab/package`.
+  { id: 'from-git', tier: 'release', minutes: 2, command: '.ci/from-git', runsAlone: true },
 
-  { id: 'sim/sweep', command: `${bundled} test/simulation/sweep/sweep.ts` },
-  { id: 'sim/sweep-changes', command: `${bundled} test/simulation/sweep/sweep.ts --all` },
-  { id: 'sim/sweep-losses', command: `${bundled} test/simulation/sweep/sweep.ts --losses` },
-  { id: 'sim/pairs', command: `${bundled} test/simulation/sweep/pairs.ts` },
-  { id: 'sim/matrix', command: `${bundled} test/simulation/matrix/matrix.ts` },
-  { id: 'sim/lives', command: `${lives} --seed today` },
-  { id: 'sim/states', command: `${bundled} test/simulation/lives/states.ts` },
-  { id: 'sim/lives-ci', command: `${lives} --ci` },
-  { id: 'sim/states-ci', command: `${bundled} test/simulation/lives/states.ts --depth 1` },
-  { id: 'sim/planted', command: 'tsx test/simulation/planted/planted.ts' },
-  {
-    id: 'sim/faults',
-    command: 'vitest run test/simulation/faults',
-    env: { RUNS: process.env['RUNS'] ?? '200' },
-  },
-  { id: 'sim/fuzz', command: 'tsx test/simulation/fuzz/fuzz.ts' },
-  { id: 'sim/memory', command: 'tsx test/simulation/memory/backupMemory.ts' },
-  { id: 'sim/team', command: 'vitest run test/e2e/team', env: { RUNBOOK_TEAM_LONG: '1' } },
-  { id: 'sim/killed-drill', command: 'tsx test/lab/drills/drills.ts killed', env: longLab, needsBuild: true },
+  ...defineGroup('sim', [
+    ['planted', 'release', 32, 'tsx test/simulation/planted/planted.ts'],
+    ['sweep', 'night', 20, `${bundled} test/simulation/sweep/sweep.ts`, { tierArgs: ['--all'] }],
+    ['pairs', 'night', 3, `${bundled} test/simulation/sweep/pairs.ts`],
+    ['matrix', 'night', 5, `${bundled} test/simulation/matrix/matrix.ts`],
+    ['lives', 'night', 15, `${lives} --seed today`],
+    ['lives-ci', 'night', 15, `${lives} --ci`],
+    ['states', 'night', 20, `${bundled} test/simulation/lives/states.ts`],
+    ['changes', 'night', 3, 'vitest run test/e2e/changes', { env: { ALL_CHANGES: '1' } }],
+    ['faults', 'night', 7, 'vitest run test/simulation/faults', faultRuns],
+    ['fuzz', 'night', 2, 'tsx test/simulation/fuzz/fuzz.ts'],
+    ['memory', 'night', 5, 'tsx test/simulation/memory/backupMemory.ts'],
+    ['team', 'night', 25, 'vitest run test/e2e/team', { env: { RUNBOOK_TEAM_LONG: '1' } }],
+    ['killed-drill', 'night', 3, 'tsx test/lab/drills/drills.ts killed', { ...long, ...built }],
+  ]),
 
-  { id: 'external/ansible', command: `${bundled} test/external/ansible/compare.ts` },
-  { id: 'external/ansible-ci', command: `${bundled} test/external/ansible/compare.ts --sample` },
-  {
-    id: 'external/ansible-projects',
-    command: `${bundled} test/external/ansible/projects/compareProjects.ts`,
-  },
-  { id: 'external/ansible-failures', command: 'tsx test/external/ansible/dryRunFailures.ts' },
-  { id: 'external/interop', command: 'tsx test/external/interop/interop.ts' },
-  {
-    id: 'external/registries',
-    command: `unshare -rn sh -c 'ip link set lo up && exec "$@"' sh tsx test/external/registries/compare.ts`,
-    needsBuild: true,
-  },
-  { id: 'external/storage', command: 'tsx test/external/storage/move.ts' },
-  { id: 'external/versions', command: 'tsx test/external/versions/versions.ts' },
-  { id: 'external/browser', command: 'tsx test/external/browser/screenshots.ts' },
-  { id: 'external/gitea', command: 'tsx test/external/gitea/reviews.ts' },
-  { id: 'external/node', command: 'tsx test/external/node/goldenNode.ts' },
+  ...defineGroup('external', [
+    ['versions', 'night', 5, 'tsx test/external/versions/versions.ts'],
+    ['ansible', 'rotation', 60, `${bundled} test/external/ansible/compare.ts`],
+    ['ansible-projects', 'rotation', 20, `${bundled} test/external/ansible/projects/compareProjects.ts`],
+    ['ansible-failures', 'rotation', 2, 'tsx test/external/ansible/dryRunFailures.ts'],
+    ['interop', 'rotation', 2, 'tsx test/external/interop/interop.ts'],
+    ['registries', 'rotation', 5, `${withLoopbackOnly} tsx test/external/registries/compare.ts`, built],
+    ['storage', 'rotation', 3, 'tsx test/external/storage/move.ts'],
+    ['browser', 'rotation', 2, 'tsx test/external/browser/screenshots.ts'],
+    ['gitea', 'rotation', 2, 'tsx test/external/gitea/reviews.ts'],
+    ['node', 'rotation', 2, 'tsx test/external/node/goldenNode.ts'],
+  ]),
 
-  { id: 'lab/quick', command: labTests },
-  ...Object.entries(longLabFiles).map(([name, files]) => ({
-    id: `lab/${name}`,
-    command: `${labTests} ${files.map(toLabPath).join(' ')}`,
-    env: longLab,
-    // No request may fail in a rolling update. On a busy machine, about one in 600 gets a 502. `package` types the tutorial.
-    ...(['stacks', 'package'].includes(name) && { runsAlone: true as const }),
-  })),
-  { id: 'lab/drills', command: 'tsx test/lab/drills/drills.ts lab', env: longLab, needsBuild: true },
-  { id: 'lab/faults', command: 'tsx test/lab/faults/faults.ts', needsBuild: true },
-  { id: 'lab/life', command: 'tsx test/lab/life.ts', needsBuild: true },
-  {
-    id: 'lab/roles',
-    command: 'tsx test/lab/roles.ts',
-    needsBuild: true,
-    leftOut: 'it needs a folder with your own Ansible playbooks',
-  },
+  ...defineGroup('lab', [
+    ['quick', 'change', 3, runLabFiles('newSwarm')],
+
+    ['package', 'release', 4, runLabFiles('executable'), longAlone],
+    ['patroni', 'release', 40, runLabFiles('patroni'), long],
+    ['galera', 'release', 26, runLabFiles('galera'), long],
+    ['earlier-versions', 'release', 24, runLabFiles('newestVersion earlierData'), long],
+    ['restore', 'release', 20, runLabFiles('apply totalLossRegistry'), long],
+    ['volumes', 'release', 17, runLabFiles('volumes folders'), long],
+    ['quorum', 'release', 15, runLabFiles('quorum'), long],
+    ['databases', 'release', 15, runLabFiles('databases'), long],
+
+    // No request may fail in a rolling update. On a busy machine, about one in 600 gets a 502.
+    ['stacks', 'rotation', 14, runLabFiles('stacks stackPipelines'), longAlone],
+    ['stack-edits', 'rotation', 50, runLabFiles('stackReleases composeEdits'), long],
+    ['older-versions', 'rotation', 40, runLabFiles('earlierVersions'), long],
+    ['registry', 'rotation', 50, runLabFiles('registry registryChanges registryContainer ownSteps'), long],
+    ['migrate', 'rotation', 35, runLabFiles('migrate migrateAnywhere'), long],
+    ['storage', 'rotation', 8, runLabFiles('nfs objectStore storageMove'), long],
+    ['swarm', 'rotation', 20, runLabFiles('swarm autolock terraform'), long],
+    ['systems', 'rotation', 45, runLabFiles('today systems families familiesRegistry releases'), long],
+    ['library', 'rotation', 25, runLabFiles('everyday library ansible'), long],
+    ['etcd', 'rotation', 13, runLabFiles('etcd'), long],
+    ['advice', 'rotation', 50, runLabFiles('advice anyHost totalLoss'), long],
+    ['upgrades', 'rotation', 35, runLabFiles('scale climb offline'), long],
+    ['runs', 'rotation', 15, runLabFiles('jobs hangs paper'), long],
+    ['standins', 'rotation', 10, runLabFiles('standins hosts'), long],
+    ['drills', 'rotation', 40, 'tsx test/lab/drills/drills.ts lab', { ...long, ...built }],
+    ['faults', 'rotation', 20, 'tsx test/lab/faults/faults.ts', built],
+    ['life', 'rotation', 65, 'tsx test/lab/life.ts', built],
+    ['roles', 'manual', 0, 'tsx test/lab/roles.ts', built],
+  ]),
 ]

@@ -5,7 +5,7 @@ import { resolve } from 'node:path'
 import { parseArgs } from 'node:util'
 import { readResults, renderResults, runAllSuites, selectSuites } from './runAllSuites.ts'
 import { isStale } from './stale.mjs'
-import { extendedIds, suites } from './suites.ts'
+import { suites } from './suites.ts'
 
 const git = (...args: string[]): string =>
   execFileSync('git', args, { encoding: 'utf8', maxBuffer: Infinity })
@@ -28,18 +28,17 @@ try {
   // A missing program fails its tests.
   process.env['CI'] = 'true'
   const folder = resolve('.test-results')
-  const round = { folder, readCommit, again: values.again, print: console.log }
-  const chosen = selectSuites(suites, positionals)
-  // Both lanes use the build, so neither may make it.
+  const chosen = selectSuites(suites, positionals.length > 0 ? positionals : ['release'])
+  // The release's suites mostly wait. Some of the others exceed their time limits as one of three.
+  const lanes = chosen.every(({ tier }) => tier === 'release') ? 3 : 2
+  const round = { folder, readCommit, again: values.again, lanes, print: console.log } as const
+  // All lanes use the build, so none may make it.
   if (isStale()) execFileSync('npm', ['run', '--silent', 'build'], { stdio: 'inherit' })
   const startedMs = Date.now()
   const outcome = await runAllSuites(chosen, round)
   if (outcome === 'interrupted') console.log('== interrupted: run it again to go on')
-  const runnable = chosen.filter(({ leftOut }) => leftOut === undefined)
-  console.log(`\n${renderResults(runnable, readResults(folder), readCommit())}`)
+  console.log(`\n${renderResults(chosen, readResults(folder), readCommit())}`)
   console.log(`this run took ${Math.round((Date.now() - startedMs) / 60_000)} minutes`)
-  if (positionals.length === 0)
-    console.log(`\nleft to \`npm run test:all extended\`: ${extendedIds.join(', ')}`)
   process.exitCode = { green: 0, red: 1, interrupted: 130 }[outcome]
 } catch (error) {
   console.error(error instanceof Error ? error.message : error)

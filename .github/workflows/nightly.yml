@@ -1,4 +1,4 @@
-# Every suite, also those that are too long for a pull request: see test/README.md.
+# The simulations, and a third of the other long suites: see test/README.md.
 name: nightly
 
 on:
@@ -13,10 +13,9 @@ concurrency:
   group: nightly
 
 jobs:
-  all:
-    # GitHub's own runners stop a job after 6 hours, which is too short for the extended suites.
+  night:
     runs-on: ${{ vars.LAB_RUNNER || 'ubuntu-latest' }}
-    timeout-minutes: 1380
+    timeout-minutes: 360
     container:
       image: node:22-bookworm
       options: --privileged --init
@@ -27,9 +26,7 @@ jobs:
       - run: git config --system --add safe.directory '*'
       - run: .ci/install
       - run: npm ci --no-audit --no-fund
-      - run: npm run test:all
-      - run: npm run test:all extended
-        if: ${{ !cancelled() }}
+      - run: npm run test:all night
 
   # The executables hold all packages of the npm package, and those of team mode.
   audit:

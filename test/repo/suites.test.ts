@@ -1,10 +1,10 @@
 import { spawnSync } from 'node:child_process'
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { readResults, renderResults, runAllSuites, selectSuites } from '../../scripts/runAllSuites.ts'
-import { extendedIds, type Suite, suites } from '../../scripts/suites.ts'
+import { type Suite, suites } from '../../scripts/suites.ts'
 import { hideEarlierSigintListeners } from '../support/ownSignals.ts'
 
 describe('the table of suites', () => {
@@ -18,18 +18,34 @@ describe('the table of suites', () => {
     expect(paths.filter(path => !existsSync(path))).toEqual([])
   })
 
-  it('has each suite in either test:all or its extended run', () => {
-    const listIds = (...names: string[]) => selectSuites(suites, names).map(({ id }) => id)
-    expect(listIds('extended').toSorted()).toEqual(extendedIds.toSorted())
-    expect([...listIds(), ...listIds('extended')].toSorted()).toEqual(suites.map(({ id }) => id).toSorted())
-    expect(listIds('lab')).not.toContain('lab/life')
-    expect(listIds('lab/life')).toEqual(['lab/life'])
+  it('has each file of the lab in one suite', () => {
+    const named = suites.flatMap(({ command }) => command.match(/\w+\.lab\.test\.ts/g) ?? [])
+    const files = readdirSync('test/lab').filter(name => name.endsWith('.lab.test.ts'))
+    expect(named.toSorted()).toEqual(files.toSorted())
+  })
+
+  it('runs every suite that CI leaves out within any three nights', () => {
+    const dates = ['2027-01-30', '2027-01-31', '2027-02-01'].map(date => Date.parse(date))
+    const run = new Set(dates.flatMap(nowMs => selectSuites(suites, ['night'], nowMs)))
+    expect(suites.filter(suite => !run.has(suite)).map(({ id }) => id)).toEqual(['lab/quick', 'lab/roles'])
+  })
+
+  it.each([
+    ['release', 3, 120],
+    ['night-1', 2, 330],
+    ['night-2', 2, 330],
+    ['night-3', 2, 330],
+  ])('plans %s, in %i lanes, for at most %i minutes', (name, lanes, limit) => {
+    const chosen = selectSuites(suites, [name])
+    const shares = chosen.map(({ minutes, runsAlone }) => (runsAlone ? minutes : minutes / lanes))
+    const longest = Math.max(...chosen.map(({ minutes }) => minutes))
+    expect(shares.reduce((sum, share) => sum + share, longest)).toBeLessThanOrEqual(limit)
   })
 
   it('lists the names of a group when given an unknown one', () => {
     const argv = ['--import', 'tsx', 'scripts/testOne.ts', 'sim', 'swep']
     const { status, stderr } = spawnSync(process.execPath, argv, { encoding: 'utf8' })
-    expect(stderr).toMatch(/no suite 'swep'[^]*names: sweep, /)
+    expect(stderr).toMatch(/no suite 'swep'[^]*names: .*\bsweep, /)
     expect(status).toBe(64)
   })
 })
@@ -45,18 +61,20 @@ describe('test:all', () => {
 
   const fakeSuite = (id: string, script = 'true'): Suite => ({
     id,
+    tier: 'release',
+    minutes: 1,
     command: `sh -c 'echo ${id} >>${folder}/calls; ${script}'`,
   })
   const readCalls = (): string[] => readFileSync(join(folder, 'calls'), 'utf8').split('\n').filter(Boolean)
   const run = (chosen: readonly Suite[], commit = 'c1', again = false) =>
-    runAllSuites(chosen, { folder, readCommit: () => commit, again, print: () => undefined })
+    runAllSuites(chosen, { folder, readCommit: () => commit, again, lanes: 1, print: () => undefined })
 
   /** Stands in for vitest: writes a report where it is told to, and exits. */
   function fakeVitest(report: object, exitCode: number): Suite {
     mkdirSync(join(folder, 'bin'))
     const script = `#!/bin/sh\nfor last; do :; done\necho '${JSON.stringify(report)}' >"\${last#*=}"\nexit ${exitCode}\n`
     writeFileSync(join(folder, 'bin/vitest'), script, { mode: 0o755 })
-    return { id: 'unit', command: 'vitest run', env: { PATH: `${folder}/bin:/usr/bin:/bin` } }
+    return { ...fakeSuite('unit'), command: 'vitest run', env: { PATH: `${folder}/bin:/usr/bin:/bin` } }
   }
 
   it('runs the suites in order, and goes on after one that fails', async () => {
@@ -68,32 +86,37 @@ describe('test:all', () => {
     ])
   })
 
-  it("runs the lab's suites beside the others, and prints the output of one that fails", async () => {
-    const waitForLab = `until [ -e ${folder}/lab ]; do sleep 0.05; done; echo what went wrong; exit 1`
-    const chosen = [fakeSuite('a', waitForLab), fakeSuite('lab/b', `echo all is well; touch ${folder}/lab`)]
-    const lines: string[] = []
-    await runAllSuites(chosen, {
-      folder,
-      readCommit: () => 'c1',
-      again: false,
-      print: line => lines.push(line),
-    })
-    expect(lines).toContain('what went wrong\n== a: FAILED')
-    expect(lines.join('\n')).not.toContain('all is well')
+  it("starts the longest suite first, with its tier's arguments", async () => {
+    const long = { ...fakeSuite('b', `echo $0 >>${folder}/calls`), minutes: 2, tierArgs: ['all'] }
+    await run([fakeSuite('a'), long])
+    expect(readCalls()).toEqual(['b', 'all', 'a'])
   })
 
-  it("shares the lab's suites between two labs once the others are done", async () => {
-    const waitForOther = `until [ -e ${folder}/other ]; do sleep 0.05; done`
-    const notePrefix = `echo $RUNBOOK_LAB_PREFIX >${folder}/other`
-    const chosen = [fakeSuite('a'), fakeSuite('lab/b', waitForOther), fakeSuite('lab/c', notePrefix)]
-    expect(await run(chosen)).toBe('green')
-    expect(readCalls().toSorted()).toEqual(['a', 'lab/b', 'lab/c'])
-    expect(readFileSync(join(folder, 'other'), 'utf8')).toBe('labu\n')
+  it('gives each lane a lab, and prints each result as it ends, with the output of a failure', async () => {
+    const notePrefix = `touch ${folder}/$RUNBOOK_LAB_PREFIX`
+    const waitForOthers = `until [ -e ${folder}/labu ] && [ -e ${folder}/labx ]; do sleep 0.05; done`
+    const chosen = [
+      fakeSuite('a', `${waitForOthers}; echo what went wrong; exit 1`),
+      fakeSuite('b', `echo all is well; ${notePrefix}`),
+      fakeSuite('c', notePrefix),
+    ]
+    const lines: string[] = []
+    const print = (line: string) => lines.push(line)
+    await runAllSuites(chosen, { folder, readCommit: () => 'c1', again: false, lanes: 3, print })
+    expect(lines.join('\n')).toContain('== b: ok, 1 passed, 0 failed')
+    expect(lines.join('\n')).toContain('what went wrong\n== a: FAILED, 0 passed, 1 failed')
+    expect(lines.join('\n')).not.toContain('all is well')
   })
 
   it('starts no lab while a suite runs that must be alone', async () => {
     const alone = { ...fakeSuite('a', `sleep 0.3; echo a ended >>${folder}/calls`), runsAlone: true as const }
-    await run([fakeSuite('lab/b'), alone])
+    await runAllSuites([fakeSuite('lab/b'), alone], {
+      folder,
+      readCommit: () => 'c1',
+      again: false,
+      lanes: 3,
+      print: () => undefined,
+    })
     expect(readCalls()).toEqual(['a', 'a ended', 'lab/b'])
   })
 
