@@ -172,6 +172,18 @@
   test: copyImages.test.ts
   title: waits for every replica
 
+- name: only the first platform of an image is proven, so clients are switched to a registry that has lost a layer of another
+  area: cutover
+  blind: true
+  right: |-
+    for (const child of manifests) {
+          const lostPart
+  wrong: |-
+    for (const child of manifests.slice(0, 1)) {
+          const lostPart
+  test: imageCopy/switch.test.ts
+  title: gets a lost layer of an image's second platform again
+
 - name: an external balancer is given the new registry servers without checking that they are ready
   area: cutover
   blind: true

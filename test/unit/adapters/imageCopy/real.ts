@@ -100,12 +100,17 @@ export class RealRegistry {
     })
   }
 
-  /** Two images without tags, and a list of them. */
-  async pushList(repository: string, reference: string, list = LIST): Promise<string> {
+  /** Two images without tags, and a list of them. @param layers those of the second image */
+  async pushList(
+    repository: string,
+    reference: string,
+    list = LIST,
+    layers = [randomBytes(3000)],
+  ): Promise<string> {
     const type = list === LIST ? IMAGE : OCI_IMAGE
     const images = [
       await this.push(repository, '', { type }),
-      await this.push(repository, '', { type }),
+      await this.push(repository, '', { type, layers }),
     ] as const
     const manifests = await Promise.all(
       images.map(async (digest, i) => {

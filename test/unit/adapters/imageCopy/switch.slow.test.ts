@@ -85,14 +85,10 @@ describe.skipIf(missing !== undefined)('between real registries', () => {
       for (const digest of digests) expect(await young.isWhole(name, digest)).toBe(true)
     })
 
-    it("is asked for a shared layer once, and gets a lost layer of an index's image again", async () => {
+    it("is asked for a shared layer once, and gets a lost layer of an image's second platform again", async () => {
       const [shared, own] = [randomBytes(100), randomBytes(100)]
       await old.push('part/app', '1', { layers: [shared] })
-      const digest = await old.push('part/app', '', { layers: [shared, own] })
-      const size = Number((await old.head('part/app', digest)).headers.get('content-length'))
-      const mediaType = 'application/vnd.docker.distribution.manifest.v2+json'
-      const manifests = [{ mediaType, digest, size, platform: { architecture: 'arm64', os: 'linux' } }]
-      await old.manifest('part/app', '2', LIST, { schemaVersion: 2, mediaType: LIST, manifests })
+      await old.pushList('part/app', '2', LIST, [shared, own])
       const harbor = await openHarbor()
       await copy(direct(old), harbor, 'part/app')
       loseBlob(young, digestOf(own))
