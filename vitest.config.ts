@@ -4,7 +4,7 @@ import { defineConfig } from 'vitest/config'
 export default defineConfig({
   test: {
     include: ['test/**/*.test.ts'],
-    globalSetup: ['scripts/updateValidators.mjs', 'test/support/shipped.ts'],
+    globalSetup: ['scripts/updateValidators.mjs', 'test/support/buildIfNeeded.ts'],
     setupFiles: 'test/support/forgetSecrets.ts',
     // The lab needs root and real engines; it has its own configuration.
     exclude: ['test/lab/**'],
@@ -15,8 +15,8 @@ export default defineConfig({
     experimental: { fsModuleCache: true },
     // Tests do many things a few times: V8 would spend a tenth of their time on functions that hardly run again. Later versions have no such flag.
     execArgv: process.version.startsWith('v20.') ? ['--interrupt-budget=2000000'] : [],
-    // Tests often wait for shells, servers and the clock. But each worker loads the program and installs its clusters anew.
-    maxWorkers: Math.max(3, availableParallelism()),
+    // Each further worker would load the program and install its clusters anew.
+    maxWorkers: availableParallelism(),
     testTimeout: 30_000,
     hookTimeout: 30_000,
   },

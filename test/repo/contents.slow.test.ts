@@ -3,20 +3,23 @@ import { once } from 'node:events'
 import { readdirSync, readFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import { dirname } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import { promisify } from 'node:util'
 import { gunzipSync } from 'node:zlib'
 import { expect, it, onTestFinished } from 'vitest'
 import { renderSbom } from '../../scripts/contents.mjs'
 import { readValidSbom } from '../support/sbom.ts'
+import { shipped } from '../support/shipped.ts'
 
+const dist = dirname(shipped)
 const SBOM = 'dist/sbom.cdx.json'
 const components = readValidSbom(SBOM)
 
 it('lists in the SBOM every package that a source map names, and those that tar would hide', () => {
-  const mapped = readdirSync('dist')
+  const mapped = readdirSync(dist)
     .filter(name => name.endsWith('.map'))
-    .flatMap(name => (JSON.parse(readFileSync(`dist/${name}`, 'utf8')) as { sources: string[] }).sources)
+    .flatMap(name => (JSON.parse(readFileSync(`${dist}/${name}`, 'utf8')) as { sources: string[] }).sources)
     .flatMap(path => /^.*node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(path)?.[1] ?? [])
   expect(new Set(components.map(({ name }) => name))).toEqual(new Set([...mapped, 'ssh2', 'minipass']))
 })
@@ -56,7 +59,7 @@ it('packs the SBOM, and no private key', () => {
   const packed = (JSON.parse(report) as [{ files: { path: string }[] }])[0].files.map(({ path }) => path)
   expect(packed).toContain(SBOM)
   // The executables hold all of dist, whatever npm packs.
-  const built = readdirSync('dist', { recursive: true, withFileTypes: true }).filter(entry => entry.isFile())
+  const built = readdirSync(dist, { recursive: true, withFileTypes: true }).filter(entry => entry.isFile())
   const paths = new Set([...packed, ...built.map(({ parentPath, name }) => `${parentPath}/${name}`)])
   const key = /PRIVATE KEY-----(\s|\\n)+[\w+/]{40}|AGE-SECRET-KEY-1\w{40}/
   expect([...paths].filter(path => key.test(readFileSync(path, 'latin1')))).toEqual([])

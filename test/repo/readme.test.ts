@@ -1,9 +1,9 @@
-import { execFileSync } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, expect, it } from 'vitest'
-import { shipped } from '../support/shipped.ts'
+import { afterAll, expect, it, onTestFinished } from 'vitest'
+import { captureIo } from '../e2e/cli/captureIo.ts'
+import { typed } from '../e2e/cli/readLine.ts'
 
 const cwd = mkdtempSync(join(tmpdir(), 'runbook-readme-'))
 afterAll(() => rmSync(cwd, { recursive: true }))
@@ -15,21 +15,26 @@ function readFirstBlock(page: string, language: string): string {
   return block
 }
 
-function runCommand(line: string): string {
-  const words = line.split(' ').slice(1)
-  return execFileSync(process.execPath, [shipped, ...words], { cwd, encoding: 'utf8', stdio: 'pipe' })
+async function runCommand(line: string): Promise<string> {
+  // The parser looks for runbook.yml in the folder of the process.
+  const before = process.cwd()
+  process.chdir(cwd)
+  onTestFinished(() => process.chdir(before))
+  const screen = captureIo(cwd, { env: {} })
+  expect(await typed(line.split(' ').slice(1), screen.io), screen.err).toBe(0)
+  return screen.out
 }
 
 writeFileSync(join(cwd, 'runbook.yml'), readFirstBlock('README.md', 'yaml'))
 
-it("shows the plan that the README's playbook gives", () => {
+it("shows the plan that the README's playbook gives", async () => {
   const [command = '', ...lines] = readFirstBlock('README.md', 'console').replace(/…\n$/, '').split('\n')
   const shown = lines.join('\n')
   expect(shown).toContain('Install DTR')
-  expect(runCommand(command.replace('$ ', '')).slice(0, shown.length)).toBe(shown)
+  expect((await runCommand(command.replace('$ ', ''))).slice(0, shown.length)).toBe(shown)
 })
 
-it("plans the drill of docs/writing-drills.md for the README's playbook", () => {
+it("plans the drill of docs/writing-drills.md for the README's playbook", async () => {
   writeFileSync(join(cwd, 'drill.yml'), readFirstBlock('docs/writing-drills.md', 'yaml'))
-  expect(runCommand('runbook drill plan drill.yml')).toContain('as runbook recover dtr-majority-loss')
+  expect(await runCommand('runbook drill plan drill.yml')).toContain('as runbook recover dtr-majority-loss')
 })

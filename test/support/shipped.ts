@@ -8,7 +8,7 @@ const root = findPackageRoot()
 /** `runbook` as it is shipped. Tests that start it as a process start this: what users run, in a seventh of the time that the sources take. */
 export const shipped = join(root, 'dist/main.cjs')
 
-/** Before any test: builds it where something that it is made of is newer. */
+/** Builds `shipped` if one of its sources is newer. */
 export default function build(): void {
   if (isStale()) execFileSync(process.execPath, [join(root, 'scripts/build.mjs')], { stdio: 'inherit' })
 }
