@@ -17,6 +17,9 @@ export interface SimulatedCluster {
   readonly close: () => Promise<void>
 }
 
+/** A simulated cluster that commands reach without SSH. */
+export type DirectCluster = Omit<SimulatedCluster, 'close'>
+
 export interface SimulationOptions {
   /** Number of simulated seconds per real second. */
   readonly speedFactor: number
@@ -35,6 +38,11 @@ function simulateHosts(simulation: Simulation, { speedFactor, spoil }: Simulatio
 export function connectSimulatedCluster(simulation: Simulation, io: Io, options: SimulationOptions): Io {
   const { clock, connect } = simulateHosts(simulation, options)
   return { ...io, clock, simulation: { connect, onPlan: () => undefined } }
+}
+
+export function simulateCluster(topology: Topology, io: Io, options: SimulationOptions): DirectCluster {
+  const simulation = { ...createBareSimulation(topology), clockMs: Date.now() }
+  return { io: connectSimulatedCluster(simulation, io, options), simulation }
 }
 
 export async function serveSimulatedClusterOverSsh(

@@ -12,7 +12,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
-import { serveSimulatedClusterOverSsh, type SimulatedCluster } from '../../support/simulatedCluster.ts'
+import { simulateCluster, type DirectCluster } from '../../support/simulatedCluster.ts'
 import { apply, type ApplyArgs } from '../../../src/cli/verbs/apply.ts'
 import { lock } from '../../../src/cli/verbs/lock.ts'
 import { resume, type ResumeArgs } from '../../../src/cli/verbs/resume.ts'
@@ -24,12 +24,12 @@ import { hideEarlierSigintListeners } from '../../support/ownSignals.ts'
 
 hideEarlierSigintListeners()
 
-/** One story of ways back on one pretend cluster, over real SSH. Each test goes on where the one before ended. */
+/** One story of ways back on one pretend cluster. Each test goes on where the one before ended. */
 
 let folder = ''
 let out = ''
 let err = ''
-let cluster: SimulatedCluster
+let cluster: DirectCluster
 /** What becomes of an effect instead of its own end: its exit code, 'unseen' for none. */
 let forcedExit: (host: string, words: string) => number | 'unseen' | undefined = () => undefined
 const ran: string[] = []
@@ -64,15 +64,12 @@ beforeAll(async () => {
     out: text => void (out += text),
     err: text => void (err += text),
   }).io
-  cluster = await serveSimulatedClusterOverSsh((await loadValidPlaybook('three.yml', io)).topology, io, {
+  cluster = simulateCluster((await loadValidPlaybook('three.yml', io)).topology, io, {
     speedFactor: 2000,
     spoil: injectFaults,
   })
 })
-afterAll(async () => {
-  await cluster.close()
-  rmSync(folder, { recursive: true })
-})
+afterAll(() => rmSync(folder, { recursive: true }))
 
 const running = { output: 'plain' as const, parallel: 10, runsDir: 'runs' }
 const applying = (file: string, more: Partial<ApplyArgs> = {}): Promise<number> => {

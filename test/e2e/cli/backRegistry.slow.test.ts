@@ -5,17 +5,17 @@ import { afterAll, beforeAll, expect, it } from 'vitest'
 import { simulateReplicaCrash, getSimulatedDtr } from '../../../src/models/state/dtr.ts'
 import { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
-import { serveSimulatedClusterOverSsh, type SimulatedCluster } from '../../support/simulatedCluster.ts'
+import { simulateCluster, type DirectCluster } from '../../support/simulatedCluster.ts'
 import { apply } from '../../../src/cli/verbs/apply.ts'
 import { rollback } from '../../../src/cli/verbs/rollback.ts'
 import type { Connect } from '../../../src/hosts/session.ts'
 import { captureIo } from './captureIo.ts'
 
-/** The way back from a registry that grew, on one pretend cluster over real SSH. Each test goes on where the one before ended. */
+/** The way back from a registry that grew, on one pretend cluster. Each test goes on where the one before ended. */
 
 const folder = mkdtempSync(join(tmpdir(), 'runbook-back-registry-'))
 const said = captureIo(folder)
-let cluster: SimulatedCluster
+let cluster: DirectCluster
 const ran: string[] = []
 let fails: RegExp | undefined
 const injectFaults =
@@ -40,19 +40,12 @@ beforeAll(async () => {
     join(folder, 'one.yml'),
     three.replace(/\n( +)- host: d2\n[^]*?- host: d3[^\n]*(\n\1 +\S[^\n]*)*/, ''),
   )
-  cluster = await serveSimulatedClusterOverSsh(
-    (await loadValidPlaybook('dtr-ha.yml', said.io)).topology,
-    said.io,
-    {
-      speedFactor: 2000,
-      spoil: injectFaults,
-    },
-  )
+  cluster = simulateCluster((await loadValidPlaybook('dtr-ha.yml', said.io)).topology, said.io, {
+    speedFactor: 2000,
+    spoil: injectFaults,
+  })
 })
-afterAll(async () => {
-  await cluster.close()
-  rmSync(folder, { recursive: true })
-})
+afterAll(() => rmSync(folder, { recursive: true }))
 
 const running = { output: 'plain' as const, parallel: 10, runsDir: 'runs', yes: true }
 const applying = (file: string): Promise<number> => {

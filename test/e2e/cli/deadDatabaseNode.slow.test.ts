@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { powerOff } from '../../../src/models/faults/damage.ts'
 import { addRows, listRows } from '../../../src/workflow/sandbox/dataClient.ts'
-import { operate } from './operated.ts'
+import { operateInstalled } from './operated.ts'
 
 const PLAYBOOK = `runbook: 1
 name: wiki
@@ -17,7 +17,7 @@ const STACKS = 'stacks: { blog: { files: [blog.yml], volumes: { data: { dump: du
 const GIVE_UP = 'recover swarm-manager-loss wiki.yml --without m1'
 
 async function openWiki(stacks = STACKS) {
-  const site = await operate('wiki', PLAYBOOK)
+  const site = await operateInstalled('wiki', PLAYBOOK)
   onTestFinished(site.close)
   // As in a sandbox.
   site.simulation.shared['hasUnknownLabels'] = true

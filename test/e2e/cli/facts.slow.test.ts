@@ -6,7 +6,7 @@ import { checkStepsAgainstFacts } from '../../../src/procedures/ownSteps/rules.t
 import { apply } from '../../../src/cli/verbs/apply.ts'
 import { plan } from '../../../src/cli/verbs/plan.ts'
 import { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
-import { serveSimulatedClusterOverSsh, type SimulatedCluster } from '../../support/simulatedCluster.ts'
+import { simulateCluster, type DirectCluster } from '../../support/simulatedCluster.ts'
 import { captureIo } from './captureIo.ts'
 
 /** One story on two pretend hosts. Each test goes on where the one before ended. */
@@ -26,20 +26,17 @@ steps:
 `
 let folder = ''
 let said = ''
-let cluster: SimulatedCluster
+let cluster: DirectCluster
 
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'runbook-facts-'))
   writeFileSync(join(folder, 'site.yml'), playbook)
   const { io } = captureIo(folder, { out: text => void (said += text), err: text => void (said += text) })
-  cluster = await serveSimulatedClusterOverSsh((await loadValidPlaybook('site.yml', io)).topology, io, {
+  cluster = simulateCluster((await loadValidPlaybook('site.yml', io)).topology, io, {
     speedFactor: 2000,
   })
 })
-afterAll(async () => {
-  await cluster.close()
-  rmSync(folder, { recursive: true })
-})
+afterAll(() => rmSync(folder, { recursive: true }))
 
 const put = (path: string, content: string): void => {
   const on = cluster.simulation.hosts['k1']

@@ -10,7 +10,7 @@ import { getOsState } from '../../../src/os/bareHost.ts'
 import { readSimulatedHostState } from '../../../src/steps/kinds/simulatedState.ts'
 import { parseOnlyFlag } from '../../../src/workflow/survey/onlyFlag.ts'
 import { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
-import { serveSimulatedClusterOverSsh, type SimulatedCluster } from '../../support/simulatedCluster.ts'
+import { simulateCluster, type DirectCluster } from '../../support/simulatedCluster.ts'
 import { captureIo } from './captureIo.ts'
 
 /** One story on four pretend hosts. Each test goes on where the one before ended. */
@@ -42,20 +42,17 @@ steps:
 let folder = ''
 let out = ''
 let err = ''
-let cluster: SimulatedCluster
+let cluster: DirectCluster
 
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'runbook-only-'))
   writeFileSync(join(folder, file), playbook)
   const { io } = captureIo(folder, { out: text => void (out += text), err: text => void (err += text) })
-  cluster = await serveSimulatedClusterOverSsh((await loadValidPlaybook(file, io)).topology, io, {
+  cluster = simulateCluster((await loadValidPlaybook(file, io)).topology, io, {
     speedFactor: 2000,
   })
 })
-afterAll(async () => {
-  await cluster.close()
-  rmSync(folder, { recursive: true })
-})
+afterAll(() => rmSync(folder, { recursive: true }))
 
 const running = { output: 'plain' as const, parallel: 10, runsDir: 'runs' }
 const planning = (only?: string, more: { readonly out?: string; readonly without?: string } = {}) => {

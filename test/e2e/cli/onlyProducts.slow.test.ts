@@ -6,7 +6,7 @@ import { apply } from '../../../src/cli/verbs/apply.ts'
 import { plan } from '../../../src/cli/verbs/plan.ts'
 import { readSimulatedHostState } from '../../../src/steps/kinds/simulatedState.ts'
 import { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
-import { serveSimulatedClusterOverSsh, type SimulatedCluster } from '../../support/simulatedCluster.ts'
+import { simulateCluster, type DirectCluster } from '../../support/simulatedCluster.ts'
 import type { Quit } from '../../../src/adapters/terminal/exit.ts'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import { captureIo } from './captureIo.ts'
@@ -16,7 +16,7 @@ import { captureIo } from './captureIo.ts'
 const file = 'own.yml'
 let folder = ''
 let out = ''
-let cluster: SimulatedCluster
+let cluster: DirectCluster
 
 const readWithSpareHosts = (): string =>
   readFileSync(join(folder, 'dtr-ha.yml'), 'utf8').replace(
@@ -39,14 +39,11 @@ steps:
 `
   writeFileSync(join(folder, file), readWithSpareHosts() + own)
   const { io } = captureIo(folder, { out: text => void (out += text), err: text => void (out += text) })
-  cluster = await serveSimulatedClusterOverSsh((await loadValidPlaybook(file, io)).topology, io, {
+  cluster = simulateCluster((await loadValidPlaybook(file, io)).topology, io, {
     speedFactor: 2000,
   })
 })
-afterAll(async () => {
-  await cluster.close()
-  rmSync(folder, { recursive: true })
-})
+afterAll(() => rmSync(folder, { recursive: true }))
 
 const applying = (only?: string): Promise<number> => {
   out = ''

@@ -10,7 +10,7 @@ import { importFile } from '../../../src/cli/verbs/import.ts'
 import { plan } from '../../../src/cli/verbs/plan.ts'
 import { resume } from '../../../src/cli/verbs/resume.ts'
 import type { SavedPlan } from '../../../src/plan/saved.ts'
-import { serveSimulatedClusterOverSsh, type SimulatedCluster } from '../../support/simulatedCluster.ts'
+import { simulateCluster, type DirectCluster } from '../../support/simulatedCluster.ts'
 import { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
 import { captureIo } from './captureIo.ts'
 
@@ -27,19 +27,16 @@ const write = (rest: string): void => writeFileSync(join(folder, file), head + r
 const put = (name: string, more = ''): string =>
   `{ name: ${name}, file: { path: /srv/${name}, content: x }, ${more} }`
 let said = ''
-let cluster: SimulatedCluster
+let cluster: DirectCluster
 
 beforeAll(async () => {
   write(`steps: [${put('first')}]`)
   const { io } = captureIo(folder, { out: text => void (said += text), err: text => void (said += text) })
-  cluster = await serveSimulatedClusterOverSsh((await loadValidPlaybook(file, io)).topology, io, {
+  cluster = simulateCluster((await loadValidPlaybook(file, io)).topology, io, {
     speedFactor: 2000,
   })
 })
-afterAll(async () => {
-  await cluster.close()
-  rmSync(folder, { recursive: true })
-})
+afterAll(() => rmSync(folder, { recursive: true }))
 
 const running = { output: 'plain' as const, parallel: 10, runsDir: 'runs' }
 const applying = (more: Partial<ApplyArgs> = {}, io: Partial<Io> = {}): Promise<number> => {

@@ -6,7 +6,7 @@ import { findSwarmOfHost } from '../../../src/models/state/docker.ts'
 import { endTasksOnNode } from '../../../src/models/state/stacks.ts'
 import { getMutableSimulatedHostState } from '../../../src/steps/kinds/simulatedState.ts'
 import { exits } from '../../../src/adapters/terminal/exit.ts'
-import { type Operated, operate } from './operated.ts'
+import { type Operated, operateInstalled } from './operated.ts'
 
 const PLAYBOOK = `runbook: 1
 name: days
@@ -42,9 +42,9 @@ async function release(tag: string): Promise<string> {
 
 async function deploy(
   keys = 'deploy: { replicas: 3 }',
-  spoil?: Parameters<typeof operate>[2],
+  spoil?: Parameters<typeof operateInstalled>[2],
 ): Promise<void> {
-  site = await operate('days', PLAYBOOK.replace(/^stacks:\n.*\n/m, ''), spoil)
+  site = await operateInstalled('days', PLAYBOOK.replace(/^stacks:\n.*\n/m, ''), spoil)
   site.simulation.shared['images'] = { ...IMAGES }
   write('days.yml', PLAYBOOK)
   write('compose.yml', `version: '3.8'\nservices:\n  web: { image: 'web:\${TAG}', ${keys} }\n`)

@@ -6,7 +6,7 @@ import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import { apply } from '../../../src/cli/verbs/apply.ts'
 import { history } from '../../../src/cli/verbs/history.ts'
 import { plan } from '../../../src/cli/verbs/plan.ts'
-import { serveSimulatedClusterOverSsh, type SimulatedCluster } from '../../support/simulatedCluster.ts'
+import { simulateCluster, type DirectCluster } from '../../support/simulatedCluster.ts'
 import { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
 import { captureIo, SUPPORT_ENDS } from './captureIo.ts'
 
@@ -16,7 +16,7 @@ const file = 'dtr-ha.yml'
 let folder = ''
 let out = ''
 let err = ''
-let cluster: SimulatedCluster
+let cluster: DirectCluster
 
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'runbook-without-'))
@@ -25,15 +25,12 @@ beforeAll(async () => {
     out: text => void (out += text),
     err: text => void (err += text),
   }).io
-  cluster = await serveSimulatedClusterOverSsh((await loadValidPlaybook(file, io)).topology, io, {
+  cluster = simulateCluster((await loadValidPlaybook(file, io)).topology, io, {
     speedFactor: 2000,
   })
   up('w2', false)
 })
-afterAll(async () => {
-  await cluster.close()
-  rmSync(folder, { recursive: true })
-})
+afterAll(() => rmSync(folder, { recursive: true }))
 
 function up(name: string, is: boolean): void {
   const host = cluster.simulation.hosts[name]

@@ -7,6 +7,7 @@ import { getSimulatedDtr } from '../../../src/models/state/dtr.ts'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import { drillPlan } from '../../../src/cli/verbs/drillPlan.ts'
 import { drillRun } from '../../../src/cli/verbs/drill.ts'
+import { cacheByText } from '../../../src/plan/cached.ts'
 import type { Phase } from '../../../src/plan/drill.ts'
 import type { Event } from '../../../src/run/event.ts'
 import { computeDrillMetrics, evaluateObjectives } from '../../../src/drills/engine/metrics.ts'
@@ -22,6 +23,8 @@ const folder = mkdtempSync(join(tmpdir(), 'runbook-drill-'))
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
 const catalogue = readdirSync(drills).filter(name => name.endsWith('.yml'))
+/** The tests that only read an undisturbed rehearsal share it. */
+const rehearseOnce = cacheByText(file => rehearse(file))
 
 describe('the catalogue of drills, rehearsed', () => {
   it('has the drills whose recipes there are', () => {
@@ -29,7 +32,7 @@ describe('the catalogue of drills, rehearsed', () => {
   })
 
   it.each(catalogue)('%s comes to its end, meets its objectives, leaves no fault behind', async name => {
-    const { of, events, outcome } = await rehearse(name)
+    const { of, events, outcome } = await rehearseOnce(name)
     const ended = events.at(-1)
     expect(ended?.kind === 'drill-ended' ? ended.detail : '').toBeUndefined()
     expect(outcome).toBe('done')
@@ -98,7 +101,7 @@ describe('the catalogue of drills, rehearsed', () => {
 
 describe('what a rehearsal measures', () => {
   it('an outage of known length, to within one period of the canary', async () => {
-    const { of, events } = await rehearse('storage-loss.yml')
+    const { of, events } = await rehearseOnce('storage-loss.yml')
     const { services } = computeDrillMetrics(events, of.drill)
     const struck = events.find(one => one.kind === 'op-started')?.at ?? ''
     const back = events.findLast(one => one.kind === 'fault' && one.state === 'undone')?.at ?? ''
@@ -142,7 +145,7 @@ describe('what a rehearsal measures', () => {
   })
 
   it('a restore: what was pushed after the metadata was archived is lost, all of it and nothing else', async () => {
-    const { of, events } = await rehearse('dtr-total-loss.yml')
+    const { of, events } = await rehearseOnce('dtr-total-loss.yml')
     const figures = computeDrillMetrics(events, of.drill)
     const [images] = figures.losses
     const at = (kind: 'op-started' | 'op-ended'): string =>
@@ -190,7 +193,7 @@ describe('the report of a drill', () => {
     )
 
   it('fits its schema, as do its events, and has a form for everybody', async () => {
-    const { of, events } = await rehearse('ucp-manager-loss.yml')
+    const { of, events } = await rehearseOnce('ucp-manager-loss.yml')
     const fits = schema('events')
     for (const event of events) expect(fits(event), JSON.stringify([event, fits.errors])).toBe(true)
     const title = 'Loss <script>alert(1)</script> & "more"'
@@ -229,7 +232,7 @@ describe('the report of a drill', () => {
         ),
       ) as object,
     )
-    const { of, events } = await rehearse('storage-loss.yml')
+    const { of, events } = await rehearseOnce('storage-loss.yml')
     const { hosts } = of.playbook.topology
     const source = {
       id: 'x',
@@ -260,7 +263,7 @@ describe('the report of a drill', () => {
   })
 
   it('tells a fault that nobody is known to have undone, and phases that were not reached', async () => {
-    const { of, events } = await rehearse('dtr-replica-loss.yml')
+    const { of, events } = await rehearseOnce('dtr-replica-loss.yml')
     const cut = events.slice(
       0,
       events.findIndex(one => one.kind === 'phase-started' && one.phase === 'recover'),
@@ -281,7 +284,7 @@ describe('the report of a drill', () => {
   })
 
   it('tells that its controller was killed or stopped, when, and who went on with it', async () => {
-    const { of, events } = await rehearse('dtr-replica-loss.yml')
+    const { of, events } = await rehearseOnce('dtr-replica-loss.yml')
     const { hosts } = of.playbook.topology
     const source = { id: 'x', tool: '0', drill: of.drill, identity: of.identity, hosts, journal: '' }
     const cut = events.findIndex(one => one.kind === 'phase-started' && one.phase === 'recover')
