@@ -80,6 +80,7 @@ it('the way back to the data is on every screen, whole', async () => {
     /is left behind: the old volume blog_data on m1.* blog_db on w1:.* 42 bytes when dumped in service blog_db; the backup had 42/,
   )
   expect(listRows(site.simulation, 'blog_data')).toEqual(['tea', 'milk'])
+  expect(await succeed('backup create wiki.yml --yes')).toMatch(/warning\[RB0524\] with 2 managers/)
 })
 
 it.each([
@@ -109,14 +110,6 @@ it('a plan that prunes the dead node warns of its volume', async () => {
   expect(await succeed('plan wiki.yml --prune --without m1')).toMatch(
     /warning\[RB1442\].* volume blog_data lies on m1/,
   )
-})
-
-it('a backup warns that the two managers that are left lose their quorum', async () => {
-  const { place, succeed } = await loseDatabaseNode()
-  await succeed(`${GIVE_UP} --yes`)
-  place('node.hostname == w1')
-  await succeed('restore wiki.yml --volume data')
-  expect(await succeed('backup create wiki.yml --yes')).toMatch(/warning\[RB0524\] with 2 managers/)
 })
 
 it('after the restore on another node, status says how to remove the dead one', async () => {

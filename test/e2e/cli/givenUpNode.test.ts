@@ -59,13 +59,26 @@ async function giveUpManager(): Promise<void> {
   await succeed(GIVE_UP)
 }
 
-it('the database stays down from the loss of its manager until its restore', async () => {
+it('the database stays down from the loss of its manager until the advised restore, and then the node is retired', async () => {
   await giveUpManager()
   expect(isServed()).toBe(false)
+  const { code, text, next } = await run('status wiki.yml')
+  expect([code, next]).toEqual([11, [`runbook ${RESTORE}`]])
+  expect(text).not.toMatch(/gone for good|Replace m1/)
   await run('apply wiki.yml --yes --without m1')
   expect(isServed()).toBe(false)
-  await succeed(RESTORE)
+  expect(await succeed(RESTORE)).toMatch(/replace manager m1.* Then make a new backup/)
   expect(listRows(site.simulation, 'blog_data')).toEqual(['tea'])
+
+  expect(await succeed('backup create wiki.yml --dry-run')).toMatch(/RB0524.*help: first bring the swarm to/)
+  for (const command of ['status wiki.yml', 'reset wiki.yml --dry-run'])
+    expect((await run(command)).text).toContain(
+      'take it out of `hosts` and `managers` or `workers`, write `absent: { nodes: [ITS_NAME] }`, and add any successor',
+    )
+  edit(' m1: 192.0.2.1,', '')
+  edit('[m1, m2, m3], workers: [w1, w2] }', '[w2, m2, m3], workers: [w1] }\nabsent: { nodes: [m1] }')
+  await succeed('apply wiki.yml --yes')
+  await succeed('status wiki.yml')
 })
 
 it('the database stays down through worker-loss and `absent`', async () => {
@@ -83,25 +96,16 @@ it('the database stays down through worker-loss and `absent`', async () => {
   expect(listRows(site.simulation, 'blog_data')).toEqual(['tea'])
 })
 
-it('status advises the restore first, and without a condition', async () => {
+it('a trial needs the dead node neither before nor after the restore, unless its service has other mounts there', async () => {
   await giveUpManager()
-  const { code, text, next } = await run('status wiki.yml')
-  expect([code, next]).toEqual([11, [`runbook ${RESTORE}`]])
-  expect(text).not.toMatch(/gone for good|Replace m1/)
-})
-
-it('a trial needs the dead node neither before nor after the restore', async () => {
-  await giveUpManager()
+  const otherMount = ", '/srv/settings:/settings:ro'"
+  edit("'data:/data'", `$&${otherMount}`, 'blog.yml')
+  expect((await run('backup trial wiki.yml --yes')).code).toBe(11)
+  edit(otherMount, '', 'blog.yml')
   expect(await succeed('backup trial wiki.yml --yes')).toContain('restored on trial')
   expect(isServed()).toBe(false)
   await succeed(RESTORE)
   expect(await succeed('backup trial wiki.yml --yes')).toContain('restored on trial')
-})
-
-it('a dump is not tried on a node that lacks the other mounts of its service', async () => {
-  await giveUpManager()
-  edit("'data:/data'", "'data:/data', '/srv/settings:/settings:ro'", 'blog.yml')
-  expect((await run('backup trial wiki.yml --yes')).code).toBe(11)
 })
 
 it('a backup whose trial cannot begin says that it is complete', async () => {
@@ -116,32 +120,9 @@ it('a backup whose trial cannot begin says that it is complete', async () => {
   expect(text).toContain('runbook backup trial wiki.yml --backup new')
 })
 
-it('the lost manager is to be replaced before the next backup', async () => {
-  await giveUpManager()
-  expect(await succeed(RESTORE)).toMatch(/replace manager m1.* Then make a new backup/)
-  expect(await succeed('backup create wiki.yml --dry-run')).toMatch(/RB0524.*help: first bring the swarm to/)
-})
-
-it('status and a refusal name the same edit to retire the node, and it works', async () => {
-  await giveUpManager()
-  await succeed(RESTORE)
-  for (const command of ['status wiki.yml', 'reset wiki.yml --dry-run'])
-    expect((await run(command)).text).toContain(
-      'take it out of `hosts` and `managers` or `workers`, write `absent: { nodes: [ITS_NAME] }`, and add any successor',
-    )
-  edit(' m1: 192.0.2.1,', '')
-  edit('[m1, m2, m3], workers: [w1, w2] }', '[w2, m2, m3], workers: [w1] }\nabsent: { nodes: [m1] }')
-  await succeed('apply wiki.yml --yes')
-  await succeed('status wiki.yml')
-})
-
-it("status --verbose names the volume's node", async () => {
-  await backUpDatabase()
-  expect(await succeed('status wiki.yml --verbose')).toContain('ok volume blog_data m1')
-})
-
 it('no recovery lets the wiped node join without its data, unless that loss is accepted', async () => {
   await backUpDatabase()
+  expect(await succeed('status wiki.yml --verbose')).toContain('ok volume blog_data m1')
   site.reinstall(['m1'])
   const recover = 'recover swarm-manager-loss wiki.yml --yes'
   const { code, text } = await run(recover)

@@ -63,25 +63,15 @@ describe('the data of a declared service, without Docker', () => {
     expect(keys).toEqual(['old'])
   })
 
-  it('stays as it is in a service that is only stopped', async () => {
-    const { type, keys, simulation } = await openBackedUp()
-    for (const host of ['e1', 'e2', 'e3']) stopService(simulation, host, 'kv')
-    expect(await type('backup create --yes')).toMatchObject({
-      code: 12,
-      text: expect.stringContaining('RB1425') as string,
-    })
-    expect(await type('restore --yes-name site')).toMatchObject({
-      code: 0,
-      text: expect.stringContaining('stays as it is: service kv') as string,
-    })
-    expect(keys).toEqual(['old', 'new'])
-  })
-
   it('stays as it is while a bare majority of stopped members has it', async () => {
-    const { type, simulation, empty } = await openBackedUp()
+    const { type, keys, simulation, empty } = await openBackedUp()
     for (const host of ['e1', 'e2', 'e3']) stopService(simulation, host, 'kv')
+    const backup = await type('backup create --yes')
+    expect([backup.code, backup.text]).toEqual([12, expect.stringContaining('RB1425')])
     empty('e3')
-    expect((await type('restore --dry-run')).text).toContain('stays as it is: service kv')
+    const restore = await type('restore --yes-name site')
+    expect([restore.code, restore.text]).toEqual([0, expect.stringContaining('stays as it is: service kv')])
+    expect(keys).toEqual(['old', 'new'])
   })
 
   it('is said to be deleted if a dump is loaded into the running service', async () => {

@@ -78,25 +78,19 @@ it.each(['crash', 'sick'])(
   },
 )
 
-it('the plan of a rollback names the image that returns', async () => {
+it('a second broken release stops no more tasks, and a rollback names the image that returns', async () => {
   await deploy()
   await release('2')
   expect((await site.type('runbook rollback --yes')).text).toContain('web: image: web:2 → web:good')
-  await apply('crash')
-  await apply('sick')
-  expect((await site.type('runbook rollback --yes')).text).toContain('web: returns to web:good of release 1')
-})
-
-it('a second broken release stops no more tasks, and its rollback passes over the first', async () => {
-  await deploy()
   await apply('crash')
   expect((await site.type(withTag('plan', 'sick'))).text).toContain(
     'web: first returns to the release that last ran',
   )
   await apply('sick')
   expect(listRunning()).toBe('good good')
-  expect((await site.type('runbook rollback --yes')).code).toBe(0)
-  expect(listRunning()).toBe('good good good')
+  const { code, text } = await site.type('runbook rollback --yes')
+  expect(text).toContain('web: returns to web:good of release 1')
+  expect([code, listRunning()]).toEqual([0, 'good good good'])
 })
 
 it('the rollback that was advised first still works after a retry', async () => {

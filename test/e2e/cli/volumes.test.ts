@@ -488,15 +488,6 @@ describe('a restore', () => {
     },
   )
 
-  it('keeps the newer data of workers that outlive the managers', async () => {
-    await openShop()
-    await succeed('backup create FILE --yes')
-    addRows(site.simulation, 'shop_orders', ['late'])
-    site.reinstall(['m1'])
-    expect(await followStatus()).toContain('stays as it is: volume shop_orders')
-    expect(listOrders()).toEqual([...ROWS, 'late'])
-  })
-
   /** Backs the shop up, moves its database to w2, and writes a row there. */
   async function moveDatabaseAfterBackup(): Promise<void> {
     await openShop()
@@ -536,13 +527,14 @@ describe('a restore', () => {
     await succeed('status FILE')
   })
 
-  it('of the managers deploys no constraint that leads away from the data', async () => {
+  it('of the managers keeps the newer data of workers, and deploys no constraint that leads away from it', async () => {
     await openShop()
     await succeed('backup create FILE --yes')
+    addRows(site.simulation, 'shop_orders', ['late'])
     edit(COMPOSE, 'node.hostname == w1', 'node.hostname == w2')
     site.reinstall(['m1'])
-    await followStatus()
-    expect(listOrders()).toEqual(ROWS)
+    expect(await followStatus()).toContain('stays as it is: volume shop_orders')
+    expect(listOrders()).toEqual([...ROWS, 'late'])
   })
 
   it('moves no service away from its other volume, and says which rows stay behind', async () => {
