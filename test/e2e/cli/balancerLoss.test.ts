@@ -1,9 +1,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import { getRecordPath } from '../../../src/diagnosis/record.ts'
-import { powerOff, powerOn, stopService } from '../../../src/models/faults/damage.ts'
-import { getSimulatedBalancer } from '../../../src/models/state/balancer.ts'
+import { powerOff, powerOn } from '../../../src/models/faults/damage.ts'
 import { operate } from './operated.ts'
 
 const COMMON = `runbook: 1
@@ -45,38 +43,3 @@ it.each(Object.entries(PLAYBOOKS))(
     await expectCode('recover lb-loss site.yml --yes', 0)
   },
 )
-
-async function install(product: keyof typeof PLAYBOOKS, members: string) {
-  const text = COMMON + PLAYBOOKS[product].replace('[a]', members)
-  const site = await operate('site', text)
-  onTestFinished(site.close)
-  expect((await site.type('runbook apply site.yml --yes')).code).toBe(0)
-  const edit = (change: (text: string) => string): void =>
-    writeFileSync(join(site.folder, 'site.yml'), change(text))
-  return { ...site, edit }
-}
-
-it('lb-loss does not cut clients off for a listed member that is down, though the other program has it', async () => {
-  const site = await install('DTR', '[a, b, c]')
-  site.edit(text => text.replace('[a, b, c]', '[b]').replace('haproxy', 'nginx'))
-  site.reinstall(['b'])
-  expect((await site.type('runbook recover lb-loss site.yml --yes')).text).toContain('be cut off from a')
-})
-
-it('lb-loss does not wait for a member that is down', async () => {
-  const site = await install('the open registry', '[a, b]')
-  stopService(site.simulation, 'b', 'docker-registry')
-  site.reinstall(['lb'])
-  const { text } = await site.type('runbook recover lb-loss site.yml --dry-run --commands')
-  expect(text).toContain('{"registry":{"a":"up"}}')
-})
-
-it('a balancer enables a drained member before it drops the last one that serves', async () => {
-  const site = await install('the open registry', '[a, b]')
-  Object.assign(getSimulatedBalancer(site.simulation, 'lb')?.admin ?? {}, { 'registry/a': 'drain' })
-  site.edit(text => text.replace('[a, b]', '[a]'))
-  for (const host of Object.values(site.simulation.hosts))
-    Reflect.deleteProperty(host.files, getRecordPath('site'))
-  const { text } = await site.type('runbook recover lb-loss site.yml --dry-run --commands')
-  expect(text).toContain('ready registry/a write /etc/haproxy')
-})

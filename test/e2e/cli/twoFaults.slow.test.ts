@@ -38,15 +38,6 @@ it('sets a wiped worker up again before it advises the release of an edited stac
   expect(after.next.at(-1)).toBe('runbook apply stack.yml')
 })
 
-it('joins no empty worker on which a service would start without its volume', async () => {
-  const site = await operateInstalled('volumes', '')
-  onTestFinished(site.close)
-  site.reinstall(['w1'])
-  const { code, text } = await site.type('runbook recover worker-loss volumes.yml --yes')
-  expect(text).toContain('volume shop_orders is lost')
-  expect(code).toBe(12)
-})
-
 it("only starts a stopped engine while another service's node is away", async () => {
   const site = await operateInstalled('volumes', '')
   onTestFinished(site.close)

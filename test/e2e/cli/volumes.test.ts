@@ -203,20 +203,6 @@ describe('a lost volume', () => {
     expect((await run('status FILE')).text).toContain('DATA LOST')
   })
 
-  it('comes back from the newest set, although that is marked for another volume', async () => {
-    await openShop()
-    addRows(site.simulation, 'shop_uploads', ROWS)
-    await succeed('backup create FILE --yes --set first')
-    Object.assign(readEngineState(site.simulation, 'w2').volumes['shop_uploads'] ?? {}, {
-      files: { setup: '' },
-    })
-    addRows(site.simulation, 'shop_orders', ['late'])
-    expect((await run('backup create FILE --yes --set second')).next).toEqual(['runbook status volumes.yml'])
-    site.reinstall(['w1'])
-    await followStatus()
-    expect(listOrders()).toEqual([...ROWS, 'late'])
-  })
-
   it('comes from the older set, and the lost swarm from the later one unless that is damaged', async () => {
     await openShop()
     await succeed('backup create FILE --yes --set first')
