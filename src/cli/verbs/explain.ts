@@ -3,6 +3,7 @@ import { exitMeanings, type ExitName, exits, Quit } from '../../adapters/termina
 import type { Io } from '../../adapters/terminal/io.ts'
 import { findOrUnpackExamplesFolder } from '../../adapters/terminal/package.ts'
 import type { RulePage } from '../../findings/registry.ts'
+import { cacheByText } from '../../plan/cached.ts'
 import type { Fact } from '../../plan/fact.ts'
 import type { KindPage } from '../../plan/kind.ts'
 import { findClosestMatch } from '../../plan/nearest.ts'
@@ -68,7 +69,7 @@ function renderStepKindPage({ kind, title, when, does, care, sources }: KindPage
   const paragraphs = [`${kind}: ${title}`, `When: ${when}`, does, `Care: ${care}`].map(paragraph =>
     wrapParagraphs(paragraph, width),
   )
-  const exampleSteps = planExamplePlaybookSteps().filter(step => step.kind === kind)
+  const exampleSteps = planExampleSteps('dtr-ha.yml').filter(step => step.kind === kind)
   const example = exampleSteps.slice(0, 1).map(step => renderExampleStep(step, exampleSteps.length, width))
   return `${[...paragraphs, ...example].join('\n\n')}\n${renderList('Sources', sources)}`
 }
@@ -116,12 +117,11 @@ function wrapParagraphs(content: string, width: number, indent = 0): string {
     .trimStart()
 }
 
-function planExamplePlaybookSteps(): readonly Step[] {
-  const { topology, digest } = loadPlaybook(join(findOrUnpackExamplesFolder(), 'dtr-ha.yml'))
-  return topology === undefined || digest === undefined
-    ? []
-    : compilePlanOffline(topology, digest, products).plan.steps
-}
+const planExampleSteps = cacheByText((file): readonly Step[] => {
+  const { topology, digest } = loadPlaybook(join(findOrUnpackExamplesFolder(), file))
+  if (topology === undefined || digest === undefined) return []
+  return compilePlanOffline(topology, digest, products).plan.steps
+})
 
 function createUnknownTopicError(topic: string): Quit {
   return new Quit('usage', `there is no help page for '${topic}'`, suggestTopic(topic))
