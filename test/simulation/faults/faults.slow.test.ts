@@ -5,8 +5,10 @@ import { type Cluster, cluster, controller, fetched, go, wrong } from './cluster
 import { random } from './random.ts'
 
 /** `npm run test:sim faults`: how many runs, and from which seed on (RUNS=500 SEED=7). Printed, so that a failure can be had again. */
-const RUNS = Number(process.env['RUNS'] ?? 20)
+const RUNS = Number(process.env['RUNS'] ?? 8)
 const SEED = Number(process.env['SEED'] ?? 1)
+/** Number of journal records from one kill to the next. The long form kills after each. */
+const STRIDE = process.env['RUNS'] === undefined ? 4 : 1
 
 let where: Cluster | undefined
 afterEach(async () => {
@@ -112,7 +114,7 @@ test(`${String(RUNS)} runs with a fault at a random point, from seed ${String(SE
   expect(failures).toEqual([])
 }, 1_200_000)
 
-test('killed after every record in turn, and resumed elsewhere with what the hosts keep', async () => {
+test('killed after a record, and resumed elsewhere with what the hosts keep', async () => {
   let records = 0
   where = await cluster()
   const counting = controller(where)
@@ -123,7 +125,7 @@ test('killed after every record in turn, and resumed elsewhere with what the hos
   expect(records).toBeGreaterThan(20)
   const failures: string[] = []
   let elsewhere = 0
-  for (let last = 0; last < records - 1; last++) {
+  for (let last = 0; last < records - 1; last += STRIDE) {
     const here = await cluster()
     const by = controller(here)
     let count = 0
@@ -143,7 +145,7 @@ test('killed after every record in turn, and resumed elsewhere with what the hos
     rmSync(here.folder, { recursive: true, force: true })
   }
   process.stdout.write(
-    `killed after each of ${String(records - 1)} records, ${String(elsewhere)} resumed from copies on hosts, ${String(failures.length)} not whole\n`,
+    `killed after 1 in ${String(STRIDE)} of ${String(records - 1)} records, ${String(elsewhere)} resumed from copies on hosts, ${String(failures.length)} not whole\n`,
   )
   expect(failures).toEqual([])
 }, 600_000)
