@@ -13,6 +13,7 @@ import {
 import { basename, dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { build, transform } from 'esbuild'
+import { tsImport } from 'tsx/esm/api'
 import { licenseSeparator, listBundledPackages, renderSbom } from './contents.mjs'
 import { linkByValue, PROLOGUE } from './linkChunks.mjs'
 import updateValidators from './updateValidators.mjs'
@@ -20,16 +21,22 @@ import updateValidators from './updateValidators.mjs'
 const root = join(dirname(fileURLToPath(import.meta.url)), '..')
 const outdir = join(root, 'dist')
 
-// Replaces each `scriptOf('name.sh')` call with the script's text, stripped of comments the same way as at run time.
+const { readScript } = await tsImport('../src/embed/script.ts', import.meta.url)
+
+// Turns `embedScript('path.sh', …)` into `fillConstants("text", …)`, so that the bundle reads no script from a file.
 const shellScripts = {
   name: 'shell scripts',
   setup(build) {
-    build.onLoad({ filter: /src\/hosts\/agent\/scripts\.ts$/ }, ({ path }) => {
-      const textOf = name =>
-        readFileSync(join(dirname(path), name), 'utf8').replaceAll(/^ *(#.*)?\n|^ +/gm, '')
-      const contents = readFileSync(path, 'utf8').replaceAll(/scriptOf\('(\w+\.sh)'\)/g, (_, name) =>
-        JSON.stringify(textOf(name)),
-      )
+    build.onLoad({ filter: /\.ts$/ }, ({ path }) => {
+      const source = readFileSync(path, 'utf8')
+      if (!source.includes('import { embedScript }')) return undefined
+      const contents = source
+        .replace('import { embedScript }', 'import { fillConstants }')
+        .replaceAll(
+          /\bembedScript\((\s*)'(.+?)'/g,
+          (_, space, script) => `fillConstants(${space}${JSON.stringify(readScript(script))}`,
+        )
+      if (/\bembedScript\(/.test(contents)) throw new Error(`${path}: embedScript needs a literal path`)
       return { contents, loader: 'ts' }
     })
   },

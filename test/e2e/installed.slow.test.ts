@@ -47,8 +47,8 @@ it('starts itself and reads beside itself only in files that know the single exe
     .trim()
     .split('\n')
   const unaware = files.filter(file => !readFileSync(join(root, file), 'utf8').includes('isSea()'))
-  // The build puts the text of these scripts in place of the call that reads them.
-  expect(unaware).toEqual(['src/hosts/agent/scripts.ts'])
+  // The build puts the text of each script in place of the call that reads it.
+  expect(unaware).toEqual(['src/embed/script.ts'])
 })
 
 it('has shell scripts with line ends that hosts take, also in a checkout on Windows', () => {

@@ -38,7 +38,8 @@ function textsBelow(top: string, ending: string): readonly (readonly [path: stri
 
 it('names every environment variable of our own that the program reads', () => {
   const variable = /\bRUNBOOK_[A-Z]+(?:_[A-Z]+)*\b/g
-  const read = textsBelow('src', '.ts').flatMap(([, text]) => text.match(variable) ?? [])
+  const sources = [...textsBelow('src', '.ts'), ...textsBelow('src', '.sh')]
+  const read = sources.flatMap(([, text]) => text.match(variable) ?? [])
   const page = readFileSync(join(root, 'docs/controller.md'), 'utf8')
   const listed = [...page.matchAll(/^\| `(RUNBOOK_\w+)`/gm)].map(([, name]) => name)
   expect(listed).toEqual([...new Set(read)].sort())

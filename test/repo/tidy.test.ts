@@ -39,9 +39,9 @@ const modules = paths.filter(path => !path.includes('.gen.')).map(read)
 
 const folder = (path: string): string => (path === 'src/main.ts' ? 'cli' : (path.split('/')[1] ?? ''))
 
-/** The floors of ARCHITECTURE.md, from the bottom. A folder may import itself and the folders before it. */
+/** The floors of ARCHITECTURE.md, from the bottom. A folder may import itself and the folders before it, and always `embed`. */
 const floors =
-  'plan findings playbook hosts run twin os compile steps products models diagnosis procedures import views adapters workflow drills team cli'.split(
+  'embed plan findings playbook hosts run twin os compile steps products models diagnosis procedures import views adapters workflow drills team cli'.split(
     ' ',
   )
 /** Folders that may import less than all below them; `type` entries only by `import type`. */
@@ -86,7 +86,8 @@ function wrongDirections(seen: readonly Module[]): string[] {
       if (!floors.includes(from)) return [`${module.path}: folder ${from} is on no floor`]
       const rule = onlyMay[from] ?? { any: floors.slice(0, floors.indexOf(from)) }
       const allowed = [...rule.any, ...(alsoMay[module.path] ?? []), ...(typeOnly ? (rule.type ?? []) : [])]
-      const fine = to === from || allowed.some(name => to === name || target === `src/${name}`)
+      const fine =
+        to === from || to === 'embed' || allowed.some(name => to === name || target === `src/${name}`)
       return fine ? [] : [`${module.path} imports ${target}${typeOnly ? ' (type)' : ''}`]
     }),
   )
@@ -124,7 +125,9 @@ function listCircles(seen: readonly Module[]): string[] {
 const outside = /^node:(fs|fs\/promises|child_process|net|dgram|tls|http|https)$|^ssh2$/
 const mayTouchTheWorld = (path: string): boolean =>
   /^src\/(hosts|adapters|workflow|drills|team|cli)\//.test(path) ||
-  ['src/main.ts', 'src/run/journal.ts', 'src/playbook/read.ts', 'src/twin/server.ts'].includes(path)
+  ['src/main.ts', 'src/run/journal.ts', 'src/playbook/read.ts', 'src/twin/server.ts'].includes(path) ||
+  // Reads only its own sources, and the build does that in its place.
+  path === 'src/embed/script.ts'
 
 function without(text: string, pattern: RegExp): string {
   return text.replace(pattern, '')
@@ -328,7 +331,8 @@ describe('sources', () => {
       )
       .filter(
         path =>
-          /\.(?:ts|mjs|md|ya?ml|schema\.json)$/.test(path) && !/\.gen\.|^test\/support\/fixtures/.test(path),
+          /\.(?:ts|sh|mjs|md|ya?ml|schema\.json)$/.test(path) &&
+          !/\.gen\.|^test\/support\/fixtures/.test(path),
       )
       .concat(readdirSync(root).filter(path => path.endsWith('.md')))
     expect(texts.length).toBeGreaterThan(500)

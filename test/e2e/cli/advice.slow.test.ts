@@ -6,15 +6,19 @@ import { runCommand } from '../../../src/cli/commands.ts'
 import { flags } from '../../../src/cli/flags.ts'
 import { answerHelpRequest } from '../../../src/cli/help.ts'
 import { verbTable } from '../../../src/cli/verbTable.ts'
+import { readScript } from '../../../src/embed/script.ts'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
+
+const src = join(findPackageRoot(), 'src')
 
 /** Stands for what is only known when the text is said. */
 const FILLED = 'X1'
 
 /** Every text of a source file, with a word in place of each value. */
 function textsOf(path: string): readonly string[] {
+  if (path.endsWith('.sh')) return [readScript(path)]
   const found: string[] = []
-  const { program } = parseSync(path, readFileSync(path, 'utf8'))
+  const { program } = parseSync(path, readFileSync(join(src, path), 'utf8'))
   new Visitor({
     Literal: ({ value }) => {
       if (typeof value === 'string') found.push(value)
@@ -66,8 +70,8 @@ function commandsIn(text: string): readonly (readonly string[])[] {
   return [...quoted, ...plain].filter(words => words.length > 1 || !verbs.includes(words[0] ?? ''))
 }
 
-const files = readdirSync(join(findPackageRoot(), 'src'), { recursive: true, encoding: 'utf8' })
-  .filter(name => /\.ts$/.test(name) && !name.includes('.gen.'))
+const files = readdirSync(src, { recursive: true, encoding: 'utf8' })
+  .filter(name => /\.(ts|sh)$/.test(name) && !name.includes('.gen.'))
   .sort()
 
 beforeAll(() => {
@@ -81,7 +85,7 @@ it('every command that is named in a message, a help line or a fix can be typed 
   const wrong: string[] = []
   let count = 0
   for (const name of files)
-    for (const text of textsOf(join(findPackageRoot(), 'src', name)))
+    for (const text of textsOf(name))
       for (const words of commandsIn(text)) {
         count += 1
         if (words[0] === 'help' && words.includes(FILLED)) continue

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process'
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
-import { whyMissing } from '../../../support/programs.ts'
+import { whyMissing } from '../../support/programs.ts'
 
 it.skipIf(whyMissing('shellcheck') !== undefined)(
   'shellcheck finds nothing in the scripts that hosts run',

@@ -1,0 +1,26 @@
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join, relative } from 'node:path'
+import { expect, it, onTestFinished } from 'vitest'
+import { embedScript, fillConstants } from '../../../src/embed/script.ts'
+
+it('drops comment lines, and includes files by their path from the including file', () => {
+  const folder = mkdtempSync(join(tmpdir(), 'runbook-embed-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  mkdirSync(join(folder, 'lib'))
+  writeFileSync(
+    join(folder, 'main.sh'),
+    '# Greets.\n#\n\n. ./lib/a.sh\n. /etc/os-release\n  # Twice.\na $#\n',
+  )
+  writeFileSync(join(folder, 'lib/a.sh'), 'a() {\n  . ./b.sh\n}\n')
+  writeFileSync(join(folder, 'lib/b.sh'), 'echo "# @WORD@ $&"\n')
+  const script = embedScript(relative('src', join(folder, 'main.sh')), { WORD: 'hello' })
+  expect(script).toBe('a() {\n  echo "# hello $&"\n}\n. /etc/os-release\na $#')
+})
+
+it('fills in constants as they are, and refuses a script whose constant is missing', () => {
+  const script = 'rm -rf @paths.old@/"$@" @COUNT@'
+  expect(fillConstants(script, { paths: { old: '$&' }, COUNT: 0 })).toBe('rm -rf $&/"$@" 0')
+  expect(() => fillConstants(script, { paths: {}, COUNT: 0 })).toThrow('@paths.old@')
+  expect(() => fillConstants(script, { paths: { old: '/a' } })).toThrow('pass COUNT')
+})
