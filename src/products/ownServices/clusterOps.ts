@@ -1,4 +1,5 @@
 /** The operations that start a service from cold, and that add and remove its members. Each may be repeated. */
+import { embedScript } from '../../embed/script.ts'
 import { fileTextFact } from '../../os/facts.ts'
 import { scriptCommand } from '../../os/scriptCall.ts'
 import { buildStartOp } from '../../os/unitScripts.ts'
@@ -13,27 +14,11 @@ export const CLUSTER_SCRIPT_PREFIX = 'runbook-service-cluster-'
 
 /** A reboot deletes this file, so that no position is used that a start has outdated. */
 export const getPositionPath = (service: string): string => `/run/runbook-position.${service}`
+const POSITION_FILE = getPositionPath('$name')
 
 /** After the arguments of `SHELL_FUNCTIONS`, each script takes one that describes the service to simulated hosts. */
 const SCRIPTS = {
-  /** Arguments: `healthy`, `position`, and `identity` or ''. Notes 'healthy', 'empty' or the position. A starting member may come up by itself. */
-  measure: `file="${getPositionPath('$name')}"
-rm -f "$file"
-leaves_state activating "$units"
-if systemctl is-active --quiet $units && timeout -k 1 ${COMMAND_TIMEOUT_SECONDS} sh -c "$1" </dev/null >/dev/null 2>&1; then position=healthy
-else
-  stop_units
-  position=$(run "$2" </dev/null) || fail "'position' of $name has failed, so no member was started"
-  position=$(printf %s "$position" | tr -d ' \\t\\r\\n')
-  case $position in
-  '') position=empty
-    id=$(timeout -k 1 ${COMMAND_TIMEOUT_SECONDS} sh -c "$3" </dev/null 2>/dev/null) || id=
-    [ -z "$id" ] || fail "'position' of $name prints nothing, although 'identity' shows that this member has data" ;;
-  *[!0-9]* | ???????????????????*) fail "'position' of $name must print nothing, or a whole number of at most 18 digits" ;;
-  esac
-fi
-systemctl daemon-reload; systemctl reset-failed $units 2>/dev/null
-printf %s "$position" >"$file" && echo "position of $name: $position"`,
+  measure: embedScript('products/ownServices/measure.sh', { POSITION_FILE, COMMAND_TIMEOUT_SECONDS }),
   /** Arguments: `bootstrap`, this member's number, and what `measure` has noted on each member. Among equals the first wins. */
   found: `bootstrap=$1 own=$2 number=0 first=1 highest=-1; shift 2
 for position do

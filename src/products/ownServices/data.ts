@@ -1,4 +1,5 @@
 /** The data of a declared service: where it lies, and the scripts that save it and bring it back. */
+import { embedScript } from '../../embed/script.ts'
 import { COUNT_FAILED } from '../../findings/volumes.ts'
 import { createScriptProbe, scriptCommand } from '../../os/scriptCall.ts'
 import { type Fact, factQuery } from '../../plan/fact.ts'
@@ -31,42 +32,11 @@ export const nameServiceData = ({ name }: OwnService): string => `service ${name
 export const getDataFolder = ({ commands }: ServiceMember): string | undefined =>
   commands['data.copy'] ?? commands['data.folder']
 
-const PATIENCE_SECONDS = 20
-
-/**
- * Shell functions of all scripts. Arguments: the service's name, its folder or '', its units. `run` fails if any part of a pipeline does.
- * `stop_units` kills a unit that was still starting and does not stop: MariaDB 10.11 can lose a SIGTERM then, and ignores all later ones.
- */
-export const SHELL_FUNCTIONS = `name=$1 folder=$2 units=$3 warning=; shift 3
-fail() { echo "runbook: $*" >&2; exit 3; }
-run() { ${RUN_USER_COMMAND}; }
-note() { mkdir -p ${RESTORES_DIR} && echo "$*" >"${RESTORES_DIR}/.$name" && mv "${RESTORES_DIR}/.$name" "${RESTORES_DIR}/$name"; }
-list() { find "$folder/" -mindepth 1 -maxdepth 1 ! -name lost+found "$@"; }
-is_filled() { [ -d "$folder" ] || return 1; first=$(list -print -quit) || [ -n "$first" ] || exit; [ -n "$first" ]; }
-count() {
-  rows=$(run "$1" </dev/null) || warning="'count' has ended with $?"
-  rows=$(printf %s "$rows" | tr -d ' \\t\\r\\n')
-  case $rows in '' | *[!0-9]*) fail "'count' of $name has printed no number" ;; esac
-  [ -z "$warning" ] || echo "warning[${COUNT_FAILED}] service $name may have more than $rows rows: $warning" >&2
-}
-is_in_state() { systemctl is-active $2 | grep -qx "$1"; }
-leaves_state() { for _ in $(seq ${PATIENCE_SECONDS}); do is_in_state "$1" "$2" || return 0; sleep 1; done; return 1; }
-stop_units() {
-  for unit in $units; do
-    [ "$(systemctl show --value -p LoadState "$unit")" != not-found ] || continue
-    if is_in_state activating "$unit"; then
-      systemctl stop --no-block "$unit" && sleep 1
-      leaves_state deactivating "$unit" || systemctl kill --signal KILL "$unit"
-    fi
-    systemctl stop "$unit" || exit
-  done
-}
-set_aside() {
-  stop_units
-  is_filled || return 0
-  aside=$(mktemp -d "$folder.before-$(date -u +%Y%m%dT%H%M%SZ)-XXX") && list -exec mv -t "$aside" {} + || exit
-  echo "what $folder had is now in $aside"
-}`
+export const SHELL_FUNCTIONS = embedScript('products/ownServices/functions.sh', {
+  RUN_USER_COMMAND,
+  RESTORES_DIR,
+  COUNT_FAILED,
+})
 
 const SCRIPTS = {
   look: `if [ -z "$folder" ] || is_filled; then echo filled; else echo empty; fi

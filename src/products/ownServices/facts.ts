@@ -1,4 +1,5 @@
 /** Runs the read-only commands of a declared service. Only exit codes are kept, since the output may hold secrets. */
+import { embedScript } from '../../embed/script.ts'
 import { scriptCommand } from '../../os/scriptCall.ts'
 import { getProperty, noMasking, requireStringArg } from '../../os/text.ts'
 import { type Exit, type Fact, factQuery, type Facts, lookUpAnswer } from '../../plan/fact.ts'
@@ -10,21 +11,7 @@ export const COMMAND_TIMEOUT_SECONDS = 10
 export const ASK_SCRIPT_NAME = 'runbook-service-ask'
 export const CLIENT_SCRIPT_NAME = 'runbook-service-client'
 
-/**
- * Runs the command $1 if all units after $4 are active. Prints the end of its output, then a line with the units' state and
- * the exit code. $2 to $4 describe the question to simulated hosts.
- */
-const ASK_SCRIPT = `command=$1; shift 4
-for unit do
-  state=$(systemctl show --property=LoadState,ActiveState "$unit") || exit
-  case $state in
-  *=not-found*) echo absent; exit ;;
-  *=active* | *=reloading*) ;;
-  *=activating*) echo starting; exit ;;
-  *) echo stopped; exit ;;
-  esac
-done
-{ timeout -k 1 ${COMMAND_TIMEOUT_SECONDS} sh -c "$command" </dev/null; printf '\\nrunning %s\\n' $?; } 2>&1 | tail -c 8000`
+const ASK_SCRIPT = embedScript('products/ownServices/ask.sh', { COMMAND_TIMEOUT_SECONDS })
 
 /** The result of a command. `passes` is null if it could not tell, and `why` completes "the command …". */
 type Reply = { readonly passes: boolean | null; readonly why?: string }
