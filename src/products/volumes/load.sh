@@ -1,0 +1,19 @@
+# Loads a dump in a loader, and stops that if a restart follows. Sets `$complaints`.
+. ./inLoader.sh
+await_loader 'with an empty volume' "$dump"
+run_inside "$load" <"$archive" >/dev/null 2>"$archive.said"
+code=$?
+cat "$archive.said" >&2
+[ $code = 0 ] || fail "the load command of $part has failed: $(quote_errors <"$archive.said")"
+# What `pg_dumpall` and its load always complain of.
+complaints=$(grep -aE '\b(ERROR|FATAL)\b|[Ee]rror:' "$archive.said" | grep -aEv 'ERROR: +((role|database) ".*" already exists|current user cannot be dropped)' | quote_errors)
+[ -z "$complaints" ] || printf '%s\n' "warning[@LOAD_COMPLAINED@] the load of $part has skipped what failed: $complaints" >&2
+rm -f "$archive"
+. ./anonymous.sh
+find_volume "$staging" || fail "volume $staging is gone"
+if [ -z "$(find "$data" ! -type d -print -quit)" ]; then
+  loader=$(inspect '{{index .Config.Labels "@SERVICE_LABEL@"}}')
+  list_anonymous "@SERVICE_LABEL@=$loader" | sed -n 's/^.* written \(.*\)/runbook: the load has written to \1, which is an anonymous volume/p' >&2
+  fail "$part has no file after the load. Mount it at the very path at which the service keeps its data"
+fi
+[ -z "$restart" ] || docker stop --time "$seconds" "$container" >/dev/null || exit

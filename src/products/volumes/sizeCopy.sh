@@ -1,0 +1,9 @@
+# Needs volumes.sh. Sets `$volumes` to the folder of the engine's volumes, which may be a disk of its own.
+# `size_copy VOLUME MB ARCHIVE_MB` sets `$size` to what a restored copy takes. Without MB, as for an older set's dump, the live volume tells.
+. ./room.sh
+volumes=$(docker info --format '{{.DockerRootDir}}')/volumes || exit
+size_copy() {
+  size=$2
+  if [ -z "$size" ] && find_volume "$1"; then size=@VOLUME_MB@; fi
+  [ "${size:-0}" -gt "$3" ] || size=$3
+}
