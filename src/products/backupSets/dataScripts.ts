@@ -1,4 +1,5 @@
 // Shell code that the backups of volumes and of declared services share.
+import { embedScript } from '../../embed/script.ts'
 import { CHANGED_DURING_COPY, UNCHECKED_PIPE } from '../../findings/volumes.ts'
 
 /**
@@ -12,18 +13,4 @@ else
   sh -c "$1"
 fi`
 
-const NAMED_FILES = 5
-
-/**
- * `warn_of_changes NAME FOLDER SINCE` names the files that have changed since that time, or else the folders that have lost a file.
- * tar reports only a file that changes while it is read, and so misses a database that changes between two of its files.
- */
-export const WARN_OF_CHANGES = `warn_of_changes() {
-  entries=$(find "$2/" -newerct "@$3" -printf '%y./%P\\0' 2>/dev/null | tr '\\n\\0' '?\\n')
-  [ -n "$entries" ] || return 0
-  changed=$(printf '%s\\n' "$entries" | sed -n 's/^[^d]//p' | sort)
-  [ -n "$changed" ] || changed=$(printf '%s\\n' "$entries" | sed 's/^d//' | sort)
-  names=$(printf '%s\\n' "$changed" | awk 'NR <= ${NAMED_FILES} { printf "%s%s", (NR > 1 ? ", " : ""), $0 }
-    END { if (NR > ${NAMED_FILES}) printf " and %d more", NR - ${NAMED_FILES} }')
-  printf '%s\\n' "warning[${CHANGED_DURING_COPY}] $1 changed during its copy: $names. A database in this copy may be corrupt. Add 'stop: true', or use 'dump'" >&2
-}`
+export const WARN_OF_CHANGES = embedScript('products/backupSets/warnOfChanges.sh', { CHANGED_DURING_COPY })

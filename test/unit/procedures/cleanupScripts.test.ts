@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
-import { REMOVE_RESTORED_NODES } from '../../../src/products/backupSets/scripts.ts'
+import { embedScript } from '../../../src/embed/script.ts'
 import { sweepScript } from '../../../src/products/dtr/scripts.ts'
 import { CLEANUP_SCRIPT } from '../../../src/products/ucp/scripts.ts'
 import { bench } from './sh.ts'
@@ -51,5 +51,6 @@ it('goes on if Docker removed a UCP task container by itself meanwhile', async (
 })
 
 it('fails if the dead nodes of a restored swarm cannot be listed', async () => {
-  expect((await runWithDocker(REMOVE_RESTORED_NODES, '', '"node ls") exit 1 ;;')).code).toBe(1)
+  const script = embedScript('products/backupSets/removeDeadNodes.sh')
+  expect((await runWithDocker(script, '', '"node ls") exit 1 ;;')).code).toBe(1)
 })
