@@ -1,0 +1,26 @@
+# Pulls an image through the load balancer, as a client would, and verifies its checksums.
+# If `$actions` is 'pull,push' and the image is intact, the script also pushes a layer.
+# TLS certificates are verified only during the login. Layer downloads may be redirected to an object store, whose certificate is
+# not signed by DTR's CA.
+. ../dtr/readArguments.sh
+actions=$5
+ca=/etc/docker/certs.d/$registry/ca.crt
+get() {
+  if [ -n "${token-}" ]; then set -- -k "$@"; elif [ -r "$ca" ]; then set -- --cacert "$ca" "$@"; fi
+  curl -sS --max-time 10 -H "Host: $registry" "$@"
+}
+head=$(get -o /dev/null -D - "$url/v2/") || exit
+. ../dtr/logIn.sh
+. ./readTag.sh
+. ./checkImage.sh
+[ "$actions" != pull ] || exit 0
+# Tests pushing: uploads a 14-byte layer, then prints `push` and the HTTP status.
+head=$(as -o /dev/null -D - -w 'status %{http_code}' -d '' "$url/v2/$repository/blobs/uploads/")
+header '[Ll]ocation:*'
+case $value in /*) upload=$value ;; *://*/*) upload=/${value#*://*/} ;; *) upload= ;; esac
+case $upload in *\?*) upload="$upload&" ;; *) upload="$upload?" ;; esac
+case $head in *'status 202')
+  head=$(as -o /dev/null -w 'status %{http_code}' -X PUT -H 'Content-Type: application/octet-stream' \
+    --data-binary '@TEST_LAYER@' "$url${upload}digest=sha256:@TEST_LAYER_SHA256@") ;;
+esac
+echo "push ${head##*status }"
