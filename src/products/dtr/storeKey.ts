@@ -1,23 +1,11 @@
+import { embedScript } from '../../embed/script.ts'
 import { parseKeyValueLines, getProperty, requireStringArg } from '../../os/text.ts'
 import { factQuery, type Fact } from '../../plan/fact.ts'
 import type { ReplicaSpec } from '../../playbook/topology.ts'
 import { buildCurlLoginFromArgs } from './facts.ts'
 import { adminQueryArgs, type DtrTopology } from './queries.ts'
 
-/**
- * Checks whether DTR uses the given S3 access key, without printing any key. Prints 'none' if the keys cannot be compared.
- * Argument: PORT. Stdin: the expected key on the first line, then a curl config with the login.
- */
-export const storeKeyScript = `IFS= read -r wanted || exit
-answer=$(curl -sS -k -f --max-time 10 --config - "https://127.0.0.1:$1/api/v0/admin/settings/registry") || exit
-has=$(printf '%s' "$answer" | tr -d '\\n' | sed -n 's/.*"accesskey" *: *"\\([^"]*\\)".*/\\1/p')
-case $wanted$has in *[!A-Za-z0-9_./+=@:-]*) has= ;; esac
-case $has in
-  '') echo key=none ;;
-  "$wanted") echo key=same ;;
-  *) echo key=other ;;
-esac
-echo end=1`
+export const storeKeyScript = embedScript('products/dtr/storeKey.sh')
 
 export const storeKeyFact: Fact<{ readonly key: string }> = {
   name: 'dtr.storekey',
