@@ -1,47 +1,24 @@
 /** Shell scripts for UCP. Passwords and tokens are passed on stdin, never as arguments, and sent only to 127.0.0.1. */
+import { embedScript } from '../../embed/script.ts'
 
 export const LOGIN_REFUSED = 'UCP refused the login of its administrator'
 
 export const LOGIN_ERROR = 'UCP answered the login with HTTP'
 
-/**
- * Returns shell code that logs in to UCP with the credentials in $body. Leaves $token empty if UCP refuses them.
- * @param onError follows the `echo` that reports any other answer, and must exit
- */
-const fetchToken = (onError: string): string => `url=https://127.0.0.1:$1
-said=$(printf '%s' "$body" | curl -sSk --max-time 20 -w '\\n%{http_code}' -H 'Content-Type: application/json' --data-binary @- "$url/auth/login") || exit
-token=$(printf '%s' "$said" | sed -n 's/.*"auth_token": *"\\([^"]*\\)".*/\\1/p')
-status=\${said##*[!0-9]}
-case $token,$status in
-  ,401|,403) ;;
-  ,*) echo "${LOGIN_ERROR} $status and no session token" ${onError} ;;
-esac`
-
-/** Shell code that logs in to UCP and defines `as_admin`, which runs curl with the session token. */
-export const UCP_LOGIN_SCRIPT = `${fetchToken('>&2; exit 22')}
-[ -n "$token" ] || { echo '${LOGIN_REFUSED}' >&2; exit 22; }
-as_admin() { printf 'header = "Authorization: Bearer %s"\\n' "$token" | curl -sSk --fail --max-time 60 --config - "$@"; }`
+const FETCH_TOKEN = embedScript('products/ucp/fetchToken.sh', { LOGIN_REFUSED, LOGIN_ERROR })
+export const UCP_LOGIN_SCRIPT = embedScript('products/ucp/logIn.sh', { LOGIN_REFUSED, LOGIN_ERROR })
 
 /**
  * Logs in to UCP with the credentials on stdin, then runs curl with the token. Arguments: PORT CURL-ARGUMENTS…
  * Without a token, it prints the reason and exits with 0, so that no fallback tries the login again.
  */
 export const CURL_AS_ADMIN_SCRIPT = `body=$(cat)
-${fetchToken('; exit 0')}
-[ -n "$token" ] || { echo '${LOGIN_REFUSED}'; exit 0; }
+fail_login() { echo "$1"; exit 0; }
+${FETCH_TOKEN}
 shift
 printf 'header = "Authorization: Bearer %s"\\n' "$token" | curl -k --config - "$@"`
 
-/** Go template that finds the swarm config holding UCP's configuration, for UCP 3.0, which has no API for it. */
-const AGENT_CONFIG_TEMPLATE = `'{{range .Spec.TaskTemplate.ContainerSpec.Configs}}{{if eq "/etc/ucp/ucp.toml" .File.Name}}{{.ConfigName}}{{end}}{{end}}'`
-
-/** Shell code that reads UCP's configuration into $all, from the API or else from the swarm config $name (UCP 3.0). */
-const READ_CONFIG = `name=
-all=$(as_admin -H 'Accept: application/toml' "$url/api/ucp/config-toml") || {
-  code=$?
-  name=$(docker service inspect --format ${AGENT_CONFIG_TEMPLATE} ucp-agent 2>/dev/null) && [ -n "$name" ] || exit "$code"
-  all=$(docker config inspect --format '{{printf "%s" .Spec.Data}}' "$name") || exit "$code"
-}`
+const READ_CONFIG = embedScript('products/ucp/readConfig.sh')
 
 /** Prints section $2 of UCP's configuration and the pod range. $1 is the port; stdin has the credentials. */
 export const CONFIG_GET = `body=$(cat)
@@ -49,31 +26,7 @@ ${UCP_LOGIN_SCRIPT}
 ${READ_CONFIG}
 printf '%s\\n' "$all" | awk -v want="[$2]" '{ line = $0; gsub(/[ \\t\\r]/, "", line) } line ~ /^\\[/ { on = (line == want); next } line ~ /^pod_cidr=/ { pods = line } on { print } END { if (pods) print "# " pods; print "# end" }'`
 
-/**
- * Sets one configuration key. Arguments: PORT SECTION KEY VALUE; stdin has the credentials. The value reaches awk
- * through the environment, because `awk -v` would interpret backslashes.
- */
-export const CONFIG_SET = `set -u; umask 077
-body=$(cat)
-${UCP_LOGIN_SCRIPT}
-new=$(mktemp) || exit
-trap 'rm -f "$new"' EXIT
-${READ_CONFIG}
-printf '%s\\n' "$all" | value=$4 awk -v want="[$2]" -v key="$3" '
-  BEGIN { value = ENVIRON["value"] }
-  { line = $0; gsub(/[ \\t\\r]/, "", line) }
-  line ~ /^\\[/ { if (on && !set) { print "  " key " = " value; set = 1 }; on = (line == want); if (on) seen = 1 }
-  on && index(line, key "=") == 1 { if (!set) print "  " key " = " value; set = 1; next }
-  { print }
-  END { if (!set) { if (!seen) print want; print "  " key " = " value } }' > "$new" && [ -s "$new" ] || exit
-if [ -n "$name" ]; then
-  last=$(docker config ls --format '{{.Name}}' | sed -n "s/^\${name%-*}-\\([0-9]*\\)$/\\1/p" | sort -n | tail -n 1)
-  next=\${name%-*}-$((last + 1))
-  docker config create "$next" "$new" >/dev/null || exit
-  docker service update --detach --config-rm "$name" --config-add "source=$next,target=/etc/ucp/ucp.toml" ucp-agent >/dev/null
-  exit
-fi
-as_admin -H 'Content-Type: application/toml' --upload-file "$new" "$url/api/ucp/config-toml"`
+export const CONFIG_SET = embedScript('products/ucp/setConfig.sh', { LOGIN_REFUSED, LOGIN_ERROR })
 
 /** Uploads a licence to UCP on port $1. Stdin has the credentials on the first line, then the licence. */
 export const LICENSE_PUT = `set -u; umask 077
@@ -124,17 +77,7 @@ echo "containers=$(printf '%s' "$containers" | grep -c .)"
 echo "volumes=$(printf '%s\\n' "$volumes" | grep -c '^ucp-')"
 echo end=1`
 
-/** Prints the signed, non-secret part of the newest UCP licence in the swarm's configs, or `none=1`. */
-export const READ_LICENSE_SCRIPT = `names=$(docker config ls --format '{{.Name}}') || exit
-name=$(printf '%s\\n' "$names" | grep -E '^com\\.docker\\.license(-[0-9]+)?$' | sort -t - -k 2n | tail -n 1)
-[ -n "$name" ] || { echo none=1; echo end=1; exit 0; }
-data=$(docker config inspect --format '{{json .Spec.Data}}' "$name") || exit
-text=$(printf '%s' "$data" | tr -d '"' | base64 -d | tr -d '\\n') || exit
-case $text in
-  eyJ*) echo "signed=$text" ;;
-  *) printf '%s\\n' "$text" | sed -n 's/.*"authorization": *"\\([^"]*\\)".*/signed=\\1/p' ;;
-esac
-echo end=1`
+export const READ_LICENSE_SCRIPT = embedScript('products/ucp/readLicense.sh')
 
 export const CONTROLLER_PORTS_SCRIPT = `docker ps --all --no-trunc --filter name=ucp-controller --format '{{.Names}}|{{.Ports}}' || exit
 echo end`
