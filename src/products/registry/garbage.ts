@@ -1,3 +1,4 @@
+import { embedScript } from '../../embed/script.ts'
 import type { Finding } from '../../findings/finding.ts'
 import { getProperty, requireStringArg } from '../../os/text.ts'
 import { factQuery, type Fact, type Facts, lookUpAnswer } from '../../plan/fact.ts'
@@ -14,26 +15,11 @@ const MAX_LISTED_BLOBS = 20
 const CONFIG = loadedCopyPath(registryPaths.config)
 const AS_REGISTRY_USER = `systemd-run --quiet --wait --pipe --uid="$1" --gid="$1" --property=EnvironmentFile=${registryPaths.secrets}`
 
-/**
- * Builds a script that runs the collector and says what it deletes. The collector prints a line for every blob in the storage,
- * and its exit code follows as a last line. The script writes no file, so that a dry run can use it.
- */
+const SUMMARIZE = embedScript('products/registry/garbage.sh', { MAX_LISTED_BLOBS })
+
 const buildScript = (command: string, verb: string): string => `set -u
-{ ${command} 2>&1; printf '\\nexit %s\\n' "$?"; } | awk '
-/^exit [0-9]+$/ { code = $2; next }
-/^[0-9]+ blobs marked, [0-9]+ blobs / { staying = $1; going = $4 }
-/^blob eligible for deletion: / && listed < ${MAX_LISTED_BLOBS} { digests[listed++] = $5 }
-NF { last[lines++ % 20] = $0 }
-END {
-  if (code != "0") {
-    for (i = lines < 20 ? 0 : lines - 20; i < lines; i++) print last[i % 20] | "cat >&2"
-    exit code == "" ? 1 : code
-  }
-  if (going == "") { print "the collector did not say what it deletes"; exit }
-  print "${verb} " going " of " (going + staying) " blobs (layers, and parts of deleted images)"
-  for (i = 0; i < listed; i++) print digests[i]
-  if (going > listed) print "and " (going - listed) " more"
-}'`
+${SUMMARIZE}
+{ ${command} 2>&1; printf '\\nexit %s\\n' "$?"; } | summarize '${verb}'`
 
 /**
  * Script that runs the registry's garbage collection as the user id $1. It does not delete untagged manifests.

@@ -1,3 +1,4 @@
+import { embedScript } from '../../embed/script.ts'
 import { type Finding, createFinding } from '../../findings/finding.ts'
 import { exit } from '../../os/exit.ts'
 import { scriptOp } from '../../os/scriptCall.ts'
@@ -34,20 +35,7 @@ case $auth,$2 in
   basic,no) echo "runbook: $1 asks for basic authentication, which a mirror of version 2 cannot use: runbook explain RB1146" >&2; exit 3 ;;
 esac`
 
-/** Fetches a manifest through the mirror. Arguments: ORIGIN REPOSITORY TAG [REALM SERVICE]; standard input: curl configuration with the login. */
-const PULL_THROUGH_MIRROR = `set -u
-origin=$1 repository=$2 tag=$3 login=$(cat)
-if [ $# -gt 3 ]; then
-  said=$(printf '%s\\n' "$login" | curl -sS --fail --max-time 60 --config - --get --data-urlencode "service=$5" \\
-    --data-urlencode "scope=repository:$repository:pull" "$4") || { echo "runbook: no token from $4" >&2; exit 1; }
-  login="header = \\"Authorization: Bearer $(printf %s "$said" | tr -d '\\n' | sed -nE 's/.*"(access_)?token" *: *"([^"]*)".*/\\2/p')\\""
-fi
-docker=application/vnd.docker.distribution.manifest oci=application/vnd.oci.image
-code=$(printf '%s\\n' "$login" | curl -sS -k --noproxy '*' --max-time 90 --config - -o /dev/null -w '%{http_code}' \\
-  -H "Accept: $docker.list.v2+json, $docker.v2+json, $oci.index.v1+json, $oci.manifest.v1+json" "$origin/v2/$repository/manifests/$tag") || exit
-[ "$code" = 200 ] && exit
-echo "runbook: the mirror answers $code for $repository:$tag. Check mirrorOf.testImage and the login; journalctl -u ${REGISTRY_UNIT} has the upstream's answer" >&2
-exit 22`
+const PULL_THROUGH_MIRROR = embedScript('products/registry/pullThroughMirror.sh', { REGISTRY_UNIT })
 
 export const upstreamFact: Fact<{ readonly auth: string }> = {
   name: 'registry.upstream',

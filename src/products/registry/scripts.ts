@@ -1,5 +1,5 @@
 import { dirname } from 'node:path'
-import { APT } from '../../os/apt.ts'
+import { embedScript } from '../../embed/script.ts'
 import { HAS_APT } from '../../os/rpm.ts'
 import { START_UNIT } from '../../os/unitScripts.ts'
 import type { Op, Value } from '../../plan/step.ts'
@@ -19,54 +19,15 @@ export function registryScriptOp(
   return { exec: { argv, ...(stdin !== undefined && { stdin }) }, timeoutSeconds }
 }
 
-/**
- * Installs the newest registry package whose version starts with VERSION. Masks the service during a first installation, since the package
- * would otherwise start it with the default configuration. Disables it afterwards, so that no boot does that either.
- */
-export const installScript = `set -u
-version=$1
-export DEBIAN_FRONTEND=noninteractive
-${APT}
-${HAS_APT} || { echo 'runbook: only Debian and Ubuntu have the package docker-registry; set registry.image' >&2; exit 3; }
-offered() { apt-cache madison ${REGISTRY_UNIT} | awk -F'|' '{ gsub(/ /, "", $2); print $2 }'; }
-fitting() { offered | while read -r one; do case $one in "$version"|"$version"[!0-9]*) echo "$one"; break ;; esac; done; }
-install() {
-  found=$(fitting)
-  [ -n "$found" ] || return 3
-  apt -q -y -o Dpkg::Options::=--force-confold --no-install-recommends --no-remove install "${REGISTRY_UNIT}=$found" curl
-}
-if [ "$(dpkg-query -W -f '\${db:Status-Status}' ${REGISTRY_UNIT} 2>/dev/null)" != installed ]; then
-  systemctl mask --runtime --quiet ${REGISTRY_UNIT}.service
-  trap 'systemctl unmask --runtime --quiet ${REGISTRY_UNIT}.service
-    [ -e ${registryPaths.unit} ] || systemctl disable --quiet ${REGISTRY_UNIT}.service 2>/dev/null' EXIT
-fi
-install && exit
-apt -q update && install && exit
-code=$?
-[ "$code" != 3 ] || echo "runbook: the package sources of this host have no ${REGISTRY_UNIT} $version, but: $(offered | sort -u | tr '\\n' ' ')" >&2
-exit "$code"`
+const LOADED_CONFIG = loadedCopyPath(registryPaths.config)
+const MANAGED_FILES = managedFiles.join(' ')
 
-/**
- * Script that pulls the registry's IMAGE unless it is present in VERSION, and saves its ID and version in a file for later queries.
- * Arguments: IMAGE VERSION, and 'yes' to also check that the host can compute bcrypt hashes.
- */
-export const pullScript = `set -u
-image=$1 version=$2
-lacks() { echo "runbook: $1" >&2; exit 3; }
-command -v curl >/dev/null || lacks 'this host has no curl, by which its registry is checked'
-[ "$3" != yes ] || perl -e 'exit(crypt("x", q($2b$05$) . "a" x 22) !~ /^\\$2b/)' 2>/dev/null || lacks "this host has no perl that can hash passwords (bcrypt), as 'users' need it"
-found=
-look() {
-  id=$(docker image inspect --format '{{.Id}}' "$image" 2>/dev/null) || return
-  said=$(docker run --rm --network none --log-driver none "$image" --version) || return
-  found=\${said##* } found=\${found#v}
-  case $found in "$version"|"$version"[!0-9]*) ;; *) return 1 ;; esac
-}
-if ! look; then
-  said=$(docker pull "$image" 2>&1) || { code=$?; printf '%s\\n' "$said" | tail -n 3 >&2; exit "$code"; }
-  look || lacks "$image has a registry \${found:-of unknown version}, and the playbook wants $version"
-fi
-mkdir -p ${folder} && echo "$id $found" >${registryPaths.image}.new && mv -f ${registryPaths.image}.new ${registryPaths.image}`
+export const installScript = embedScript('products/registry/install.sh', {
+  HAS_APT,
+  REGISTRY_UNIT,
+  registryPaths,
+})
+export const pullScript = embedScript('products/registry/pull.sh', { folder, registryPaths })
 
 /** Prints the recorded registry version of IMAGE. Exit 3: the image is missing or its version has not been recorded. */
 export const pulledScript = `command -v docker >/dev/null || exit 3
@@ -76,48 +37,13 @@ read -r id version <${registryPaths.image} || exit 1
 [ "$id" = "$said" ] || exit 3
 echo "$version"`
 
-/**
- * Script that prints the registry's version, its HTTP status (0 without an answer), whether its files are loaded and whether it is read-only.
- * Arguments: PORT SCHEME. Exits with 3 if no registry is installed.
- */
-export const memberScript = `set -u
-run=${registryPaths.running}
-if [ -e "$run/image" ]; then version=$(cat "$run/image")
-elif command -v docker-registry >/dev/null; then version=$(docker-registry --version)
-elif [ -e ${registryPaths.image} ]; then version=$(cat ${registryPaths.image})
-else exit 3
-fi || exit 1
-echo "version=\${version##* }"
-loaded=no
-if [ -e ${loadedCopyPath(registryPaths.config)} ]; then
-  loaded=yes
-  for copy in "$run"/*; do
-    [ -r "$copy" ] || exit 1
-    case \${copy##*/} in ${REGISTRY_UNIT}.service) file=${registryPaths.unit} ;; *) file=${folder}/\${copy##*/} ;; esac
-    cmp -s "$copy" "$file" || loaded=no
-  done
-fi
-echo "loaded=$loaded"
-if grep -qs 'readonly: { enabled: true }' ${loadedCopyPath(registryPaths.config)}; then echo readonly=yes; else echo readonly=no; fi
-command -v curl >/dev/null || exit 1
-code=$(curl -sS -k -o /dev/null --max-time 10 -w '%{http_code}' "$2://127.0.0.1:$1/v2/" 2>/dev/null) || code=0
-echo "code=$code"`
-
-/** Script that makes the storage folder $1 writable for the registry's user id $2. Fails rather than change the owner of existing images. */
-export const folderScript = `set -u
-folder=$1 uid=$2
-[ -d "$folder" ] || install -d -m 0755 "$folder" || exit
-can() { setpriv --reuid="$uid" --regid="$uid" --clear-groups test -w "$1"; }
-stored=$folder/docker/registry/v2/repositories
-if [ -d "$stored" ]; then
-  can "$stored" && exit
-  echo "runbook: the images in $folder belong to user $(stat -c %u "$stored"), and the registry runs as $uid: write 'uid: $(stat -c %u "$stored")' under 'registry', or give them to $uid" >&2
-  exit 1
-fi
-can "$folder" && exit
-chown "$uid:$uid" "$folder" && can "$folder" && exit
-echo "runbook: user $uid cannot write to $folder" >&2
-exit 1`
+export const memberScript = embedScript('products/registry/member.sh', {
+  registryPaths,
+  LOADED_CONFIG,
+  REGISTRY_UNIT,
+  folder,
+})
+export const folderScript = embedScript('products/registry/prepareFolder.sh')
 
 /** Writes a test file to the storage as the registry's user, to detect a full or read-only disk before a restart. Arguments: FOLDER UID. */
 export const canStoreScript = `exec setpriv --reuid="$2" --regid="$2" --clear-groups sh -c '
@@ -147,48 +73,9 @@ export const unmountScript = `if systemctl is-active --quiet ${REGISTRY_UNIT}.se
 export const startScript = `${START_UNIT}
 systemctl daemon-reload && systemctl enable --quiet ${REGISTRY_UNIT}.service && start_unit restart ${REGISTRY_UNIT}.service`
 
-/** Checks that the htpasswd FILE has exactly these users and passwords. Arguments: FILE NAME…; standard input: one password per line. */
-export const usersScript = `exec perl -e '
-my ($file, @names) = @ARGV;
-chomp(my @given = <STDIN>);
-exit 3 if @given != @names;
--e $file or print("none\\n"), exit;
-open(my $in, "<", $file) or exit 3;
-my %known = map { chomp; split /:/, $_, 2 } grep { /:/ } <$in>;
-my $same = keys(%known) == @names;
-for my $name (@names) {
-  my ($hash, $password) = ($known{$name} // "", shift @given);
-  $same = 0 if $hash !~ /^\\$2/ || crypt($password, $hash) ne $hash;
-}
-print $same ? "same\\n" : "other\\n";
-' "$@"`
-
-/**
- * Writes the htpasswd FILE with bcrypt hashes. Arguments: FILE NAME…; standard input: one password per line. The cost is htpasswd's low
- * default, since the registry computes a hash for every request.
- */
-export const setUsersScript = `exec perl -e '
-use strict;
-my ($file, @names) = @ARGV;
-chomp(my @given = <STDIN>);
-@given == @names or die "runbook: a password has a line break in it, or is missing\\n";
-my @letters = (".", "/", "A" .. "Z", "a" .. "z", 0 .. 9);
-open(my $random, "<:raw", "/dev/urandom") or die "/dev/urandom: $!\\n";
-umask 077;
-open(my $out, ">", "$file.new") or die "$file.new: $!\\n";
-for my $name (@names) {
-  read($random, my $bytes, 22) == 22 or die "/dev/urandom: $!\\n";
-  my $salt = join "", map { $letters[ord($_) & 63] } split //, $bytes;
-  my $hash = crypt(shift @given, "\\$2b\\$05\\$$salt") // "";
-  $hash =~ /^\\$2b/ or die "runbook: this system cannot compute bcrypt\\n";
-  print $out "$name:$hash\\n";
-}
-close($out) && rename("$file.new", $file) or die "$file: $!\\n";
-' "$@"`
-
-/** Sets `$own` to the file whose first line names the registry's playbook. A registry keeps running after its unit was deleted. */
-const FIND_OWN_FILE = `own=${registryPaths.unit}
-[ -e "$own" ] || [ ! -e ${registryPaths.running} ] || own=${registryPaths.config}`
+export const usersScript = embedScript('products/registry/checkUsers.sh')
+export const setUsersScript = embedScript('products/registry/setUsers.sh')
+const FIND_OWN_FILE = embedScript('products/registry/findOwnFile.sh', { registryPaths })
 
 /** Script that prints 'yes' if this host's registry was set up by the playbook named $1, otherwise 'no'. */
 export const belongsScript = `${FIND_OWN_FILE}
@@ -218,22 +105,13 @@ said=$(printf '%s\\n' "$login" | curl -sS --fail --max-time 60 --config - --get 
 token=$(printf %s "$said" | tr -d '\\n' | sed -n 's/.*"\\(access_\\)\\{0,1\\}token" *: *"\\([^"]*\\)".*/\\2/p')
 login="header = \\"Authorization: Bearer $token\\""`
 
+const PULL_TEST_IMAGE = embedScript('products/registry/pullTestImage.sh')
+
 const buildReadScript = (
   prelude: string,
 ): string => `command -v docker-registry >/dev/null || [ -e ${registryPaths.image} ] || { echo down; exit; }
 ${prelude}
-for part in "manifests/$3" "blobs/$4"; do
-  said=$(call -L -H 'Accept: application/vnd.docker.distribution.manifest.v2+json' -w '\\n%{http_code}' "$own$base/$part" 2>/dev/null) || { echo down; exit; }
-  case \${said##*
-} in
-    200) ;;
-    404) echo absent; exit ;;
-    *) echo down; exit ;;
-  esac
-  [ "sha256:$(printf %s "\${said%
-*}" | sha256sum | cut -d ' ' -f 1)" = "\${part#*/}" ] || { echo broken; exit; }
-done
-echo whole`
+${PULL_TEST_IMAGE}`
 
 /**
  * Script that pulls the test image and verifies its digests. Prints `whole` (intact), `absent`, `broken` or `down`.
@@ -244,18 +122,9 @@ export const readScript = buildReadScript(BASIC_AUTH_PRELUDE)
 /** Script that pulls and verifies the test image after logging in through a token server. Last arguments: REALM SERVICE. */
 export const readByTokenScript = buildReadScript(tokenAuthPrelude('$5', '$6', '{ echo down; exit; }'))
 
-const buildPushScript = (prelude: string): string => `${prelude}
-made() {
-  want=$1; shift
-  said=$(call -w '\\n%{http_code}' "$@") || exit
-  [ "\${said##*
-}" = "$want" ] || { printf '%s\\n' "$said" >&2; exit 22; }
-}
-made 202 -o /dev/null -D - -X POST "$own$base/blobs/uploads/"
-at=$(printf '%s\\n' "$said" | tr -d '\\r' | sed -n 's/^[Ll]ocation: *//p')
-case $at in http*://*) at=/\${at#*://*/} ;; esac
-made 201 -X PUT -H 'Content-Type: application/octet-stream' --data-binary "$4" "$own$at&digest=$5"
-made 201 -X PUT -H 'Content-Type: application/vnd.docker.distribution.manifest.v2+json' --data-binary "$6" "$own$base/manifests/$3"`
+const PUSH_TEST_IMAGE = embedScript('products/registry/pushTestImage.sh')
+
+const buildPushScript = (prelude: string): string => `${prelude}\n${PUSH_TEST_IMAGE}`
 
 /** Pushes a test image to the local registry. Arguments: PORT SCHEME TAG CONFIG CONFIG-DIGEST MANIFEST. Stdin: curl login. */
 export const pushScript = buildPushScript(BASIC_AUTH_PRELUDE)
@@ -269,16 +138,8 @@ export const pushByTokenScript = buildPushScript(
   ),
 )
 
-/**
- * Script that disables the registry and deletes its files, but only if it was set up by the playbook named $1.
- * The systemd unit is deleted last: as long as it exists, a later run knows that the removal is unfinished.
- */
-export const removeScript = `${FIND_OWN_FILE}
-[ -e "$own" ] || exit 0
-read -r first <"$own"
-case $first in
-  "# Written by runbook for $1. "*) ;;
-  *) echo "runbook: the registry on this host is not that of $1, and stays as it is: see $own" >&2; exit 3 ;;
-esac
-systemctl stop ${REGISTRY_UNIT} && { [ ! -e ${registryPaths.unit} ] || systemctl disable ${REGISTRY_UNIT}; } &&
-  rm -f ${managedFiles.join(' ')} && systemctl daemon-reload`
+export const removeScript = embedScript('products/registry/remove.sh', {
+  registryPaths,
+  REGISTRY_UNIT,
+  MANAGED_FILES,
+})

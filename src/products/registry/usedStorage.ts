@@ -1,3 +1,4 @@
+import { embedScript } from '../../embed/script.ts'
 import { createScriptProbe } from '../../os/scriptCall.ts'
 import { factQuery, type Fact } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
@@ -15,21 +16,10 @@ type UsedStorage = {
   readonly hasTestRepository?: boolean
 }
 
-/**
- * Script that prints the storage of a member, from its configuration or else from its unit, and whether the test images are there.
- * It looks for the repository's folder, which stays if its tags are deleted. Arguments: CLUSTER FOLDER. Exit 3: no such member.
- */
-export const usedStorageScript = `own=${registryPaths.unit} settings=${registryPaths.config}
-[ -e "$own" ] || own=$settings
-[ -e "$settings" ] || settings=$own
-[ -e "$own" ] || exit 3
-read -r first <"$own" || exit
-case $first in "# Written by runbook for $1. "*) ;; *) exit 3 ;; esac
-sed 's/^RequiresMountsFor=\\(.*\\)/    rootdirectory: "\\1"/' "$settings" | grep -E '^    (${LOCATION_KEYS}): ' || exit 1
-[ ! -e ${registryPaths.unfinished} ] || echo unfinished=yes
-[ -n "$2" ] || exit 0
-if said=$(LC_ALL=C ls -d "$2/docker/registry/v2/repositories/runbook/check/_manifests" 2>&1); then echo tests=yes
-else case $said in *'No such file'*) echo tests=no ;; esac; fi`
+export const usedStorageScript = embedScript('products/registry/usedStorage.sh', {
+  registryPaths,
+  LOCATION_KEYS,
+})
 
 export const usedStorageFact: Fact<UsedStorage> = {
   name: 'registry.used',
