@@ -1,3 +1,4 @@
+import { embedScript } from '../../embed/script.ts'
 import type { Finding } from '../../findings/finding.ts'
 import { requireStringArg } from '../../os/text.ts'
 import { lookUpAnswer, factQuery, type Fact, type Facts } from '../../plan/fact.ts'
@@ -9,24 +10,7 @@ import { keepalivedPaths } from './keepalivedConfig.ts'
 const ADVICE =
   "allow the address for all balancers at the provider (OpenStack: allowed address pairs), or use the provider's load balancer and delete 'address'"
 
-/**
- * Script that tests whether this host can connect to the load balancers' shared IP address. Arguments: IP PORT.
- * Prints 'delivered' if it can, and 'dropped' if it cannot.
- * Prints 'untold' if another load balancer is unreachable too, because the shared address may then not be at fault.
- * Exits with 3 if keepalived is not set up.
- */
-export const deliveryScript = `grep -qs "^# Written by runbook for .*: $1\\. " ${keepalivedPaths.config} || exit 3
-command -v socat >/dev/null || exit 127
-port=$2
-arrives() {
-  case $1 in *:*) to="[$1]" ;; *) to=$1 ;; esac
-  said=$(LC_ALL=C socat -u /dev/null "TCP:$to:$port,connect-timeout=2" 2>&1) || case $said in *refused*) ;; *) return 1 ;; esac
-}
-if arrives "$1"; then echo delivered; exit; fi
-for peer in $(sed -n '/unicast_peer/,/}/s/^ *\\([^ ]*\\) # .*/\\1/p' ${keepalivedPaths.config}); do
-  arrives "$peer" || { echo untold; exit; }
-done
-if arrives "$1"; then echo delivered; else echo dropped; fi`
+export const deliveryScript = embedScript('products/balancer/addressDelivery.sh', { keepalivedPaths })
 
 export const deliveryFact: Fact<{ readonly isDropped: boolean }> = {
   name: 'loadBalancer.delivery',

@@ -1,0 +1,34 @@
+# Installs keepalived's new configuration, then starts or reloads keepalived.
+# Before the first start, it fails if another machine already uses the VRRP router ID or the IP address.
+# It deletes the staged copy of the configuration last. If that copy still exists, a later run knows that this one broke off.
+# Arguments: IP IP-BYTES ROUTER-ID INTERFACE.
+set -u
+ip=$1 bytes=$2 id=$3 dev=$4
+cfg=@keepalivedPaths.config@ new=@keepalivedPaths.candidate@
+ours() { [ -e "$cfg" ] && grep -q '^# Written by runbook' "$cfg"; }
+runs() { systemctl is-active --quiet keepalived; }
+refuse() { echo "runbook: $1" >&2; exit 4; }
+. ./addressInUse.sh
+. ./hearVrrp.sh
+if ! ours || ! runs; then
+  heard=$(hear "$dev" 3 "$ip")
+  case $heard in *listened*) ;; *) refuse "could not listen for VRRP on $dev, so the address was left alone" ;; esac
+  same=$(printf '%s\n' "$heard" | grep "^heard $id ")
+  if [ -n "$same" ] && printf '%s\n' "$same" | grep -qvF " $bytes "; then
+    refuse "another virtual router of this network has the number $id; set loadBalancer.address.routerId to a free one"
+  fi
+  case $(ip -o address show) in *" $ip/"*) has=own ;; *) has=$(used "$ip" "$dev") ;; esac
+  if [ -z "$same" ] && [ "$has" = yes ]; then
+    refuse "somebody has $ip and is not heard here. Another balancer: let IP protocol 112 (VRRP) pass between them. Another machine: take a free address"
+  fi
+fi
+if [ -e "$new" ]; then
+  if [ -e "$cfg" ] && ! ours; then cp -p "$cfg" "$cfg.before-runbook" || exit 1; was=foreign; fi
+  cp -p "$new" "$cfg.new" && mv -f "$cfg.new" "$cfg" || exit 1
+fi
+if command -v restorecon >/dev/null; then restorecon -R /etc/keepalived /usr/libexec/keepalived; fi
+systemctl daemon-reload && systemctl enable keepalived || exit 1
+if [ "${was:-}" = foreign ]; then systemctl restart keepalived || exit 1
+elif runs; then systemctl reload keepalived || exit 1
+else systemctl start keepalived || exit 1; fi
+rm -f "$new"
