@@ -1,11 +1,9 @@
+import { embedScript } from '../../embed/script.ts'
 import { scriptCommand } from '../../os/scriptCall.ts'
 import { type Fact, factQuery, type Facts, lookUpAnswer } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 
-/** Shell code that sets `$root` to the engine's data folder, without asking the engine. */
-export const SET_DATA_ROOT = `root=$({ cat /etc/docker/daemon.json; systemctl cat docker; } 2>/dev/null |
-  sed -n 's/.*"data-root" *: *"\\([^"]*\\)".*/\\1/p; s/^ExecStart=.*--data-root[= ]\\([^ ]*\\).*/\\1/p' | head -n 1)
-root=\${root:-/var/lib/docker}`
+export const SET_DATA_ROOT = embedScript('products/docker/dataRoot.sh')
 
 export const ROOM_SCRIPT_NAME = 'runbook-docker-room'
 

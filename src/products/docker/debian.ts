@@ -1,5 +1,5 @@
 // Debian's own package of Docker Engine, `docker.io`.
-import { APT } from '../../os/apt.ts'
+import { embedScript } from '../../embed/script.ts'
 
 /** The engine of each release of Debian, the newest first [packages.debian.org/docker.io]. */
 export const DEBIAN_ENGINES = [
@@ -12,18 +12,4 @@ export const isDebianEnginePackage = (name: string): boolean => /^docker\.io($|[
 
 export const DEBIAN_INSTALL_SCRIPT_NAME = 'runbook-docker-debian'
 
-/**
- * Script that installs `docker.io` with a client: from Debian 13 on, the package only recommends `docker-cli`.
- * Arguments: the version that apt must offer, or '' for any; the package as the playbook names it; the arguments of apt-get.
- */
-export const DEBIAN_INSTALL_SCRIPT = `${APT}
-wanted=$1 package=$2
-shift 2
-offered=$(LC_ALL=C apt-cache policy docker.io | sed -n 's/^ *Candidate: \\([0-9]*:\\)*\\([0-9][0-9.]*\\).*/\\2/p')
-case $offered. in . | "$wanted".*) ;; *)
-  [ -z "$wanted" ] || { echo "nothing was installed: apt offers docker.io $offered, and the playbook wants $wanted. Set docker.version to '\${offered%.*}', then run: runbook apply" >&2; exit 1; } ;;
-esac
-case $* in *docker-cli* | *docker-?e-cli*) ;; *)
-  if LC_ALL=C apt-cache show --no-all-versions "$package" | grep -q '^Recommends:.*docker-cli'; then set -- "$@" docker-cli; fi ;;
-esac
-apt "$@"`
+export const DEBIAN_INSTALL_SCRIPT = embedScript('products/docker/installFromDebian.sh')

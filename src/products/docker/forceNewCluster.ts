@@ -1,3 +1,4 @@
+import { embedScript } from '../../embed/script.ts'
 import { execOp } from '../../os/steps.ts'
 import { parseJson, requireStringArg } from '../../os/text.ts'
 import { factQuery, type Fact } from '../../plan/fact.ts'
@@ -30,71 +31,13 @@ export const quorumRecoveryCommands = [
   },
 ] as const
 
-/**
- * Wraps `docker`, so that it repeats a command for up to two minutes while the engine says that it is no manager.
- * An engine says so, and does nothing, while it restarts its swarm node after an error (moby, daemon/cluster/noderunner.go).
- * The pause before each restart doubles, up to 30 s.
- */
-const PATIENT_DOCKER_FUNCTION = `docker() {
-  repeats=0
-  until { refusal=$(command docker "$@" 2>&1 >&3); } 3>&1; do
-    docker_code=$? repeats=$((repeats+1))
-    case $refusal in *'not a swarm manager'*) [ "$repeats" -gt 120 ] || { sleep 1; continue; } ;; esac
-    printf '%s\\n' "$refusal" >&2; return "$docker_code"
-  done
-}`
-
-/**
- * Shell code that must follow every `--force-new-cluster`: it waits for the leader, then forces a Raft snapshot.
- * The last snapshot still names the old managers. A restart would bring them back, and a manager that joins
- * would ignore a leader that is not among them, which costs the quorum.
- */
-export const FORCE_RAFT_SNAPSHOT = `i=0
-until docker node ls >/dev/null 2>&1 && old=$(docker info --format '{{.Swarm.Cluster.Spec.Raft.SnapshotInterval}}'); do
-  i=$((i+1)); [ "$i" -lt 120 ] || { echo 'no leader two minutes after --force-new-cluster' >&2; exit 1; }; sleep 1
-done
-${PATIENT_DOCKER_FUNCTION}
-[ "$old" -gt 1 ] 2>/dev/null || old=10000
-docker swarm update --snapshot-interval 1 >/dev/null || exit
-docker network rm runbook-temporary >/dev/null 2>&1
-docker network create --driver overlay runbook-temporary >/dev/null && docker network rm runbook-temporary >/dev/null
-made=$?
-docker swarm update --snapshot-interval "$old" >/dev/null || exit
-[ "$made" = 0 ] || exit "$made"`
-
 /** Marks the Raft snapshot as pending. Between the election and the snapshot, Docker's own answers do not show that. */
 const SNAPSHOT_MARKER = 'raft-snapshot'
 
-/**
- * Defines the shell function `is_alone`, which succeeds if this manager knows of others and none accepts a connection.
- * curl also exits with 28 if a manager accepts and stays silent, but only after the 15 s that an election gets.
- */
-const IS_ALONE_FUNCTION = `is_alone() {
-  peers=$(docker info --format '{{$own := .Swarm.NodeID}}{{range .Swarm.RemoteManagers}}{{if ne .NodeID $own}}{{.Addr}} {{end}}{{end}}') &&
-    [ -n "$peers" ] && [ -z "$(set -f; for peer in $peers; do
-      { curl -q -sg --noproxy '*' --connect-timeout 2 --max-time 15 -o /dev/null "http://$peer"
-        case $? in (7 | 28) ;; (*) echo "$peer" ;; esac; } &
-    done)" ]
-}`
-
-/**
- * Runs `docker swarm init --force-new-cluster`, unless the swarm gets a leader within 15 s. Arguments: ADDRESS RUN-ID.
- * A manager that reaches no other does not wait, because no election can be under way.
- * The output is discarded, because it contains the join token.
- */
-export const FORCE_NEW_CLUSTER_SCRIPT = `set -u
-leads() { docker node ls >/dev/null 2>&1; }
-${IS_ALONE_FUNCTION}
-i=0
-leads || is_alone || until leads; do i=$((i+1)); [ "$i" -lt 4 ] || break; sleep 5; done
-${SET_MARKER_FOLDER}
-pending=$runbook_owed/${SNAPSHOT_MARKER}
-if ! leads; then
-  (umask 077 && mkdir -p "$pending" && echo "$2" >"$pending/refound") || exit
-  docker swarm init --force-new-cluster --advertise-addr "$1:2377" >/dev/null || exit
-fi
-${FORCE_RAFT_SNAPSHOT}
-rm -rf -- "$pending"`
+export const FORCE_NEW_CLUSTER_SCRIPT = embedScript('products/docker/forceNewCluster.sh', {
+  SET_MARKER_FOLDER,
+  SNAPSHOT_MARKER,
+})
 
 /** Stops Docker and its socket unit, which would otherwise restart Docker on the next request. */
 export const STOP_ENGINE_SCRIPT = `systemctl stop docker.socket 2>/dev/null

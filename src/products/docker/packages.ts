@@ -1,32 +1,11 @@
-import { APT } from '../../os/apt.ts'
+import { embedScript } from '../../embed/script.ts'
 import { installPackagesOps, execOp } from '../../os/steps.ts'
 import type { Op } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { DEBIAN_INSTALL_SCRIPT, DEBIAN_INSTALL_SCRIPT_NAME, isDebianEnginePackage } from './debian.ts'
 import { buildAddPackageRepositoryOps } from './engine.ts'
 
-/**
- * Script that verifies and installs the package files in a folder, then deletes the folder.
- * Arguments:
- * - $1: the package manager
- * - $2: the folder
- * - $3: 'yes' to forbid removing other packages
- * - the rest: one sha256sum line per package
- *
- * To keep zypper offline, it is told to look for repository definitions in that folder, which has none.
- * Its option `--disable-repositories` is no use here, because it also hides the package files.
- */
-const INSTALL_SCRIPT = `${APT}
-manager=$1 folder=$2 keep=$3
-shift 3
-cd "$folder" || exit
-printf '%s\\n' "$@" | sha256sum --check --quiet - || { rm -rf -- "$folder"; exit 1; }
-export DEBIAN_FRONTEND=noninteractive
-if [ "$manager" = zypper ]; then ZYPP_LOCK_TIMEOUT=120 zypper -q -n --reposd-dir "$folder" --no-gpg-checks install --no-force-resolution ./*.rpm
-elif [ "$manager" != apt ]; then "$manager" --assumeyes --quiet '--disablerepo=*' install ./*.rpm
-elif [ "$keep" = yes ]; then apt --quiet --yes -o Dpkg::Options::=--force-confold --no-install-recommends --no-remove install ./*.deb
-else apt --quiet --yes -o Dpkg::Options::=--force-confold --no-install-recommends install ./*.deb; fi || exit
-cd / && rm -rf -- "$folder"`
+const INSTALL_SCRIPT = embedScript('products/docker/installPackages.sh')
 
 export const INSTALL_SCRIPT_NAME = 'runbook-docker-packages'
 

@@ -1,3 +1,4 @@
+import { embedScript } from '../../embed/script.ts'
 import type { Fact } from '../../plan/fact.ts'
 import type { Command, HostName, Op, Value } from '../../plan/step.ts'
 import { isNotSwarmManager } from '../dockerMessages.ts'
@@ -18,23 +19,7 @@ export const unlockKeyFact: Fact<{ readonly key: string }> = {
   },
 }
 
-/**
- * Defines a shell function that unlocks the swarm with `$key`, without putting the key in any process's arguments.
- * It uses a timeout, because `docker swarm unlock` blocks until the swarm has a leader.
- */
-export const UNLOCK_FUNCTION = `unlock() {
-  i=0
-  while [ -n "$key" ] && [ "$i" -lt 60 ]; do
-    case $(docker info --format '{{.Swarm.LocalNodeState}}' 2>/dev/null) in
-    locked)
-      said=$(printf '%s\\n' "$key" | timeout 30 docker swarm unlock 2>&1) ||
-        case $said in *invalid*) printf '%s\\n' "$said" >&2; return 1 ;; esac ;;
-    active | inactive | error) return 0 ;;
-    esac
-    i=$((i + 1))
-    sleep 1
-  done
-}`
+export const UNLOCK_FUNCTION = embedScript('products/docker/unlock.sh')
 
 /** Runs the given command, then unlocks the swarm with the key from stdin (an empty line if there is no key). */
 export const RUN_THEN_UNLOCK_SCRIPT = `IFS= read -r key
