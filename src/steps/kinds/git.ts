@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto'
+import { embedScript } from '../../embed/script.ts'
 import { type Finding, createFinding } from '../../findings/finding.ts'
 import { exit } from '../../os/exit.ts'
 import {
@@ -21,60 +22,10 @@ const CHECK_SCRIPT_NAME = 'runbook-step-git'
 const REMOTE_BRANCH = 'refs/remotes/origin/'
 const CHECKOUT_SCRIPT_NAME = 'runbook-step-git-set'
 
-/** Defines the shell function `as`, which runs a command as the repository's owner, because git refuses other users. */
-export const RUN_AS_OWNER = `owner=$(LC_ALL=C stat -c %U -- "$path" 2>/dev/null) || owner=
-as() { if [ -z "$owner" ] || [ "$(id -un)" = "$owner" ]; then "$@"; else runuser -u "$owner" -- "$@"; fi; }`
-
-const CHECK_SCRIPT = `path=$1 url=$2 version=$3
-if ! said=$(LC_ALL=C stat -c %F -- "$path" 2>&1); then
-  case $said in *'No such file or directory'*) echo none; exit ;; *) echo "$said" >&2; exit 3 ;; esac
-fi
-[ -d "$path/.git" ] || { echo other; exit; }
-command -v git >/dev/null || { echo other; exit; }
-${RUN_AS_OWNER}
-now=$(as git -C "$path" rev-parse HEAD) || { echo other; exit; }
-wanted=$(as git -C "$path" rev-parse -q --verify "$version^{commit}") || wanted=none
-changed=$(as git -C "$path" status --porcelain --untracked-files=no) || exit
-from=$(as git -C "$path" config remote.origin.url)
-if [ "$now" = "$wanted" ] && [ "$from" = "$url" ] && [ -z "$changed" ]; then echo same; else echo other; fi`
-
-/** Checks out a git commit or tag, and fails rather than discard local changes. */
-const CHECKOUT_SCRIPT = `path=$1 url=$2 version=$3 new=$4
-command -v git >/dev/null || { echo 'git is not on this host' >&2; exit 3; }
-export GIT_TERMINAL_PROMPT=0
-if [ ! -e "$path" ]; then
-  mkdir -p -- "$path" || exit
-  [ -z "$new" ] || chown "$new" "$path" || exit
-fi
-${RUN_AS_OWNER}
-if [ ! -d "$path/.git" ]; then
-  if [ -n "$(ls -A "$path")" ]; then echo "$path has other files in it, and stays" >&2; exit 1; fi
-  as git -C "$path" init -q || exit
-fi
-if [ -n "$(as git -C "$path" status --porcelain --untracked-files=no)" ]; then
-  echo "$path has changes that are in no commit, and stays as it is" >&2
-  exit 1
-fi
-as git -C "$path" config remote.origin.url "$url" &&
-  as git -C "$path" config remote.origin.fetch '+refs/heads/*:refs/remotes/origin/*' &&
-  as git -C "$path" fetch -q --tags --force origin || exit
-[ "$version" != refs/remotes/origin/HEAD ] || as git -C "$path" remote set-head origin --auto >/dev/null || exit
-if ! as git -C "$path" rev-parse -q --verify "$version^{commit}" >/dev/null; then
-  echo "$url has no commit or tag \${version#refs/tags/}; branches are not followed" >&2
-  exit 1
-fi
-as git -C "$path" -c advice.detachedHead=false checkout -q --detach "$version"`
-
-/** Shell script that prints the newest commit of a remote branch. If git is missing, it uses curl [gitprotocol-http]. */
-const BRANCH_SCRIPT = `url=$1 branch=$2 path=$3 new=$4
-case $branch in HEAD) ref=HEAD ;; *) ref=refs/heads/$branch ;; esac
-export GIT_TERMINAL_PROMPT=0
-${RUN_AS_OWNER}
-if [ -z "$owner" ] && [ -n "$new" ] && id -u -- "$new" >/dev/null 2>&1; then owner=$new; fi
-if command -v git >/dev/null; then cd / && as git ls-remote -- "$url" "$ref"; exit; fi
-case $url in http*) command -v curl >/dev/null ;; *) false ;; esac || { echo no-git; exit; }
-said=$(curl -fsSL --max-time 20 --url "$url/info/refs?service=git-upload-pack" | tr '\\000' '\\n') && [ -n "$said" ] || exit 3
-printf '%s\\n' "$said" | sed -n "s|^[0-9a-f]*\\([0-9a-f]\\{40\\}\\) $ref$|\\1|p"`
+export const RUN_AS_OWNER = embedScript('steps/kinds/gitOwner.sh')
+const CHECK_SCRIPT = embedScript('steps/kinds/gitCheck.sh')
+const CHECKOUT_SCRIPT = embedScript('steps/kinds/gitCheckout.sh')
+const BRANCH_SCRIPT = embedScript('steps/kinds/gitBranch.sh')
 const BRANCH_SCRIPT_NAME = 'runbook-step-git-branch'
 
 type Branch = { readonly commit: string; readonly lacksGit?: true }

@@ -1,8 +1,9 @@
+import { embedScript } from '../../embed/script.ts'
 import { APT } from '../../os/apt.ts'
 import { getOsState } from '../../os/bareHost.ts'
 import { exit } from '../../os/exit.ts'
 import { pinnedPackageCheck } from '../../os/facts.ts'
-import { HAS_APT, RPM_INSTALL, RPM_TOOL } from '../../os/rpm.ts'
+import { HAS_APT, RPM_TOOL } from '../../os/rpm.ts'
 import { scriptOp, parseScriptCall, type CommandSimulator } from '../../os/scriptCall.ts'
 import { getProperty } from '../../os/text.ts'
 import type { Check, Json, Touches } from '../../plan/step.ts'
@@ -14,73 +15,9 @@ import { rebootNeededFact } from './reboot.ts'
 import { type StepKind, type StepDraft, listCheckedValues, type HostContext } from './stepKind.ts'
 import { simulateUpgrades, draftUpgrade, versionsFact, foreseeUpgrade } from './upgrade.ts'
 
-/** Shell function that tests for a package without a version. Every package manager upgrades an installed package that it is told to install. */
-const IS_INSTALLED = `is_installed() {
-  case $1 in *=*) return 1 ;; esac
-  if ${HAS_APT}; then [ "$(dpkg-query -W -f='\${db:Status-Status}' "$1" 2>/dev/null)" = installed ]; else rpm -q --quiet "$1"; fi
-}`
-
-/**
- * Shell script that installs packages. If apt fails, the script refreshes the package index and tries once more.
- * `--no-remove` stops apt from resolving a conflict by removing other packages, such as Docker. A named version may be older than
- * the installed one. A name that another package provides never shows as installed, so the script tells the real one.
- */
-const INSTALL_SCRIPT = `${APT}
-${RPM_INSTALL}
-${IS_INSTALLED}
-for name do shift; is_installed "$name" || set -- "$@" "$name"; done
-[ $# != 0 ] || exit 0
-if ${HAS_APT}; then
-  export DEBIAN_FRONTEND=noninteractive
-  install() { apt -q -y -o Dpkg::Options::=--force-confold -o APT::Get::allow-downgrades=true --no-install-recommends --no-remove install "$@"; }
-  install "$@" || { apt -q update && install "$@"; } || exit
-  find_provider() { dpkg-query -W -f='\${db:Status-Status} \${Package} \${Provides}\\n' | awk -F '[ ,]+' -v name="$1" '$1 == "installed" { for (i = 3; i <= NF; i++) if ($i == name) print $2 }'; }
-else
-  rpm_install "$@" || exit
-  find_provider() { rpm -q --quiet --whatprovides "$1" && rpm -q --qf '%{NAME}\\n' --whatprovides "$1"; }
-fi
-for name do
-  is_installed "\${name%%=*}" || ! provider=$(find_provider "\${name%%=*}" | grep .) ||
-    { echo "$name is a virtual name, which the package $provider provides. That is installed now: write its name in the step" >&2; exit 1; }
-done`
-
-/** Shell function that removes RPM packages. Unlike dnf's default, it keeps their dependencies. */
-const RPM_REMOVE = `rpm_remove() {
-  # shellcheck disable=SC2046 # each name is a word of its own
-  set -- $(rpm -qa --qf '%{NAME}\\n' "$@")
-  [ $# != 0 ] || return 0
-  rpm -e --test "$@" || return
-  if [ "$tool" = zypper ]; then rpm_tool remove --no-clean-deps "$@"; else rpm_tool --setopt=clean_requirements_on_remove=0 remove "$@"; fi
-}`
-
-/**
- * Replaces packages. Arguments: new packages, `--`, old packages. Fails if any other package would be removed. apt does both in
- * one transaction. With rpm the old packages are removed first.
- */
-const REPLACE_SCRIPT = `${APT}
-${RPM_INSTALL}
-${RPM_REMOVE}
-new=''
-while [ "$1" != -- ]; do new="$new $1"; shift; done
-shift
-if ${HAS_APT}; then
-  export DEBIAN_FRONTEND=noninteractive
-  old=$(dpkg-query -W -f='\${db:Status-Status} \${Package}\\n' "$@" 2>/dev/null | sed -n 's/^installed //p')
-  without=$(printf '%s\\n' "$old" | sed '/./s/$/-/')
-  # shellcheck disable=SC2086 # each is a word of its own
-  set -- $new $without
-  plan() { LC_ALL=C apt-get -s --no-install-recommends install "$@" | sed -n 's/^Remv \\([^ :]*\\).*/\\1/p'; }
-  LC_ALL=C apt-get -s --no-install-recommends install "$@" >/dev/null 2>&1 || apt -q update || exit
-  for gone in $(plan "$@"); do
-    printf '%s\\n' "$old" | grep -qxF -e "$gone" && continue
-    echo "nothing was changed: $gone would have to go too, and is not named under 'replaces'" >&2
-    exit 1
-  done
-  apt -q -y -o Dpkg::Options::=--force-confold -o APT::Get::allow-downgrades=true --no-install-recommends install "$@"
-else
-  # shellcheck disable=SC2086 # each is a word of its own
-  rpm_remove "$@" && rpm_install $new
-fi`
+const INSTALL_SCRIPT = embedScript('steps/kinds/packageInstall.sh', { HAS_APT })
+const RPM_REMOVE = embedScript('steps/kinds/packageRpmRemove.sh')
+const REPLACE_SCRIPT = embedScript('steps/kinds/packageReplace.sh', { HAS_APT })
 
 /** Removes packages, but fails if others, such as Docker Engine, depend on them. Skips names that are not installed. */
 const REMOVE_SCRIPT = `${APT}

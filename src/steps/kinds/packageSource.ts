@@ -1,4 +1,4 @@
-import { APT } from '../../os/apt.ts'
+import { embedScript } from '../../embed/script.ts'
 import { exit } from '../../os/exit.ts'
 import { HAS_APT, repositoryFolders } from '../../os/rpm.ts'
 import { scriptOp, parseScriptCall, type CommandSimulator } from '../../os/scriptCall.ts'
@@ -13,19 +13,7 @@ import { versionsFact } from './upgrade.ts'
 
 const REFRESH_SCRIPT_NAME = 'runbook-step-source'
 
-/** Fetches the index of a package repository. On failure, deletes the repository's file so that the next apply retries. */
-const REFRESH_SCRIPT = `${APT}
-file=$1 name=$2
-if ${HAS_APT}; then
-  apt -q -o Dir::Etc::sourcelist="$file" -o Dir::Etc::sourceparts=- -o APT::Get::List-Cleanup=0 -o APT::Update::Error-Mode=any update
-elif command -v zypper >/dev/null; then
-  { [ -z "$3" ] || rpm --import "$3"; } && ZYPP_LOCK_TIMEOUT=120 zypper -q -n refresh "$name"
-else
-  "$(command -v dnf || command -v yum)" -q -y --disablerepo='*' --enablerepo="$name" --setopt="$name.skip_if_unavailable=0" makecache
-fi && exit
-rm -f -- "$file"
-echo "the package source $name cannot be used, and was taken away again" >&2
-exit 1`
+const REFRESH_SCRIPT = embedScript('steps/kinds/packageSource.sh', { HAS_APT })
 
 function draftPackageSourceStep(spec: PackageSourceSpec, context: HostContext, keyPath: KeyPath): StepDraft {
   const { host, read } = context

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto'
+import { embedScript } from '../../embed/script.ts'
 import { exit } from '../../os/exit.ts'
 import {
   parseComparisonScriptOutput,
@@ -15,22 +16,7 @@ import { getMutableSimulatedHostState, readSimulatedHostState } from './simulate
 const CHECK_SCRIPT_NAME = 'runbook-step-password'
 const SET_SCRIPT_NAME = 'runbook-step-password-set'
 
-/** Shell script that compares the password hash on standard input with the user's entry in the shadow file. */
-const CHECK_SCRIPT = `read -r hash || [ -n "$hash" ] || exit 3
-line=$(getent shadow "$1")
-case $? in
-0) ;;
-2)
-  getent passwd "$1" >/dev/null || { echo none; exit; }
-  # Whoever is not root finds nobody there.
-  [ "$(id -u)" = 0 ] || exit 3
-  echo other
-  exit
-  ;;
-*) exit 3 ;;
-esac
-line=\${line#*:}
-if [ "\${line%%:*}" = "$hash" ]; then echo same; else echo other; fi`
+const CHECK_SCRIPT = embedScript('steps/kinds/passwordHash.sh')
 
 const SET_SCRIPT = `read -r hash || [ -n "$hash" ] || exit 3
 case $hash in

@@ -1,3 +1,4 @@
+import { embedScript } from '../../embed/script.ts'
 import { exit } from '../../os/exit.ts'
 import { scriptCommand, scriptOp, parseScriptCall, type CommandSimulator } from '../../os/scriptCall.ts'
 import { getProperty, requireStringArg } from '../../os/text.ts'
@@ -11,7 +12,7 @@ import { type FileTargetSpec, readFileTarget, readMode } from './paths.ts'
 import { getMutableSimulatedHostState, readSimulatedHostState } from './simulatedState.ts'
 import { type HostContext, listCheckedValues, type StepDraft, type StepKind } from './stepKind.ts'
 import { isSystemCriticalFolder } from './systemFolders.ts'
-import { buildRollbackFromUndoRecord, nameUndoRecord, UNDO_RECORD_FUNCTIONS } from './undoRecord.ts'
+import { buildRollbackFromUndoRecord, nameUndoRecord } from './undoRecord.ts'
 
 /** The mode, owner and group that a step sets. A missing member stays as it is on the host. */
 export type Permissions = { readonly [name in 'mode' | 'owner' | 'group']?: string }
@@ -24,20 +25,7 @@ const CHECK_SCRIPT = `LC_ALL=C stat -L -c '%F|%a|%U|%G' -- "$1" || exit
 [ "$2" = yes ] || exit 0
 tree=$(find -H "$1" ! -type l -printf '%y|%m|%u|%g\\n') && printf '%s\\n' "$tree" | sort -u`
 
-/** Sets owner, group and mode where they differ. The owner comes first, because chown clears the setuid and setgid bits. */
-const SET_SCRIPT = `path=$1 mode=$2 folder_mode=$3 owner=$4 group=$5 recursive=$6 create=$7
-${UNDO_RECORD_FUNCTIONS}
-each() { if [ "$recursive" = yes ]; then find -H "$path" ! -type l "$@"; else find -H "$path" -maxdepth 0 "$@"; fi; }
-if [ ! -e "$path" ] && [ "$create" = no ]; then echo "there is no $path; 'create: true' makes an empty file" >&2; exit 1; fi
-begin_note "$8" || exit
-if [ ! -e "$path" ]; then : >"$note/created" && mkdir -p -- "\${path%/*}/" && (umask 022 && : >>"$path") || exit; fi
-path=$(readlink -f -- "$path") || exit
-[ -e "$note/before" ] || { each -printf '0%#m\\0%U:%G\\0%p\\0' >"$note/new" && mv "$note/new" "$note/before"; } || exit
-[ -z "$owner" ] || each ! -user "$owner" -exec chown -h -- "$owner" {} + || exit
-[ -z "$group" ] || each ! -group "$group" -exec chgrp -h -- "$group" {} + || exit
-[ -z "$mode" ] || each ! -type d ! -perm "$mode" -exec chmod -- "$mode" {} + || exit
-[ -z "$folder_mode" ] || each -type d ! -perm "$folder_mode" -exec chmod -- "0$folder_mode" {} + || exit
-end_note`
+const SET_SCRIPT = embedScript('steps/kinds/permissions.sh')
 
 const RESTORE_SCRIPT = `[ ! -e "$note/before" ] || xargs -0 -r -n 3 sh -c '[ -L "$3" ] || [ ! -e "$3" ] || { chown -h -- "$2" "$3" && chmod -- "00$1" "$3"; }' sh <"$note/before" || exit
 [ ! -e "$note/created" ] || [ -s "$1" ] || rm -f -- "$1" || exit`

@@ -1,3 +1,4 @@
+import { embedScript } from '../../embed/script.ts'
 import { exit } from '../../os/exit.ts'
 import { parseScriptCall, type CommandSimulator } from '../../os/scriptCall.ts'
 import { getProperty, requireStringArg } from '../../os/text.ts'
@@ -15,21 +16,7 @@ const LIST_SCRIPT_NAME = 'runbook-step-others'
 /** Limit on the files that one step deletes from a folder. A larger number suggests that the playbook names the wrong folder. */
 const MAX_PRUNED_FILES = 200
 
-/**
- * Shell script that lists the entries of the folder $1 that are not among the names on standard input.
- * A name with a trailing slash covers everything below it too. A folder that is listed appears without its content.
- */
-const LIST_SCRIPT = `if ! said=$(LC_ALL=C stat -L -c %F -- "$1" 2>&1); then
-  case $said in *'No such file or directory'*) echo end; exit ;; *) echo "$said" >&2; exit 3 ;; esac
-fi
-cd -- "$1" && all=$(find . -mindepth 1) || exit 3
-{ cat; printf '\\n\\n%s\\n' "$all"; } | awk '
-!found { if ($0 == "") found = 1; else keep["./" $0] = 1; next }
-/^\\.\\// && !($0 in keep) && !(($0 "/") in keep) {
-  above = $0; sub("/[^/]*$", "", above)
-  if ((above == "." || above in keep) && ++n <= ${MAX_PRUNED_FILES + 1}) print substr($0, 3)
-}
-END { print "end" }'`
+const LIST_SCRIPT = embedScript('steps/kinds/pruneList.sh', { MAX_PRUNED_FILES })
 
 /** Lists a folder's entries, except those named in the argument `keep`. A name with a trailing slash also covers its subtree. */
 export const extraFilesFact: Fact<{ readonly others: readonly string[] }> = {

@@ -1,3 +1,4 @@
+import { embedScript } from '../../embed/script.ts'
 import { getOsState } from '../../os/bareHost.ts'
 import { exit } from '../../os/exit.ts'
 import { scriptOp, parseScriptCall } from '../../os/scriptCall.ts'
@@ -13,28 +14,7 @@ import type { StepKind, StepDraft, HostContext } from './stepKind.ts'
 import { sysctlFact } from './sysctl.ts'
 import { systemFact } from './system.ts'
 
-/**
- * Shell script that prints `yes` if the host needs a reboot. The signs are:
- * - Debian and Ubuntu: the file `reboot-required` exists, or a kernel was installed after the last boot.
- * - SUSE: `zypper needs-rebooting` exits with 102 [zypper(8)].
- * - Red Hat: `needs-restarting -r` exits with 1 [needs-restarting(1)]. Errors give 1 too, so its message is checked as well.
- */
-const REBOOT_NEEDED_SCRIPT = `if [ -e /run/reboot-required ]; then echo yes; exit; fi
-if command -v zypper >/dev/null; then
-  zypper -q needs-rebooting >/dev/null
-  case $? in 0) echo no ;; 102) echo yes ;; *) exit 3 ;; esac
-  exit
-fi
-if ! command -v dpkg >/dev/null && command -v rpm >/dev/null; then
-  if command -v needs-restarting >/dev/null; then tool=; else tool='dnf -C --disablerepo=*'; fi
-  said=$(set -f; LC_ALL=C $tool needs-restarting -r 2>&1)
-  case $?$said in 0*) echo no ;; 1*'Reboot is required'*) echo yes ;;
-  *) echo "needs-restarting -r failed (package dnf-plugins-core or yum-utils): $said" >&2; exit 3 ;; esac
-  exit
-fi
-while read -r name value more; do [ "$name" != btime ] || start=$value; done </proc/stat
-kernel=$(stat -L -c %Z /vmlinuz 2>/dev/null || stat -L -c %Z /boot/vmlinuz 2>/dev/null || echo 0)
-if [ "$kernel" -gt "$start" ]; then echo yes; else echo no; fi`
+const REBOOT_NEEDED_SCRIPT = embedScript('steps/kinds/rebootNeeded.sh')
 const REBOOT_NEEDED_SCRIPT_NAME = 'runbook-step-reboot-wanted'
 
 export const rebootNeededFact: Fact<{ readonly wanted: boolean }> = {

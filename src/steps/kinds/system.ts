@@ -1,3 +1,4 @@
+import { embedScript } from '../../embed/script.ts'
 import { getOsState } from '../../os/bareHost.ts'
 import { exit } from '../../os/exit.ts'
 import { scriptOp, createScriptProbe, parseScriptCall, type CommandSimulator } from '../../os/scriptCall.ts'
@@ -12,44 +13,8 @@ import { listCheckedValues, type StepKind, type StepDraft, type HostContext } fr
 const CHECK_SCRIPT_NAME = 'runbook-step-system'
 const SET_SCRIPT_NAME = 'runbook-step-system-set'
 
-/** Prints `same`, or else the current value of a system setting. Arguments: setting, wanted value. */
-const CHECK_SCRIPT = `case $1 in
-hostname) now=$(uname -n) && boot=$(cat /etc/hostname) || exit; [ "$now" = "$boot" ] || now="$now now, $boot at boot" ;;
-timezone) now=$(readlink /etc/localtime) || now=none; now=\${now#*/zoneinfo/} ;;
-locale)
-  now=$(cat /etc/default/locale /etc/locale.conf 2>/dev/null | sed -n 's/^LANG=//p' | tr -d \\"\\' | head -n 1)
-  # The program complains about a locale that was not made, and ends well.
-  [ -z "$(LC_ALL=$2 locale 2>&1 >/dev/null)" ] || now="$now, without $2" ;;
-module)
-  now=missing
-  if [ -d "/sys/module/$2" ] || grep -q "/$(printf %s "$2" | tr _ '?' | sed 's/?/[-_]/g')[.]ko" "/lib/modules/$(uname -r)/modules.builtin" 2>/dev/null; then now=$2; fi ;;
-esac
-if [ "$now" = "$2" ]; then echo same; else echo "\${now:-none}"; fi`
-
-const SET_SCRIPT = `case $1 in
-hostname)
-  if [ -d /run/systemd/system ]; then hostnamectl set-hostname "$2"
-  else echo "$2" >/etc/hostname && hostname "$2"; fi ;;
-timezone)
-  if [ ! -f "/usr/share/zoneinfo/$2" ]; then echo "this host does not know the time zone $2 (package tzdata)" >&2; exit 1; fi
-  ln -sfn "/usr/share/zoneinfo/$2" /etc/localtime || exit
-  [ ! -e /etc/timezone ] || echo "$2" >/etc/timezone ;;
-locale)
-  if [ -n "$(LC_ALL=$2 locale 2>&1 >/dev/null)" ]; then
-    if ! command -v locale-gen >/dev/null; then
-      echo "this host does not have the locale $2 (package locales on Debian, glibc-langpack-\${2%%_*} on Red Hat)" >&2
-      exit 1
-    fi
-    line="$2 \${2#*.}"
-    grep -qxF -e "$line" /etc/locale.gen || echo "$line" >>/etc/locale.gen
-    locale-gen >/dev/null || exit
-  fi
-  if command -v update-locale >/dev/null; then update-locale "LANG=$2"
-  else
-    new=$(grep -v '^LANG=' /etc/locale.conf 2>/dev/null)
-    printf '%s\\n' "LANG=$2" \${new:+"$new"} >/etc/locale.conf
-  fi ;;
-esac`
+const CHECK_SCRIPT = embedScript('steps/kinds/systemCheck.sh')
+const SET_SCRIPT = embedScript('steps/kinds/systemSet.sh')
 
 export const systemFact: Fact<string> = {
   name: 'step.system',

@@ -1,3 +1,4 @@
+import { embedScript } from '../../embed/script.ts'
 import { exit } from '../../os/exit.ts'
 import { scriptOp, createScriptProbe, parseScriptCall, type CommandSimulator } from '../../os/scriptCall.ts'
 import { digest } from '../../plan/canonical.ts'
@@ -5,18 +6,7 @@ import type { Fact } from '../../plan/fact.ts'
 import type { Change, HostName, Json } from '../../plan/step.ts'
 import { getMutableSimulatedHostState, readSimulatedHostState } from './simulatedState.ts'
 
-/**
- * Shell functions for undo records. A record is a folder on the host where a step saves the old state for `runbook rollback`.
- * - `open_note NAME` sets `$note` to the folder.
- * - `begin_note NAME` starts a new record in place of the previous one, and `end_note` marks it as complete.
- * An incomplete record from an interrupted attempt is kept, because it holds the state from before that attempt.
- */
-export const UNDO_RECORD_FUNCTIONS = `open_note() { note=$HOME/.runbook/undo/$1; [ ! -O /var/lib/runbook ] || note=/var/lib/runbook/undo/$1; }
-begin_note() {
-  open_note "$1"
-  [ -e "$note/unfinished" ] || { rm -rf -- "\${note%/*}" && (umask 077 && mkdir -p -- "$note") && : >"$note/unfinished"; }
-}
-end_note() { rm -f -- "$note/unfinished"; }`
+export const UNDO_RECORD_FUNCTIONS = embedScript('steps/kinds/undoRecord.sh')
 
 const CHECK_SCRIPT_NAME = 'runbook-step-undoable'
 const UNDO_SCRIPT_NAME = 'runbook-step-undo'

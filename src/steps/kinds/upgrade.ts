@@ -1,7 +1,8 @@
-import { APT, WITH_NEEDRESTART } from '../../os/apt.ts'
+import { embedScript } from '../../embed/script.ts'
+import { WITH_NEEDRESTART } from '../../os/apt.ts'
 import { getOsState } from '../../os/bareHost.ts'
 import { exit } from '../../os/exit.ts'
-import { HAS_APT, RPM_TOOL } from '../../os/rpm.ts'
+import { HAS_APT } from '../../os/rpm.ts'
 import { parseScriptCall, type CommandSimulator, scriptCommand } from '../../os/scriptCall.ts'
 import { getProperty } from '../../os/text.ts'
 import { lookUpAnswer, type Fact, type Facts, factQuery } from '../../plan/fact.ts'
@@ -24,31 +25,7 @@ import { type StepDraft, listCheckedValues } from './stepKind.ts'
 const LIST_INSTALLED_SCRIPT_NAME = 'runbook-step-versions'
 const UPGRADE_SCRIPT_NAME = 'runbook-step-upgrade'
 
-/**
- * Shell script that upgrades packages. Each argument is `name=version`, followed by a comment that is ignored.
- * `apt-get install` marks dependencies as manually installed, so the script marks them as automatic again.
- * `zypper refresh` fails if one source is away, so only the installation decides.
- */
-const UPGRADE_SCRIPT = `${APT}
-${RPM_TOOL}
-for one in "$@"; do set -- "$@" "\${one%% *}"; shift; done
-if ${HAS_APT}; then
-  export DEBIAN_FRONTEND=noninteractive
-  known=$(dpkg-query -W -f='\${Package}\\n\${binary:Package}\\n' 2>/dev/null)
-  auto=$(apt-mark showauto; for one in "$@"; do printf '%s\\n' "$known" | grep -qxF -e "\${one%%=*}" || echo "\${one%%=*}"; done)
-  apt -q update && apt -q -y -o Dpkg::Options::=--force-confold --no-install-recommends --no-remove install "$@" || exit
-  for one in "$@"; do
-    if printf '%s\\n' "$auto" | grep -qxF -e "\${one%%=*}"; then apt-mark -q auto "\${one%%=*}" >/dev/null; fi
-  done
-elif [ "$tool" = zypper ]; then rpm_refresh; rpm_tool install --no-force-resolution --no-recommends "$@"
-else
-  for one in "$@"; do
-    name=\${one%%=*}
-    set -- "$@" "\${name%.*}-\${one#*=}.\${name##*.}"
-    shift
-  done
-  rpm_refresh && rpm_tool upgrade "$@"
-fi`
+const UPGRADE_SCRIPT = embedScript('steps/kinds/upgrade.sh', { HAS_APT })
 
 const LIST_INSTALLED_SCRIPT = `if command -v dpkg-query >/dev/null; then
   dpkg-query -W -f='\${db:Status-Status} \${Package}=\${Version}\\n\${db:Status-Status} \${binary:Package}=\${Version}\\n' | sed -n 's/^installed //p'

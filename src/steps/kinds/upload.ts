@@ -9,7 +9,7 @@ import {
   readFileTarget,
   type FileTargetSpec,
 } from './paths.ts'
-import { keepLabel } from './selinuxLabel.ts'
+import { KEEP_LABEL } from './selinuxLabel.ts'
 import type { StepDraft, HostContext } from './stepKind.ts'
 
 const MOVE_UPLOAD_SCRIPT = [
@@ -18,7 +18,7 @@ const MOVE_UPLOAD_SCRIPT = [
   'sum=$(openssl dgst -sha256 -r <"$1" 2>/dev/null) || sum=$(sha256sum <"$1")',
   // chown clears the setuid and setgid bits, so set the mode again.
   'if [ -f "$3" ]; then mode=$(stat -c %a "$1") && chown "$(stat -L -c %u:%g "$3")" "$1" 2>/dev/null; chmod "$mode" "$1"; fi',
-  keepLabel('$3', '$1'),
+  `${KEEP_LABEL}; keep_label "$3" "$1"`,
   // Flush the file to disk before the step counts as done, as jobs.sh does.
   'if [ "${sum%% *}" = "$2" ]; then mv -f -- "$1" "$3" || exit; dd if=/dev/null of="$3" conv=notrunc,fsync 2>/dev/null; exit 0; fi',
   'rm -f -- "$1"',

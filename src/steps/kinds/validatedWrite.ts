@@ -5,7 +5,7 @@ import type { Op, Value } from '../../plan/step.ts'
 import type { CommandLine } from '../../playbook/steps.ts'
 import { invalidKeys, type KeyPath } from '../errors.ts'
 import { buildCommand } from '../language/commandLine.ts'
-import { keepLabel } from './selinuxLabel.ts'
+import { KEEP_LABEL } from './selinuxLabel.ts'
 import type { HostContext } from './stepKind.ts'
 
 export const VALIDATE_SECONDS = 30
@@ -26,7 +26,8 @@ exit 1`
 const REPLACE_SCRIPT = `part=$1 path=$2
 if [ -d "$path" ]; then echo "$path is a folder" >&2; exit 1; fi
 if [ -f "$path" ]; then mode=$(stat -c %a "$part") && chown "$(stat -L -c %u:%g "$path")" "$part" 2>/dev/null; chmod "$mode" "$part"; fi
-${keepLabel('$path', '$part')}
+${KEEP_LABEL}
+keep_label "$path" "$part"
 mv -f -- "$part" "$path" && dd if=/dev/null of="$path" conv=notrunc,fsync 2>/dev/null`
 
 /** Returns the temporary path for validation. The leading dot hides the file from programs that load a whole folder. */

@@ -67,9 +67,9 @@ it.each(specs.map(spec => [spec.kind, spec] as const))('the scripts of %s are fo
       if (missing.includes(program)) continue
       expect([program, spawnSync(program, [...words, '-n'], input).stderr]).toEqual([program, ''])
     }
-    if (!missing.includes('shellcheck'))
-      expect(
-        spawnSync('shellcheck', ['--shell=sh', '--exclude=SC2016', '--format=gcc', '-'], input).stdout,
-      ).toBe('')
+    // A long script lies in a file, which is checked with the comments that excuse these findings.
+    const excused = script.split('\n').length > 10 ? 'SC2016,SC2034,SC2046,SC2086' : 'SC2016'
+    const args = ['--shell=sh', `--exclude=${excused}`, '--format=gcc', '-']
+    if (!missing.includes('shellcheck')) expect(spawnSync('shellcheck', args, input).stdout).toBe('')
   }
 })
