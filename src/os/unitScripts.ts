@@ -1,3 +1,4 @@
+import { embedScript } from '../embed/script.ts'
 import type { Op } from '../plan/step.ts'
 import { scriptOp } from './scriptCall.ts'
 
@@ -14,31 +15,8 @@ export const START_UNIT = `start_unit() {
 }`
 
 export const STEADY_SECONDS = 3
-const RESTARTING_SECONDS = 30
 
-/**
- * Defines the shell function `stays_up UNIT`, which succeeds once the unit's process has run for some seconds. For a unit of
- * the type `simple`, systemctl succeeds before the program has read its settings. A unit that systemd restarts may still settle.
- */
-export const STAYS_UP = `stays_up() {
-  steady=0 waited=0 last=
-  while [ $waited -lt ${RESTARTING_SECONDS} ]; do
-    now=$(systemctl show --property=ActiveState,MainPID,NRestarts,ActiveEnterTimestampMonotonic "$1") || return
-    case $now in
-    *=failed* | *=inactive*) echo "$1 was started, but has ended" >&2; return 1 ;;
-    *activating*) last= ;;
-    *MainPID=[1-9]*)
-      now=up$(echo "$now" | grep -e NRestarts -e Monotonic)
-      if [ "$now" = "$last" ]; then steady=$((steady + 1)); else steady=0 last=$now; fi
-      [ $steady -lt ${STEADY_SECONDS} ] || return 0 ;;
-    *) return 0 ;;
-    esac
-    waited=$((waited + 1))
-    sleep 1
-  done
-  echo "$1 keeps ending, and systemd keeps restarting it" >&2
-  return 1
-}`
+export const STAYS_UP = embedScript('os/staysUp.sh', { STEADY_SECONDS })
 
 export const START_SCRIPT_NAME = 'runbook-os-start'
 

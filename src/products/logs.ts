@@ -1,4 +1,5 @@
 // Reads the logs of containers and units on the host that has them. `docker service logs` would hang while a node is down.
+import { embedScript } from '../embed/script.ts'
 
 /** A systemd unit, or the containers that a filter of `docker ps` finds. */
 export type LogSource = { readonly unit: string } | { readonly filter: string }
@@ -13,19 +14,7 @@ export interface LogLine {
 
 export const LOGS_SCRIPT_NAME = 'runbook-logs'
 
-/** Arguments: since, most lines, unit, filter. Prints the host's time, then `SOURCE TIME TEXT` for each line. */
-const SCRIPT = `now=$(date +%s) since=$1 most=$2 unit=$3
-[ "$since" -ge 0 ] || since=$((now + since))
-echo "$now"
-mark() { awk -v source="$1" '{ print source, $0 }'; }
-if [ -n "$unit" ]; then
-  if [ "$since" = 0 ]; then limit=--lines=$most; else limit=--since=@$since; fi
-  journalctl --quiet --no-pager --utc --output short-iso-precise "$limit" --unit "$unit" 2>&1 |
-    tail -n "$most" | sed 's/^\\([0-9][^ ]*\\) [^ ]*/\\1/' | mark "$unit"
-else
-  names=$(docker ps --all --filter "$4" --format '{{.Names}}') || exit
-  for name in $names; do docker logs --timestamps --since "$since" --tail "$most" "$name" 2>&1 | mark "$name"; done
-fi`
+const SCRIPT = embedScript('products/logs.sh')
 
 /** @param since seconds since 1970, or if negative before the host's present time */
 export function buildLogsCommand(source: LogSource, since: number, mostLines: number) {

@@ -1,3 +1,4 @@
+import { embedScript } from '../../embed/script.ts'
 import { requireStringArg } from '../../os/text.ts'
 import { factQuery, type Fact, type TypedQuery } from '../../plan/fact.ts'
 import type { DtrTopology } from '../../products/dtr/queries.ts'
@@ -35,23 +36,7 @@ export const cutoverMarkerFact: Fact<CutoverMarker> = {
 export const cutoverMarkerQuery = (host: string): TypedQuery<CutoverMarker> =>
   factQuery(cutoverMarkerFact, host)
 
-/**
- * Script that prints whether DTR or another registry answers at URL $1. DTR is recognised by the word "Healthy" in `/_ping`.
- * It asks three times, because during a switchover the URL may lead to either registry.
- */
-const answeredByScript = `for try in 1 2 3; do
-  ping=$(curl -sk --max-time 4 -w ' %{http_code}' "$1/_ping")
-  case $? in 126|127) exit 127 ;; esac
-  case $ping in
-    *'"Healthy"'*) echo DTR; continue ;;
-    *' '[2-4][0-9][0-9]) ;;
-    *) echo nobody; break ;;
-  esac
-  case $(curl -sk --max-time 4 -o /dev/null -w '%{http_code}' "$1/v2/") in
-    200|401) echo another registry ;;
-    *) echo nobody; break ;;
-  esac
-done`
+const answeredByScript = embedScript('procedures/migrate/answeredBy.sh')
 
 export type AnsweredBy = 'DTR' | 'another registry' | 'both' | 'nobody'
 
