@@ -19,7 +19,7 @@ export function readScript(pathInSrc: string): string {
 
 /** Replaces each `@NAME@` and `@name.key@`. Nothing is quoted, so a user's values must be passed as arguments instead. */
 export function fillConstants(script: string, constants: Constants = {}): string {
-  return script.replaceAll(PLACEHOLDER, (placeholder, name: string, key = '') => {
+  return script.replaceAll(PLACEHOLDER, (placeholder, name: string, key: string) => {
     const constant = constants[name]
     const value = typeof constant === 'object' ? constant[key] : constant
     if (value === undefined) throw new Error(`a script has ${placeholder}: pass ${name} to embedScript`)

@@ -12,7 +12,7 @@ type Scripts = { readonly [name: string]: string }
 const SCRIPT_NAME = /^(?:export )?const (\w*(?:Script|SCRIPT)) = /gm
 const SCRIPT_ARGUMENT = /(?:'-c',|[sS]cript(?:Op|Command|Probe)\(|activateScript:)\s*(\w+)\b/g
 
-/** Returns the scripts in the constants of products and steps, by file and name, as hosts get them. Generated ones have tests of their own. */
+/** Returns the short scripts that are strings in products and steps, by file and name, as hosts get them. */
 async function collectScripts(folder: string): Promise<Scripts> {
   const sources = new Map(
     readdirSync('src', { recursive: true, encoding: 'utf8' })
@@ -43,6 +43,7 @@ async function collectScripts(folder: string): Promise<Scripts> {
     platform: 'node',
     format: 'esm',
     packages: 'external',
+    define: { 'import.meta.dirname': JSON.stringify(resolve('src/embed')) },
     logLevel: 'error',
     plugins: [
       {
@@ -58,23 +59,16 @@ async function collectScripts(folder: string): Promise<Scripts> {
   return JSON.parse(execFileSync(process.execPath, [outfile], { encoding: 'utf8' })) as Scripts
 }
 
-/**
- * Warnings that are wrong for these scripts. They are not silenced in the scripts, because a script is part of a plan's digest,
- * and a changed one makes saved plans stale.
- */
+/** Warnings that are wrong for these scripts, or that a `.sh` file which they include excuses in a comment. */
 const INTENDED = [
   // Each result of the command is a word of its own.
-  ...['guardedRunScript', 'imagesScript', 'SET_STATE_SCRIPT', 'REMOVE_SCRIPT'].map(name => `${name} SC2046`),
+  ...['CHECK_SCRIPT', 'REMOVE_SCRIPT'].map(name => `${name} SC2046`),
   // A header's name is passed as a pattern, which matches in any case.
-  ...['tagScript', 'pullScript', 'clientPullScript', 'checkImagesScript', 'awaitRefusalScript'].map(
-    name => `${name} SC2254`,
-  ),
-  // The surrounding script or an `eval` sets the variable.
-  ...['UCP_LOGIN_SCRIPT', 'RESTORE_FILE_SCRIPT', 'RESTORE_SCRIPT', 'secretScript'].map(
-    name => `${name} SC2154`,
-  ),
+  ...['tagScript', 'pullScript'].map(name => `${name} SC2254`),
+  // The surrounding script sets the variable.
+  ...['RESTORE_FILE_SCRIPT', 'RESTORE_SCRIPT'].map(name => `${name} SC2154`),
   // The folder's name is never empty.
-  ...['ARCHIVE_REGISTRY_IMAGES', 'RESTART_SCRIPT'].map(name => `${name} SC2115`),
+  'RESTART_SCRIPT SC2115',
   // The variable holds NAME=VALUE.
   ...['PRINT_UPSTREAM_AUTH', 'REQUIRE_UPSTREAM'].map(name => `${name} SC2163`),
 ]
@@ -92,7 +86,7 @@ it.skipIf(whyMissing('shellcheck') !== undefined)(
       writeFileSync(join(folder, file), script)
       return file
     })
-    expect(files.length).toBeGreaterThan(150)
+    expect(files.length).toBeGreaterThan(80)
     const { stdout, stderr } = spawnSync('shellcheck', [...OPTIONS, ...files], {
       cwd: folder,
       encoding: 'utf8',

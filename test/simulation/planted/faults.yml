@@ -533,10 +533,10 @@
   blind: true
   right: |-
     done || exit
-    ${PASS}
+      pass
   wrong: |-
     done
-    ${PASS}
+      pass
   test: volumes/trial.test.ts
   title: fails its trial if an index is corrupt
 
@@ -625,10 +625,10 @@
   blind: true
   right: |-
     sync -f "$staged" || exit
-    await_unused "$1"
+    await_unused "$volume"
   wrong: |-
     sync -f "$staged" || exit
-    await_unused "$2"
+    await_unused "$staging"
   test: volumes/scripts.test.ts
   title: while a container runs with it
 
@@ -643,7 +643,7 @@
 - name: a resumed deployment overwrites its undo record with the specs of the new release
   area: goals
   blind: true
-  right: '[ "$noted_run" != "$3" ] || exit 0'
+  right: '[ "$noted_run" != "$run" ] || exit 0'
   wrong: '[ "$noted_run" != "$2" ] || exit 0'
   test: hostScripts/stacks.test.ts
   title: a resumed deployment keeps the undo record

@@ -1,8 +1,10 @@
 import { spawnSync } from 'node:child_process'
 import { readdirSync } from 'node:fs'
-import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { whyMissing } from '../../support/programs.ts'
+
+/** Notes are matters of style. They count for the agent and for the playbook's steps, which handle a user's values. */
+const IGNORED_NOTE = /^(?!hosts\/agent\/|steps\/)\S+ note: (?!Not following).*\n/gm
 
 it.skipIf(whyMissing('shellcheck') !== undefined)(
   'shellcheck finds nothing in the scripts that hosts run',
@@ -10,10 +12,10 @@ it.skipIf(whyMissing('shellcheck') !== undefined)(
     const scripts = readdirSync('src', { recursive: true, encoding: 'utf8' }).filter(path =>
       path.endsWith('.sh'),
     )
-    expect(scripts.length).toBeGreaterThan(0)
-    const { stdout } = spawnSync('shellcheck', ['--format=gcc', ...scripts.map(path => join('src', path))], {
-      encoding: 'utf8',
-    })
-    expect(stdout).toBe('')
+    expect(scripts.length).toBeGreaterThan(150)
+    const args = ['--check-sourced', '--format=gcc', ...scripts]
+    const ended = spawnSync('shellcheck', args, { cwd: 'src', encoding: 'utf8' })
+    expect(ended.stderr + ended.stdout.replaceAll(IGNORED_NOTE, '')).toBe('')
   },
+  120_000,
 )
