@@ -13,7 +13,7 @@ import { readAppliedPlaybook } from '../workflow/survey/appliedPlaybook.ts'
 import { checkPlaybook, loadValidPlaybook, type ValidPlaybook } from '../workflow/survey/load.ts'
 import { loadDrill } from './file/read.ts'
 import { resolveDrill } from './file/resolve.ts'
-import { SANDBOX_TITLE_PREFIX } from './report/content.ts'
+import { SANDBOX_TITLE_PREFIX } from './report/phrases.ts'
 
 export interface ValidDrill {
   /** The path as given on the command line. */

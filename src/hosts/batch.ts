@@ -1,7 +1,7 @@
-import type { Exit } from '../plan/fact.ts'
+import type { Exit } from '../plan/exit.ts'
 import type { ShellCheck } from '../plan/shellCheck.ts'
 import type { Fence } from './agent/lease.ts'
-import type { CommandLine } from './session.ts'
+import type { CommandLine } from './commandLine.ts'
 
 /** A read-only command and the rule by which the host evaluates its result. */
 export interface BatchCheck {

@@ -1,20 +1,9 @@
 import type { Writable } from 'node:stream'
-import type { Exit } from '../plan/fact.ts'
-import type { Shortcut } from '../plan/shortcut.ts'
+import type { Exit } from '../plan/exit.ts'
 import type { Host } from '../plan/step.ts'
 import type { Fence, RunStoreAction, LeaseAction, LeaseStatus } from './agent/lease.ts'
 import type { Batch, BatchStop } from './batch.ts'
-
-/** A command that is ready to run, with all placeholders and secrets resolved. */
-export interface CommandLine {
-  readonly argv: readonly string[]
-  readonly stdin?: string
-  readonly env: { readonly [name: string]: string }
-  /** True if the command returns immediately, so the host does not need to enforce a timeout. */
-  readonly quick?: true
-  /** A faster alternative to this read-only command: HTTP requests that can share one curl call with other queries. */
-  readonly shortcut?: Shortcut
-}
+import type { CommandLine } from './commandLine.ts'
 
 export interface ExecOptions {
   /** Unique name of the job. If the host has already run this job, `exec` returns its result without rerunning it. */

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import { exit } from '../os/exit.ts'
-import type { Exit } from '../plan/fact.ts'
+import type { Exit } from '../plan/exit.ts'
 import { normalizeHostName } from '../products/dtr/settings.ts'
 import type { Simulation, CommandModel } from '../twin/simulation.ts'
 import { listUpServers } from './balancer/model.ts'

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 import { getOsState, type OsState } from '../os/bareHost.ts'
 import { exit, exitWithLines } from '../os/exit.ts'
 import { RESTART_SCRIPT_NAME, START_SCRIPT_NAME } from '../os/unitScripts.ts'
-import type { Exit } from '../plan/fact.ts'
+import type { Exit } from '../plan/exit.ts'
 import type { Simulation, CommandModel } from '../twin/simulation.ts'
 import { simulateEngineStop } from './state/docker.ts'
 

@@ -1,6 +1,7 @@
 // The journals of released versions have scripts that made their own requests. A sandbox gives them today's for the same change.
-import type { CommandLine } from '../hosts/session.ts'
-import type { Exit, Fact } from '../plan/fact.ts'
+import type { CommandLine } from '../hosts/commandLine.ts'
+import type { Exit } from '../plan/exit.ts'
+import type { Fact } from '../plan/fact.ts'
 import type { Json } from '../plan/step.ts'
 import { stackRequestsFact } from '../products/stacks/changes.ts'
 import { STACK_LABEL } from '../products/stacks/compose/spec.ts'

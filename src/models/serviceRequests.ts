@@ -2,7 +2,7 @@
 import { exit } from '../os/exit.ts'
 import { getOrCompute } from '../plan/cached.ts'
 import { digest } from '../plan/canonical.ts'
-import type { Exit } from '../plan/fact.ts'
+import type { Exit } from '../plan/exit.ts'
 import { type ServiceSpec, STACK_LABEL } from '../products/stacks/compose/spec.ts'
 import { findPin } from '../products/stacks/pin.ts'
 import { OUTDATED_CODE } from '../products/stacks/scripts.ts'

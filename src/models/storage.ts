@@ -1,5 +1,5 @@
 import { exit } from '../os/exit.ts'
-import type { Exit } from '../plan/fact.ts'
+import type { Exit } from '../plan/exit.ts'
 import type { Simulation, CommandModel } from '../twin/simulation.ts'
 import {
   updateStorageHost,

@@ -1,9 +1,9 @@
 // The scripts for volumes, on simulated hosts. A volume's data is its files, and a dump lists them as JSON.
-import type { CommandLine } from '../hosts/session.ts'
+import type { CommandLine } from '../hosts/commandLine.ts'
 import { exit, exitWithLines } from '../os/exit.ts'
 import { parseScriptCall } from '../os/scriptCall.ts'
 import { digest } from '../plan/canonical.ts'
-import type { Exit } from '../plan/fact.ts'
+import type { Exit } from '../plan/exit.ts'
 import { NO_STACK } from '../products/volumes/declared.ts'
 import { HOME_LABEL } from '../products/volumes/scripts.ts'
 import type { CommandModel, Simulation } from '../twin/simulation.ts'

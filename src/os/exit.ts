@@ -1,4 +1,4 @@
-import type { Exit } from '../plan/fact.ts'
+import type { Exit } from '../plan/exit.ts'
 
 export function exit(code: number, stdout = '', stderr = ''): Exit {
   return { code, stdout, stderr }

@@ -1,5 +1,5 @@
-import type { CommandLine } from '../hosts/session.ts'
-import type { Exit } from '../plan/fact.ts'
+import type { CommandLine } from '../hosts/commandLine.ts'
+import type { Exit } from '../plan/exit.ts'
 import type { Command, HostName, Json, Op, Value } from '../plan/step.ts'
 import type { Simulation } from '../twin/simulation.ts'
 import { exit } from './exit.ts'

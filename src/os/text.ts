@@ -1,5 +1,5 @@
 import { isObject } from '../plan/check.ts'
-import type { Exit } from '../plan/fact.ts'
+import type { Exit } from '../plan/exit.ts'
 import type { Json } from '../plan/step.ts'
 
 export const CURL_CANNOT_CONNECT = 7

@@ -1,5 +1,5 @@
+import type { Exit } from './exit.ts'
 import type { Command, Digest, HostName } from './step.ts'
-import type { Exit } from './fact.ts'
 
 /**
  * How realistic a drill is:

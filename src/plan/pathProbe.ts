@@ -1,4 +1,4 @@
-import type { Exit } from './fact.ts'
+import type { Exit } from './exit.ts'
 
 /**
  * The kinds of query about a path. Each has a fixed command line, so that a host can answer many in one batch.

@@ -1,5 +1,5 @@
 import { getOrCompute } from './cached.ts'
-import type { Exit } from './fact.ts'
+import type { Exit } from './exit.ts'
 
 /**
  * Glob patterns that let a host's shell decide whether a check passes, which saves a round trip.

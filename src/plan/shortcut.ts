@@ -1,4 +1,4 @@
-import type { Exit } from './fact.ts'
+import type { Exit } from './exit.ts'
 
 export interface HttpResponse {
   readonly url: string

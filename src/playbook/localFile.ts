@@ -2,7 +2,6 @@ import { isUtf8 } from 'node:buffer'
 import { createHash } from 'node:crypto'
 import { toUtf8 } from '../plan/encoding.ts'
 import type { UnlocatedProblem } from './problem.ts'
-import type { LocalFile } from './topology.ts'
 
 export interface ReadLocal {
   /** Reads a file relative to the playbook. Returns the bytes, or a string with the reason for the failure. */
@@ -105,4 +104,15 @@ function findContentProblem(text: string, file: string, kind: LocalFileKind): Un
     'has whitespace before or after the certificate',
     'remove the whitespace before the first line and after the last line, and end the file with exactly one newline',
   )
+}
+
+/** A local file that the playbook refers to, hashed when the playbook is loaded. */
+export interface LocalFile {
+  /** Path as written in the playbook, relative to the playbook file. */
+  readonly file: string
+  readonly sha256: string
+  /** File size. Set only for large or binary files, which are streamed to the hosts. */
+  readonly bytes?: number
+  /** The signed, non-secret part of a licence file, which contains the expiry date. */
+  readonly signed?: string
 }

@@ -1,13 +1,14 @@
 import { type Finding, createFinding } from '../findings/finding.ts'
 import type { Host, HostName, Json } from '../plan/step.ts'
 import type { FactSpec as WrittenFact, Playbook, SshDefaults } from './generated/schema.gen.ts'
-import { type LocalFileKind, type ReadLocal, inspectLocalFile } from './localFile.ts'
+import { type LocalFileKind, inspectLocalFile, type LocalFile } from './localFile.ts'
 import { withoutNfsNegativeCache } from './nfsOptions.ts'
 import type { Path } from './placed.ts'
 import type { ReportFinding } from './problem.ts'
 import { validateHostReferences } from './references.ts'
 import { buildS3StoreAddress, buildBackupSpec } from './resolveBackup.ts'
 import { resolveBundle } from './resolveBundle.ts'
+import type { ResolveContext } from './resolveContext.ts'
 import { buildLoadBalancerSpec, resolveStorage } from './resolveInfrastructure.ts'
 import {
   resolveDocker,
@@ -23,16 +24,8 @@ import { createStepContext, resolveAllServices, resolveSteps } from './resolveSt
 import { resolveSupport } from './resolveSupport.ts'
 import { Sources } from './sources.ts'
 import type { FactSpec } from './steps.ts'
-import type { LocalFile, SshSpec, Topology } from './topology.ts'
+import type { SshSpec, Topology } from './topology.ts'
 import { resolveValues, type Values } from './values.ts'
-
-/** Inputs other than the playbook itself that are needed to resolve it. */
-export interface ResolveContext {
-  readonly read: ReadLocal
-  readonly sources: Sources
-  /** `--set` overrides in the form 'NAME=VALUE'. */
-  readonly given: readonly string[]
-}
 
 /** Empty context for an in-memory playbook that refers to no files. */
 export const EMPTY_RESOLVE_CONTEXT: ResolveContext = {

@@ -1,9 +1,8 @@
 import { ACTION_KINDS, type ActionKind } from '../plan/actionKinds.ts'
 import type { OwnStep } from './generated/schema.gen.ts'
-import type { TreeEntry } from './localFile.ts'
+import type { TreeEntry, LocalFile } from './localFile.ts'
 import type { Path } from './placed.ts'
 import type { ActionSpec, Template } from './steps.ts'
-import type { LocalFile } from './topology.ts'
 
 /** Gives step actions access to local files next to the playbook. */
 export interface LocalFileAccess {

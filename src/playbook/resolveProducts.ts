@@ -2,7 +2,7 @@ import type { HostName } from '../plan/step.ts'
 import { compareVersions } from '../plan/version.ts'
 import type { Certificates, Playbook } from './generated/schema.gen.ts'
 import { isVendorImageRepository, getVendorImageRepository } from './images.ts'
-import type { LocalFileKind } from './localFile.ts'
+import type { LocalFileKind, LocalFile } from './localFile.ts'
 import type { Path } from './placed.ts'
 import type { ReportFinding } from './problem.ts'
 import { assignReplicaIds } from './replicaIds.ts'
@@ -11,7 +11,6 @@ import type {
   DockerSpec,
   DtrSpec,
   LoadBalancerSpec,
-  LocalFile,
   SwarmSpec,
   UcpSpec,
 } from './topology.ts'

@@ -1,5 +1,5 @@
 import type { CleanupPart, HostName, Json, Risk } from '../plan/step.ts'
-import type { LocalFile } from './topology.ts'
+import type { LocalFile } from './localFile.ts'
 
 /** A string that may still contain `${{ … }}` expressions. */
 export type Interpolated = string

@@ -1,4 +1,5 @@
 import type { Host, HostName, Json, PlanSelection, StoreAddress } from '../plan/step.ts'
+import type { LocalFile } from './localFile.ts'
 import type { OwnServiceSpec } from './ownServices.ts'
 import type { StackSelection, StackSpec } from './stacks.ts'
 import type { FactSpec, StepSpec } from './steps.ts'
@@ -176,17 +177,6 @@ export interface SshSpec {
   readonly pins?: { readonly [host: HostName]: string }
   /** For each host, which of SSH user and port the playbook leaves unset. The user's SSH config file may supply those. */
   readonly open?: { readonly [host: HostName]: readonly ('user' | 'port')[] }
-}
-
-/** A local file that the playbook refers to, hashed when the playbook is loaded. */
-export interface LocalFile {
-  /** Path as written in the playbook, relative to the playbook file. */
-  readonly file: string
-  readonly sha256: string
-  /** File size. Set only for large or binary files, which are streamed to the hosts. */
-  readonly bytes?: number
-  /** The signed, non-secret part of a licence file, which contains the expiry date. */
-  readonly signed?: string
 }
 
 export interface DockerSpec {

@@ -1,6 +1,6 @@
 // Every message of Docker that a decision depends on. Docker's client gives only words, and they change between versions.
 import { isProgramMissing } from '../os/text.ts'
-import type { Exit } from '../plan/fact.ts'
+import type { Exit } from '../plan/exit.ts'
 
 interface Wording {
   /** An extended regular expression, so that `grep -E` reads it too. */

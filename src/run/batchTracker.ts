@@ -1,6 +1,7 @@
 import type { BatchListener } from '../hosts/batch.ts'
 import { checkHolds } from '../plan/check.ts'
-import { type Exit, factKey } from '../plan/fact.ts'
+import type { Exit } from '../plan/exit.ts'
+import { factKey } from '../plan/fact.ts'
 import { showOp } from '../plan/show.ts'
 import type { Step, StepId } from '../plan/step.ts'
 import type { Failure } from './event.ts'

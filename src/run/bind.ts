@@ -1,4 +1,4 @@
-import type { CommandLine } from '../hosts/session.ts'
+import type { CommandLine } from '../hosts/commandLine.ts'
 import type { Command, FactRef, Json, Value } from '../plan/step.ts'
 import type { World } from './world.ts'
 import { errorMessage } from '../hosts/errors.ts'

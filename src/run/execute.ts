@@ -1,44 +1,14 @@
 import { planDigest } from '../plan/canonical.ts'
-import type { Facts } from '../plan/fact.ts'
 import { listMissingHosts } from '../plan/only.ts'
-import type { FactRef, HostName, Plan, StepId } from '../plan/step.ts'
+import type { Plan } from '../plan/step.ts'
 import { Cleanup } from './cleanup.ts'
-import type { Event, Outcome } from './event.ts'
-import { createFactCache, type FactCache } from './factCache.ts'
+import type { Outcome } from './event.ts'
+import { createFactCache } from './factCache.ts'
 import { applyEvents, createRunState, type Run } from './fold.ts'
 import { Recorder } from './recorder.ts'
 import { recordUnstartedSteps, Scheduler } from './scheduler.ts'
-import type { StepContext } from './stepContext.ts'
-import { openSessions, type Sessions, type World } from './world.ts'
-
-export interface ExecuteOptions {
-  readonly runId: string
-  /** Events recorded before this resume. Absent for a new run. */
-  readonly past?: readonly Event[]
-  /** The run's state before the first of the `past` events. Defaults to a run that has not started. */
-  readonly before?: Run
-  /** The facts that were read from the hosts during planning, and the queries that read them. */
-  readonly observed: { readonly facts: Facts; readonly refs: readonly FactRef[] }
-  /** Maximum number of steps that run concurrently. */
-  readonly width: number
-  /** Called with each event before the run continues. Throwing stops the run, but not commands already on a host. */
-  readonly emit: (event: Event) => void
-  /** Requests a stop: no new step starts, running commands finish, and read-only steps are cancelled. */
-  readonly signal: AbortSignal
-  /** The operator's decision (`--assume`) on whether a step with an unknown outcome has completed. */
-  readonly assume?: { readonly step: StepId; readonly done: boolean; readonly by: string }
-  /**
-   * When resuming a run: the hosts that still have the records of this run's commands.
-   * A host qualifies only if no other run has locked it since the interruption.
-   */
-  readonly continued?: ReadonlySet<HostName>
-  /** If true, sends each step in its own message instead of batching steps. */
-  readonly oneByOne?: boolean
-  /** Sessions to use and leave open. By default the run opens and closes its own. */
-  readonly sessions?: Sessions
-  /** Called whenever no step is running, so that a simulation can take a snapshot. Copy the arguments to keep them. */
-  readonly atRest?: (run: Run, cache: FactCache) => void
-}
+import type { StepContext, ExecuteOptions } from './stepContext.ts'
+import { openSessions, type World } from './world.ts'
 
 /**
  * Executes a plan and returns the final state of the run. Host failures are recorded as events, not thrown.

@@ -1,4 +1,5 @@
-import { type Exit, factKey, type Facts } from '../plan/fact.ts'
+import type { Exit } from '../plan/exit.ts'
+import { factKey, type Facts } from '../plan/fact.ts'
 import { uniqueQueries } from '../plan/refs.ts'
 import type { FactRef, HostName, Json } from '../plan/step.ts'
 import { readFactsFromHosts, type Observed, tryParseQueryOutput } from './observe.ts'

@@ -1,5 +1,5 @@
 import type { ExecOptions, Session } from '../hosts/session.ts'
-import type { Exit } from '../plan/fact.ts'
+import type { Exit } from '../plan/exit.ts'
 import { showOp } from '../plan/show.ts'
 import type { Command, Op, Step } from '../plan/step.ts'
 import { escapeForDisplay } from '../plan/visible.ts'

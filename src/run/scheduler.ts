@@ -3,7 +3,6 @@ import type { Check, Plan, Step, StepId } from '../plan/step.ts'
 import { Batcher } from './batcher.ts'
 import type { Cleanup } from './cleanup.ts'
 import type { HeldStep } from './event.ts'
-import type { ExecuteOptions } from './execute.ts'
 import type { StepRun, StepState } from './fold.ts'
 import type { Recorder } from './recorder.ts'
 import { runStep } from './runStep.ts'
@@ -19,7 +18,7 @@ import {
   listChecksOfQuorumsAtRisk,
   listVoterChecks,
 } from './schedule.ts'
-import type { StepContext } from './stepContext.ts'
+import type { StepContext, ExecuteOptions } from './stepContext.ts'
 
 /**
  * Starts each step as soon as its dependencies are done, its host and locks are free, and no quorum would break.

@@ -1,9 +1,9 @@
 import { exits } from '../adapters/terminal/exit.ts'
+import type { Margin } from '../plan/quorum.ts'
 import { readSavedPlan } from '../plan/saved.ts'
 import { renderPlanText } from '../views/text.ts'
 import { getPlanReport } from '../workflow/plans/planFile.ts'
 import type { ChangeEvent } from './change.ts'
-import type { ScheduleResult } from './scheduledTask.ts'
 import type { Schedule } from './settings.ts'
 
 /** A message to the team. Its texts come from saved plans and from runbook's output, which contain no secrets. */
@@ -83,4 +83,18 @@ function joinParagraphs(...paragraphs: readonly string[]): string {
     .map(paragraph => paragraph.trimEnd())
     .filter(paragraph => paragraph !== '')
     .join('\n\n')
+}
+
+export interface ScheduleResult {
+  readonly code: number
+  /** Problems that the scheduled task found. The team is notified when this list changes between runs. */
+  readonly wrong: readonly string[]
+  readonly said: string
+  /** The cluster's state as seen by a scheduled drift check. Absent if planning failed. */
+  readonly cluster?: {
+    readonly name: string
+    readonly groups: { readonly [name: string]: Margin }
+    /** The plan as text, if it changes anything or is refused. */
+    readonly plan?: string
+  }
 }

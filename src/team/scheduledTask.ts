@@ -4,26 +4,12 @@ import { exits, Quit } from '../adapters/terminal/exit.ts'
 import type { Io } from '../adapters/terminal/io.ts'
 import type { DrillReport } from '../drills/report/report.ts'
 import { forecastPlan } from '../plan/preview.ts'
-import { computeQuorumMargins, type Margin } from '../plan/quorum.ts'
+import { computeQuorumMargins } from '../plan/quorum.ts'
 import { readSavedPlan } from '../plan/saved.ts'
 import { type ChildResult, formatOutputTail, spawnRunbookRetryingReadOnly } from './child.ts'
-import { renderShortPlan } from './noticeTexts.ts'
+import { renderShortPlan, type ScheduleResult } from './noticeTexts.ts'
 import type { Schedule } from './settings.ts'
 import { runOrResume, toPathArgument, ensureWorkflowFolder } from './stages.ts'
-
-export interface ScheduleResult {
-  readonly code: number
-  /** Problems that the scheduled task found. The team is notified when this list changes between runs. */
-  readonly wrong: readonly string[]
-  readonly said: string
-  /** The cluster's state as seen by a scheduled drift check. Absent if planning failed. */
-  readonly cluster?: {
-    readonly name: string
-    readonly groups: { readonly [name: string]: Margin }
-    /** The plan as text, if it changes anything or is refused. */
-    readonly plan?: string
-  }
-}
 
 /**
  * Runs a scheduled task, such as a backup or drift check, once.

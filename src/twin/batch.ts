@@ -2,9 +2,9 @@ import { type Fence, Fenced } from '../hosts/agent/lease.ts'
 import { CHECK_TIMEOUT_SECONDS } from '../hosts/protocol/batch.ts'
 import type { BatchCall, BatchEventWord } from '../hosts/protocol/batchCalls.ts'
 import type { Session } from '../hosts/session.ts'
+import type { Exit } from '../plan/exit.ts'
 import { buildPathProbe } from '../plan/pathProbe.ts'
 import { classifyCommandResultByGlobs } from '../plan/shellCheck.ts'
-import type { Exit } from '../plan/fact.ts'
 
 export interface BatchShell {
   readonly session: Session

@@ -1,15 +1,9 @@
-import {
-  type Connect,
-  type ExecOptions,
-  type CommandLine,
-  type Session,
-  TIMED_OUT,
-  Unreachable,
-} from '../hosts/session.ts'
+import type { CommandLine } from '../hosts/commandLine.ts'
+import { type Connect, type ExecOptions, type Session, TIMED_OUT, Unreachable } from '../hosts/session.ts'
 import { runBatchSequentially } from '../hosts/protocol/batch.ts'
 import { type Fence, Fenced, type LeaseAction, type LeaseStatus } from '../hosts/agent/lease.ts'
 import { BLOCK_BYTES } from '../hosts/protocol/calls.ts'
-import type { Exit } from '../plan/fact.ts'
+import type { Exit } from '../plan/exit.ts'
 import type { HostName } from '../plan/step.ts'
 import type { VirtualClock } from './clock.ts'
 import {

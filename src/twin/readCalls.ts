@@ -1,6 +1,6 @@
+import type { CommandLine } from '../hosts/commandLine.ts'
 import type { CheckRole } from '../hosts/protocol/batchCalls.ts'
 import type { RunStoreAction, LeaseAction } from '../hosts/agent/lease.ts'
-import type { CommandLine } from '../hosts/session.ts'
 import { type AgentCall, unescapeBytes } from '../hosts/protocol/calls.ts'
 
 /**

@@ -1,5 +1,5 @@
-import type { CommandLine } from '../hosts/session.ts'
-import type { Exit } from '../plan/fact.ts'
+import type { CommandLine } from '../hosts/commandLine.ts'
+import type { Exit } from '../plan/exit.ts'
 import type { HostName } from '../plan/step.ts'
 
 export interface HostLeaseState {

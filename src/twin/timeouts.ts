@@ -1,5 +1,5 @@
 import type { Connect, Session } from '../hosts/session.ts'
-import type { Exit } from '../plan/fact.ts'
+import type { Exit } from '../plan/exit.ts'
 import type { CallCounter } from './faults.ts'
 import { TIMEOUT_RESULT } from './connect.ts'
 

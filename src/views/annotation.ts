@@ -1,8 +1,8 @@
 import { rateRisk } from '../plan/risk.ts'
 import * as overview from './overview.ts'
 import { escapeReportForDisplay } from './escapedPlan.ts'
-import type { PlanReport } from './text.ts'
 import { compareSeverity } from './lists.ts'
+import type { PlanReport } from './planReport.ts'
 
 export interface Annotation {
   /** A finding code such as 'RB0312', or a risk type such as 'risk.irreversible'. */

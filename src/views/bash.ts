@@ -6,9 +6,9 @@ import type { Check, Command, FactRef, Host, Op, Step, Value } from '../plan/ste
 import { replaceInvisibleCharsAndCiLogCommands, escapeForDisplay, escapeToOneLine } from '../plan/visible.ts'
 import { BASH_HEAD } from './bashHead.ts'
 import * as overview from './overview.ts'
+import type { PlanReport } from './planReport.ts'
 import { getManualChecks, type FactDefinitions } from './printableRunbook.ts'
 import { escapeReportForDisplay } from './escapedPlan.ts'
-import type { PlanReport } from './text.ts'
 import { getStepPosition } from './stepLookup.ts'
 
 /** Exports the plan as a standalone bash script, which runs the steps over ssh and asks the operator to confirm each check. */

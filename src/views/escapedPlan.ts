@@ -1,7 +1,7 @@
 import { getOrCompute } from '../plan/cached.ts'
 import { escapeStringsDeep, escapeToOneLine } from '../plan/visible.ts'
 import type { PlanSelection, Plan, Step } from '../plan/step.ts'
-import type { PlanReport } from './text.ts'
+import type { PlanReport } from './planReport.ts'
 
 /**
  * Returns a display-only copy of a plan, with invisible characters escaped in its titles, names and reasons.

@@ -2,7 +2,7 @@ import { showCommand } from '../plan/show.ts'
 import { escapeToOneLine } from '../plan/visible.ts'
 import { formatHostRanges } from './hostRanges.ts'
 import { groupBy } from './lists.ts'
-import type { PlanReport } from './text.ts'
+import type { PlanReport } from './planReport.ts'
 
 export const FACT_COMMANDS_HEADING = "Commands of the playbook's facts"
 

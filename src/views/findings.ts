@@ -2,7 +2,7 @@ import type { StoredFinding } from '../plan/finding.ts'
 import { formatHostRanges } from './hostRanges.ts'
 import { pluralize } from './layout.ts'
 import { groupBy, compareSeverity } from './lists.ts'
-import type { PlacedFinding, PlanReport } from './text.ts'
+import type { PlacedFinding, PlanReport } from './planReport.ts'
 
 /** A validation finding, prepared for display. Findings that differ only in their host are merged into one entry. */
 export interface FindingEntry extends Pick<StoredFinding, 'code' | 'severity' | 'message' | 'help'> {

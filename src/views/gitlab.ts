@@ -1,6 +1,6 @@
-import type { PlanReport } from './text.ts'
 import { listPendingSteps } from './overview.ts'
 import { classifyAsCreateUpdateOrDelete } from '../plan/action.ts'
+import type { PlanReport } from './planReport.ts'
 
 /** Renders the `artifacts:reports:terraform` file, from which GitLab shows change counts in a merge request. */
 export function renderChangeCountsForGitlab(report: PlanReport): string {

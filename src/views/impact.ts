@@ -14,9 +14,9 @@ import {
   estimatePlanDuration,
   listPendingSteps,
 } from './overview.ts'
+import type { PlanReport } from './planReport.ts'
 import { describeQuorumFailureTolerance } from './quorumText.ts'
 import { getStepPosition } from './stepLookup.ts'
-import type { PlanReport } from './text.ts'
 import { groupBy } from './lists.ts'
 
 /** One line of the impact summary at the top of a printed plan, such as a warning about an interrupted service. */

@@ -8,7 +8,8 @@ import {
   countStepsWithHistory,
   listPendingSteps,
 } from './overview.ts'
-import { countStepsByForecast, type PlanReport } from './text.ts'
+import type { PlanReport } from './planReport.ts'
+import { countStepsByForecast } from './text.ts'
 import { listRuntimeValues } from './unknowns.ts'
 
 /**

@@ -4,9 +4,9 @@ import { buildAnnotations } from './annotation.ts'
 import { formatApproxDuration } from './layout.ts'
 import { escapeMarkup } from './markup.ts'
 import { describeRunCondition, describePlanSource } from './overview.ts'
+import type { PlanReport } from './planReport.ts'
 import type { ReportOrigin } from './sarif.ts'
 import { escapeReportForDisplay } from './escapedPlan.ts'
-import type { PlanReport } from './text.ts'
 
 /** Renders the plan as JUnit XML. Error findings become failed tests, and steps with nothing to do become skipped tests. */
 export function renderPlanJunit(rawReport: PlanReport, { playbook, places }: ReportOrigin): string {

@@ -8,8 +8,8 @@ import { listFileChanges } from './fileChange.ts'
 import { countSequentialRounds, groupSteps, listFrequentActions, type StepGroup } from './groupSteps.ts'
 import { formatMinutes } from './layout.ts'
 import { describeRunCondition, listPendingSteps } from './overview.ts'
+import type { PlanReport } from './planReport.ts'
 import { findStepForecast, getStepPosition } from './stepLookup.ts'
-import type { PlanReport } from './text.ts'
 
 /** One line of a printed plan, which covers a group of similar steps. */
 export interface OutlineEntry extends StepGroup {

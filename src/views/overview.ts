@@ -18,9 +18,9 @@ import {
 } from './estimate.ts'
 import { summarizePath } from './criticalPath.ts'
 import { formatMinutes, pluralize } from './layout.ts'
+import type { PlanReport } from './planReport.ts'
 import { nameQuorum } from './quorumText.ts'
 import { findStepForecast, getStepPosition } from './stepLookup.ts'
-import type { PlanReport } from './text.ts'
 import { compareSeverity } from './lists.ts'
 
 export interface RiskRow {

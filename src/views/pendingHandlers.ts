@@ -1,8 +1,8 @@
 import { listPendingHandlers } from '../plan/only.ts'
 import type { ChangeHandler, Plan } from '../plan/step.ts'
 import { formatHostRanges } from './hostRanges.ts'
-import type { PlanReport } from './text.ts'
 import { groupBy } from './lists.ts'
+import type { PlanReport } from './planReport.ts'
 
 /** Names what `--tags`, `--skip-tags` and `--limit` leave out. */
 export function describeUnselected({ only }: Plan): readonly string[] {

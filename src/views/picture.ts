@@ -8,7 +8,7 @@ import { pluralize, truncate } from './layout.ts'
 import { groupBy } from './lists.ts'
 import { isCheck } from './outline.ts'
 import { listPendingSteps } from './overview.ts'
-import type { PlanReport } from './text.ts'
+import type { PlanReport } from './planReport.ts'
 
 /** A cluster as groups of boxes. Requests go from `front` to the served zones, and their data to `storage`. */
 export interface Picture {

@@ -9,7 +9,7 @@ import { formatApproxDuration, pluralize } from './layout.ts'
 import { chooseFence, escapeMarkdown, renderInlineCode } from './markdownText.ts'
 import { renderMarkdownTable } from './markup.ts'
 import { escapeReportForDisplay } from './escapedPlan.ts'
-import type { PlanReport } from './text.ts'
+import type { PlanReport } from './planReport.ts'
 import { getStepPosition } from './stepLookup.ts'
 
 /** Definitions of the host queries, by name. Each provides the command with which an operator checks a step by hand. */

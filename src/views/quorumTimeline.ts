@@ -1,7 +1,7 @@
 import { alignColumns, type Paint, truncate, wrapText } from './layout.ts'
 import { buildQuorumTimeline } from './overview.ts'
+import type { PlanReport } from './planReport.ts'
 import { formatQuorumTableCell } from './quorumText.ts'
-import type { PlanReport } from './text.ts'
 
 /** Shows one row per quorum change. Splits the columns into several tables if the terminal is too narrow. */
 export function renderQuorumTimeline(report: PlanReport, paint: Paint): readonly string[] {

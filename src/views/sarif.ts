@@ -1,7 +1,7 @@
 import { digest } from '../plan/canonical.ts'
 import { type Annotation, buildAnnotations, type HostLocations } from './annotation.ts'
 import { describePlanSource } from './overview.ts'
-import type { PlanReport } from './text.ts'
+import type { PlanReport } from './planReport.ts'
 
 export interface ReportOrigin {
   readonly playbook: string

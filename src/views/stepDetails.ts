@@ -6,7 +6,7 @@ import { escapeForDisplay, escapeToOneLine } from '../plan/visible.ts'
 import { type FileChange, listFileChanges } from './fileChange.ts'
 import { pluralize } from './layout.ts'
 import { isCheck } from './outline.ts'
-import type { PlanReport } from './text.ts'
+import type { PlanReport } from './planReport.ts'
 
 /** A note, command or diff that is printed below a step's title. The text is already escaped for display. */
 export interface Detail {

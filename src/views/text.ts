@@ -1,15 +1,7 @@
-import type { ClusterOverview } from '../plan/clusterOverview.ts'
-import type { Facts } from '../plan/fact.ts'
-import type { StoredFinding } from '../plan/finding.ts'
-import type { StepDescriber } from '../plan/kind.ts'
-import type { Paces } from '../plan/pace.ts'
 import type { StepForecast } from '../plan/preview.ts'
-import type { RehearsalResult } from '../plan/rehearsed.ts'
-import type { FactSource } from '../plan/saved.ts'
-import type { Digest, Plan, Step } from '../plan/step.ts'
+import type { Step } from '../plan/step.ts'
 import { escapeReportForDisplay } from './escapedPlan.ts'
 import { FACT_COMMANDS_HEADING, listFactCommandsWithTheirHosts } from './factCommands.ts'
-import type { CurrentFiles } from './fileChange.ts'
 import { summarizePreexistingFindings, type FindingEntry, foldFindings, listFindings } from './findings.ts'
 import { formatPlanHeadline, listPlanImpacts } from './impact.ts'
 import { noPaint, type Paint, pluralize, wrapCommand, wrapText } from './layout.ts'
@@ -21,43 +13,11 @@ import {
   describeOnlySelection,
 } from './overview.ts'
 import { describeDeferredHandlers } from './pendingHandlers.ts'
+import type { PlanReport } from './planReport.ts'
 import { renderQuorumTimeline } from './quorumTimeline.ts'
 import { type Detail, listCommandsAndDiffs, listChangeDetails, ShellPrograms } from './stepDetails.ts'
 import { renderEntries, renderShellPrograms } from './textEntries.ts'
 import { renderRuntimeValues } from './unknowns.ts'
-
-/** A validation error, warning or note, with its location in the playbook as `file:line:column`. */
-export interface PlacedFinding {
-  readonly finding: StoredFinding
-  readonly place?: string
-  /** True if the previous version of the playbook already had this problem. */
-  readonly inherited?: true
-}
-
-/** Everything that the views need to display a plan before it runs. */
-export interface PlanReport {
-  readonly plan: Plan
-  readonly digest: Digest
-  /** The state of the hosts: as read from them, or as assumed for an offline plan. */
-  readonly facts: Facts
-  /** Where the hosts' state comes from: the live hosts, a saved snapshot, or assumptions (for an offline plan). */
-  readonly level: FactSource
-  /** Time of the snapshot (RFC 3339, UTC). Unset for live plans, to keep their output reproducible. */
-  readonly seenAt?: string
-  /** For offline plans: the playbook that is assumed to have been applied to the hosts already. */
-  readonly after?: string
-  readonly rehearsed?: RehearsalResult
-  /** Step durations measured in earlier runs. */
-  readonly paces?: Paces
-  /** Current contents of the managed files, used for diffs. */
-  readonly present?: CurrentFiles
-  readonly outlooks: readonly StepForecast[]
-  readonly findings: readonly PlacedFinding[]
-  /** The warning that the steps rest on queries without an answer. Views for people then show it in place of the steps. */
-  readonly unseen?: StoredFinding
-  readonly describer?: StepDescriber
-  readonly overview?: ClusterOverview
-}
 
 export interface TextOptions {
   readonly commands?: boolean

@@ -5,9 +5,9 @@ import { escapeReportForDisplay } from './escapedPlan.ts'
 import { type Paint, wrapCommand, wrapText } from './layout.ts'
 import type { OutlineEntry } from './outline.ts'
 import { describeRunCondition, formatStepDependencies } from './overview.ts'
+import type { PlanReport } from './planReport.ts'
 import { type Detail, listCommandsAndDiffs, ShellPrograms } from './stepDetails.ts'
 import { findStepForecast } from './stepLookup.ts'
-import type { PlanReport } from './text.ts'
 import { mergeStepDetails } from './variants.ts'
 
 interface EntryLayout {

@@ -1,7 +1,7 @@
 import { type RuntimeValue, findRuntimeValues } from '../plan/unknowns.ts'
 import { type Paint, alignColumns, wrapText } from './layout.ts'
+import type { PlanReport } from './planReport.ts'
 import { getStepPosition } from './stepLookup.ts'
-import type { PlanReport } from './text.ts'
 
 /** Lists the values that are only known at run time, each with the step that produces it. */
 export function listRuntimeValues({ plan, outlooks }: PlanReport): readonly RuntimeValue[] {

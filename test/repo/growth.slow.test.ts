@@ -7,6 +7,7 @@ import { collectFindings } from '../../src/compile/compile.ts'
 import { products } from '../../src/procedures/catalog/products.ts'
 import { parseComposeYaml } from '../../src/products/stacks/compose/parseYaml.ts'
 import { loadStepTools } from '../../src/steps/language/interpreters.ts'
+import type { PlanReport } from '../../src/views/planReport.ts'
 import type { ValidPlaybook } from '../../src/workflow/survey/load.ts'
 import { compilePlanOffline, surveyHosts } from '../../src/workflow/survey/survey.ts'
 import {
@@ -31,7 +32,7 @@ import { renderPlanHtml } from '../../src/views/html.ts'
 import { createLogView } from '../../src/views/lines.ts'
 import { renderPlanMarkdown } from '../../src/views/markdown.ts'
 import { renderPrintableRunbook } from '../../src/views/printableRunbook.ts'
-import { type PlanReport, renderPlanHeader, renderPlanText } from '../../src/views/text.ts'
+import { renderPlanHeader, renderPlanText } from '../../src/views/text.ts'
 import { operations } from '../support/operations.ts'
 
 /** The hot paths, in counts and not in seconds: four times as much to do is four times the work, not sixteen. */

@@ -171,6 +171,22 @@ describe('the shape of src', () => {
     expect(listCircles(modules)).toEqual([])
   })
 
+  it('has circles of files only where functions or types need each other', () => {
+    const importsByPath = new Map(modules.map(({ path, imports }) => [path, imports]))
+    const isOnCircle = ({ path, imports }: Module): boolean => {
+      const reached = new Set(imports.map(({ target }) => target))
+      for (const one of reached) for (const { target } of importsByPath.get(one) ?? []) reached.add(target)
+      return reached.has(path)
+    }
+    expect([...new Set(modules.filter(isOnCircle).map(({ path }) => dirname(path)))].sort()).toEqual([
+      'src/adapters/imageCopy',
+      'src/cli',
+      'src/cli/verbs',
+      'src/import/ansible',
+      'src/procedures/apply/dtr',
+    ])
+  })
+
   it('keeps UCP and DTR out of the engine’s and the plain swarm’s folders', () => {
     const plain = modules.filter(({ path }) => /^src\/products\/(docker|swarm)\//.test(path))
     expect(plain.length).toBeGreaterThan(15)

@@ -3,7 +3,7 @@ import { isAbsolute, join } from 'node:path'
 import { getXdgUserFolder } from '../../hosts/login/home.ts'
 import { decodeText, toUtf8 } from '../../plan/encoding.ts'
 import { findSecretFilePermissionProblem, describeReadError } from './fileMode.ts'
-import type { SecretResult, SecretSources } from './secrets.ts'
+import type { SecretResult, SecretSources } from './sources.ts'
 
 /** Environment variable with the paths of `age` private key files, separated by ':'. A playbook cannot set it. */
 const IDENTITIES_VARIABLE = 'RUNBOOK_AGE_IDENTITIES'

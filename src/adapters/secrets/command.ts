@@ -1,6 +1,6 @@
 import { loadChildProcess } from '../terminal/nodeModules.ts'
 import { isInputDisabled, canPrompt } from '../terminal/interactive.ts'
-import type { SecretResult, SecretSources } from './secrets.ts'
+import type { SecretResult, SecretSources } from './sources.ts'
 
 /** Password managers that a playbook may call. Other programs are refused, since the playbook may be untrusted. */
 const PASSWORD_MANAGERS = ['age', 'bw', 'gopass', 'op', 'pass', 'secret-tool', 'security', 'sops', 'vault']

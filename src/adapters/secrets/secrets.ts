@@ -10,6 +10,7 @@ import { readSecretAge } from './age.ts'
 import { readSecretCommand, promptForSecret } from './command.ts'
 import { findSecretFilePermissionProblem, describeReadError } from './fileMode.ts'
 import { makeUpSecret } from './madeUp.ts'
+import type { SecretSources, SecretResult } from './sources.ts'
 
 /** Returns all `{secret: …}` references nested in a value, sorted and without duplicates. */
 export function listSecretReferences(value: unknown): readonly string[] {
@@ -23,12 +24,6 @@ export function listSecretReferences(value: unknown): readonly string[] {
   }
   visit(value)
   return [...references].sort()
-}
-
-export interface SecretSources {
-  readonly env: NodeJS.ProcessEnv
-  /** The playbook's folder. `file:` paths are relative to it, and `cmd:` commands run in it. */
-  readonly folder: string
 }
 
 /**
@@ -68,8 +63,6 @@ export async function readSecretsToMask(
   }
   return unread
 }
-
-export type SecretResult = { readonly value: string } | { readonly error: string }
 
 /**
  * Reads the secrets synchronously and returns a lookup function.

@@ -1,6 +1,7 @@
 import { cannotBeUndone } from '../../plan/reversible.ts'
 import { pluralize } from '../../views/layout.ts'
-import { countStepsByForecast, type PlanReport, renderPlanSummary, renderPlanText } from '../../views/text.ts'
+import type { PlanReport } from '../../views/planReport.ts'
+import { countStepsByForecast, renderPlanSummary, renderPlanText } from '../../views/text.ts'
 import { Quit } from './exit.ts'
 import type { Io } from './io.ts'
 import { listPendingSteps } from '../../views/overview.ts'

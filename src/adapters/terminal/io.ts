@@ -4,9 +4,9 @@ import type { Host } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { Clock } from '../../run/world.ts'
 import type { Paint } from '../../views/layout.ts'
+import type { PlanReport } from '../../views/planReport.ts'
 import type { Terminal } from '../../views/screen.ts'
 import type { WorkflowCommand } from '../../views/workflowCommand.ts'
-import type { PlanReport } from '../../views/text.ts'
 
 /** Redirects connections to simulated hosts, which run behind a real SSH server on this machine. */
 export interface Detour {

@@ -9,8 +9,8 @@ import { computeDrillState } from '../../drills/engine/state.ts'
 import { readAllDrills, readSavedDrill } from '../../drills/folder.ts'
 import { loadValidDrill } from '../../drills/load.ts'
 import { countDaysSinceLastCompletedDrill, buildDrillReportsForCluster } from '../../drills/overdue.ts'
-import { formatSeconds } from '../../drills/report/content.ts'
 import { renderDrillSummary } from '../../drills/report/formats.ts'
+import { formatSeconds } from '../../drills/report/phrases.ts'
 import type { DrillReport } from '../../drills/report/report.ts'
 import {
   renderSavedDrill,

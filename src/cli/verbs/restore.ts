@@ -14,7 +14,7 @@ import { listTrackedVolumes, nameVolumeData } from '../../products/volumes/decla
 import { sanitizeOutput } from '../../views/clean.ts'
 import { formatUtcTime, wrapText } from '../../views/layout.ts'
 import { listPendingSteps } from '../../views/overview.ts'
-import type { PlanReport } from '../../views/text.ts'
+import type { PlanReport } from '../../views/planReport.ts'
 import { planAndRun, requireRunnable } from '../../workflow/apply/planAndRun.ts'
 import type { RunArgs, PlanRequest } from '../../workflow/apply/planRequest.ts'
 import {

@@ -1,36 +1,10 @@
 import type { DataLossMetrics, ObjectiveResult } from '../engine/metrics.ts'
+import { formatSeconds } from './phrases.ts'
 import type { DrillReport } from './report.ts'
 import { formatDuration, formatUtcTime, pluralize } from '../../views/layout.ts'
 
-export function formatSeconds(seconds: number | null | undefined): string {
-  if (seconds === null || seconds === undefined) return 'not known'
-  return seconds < 1 ? `${seconds} s` : formatDuration(seconds)
-}
-
 export const formatObjectiveStatus = (met: boolean | null): string =>
   met === null ? 'unknown' : met ? 'met' : 'MISSED'
-
-const modeDescriptions: { readonly [mode in DrillReport['mode']]: string } = {
-  tabletop: 'tabletop: no host was touched',
-  readiness: 'readiness check: nothing was broken',
-  rehearse: 'rehearsal on simulated hosts, in simulated time',
-  isolated: 'functional test on disposable hosts',
-  live: 'full test on the cluster itself',
-}
-
-/** Starts the title of a drill that runs in a sandbox. */
-export const SANDBOX_TITLE_PREFIX = '[sandbox] '
-
-/** Says what a drill ran on. A drill in a sandbox keeps its mode, such as 'live', and is known by its title. */
-export function describeDrillSetting({ mode, title }: Pick<DrillReport, 'mode' | 'title'>) {
-  const isSimulatedMode = mode === 'rehearse' || mode === 'tabletop'
-  return !isSimulatedMode && title.startsWith(SANDBOX_TITLE_PREFIX)
-    ? { simulated: true, setting: 'practice in a sandbox, on simulated hosts' }
-    : { simulated: isSimulatedMode, setting: modeDescriptions[mode] }
-}
-
-/** Names who noticed a fault. The journal's 'monitor' would be mistaken for the site's alerting. */
-export const nameDetector = (by: string): string => (by === 'monitor' ? "the drill's own polling" : by)
 
 /** Picks the fields that every format must carry, so that a simulation cannot pass for a real test. */
 export function pickDrillConditions({ mode, simulated, setting, detectedBy }: DrillReport) {
@@ -67,15 +41,6 @@ export function describeDrillResult(report: DrillReport): string {
   return report.faults.some(fault => fault.early)
     ? 'completed; the fault was undone before the recovery finished'
     : 'completed; an objective could not be measured'
-}
-
-/** Says how to read the figures of a drill with several fault phases. Returns nothing for any other drill. */
-export function explainSeveralFaults(phases: readonly { readonly kind: string }[]): readonly string[] {
-  const count = phases.filter(({ kind }) => kind === 'fault').length
-  if (count < 2) return []
-  return [
-    `the figures and objectives span ${count} fault phases: all count from the first fault. RTO and redundancy include any healthy time between the faults; detection, decision and RPO refer to the first fault. To measure each fault, give it a drill of its own`,
-  ]
 }
 
 const milestoneMeanings = [

@@ -1,4 +1,5 @@
 import { escapeStringsDeep } from '../../plan/visible.ts'
+import { formatSeconds } from './phrases.ts'
 import type { DrillReport } from './report.ts'
 import {
   buildMetricRows,
@@ -6,7 +7,6 @@ import {
   describeDrillCircumstances,
   describeDrillResult,
   formatDrillHeadline,
-  formatSeconds,
   pickDrillConditions,
 } from './content.ts'
 import { type Paint, wrapText } from '../../views/layout.ts'

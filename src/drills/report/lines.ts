@@ -4,7 +4,7 @@ import { formatQuorumMemberCounts } from '../engine/context.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { listFailureDetails, describeFailure, getFailureOutputTail } from '../../views/failure.ts'
 import { pluralize, formatDuration } from '../../views/layout.ts'
-import { nameDetector } from './content.ts'
+import { nameDetector } from './phrases.ts'
 
 /** Returns a listener that logs one line per drill event. Test requests are logged only when a service's status changes. */
 export function createDrillLogger(write: (text: string) => void): (event: Event) => void {

@@ -1,12 +1,6 @@
+import { formatSeconds, nameDetector } from './phrases.ts'
 import type { DrillReport, ReportPhase } from './report.ts'
-import {
-  buildMetricRows,
-  formatMeasurement,
-  formatObjectiveStatus,
-  formatSeconds,
-  listMilestones,
-  nameDetector,
-} from './content.ts'
+import { buildMetricRows, formatMeasurement, formatObjectiveStatus, listMilestones } from './content.ts'
 import { formatDuration } from '../../views/layout.ts'
 
 /** Unescaped text of a table cell. Only HTML colours a cell by `passed`, and appends `detail`. */

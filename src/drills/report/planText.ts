@@ -4,8 +4,8 @@ import type { Plan, Step } from '../../plan/step.ts'
 import { escapeStringsDeep } from '../../plan/visible.ts'
 import type { Event } from '../../run/event.ts'
 import { computeDrillMetrics, type DrillMetrics } from '../engine/metrics.ts'
+import { explainSeveralFaults, formatSeconds } from './phrases.ts'
 import { filterEventsOfPhase, filterByKind } from './report.ts'
-import { explainSeveralFaults, formatSeconds } from './content.ts'
 import { pluralize, formatDuration, type Paint, alignColumns } from '../../views/layout.ts'
 
 /** Preview of a drill, based on a run on simulated hosts. */

@@ -9,7 +9,7 @@ import {
   evaluateObjectives,
 } from '../engine/metrics.ts'
 import type { Event } from '../../run/event.ts'
-import { describeDrillSetting, explainSeveralFaults, formatSeconds, nameDetector } from './content.ts'
+import { describeDrillSetting, explainSeveralFaults, formatSeconds, nameDetector } from './phrases.ts'
 
 export interface DrillSource {
   readonly id: string

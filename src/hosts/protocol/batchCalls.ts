@@ -1,6 +1,6 @@
 import { parsePathQueryCommand } from '../../plan/pathProbe.ts'
 import type { BatchCheck, BatchEffect, BatchStep } from '../batch.ts'
-import type { CommandLine } from '../session.ts'
+import type { CommandLine } from '../commandLine.ts'
 import { CHECK_TIMEOUT_SECONDS } from './batch.ts'
 
 /** The purpose of a check: 'needs' is a precondition, 'goal' detects work already done, 'after' verifies a change. */

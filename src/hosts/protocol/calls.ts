@@ -1,9 +1,10 @@
 import { createHash } from 'node:crypto'
+import type { CommandLine } from '../commandLine.ts'
 import type { BatchCall } from './batchCalls.ts'
 import type { Fence, RunStoreAction, LeaseAction } from '../agent/lease.ts'
 import { isSingleExternalProgramCall } from './simpleCommand.ts'
 import { quote } from '../../plan/quote.ts'
-import type { CommandLine, ByteSource } from '../session.ts'
+import type { ByteSource } from '../session.ts'
 
 /** The settings of a new remote shell, sent with the call `hello`. */
 export interface ShellSetup {

@@ -1,7 +1,7 @@
-import type { Exit } from '../../plan/fact.ts'
+import type { Exit } from '../../plan/exit.ts'
 import type { HttpResponse } from '../../plan/shortcut.ts'
-import type { CommandLine } from '../session.ts'
 import { getOrCompute } from '../../plan/cached.ts'
+import type { CommandLine } from '../commandLine.ts'
 
 /** Timeout of a curl call that combines several queries, for every `URLS_PER_TIMEOUT`. After a timeout, each query runs separately. */
 const SHORTCUT_SECONDS = 5

@@ -1,6 +1,6 @@
-import type { Exit } from '../../plan/fact.ts'
+import type { Exit } from '../../plan/exit.ts'
 import { parsePathQueryCommand, type PathProbeType } from '../../plan/pathProbe.ts'
-import type { CommandLine } from '../session.ts'
+import type { CommandLine } from '../commandLine.ts'
 
 /** A query about one path that can be combined with other queries into one command. */
 export interface PathQuery {

@@ -1,6 +1,7 @@
-import type { Exit } from '../../plan/fact.ts'
+import type { Exit } from '../../plan/exit.ts'
 import { parseLease } from '../agent/lease.ts'
-import { type CommandLine, type ProbeOptions, TIMED_OUT } from '../session.ts'
+import type { CommandLine } from '../commandLine.ts'
+import { type ProbeOptions, TIMED_OUT } from '../session.ts'
 import type { AgentCall } from './calls.ts'
 import { createOutputBuffer, MAX_OUTPUT_BYTES } from './collect.ts'
 import {

@@ -1,4 +1,4 @@
-import type { Exit } from '../../plan/fact.ts'
+import type { Exit } from '../../plan/exit.ts'
 import { type Fence, Fenced, FENCED_CODE, parseLease } from '../agent/lease.ts'
 import type { Session } from '../session.ts'
 import { type AgentCall, BLOCK_BYTES, DATA_BYTES, fenceCalls } from './calls.ts'

@@ -1,4 +1,4 @@
-import type { Exit } from '../../plan/fact.ts'
+import type { Exit } from '../../plan/exit.ts'
 import { Fenced } from '../agent/lease.ts'
 import type { Batch, BatchEffect, BatchListener, BatchStep, BatchStop } from '../batch.ts'
 import { NOT_STARTED_CODE, TIMED_OUT } from '../session.ts'

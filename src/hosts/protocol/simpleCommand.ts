@@ -1,4 +1,4 @@
-import type { CommandLine } from '../session.ts'
+import type { CommandLine } from '../commandLine.ts'
 
 /** Shell builtins and keywords. Omits echo, test, true and false, which cannot change the shell's state. */
 const SHELL_BUILTINS = new Set(

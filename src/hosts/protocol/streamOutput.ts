@@ -1,6 +1,6 @@
 import type { Writable } from 'node:stream'
-import type { Exit } from '../../plan/fact.ts'
-import type { CommandLine } from '../session.ts'
+import type { Exit } from '../../plan/exit.ts'
+import type { CommandLine } from '../commandLine.ts'
 import { createOutputBuffer } from './collect.ts'
 import type { HostLink } from './link.ts'
 import { ceilToSeconds, RESPONSE_GRACE_MS } from './request.ts'

@@ -1,6 +1,6 @@
 import { getOsState } from '../../os/bareHost.ts'
 import { exit } from '../../os/exit.ts'
-import type { Exit } from '../../plan/fact.ts'
+import type { Exit } from '../../plan/exit.ts'
 import { NO_NODES_ERROR } from '../../products/dtr/messages.ts'
 import type { Simulation } from '../../twin/simulation.ts'
 import { fatalExit, findReasonReplicaIsUnusable } from '../dtr/replica.ts'

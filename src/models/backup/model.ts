@@ -1,8 +1,8 @@
-import type { CommandLine } from '../../hosts/session.ts'
+import type { CommandLine } from '../../hosts/commandLine.ts'
 import { getOsState } from '../../os/bareHost.ts'
 import { exit } from '../../os/exit.ts'
 import { parseScriptCall } from '../../os/scriptCall.ts'
-import type { Exit } from '../../plan/fact.ts'
+import type { Exit } from '../../plan/exit.ts'
 import type { Simulation, CommandModel, PendingCommand } from '../../twin/simulation.ts'
 import { commandNotFound } from '../docker/model.ts'
 import {

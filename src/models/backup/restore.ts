@@ -1,6 +1,6 @@
 import { getOsState } from '../../os/bareHost.ts'
 import { exit } from '../../os/exit.ts'
-import type { Exit } from '../../plan/fact.ts'
+import type { Exit } from '../../plan/exit.ts'
 import { FINISHING_MARKER, RESTORING_MARKER } from '../../products/backupSets/scripts.ts'
 import type { Simulation, MutableJson, PendingCommand } from '../../twin/simulation.ts'
 import {

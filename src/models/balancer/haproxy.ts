@@ -1,7 +1,7 @@
 import { getOsState } from '../../os/bareHost.ts'
 import { exit } from '../../os/exit.ts'
 import { cacheByText } from '../../plan/cached.ts'
-import type { Exit } from '../../plan/fact.ts'
+import type { Exit } from '../../plan/exit.ts'
 import { registryPaths } from '../../products/registry/paths.ts'
 import type { Simulation } from '../../twin/simulation.ts'
 import {

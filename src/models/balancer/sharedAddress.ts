@@ -1,7 +1,7 @@
 import { getOsState } from '../../os/bareHost.ts'
 import { exit } from '../../os/exit.ts'
 import { parseScriptCall } from '../../os/scriptCall.ts'
-import type { Exit } from '../../plan/fact.ts'
+import type { Exit } from '../../plan/exit.ts'
 import { parseIpBytes, isSameIp } from '../../plan/ip.ts'
 import { keepalivedPaths, parseVirtualIp } from '../../products/balancer/keepalivedConfig.ts'
 import type { Simulation, CommandModel } from '../../twin/simulation.ts'

@@ -1,5 +1,5 @@
 import { exit } from '../../os/exit.ts'
-import type { Exit } from '../../plan/fact.ts'
+import type { Exit } from '../../plan/exit.ts'
 
 export function daemonError(message: string): Exit {
   return exit(1, '', `Error response from daemon: ${message}\n`)

@@ -1,6 +1,6 @@
 import { getOsState } from '../../os/bareHost.ts'
 import { exit, exitWithLines } from '../../os/exit.ts'
-import type { Exit } from '../../plan/fact.ts'
+import type { Exit } from '../../plan/exit.ts'
 import { ROOM_SCRIPT_NAME } from '../../products/docker/dataRoot.ts'
 import { DEBIAN_INSTALL_SCRIPT_NAME } from '../../products/docker/debian.ts'
 import { DOWNTIME_SCRIPT_NAME } from '../../products/docker/downtime.ts'

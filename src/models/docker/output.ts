@@ -1,5 +1,5 @@
 import { exit, exitWithLines } from '../../os/exit.ts'
-import type { Exit } from '../../plan/fact.ts'
+import type { Exit } from '../../plan/exit.ts'
 
 /** The result of a command that would succeed, but whose output the simulation does not know. */
 export function reportOutputNotModelled(args: readonly string[]): Exit {

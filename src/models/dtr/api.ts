@@ -2,7 +2,7 @@ import { getOsState } from '../../os/bareHost.ts'
 import { exit } from '../../os/exit.ts'
 import { stringOrEmpty } from '../../os/text.ts'
 import { mapValues } from '../../plan/collections.ts'
-import type { Exit } from '../../plan/fact.ts'
+import type { Exit } from '../../plan/exit.ts'
 import type { Simulation, MutableJson } from '../../twin/simulation.ts'
 import {
   hasMajority,

@@ -1,7 +1,7 @@
-import type { CommandLine } from '../../hosts/session.ts'
+import type { CommandLine } from '../../hosts/commandLine.ts'
 import { exit } from '../../os/exit.ts'
 import { stringOrEmpty } from '../../os/text.ts'
-import type { Exit } from '../../plan/fact.ts'
+import type { Exit } from '../../plan/exit.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'
 import {
   nameConflictError,

@@ -1,5 +1,5 @@
-import type { CommandLine } from '../../hosts/session.ts'
-import type { Exit } from '../../plan/fact.ts'
+import type { CommandLine } from '../../hosts/commandLine.ts'
+import type { Exit } from '../../plan/exit.ts'
 import { formatUnhealthyReplicasError } from '../../products/dtr/messages.ts'
 import { findDtrUpgradePath } from '../../products/dtr/upgradePath.ts'
 import type { Simulation, PendingCommand } from '../../twin/simulation.ts'

@@ -1,5 +1,5 @@
 import { exit } from '../../os/exit.ts'
-import type { Exit } from '../../plan/fact.ts'
+import type { Exit } from '../../plan/exit.ts'
 import type { Simulation, PendingCommand } from '../../twin/simulation.ts'
 import { isEngineUp, ensureEngineState, readEngineState } from '../state/docker.ts'
 import { getSimulatedDtr } from '../state/dtr.ts'

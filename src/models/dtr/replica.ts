@@ -1,5 +1,5 @@
 import { exit } from '../../os/exit.ts'
-import type { Exit } from '../../plan/fact.ts'
+import type { Exit } from '../../plan/exit.ts'
 import { COMPONENTS, type LogMessage } from '../../products/dtr/messages.ts'
 import { parseNfsUrl } from '../../products/storage/target.ts'
 import type { PendingCommand, Simulation } from '../../twin/simulation.ts'

@@ -1,6 +1,6 @@
 import { getOsState } from '../../os/bareHost.ts'
 import { exit } from '../../os/exit.ts'
-import type { Exit } from '../../plan/fact.ts'
+import type { Exit } from '../../plan/exit.ts'
 import { stripIpv6Brackets } from '../../products/balancer/pools.ts'
 import type { Simulation } from '../../twin/simulation.ts'
 import { listServersBehindUcpPort } from '../balancer/model.ts'

@@ -1,6 +1,6 @@
 import { getOsState } from '../../os/bareHost.ts'
 import { exit, exitWithLines } from '../../os/exit.ts'
-import type { Exit } from '../../plan/fact.ts'
+import type { Exit } from '../../plan/exit.ts'
 import { programNames } from '../../products/balancer/programs.ts'
 import type { Simulation, CommandModel, MutableJson, PendingCommand } from '../../twin/simulation.ts'
 import {

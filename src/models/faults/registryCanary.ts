@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { exit } from '../../os/exit.ts'
 import { CURL_CANNOT_CONNECT } from '../../os/text.ts'
-import type { Exit } from '../../plan/fact.ts'
+import type { Exit } from '../../plan/exit.ts'
 import { registryPaths } from '../../products/registry/paths.ts'
 import type { Simulation, PendingCommand } from '../../twin/simulation.ts'
 import {

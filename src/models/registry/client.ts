@@ -1,6 +1,6 @@
 import { getOsState } from '../../os/bareHost.ts'
 import { exit } from '../../os/exit.ts'
-import type { Exit } from '../../plan/fact.ts'
+import type { Exit } from '../../plan/exit.ts'
 import { registryPaths } from '../../products/registry/paths.ts'
 import type { Simulation } from '../../twin/simulation.ts'
 import { listUpServers } from '../balancer/model.ts'

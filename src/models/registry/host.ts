@@ -1,6 +1,6 @@
 import { getOsState } from '../../os/bareHost.ts'
 import { exit } from '../../os/exit.ts'
-import type { Exit } from '../../plan/fact.ts'
+import type { Exit } from '../../plan/exit.ts'
 import { registryPaths, REGISTRY_UNIT } from '../../products/registry/paths.ts'
 import { getMutableSimulatedHostState, readSimulatedHostState } from '../../steps/kinds/simulatedState.ts'
 import type { Simulation } from '../../twin/simulation.ts'

@@ -1,5 +1,5 @@
 import { getOsState } from '../../os/bareHost.ts'
-import type { Exit } from '../../plan/fact.ts'
+import type { Exit } from '../../plan/exit.ts'
 import type { ProgramName } from '../../products/balancer/programs.ts'
 import type { Simulation, MutableJson } from '../../twin/simulation.ts'
 

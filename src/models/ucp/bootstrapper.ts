@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto'
-import type { CommandLine } from '../../hosts/session.ts'
+import type { CommandLine } from '../../hosts/commandLine.ts'
 import { getOsState } from '../../os/bareHost.ts'
 import { exit } from '../../os/exit.ts'
-import type { Exit } from '../../plan/fact.ts'
+import type { Exit } from '../../plan/exit.ts'
 import { CERTIFICATE_VOLUME, LICENSE_PATH } from '../../products/ucp/commands.ts'
 import type { Simulation, PendingCommand } from '../../twin/simulation.ts'
 import {

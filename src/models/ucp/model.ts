@@ -1,6 +1,6 @@
 import { getOsState } from '../../os/bareHost.ts'
 import { exit } from '../../os/exit.ts'
-import type { Exit } from '../../plan/fact.ts'
+import type { Exit } from '../../plan/exit.ts'
 import { REGISTRIES_SECTION } from '../../products/dtr/registration.ts'
 import { CERTIFICATE_VOLUME } from '../../products/ucp/commands.ts'
 import { extractSignedLicense } from '../../products/ucp/license.ts'

@@ -1,5 +1,5 @@
 import { exit } from '../../os/exit.ts'
-import type { Exit } from '../../plan/fact.ts'
+import type { Exit } from '../../plan/exit.ts'
 import type { Simulation, PendingCommand } from '../../twin/simulation.ts'
 import { simulateLeaveStaleSwarm } from '../docker/forceNewCluster.ts'
 import { commandNotFound } from '../docker/model.ts'

@@ -1,5 +1,5 @@
 import { exit } from '../../os/exit.ts'
-import type { Exit } from '../../plan/fact.ts'
+import type { Exit } from '../../plan/exit.ts'
 import { CERTIFICATE_VOLUME } from '../../products/ucp/commands.ts'
 import type { Simulation, PendingCommand } from '../../twin/simulation.ts'
 import {

@@ -1,6 +1,6 @@
 import { scriptCommand } from '../../os/scriptCall.ts'
 import type { Canaries, CanaryRequest, CanaryResult, ClientCanary, Drill } from '../../plan/drill.ts'
-import type { Exit } from '../../plan/fact.ts'
+import type { Exit } from '../../plan/exit.ts'
 import type { HostName, Value } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { listOwnServices } from '../../products/ownServices/declared.ts'

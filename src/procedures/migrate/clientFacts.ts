@@ -1,6 +1,7 @@
 import { embedScript } from '../../embed/script.ts'
 import { requireStringArg } from '../../os/text.ts'
-import type { Exit, Fact } from '../../plan/fact.ts'
+import type { Exit } from '../../plan/exit.ts'
+import type { Fact } from '../../plan/fact.ts'
 
 /** A registry client (address and account) with its numbers of pulls and pushes, counted as requests for manifests. */
 export type RegistryClient = {

@@ -1,5 +1,5 @@
 import type { Step, StepId } from '../../plan/step.ts'
-import type { ExpandedEntry } from './expand.ts'
+import type { ExpandedEntry } from './expansion.ts'
 
 /** Creates a step that only waits for `needs`. Many later steps can depend on it instead of on every earlier step. */
 export function createBarrierStep(

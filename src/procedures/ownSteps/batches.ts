@@ -1,6 +1,6 @@
 import type { HostName } from '../../plan/step.ts'
 import type { StepSpec } from '../../playbook/steps.ts'
-import type { ExpandedEntry } from './expand.ts'
+import type { ExpandedEntry } from './expansion.ts'
 
 export function splitIntoBatches({ hosts, atOnce }: StepSpec): readonly (readonly HostName[])[] {
   const size = computeBatchSize(atOnce, hosts.length)

@@ -1,7 +1,7 @@
 import { getOrCompute } from '../../plan/cached.ts'
 import type { StepSpec } from '../../playbook/steps.ts'
 import { findCleanedGroup } from '../../steps/entries.ts'
-import type { ExpandedEntry } from './expand.ts'
+import type { ExpandedEntry } from './expansion.ts'
 
 /**
  * Notes on each step the groups with `rescue` or `always` that it belongs to. Each item of a looped group is a group of its own.

@@ -3,7 +3,7 @@ import { isFact } from '../../plan/fact.ts'
 import type { FactName } from '../../plan/names.gen.ts'
 import type { HostName, Step } from '../../plan/step.ts'
 import type { CreatedPath } from '../../steps/kinds/createdPaths.ts'
-import type { ExpandedEntry } from './expand.ts'
+import type { ExpandedEntry } from './expansion.ts'
 
 /** The names of the host queries used by steps that create a whole folder tree: archive extraction and git checkout. */
 const TREE_FACTS: ReadonlySet<string> = new Set<FactName>(['step.unpacked', 'step.git'])

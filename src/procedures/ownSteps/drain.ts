@@ -26,7 +26,7 @@ import type { HostContext } from '../../steps/kinds/stepKind.ts'
 import { buildCommand } from '../../steps/language/commandLine.ts'
 import type { ValueReader } from '../../steps/language/reader.ts'
 import { buildSlugs } from '../../steps/language/slug.ts'
-import type { ExpandedEntry } from './expand.ts'
+import type { ExpandedEntry } from './expansion.ts'
 
 /** Timeout of the user's own commands that take a host out of a load balancer and put it back. */
 const USER_COMMAND_SECONDS = 120

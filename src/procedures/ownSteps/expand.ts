@@ -3,7 +3,7 @@ import { machineQuery } from '../../os/facts.ts'
 import { getOrCompute } from '../../plan/cached.ts'
 import { groupByKey } from '../../plan/collections.ts'
 import { lookUpAnswer, type Fact, type Facts } from '../../plan/fact.ts'
-import type { Check, FactRef, HostName, Json, Step, StepId } from '../../plan/step.ts'
+import type { Check, FactRef, HostName, Json, Step } from '../../plan/step.ts'
 import type { ActionSpec, StepSpec } from '../../playbook/steps.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { listStepEntries, type StepEntry, groupsInSameFile, listActions } from '../../steps/entries.ts'
@@ -14,7 +14,6 @@ import {
   UndecidedError,
   type KeyPath,
 } from '../../steps/errors.ts'
-import type { Disruption } from '../../steps/kinds/disruptions.ts'
 import { branchFact } from '../../steps/kinds/git.ts'
 import { draftStep } from '../../steps/kinds/kindTable.ts'
 import { fileFact } from '../../steps/kinds/paths.ts'
@@ -52,6 +51,7 @@ import { attachCleanupGroups } from './cleanupGroups.ts'
 import { listPathsCreatedOnHost } from './createdPaths.ts'
 import { addDrainSteps } from './drain.ts'
 import { mergeDuplicateFindings } from './duplicateFindings.ts'
+import type { ExpandedEntry, Expansion, UndecidedStep } from './expansion.ts'
 import { adviseOnFailedFact } from './failedFacts.ts'
 import { createByteCounter, expandWithinLimits } from './limits.ts'
 import { attachFailedHostLimitsToSteps } from './mayFail.ts'
@@ -70,36 +70,6 @@ export const decidedFact: Fact = {
   scope: 'host',
   probe: () => ({ argv: ['true'] }),
   parse: ({ code }) => (code === 0 ? false : undefined),
-}
-
-/** The plan steps generated from one playbook step, one per host. Their dependencies are not set yet. */
-export interface ExpandedEntry extends StepEntry {
-  /** The entry's name including its loop items, such as 'Account ann'. `spec.name` is the name as written. */
-  readonly name: string
-  /** The label of the current item of each enclosing loop, outermost first. */
-  readonly items: readonly string[]
-  /** The step's name as it appears in step ids, such as 'account-ann'. */
-  readonly slug: string
-  readonly steps: readonly Step[]
-  /** What each step does to units and packages, if anything. */
-  readonly disruptions?: ReadonlyMap<StepId, readonly Disruption[]>
-  /** The action of each step that could be built. It differs between hosts if an expression gives all its keys. */
-  readonly actions?: ReadonlyMap<StepId, ActionSpec>
-}
-
-export interface Expansion {
-  readonly selectedEntries: readonly ExpandedEntry[]
-  readonly unselectedEntries: readonly ExpandedEntry[]
-  readonly findings: readonly Finding[]
-  /** Steps that could not be built yet, because they depend on a host's answer. */
-  readonly undecided: readonly UndecidedStep[]
-}
-
-interface UndecidedStep extends Pick<StepEntry, 'path'> {
-  readonly host: HostName
-  readonly asked: HostName
-  readonly why: string
-  readonly help: string | undefined
 }
 
 const languageCache = new WeakMap<object, ExpressionLanguage>()

@@ -1,6 +1,6 @@
 import { quote } from '../../plan/quote.ts'
 import type { FailedFactError, KeyPath } from '../../steps/errors.ts'
-import type { ExpandedEntry } from './expand.ts'
+import type { ExpandedEntry } from './expansion.ts'
 
 /** A fact often asks a program that an earlier step installs. The advice then names the steps that have to be applied first. */
 export function adviseOnFailedFact(

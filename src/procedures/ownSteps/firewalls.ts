@@ -19,7 +19,8 @@ import {
   mergePortRanges,
 } from '../apply/os/closedPorts.ts'
 import { listNeededPorts, type NeededPorts } from '../apply/os/neededPorts.ts'
-import { type ExpandedEntry, expandSteps } from './expand.ts'
+import { expandSteps } from './expand.ts'
+import type { ExpandedEntry } from './expansion.ts'
 
 /** Reports `firewall` steps on hosts whose firewall is off, unless a step enables it. */
 export function findInactiveFirewalls(expanded: readonly ExpandedEntry[], facts: Facts): readonly Finding[] {

@@ -8,7 +8,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import { listStepEntries, listGroupEntries, isNamedWithinScopeOf } from '../../steps/entries.ts'
 import { StepError } from '../../steps/errors.ts'
 import { listFactQueries } from '../../steps/language/playbookFacts.ts'
-import type { ExpandedEntry } from './expand.ts'
+import type { ExpandedEntry } from './expansion.ts'
 import { findReachable, type Placement } from './place.ts'
 
 /** An entry of the playbook's `facts:` with the key `after`. Its command can run only once the named steps have finished. */

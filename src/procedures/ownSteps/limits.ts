@@ -5,7 +5,7 @@ import type { StepEntry } from '../../steps/entries.ts'
 import { StepError } from '../../steps/errors.ts'
 import { blameLoops } from '../../steps/language/loops.ts'
 import { measureBytes } from '../../steps/language/size.ts'
-import type { Expansion } from './expand.ts'
+import type { Expansion } from './expansion.ts'
 
 /** Creates a function that adds up the size of the steps built so far, and throws beyond the limit. */
 export function createByteCounter() {

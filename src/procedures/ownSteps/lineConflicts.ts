@@ -6,7 +6,7 @@ import { isFact } from '../../plan/fact.ts'
 import type { Check } from '../../plan/step.ts'
 import { applyEdit } from '../../steps/kinds/editFile.ts'
 import { compileLinePattern } from '../../steps/language/pattern.ts'
-import type { ExpandedEntry } from './expand.ts'
+import type { ExpandedEntry } from './expansion.ts'
 
 /** Reports edits that undo each other, or that change a file which another step overwrites. */
 export function checkLineConflicts(expanded: readonly ExpandedEntry[]): readonly Finding[] {

@@ -1,7 +1,7 @@
 import type { Step } from '../../plan/step.ts'
 import type { StepSpec } from '../../playbook/steps.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import type { ExpandedEntry } from './expand.ts'
+import type { ExpandedEntry } from './expansion.ts'
 
 /** Sets on each step how many hosts may fail, from the playbook-wide limit or else from the innermost group with `mayFail`. */
 export function attachFailedHostLimitsToSteps(

@@ -7,7 +7,7 @@ import type { StepSpec } from '../../playbook/steps.ts'
 import { type StepEntry, isNamedWithinScopeOf, listActions } from '../../steps/entries.ts'
 import type { ChangeTrigger } from '../../steps/kinds/stepKind.ts'
 import { VALIDATE_SCRIPT_NAME } from '../../steps/kinds/validatedWrite.ts'
-import type { ExpandedEntry } from './expand.ts'
+import type { ExpandedEntry } from './expansion.ts'
 
 const PASSIVE_KINDS: readonly string[] = ['waitFor', 'pause']
 

@@ -4,7 +4,7 @@ import type { StepSpec } from '../../playbook/steps.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { listStepEntries, type StepEntry } from '../../steps/entries.ts'
 import { selectSteps } from '../../steps/selection.ts'
-import type { ExpandedEntry } from './expand.ts'
+import type { ExpandedEntry } from './expansion.ts'
 
 const selectionCache = new WeakMap<Topology, ReadonlySet<StepSpec>>()
 

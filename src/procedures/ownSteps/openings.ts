@@ -6,7 +6,7 @@ import { groupByKey } from '../../plan/collections.ts'
 import type { Facts } from '../../plan/fact.ts'
 import type { Step, StepId } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import type { ExpandedEntry } from './expand.ts'
+import type { ExpandedEntry } from './expansion.ts'
 import { startsUnitOf } from './outages.ts'
 import { findReachable } from './place.ts'
 

@@ -7,7 +7,7 @@ import { factKey, type Facts } from '../../plan/fact.ts'
 import { matchesAnyName } from '../../plan/namePatterns.ts'
 import type { HostName, Step } from '../../plan/step.ts'
 import type { Disruption, UnitEffect } from '../../steps/kinds/disruptions.ts'
-import type { ExpandedEntry } from './expand.ts'
+import type { ExpandedEntry } from './expansion.ts'
 
 /** The cluster as a step finds it: after the built-in steps that it waits for. */
 export interface Surroundings {

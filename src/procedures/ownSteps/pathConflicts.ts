@@ -5,7 +5,7 @@ import { groupByKey } from '../../plan/collections.ts'
 import { isInFolder } from '../../plan/commandPaths.ts'
 import type { FactName } from '../../plan/names.gen.ts'
 import type { Check, Json } from '../../plan/step.ts'
-import type { ExpandedEntry } from './expand.ts'
+import type { ExpandedEntry } from './expansion.ts'
 
 interface PathGoal extends Pick<Check, 'host' | 'is'> {
   readonly entry: ExpandedEntry

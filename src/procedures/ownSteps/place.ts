@@ -6,7 +6,7 @@ import { groupByKey } from '../../plan/collections.ts'
 import type { HostName, Step, StepId } from '../../plan/step.ts'
 import { createBarrierStep } from './barrier.ts'
 import { orderByBatch, type RankHosts } from './batches.ts'
-import type { ExpandedEntry } from './expand.ts'
+import type { ExpandedEntry } from './expansion.ts'
 
 export interface Placement {
   readonly steps: readonly Step[]

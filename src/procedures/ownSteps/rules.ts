@@ -34,13 +34,8 @@ import {
 import { hasExpression } from '../../steps/language/variables.ts'
 import { validateDrain } from './drain.ts'
 import { findingKey } from './duplicateFindings.ts'
-import {
-  getCachedExpressionLanguage,
-  listVarSets,
-  type ExpandedEntry,
-  type Expansion,
-  expandSteps,
-} from './expand.ts'
+import { getCachedExpressionLanguage, listVarSets, expandSteps } from './expand.ts'
+import type { ExpandedEntry, Expansion } from './expansion.ts'
 import { findInactiveFirewalls } from './firewalls.ts'
 import { checkLineConflicts } from './lineConflicts.ts'
 import { findMissingDollarSign, createNameResolver } from './missingDollar.ts'

@@ -2,7 +2,7 @@ import { type Finding, createFinding } from '../../findings/finding.ts'
 import { getProperty, formatJsonValue } from '../../os/text.ts'
 import { isObject } from '../../plan/check.ts'
 import type { Check, Json } from '../../plan/step.ts'
-import type { ExpandedEntry } from './expand.ts'
+import type { ExpandedEntry } from './expansion.ts'
 
 interface Setting {
   readonly subject: string

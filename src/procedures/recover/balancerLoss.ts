@@ -9,7 +9,8 @@ import {
   listServersLeftInCharge,
   readBalancerServerStates,
 } from '../../products/balancer/facts.ts'
-import { listPools, MIGRATED_POOL, type Pool } from '../../products/balancer/pools.ts'
+import type { Pool } from '../../products/balancer/pool.ts'
+import { listPools, MIGRATED_POOL } from '../../products/balancer/pools.ts'
 import {
   getBalancedAddress,
   isBalancedNameDown,

@@ -23,7 +23,7 @@ import {
   asDtrTopology,
 } from '../../products/dtr/queries.ts'
 import { buildRemoveHelperStep } from '../apply/dtr/clear.ts'
-import { createDtrContext } from '../apply/dtr/converge.ts'
+import { createDtrContext } from '../apply/dtr/context.ts'
 import { listDtrQueries, listDtrFindings } from '../apply/dtr/findings.ts'
 import { buildJoinReplicaStep } from '../apply/dtr/join.ts'
 import { withCurrentPort } from '../apply/dtr/login.ts'

@@ -11,8 +11,6 @@ import {
 } from '../inventory/inventory.ts'
 import type { StoredDataPart } from './set.ts'
 
-/** The tags of a backup set. In an encrypted store the file is encrypted, because it names images. */
-export const INVENTORY_FILE = 'inventory.txt'
 /** The assessment of a backup set. The file names no image, and can be read without the key. */
 export const ASSESSMENT_FILE = 'assessment.json'
 /** The files of a set that have failed their last check. Unlike the assessment, this changes with each check. */

@@ -1,5 +1,4 @@
 import type { StorageSettings } from '../dtr/settings.ts'
-import { INVENTORY_FILE } from './assessment.ts'
 import type { ArchiveCriteria } from '../../plan/step.ts'
 import type { DatabaseName } from '../../playbook/stacks.ts'
 import type { BackupSpec, StorageSpec } from '../../playbook/topology.ts'
@@ -183,3 +182,6 @@ export const RENAME_HELP = "give the set's folder a name of letters, digits, '.'
 
 /** Maximum number of data parts that a screen lists in full. Of more, it names those that need attention. */
 export const MAX_NAMED_PARTS = 5
+
+/** The tags of a backup set. In an encrypted store the file is encrypted, because it names images. */
+export const INVENTORY_FILE = 'inventory.txt'

@@ -4,8 +4,8 @@ import { requireStringArg } from '../../os/text.ts'
 import { lookUpAnswer, factQuery, type Fact, type Facts } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import { holdsAddressQuery, networkSurveyQuery } from './addressFacts.ts'
-import type { SharedAddressSpec } from './addressSteps.ts'
 import { keepalivedPaths } from './keepalivedConfig.ts'
+import type { SharedAddressSpec } from './pools.ts'
 
 const ADVICE =
   "allow the address for all balancers at the provider (OpenStack: allowed address pairs), or use the provider's load balancer and delete 'address'"

@@ -3,8 +3,7 @@ import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import { listBalancersCutOffFromSharedIp } from './addressDelivery.ts'
 import { holdsAddressQuery, keepalivedQuery } from './addressFacts.ts'
-import type { SharedAddressSpec } from './addressSteps.ts'
-import type { ManagedSpec } from './pools.ts'
+import type { ManagedSpec, SharedAddressSpec } from './pools.ts'
 
 export function sharedAddressStatus(spec: SharedAddressSpec, facts: Facts): StatusRow {
   const { address, hosts } = spec

@@ -26,9 +26,7 @@ import {
   type NetworkAttachment,
   renderKeepalivedDropIn,
 } from './keepalivedConfig.ts'
-import type { ManagedSpec } from './pools.ts'
-
-export type SharedAddressSpec = ManagedSpec & { readonly address: AddressSpec }
+import type { ManagedSpec, SharedAddressSpec } from './pools.ts'
 
 export function hasSharedAddress(spec: Topology['loadBalancer']): spec is SharedAddressSpec {
   return spec !== undefined && spec.kind !== 'external' && spec.address !== undefined

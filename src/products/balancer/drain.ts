@@ -10,14 +10,8 @@ import {
   buildAddOrRemoveServerOp,
 } from './facts.ts'
 import { activateConfigOps } from './managed.ts'
-import {
-  type ExternalSpec,
-  isMainPool,
-  type ManagedSpec,
-  type Pool,
-  listPools,
-  type Server,
-} from './pools.ts'
+import type { Pool, Server } from './pool.ts'
+import { type ExternalSpec, isMainPool, type ManagedSpec, listPools } from './pools.ts'
 import type { RuntimeApi } from './program.ts'
 import { findRuntimeApi, balancerPrograms } from './programs.ts'
 import { configLoadedChecks, renderBalancerConfig } from './renderConfig.ts'

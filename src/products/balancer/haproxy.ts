@@ -1,5 +1,6 @@
 import { exit } from '../../os/exit.ts'
-import type { Exit, Fact } from '../../plan/fact.ts'
+import type { Exit } from '../../plan/exit.ts'
+import type { Fact } from '../../plan/fact.ts'
 import { haproxyActivate } from './activation.ts'
 import { renderHaproxyConfig, haproxyPaths, renderHaproxyStatusFrontend } from './haproxyConfig.ts'
 import { findLineRejectedByHaproxy } from './haproxyReleases.ts'

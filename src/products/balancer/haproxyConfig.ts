@@ -1,6 +1,7 @@
 import { digest } from '../../plan/canonical.ts'
 import { nginxPaths } from './nginxConfig.ts'
-import { formatEndpoint, type HealthCheck, isMainPool, type Pool } from './pools.ts'
+import type { HealthCheck, Pool } from './pool.ts'
+import { formatEndpoint, isMainPool } from './pools.ts'
 
 /** HAProxy's file paths. The folder of the socket and state file exists in Debian's and Red Hat's packages, and survives a reboot. */
 export const haproxyPaths = {

@@ -14,7 +14,8 @@ import {
   listServersLeftInCharge,
   serversInStateCheck,
 } from './facts.ts'
-import { type ManagedSpec, type Pool, listPools } from './pools.ts'
+import type { Pool } from './pool.ts'
+import { type ManagedSpec, listPools } from './pools.ts'
 import type { RuntimeApi } from './program.ts'
 import { balancerPrograms, programNames } from './programs.ts'
 import { configLoadedChecks, type RenderedConfig, renderBalancerConfig } from './renderConfig.ts'

@@ -1,5 +1,6 @@
 import { exit } from '../../os/exit.ts'
-import type { Exit, Fact } from '../../plan/fact.ts'
+import type { Exit } from '../../plan/exit.ts'
+import type { Fact } from '../../plan/fact.ts'
 import { nginxActivate } from './activation.ts'
 import { isDnsName, renderNginxConfig, nginxPaths } from './nginxConfig.ts'
 import { nameFiles } from './nginxNames.ts'

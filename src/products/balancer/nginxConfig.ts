@@ -1,6 +1,7 @@
 import { digest } from '../../plan/canonical.ts'
 import type { HostName } from '../../plan/step.ts'
-import { formatEndpoint, type Pool } from './pools.ts'
+import type { Pool } from './pool.ts'
+import { formatEndpoint } from './pools.ts'
 
 /** NGINX's file paths, and the loopback port that reports which configuration is loaded. */
 export const nginxPaths = {

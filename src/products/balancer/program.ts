@@ -1,6 +1,7 @@
-import type { Exit, Fact } from '../../plan/fact.ts'
+import type { Exit } from '../../plan/exit.ts'
+import type { Fact } from '../../plan/fact.ts'
 import type { HostName, Op } from '../../plan/step.ts'
-import type { Pool } from './pools.ts'
+import type { Pool } from './pool.ts'
 
 /** State of a server as the balancer reports it. 'none' means that the server has no health check. */
 export type ServerState = 'up' | 'down' | 'drain' | 'maint' | 'none'

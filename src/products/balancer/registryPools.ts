@@ -1,6 +1,6 @@
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import type { Pool } from './pools.ts'
+import type { Pool } from './pool.ts'
 
 export interface Endpoint {
   readonly port: number

@@ -1,5 +1,5 @@
 import { getProperty, parseJson } from '../../os/text.ts'
-import type { Exit } from '../../plan/fact.ts'
+import type { Exit } from '../../plan/exit.ts'
 import type { HttpResponse, Shortcut } from '../../plan/shortcut.ts'
 import type { Json } from '../../plan/step.ts'
 

@@ -7,7 +7,8 @@ import {
   requireStringArg,
   stringOrEmpty,
 } from '../../os/text.ts'
-import { factQuery, type Exit, type Fact } from '../../plan/fact.ts'
+import type { Exit } from '../../plan/exit.ts'
+import { factQuery, type Fact } from '../../plan/fact.ts'
 import type { HostName, Json, Value, Check } from '../../plan/step.ts'
 import { WAKE_ON_NODE_EVENT, getNestedField } from './engineApi.ts'
 import { isNotSwarmManager, isObjectMissing } from '../dockerMessages.ts'

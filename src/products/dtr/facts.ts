@@ -11,7 +11,8 @@ import {
   stringOrEmpty,
 } from '../../os/text.ts'
 import { isObject } from '../../plan/check.ts'
-import type { Exit, Fact } from '../../plan/fact.ts'
+import type { Exit } from '../../plan/exit.ts'
+import type { Fact } from '../../plan/fact.ts'
 import type { Json, Value } from '../../plan/step.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'
 import { curlLoginConfig } from '../curlLogin.ts'

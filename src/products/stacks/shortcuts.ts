@@ -1,7 +1,7 @@
 // The queries about many stacks share one `curl`. Each shortcut prints what its script in `scripts.ts` would have printed.
 import { createHash } from 'node:crypto'
 import { getProperty, parseJson, stringOrEmpty } from '../../os/text.ts'
-import type { Exit } from '../../plan/fact.ts'
+import type { Exit } from '../../plan/exit.ts'
 import type { HttpResponse, Shortcut } from '../../plan/shortcut.ts'
 import { UNDO_RECORD_FUNCTIONS } from '../../steps/kinds/undoRecord.ts'
 import { filterParameter } from '../docker/engineApi.ts'

@@ -7,7 +7,8 @@ import {
   requirePasswordSecretArg,
   requireStringArg,
 } from '../../os/text.ts'
-import { factKey, factQuery, type Exit, type Fact } from '../../plan/fact.ts'
+import type { Exit } from '../../plan/exit.ts'
+import { factKey, factQuery, type Fact } from '../../plan/fact.ts'
 import { parseCidr, formatCidr } from '../../plan/ip.ts'
 import type { HostName, Json, Value } from '../../plan/step.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'

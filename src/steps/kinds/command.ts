@@ -3,7 +3,8 @@ import { isObject } from '../../plan/check.ts'
 import { mapValues } from '../../plan/collections.ts'
 import { findAccessedPaths, runsUnrecognizedProgram } from '../../plan/commandPaths.ts'
 import { listStepCommands, commandText } from '../../plan/effects.ts'
-import type { Exit, Fact } from '../../plan/fact.ts'
+import type { Exit } from '../../plan/exit.ts'
+import type { Fact } from '../../plan/fact.ts'
 import {
   buildOpToClearPendingHandler,
   markerAbsentCheck,

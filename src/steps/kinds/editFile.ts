@@ -7,7 +7,8 @@ import {
   type CommandSimulator,
 } from '../../os/scriptCall.ts'
 import { getProperty, requireStringArg } from '../../os/text.ts'
-import type { Exit, Fact } from '../../plan/fact.ts'
+import type { Exit } from '../../plan/exit.ts'
+import type { Fact } from '../../plan/fact.ts'
 import type { Json } from '../../plan/step.ts'
 import type { EditSpec } from '../../playbook/steps.ts'
 import type { KeyPath } from '../errors.ts'

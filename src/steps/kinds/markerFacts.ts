@@ -1,6 +1,7 @@
 import { exit } from '../../os/exit.ts'
 import { createScriptProbe, parseScriptCall } from '../../os/scriptCall.ts'
-import type { Exit, Fact } from '../../plan/fact.ts'
+import type { Exit } from '../../plan/exit.ts'
+import type { Fact } from '../../plan/fact.ts'
 import {
   REBOOT_MARKER_FOLDER,
   CLEAR_MARKERS_SCRIPT_NAME,

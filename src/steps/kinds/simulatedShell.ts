@@ -1,7 +1,7 @@
 import { getOsState } from '../../os/bareHost.ts'
 import { exit } from '../../os/exit.ts'
 import type { CommandSimulator } from '../../os/scriptCall.ts'
-import type { Exit } from '../../plan/fact.ts'
+import type { Exit } from '../../plan/exit.ts'
 
 /** Simulates a few common programs in user-written commands, with `&&`, `;`, `>` and `>>` between them. */
 export const simulateUserCommand: CommandSimulator = ({ argv, env, stdin }, host, simulation) => {

@@ -1,5 +1,5 @@
+import type { Exit } from '../../plan/exit.ts'
 import { listAcceptedExitCodes, unwrapCommand } from '../../plan/wrapped.ts'
-import type { Exit } from '../../plan/fact.ts'
 import type { CommandModel } from '../../twin/simulation.ts'
 
 export const simulateWrappedCommand: CommandModel = (line, _host, _simulation, within) => {

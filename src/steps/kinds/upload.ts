@@ -1,5 +1,5 @@
 import { scriptOp } from '../../os/scriptCall.ts'
-import type { LocalFile } from '../../playbook/topology.ts'
+import type { LocalFile } from '../../playbook/localFile.ts'
 import type { KeyPath } from '../errors.ts'
 import {
   validateFilePath,

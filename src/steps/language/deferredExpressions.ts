@@ -3,10 +3,7 @@ import { isObject } from '../../plan/check.ts'
 import type { Json } from '../../plan/step.ts'
 import { type Data, isKnownOnlyAtRunTime, isList, isDeferred, type DataMap, DeferredValue } from './data.ts'
 import { StepError } from '../errors.ts'
-import type { Scope } from './scope.ts'
-
-/** A step's `when` condition that can be evaluated only during the run. `seen` holds the variables that it reads. */
-export type DeferredCondition = { readonly when: string; readonly seen: { readonly [name: string]: Json } }
+import type { Scope, DeferredCondition } from './scope.ts'
 
 /**
  * The names that an expression reads: variables, entries of `facts:` and top-level identifiers.

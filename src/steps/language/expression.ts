@@ -13,11 +13,10 @@ import {
 import { MissingValueError, StepError, UndecidedError } from '../errors.ts'
 import {
   resolveRuntimeReference,
-  type DeferredCondition,
   findExpressionInputsKnownOnlyAtRunTime,
   snapshotInputs,
 } from './deferredExpressions.ts'
-import { HOST_TYPES, MACHINE_TYPES, type Scope } from './scope.ts'
+import { HOST_TYPES, MACHINE_TYPES, type Scope, type DeferredCondition } from './scope.ts'
 import { listFailedInputs } from './failedInputs.ts'
 import { registerFunctions } from './functions.ts'
 import { getLoadedInterpreter } from './interpreters.ts'

@@ -10,10 +10,9 @@ import {
   DeferredValue,
   abbreviateSource,
 } from './data.ts'
-import type { DeferredCondition } from './deferredExpressions.ts'
 import type { ExpressionLanguage } from './expression.ts'
 import { StepError, type KeyPath } from '../errors.ts'
-import type { Scope } from './scope.ts'
+import type { Scope, DeferredCondition } from './scope.ts'
 import { requireSizeWithinLimit } from './size.ts'
 
 /** A piece of a string: literal text, or an expression between `${{` and `}}`. */

@@ -3,9 +3,8 @@ import { isObject } from '../../plan/check.ts'
 import type { Fact } from '../../plan/fact.ts'
 import type { FactRef, Json, Step, Value } from '../../plan/step.ts'
 import { CONDITION_FACT, LATER_FACT } from './data.ts'
-import type { DeferredCondition } from './deferredExpressions.ts'
 import { getUntypedLanguage } from './expression.ts'
-import type { Scope } from './scope.ts'
+import type { Scope, DeferredCondition } from './scope.ts'
 
 type RuntimeReference = Extract<Value, { readonly fact: FactRef }>
 

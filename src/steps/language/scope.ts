@@ -3,7 +3,6 @@ import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Host, HostName, Json } from '../../plan/step.ts'
 import type { KeyPath } from '../errors.ts'
 import type { Data, DataMap } from './data.ts'
-import type { DeferredCondition } from './deferredExpressions.ts'
 
 export interface Scope {
   readonly host: HostView
@@ -84,3 +83,6 @@ const FAMILIES = {
 export function toHostView({ name, address, port, user, roles, site }: Host): HostView {
   return { name, address, port, user, roles, ...(site !== undefined && { site }) }
 }
+
+/** A step's `when` condition that can be evaluated only during the run. `seen` holds the variables that it reads. */
+export type DeferredCondition = { readonly when: string; readonly seen: { readonly [name: string]: Json } }

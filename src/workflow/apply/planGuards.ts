@@ -9,7 +9,7 @@ import { parseDurationFlag } from '../../adapters/terminal/seconds.ts'
 import { isPlaceholderCommand, PLACEHOLDER_TAG } from '../../plan/placeholder.ts'
 import { findBackupThatPlanReliesOn } from '../../procedures/backup/backupRequired.ts'
 import { listPendingSteps } from '../../views/overview.ts'
-import type { PlanReport } from '../../views/text.ts'
+import type { PlanReport } from '../../views/planReport.ts'
 import {
   createFreezeExemption,
   listRunsLeftOnFormerHosts,

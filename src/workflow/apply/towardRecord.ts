@@ -1,12 +1,8 @@
 import { usedHosts } from '../../compile/usedHosts.ts'
 import { listInvolvedHosts } from '../../plan/namedHosts.ts'
 import { forecastPlan } from '../../plan/preview.ts'
-import {
-  chooseBaseline,
-  getRecordCopies,
-  type Planned,
-  readHostsAsApplied,
-} from '../survey/appliedPlaybook.ts'
+import { chooseBaseline, type Planned, readHostsAsApplied } from '../survey/appliedPlaybook.ts'
+import { getRecordCopies } from '../survey/checkRecord.ts'
 import type { ValidPlaybook } from '../survey/load.ts'
 import type { HostsRead, Purpose } from '../survey/readHosts.ts'
 

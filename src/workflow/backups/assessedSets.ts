@@ -11,8 +11,8 @@ import {
   assessInventory,
   type Assessment,
   hasKeptTags,
-  INVENTORY_FILE,
 } from '../../products/backupSets/assessment.ts'
+import { INVENTORY_FILE } from '../../products/backupSets/set.ts'
 import {
   compareInventories,
   type Inventory,

@@ -4,7 +4,7 @@ import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { formatBytes } from '../../plan/size.ts'
 import { listPendingSteps } from '../../views/overview.ts'
-import type { PlanReport } from '../../views/text.ts'
+import type { PlanReport } from '../../views/planReport.ts'
 import type { ValidPlaybook } from '../survey/load.ts'
 import { hashFile } from './archive.ts'
 

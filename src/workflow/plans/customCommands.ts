@@ -1,7 +1,7 @@
-import type { CommandLine } from '../../hosts/session.ts'
+import type { CommandLine } from '../../hosts/commandLine.ts'
 import { getProperty } from '../../os/text.ts'
 import { listStepCommands } from '../../plan/effects.ts'
-import type { Exit } from '../../plan/fact.ts'
+import type { Exit } from '../../plan/exit.ts'
 import type { Plan, Step, Value } from '../../plan/step.ts'
 import type { Simulation, CommandModel } from '../../twin/simulation.ts'
 

@@ -7,13 +7,14 @@ import type { Event } from '../../run/event.ts'
 import { sanitizeEvent } from '../../views/clean.ts'
 import { createJsonLinesView } from '../../views/jsonlines.ts'
 import { createLogView } from '../../views/lines.ts'
+import type { PlanReport } from '../../views/planReport.ts'
 import { createShortLogView } from '../../views/shortLog.ts'
-import { type PlanReport, renderPlanHeader, renderPlanText } from '../../views/text.ts'
+import { renderPlanHeader, renderPlanText } from '../../views/text.ts'
 import type { View } from '../../views/view.ts'
 import { withHangHints } from './hangHints.ts'
+import type { JournaledRun } from './job.ts'
 import { listOpenCommands } from './openCommands.ts'
 import { formatRunArgument } from './runFolder.ts'
-import type { JournaledRun } from './runJournaled.ts'
 
 /** Progress display of a run. Errors while showing progress are caught, so that a broken view cannot affect the run. */
 export interface Display {

@@ -2,16 +2,13 @@ import { dirname } from 'node:path'
 import { stripVTControlCharacters } from 'node:util'
 import { listSecretReferences } from '../../adapters/secrets/secrets.ts'
 import { exitCodeOfRun, exits, Quit } from '../../adapters/terminal/exit.ts'
-import type { Io } from '../../adapters/terminal/io.ts'
-import type { OutputKind, OnFailure } from '../../adapters/terminal/options.ts'
 import { exitNow, type Interrupt, emitSigint, handleInterrupts } from '../../adapters/terminal/signals.ts'
 import { localUserName } from '../../hosts/login/localUser.ts'
 import { getOrCompute } from '../../plan/cached.ts'
-import type { Facts } from '../../plan/fact.ts'
 import { forecastPlan } from '../../plan/preview.ts'
 import { computeQuorumMargins } from '../../plan/quorum.ts'
 import { uniqueQueries } from '../../plan/refs.ts'
-import type { FactRef, Plan, Step } from '../../plan/step.ts'
+import type { Step } from '../../plan/step.ts'
 import { listUrlPasswords } from '../../plan/urlPasswords.ts'
 import { printsResult } from '../../procedures/catalog/describeStep.ts'
 import { findHintForErrorOutput } from '../../products/errorHints.ts'
@@ -24,70 +21,22 @@ import {
   syncJournalBeforeImageCopies,
   syncJournalBeforeUploads,
 } from '../../run/intentFirst.ts'
-import { type Journal, openJournal, type JournalContents, JournalWriteError } from '../../run/journal.ts'
-import type { LeaseSnapshot } from '../../run/lease.ts'
+import { type Journal, openJournal, JournalWriteError } from '../../run/journal.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
 import { findWarningCode } from '../../run/outputLines.ts'
 import { isWaitOnlyStep } from '../../run/waitFor.ts'
 import { type Redact, withOutputWithheld } from '../../run/redact.ts'
-import type { Sessions, World } from '../../run/world.ts'
+import type { World } from '../../run/world.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { getFailureOutputTail } from '../../views/failure.ts'
 import { buildFailureAnnotations, renderRunSummary, type RunReport } from '../../views/summary.ts'
-import type { PlanReport } from '../../views/text.ts'
 import { describeCleanup } from './describeCleanup.ts'
 import { type Display, openDisplay } from './display.ts'
 import { formatInDoubtAdvice } from './inDoubt.ts'
+import type { JournaledRun } from './job.ts'
 import { identifyLocalUserAndProcess } from './lock.ts'
 import { mayHaveStepsStillRunning } from './openCommands.ts'
-import { type RunFolder, formatRunArgument } from './runFolder.ts'
-
-export interface JournaledRun {
-  readonly plan: Plan
-  readonly at: RunFolder
-  readonly past?: JournalContents
-  readonly observed: {
-    readonly facts: Facts
-    readonly refs: readonly FactRef[]
-    /** The state of the hosts' locks when the hosts were read for planning. */
-    readonly before?: LeaseSnapshot
-  }
-  readonly world: World
-  readonly sessions: Sessions
-  readonly output: OutputKind
-  readonly verbose?: boolean
-  /** The plan report that the user was shown before the run. Absent for a resumed run. */
-  readonly report?: PlanReport
-  readonly parallel: number
-  /** Sends steps to a host one at a time instead of in batches. */
-  readonly oneByOne?: boolean
-  /** Commands to suggest after the run: `done` on success, `resume` otherwise. */
-  readonly next: {
-    readonly done: string | (() => Promise<string>)
-    readonly resume: string
-    /** Returns a command to suggest instead of `resume`, for a failure that a resume would only repeat. */
-    readonly failed?: (run: Run) => Promise<string | undefined>
-    /** Returns lines to print instead of a command, for a failure that is the cluster's and not the run's. */
-    readonly remedy?: (report: RunReport) => Promise<readonly string[] | undefined>
-  }
-  readonly io: Io
-  /** The answer to a failed step. With 'rollback', the hosts stay locked until the rollback has run. */
-  readonly onFailure?: OnFailure
-  /** The operator's decision (`--assume`) on whether a step with an unknown outcome has completed. */
-  readonly assume?: { readonly step: string; readonly done: boolean }
-  /** For a resumed run: the hosts that have neither rebooted nor been locked by another run since the interruption. */
-  readonly continued?: ReadonlySet<string>
-  /** Keeps the host locks alive. Absent if the plan changes nothing and therefore needs no locks. */
-  readonly guard?: LeaseHooks
-}
-
-/** Callbacks that renew a run's host locks and copy its journal to the hosts. */
-export interface LeaseHooks {
-  /** Renews the host locks. If the lock on a host was lost, returns that host's name. */
-  readonly renewLocks: () => Promise<string | undefined>
-  /** Copies a journal record to the hosts. `isIntent` is true if the record announces a command that is about to be sent. */
-  readonly replicateRecord: (record: Uint8Array, isIntent: boolean) => void
-}
+import { formatRunArgument } from './runFolder.ts'
 
 /** Host locks are renewed this often, which is frequent enough for a lock to survive one lost renewal. */
 const HEARTBEAT_MS = 20_000

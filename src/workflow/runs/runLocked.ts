@@ -25,6 +25,7 @@ import { readFactsFromHosts } from '../../run/observe.ts'
 import { createJournalReplicator, type JournalReplica, chooseJournalCopyHosts } from '../../run/replicate.ts'
 import { requireReachable } from '../survey/readHosts.ts'
 import { reportSlowHostsDuring } from '../survey/slowHosts.ts'
+import type { JournaledRun } from './job.ts'
 import { type LockedHosts, lockHosts, unlockHosts } from './lock.ts'
 import { mayHaveStepsStillRunning } from './openCommands.ts'
 import {
@@ -37,7 +38,7 @@ import {
   type RunFolder,
   formatRunArgument,
 } from './runFolder.ts'
-import { type JournaledRun, runPlanWithJournal } from './runJournaled.ts'
+import { runPlanWithJournal } from './runJournaled.ts'
 import { requireNoRunningCommands, requireUnknownStepOutcome } from './runningCommands.ts'
 import { areAllFactsHostLocalOrEmpty } from './stableFacts.ts'
 import { createRecordUpdater, type Recording, type UpdateRecord } from './updateRecord.ts'

@@ -25,7 +25,8 @@ import {
   type StatusReport,
 } from '../../views/status.ts'
 import type { TryNewPlan } from '../runs/outdated.ts'
-import { chooseBaseline, getRecordCopies } from '../survey/appliedPlaybook.ts'
+import { chooseBaseline } from '../survey/appliedPlaybook.ts'
+import { getRecordCopies } from '../survey/checkRecord.ts'
 import { adviseOnCluster } from './advice.ts'
 import { inspectClusterWithoutUnappliedEdits } from './asApplied.ts'
 import { findCauses } from './causes.ts'

@@ -26,7 +26,7 @@ import {
 import { renderDiagnostics } from '../../playbook/renderDiagnostics.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { checkPlaybookRules } from '../../procedures/catalog/rules.ts'
-import type { PlacedFinding } from '../../views/text.ts'
+import type { PlacedFinding } from '../../views/planReport.ts'
 import { checkCustomCertificates } from './certificates.ts'
 import { nameSelectingFlags, parseWithoutFlag } from './excludeHosts.ts'
 import { parseOnlyFlag } from './onlyFlag.ts'

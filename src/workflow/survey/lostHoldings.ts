@@ -8,8 +8,8 @@ import type { Facts } from '../../plan/fact.ts'
 import { adviseOtherNode } from '../../procedures/apply/volumes/otherNode.ts'
 import type { Connection } from './hostSessions.ts'
 import type { ValidPlaybook } from './load.ts'
-import { listSets, type Restorable, withLossFindings, withoutDamagedWayBack } from './restorable.ts'
-import type { Survey } from './survey.ts'
+import { listSets, withLossFindings, withoutDamagedWayBack } from './restorable.ts'
+import type { Survey, Restorable } from './survey.ts'
 
 /** Names each volume and service whose data is missing, and is in a backup. Only a loss that was seen refuses the plan. */
 export async function addLostHoldings(

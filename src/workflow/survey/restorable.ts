@@ -38,15 +38,7 @@ import { StoreError } from '../../run/store.ts'
 import type { Connection } from './hostSessions.ts'
 import { readMissingFacts } from './knownLoss.ts'
 import type { ValidPlaybook } from './load.ts'
-import type { Survey } from './survey.ts'
-
-/** The state of data that is missing on the hosts, with the finding that reports it. */
-export interface Restorable {
-  readonly finding: Finding
-  readonly data: DataState
-  /** The set that has the data. */
-  readonly source?: SetSummary
-}
+import type { Survey, Restorable } from './survey.ts'
 
 /** Returns advice to restore a backup if the plan would install an empty cluster or registry whose data is in a backup. */
 async function findRestorable(

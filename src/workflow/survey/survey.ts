@@ -1,5 +1,7 @@
+import type { SetSummary } from '../../adapters/stores/sets.ts'
 import { compileSteps, completePlan, collectFindings, listRequiredFacts } from '../../compile/compile.ts'
 import type { Product } from '../../compile/product.ts'
+import type { DataState } from '../../diagnosis/diagnosis.ts'
 import type { Finding } from '../../findings/finding.ts'
 import type { LeaseStatus } from '../../hosts/agent/lease.ts'
 import type { Unreachable } from '../../hosts/session.ts'
@@ -10,7 +12,6 @@ import type { LeaseSnapshot } from '../../run/lease.ts'
 import { type Observed, readFactsFromHosts } from '../../run/observe.ts'
 import type { Sessions, World } from '../../run/world.ts'
 import type { KnownLoss } from './knownLoss.ts'
-import type { Restorable } from './restorable.ts'
 
 /** A plan together with the facts that it was compiled from. */
 export interface Survey {
@@ -130,4 +131,12 @@ export function planForEmptyHosts(
     facts = extended
   }
   throw new Error(`the plan still needs more facts after ${MAX_ROUNDS} rounds of queries`)
+}
+
+/** The state of data that is missing on the hosts, with the finding that reports it. */
+export interface Restorable {
+  readonly finding: Finding
+  readonly data: DataState
+  /** The set that has the data. */
+  readonly source?: SetSummary
 }

@@ -1,6 +1,7 @@
 import { Readable } from 'node:stream'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { type CommandLine, type Connect, Unreachable } from '../../../src/hosts/session.ts'
+import type { CommandLine } from '../../../src/hosts/commandLine.ts'
+import { type Connect, Unreachable } from '../../../src/hosts/session.ts'
 import { exit } from '../../../src/os/exit.ts'
 import { createVirtualClock } from '../../../src/twin/clock.ts'
 import { connectTwin } from '../../../src/twin/connect.ts'

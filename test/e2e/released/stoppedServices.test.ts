@@ -1,9 +1,9 @@
 import { expect, it, onTestFinished } from 'vitest'
+import type { CommandLine } from '../../../src/hosts/commandLine.ts'
 import { findService } from '../../../src/models/serviceRequests.ts'
 import { stacksModel } from '../../../src/models/stacks.ts'
 import { getSwarms } from '../../../src/models/state/docker.ts'
 import { volumesModel } from '../../../src/models/volumes.ts'
-import type { CommandLine } from '../../../src/hosts/session.ts'
 import { findPin } from '../../../src/products/stacks/pin.ts'
 import { operateInstalled } from '../cli/operated.ts'
 

@@ -1,5 +1,6 @@
-import type { CommandLine, ProbeOptions, Session } from '../../../src/hosts/session.ts'
-import type { Exit } from '../../../src/plan/fact.ts'
+import type { CommandLine } from '../../../src/hosts/commandLine.ts'
+import type { ProbeOptions, Session } from '../../../src/hosts/session.ts'
+import type { Exit } from '../../../src/plan/exit.ts'
 
 /**
  * A session for one case that runs the same commands with a third of the processes. Commands run without a supervising job

@@ -1,6 +1,7 @@
+import type { CommandLine } from '../../../src/hosts/commandLine.ts'
+import type { Exit } from '../../../src/plan/exit.ts'
 import type { Host } from '../../../src/plan/step.ts'
-import type { Exit } from '../../../src/plan/fact.ts'
-import type { Connect, CommandLine } from '../../../src/hosts/session.ts'
+import type { Connect } from '../../../src/hosts/session.ts'
 
 export interface Toy {
   readonly connect: Connect

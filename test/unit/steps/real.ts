@@ -1,5 +1,6 @@
 import { spawnSync } from 'node:child_process'
-import type { Exit, Fact } from '../../../src/plan/fact.ts'
+import type { Exit } from '../../../src/plan/exit.ts'
+import type { Fact } from '../../../src/plan/fact.ts'
 import type { Command, Json } from '../../../src/plan/step.ts'
 
 /** Runs a command on this machine, as a host would. */

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import type { ExecOptions, CommandLine, Session } from '../../../src/hosts/session.ts'
+import type { CommandLine } from '../../../src/hosts/commandLine.ts'
+import type { ExecOptions, Session } from '../../../src/hosts/session.ts'
 import { Unreachable } from '../../../src/hosts/session.ts'
 import { type VirtualClock, createVirtualClock } from '../../../src/twin/clock.ts'
 import { connectTwin, type TwinOptions } from '../../../src/twin/connect.ts'

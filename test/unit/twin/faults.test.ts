@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import type { CommandLine, Session } from '../../../src/hosts/session.ts'
+import type { CommandLine } from '../../../src/hosts/commandLine.ts'
+import type { Session } from '../../../src/hosts/session.ts'
 import { Unreachable } from '../../../src/hosts/session.ts'
 import {
   type CallCounter,

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import type { Exit } from '../../../src/plan/fact.ts'
 import type { Session } from '../../../src/hosts/session.ts'
+import type { Exit } from '../../../src/plan/exit.ts'
 import { injectTimeout } from '../../../src/twin/timeouts.ts'
 import { simulateRun } from '../../../src/twin/play.ts'
 import { random } from '../../simulation/faults/random.ts'

@@ -1,4 +1,5 @@
 import { beforeAll, expect, it } from 'vitest'
+import type { PlanReport } from '../../../src/views/planReport.ts'
 import { facts as questions } from '../steps/toy.ts'
 import { converting } from '../steps/converting.ts'
 import { loadStepTools } from '../../../src/steps/language/interpreters.ts'
@@ -12,7 +13,7 @@ import { renderPlanJunit } from '../../../src/views/junit.ts'
 import { renderPlanMarkdown } from '../../../src/views/markdown.ts'
 import { renderPrintableRunbook } from '../../../src/views/printableRunbook.ts'
 import { renderPlanSarif } from '../../../src/views/sarif.ts'
-import { renderPlanText, type PlanReport } from '../../../src/views/text.ts'
+import { renderPlanText } from '../../../src/views/text.ts'
 
 beforeAll(loadStepTools)
 

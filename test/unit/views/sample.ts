@@ -4,7 +4,7 @@ import { forecastPlan } from '../../../src/plan/preview.ts'
 import type { Check, Host, Plan, Step } from '../../../src/plan/step.ts'
 import type { Event, Failure } from '../../../src/run/event.ts'
 import { applyEvent, createRunState, type Run } from '../../../src/run/fold.ts'
-import type { PlanReport } from '../../../src/views/text.ts'
+import type { PlanReport } from '../../../src/views/planReport.ts'
 
 /** A small plan of no product: three nodes that vote, one after another, and a gate before them. */
 

@@ -16,11 +16,10 @@ import {
 import {
   listFrontends,
   mapBalancersToNetworkAddresses,
-  type SharedAddressSpec,
   hasSharedAddress,
 } from '../../../products/balancer/addressSteps.ts'
 import { listFormerBalancers } from '../../../products/balancer/formerBalancers.ts'
-import type { ManagedSpec } from '../../../products/balancer/pools.ts'
+import type { ManagedSpec, SharedAddressSpec } from '../../../products/balancer/pools.ts'
 const path = ['loadBalancer', 'address']
 
 export function checkSharedAddress(topology: Topology, spec: ManagedSpec, facts: Facts): readonly Finding[] {

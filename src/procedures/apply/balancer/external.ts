@@ -2,13 +2,8 @@ import type { Context } from '../../../compile/product.ts'
 import { stepDefaults } from '../../../os/steps.ts'
 import type { Step } from '../../../plan/step.ts'
 import { buildMemberListedCheck, buildAddOrRemoveServerOp } from '../../../products/balancer/facts.ts'
-import {
-  type ExternalSpec,
-  isMainPool,
-  type Pool,
-  listPools,
-  type Server,
-} from '../../../products/balancer/pools.ts'
+import type { Pool, Server } from '../../../products/balancer/pool.ts'
+import { type ExternalSpec, isMainPool, listPools } from '../../../products/balancer/pools.ts'
 
 export function planExternalBalancer(context: Context, spec: ExternalSpec): readonly Step[] {
   return listPools(context.topology)

@@ -20,7 +20,7 @@ import {
 } from '../../../products/dtr/queries.ts'
 import { storageMarkersQuery } from '../../../products/storage/facts.ts'
 import { toDirectlyAccessibleStorage } from '../../../products/storage/target.ts'
-import { createDtrContext, withTargetVersion } from './converge.ts'
+import { createDtrContext, withTargetVersion } from './context.ts'
 import { buildPullInstallerImageOp } from './preconditions.ts'
 import { buildSteeredReconfigureOps, reconfigureStepDefaults } from './reconfigure.ts'
 import { leadsToOtherUcp, willChangeCertificate } from './weakPoint.ts'

@@ -2,7 +2,7 @@ import type { Step, StepId } from '../../../plan/step.ts'
 import type { ReplicaSpec } from '../../../playbook/topology.ts'
 import { dtrHelperContainerQuery } from '../../../products/dtr/queries.ts'
 import { removeHelperScript } from '../../../products/dtr/scripts.ts'
-import type { DtrContext } from './converge.ts'
+import type { DtrContext } from './context.ts'
 import { BOOTSTRAPPER_LANE, DTR_SECTION } from './preconditions.ts'
 
 /** Removes the stopped helper container of DTR's installer, whose name would block the installer's next run. */

@@ -7,7 +7,7 @@ import {
   buildReplicaUpChecks,
 } from '../../../products/dtr/queries.ts'
 import { registrationQuery } from '../../../products/dtr/registration.ts'
-import { type DtrContext, buildReplicaUpChecksAllowingUpgrade } from './converge.ts'
+import { type DtrContext, buildReplicaUpChecksAllowingUpgrade } from './context.ts'
 import {
   buildPullInstallerImageOp,
   buildNodeReadyCheck,

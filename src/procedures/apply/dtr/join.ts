@@ -21,7 +21,7 @@ import {
 } from '../../../products/dtr/queries.ts'
 import { removeFailedJoinScript, removeIfMemberScript } from '../../../products/dtr/scripts.ts'
 import { buildBackInLoadBalancerChecks } from '../../upgrade/inService.ts'
-import { type DtrContext, buildReplicaUpChecksAllowingUpgrade } from './converge.ts'
+import { type DtrContext, buildReplicaUpChecksAllowingUpgrade } from './context.ts'
 import {
   buildPullInstallerImageOp,
   buildNodeReadyCheck,

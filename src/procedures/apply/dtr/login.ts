@@ -23,7 +23,7 @@ import {
   preferBalancedUrlScript,
   unlessLoginWorksScript,
 } from '../../../products/dtr/scripts.ts'
-import type { DtrContext } from './converge.ts'
+import type { DtrContext } from './context.ts'
 import {
   buildPullInstallerImageOp,
   listInstallerPreconditions,

@@ -11,7 +11,7 @@ import {
 import { apiScript, awaitStableHealthScript } from '../../../products/dtr/scripts.ts'
 import { buildStorageLocationSettings, publicStorageSettings } from '../../../products/dtr/storageLocation.ts'
 import { isSameStorageLocation } from './changes.ts'
-import type { DtrContext } from './converge.ts'
+import type { DtrContext } from './context.ts'
 import { DTR_SECTION } from './preconditions.ts'
 
 type ObjectStorage = Exclude<StorageSpec, { kind: 'local' | 'path' | 'nfs' }>

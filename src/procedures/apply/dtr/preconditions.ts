@@ -5,7 +5,7 @@ import { dtrHelperContainerQuery } from '../../../products/dtr/queries.ts'
 import { pullImageScript } from '../../../products/dtr/scripts.ts'
 import { buildNodeByNameCheck } from '../../../products/swarm/checks.ts'
 import { buildUcpHealthyCheck, buildAdminSchedulingCheck } from '../../../products/ucp/cluster.ts'
-import type { DtrContext } from './converge.ts'
+import type { DtrContext } from './context.ts'
 
 export const DTR_SECTION = 'Registry'
 /** Name of the queue ("lane") that runs DTR's installer steps one at a time, since they all use the same container name. */

@@ -23,7 +23,7 @@ import {
 } from '../../../products/dtr/queries.ts'
 import { buildBackInLoadBalancerChecks, waitForPeers } from '../../upgrade/inService.ts'
 import { externalHostName, canMigrateStorage } from './changes.ts'
-import { type DtrContext, buildReplicaUpChecksAllowingUpgrade, withTargetVersion } from './converge.ts'
+import { type DtrContext, buildReplicaUpChecksAllowingUpgrade, withTargetVersion } from './context.ts'
 import { planStorageSwitch, planRemounts } from './migrate.ts'
 import {
   buildPullInstallerImageOp,

@@ -5,7 +5,7 @@ import { buildReconfigureCommand } from '../../../products/dtr/commands.ts'
 import { interruptedRunQuery } from '../../../products/dtr/queries.ts'
 import { listRegistrationQueries, registrationQuery } from '../../../products/dtr/registration.ts'
 import { finishInstallScript } from '../../../products/dtr/scripts.ts'
-import { type DtrContext, withTargetVersion } from './converge.ts'
+import { type DtrContext, withTargetVersion } from './context.ts'
 import { listInstallerFinishedChecks } from './install.ts'
 import { buildRollingReconfigureOps, reconfigureStepDefaults } from './reconfigure.ts'
 

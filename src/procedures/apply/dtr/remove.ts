@@ -19,7 +19,7 @@ import {
 } from '../../../products/dtr/queries.ts'
 import { assertNotMemberScript } from '../../../products/dtr/scripts.ts'
 import { waitForPeers } from '../../upgrade/inService.ts'
-import type { DtrContext } from './converge.ts'
+import type { DtrContext } from './context.ts'
 import {
   buildPullInstallerImageOp,
   BOOTSTRAPPER_LANE,

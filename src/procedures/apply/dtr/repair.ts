@@ -7,7 +7,7 @@ import {
   buildClusterHealthyCheck,
   buildReplicaUpChecks,
 } from '../../../products/dtr/queries.ts'
-import { type DtrContext, buildReplicaUpChecksAllowingUpgrade } from './converge.ts'
+import { type DtrContext, buildReplicaUpChecksAllowingUpgrade } from './context.ts'
 import { buildReconfigureIfLoginFailsOp, buildMoveLoginsStep } from './login.ts'
 import {
   buildPullInstallerImageOp,

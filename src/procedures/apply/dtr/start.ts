@@ -2,7 +2,7 @@ import type { Step, StepId } from '../../../plan/step.ts'
 import type { ReplicaSpec } from '../../../playbook/topology.ts'
 import { dtrReplicaQuery } from '../../../products/dtr/queries.ts'
 import { startScript } from '../../../products/dtr/scripts.ts'
-import { type DtrContext, buildReplicaUpChecksAllowingUpgrade } from './converge.ts'
+import { type DtrContext, buildReplicaUpChecksAllowingUpgrade } from './context.ts'
 import { BOOTSTRAPPER_LANE, DTR_SECTION } from './preconditions.ts'
 
 export function buildStartReplicaStep(

@@ -12,7 +12,7 @@ import { asDtrTopology, queryUcpManagerUsedForDtrLogins } from '../../../product
 import { buildUcpHealthyCheck } from '../../../products/ucp/cluster.ts'
 import { buildCertificateServedCheck } from '../../../products/ucp/ownCertificate.ts'
 import { buildReplaceCertificateStep } from '../ucp/recertify.ts'
-import { createDtrContext, type DtrContext, withTargetVersion } from './converge.ts'
+import { createDtrContext, type DtrContext, withTargetVersion } from './context.ts'
 import { buildMoveLoginsStep } from './login.ts'
 import { DTR_SECTION } from './preconditions.ts'
 import { reconfigureStepDefaults, buildRollingReconfigureOps, type StepFactory } from './reconfigure.ts'

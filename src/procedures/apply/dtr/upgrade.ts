@@ -18,7 +18,7 @@ import {
 import { withDtrVersion } from '../../../products/dtr/upgradePath.ts'
 import { noSurroundingHops, type SurroundingHops, minorVersionOf } from '../../../products/hops.ts'
 import { buildContentTrustOffCheck } from '../../../products/ucp/trust.ts'
-import type { DtrContext } from './converge.ts'
+import type { DtrContext } from './context.ts'
 import {
   buildPullInstallerImageOp,
   BOOTSTRAPPER_LANE,

@@ -1,6 +1,6 @@
 import type { Step, StepId } from '../../../plan/step.ts'
 import { buildClusterHealthyCheck } from '../../../products/dtr/queries.ts'
-import type { DtrContext } from './converge.ts'
+import type { DtrContext } from './context.ts'
 import { DTR_SECTION } from './preconditions.ts'
 
 /** Builds DTR's last step, which waits until the cluster has exactly the playbook's replicas and all are healthy. */

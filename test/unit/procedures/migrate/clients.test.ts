@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
+import type { Exit } from '../../../../src/plan/exit.ts'
 import { asDtrTopology, type DtrTopology } from '../../../../src/products/dtr/queries.ts'
 import {
   balancerClientsFact,
@@ -10,7 +11,7 @@ import {
   registryClientsFact,
 } from '../../../../src/procedures/migrate/clientFacts.ts'
 import { buildClientReport, buildClientSteps } from '../../../../src/procedures/migrate/clients.ts'
-import type { Exit, Fact } from '../../../../src/plan/fact.ts'
+import type { Fact } from '../../../../src/plan/fact.ts'
 import type { Json } from '../../../../src/plan/step.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import { checkPlaybook } from '../../../../src/workflow/survey/load.ts'

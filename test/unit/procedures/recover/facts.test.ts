@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import type { Exit } from '../../../../src/plan/exit.ts'
 import {
   nodeCountFact,
   buildNodesRemovedCheck,
@@ -6,7 +7,6 @@ import {
 } from '../../../../src/products/docker/forceNewCluster.ts'
 import { lastWriteFact, databaseWorksFact } from '../../../../src/products/dtr/lossFacts.ts'
 import { etcdHealthFact } from '../../../../src/products/ucp/repair.ts'
-import type { Exit } from '../../../../src/plan/fact.ts'
 
 const exit = (code: number, stdout = '', stderr = ''): Exit => ({ code, stdout, stderr })
 

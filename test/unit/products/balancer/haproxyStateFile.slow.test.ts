@@ -3,7 +3,7 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { describe, it, type TestContext } from 'vitest'
-import type { Pool, Server } from '../../../../src/products/balancer/pools.ts'
+import type { Pool, Server } from '../../../../src/products/balancer/pool.ts'
 import { freePort } from '../registry/real.ts'
 import { realHaproxy, whyNoHaproxy } from './realHaproxy.ts'
 

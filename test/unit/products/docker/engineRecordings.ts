@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
-import type { Exit } from '../../../../src/plan/fact.ts'
+import type { Exit } from '../../../../src/plan/exit.ts'
 import type { Json } from '../../../../src/plan/step.ts'
 
 /** What one host said in one state: the engine's API through curl, and Docker's client a moment later. */

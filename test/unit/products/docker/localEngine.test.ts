@@ -2,9 +2,9 @@ import { copyFileSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeEach, describe, expect, it } from 'vitest'
+import type { Exit } from '../../../../src/plan/exit.ts'
 import { engineFact } from '../../../../src/products/docker/facts.ts'
 import { createRemoteSession } from '../../../../src/hosts/protocol/remote.ts'
-import type { Exit } from '../../../../src/plan/fact.ts'
 import { buildSshOptions } from '../../../../src/workflow/survey/sshOptions.ts'
 import { localLink, SHELLS } from '../../hosts/localShell.ts'
 

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
+import type { Exit } from '../../../../src/plan/exit.ts'
 import { errorHints } from '../../../../src/products/errorHints.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
 import { formatPorts } from '../../../../src/products/docker/containerListing.ts'
@@ -9,7 +10,6 @@ import {
   combineHttpQueries,
   splitCurlOutputIntoQueryResults,
 } from '../../../../src/hosts/protocol/httpAnswers.ts'
-import type { Exit } from '../../../../src/plan/fact.ts'
 import type { Json } from '../../../../src/plan/step.ts'
 import { indexFactDefinitions } from '../../../../src/workflow/survey/connect.ts'
 import { listRecordedVersions, readRecording, recordingsFolder, type Scene } from './engineRecordings.ts'

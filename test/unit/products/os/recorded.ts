@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Exit, Fact } from '../../../../src/plan/fact.ts'
+import type { Exit } from '../../../../src/plan/exit.ts'
+import type { Fact } from '../../../../src/plan/fact.ts'
 import type { Json } from '../../../../src/plan/step.ts'
 
 /** A question, how the command behind it really ended, and where that was seen. */

@@ -1,5 +1,6 @@
 import { execFile } from 'node:child_process'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import type { Exit } from '../../../../src/plan/exit.ts'
 import {
   listUpstreamQueries,
   buildMirrorTestPullOps,
@@ -8,7 +9,7 @@ import {
   listUpstreamFindings,
 } from '../../../../src/products/registry/mirror.ts'
 import { checkMirrorLogin } from '../../../../src/products/registry/mirrorRules.ts'
-import { type Exit, factKey } from '../../../../src/plan/fact.ts'
+import { factKey } from '../../../../src/plan/fact.ts'
 import type { Op } from '../../../../src/plan/step.ts'
 import type { RegistrySpec } from '../../../../src/playbook/topology.ts'
 import { RealRegistry } from '../../adapters/imageCopy/real.ts'

@@ -1,4 +1,6 @@
 import { describe, expect, it } from 'vitest'
+import type { CommandLine } from '../../../../src/hosts/commandLine.ts'
+import type { Exit } from '../../../../src/plan/exit.ts'
 import {
   buildWriteCertificateCommand,
   buildGetConfigCommand,
@@ -9,9 +11,7 @@ import { dockerFacts } from '../../../../src/products/docker/facts.ts'
 import { addReleaseImages } from '../../../../src/models/images.ts'
 import { ensureEngineState } from '../../../../src/models/state/docker.ts'
 import { getOsState } from '../../../../src/os/bareHost.ts'
-import type { Exit } from '../../../../src/plan/fact.ts'
 import type { Json } from '../../../../src/plan/step.ts'
-import type { CommandLine } from '../../../../src/hosts/session.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
 import { createBareSimulation } from '../../../../src/os/bareHost.ts'
 import { LOCKED, PASSWORD, products } from './onTwin.ts'

@@ -4,10 +4,11 @@ import { chmodSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync }
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import type { Exit } from '../../../../src/plan/exit.ts'
 import { commandFact } from '../../../../src/steps/kinds/command.ts'
 import { fileFact, pathFact, sameContentFact } from '../../../../src/steps/kinds/paths.ts'
 import { matchesSubset } from '../../../../src/plan/check.ts'
-import type { Exit, Fact } from '../../../../src/plan/fact.ts'
+import type { Fact } from '../../../../src/plan/fact.ts'
 import type { Json } from '../../../../src/plan/step.ts'
 import { classifyCommandResultByGlobs } from '../../../../src/plan/shellCheck.ts'
 

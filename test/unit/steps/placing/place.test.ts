@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import type { ExpandedEntry } from '../../../../src/procedures/ownSteps/expand.ts'
+import type { ExpandedEntry } from '../../../../src/procedures/ownSteps/expansion.ts'
 import { insertPlaybookSteps } from '../../../../src/procedures/ownSteps/place.ts'
 import type { ProductSteps } from '../../../../src/compile/product.ts'
 import { sortByDependencies } from '../../../../src/plan/order.ts'

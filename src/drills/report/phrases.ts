@@ -1,0 +1,38 @@
+import type { Drill } from '../../plan/drill.ts'
+import { formatDuration } from '../../views/layout.ts'
+
+export function formatSeconds(seconds: number | null | undefined): string {
+  if (seconds === null || seconds === undefined) return 'not known'
+  return seconds < 1 ? `${seconds} s` : formatDuration(seconds)
+}
+
+const modeDescriptions: { readonly [mode in Drill['mode']]: string } = {
+  tabletop: 'tabletop: no host was touched',
+  readiness: 'readiness check: nothing was broken',
+  rehearse: 'rehearsal on simulated hosts, in simulated time',
+  isolated: 'functional test on disposable hosts',
+  live: 'full test on the cluster itself',
+}
+
+/** Starts the title of a drill that runs in a sandbox. */
+export const SANDBOX_TITLE_PREFIX = '[sandbox] '
+
+/** Says what a drill ran on. A drill in a sandbox keeps its mode, such as 'live', and is known by its title. */
+export function describeDrillSetting({ mode, title }: Pick<Drill, 'mode' | 'title'>) {
+  const isSimulatedMode = mode === 'rehearse' || mode === 'tabletop'
+  return !isSimulatedMode && title.startsWith(SANDBOX_TITLE_PREFIX)
+    ? { simulated: true, setting: 'practice in a sandbox, on simulated hosts' }
+    : { simulated: isSimulatedMode, setting: modeDescriptions[mode] }
+}
+
+/** Names who noticed a fault. The journal's 'monitor' would be mistaken for the site's alerting. */
+export const nameDetector = (by: string): string => (by === 'monitor' ? "the drill's own polling" : by)
+
+/** Says how to read the figures of a drill with several fault phases. Returns nothing for any other drill. */
+export function explainSeveralFaults(phases: readonly { readonly kind: string }[]): readonly string[] {
+  const count = phases.filter(({ kind }) => kind === 'fault').length
+  if (count < 2) return []
+  return [
+    `the figures and objectives span ${count} fault phases: all count from the first fault. RTO and redundancy include any healthy time between the faults; detection, decision and RPO refer to the first fault. To measure each fault, give it a drill of its own`,
+  ]
+}

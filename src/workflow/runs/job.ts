@@ -1,0 +1,58 @@
+import type { Io } from '../../adapters/terminal/io.ts'
+import type { OutputKind, OnFailure } from '../../adapters/terminal/options.ts'
+import type { Facts } from '../../plan/fact.ts'
+import type { FactRef, Plan } from '../../plan/step.ts'
+import type { Run } from '../../run/fold.ts'
+import type { JournalContents } from '../../run/journal.ts'
+import type { LeaseSnapshot } from '../../run/lease.ts'
+import type { Sessions, World } from '../../run/world.ts'
+import type { PlanReport } from '../../views/planReport.ts'
+import type { RunReport } from '../../views/summary.ts'
+import type { RunFolder } from './runFolder.ts'
+
+export interface JournaledRun {
+  readonly plan: Plan
+  readonly at: RunFolder
+  readonly past?: JournalContents
+  readonly observed: {
+    readonly facts: Facts
+    readonly refs: readonly FactRef[]
+    /** The state of the hosts' locks when the hosts were read for planning. */
+    readonly before?: LeaseSnapshot
+  }
+  readonly world: World
+  readonly sessions: Sessions
+  readonly output: OutputKind
+  readonly verbose?: boolean
+  /** The plan report that the user was shown before the run. Absent for a resumed run. */
+  readonly report?: PlanReport
+  readonly parallel: number
+  /** Sends steps to a host one at a time instead of in batches. */
+  readonly oneByOne?: boolean
+  /** Commands to suggest after the run: `done` on success, `resume` otherwise. */
+  readonly next: {
+    readonly done: string | (() => Promise<string>)
+    readonly resume: string
+    /** Returns a command to suggest instead of `resume`, for a failure that a resume would only repeat. */
+    readonly failed?: (run: Run) => Promise<string | undefined>
+    /** Returns lines to print instead of a command, for a failure that is the cluster's and not the run's. */
+    readonly remedy?: (report: RunReport) => Promise<readonly string[] | undefined>
+  }
+  readonly io: Io
+  /** The answer to a failed step. With 'rollback', the hosts stay locked until the rollback has run. */
+  readonly onFailure?: OnFailure
+  /** The operator's decision (`--assume`) on whether a step with an unknown outcome has completed. */
+  readonly assume?: { readonly step: string; readonly done: boolean }
+  /** For a resumed run: the hosts that have neither rebooted nor been locked by another run since the interruption. */
+  readonly continued?: ReadonlySet<string>
+  /** Keeps the host locks alive. Absent if the plan changes nothing and therefore needs no locks. */
+  readonly guard?: LeaseHooks
+}
+
+/** Callbacks that renew a run's host locks and copy its journal to the hosts. */
+export interface LeaseHooks {
+  /** Renews the host locks. If the lock on a host was lost, returns that host's name. */
+  readonly renewLocks: () => Promise<string | undefined>
+  /** Copies a journal record to the hosts. `isIntent` is true if the record announces a command that is about to be sent. */
+  readonly replicateRecord: (record: Uint8Array, isIntent: boolean) => void
+}
