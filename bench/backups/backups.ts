@@ -1,11 +1,11 @@
-// Backups at size: many stacks, and many sets. Each row is a ratio to the first of `--builds`.
+// Backups at size: many stacks, and many backup sets. Each row is a ratio to the first of `--builds`.
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type Build, listBuilds, nameCacheFolder, readVersion } from '../builds.ts'
 import { say } from '../machine.ts'
 import type { Row, Section } from '../results.ts'
 import { measureCommand } from '../runs.ts'
-import { withManySets } from './manySets.ts'
+import { withManyBackups } from './manySets.ts'
 import { withManyStacks } from './manyStacks.ts'
 import type { Job } from './job.ts'
 
@@ -35,7 +35,7 @@ export async function benchBackups(directory: string, options: BackupsOptions): 
     )
   }
   const otherVersion = builds[1] && readVersion(builds[1])
-  if (options.only?.includes('sets') !== false) await withManySets(directory, measure)
+  if (options.only?.includes('sets') !== false) await withManyBackups(directory, measure)
   if (options.only?.includes('stacks') !== false) await withManyStacks(measure)
   const about = `Many stacks and many sets${otherVersion ? `, as a ratio to the time of ${otherVersion}` : ''}.`
   return { heading: 'Backups', about, rows, invalid: [] }

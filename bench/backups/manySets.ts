@@ -2,14 +2,14 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { stringify } from 'yaml'
 import { startMinio } from '../../test/lab/minio.ts'
-import { listFilesOfSets } from '../../test/support/manySets.ts'
+import { listFilesOfBackups } from '../../test/support/manySets.ts'
 import { say } from '../machine.ts'
 import type { Measure } from './job.ts'
 
 const SETS = 1000
 
 /** Measures `backup list` in a folder, and in MinIO on loopback. */
-export async function withManySets(folder: string, measure: Measure): Promise<void> {
+export async function withManyBackups(folder: string, measure: Measure): Promise<void> {
   const write = (name: string, text: string): void => {
     mkdirSync(dirname(join(folder, name)), { recursive: true })
     writeFileSync(join(folder, name), text, { mode: 0o600 })
@@ -28,7 +28,7 @@ export async function withManySets(folder: string, measure: Measure): Promise<vo
       isDone: output => output.match(/^ {2}complete/gm)?.length === SETS,
     })
   }
-  for (const [name, text] of listFilesOfSets(SETS)) write(`sets/${name}`, text)
+  for (const [name, text] of listFilesOfBackups(SETS)) write(`sets/${name}`, text)
   await measureStore('a folder', { directory: 'sets' })
   const minio = await startMinio('127.0.0.85', ['sets'])
   try {

@@ -32,7 +32,8 @@ export async function withManyStacks(measure: Measure): Promise<void> {
       prepare: () => rmSync(store, { recursive: true, force: true }),
       isDone: () =>
         readdirSync(store).some(
-          set => readFileSync(join(store, set, 'SHA256SUMS'), 'utf8').match(/ volume-/g)?.length === STACKS,
+          backupName =>
+            readFileSync(join(store, backupName, 'SHA256SUMS'), 'utf8').match(/ volume-/g)?.length === STACKS,
         ),
     })
   } finally {

@@ -1,4 +1,4 @@
-import { describeFileSteps, describeSets, describeStacks, type Files, multiplyRun } from './sites.ts'
+import { describeFileSteps, describeBackups, describeStacks, type Files, multiplyRun } from './sites.ts'
 
 /** A way in which a playbook or its folder grows. */
 export interface Axis {
@@ -57,7 +57,7 @@ export const AXES: readonly Axis[] = [
     describe: size => describeStacks(1, size),
     commands: [...APPLY, 'backup create --yes', ...LOOK],
   },
-  { name: 'sets', usual: 100, describe: describeSets, commands: ['backup list'] },
+  { name: 'sets', usual: 100, describe: describeBackups, commands: ['backup list'] },
   {
     name: 'runs',
     usual: 100,

@@ -2,7 +2,7 @@
 import { cpSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { stringify } from 'yaml'
-import { listFilesOfSets } from '../../test/support/manySets.ts'
+import { listFilesOfBackups } from '../../test/support/manySets.ts'
 
 /** Files by their paths. The playbook is `runbook.yml`. */
 export type Files = ReadonlyMap<string, string>
@@ -52,9 +52,9 @@ export function describeStacks(stackCount: number, serviceCount: number): Files 
   ])
 }
 
-export function describeSets(count: number): Files {
-  const sets = [...listFilesOfSets(count)].map(([name, text]) => [`backups/${name}`, text] as const)
-  return new Map([describePlaybook(3, SWARM), ...sets])
+export function describeBackups(count: number): Files {
+  const backupSets = [...listFilesOfBackups(count)].map(([name, text]) => [`backups/${name}`, text] as const)
+  return new Map([describePlaybook(3, SWARM), ...backupSets])
 }
 
 export function writeFiles(folder: string, files: Files): void {

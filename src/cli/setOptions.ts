@@ -1,6 +1,6 @@
 import { resolve } from 'node:path'
 import { Quit } from '../adapters/terminal/exit.ts'
-import { COMMANDS_WITH_SET, rememberSetValues } from '../adapters/terminal/setValues.ts'
+import { COMMANDS_WITH_SET_FLAG, rememberSetValues } from '../adapters/terminal/setValues.ts'
 import { splitCommandLine } from './typedCommand.ts'
 
 /** Commands in which `--set NAME` selects a backup by name, unlike `--set NAME=VALUE`, which sets an input. */
@@ -8,10 +8,10 @@ const BACKUP_SET_COMMANDS = ['backup', 'restore']
 
 function findCommandAcceptingSetFlag(typed: readonly string[]): string | undefined {
   const argv = splitCommandLine(typed)?.head ?? typed
-  const commandIndex = argv.findIndex(arg => arg === 'drill' || COMMANDS_WITH_SET.includes(arg))
+  const commandIndex = argv.findIndex(arg => arg === 'drill' || COMMANDS_WITH_SET_FLAG.includes(arg))
   const [command = '', subcommand = ''] = commandIndex < 0 ? [] : argv.slice(commandIndex)
   const fullName = command === 'drill' ? `drill ${subcommand}` : command
-  return COMMANDS_WITH_SET.includes(fullName) ? fullName : undefined
+  return COMMANDS_WITH_SET_FLAG.includes(fullName) ? fullName : undefined
 }
 
 /**

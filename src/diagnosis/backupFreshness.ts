@@ -29,7 +29,7 @@ export type BackupFreshness =
   | { readonly is: 'outdated'; readonly set: string; readonly madeWith: string }
   /** Backups exist, but none is complete and verified. */
   | { readonly is: 'unverified'; readonly set: string }
-  /** `restored` names the set from which the cluster was restored. */
+  /** `restored` names the backup set from which the cluster was restored. */
   | { readonly is: 'none'; readonly restored?: string }
   /** No manager answered. */
   | { readonly is: 'unknown' }
@@ -74,11 +74,11 @@ function listBackupRecords(topology: Topology, facts: Facts): readonly BackupRec
   return shareKnownDamage(records).sort((a, b) => a.ageSeconds - b.ageSeconds)
 }
 
-/** A host that was away when a set was found damaged still calls it verified. */
+/** A host that was away when a backup set was found damaged still calls it verified. */
 function shareKnownDamage(records: readonly BackupRecord[]): BackupRecord[] {
   const damaged = records.filter(({ damage }) => damage !== undefined)
   return records.map(record => {
-    const damage = damaged.find(({ set }) => set === record.set)?.damage
+    const damage = damaged.find(({ set: backupName }) => backupName === record.set)?.damage
     return damage === undefined ? record : { ...record, verified: false, damage }
   })
 }
@@ -103,18 +103,23 @@ function couldContentsBeFromPlaybook(topology: Topology, { parts, data = [] }: B
 
 const isOfBackup = ({ restored, reset }: BackupRecord): boolean => !restored && !reset
 
-/** Lists the sets that the hosts call verified, newest first. */
-export function listVerifiedSets(topology: Topology, facts: Facts): readonly string[] {
+/** Lists the backup sets that the hosts call verified, newest first. */
+export function listVerifiedBackups(topology: Topology, facts: Facts): readonly string[] {
   const records = listOwnRecords(topology, facts)?.filter(record => isOfBackup(record) && record.verified)
-  return [...new Set(records?.map(({ set }) => set))]
+  return [...new Set(records?.map(({ set: backupSet }) => backupSet))]
 }
 
-/** Corrects the hosts' records of a set by what a later check has found. */
-export function withDamagedSet(topology: Topology, facts: Facts, set: string, damage: string): Facts {
+/** Corrects the hosts' records of a backup set by what a later check has found. */
+export function withDamagedBackup(
+  topology: Topology,
+  facts: Facts,
+  backupName: string,
+  damage: string,
+): Facts {
   const corrected = new Map(facts)
   for (const query of listBackupRecordQueries(topology)) {
     const records = lookUpAnswer(query, facts)?.map(record =>
-      record.set === set ? { ...record, verified: false, damage } : record,
+      record.set === backupName ? { ...record, verified: false, damage } : record,
     )
     if (records) corrected.set(factKey(query), records)
   }
@@ -127,8 +132,9 @@ export function listBackupFlaws(topology: Topology, facts: Facts): readonly Back
   const [newest] = records
   if (newest?.complete === false)
     flaws.push({ is: 'failed', set: newest.set, text: `backup ${newest.set} has failed` })
-  const { set = '', damage } = records.find(({ complete }) => complete) ?? {}
-  if (damage !== undefined) flaws.push({ is: 'damaged', set, text: `set ${set} is damaged: ${damage}` })
+  const { set: backupName = '', damage } = records.find(({ complete }) => complete) ?? {}
+  if (damage !== undefined)
+    flaws.push({ is: 'damaged', set: backupName, text: `set ${backupName} is damaged: ${damage}` })
   return flaws
 }
 
@@ -141,7 +147,7 @@ function listDeclaredParts(topology: Topology): readonly string[] {
   return [...listDeclaredVolumes(topology), ...listBackedUpServices(topology).map(nameServiceData)]
 }
 
-/** Lists the last trial of a part in each set, newest set first. A host that was away has an earlier result, or none. */
+/** Lists the last trial of a part in each backup set, newest set first. A host that was away has an earlier result, or none. */
 function listTrials(records: readonly BackupRecord[], part: string) {
   const trials = records.flatMap(record => {
     const trial = record.trials?.[part]
@@ -153,16 +159,21 @@ function listTrials(records: readonly BackupRecord[], part: string) {
   return trials.filter(trial => !wasRepeated(trial))
 }
 
-/** A failure stands until that set or a later one passes. A later set that was not tried proves nothing. */
+/** A failure stands until that set or a later one passes. A later backup set that was not tried proves nothing. */
 function listFailedTrials(topology: Topology, records: readonly BackupRecord[]): readonly BackupFlaw[] {
   return listDeclaredParts(topology).flatMap((part): BackupFlaw | [] => {
-    const { set = '', failure } = listTrials(records, part)[0] ?? {}
+    const { set: backupName = '', failure } = listTrials(records, part)[0] ?? {}
     if (failure === undefined) return []
-    return { is: 'trial', set, text: `in set ${set}, ${describeFailedTrial(part, failure)}`, data: part }
+    return {
+      is: 'trial',
+      set: backupName,
+      text: `in set ${backupName}, ${describeFailedTrial(part, failure)}`,
+      data: part,
+    }
   })
 }
 
-/** Lists the data that can be tried, each with the newest set that has passed, and with the warning of its last trial. */
+/** Lists the data that can be tried, each with the newest backup set that has passed, and with the warning of its last trial. */
 export function listPassedTrials(topology: Topology, facts: Facts, nowMs: number) {
   const records = listOwnRecords(topology, facts)?.filter(isOfBackup)
   if (!records) return []
@@ -184,21 +195,21 @@ function listUnacceptedLossMarks(
   records: readonly BackupRecord[],
 ): readonly BackupFlaw[] {
   const newestAssessed = records.find(record => record.marks !== undefined)
-  const { set = '', marks = [] } = newestAssessed ?? {}
+  const { set: backupName = '', marks = [] } = newestAssessed ?? {}
   if (marks.length === 0 || isAccepted(topology, DATA_LOST)) return []
   const declaredParts = listDeclaredParts(topology)
   return marks
     .filter(({ part }) => declaredParts.includes(part))
     .map(({ part, why, hasShrunk }) => ({
       is: 'marked',
-      set,
-      text: `set ${set} is marked, because ${why}`,
+      set: backupName,
+      text: `set ${backupName} is marked, because ${why}`,
       data: part,
       ...(hasShrunk && { hasShrunk }),
     }))
 }
 
-/** Lists the warnings with which the volumes and services of the newest usable set were copied or dumped. */
+/** Lists the warnings with which the volumes and services of the newest usable backup set were copied or dumped. */
 export function listBackupCaveats(topology: Topology, facts: Facts): readonly Caveat[] {
   const records = listOwnRecords(topology, facts)?.filter(isOfBackup) ?? []
   const newestVerified = records.find(record => record.verified)
@@ -289,7 +300,7 @@ export function rateNewestBackup(topology: Topology, facts: Facts): BackupFreshn
   const replacedComponent =
     findOutdatedVersion(topology, facts, usable) ?? describeDepartedBackupSource(topology, facts, usable)
   if (replacedComponent !== undefined) return { is: 'outdated', set: usable.set, madeWith: replacedComponent }
-  const { ageSeconds, set } = usable
+  const { ageSeconds, set: backupSet } = usable
   const maxAgeSeconds = topology.backup?.maxAgeSeconds ?? DEFAULT_MAX_AGE_SECONDS
-  return { is: ageSeconds <= maxAgeSeconds ? 'fresh' : 'stale', set, ageSeconds }
+  return { is: ageSeconds <= maxAgeSeconds ? 'fresh' : 'stale', set: backupSet, ageSeconds }
 }

@@ -19,9 +19,9 @@ export type DataState =
       readonly isUnseen?: true
       /** Advice on the hosts that may still have the data. */
       readonly survivors?: string
-      /** Why the set may not restore, if it is advised although it has failed its trial. */
+      /** Why the backup set may not restore, if it is advised although it has failed its trial. */
       readonly failedTrial?: string
-      /** The set that has the data, or what a person must do first, with the code of its page. */
+      /** The backup set that has the data, or what a person must do first, with the code of its page. */
       readonly wayBack:
         | { readonly set: string; readonly volumes?: readonly string[] }
         | { readonly explain: string; readonly help: string }

@@ -3,7 +3,7 @@ import { isAccepted } from '../compile/accept.ts'
 import { createFinding, type Finding } from '../findings/finding.ts'
 import { type Facts, lookUpAnswer } from '../plan/fact.ts'
 import type { Topology } from '../playbook/topology.ts'
-import { nameStorage } from '../products/backupSets/set.ts'
+import { nameStorage } from '../products/backupSets/backupSet.ts'
 import { exportRemainsQuery } from '../products/storage/facts.ts'
 import { findNewestLossNote } from './imageLoss.ts'
 

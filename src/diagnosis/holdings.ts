@@ -10,7 +10,7 @@ import { listSwarmIds } from './backupFreshness.ts'
 import { isActiveNode } from './hosts.ts'
 import { describeSurvivors, explainMissingServiceData } from './ownServices.ts'
 import type { RecoveryContext } from './recoveryContext.ts'
-import { chooseSetWithData, explainDamage, type ListedSet, type WantedData } from './soundSets.ts'
+import { chooseBackupWithData, explainDamage, type ListedBackup, type WantedData } from './soundBackups.ts'
 import { listMissingVolumes, locateVolumes, readVolumeUses } from './volumes.ts'
 
 /** Data that the hosts lack. Only a backup tells it from data that is still to come. */
@@ -21,7 +21,7 @@ export interface MissingData {
   readonly code: typeof DATA_LOST | 'RB1427'
   /** The sign of the loss, such as 'volume shop_orders is gone from w1'. */
   readonly symptom: string
-  /** True if a set is likely to have it, so that a plan is refused while the store cannot be read. */
+  /** True if a backup set is likely to have it, so that a plan is refused while the store cannot be read. */
   readonly needsStore: boolean
   /** Absent for a service. */
   readonly volume?: Volume
@@ -29,13 +29,13 @@ export interface MissingData {
   readonly canComeAlone?: boolean
   /** True if it lies on a silent host, which may still have it. */
   readonly isUnseen?: true
-  /** Advice on the hosts whose data is newer than any set. */
+  /** Advice on the hosts whose data is newer than any backup set. */
   readonly survivors?: string
 }
 
 /** The restore that brings some data back. */
-interface WayBack<Set> {
-  readonly source: Set
+interface WayBack<Backup> {
+  readonly source: Backup
   readonly wanted: WantedData
   /** The volumes, if they are restored alone. */
   readonly volumes?: readonly string[]
@@ -80,16 +80,16 @@ export function listMissingData(
   return [...lost, ...unseen, ...services].filter(({ code }) => !isAccepted(topology, code))
 }
 
-/** Gives each missing data that a set has its way back. The first is the restore to run next, and others may share it. */
-export function chooseWaysBack<Set extends ListedSet>(
+/** Gives each missing data that a backup set has its way back. The first is the restore to run next, and others may share it. */
+export function chooseWaysBack<Backup extends ListedBackup>(
   { topology, facts, lost: silentHosts }: RecoveryContext,
   missing: readonly MissingData[],
-  sets: readonly Set[],
-): readonly (MissingData & WayBack<Set>)[] {
+  backupSets: readonly Backup[],
+): readonly (MissingData & WayBack<Backup>)[] {
   const swarmIds = listSwarmIds(topology, facts)
-  const restoreTogether = (all: readonly MissingData[], isAlone: boolean, candidates = sets) => {
+  const restoreTogether = (all: readonly MissingData[], isAlone: boolean, candidates = backupSets) => {
     const wanted = { parts: all.map(({ part }) => part), isAlone, swarmIds }
-    const source = chooseSetWithData(topology, candidates, wanted)
+    const source = chooseBackupWithData(topology, candidates, wanted)
     if (!source) return []
     const soundParts = source.data.filter(copy => !copy.doubt).map(copy => copy.name)
     const found = all.filter(({ part }) => soundParts.includes(part))
@@ -99,9 +99,9 @@ export function chooseWaysBack<Set extends ListedSet>(
   }
   const restoreVolumes = (all: readonly MissingData[]) => {
     const alone = all.flatMap(one => restoreTogether([one], true))
-    // A restore reads a single set, so volumes whose newest data lies in different sets come back one by one.
-    const haveSeveralSets = new Set(alone.map(({ source }) => source)).size > 1
-    const single = haveSeveralSets && alone.find(({ canComeAlone }) => canComeAlone)
+    // A restore reads a single backup set, so volumes whose newest data lies in different sets come back one by one.
+    const haveSeveralBackups = new Set(alone.map(({ source }) => source)).size > 1
+    const single = haveSeveralBackups && alone.find(({ canComeAlone }) => canComeAlone)
     // A whole restore also brings a wiped node or a removed stack back, but needs every host.
     const isAlone = silentHosts.length > 0 || all.every(({ canComeAlone }) => canComeAlone)
     const next = single ? [single] : restoreTogether(all, isAlone)
@@ -109,13 +109,15 @@ export function chooseWaysBack<Set extends ListedSet>(
   }
   const services = missing.filter(({ volume }) => !volume)
   const restoreService = ({ part }: MissingData) => {
-    const withData = sets.filter(({ data }) => data.some(({ name, count }) => name === part && count > 0))
+    const withData = backupSets.filter(({ data }) =>
+      data.some(({ name, count }) => name === part && count > 0),
+    )
     return restoreTogether(services, false, withData).filter(one => one.part === part)
   }
   const lostVolumes = missing.filter(({ volume, isUnseen }) => volume && !isUnseen)
   const unseenVolumes = missing.filter(({ isUnseen }) => isUnseen)
-  // A damaged set is no reason to give up a host that may come back.
-  const isUndamaged = ({ source, wanted }: WayBack<Set>) => explainDamage(source, wanted) === undefined
+  // A damaged backup set is no reason to give up a host that may come back.
+  const isUndamaged = ({ source, wanted }: WayBack<Backup>) => explainDamage(source, wanted) === undefined
   return [
     ...restoreVolumes(lostVolumes),
     ...restoreVolumes(unseenVolumes).filter(isUndamaged),

@@ -2,7 +2,7 @@ import { clockFact } from '../os/facts.ts'
 import { factQuery, lookUpAnswer, type Facts } from '../plan/fact.ts'
 import type { FactRef } from '../plan/step.ts'
 import type { ReplicaSpec, Topology } from '../playbook/topology.ts'
-import type { BackupSet } from '../products/backupSets/set.ts'
+import type { BackupSet } from '../products/backupSets/backupSet.ts'
 import { LAST_WRITE_PRECISION_SECONDS, lastWriteQuery } from '../products/dtr/lossFacts.ts'
 import { asDtrTopology } from '../products/dtr/queries.ts'
 import { readDtrMembership } from './dtrMembers.ts'
@@ -33,15 +33,15 @@ export function listReplicaAgeQueries(replicas: readonly ReplicaSpec[]): readonl
 export function findReplicasOlderThanBackup(
   topology: Topology,
   facts: Facts,
-  set: BackupSet,
+  backupSet: BackupSet,
 ): readonly ReplicaSpec[] {
-  if (set.dtr === undefined) return []
-  const backupMs = Date.parse(set.set.replace(/^(....)(..)(..T..)(..)(..Z)-.*/, '$1-$2-$3:$4:$5'))
+  if (backupSet.dtr === undefined) return []
+  const backupMs = Date.parse(backupSet.set.replace(/^(....)(..)(..T..)(..)(..Z)-.*/, '$1-$2-$3:$4:$5'))
   const isOlder = (replica: ReplicaSpec): boolean => {
     const lastWrite = lookUpAnswer(lastWriteQuery(replica), facts)
     const clock = lookUpAnswer(factQuery(clockFact, replica.host), facts)
     // The replica that was backed up has all that the backup has, whatever the dates of its files.
-    if (!lastWrite || clock?.answeredMs === undefined || replica.id === set.dtr?.replicaId) return false
+    if (!lastWrite || clock?.answeredMs === undefined || replica.id === backupSet.dtr?.replicaId) return false
     // The time of the last write is rounded down. Round it up here, because a restore deletes an older replica.
     const latestSeconds = lastWrite.writtenSeconds + LAST_WRITE_PRECISION_SECONDS
     // The backup is dated by the controller's clock, so the host's clock only gives the age of the write.

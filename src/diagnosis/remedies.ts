@@ -120,10 +120,10 @@ const replaceUnlisted: Omit<Remedy, 'when'> = {
 }
 
 /** Stands in for a restore that cannot be planned while a host is silent. */
-export const awaitHostsForRestore = (set: string): Remedy => ({
+export const awaitHostsForRestore = (backupName: string): Remedy => ({
   when: d => d.silent.length > 0 && d.loginHelp === undefined,
   say: () =>
-    `put a new machine in its place, or edit it out of the playbook. The restore of set ${set} needs every host`,
+    `put a new machine in its place, or edit it out of the playbook. The restore of set ${backupName} needs every host`,
   givesUp: true,
 })
 

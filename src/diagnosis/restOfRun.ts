@@ -63,7 +63,7 @@ function explainConflictWithNewPlan(rest: RestOfRun, newPlan: NewPlan): string |
   const isEngineStillStarting = halfDoneSteps.some(({ kind }) => kind === 'docker.start')
   const mayRunHaveCausedRefusal = disruptiveSteps.length > 0 || isEngineStillStarting
   if (refusal !== undefined && !mayRunHaveCausedRefusal) return refusal
-  // A new backup may choose other hosts or another set, which says nothing against the old one.
+  // A new backup may choose other hosts or another backup set, which says nothing against the old one.
   if (rest.verb === 'backup') return undefined
   const due = listDueSteps(newPlan)
   const missing = explainMissingStep(rest, due, disruptiveSteps)

@@ -3,7 +3,7 @@ import type { Pages } from './page.ts'
 /** The code of lost images. A playbook accepts it to say that they were deleted on purpose. */
 export const IMAGES_LOST = 'RB1123'
 
-export const SET_DAMAGED = 'RB0553'
+export const BACKUP_DAMAGED = 'RB0553'
 
 /** The pages about missing backups and lost data. */
 export const backupsPages = {

@@ -46,9 +46,9 @@ export interface StatusReport extends MachineReport {
     /** The volume or service that a mark or a failed trial is about. */
     readonly data?: string
   }[]
-  /** The warnings with which data was copied or dumped into the newest set, each with its text. */
+  /** The warnings with which data was copied or dumped into the newest backup set, each with its text. */
   readonly backupCaveats?: readonly { readonly data: string; readonly code: string; readonly text: string }[]
-  /** The data that can be restored on trial, with the newest set that has passed. `seconds` is the time that this took. */
+  /** The data that can be restored on trial, with the newest backup set that has passed. `seconds` is the time that this took. */
   readonly backupTrials?: readonly {
     readonly data: string
     readonly warning?: string

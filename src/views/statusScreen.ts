@@ -227,13 +227,13 @@ const FLAW_LABELS = { marked: 'MARKED', damaged: 'DAMAGED', failed: 'FAILED', tr
 function describeBackup(report: StatusReport): readonly RowPart[] {
   const { backup, backupFlaws = [], backupCaveats = [], backupTrials = [], data, verdict } = report
   if (!backup) return [['none in the playbook']]
-  // The hosts' records went with the data. The advice names the set, which it has from the store.
+  // The hosts' records went with the data. The advice names the backup set, which it has from the store.
   if (verdict === 'data lost' && !('set' in backup)) return []
   const missing = data.filter(({ inBackup }) => inBackup === 'no').map(({ name }) => name)
-  const flaws = new Set(backupFlaws.map(({ is, set }) => `${FLAW_LABELS[is]}: ${set}`))
+  const flaws = new Set(backupFlaws.map(({ is, set: backupName }) => `${FLAW_LABELS[is]}: ${backupName}`))
   return [
     ...(missing.length === 0 ? [] : [['does NOT cover ', missing] as const]),
-    ...[...flaws, describeNewestSet(backup)].map(text => [text] as const),
+    ...[...flaws, describeNewestBackup(backup)].map(text => [text] as const),
     ...('ageSeconds' in backup ? describeTrials(backupTrials, backup.set) : []),
     ...backupCaveats.map(({ text }) => [text] as const),
   ]
@@ -250,7 +250,7 @@ function describeTrials(
   )
   if (passed.length === 0)
     return trials.some(({ warning }) => !warning) ? [['not restored on trial'], ...warnings] : warnings
-  const subject = passed.every(({ set }) => set === newestSet) ? '' : 'an older set was '
+  const subject = passed.every(({ set: backupSet }) => backupSet === newestSet) ? '' : 'an older set was '
   const age = formatAge(Math.max(...passed.map(({ ageSeconds }) => ageSeconds)))
   return [
     [`${subject}restored on trial, ${age} ago${untried.length === 0 ? '' : ', but not '}`, untried],
@@ -258,7 +258,7 @@ function describeTrials(
   ]
 }
 
-function describeNewestSet(backup: NonNullable<StatusReport['backup']>): string {
+function describeNewestBackup(backup: NonNullable<StatusReport['backup']>): string {
   switch (backup.is) {
     case 'fresh':
     case 'stale':

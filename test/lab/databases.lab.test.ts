@@ -31,7 +31,7 @@ const OWN = {
 describe.skipIf(reason !== undefined)('known databases on a real swarm', () => {
   let site: Site
   let clients: ReturnType<typeof connectClients>
-  /** The last entry that each database has acknowledged, and that it had acknowledged before the good set. */
+  /** The last entry that each database has acknowledged, and that it had acknowledged before the good backup set. */
   const written = { postgres: 0, mariadb: 0, redis: 0, notes: 0 }
   let backedUp = written
 

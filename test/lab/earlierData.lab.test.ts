@@ -237,7 +237,7 @@ describe.skipIf(reason !== undefined)('volumes and etcd that d4e1e101 has built 
     expect(await typeUnderClients('apply volumes.yml --yes')).toMatch(/\b0 changes/)
   })
 
-  test("'database' in place of the own commands needs a new set, which passes its trial", async () => {
+  test("'database' in place of the own commands needs a new backup set, which passes its trial", async () => {
     site.set('stacks.shop.volumes.orders', { database: 'postgresql' })
     expect(await type('backup trial volumes.yml --yes', 12)).toContain('RB1462')
     for (const verb of ['apply', 'backup create', 'backup trial'])

@@ -26,9 +26,9 @@ describe.skipIf(reason !== undefined)(
       const { code, printed } = await typeCommand(site, `runbook backup create ${example}`)
       expect(code).toBe(0)
       expect(printed).toContain('6 of 6 tags can be pulled')
-      const sets = join(site.directory, 'backups')
+      const backupSets = join(site.directory, 'backups')
       const inventory = readFileSync(
-        join(sets, readdirSync(sets).sort().at(-1) ?? '', 'inventory.txt'),
+        join(backupSets, readdirSync(backupSets).sort().at(-1) ?? '', 'inventory.txt'),
         'utf8',
       )
       expect(inventory.match(/(?<=^ok ).*/gm)?.sort()).toEqual(

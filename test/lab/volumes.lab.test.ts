@@ -145,7 +145,7 @@ describe.skipIf(reason !== undefined)("an application's data on a real swarm", (
     site.discard()
   })
 
-  test('a table is dropped: the next set is marked, and the one before brings it back', async () => {
+  test('a table is dropped: the next backup set is marked, and the one before brings it back', async () => {
     await backUp()
     await ask('drop table orders')
     expect(await type('backup', 'create', site.file, '--yes')).toContain(
@@ -157,7 +157,7 @@ describe.skipIf(reason !== undefined)("an application's data on a real swarm", (
     expect(await sumUpTo(backedUp.last)).toBe(backedUp.sum)
   })
 
-  test('a dump that fails half way makes no set, and a killed copy is resumed with its service', async () => {
+  test('a dump that fails half way makes no backup set, and a killed copy is resumed with its service', async () => {
     site.set('stacks.shop.volumes.orders', {
       dump: 'pg_dump -U shop shop | head -n 100; exit 3',
       load: 'psql',

@@ -2,10 +2,10 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { findPackageRoot } from '../../src/adapters/terminal/package.ts'
-import { COMMANDS_WITH_SET } from '../../src/adapters/terminal/setValues.ts'
+import { COMMANDS_WITH_SET_FLAG } from '../../src/adapters/terminal/setValues.ts'
 
 /** The operand of `rollback` is a run, whatever flags it takes. */
-const withPlaybook = COMMANDS_WITH_SET.filter(command => command !== 'rollback')
+const withPlaybook = COMMANDS_WITH_SET_FLAG.filter(command => command !== 'rollback')
 
 /** A verb that takes a playbook, or a computed verb, followed by a computed operand. A recipe may precede FILE. */
 const handBuilt = new RegExp(

@@ -1,19 +1,22 @@
 import { createHash } from 'node:crypto'
-import type { BackupSet } from '../../src/products/backupSets/set.ts'
+import type { BackupSet } from '../../src/products/backupSets/backupSet.ts'
 
-/** Lists the files of complete, hourly sets of a swarm, by their names in the store. Their archives are no real ones. */
-export function listFilesOfSets(count: number, volumes = ['orders', 'uploads']): ReadonlyMap<string, string> {
-  return new Map(Array.from({ length: count }, (_, hour) => listFilesOfSet(hour, volumes)).flat())
+/** Lists the files of complete, hourly backup sets of a swarm, by their names in the store. Their archives are no real ones. */
+export function listFilesOfBackups(
+  count: number,
+  volumes = ['orders', 'uploads'],
+): ReadonlyMap<string, string> {
+  return new Map(Array.from({ length: count }, (_, hour) => listFilesOfBackup(hour, volumes)).flat())
 }
 
-function listFilesOfSet(hour: number, volumes: readonly string[]): readonly (readonly [string, string])[] {
+function listFilesOfBackup(hour: number, volumes: readonly string[]): readonly (readonly [string, string])[] {
   const keptAt = new Date(Date.UTC(2026, 0, 1, hour)).toISOString()
   const name = `${keptAt.slice(0, 19).replaceAll(/[-:]/g, '')}Z-0000`
   const data = volumes.map(
     key =>
       ({ name: `volume ${key}`, file: `volume-${key}.tar`, how: 'copy', host: 'm1', unit: 'files' }) as const,
   )
-  const set: BackupSet = {
+  const backupSet: BackupSet = {
     format: 'runbook.backup/1',
     set: name,
     cluster: 'shop',
@@ -24,7 +27,7 @@ function listFilesOfSet(hour: number, volumes: readonly string[]): readonly (rea
     data,
   }
   const kept = ['set.json', 'papers.tar', 'swarm.tar', ...data.map(({ file }) => file)].map(file => {
-    const text = file === 'set.json' ? JSON.stringify(set, null, 2) : `${name}/${file}`
+    const text = file === 'set.json' ? JSON.stringify(backupSet, null, 2) : `${name}/${file}`
     return { file, text, sha256: createHash('sha256').update(text).digest('hex') }
   })
   const records = kept.map(({ file, text, sha256 }) => ({

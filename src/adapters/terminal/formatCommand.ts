@@ -1,6 +1,6 @@
 import type { AdvisedCommand } from '../../plan/advisedCommand.ts'
 import { quote } from '../../plan/quote.ts'
-import { COMMANDS_WITH_SET, getSetValues } from './setValues.ts'
+import { COMMANDS_WITH_SET_FLAG, getSetValues } from './setValues.ts'
 
 /** Spells an option as it is typed: 'mayFail' as '--may-fail', and 'o' as '-o'. */
 export const formatFlagName = (option: string): string =>
@@ -10,8 +10,9 @@ export const formatFlagName = (option: string): string =>
 export function formatCommand(command: AdvisedCommand): string {
   const { verb, subject, file, omitsSet = false, assignments = [], flags = {} } = command
   const operands = [subject, file].filter(operand => operand !== undefined).map(operand => quote(operand))
-  const takesSet = COMMANDS_WITH_SET.some(name => `${verb} `.startsWith(`${name} `))
-  const setValues = takesSet && !omitsSet && file !== undefined ? [...getSetValues(file), ...assignments] : []
+  const takesSetFlag = COMMANDS_WITH_SET_FLAG.some(name => `${verb} `.startsWith(`${name} `))
+  const setValues =
+    takesSetFlag && !omitsSet && file !== undefined ? [...getSetValues(file), ...assignments] : []
   const words = ['runbook', verb, ...operands, ...setValues.map(value => `--set ${quote(value)}`)]
   for (const [name, value] of Object.entries(flags)) {
     if (value === undefined || value === false || String(value) === '') continue

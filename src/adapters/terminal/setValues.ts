@@ -1,5 +1,5 @@
 /** Commands that take `--set NAME=VALUE`. */
-export const COMMANDS_WITH_SET = [
+export const COMMANDS_WITH_SET_FLAG = [
   'validate',
   'plan',
   'rehearse',

@@ -1,7 +1,11 @@
 import { randomBytes } from 'node:crypto'
 import { resolve } from 'node:path'
 import { fetchSecrets, listSecretReferences } from '../../adapters/secrets/secrets.ts'
-import { type SetSummary, listBackupSummaries, readBackupSummary } from '../../adapters/stores/sets.ts'
+import {
+  type BackupSummary,
+  listBackupSummaries,
+  readBackupSummary,
+} from '../../adapters/stores/backupSets.ts'
 import { confirmPlan } from '../../adapters/terminal/consent.ts'
 import { exits, Quit } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
@@ -10,7 +14,7 @@ import { formatBackupLocation } from '../../plan/show.ts'
 import { formatBytes } from '../../plan/size.ts'
 import { describeDataOutsideBackups, listDataOutsideBackups } from '../../procedures/catalog/offers.ts'
 import { describeCaveat, describeDataPart, listCaveats } from '../../products/backupSets/assessment.ts'
-import { MAX_NAMED_PARTS, type StoredDataPart } from '../../products/backupSets/set.ts'
+import { MAX_NAMED_PARTS, type StoredDataPart } from '../../products/backupSets/backupSet.ts'
 import type { Trial, Trials } from '../../products/backupSets/trials.ts'
 import { formatCount } from '../../products/inventory/inventory.ts'
 import { chooseTestAccount } from '../../products/registry/facts.ts'
@@ -18,7 +22,7 @@ import { sanitizeOutput } from '../../views/clean.ts'
 import { planAndRun, requireRunnable } from '../../workflow/apply/planAndRun.ts'
 import type { RunArgs, PlanRequest } from '../../workflow/apply/planRequest.ts'
 import {
-  findNamedOrBestSet,
+  findNamedOrBestBackup,
   openBackups,
   quitOnStoreError,
   createBackupProducts,
@@ -54,11 +58,11 @@ async function createBackupSet(args: BackupArgs, io: Io): Promise<number> {
   requireRunnable(args, io)
   const playbook = await loadValidPlaybook(args.file, io)
   requireBackupSpec(playbook)
-  const setName = await chooseSetName(args, io)
-  if (!SET_NAME.test(setName))
+  const backupName = await chooseBackupName(args, io)
+  if (!SET_NAME.test(backupName))
     throw new Quit(
       'usage',
-      `'${setName}' is not a valid name for a backup set`,
+      `'${backupName}' is not a valid name for a backup set`,
       'letters, digits, dots and dashes, 64 at most',
     )
   const isNew = args.continues === undefined
@@ -67,8 +71,8 @@ async function createBackupSet(args: BackupArgs, io: Io): Promise<number> {
   const hasLogin = await hasRegistryLogin(playbook, io)
   const request: PlanRequest = {
     playbook,
-    products: createBackupProducts(playbook, setName, hasLogin),
-    by: { verb: 'backup', set: setName },
+    products: createBackupProducts(playbook, backupName, hasLogin),
+    by: { verb: 'backup', set: backupName },
     // Skip unreachable hosts that the backup does not need, so that one dead worker node cannot block the backup.
     skipsUnneededHosts: true,
     excludedHostsHelp: help,
@@ -77,24 +81,24 @@ async function createBackupSet(args: BackupArgs, io: Io): Promise<number> {
   // Nobody reads the refusal of a backup at night, so `status` has to tell.
   const noteRefusal = async (code: number): Promise<void> => {
     if (args.yes && !args.dryRun && OBSTACLES.includes(code))
-      await noteFailedBackup(playbook, setName, false, io)
+      await noteFailedBackup(playbook, backupName, false, io)
   }
   const attempt = planAndRun(request, args, io).catch((error: unknown) => {
     const dead = isNew && findDeadBackup(error, playbook.topology, resolve(io.cwd, args.runsDir))
     if (!dead || !SET_NAME.test(dead.set)) throw error
     io.err(`run ${dead.run} has died, and left nothing stopped; this backup takes its place\n`)
-    const products = createBackupProducts(playbook, setName, hasLogin, dead.set)
+    const products = createBackupProducts(playbook, backupName, hasLogin, dead.set)
     return planAndRun({ ...request, products }, { ...args, continues: [dead.run] }, io)
   })
   const { code, steps } = await attempt.catch(async (error: unknown) => {
     if (error instanceof Quit) await noteRefusal(exits[error.exit])
     throw error
   })
-  await (code === exits.failed ? noteFailedBackup(playbook, setName, true, io) : noteRefusal(code))
+  await (code === exits.failed ? noteFailedBackup(playbook, backupName, true, io) : noteRefusal(code))
   if (code !== exits.ok || args.dryRun) return code
   if (isNew && steps === 0)
-    throw createBackupNameTakenError(setName, 'was made before, according to the hosts')
-  return tryNewBackupSet({ ...args, set: setName }, io)
+    throw createBackupNameTakenError(backupName, 'was made before, according to the hosts')
+  return tryNewBackupSet({ ...args, set: backupName }, io)
 }
 
 /** True unless the open registry's password is missing here. Only the inventory needs it, so the backup goes on without. */
@@ -112,41 +116,42 @@ async function hasRegistryLogin({ topology: { registry }, folder }: ValidPlayboo
   }
 }
 
-/** A new plan for an interrupted backup goes on with its set. If that set is complete, it is kept and another is made. */
-async function chooseSetName({ set, file, continues }: BackupArgs, io: Io): Promise<string> {
-  if (set === undefined || continues === undefined) return set ?? generateSetName(io.clock.now())
+/** A new plan for an interrupted backup goes on with its backup set. If that set is complete, it is kept and another is made. */
+async function chooseBackupName({ set: backupName, file, continues }: BackupArgs, io: Io): Promise<string> {
+  if (backupName === undefined || continues === undefined)
+    return backupName ?? generateBackupName(io.clock.now())
   const { store, sessions } = await openBackups(file, io)
   try {
-    const { missing } = await quitOnStoreError(readBackupSummary(store, set))
-    if (missing.length > 0) return set
-    io.err(`set ${set} is complete and stays as it is; this plan makes a new set\n`)
-    return generateSetName(io.clock.now())
+    const { missing } = await quitOnStoreError(readBackupSummary(store, backupName))
+    if (missing.length > 0) return backupName
+    io.err(`set ${backupName} is complete and stays as it is; this plan makes a new set\n`)
+    return generateBackupName(io.clock.now())
   } finally {
     await sessions.closeAll()
   }
 }
 
 /** Returns a backup name like '20261122T223000Z-1c07'. The random suffix avoids name clashes between clusters. */
-function generateSetName(nowMs: number): string {
+function generateBackupName(nowMs: number): string {
   const time = new Date(nowMs).toISOString().slice(0, 19).replaceAll(/[-:]/g, '')
   return `${time}Z-${randomBytes(2).toString('hex')}`
 }
 
 /** Throws if a backup set with this name exists, since reusing the name would mix old and new archives. */
-async function requireUnusedBackupName(setName: string, file: string, io: Io): Promise<void> {
+async function requireUnusedBackupName(backupName: string, file: string, io: Io): Promise<void> {
   const { store, sessions } = await openBackups(file, io)
   try {
-    if ((await quitOnStoreError(store.folders())).includes(setName))
-      throw createBackupNameTakenError(setName, 'already exists')
+    if ((await quitOnStoreError(store.folders())).includes(backupName))
+      throw createBackupNameTakenError(backupName, 'already exists')
   } finally {
     await sessions.closeAll()
   }
 }
 
-function createBackupNameTakenError(setName: string, conflict: string): Quit {
+function createBackupNameTakenError(backupName: string, conflict: string): Quit {
   return new Quit(
     'usage',
-    `backup set ${setName} ${conflict}; no backup was made`,
+    `backup set ${backupName} ${conflict}; no backup was made`,
     'choose another name, or omit it; continue an unfinished backup with `runbook resume`',
   )
 }
@@ -190,7 +195,7 @@ async function listBackupSets(args: BackupArgs, io: Io): Promise<number> {
 }
 
 function formatBackupSet(
-  { name, keptAt: storedAt, bytes, missing, set: manifest, data, assessment, damage, trials }: SetSummary,
+  { name, keptAt: storedAt, bytes, missing, set: manifest, data, assessment, damage, trials }: BackupSummary,
   cluster: string,
   maxAgeSeconds: number,
   verbose: boolean,
@@ -249,7 +254,7 @@ async function verifyBackupSet(args: BackupArgs, io: Io): Promise<number> {
   try {
     const log = (text: string): void => io.err(`${text}\n`)
     const backupSet = await quitOnStoreError(
-      findNamedOrBestSet(opened, args.set, log, { retriesDamaged: true }),
+      findNamedOrBestBackup(opened, args.set, log, { retriesDamaged: true }),
     )
     const fileProblems = await quitOnStoreError(findBackupProblems(opened, backupSet, log))
     await rememberCheck(opened, backupSet, fileProblems, io)

@@ -11,7 +11,7 @@ import type { PlanRequest, RunArgs } from '../../workflow/apply/planRequest.ts'
 import { describeUntried } from '../../workflow/backups/afterTrial.ts'
 import {
   describeRestoreSource,
-  findNamedOrBestSet,
+  findNamedOrBestBackup,
   openBackups,
   quitOnStoreError,
 } from '../../workflow/backups/backups.ts'
@@ -21,7 +21,7 @@ import { parseVolumeFlags } from './restore.ts'
 interface TrialArgs extends RunArgs {
   readonly file: string
   readonly set?: string
-  /** The volumes and the services to try, separated by commas. Without either: all that the set has. */
+  /** The volumes and the services to try, separated by commas. Without either: all that the backup set has. */
   readonly volume?: string
   readonly service?: string
 }
@@ -33,10 +33,10 @@ interface TriedData {
 
 const isEmpty = ({ volumes, services }: TriedData): boolean => volumes.length + services.length === 0
 
-/** Restores the volumes and services of a set beside the live ones, checks them, and removes them again. */
+/** Restores the volumes and services of a backup set beside the live ones, checks them, and removes them again. */
 export async function tryBackupSet(args: TrialArgs, io: Io): Promise<number> {
   requireRunnable(args, io)
-  const { playbook, source } = await openSet(args, io)
+  const { playbook, source } = await openBackupSet(args, io)
   const triable = listTriableData(playbook, source)
   const named = parseNamedData(args, playbook)
   const chosen = isEmpty(named) ? triable : named
@@ -56,7 +56,7 @@ export async function tryBackupSet(args: TrialArgs, io: Io): Promise<number> {
   return runTrial(playbook, source, chosen, args, io)
 }
 
-/** Tries a set that has just been made, if the playbook asks for that. */
+/** Tries a backup set that has just been made, if the playbook asks for that. */
 export async function tryNewBackupSet(args: TrialArgs & { readonly set: string }, io: Io): Promise<number> {
   try {
     return await tryIfWanted(args, io)
@@ -72,7 +72,7 @@ export async function tryNewBackupSet(args: TrialArgs & { readonly set: string }
 async function tryIfWanted(args: TrialArgs, io: Io): Promise<number> {
   const quiet = { ...io, err: () => undefined }
   if (!(await loadValidPlaybook(args.file, quiet)).topology.backup?.isTried) return exits.ok
-  const { playbook, source } = await openSet(args, quiet)
+  const { playbook, source } = await openBackupSet(args, quiet)
   const triable = listTriableData(playbook, source)
   if (!isEmpty(triable)) return runTrial(playbook, source, triable, { ...args, yes: true }, io)
   io.err(describeUntried(playbook.topology, source.set, []))
@@ -87,11 +87,13 @@ function parseNamedData({ volume, service }: TrialArgs, playbook: ValidPlaybook)
 }
 
 /** The archives are not read here, since each is verified when it is fetched. */
-async function openSet({ file, set: name }: TrialArgs, io: Io) {
+async function openBackupSet({ file, set: name }: TrialArgs, io: Io) {
   const backups = await openBackups(file, io)
   try {
     const log = (text: string): void => io.err(`${text}\n`)
-    const summary = await quitOnStoreError(findNamedOrBestSet(backups, name, log, { retriesDamaged: true }))
+    const summary = await quitOnStoreError(
+      findNamedOrBestBackup(backups, name, log, { retriesDamaged: true }),
+    )
     if (summary.set && summary.missing.length === 0)
       return { playbook: backups.playbook, source: describeRestoreSource(backups.spec, summary, summary.set) }
     const help = `${formatCommand({ verb: 'backup create', file })} makes another`
@@ -116,14 +118,14 @@ async function runTrial(
   args: TrialArgs,
   io: Io,
 ): Promise<number> {
-  const { set } = source.set
+  const { set: backupName } = source.set
   const request: PlanRequest = {
     playbook,
     products: productsForTrial({ ...source, only: { volumes } }, services),
-    by: { verb: 'backup', set, trial: volumes, ...(services.length > 0 && { services }) },
+    by: { verb: 'backup', set: backupName, trial: volumes, ...(services.length > 0 && { services }) },
     skipsUnneededHosts: true,
     excludedHostsHelp: 'this trial does not need them',
-    introduce: () => `Trial restore of set ${set}\n\n`,
+    introduce: () => `Trial restore of set ${backupName}\n\n`,
     requireApproval: report => (args.yes === true ? undefined : confirmPlan(report, io)),
   }
   return (await planAndRun(request, args, io)).code

@@ -23,7 +23,7 @@ import {
   rememberCheck,
   verifyBackupForRestore,
 } from '../../workflow/backups/backups.ts'
-import { withDataOfLaterSets } from '../../workflow/backups/laterSets.ts'
+import { withDataOfLaterBackups } from '../../workflow/backups/laterBackups.ts'
 import type { ValidPlaybook } from '../../workflow/survey/load.ts'
 import { readHosts } from '../../workflow/survey/readHosts.ts'
 
@@ -44,19 +44,19 @@ export interface RestoreArgs extends RunArgs {
 export async function restore(args: RestoreArgs, io: Io): Promise<number> {
   requireRunnable(args, io)
   const { playbook, restoreSource } = await openVerifiedBackupSet(args, io)
-  const { set } = restoreSource.set
+  const { set: backupName } = restoreSource.set
   const { only } = restoreSource
   const brief = !args.dryRun && args.commands !== true && args.verbose !== true
   const hint = brief ? ' (--dry-run lists every step)' : ''
   const request: PlanRequest = {
     playbook,
     products: productsForRestore(restoreSource),
-    by: { verb: 'restore', set, ...(only && { only }) },
+    by: { verb: 'restore', set: backupName, ...(only && { only }) },
     ...(only && { skipsUnneededHosts: true, excludedHostsHelp: 'this restore does not need them' }),
     introduce: report => describeRestore(playbook, restoreSource, report, io),
     brief,
     requireApproval: report =>
-      requireClusterName(report, `This restores set ${set}${hint}`, { ...args, brief }, io),
+      requireClusterName(report, `This restores set ${backupName}${hint}`, { ...args, brief }, io),
   }
   let skippedHosts: readonly string[] = []
   const onPlan = (report: PlanReport): void => {
@@ -87,9 +87,9 @@ function describeRestore(
   report: PlanReport,
   io: Io,
 ): string {
-  const { set, keptAt } = source
+  const { set: backupSet, keptAt } = source
   const lines = [
-    `Restore of set ${set.set}, made ${keptAt === undefined ? 'at an unknown time' : formatUtcTime(keptAt)}`,
+    `Restore of set ${backupSet.set}, made ${keptAt === undefined ? 'at an unknown time' : formatUtcTime(keptAt)}`,
     ...summarizeRestore(topology, source, listPendingSteps(report)).map(line => `  ${line}`),
   ]
   return `${lines.flatMap(line => wrapText(sanitizeOutput(line), io.outPaint.columns, '    ')).join('\n')}\n\n`
@@ -110,10 +110,12 @@ async function openVerifiedBackupSet(args: RestoreArgs, io: Io) {
     const options: CheckOptions = {
       ...args,
       log: line => io.err(`${line}\n`),
-      ...(!args.dryRun && { remember: (set, problems) => rememberCheck(backups, set, problems, io) }),
+      ...(!args.dryRun && {
+        remember: (backupSet, problems) => rememberCheck(backups, backupSet, problems, io),
+      }),
     }
     const source = await verifyBackupForRestore(backups, args.set, options, wanted)
-    const restoreSource = only ? { ...source, only } : await withDataOfLaterSets(backups, source, options)
+    const restoreSource = only ? { ...source, only } : await withDataOfLaterBackups(backups, source, options)
     return { playbook: backups.playbook, restoreSource }
   } finally {
     await backups.sessions.closeAll()

@@ -155,9 +155,17 @@ function listWorkAhead(run: StoredRun, onFailure: OnFailure | undefined) {
   return [...(mayRepeat ? steps : listUnfinishedSteps(run)), ...(onFailure === 'rollback' ? undos : [])]
 }
 
-async function tryResumedBackup(args: ResumeArgs, run: StoredRun, set: string, io: Io): Promise<number> {
+async function tryResumedBackup(
+  args: ResumeArgs,
+  run: StoredRun,
+  backupName: string,
+  io: Io,
+): Promise<number> {
   const { tryNewBackupSet } = await import('./backupTrial.ts')
-  return tryNewBackupSet({ ...args, file: getRunAddress(run, io.cwd).file, set, dryRun: false }, io)
+  return tryNewBackupSet(
+    { ...args, file: getRunAddress(run, io.cwd).file, set: backupName, dryRun: false },
+    io,
+  )
 }
 
 /** Throws unless the run can go on. A run that waits for a host passes, because locking that host reports why it is silent. */

@@ -33,14 +33,14 @@ export function simulateRegistryBackupScript(
     }
   }
   if (scriptName === 'runbook-backup-stored') {
-    const [storageFolder = '', set = '', countsTests] = args
+    const [storageFolder = '', backupName = '', countsTests] = args
     const storedFiles = getSimulatedStore(
       simulation,
       resolveFolderStore(simulation, host, storageFolder),
     ).files
-    if (storedFiles[`.runbook-restore-${set}`] !== undefined) return exit(0, 'restored\n')
+    if (storedFiles[`.runbook-restore-${backupName}`] !== undefined) return exit(0, 'restored\n')
     const isBegun = (name: string): boolean =>
-      name.startsWith(`.runbook-restore-${set}`) && name.endsWith('.begun')
+      name.startsWith(`.runbook-restore-${backupName}`) && name.endsWith('.begun')
     if (Object.keys(storedFiles).some(isBegun)) return exit(0, 'begun\n')
     const hasTests = countsTests !== undefined && Object.values(storedFiles).includes('image')
     return exit(0, hasTests || listSimulatedImages({ files: storedFiles }).length > 0 ? 'some\n' : 'none\n')

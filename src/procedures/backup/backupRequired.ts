@@ -42,13 +42,13 @@ export function listBackupQueries(topology: Topology): readonly FactRef[] {
 export function describeNewestBackup(
   topology: Topology,
   facts: Facts,
-): { readonly is?: BackupFreshness['is']; readonly freshSet?: string; readonly summary: string } {
+): { readonly is?: BackupFreshness['is']; readonly freshBackup?: string; readonly summary: string } {
   if (topology.backup === undefined) return { summary: 'the playbook has no `backup:`' }
   const freshness = rateNewestBackup(topology, facts)
   const hostRole = getClusterSpec(topology) ? 'manager' : 'member'
   return {
     is: freshness.is,
-    ...(freshness.is === 'fresh' && { freshSet: freshness.set }),
+    ...(freshness.is === 'fresh' && { freshBackup: freshness.set }),
     summary: describeBackupAge(freshness, topology.backup.maxAgeSeconds, hostRole),
   }
 }
@@ -82,13 +82,13 @@ export function adjustFindingToBackupState(finding: Finding, topology: Topology,
       severity: 'note',
       message: `${finding.message} (the plan creates a backup before each upgrade)`,
     }
-  const { freshSet, summary } = describeNewestBackup(topology, facts)
-  if (freshSet !== undefined)
+  const { freshBackup, summary } = describeNewestBackup(topology, facts)
+  if (freshBackup !== undefined)
     return {
       ...withoutHelp,
       severity: 'note',
       message: `${finding.message} (${summary})`,
-      reliesOnBackup: freshSet,
+      reliesOnBackup: freshBackup,
     }
   if (topology.backup === undefined) return finding
   return {

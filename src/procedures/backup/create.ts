@@ -22,7 +22,7 @@ import {
   ARCHIVE_SWARM_CONFIG,
   BACK_UP_UCP_BY_API,
 } from '../../products/backupSets/scripts.ts'
-import { archiveFileName, type PartName, substituteSetName } from '../../products/backupSets/set.ts'
+import { archiveFileName, type PartName, substituteBackupName } from '../../products/backupSets/backupSet.ts'
 import { putBackIntoBalancers, takeOutOfBalancers } from '../../products/balancer/drain.ts'
 import { FATAL_LINE } from '../../products/docker/api.ts'
 import { buildHasQuorumCheck, nodesSettledFact } from '../../products/docker/swarmFacts.ts'
@@ -55,7 +55,7 @@ import { ARCHIVE_TIMEOUT_SECONDS } from '../../products/backupSets/limits.ts'
 import { buildVerifyBackupStep } from './verify.ts'
 
 export interface CreateBackupArgs {
-  /** The set of a dead backup, whose files in the spool are removed. */
+  /** The backup set of a dead backup, whose files in the spool are removed. */
   readonly deadSet?: string | undefined
   readonly playbook: { readonly file: string; readonly sha256: string }
 }
@@ -83,9 +83,12 @@ export function buildBackupSteps(
 }
 
 /** Uploads an archive to the backup store, then marks it as uploaded, so that an interrupted upload is repeated. */
-function buildUploadArchiveOps({ spec, set, folder }: BackupContext, part: PartName): readonly Op[] {
+function buildUploadArchiveOps(
+  { spec, set: backupSet, folder }: BackupContext,
+  part: PartName,
+): readonly Op[] {
   const file = archiveFileName(part)
-  const uploadOp = { keep: `${folder}/${file}`, as: `${set.set}/${file}`, store: spec.store }
+  const uploadOp = { keep: `${folder}/${file}`, as: `${backupSet.set}/${file}`, store: spec.store }
   return [
     { ...uploadOp, timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS },
     scriptOp(MARK_UPLOADED, 'runbook-backup-kept', [folder, file], 60),
@@ -136,7 +139,7 @@ function describeConfigBackup(
 }
 
 function buildBackUpConfigStep(backup: BackupContext, { playbook, deadSet }: CreateBackupArgs): Step {
-  const { manager, managers, folder, set, spec } = backup
+  const { manager, managers, folder, set: backupSet, spec } = backup
   const { script, ...head } = describeConfigBackup(backup)
   const discard = scriptOp('rm -rf "$1"', 'runbook-backup-discard', [`${spec.spool}/${deadSet}`], 3600)
   return buildStepForBackupPart(backup, 'papers', manager, {
@@ -144,12 +147,12 @@ function buildBackUpConfigStep(backup: BackupContext, { playbook, deadSet }: Cre
     ...head,
     run: [
       ...(deadSet ? [...listAnsweringHosts(backup.facts)].sort() : []).map(on => ({ ...discard, on })),
-      { write: `${folder}/set.json`, content: `${JSON.stringify(set, null, 2)}\n`, mode: '0600' },
-      { keep: `${folder}/set.json`, as: `${set.set}/set.json`, store: spec.store, timeoutSeconds: 600 },
+      { write: `${folder}/set.json`, content: `${JSON.stringify(backupSet, null, 2)}\n`, mode: '0600' },
+      { keep: `${folder}/set.json`, as: `${backupSet.set}/set.json`, store: spec.store, timeoutSeconds: 600 },
       // Record the start of the backup on each manager. The backup's age is later measured from this file.
       ...managers.map((on): Op => ({
-        write: `${BACKUP_RECORDS_DIR}/${set.set}.begun`,
-        content: `${set.set}\n`,
+        write: `${BACKUP_RECORDS_DIR}/${backupSet.set}.begun`,
+        content: `${backupSet.set}\n`,
         mode: '0600',
         on,
       })),
@@ -212,8 +215,8 @@ function buildBackUpSwarmStep(backup: BackupContext, host: HostName): Step {
 
 /** Backs up UCP through its API from 3.2 on. Older versions use the installer, which stops UCP on this manager. */
 function buildBackUpUcpStep(backup: BackupContext, ucp: UcpSpec): Step {
-  const { topology, facts, manager: host, folder, spec, set } = backup
-  const version = set.versions.ucp === '' ? ucp.version : set.versions.ucp
+  const { topology, facts, manager: host, folder, spec, set: backupSet } = backup
+  const version = backupSet.versions.ucp === '' ? ucp.version : backupSet.versions.ucp
   const common = {
     kind: 'backup.ucp',
     title: `Let UCP ${version} make its own backup on ${host}`,
@@ -344,14 +347,17 @@ function buildBackUpRegistryImagesStep(backup: BackupContext, openRegistry: Regi
 
 /** Builds the step that runs the user's storage snapshot command. runbook cannot see snapshots, so a marker file records success. */
 function buildTakeSnapshotStep(backup: BackupContext, host: HostName, command: readonly string[]): Step {
-  const { folder, set } = backup
+  const { folder, set: backupSet } = backup
   const markDoneScript = `mkdir -p "$1" && ${MARK_UPLOADED}`
   return buildStepForBackupPart(backup, 'images', host, {
     kind: 'backup.snapshot',
     title: 'Take a snapshot of the images',
     requires: [],
     run: [
-      { exec: { argv: substituteSetName(command, set.set) }, timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS },
+      {
+        exec: { argv: substituteBackupName(command, backupSet.set) },
+        timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS,
+      },
       scriptOp(markDoneScript, 'runbook-backup-kept', [folder, archiveFileName('images')], 60),
     ],
     takes: { p50Seconds: 60, p90Seconds: 1800 },

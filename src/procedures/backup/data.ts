@@ -4,7 +4,7 @@ import { stepDefaults } from '../../os/steps.ts'
 import type { Command, HostName, Step } from '../../plan/step.ts'
 import type { BackupSpec } from '../../playbook/topology.ts'
 import { buildArchiveUploadedCheck } from '../../products/backupSets/facts.ts'
-import type { DataPart } from '../../products/backupSets/set.ts'
+import type { DataPart } from '../../products/backupSets/backupSet.ts'
 import { ARCHIVE_TIMEOUT_SECONDS } from '../../products/backupSets/limits.ts'
 import type { Stage } from './order.ts'
 
@@ -15,8 +15,8 @@ export interface DataBackup {
   readonly findings: readonly Finding[]
 }
 
-/** The set that is being made. `folder` is where hosts note what they have uploaded. */
-export interface SetTarget {
+/** The backup set that is being made. `folder` is where hosts note what they have uploaded. */
+export interface BackupDestination {
   readonly spec: BackupSpec
   readonly name: string
   readonly folder: string
@@ -24,8 +24,12 @@ export interface SetTarget {
   readonly manager: HostName
 }
 
-/** Builds the step that streams a command's output into the set. The command may end with the lines `megabytes N` and `count N` on standard error. */
-export function buildCaptureStep({ spec, name, folder }: SetTarget, part: DataPart, command: Command): Step {
+/** Builds the step that streams a command's output into the backup set. The command may end with the lines `megabytes N` and `count N` on standard error. */
+export function buildCaptureStep(
+  { spec, name, folder }: BackupDestination,
+  part: DataPart,
+  command: Command,
+): Step {
   const { host, file, how } = part
   return {
     ...stepDefaults,

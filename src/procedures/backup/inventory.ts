@@ -3,14 +3,14 @@ import { stepDefaults } from '../../os/steps.ts'
 import type { Step } from '../../plan/step.ts'
 import { buildArchiveUploadedCheck } from '../../products/backupSets/facts.ts'
 import { MARK_UPLOADED } from '../../products/backupSets/scripts.ts'
-import { INVENTORY_FILE } from '../../products/backupSets/set.ts'
+import { INVENTORY_FILE } from '../../products/backupSets/backupSet.ts'
 import { buildInventoryCommand, type RegistryAccess } from '../../products/inventory/facts.ts'
 import type { BackupContext } from './plan.ts'
 import { ARCHIVE_TIMEOUT_SECONDS } from '../../products/backupSets/limits.ts'
 
-/** Builds the step that lists the registry's tags. It runs before they are archived, so that the set has all that it lists. */
+/** Builds the step that lists the registry's tags. It runs before they are archived, so that the backup set has all that it lists. */
 export function buildInventoryStep(
-  { folder, set, spec }: BackupContext,
+  { folder, set: backupSet, spec }: BackupContext,
   { host, args }: RegistryAccess,
 ): Step {
   const file = `${folder}/${INVENTORY_FILE}`
@@ -25,7 +25,7 @@ export function buildInventoryStep(
     needs: [],
     run: [
       { exec: buildInventoryCommand(args, 'all', file), timeoutSeconds },
-      { keep: file, as: `${set.set}/${INVENTORY_FILE}`, store: spec.store, timeoutSeconds },
+      { keep: file, as: `${backupSet.set}/${INVENTORY_FILE}`, store: spec.store, timeoutSeconds },
       scriptOp(MARK_UPLOADED, 'runbook-backup-kept', [folder, INVENTORY_FILE], 60),
     ],
     goal: [buildArchiveUploadedCheck(host, folder, INVENTORY_FILE)],

@@ -14,14 +14,14 @@ export function warnOfLostImages(loss: ImageLoss): Finding {
   return createFinding('RB1122', ['storage'], `images were lost: ${describeImageLoss(loss)}`, help)
 }
 
-export function warnOfInstallAfterReset(loss: Loss, set: string): Finding {
+export function warnOfInstallAfterReset(loss: Loss, backupName: string): Finding {
   const { code, symptom } = loss
   return {
     code,
     severity: 'warning',
     path: ['backup'],
     message: `${symptom}, ${loss.isStorageEmptied ? 'although `runbook reset` left it alone' : 'because `runbook reset` removed it'}. apply makes a new, empty ${nameLostPart(loss)}`,
-    help: `to bring back the old one instead, run \`runbook restore FILE --backup ${set}\``,
+    help: `to bring back the old one instead, run \`runbook restore FILE --backup ${backupName}\``,
   }
 }
 
@@ -31,7 +31,7 @@ export function warnOfInstallAfterReset(loss: Loss, set: string): Finding {
  */
 export function reportRestorableBackup(
   loss: Loss,
-  set: { readonly name: string; readonly keptAt?: string },
+  backupSet: { readonly name: string; readonly keptAt?: string },
   restoreCommand: string,
   mismatches: readonly Finding[],
 ): Finding {
@@ -39,8 +39,8 @@ export function reportRestorableBackup(
   const edits = mismatches.map(({ code, message, help = '' }) => `${message} (${code}): ${help}. `).join('')
   const firstEdit = edits === '' ? '' : `first make the playbook fit the backup, because ${edits}Then `
   const creationTime =
-    set.keptAt === undefined ? '' : ` (made ${set.keptAt.slice(0, 16).replace('T', ' ')} UTC)`
-  const backup = `backup set ${set.name}${creationTime}`
+    backupSet.keptAt === undefined ? '' : ` (made ${backupSet.keptAt.slice(0, 16).replace('T', ' ')} UTC)`
+  const backup = `backup set ${backupSet.name}${creationTime}`
   const [risk, alternative] =
     loss.is === 'outdated'
       ? [

@@ -9,16 +9,16 @@ import { checkHolds } from '../../plan/check.ts'
 import { type Facts, isBeforeFirstQuery } from '../../plan/fact.ts'
 import type { Check, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import type { DataPart } from '../../products/backupSets/set.ts'
+import type { DataPart } from '../../products/backupSets/backupSet.ts'
 import { buildDataCommand, listBackedUpServices, nameServiceData } from '../../products/ownServices/data.ts'
 import type { OwnService, ServiceMember } from '../../products/ownServices/declared.ts'
 import { buildHealthyCheck, buildServesCheck, healthQuery } from '../../products/ownServices/facts.ts'
 import { buildHandOverOps } from '../../products/ownServices/handOver.ts'
 import { identityQuery } from '../../products/ownServices/identity.ts'
-import { buildCaptureStep, type DataBackup, type SetTarget } from './data.ts'
+import { buildCaptureStep, type DataBackup, type BackupDestination } from './data.ts'
 
 /** Plans one copy or dump of each declared service. */
-export function planServiceBackup(topology: Topology, facts: Facts, target: SetTarget): DataBackup {
+export function planServiceBackup(topology: Topology, facts: Facts, target: BackupDestination): DataBackup {
   const choices = listBackedUpServices(topology).map(service => ({
     service,
     member: chooseMemberToBackUp(service, facts),
@@ -68,7 +68,12 @@ function describePart(service: OwnService, { host }: ServiceMember): DataPart {
     : { ...part, file: `service-${service.name}.tar`, how: 'copy', unit: 'files' }
 }
 
-function buildServiceStep(target: SetTarget, service: OwnService, member: ServiceMember, facts: Facts): Step {
+function buildServiceStep(
+  target: BackupDestination,
+  service: OwnService,
+  member: ServiceMember,
+  facts: Facts,
+): Step {
   const { 'data.dump': dump, 'data.count': count = '' } = member.commands
   const stop = service.data?.stop ? 'stop' : ''
   const command =

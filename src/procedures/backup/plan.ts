@@ -9,7 +9,7 @@ import { machineQuery } from '../../os/facts.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { BackupSpec, ReplicaSpec, Topology, UcpSpec } from '../../playbook/topology.ts'
-import type { BackupSet, PartName } from '../../products/backupSets/set.ts'
+import type { BackupSet, PartName } from '../../products/backupSets/backupSet.ts'
 import { engineQuery, getSwarmField } from '../../products/docker/engineState.ts'
 import { swarmNodesQuery } from '../../products/docker/swarmFacts.ts'
 import {
@@ -46,7 +46,7 @@ export interface BackupContext {
   readonly manager: HostName
   /** The manager whose Docker engine is stopped for the swarm backup; absent without a swarm. */
   readonly swarmHost?: HostName
-  /** The host that lists the registry's tags; absent if the set gets no inventory. */
+  /** The host that lists the registry's tags; absent if the backup set gets no inventory. */
   readonly registryAccess?: RegistryAccess
   /** What the products add of their applications' data. */
   readonly data?: readonly DataBackup[]
@@ -74,9 +74,9 @@ export function createBackupContext(
 
 /** Adds the applications' data to a backup, and the images that they run with. */
 function addApplications(backup: BackupContext): BackupContext {
-  const { topology, facts, spec, folder, set, manager } = backup
+  const { topology, facts, spec, folder, set: backupSet, manager } = backup
   const data = [planVolumeBackup, planServiceBackup].map(plan =>
-    plan(topology, facts, { spec, name: set.set, folder, manager }),
+    plan(topology, facts, { spec, name: backupSet.set, folder, manager }),
   )
   const parts = data.flatMap(({ parts }) => parts)
   const images = (lookUpAnswer(allServicesQuery(manager), facts) ?? []).flatMap(({ name, stack, image }) =>
@@ -86,7 +86,7 @@ function addApplications(backup: BackupContext): BackupContext {
     ...(parts.length > 0 && { data: parts }),
     ...(images.length > 0 && { services: Object.fromEntries(images) }),
   }
-  return { ...backup, data, set: { ...set, ...additions } }
+  return { ...backup, data, set: { ...backupSet, ...additions } }
 }
 
 function chooseBackupSources(topology: Topology, facts: Facts, name: string): BackupContext | undefined {
@@ -96,7 +96,7 @@ function chooseBackupSources(topology: Topology, facts: Facts, name: string): Ba
   const openRegistry = planRegistryBackup(topology, facts)
   const common = { topology, facts, spec, folder: `${spec.spool}/${name}` }
   if (!cluster) {
-    const set = buildSetWithoutSwarm(name, topology, openRegistry)
+    const set = buildBackupWithoutSwarm(name, topology, openRegistry)
     if (!openRegistry) {
       const hosts = listHostsWithServiceData(topology)
       const answering = hosts.filter(host => lookUpAnswer(machineQuery(host), facts))
@@ -129,7 +129,7 @@ function chooseBackupSources(topology: Topology, facts: Facts, name: string): Ba
     ...((dtrSource ?? openRegistry) && images?.kind === 'copy' ? (['images'] as const) : []),
   ]
   const storage = dtrSource && readDtrStorage(topology, facts)
-  const set: BackupSet = {
+  const backupSet: BackupSet = {
     format: 'runbook.backup/1',
     set: name,
     cluster: topology.name,
@@ -158,7 +158,7 @@ function chooseBackupSources(topology: Topology, facts: Facts, name: string): Ba
     ...(dtrSource && { dtrSource }),
     ...(openRegistry && { openRegistry }),
   }
-  return { ...common, ...products, managers: cluster.managers, manager, swarmHost, set }
+  return { ...common, ...products, managers: cluster.managers, manager, swarmHost, set: backupSet }
 }
 
 function readDtrStorage(topology: Topology, facts: Facts): StorageSettings | undefined {
@@ -167,7 +167,7 @@ function readDtrStorage(topology: Topology, facts: Facts): StorageSettings | und
   return query && lookUpAnswer(query, facts)?.storage
 }
 
-function buildSetWithoutSwarm(name: string, topology: Topology, registry?: RegistryBackup): BackupSet {
+function buildBackupWithoutSwarm(name: string, topology: Topology, registry?: RegistryBackup): BackupSet {
   return {
     format: 'runbook.backup/1',
     set: name,

@@ -24,10 +24,10 @@ export const noteResetInBackupRecords: StepPlanner = ({ topology, after }) =>
     takes: { p50Seconds: 1, p90Seconds: 5 },
   }))
 
-/** True if the cluster was reset after this set was made. A restore of the set writes a record without the note. */
-export function wasResetSince(topology: Topology, facts: Facts, set: string): boolean {
+/** True if the cluster was reset after this backup set was made. A restore of the set writes a record without the note. */
+export function wasResetSince(topology: Topology, facts: Facts, backupName: string): boolean {
   const records = listBackupRecordQueries(topology)
     .flatMap(query => lookUpAnswer(query, facts) ?? [])
-    .filter(record => record.set === set)
+    .filter(record => record.set === backupName)
   return records.length > 0 && records.every(({ reset }) => reset === true)
 }

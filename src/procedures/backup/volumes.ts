@@ -8,7 +8,7 @@ import { groupByKey } from '../../plan/collections.ts'
 import type { Facts } from '../../plan/fact.ts'
 import type { Command, HostName, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import type { DataPart } from '../../products/backupSets/set.ts'
+import type { DataPart } from '../../products/backupSets/backupSet.ts'
 import { copyScript, snapshotScript } from '../../products/volumes/copyScripts.ts'
 import { findDumpCommands } from '../../products/volumes/databases.ts'
 import { dumpScript } from '../../products/volumes/dumpScripts.ts'
@@ -30,12 +30,12 @@ import {
   pauseServices,
 } from '../../products/volumes/ops.ts'
 import { checkServicesCanStop } from './anonymousVolumes.ts'
-import { buildCaptureStep, type DataBackup, type SetTarget } from './data.ts'
+import { buildCaptureStep, type DataBackup, type BackupDestination } from './data.ts'
 import { queueCopiesByNode } from './order.ts'
 
 type Located = ReturnType<typeof locateVolumes>[number]
 
-/** The copy of a volume that goes into the set. */
+/** The copy of a volume that goes into the backup set. */
 interface Source {
   readonly volume: Volume
   readonly host: HostName
@@ -48,7 +48,7 @@ interface Source {
  * Plans the copies and dumps of the volumes. Those of a stack that need its services stopped share one stop.
  * Nothing else runs during a stop: another copy would prolong it, and after a failure delay the start.
  */
-export function planVolumeBackup(topology: Topology, facts: Facts, target: SetTarget): DataBackup {
+export function planVolumeBackup(topology: Topology, facts: Facts, target: BackupDestination): DataBackup {
   const { manager } = target
   const choices = locateVolumes(topology, facts)
     .filter(({ volume, is }) => isBackedUp(volume.decision) && is !== 'none')
@@ -130,7 +130,7 @@ function buildCaptureCommand({ name, decision }: Volume, service: string): Comma
   return scriptCommand(copyScript, 'runbook-volume-copy', [name, decision?.stop ? 'stopped' : ''])
 }
 
-function buildVolumeStep(topology: Topology, target: SetTarget, source: Source): Step {
+function buildVolumeStep(topology: Topology, target: BackupDestination, source: Source): Step {
   const { volume } = source
   const { dump, database } = volume.decision ?? {}
   const service = findDumpingUser(volume)?.spec.Name ?? ''

@@ -10,7 +10,7 @@ import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { FactRef, HostName } from '../../plan/step.ts'
 import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
 import { buildArchiveUploadedCheck } from '../../products/backupSets/facts.ts'
-import { archiveFileName } from '../../products/backupSets/set.ts'
+import { archiveFileName } from '../../products/backupSets/backupSet.ts'
 import { dtrPingQuery, getReplicaRunState } from '../../products/dtr/queries.ts'
 import { listHostsWithServiceData } from '../../products/ownServices/data.ts'
 import { allServicesQuery } from '../../products/stacks/allServices.ts'
@@ -134,8 +134,12 @@ function describeManagerProblem(topology: Topology, facts: Facts, host: HostName
   return ping === null || ping?.healthy === false ? `UCP on ${host} is not healthy` : undefined
 }
 
-function checkManagersCanBeBackedUp(topology: Topology, facts: Facts, set: string): readonly Finding[] {
-  const backup = createBackupContext(topology, facts, set)
+function checkManagersCanBeBackedUp(
+  topology: Topology,
+  facts: Facts,
+  backupName: string,
+): readonly Finding[] {
+  const backup = createBackupContext(topology, facts, backupName)
   const managers = backup?.swarmHost === undefined ? [] : backup.managers
   const problems = managers.flatMap(host => describeManagerProblem(topology, facts, host) ?? [])
   if (problems.length === 0) return []

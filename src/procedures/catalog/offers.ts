@@ -1,6 +1,6 @@
 import type { Holding, Offer } from '../../compile/offer.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import type { BackupSet } from '../../products/backupSets/set.ts'
+import type { BackupSet } from '../../products/backupSets/backupSet.ts'
 import { products } from './products.ts'
 
 const listWanted = (topology: Topology) => products.filter(product => product.wanted(topology))
@@ -14,15 +14,19 @@ export function listHoldings(topology: Topology): readonly Holding[] {
   return listWanted(topology).flatMap(product => product.holds?.(topology) ?? [])
 }
 
-/** Names the playbook's data that a set lacks, each with the playbook's reason if it gives one. */
-export function listDataOutsideBackups(topology: Topology, set: BackupSet | undefined): readonly string[] {
+/** Names the playbook's data that a backup set lacks, each with the playbook's reason if it gives one. */
+export function listDataOutsideBackups(
+  topology: Topology,
+  backupSet: BackupSet | undefined,
+): readonly string[] {
   return listHoldings(topology).flatMap(({ name, inBackup, isDataPart, excuse }) => {
-    if (isDataPart ? set?.data?.some(part => part.name === name) : inBackup !== 'no' && !excuse) return []
+    if (isDataPart ? backupSet?.data?.some(part => part.name === name) : inBackup !== 'no' && !excuse)
+      return []
     return excuse ? `${name} (${excuse})` : name
   })
 }
 
-export function describeDataOutsideBackups(topology: Topology, set: BackupSet | undefined): string {
-  const names = listDataOutsideBackups(topology, set)
+export function describeDataOutsideBackups(topology: Topology, backupSet: BackupSet | undefined): string {
+  const names = listDataOutsideBackups(topology, backupSet)
   return names.length === 0 ? '' : `not in the backup: ${names.join(', ')}\n`
 }

@@ -4,7 +4,7 @@ import { getOwn } from '../../plan/collections.ts'
 import type { HostName, Op } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { ARCHIVE_TIMEOUT_SECONDS } from '../../products/backupSets/limits.ts'
-import type { StoredDataPart } from '../../products/backupSets/set.ts'
+import type { StoredDataPart } from '../../products/backupSets/backupSet.ts'
 import { buildJsonBody } from '../../products/docker/api.ts'
 import { getRegistryName } from '../../products/stacks/images.ts'
 import { readRequests } from '../../products/volumes/changes.ts'
@@ -17,7 +17,7 @@ import { volumeScriptOp } from '../../products/volumes/ops.ts'
 import { TRIAL_SCRIPTS } from '../../products/volumes/trialScripts.ts'
 import { locateDataPart, type RestoreSource } from './steps.ts'
 
-/** A part of a set, and where it goes. */
+/** A part of a backup set, and where it goes. */
 export interface Filling {
   readonly volume: Volume
   readonly part: StoredDataPart
@@ -32,7 +32,7 @@ export interface Filling {
 export const WRITE_LOAD =
   "write 'dump' and 'load' that suit this set. The playbook in its papers.tar has those that made it"
 
-/** Returns the commands that load a dump, and the count to expect. A set is loaded and counted as it was made. */
+/** Returns the commands that load a dump, and the count to expect. A backup set is loaded and counted as it was made. */
 export function findLoading(
   { decision }: Volume,
   { how, database, unit, count, bytes }: StoredDataPart,

@@ -6,7 +6,7 @@ import { machineQuery } from '../../os/facts.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { FactRef, HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import type { BackupSet } from '../../products/backupSets/set.ts'
+import type { BackupSet } from '../../products/backupSets/backupSet.ts'
 import { engineQuery, getSwarmField } from '../../products/docker/engineState.ts'
 import { swarmQuery } from '../../products/docker/swarmFacts.ts'
 import { classifyVersionChange } from '../../products/docker/versions.ts'
@@ -26,55 +26,62 @@ export function listRestoreQueries(topology: Topology): readonly FactRef[] {
 }
 
 /** Checks that the playbook's versions and addresses match the backup, and that no other cluster runs on the hosts. */
-export function checkSwarmRestore(topology: Topology, set: BackupSet, facts: Facts): readonly Finding[] {
-  const mismatches = checkPlaybookFitsBackup(topology, set, facts)
-  const isOtherKind = set.parts.includes('ucp') !== (topology.ucp !== undefined)
-  return isOtherKind || doesRestoreKeepRunningCluster(topology, facts, set)
+export function checkSwarmRestore(
+  topology: Topology,
+  backupSet: BackupSet,
+  facts: Facts,
+): readonly Finding[] {
+  const mismatches = checkPlaybookFitsBackup(topology, backupSet, facts)
+  const isOtherKind = backupSet.parts.includes('ucp') !== (topology.ucp !== undefined)
+  return isOtherKind || doesRestoreKeepRunningCluster(topology, facts, backupSet)
     ? mismatches
-    : [...mismatches, ...checkRunningCluster(topology, set, facts)]
+    : [...mismatches, ...checkRunningCluster(topology, backupSet, facts)]
 }
 
-function doesRestoreKeepRunningCluster(topology: Topology, facts: Facts, set: BackupSet): boolean {
-  if (isSwarmKeptForVolumes(topology, facts, set)) return true
-  if (set.dtr === undefined) return false
-  const isOnlyDtrLost = hasUcpSurvived(topology, facts, set) && !hasDtrSurvived(topology, facts, set)
+function doesRestoreKeepRunningCluster(topology: Topology, facts: Facts, backupSet: BackupSet): boolean {
+  if (isSwarmKeptForVolumes(topology, facts, backupSet)) return true
+  if (backupSet.dtr === undefined) return false
+  const isOnlyDtrLost =
+    hasUcpSurvived(topology, facts, backupSet) && !hasDtrSurvived(topology, facts, backupSet)
   return isOnlyDtrLost
 }
 
 /** Compares the playbook with the backup, for the parts that have to be restored. */
 export function checkPlaybookFitsBackup(
   topology: Topology,
-  set: BackupSet,
+  backupSet: BackupSet,
   facts: Facts,
 ): readonly Finding[] {
   const { ucp, storage, hosts } = topology
-  const restoresCluster = !doesRestoreKeepRunningCluster(topology, facts, set)
+  const restoresCluster = !doesRestoreKeepRunningCluster(topology, facts, backupSet)
   const dtr =
-    !hasUcpSurvived(topology, facts, set) && hasDtrSurvived(topology, facts, set) ? undefined : topology.dtr
+    !hasUcpSurvived(topology, facts, backupSet) && hasDtrSurvived(topology, facts, backupSet)
+      ? undefined
+      : topology.dtr
   const findings: Finding[] = []
   const checkVersion = (product: 'UCP' | 'DTR', declared: string, archived: string): void => {
     if (archived === '' || declared === archived) return
     const path = [product.toLowerCase(), 'version']
-    const message = `backup set ${set.set} was made with ${product} ${archived}, but the playbook says ${declared}`
+    const message = `backup set ${backupSet.set} was made with ${product} ${archived}, but the playbook says ${declared}`
     const help = `set the version to ${archived}: a backup can only be restored with its own version; upgrade afterwards`
     findings.push(createFinding('RB0531', path, message, help))
   }
   const spec = getClusterSpec(topology)
-  const hadUcp = set.parts.includes('ucp')
+  const hadUcp = backupSet.parts.includes('ucp')
   if (!spec || hadUcp !== (ucp !== undefined)) {
-    const message = `set ${set.set} is of a swarm ${hadUcp ? 'with' : 'without'} UCP, and the playbook declares ${!spec ? 'none' : `one ${ucp ? 'with' : 'without'} it`}`
+    const message = `set ${backupSet.set} is of a swarm ${hadUcp ? 'with' : 'without'} UCP, and the playbook declares ${!spec ? 'none' : `one ${ucp ? 'with' : 'without'} it`}`
     const help = 'restore with the playbook that the backup set has in its file papers.tar'
     return [createFinding('RB0531', [], message, help)]
   }
   const path = [getClusterSectionName(topology), 'managers']
-  if (ucp && restoresCluster) checkVersion('UCP', ucp.version, set.versions.ucp)
-  if (dtr) checkVersion('DTR', dtr.version, set.versions.dtr)
-  if (set.cluster !== topology.name) {
-    const message = `backup set ${set.set} belongs to the cluster ${set.cluster}, but the playbook is for ${topology.name}`
+  if (ucp && restoresCluster) checkVersion('UCP', ucp.version, backupSet.versions.ucp)
+  if (dtr) checkVersion('DTR', dtr.version, backupSet.versions.dtr)
+  if (backupSet.cluster !== topology.name) {
+    const message = `backup set ${backupSet.set} belongs to the cluster ${backupSet.cluster}, but the playbook is for ${topology.name}`
     const help = 'use the playbook of the cluster that was backed up'
     findings.push(createFinding('RB0531', ['name'], message, help))
   }
-  const { host, address } = set.swarm
+  const { host, address } = backupSet.swarm
   const currentAddress = hosts[host]?.address
   if (restoresCluster && (!spec.managers.includes(host) || currentAddress !== address)) {
     const message = `the swarm was archived on ${host} at ${address}, and ${currentAddress === undefined ? 'the playbook has no such host' : `${host} is ${spec.managers.includes(host) ? `at ${currentAddress}` : 'no manager'}`}`
@@ -82,9 +89,9 @@ export function checkPlaybookFitsBackup(
       'give a manager that name and address: the raft log of the swarm only works with the original address'
     findings.push(createFinding('RB0532', path, message, help))
   }
-  if (dtr && set.dtr && !dtr.replicas.some(replica => replica.id === set.dtr?.replicaId)) {
-    const message = `the registry was archived from replica ${set.dtr.replicaId} on ${set.dtr.host}, which the playbook does not name`
-    const help = `write {host: ${set.dtr.host}, id: ${set.dtr.replicaId}} among the replicas`
+  if (dtr && backupSet.dtr && !dtr.replicas.some(replica => replica.id === backupSet.dtr?.replicaId)) {
+    const message = `the registry was archived from replica ${backupSet.dtr.replicaId} on ${backupSet.dtr.host}, which the playbook does not name`
+    const help = `write {host: ${backupSet.dtr.host}, id: ${backupSet.dtr.replicaId}} among the replicas`
     findings.push(createFinding('RB0532', ['dtr', 'replicas'], message, help))
   }
   if (dtr && storage.kind === 'nfs' && /^2\.6\.[0-3]$/.test(dtr.version)) {
@@ -93,19 +100,19 @@ export function checkPlaybookFitsBackup(
       'this backup cannot be restored with 2.6.4: restore onto a volume that you mount yourself (storage: {kind: path})'
     findings.push(createFinding('RB0533', ['storage'], message, help))
   }
-  return [...findings, ...(restoresCluster ? checkEngineVersion(topology, set, facts) : [])]
+  return [...findings, ...(restoresCluster ? checkEngineVersion(topology, backupSet, facts) : [])]
 }
 
 /** Compares the backup's Docker Engine with the one that the restored manager will have: its own, or else the playbook's. */
-function checkEngineVersion(topology: Topology, set: BackupSet, facts: Facts): readonly Finding[] {
-  const { host, clusterId } = set.swarm
-  if (set.versions.engine === '' || getSwarmField(facts, host, 'clusterId') === clusterId) return []
+function checkEngineVersion(topology: Topology, backupSet: BackupSet, facts: Facts): readonly Finding[] {
+  const { host, clusterId } = backupSet.swarm
+  if (backupSet.versions.engine === '' || getSwarmField(facts, host, 'clusterId') === clusterId) return []
   const installed = lookUpAnswer(engineQuery(topology, host), facts)
   const version = installed?.asWanted ? installed.version.replace(/[+~-].*$/, '') : topology.docker.version
-  const change = classifyVersionChange(set.versions.engine, version)
+  const change = classifyVersionChange(backupSet.versions.engine, version)
   if (change === 'stay') return []
-  const message = `the swarm was backed up with Docker Engine ${set.versions.engine}, but would be restored with ${version}`
-  const help = `set docker.version to ${set.versions.engine}, and name its packages in docker.install`
+  const message = `the swarm was backed up with Docker Engine ${backupSet.versions.engine}, but would be restored with ${version}`
+  const help = `set docker.version to ${backupSet.versions.engine}, and name its packages in docker.install`
   const finding =
     change === 'downgrade'
       ? createFinding('RB0531', ['docker', 'version'], message, help)
@@ -113,20 +120,20 @@ function checkEngineVersion(topology: Topology, set: BackupSet, facts: Facts): r
   return [{ ...finding, host }]
 }
 
-function checkRunningCluster(topology: Topology, set: BackupSet, facts: Facts): readonly Finding[] {
+function checkRunningCluster(topology: Topology, backupSet: BackupSet, facts: Facts): readonly Finding[] {
   const spec = getClusterSpec(topology)
   if (!spec) return []
   const isInBackedUpSwarm = (host: HostName): boolean =>
-    getSwarmField(facts, host, 'clusterId') === set.swarm.clusterId
+    getSwarmField(facts, host, 'clusterId') === backupSet.swarm.clusterId
   const survivors = spec.managers.filter(isInBackedUpSwarm)
   // Refuse to restore a manager while other managers still run the backed-up swarm, since that would create a second swarm.
-  if (survivors.length > 0 && !survivors.includes(set.swarm.host)) {
+  if (survivors.length > 0 && !survivors.includes(backupSet.swarm.host)) {
     const path = [getClusterSectionName(topology), 'managers']
-    const message = `the swarm of backup set ${set.set} still runs on ${survivors.join(', ')}, so a restore on ${set.swarm.host} would create a second swarm`
-    const help = `run \`runbook apply\` to rejoin ${set.swarm.host} to the running swarm; \`runbook recover\` shows what is lost`
-    return [{ ...createFinding('RB0534', path, message, help), host: set.swarm.host }]
+    const message = `the swarm of backup set ${backupSet.set} still runs on ${survivors.join(', ')}, so a restore on ${backupSet.swarm.host} would create a second swarm`
+    const help = `run \`runbook apply\` to rejoin ${backupSet.swarm.host} to the running swarm; \`runbook recover\` shows what is lost`
+    return [{ ...createFinding('RB0534', path, message, help), host: backupSet.swarm.host }]
   }
-  const cleared = findNodesToClear(topology, set, facts)
+  const cleared = findNodesToClear(topology, backupSet, facts)
   return spec.managers.flatMap(host => {
     if (isInBackedUpSwarm(host) || cleared.includes(host)) return []
     const findings: Finding[] = []
@@ -134,7 +141,7 @@ function checkRunningCluster(topology: Topology, set: BackupSet, facts: Facts): 
     if (is === 'unknown' || is === 'unreadable' || is === 'asleep') {
       // A manager that does not answer may still be in the old swarm, so report it.
       // The manager being restored needs no report: the restore script itself refuses to run on a swarm member.
-      if (survivors.length === 0 && host !== set.swarm.host)
+      if (survivors.length === 0 && host !== backupSet.swarm.host)
         findings.push(...reportUnresponsiveManager(host, facts))
     } else if (is !== 'empty') {
       const state = getHalt(facts, host) ?? (isActiveNode(facts, host) ? 'active' : 'pending')

@@ -6,26 +6,30 @@ import { stepDefaults } from '../../os/steps.ts'
 import { type Facts, isFact } from '../../plan/fact.ts'
 import type { HostName, Step, StepId } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import type { BackupSet } from '../../products/backupSets/set.ts'
+import type { BackupSet } from '../../products/backupSets/backupSet.ts'
 import { buildLeaveSwarmOp } from '../../products/docker/forceNewCluster.ts'
 import { swarmQuery } from '../../products/docker/swarmFacts.ts'
 import { sweepUcpOp } from '../../products/ucp/commands.ts'
 
 /** True for a swarm worker that still contacts the backed-up manager's address, and so rejoins by itself after the restore. */
-export function isWorkerOfBackedUpManager(host: HostName, set: BackupSet, facts: Facts): boolean {
+export function isWorkerOfBackedUpManager(host: HostName, backupSet: BackupSet, facts: Facts): boolean {
   const { is, peers } = diagnoseHost(facts, host)
-  return is === 'worker' && peers.some(manager => manager.startsWith(`${set.swarm.address}:`))
+  return is === 'worker' && peers.some(manager => manager.startsWith(`${backupSet.swarm.address}:`))
 }
 
 /** Returns the nodes of the lost swarm that cannot take their place in the restored one, and so must leave and join again. */
-export function findNodesToClear(topology: Topology, set: BackupSet, facts: Facts): readonly HostName[] {
+export function findNodesToClear(
+  topology: Topology,
+  backupSet: BackupSet,
+  facts: Facts,
+): readonly HostName[] {
   const { managers = [], workers = [] } = getClusterSpec(topology) ?? {}
-  if (!set.parts.includes('swarm') || !managers.every(host => holdsNoSwarmState(topology, facts, host)))
+  if (!backupSet.parts.includes('swarm') || !managers.every(host => holdsNoSwarmState(topology, facts, host)))
     return []
   const { orphans } = diagnoseSwarm(topology, facts)
   return [
     ...managers.filter(host => orphans.includes(host) || diagnoseHost(facts, host).is === 'asleep'),
-    ...workers.filter(host => orphans.includes(host) && !isWorkerOfBackedUpManager(host, set, facts)),
+    ...workers.filter(host => orphans.includes(host) && !isWorkerOfBackedUpManager(host, backupSet, facts)),
   ]
 }
 

@@ -10,7 +10,7 @@ import type { FactRef, Step, StepId, Check } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { storedImagesFact, storedImagesQuery } from '../../products/backupSets/facts.ts'
 import { RESTORE_OPEN_IMAGES } from '../../products/backupSets/openScripts.ts'
-import { nameStorage } from '../../products/backupSets/set.ts'
+import { nameStorage } from '../../products/backupSets/backupSet.ts'
 import { listRegistryAccesses } from '../../products/inventory/facts.ts'
 import { getStorageFolder } from '../../products/registry/config.ts'
 import { registryMemberQuery } from '../../products/registry/facts.ts'
@@ -39,7 +39,7 @@ export function listImageRestoreQueries(topology: Topology, source: RestoreSourc
   ]
 }
 
-/** A set must not take the place of the export that it was made of while that still has images: they may be newer. */
+/** A backup set must not take the place of the export that it was made of while that still has images: they may be newer. */
 function listFormerStorageIsEmptyChecks(
   topology: Topology,
   { set: { registry } }: RestoreSource,
@@ -57,22 +57,22 @@ export function checkRegistryRestore(
   facts: Facts,
   source: RestoreSource,
 ): readonly Finding[] {
-  const { images, cluster, set, registry, parts } = source.set
+  const { images, cluster, set: backupName, registry, parts } = source.set
   const isRegistryOnly = !parts.includes('swarm')
   if (source.set.addresses) return []
   if (isRegistryOnly && (!topology.registry || getClusterSpec(topology))) {
-    const message = `set ${set} is of an open registry alone, and the playbook declares ${topology.registry ? 'a swarm too' : 'none'}`
+    const message = `set ${backupName} is of an open registry alone, and the playbook declares ${topology.registry ? 'a swarm too' : 'none'}`
     const help = 'restore with the playbook that the backup set has in its file papers.tar'
     return [createFinding('RB0531', ['registry'], message, help)]
   }
   if (!registry || !topology.registry) return []
-  const imagesQuery = storedImagesQuery(topology, set)
+  const imagesQuery = storedImagesQuery(topology, backupName)
   if (isRegistryOnly && cluster !== topology.name) {
-    const message = `set ${set} is of ${cluster}, the playbook of ${topology.name}`
+    const message = `set ${backupName} is of ${cluster}, the playbook of ${topology.name}`
     return [createFinding('RB0531', ['name'], message, 'use the playbook of the cluster that was backed up')]
   }
   if (images?.kind === 'copy' && imagesQuery === undefined) {
-    const message = `the images of set ${set} are files, and the playbook keeps images in ${topology.storage.kind}`
+    const message = `the images of set ${backupName} are files, and the playbook keeps images in ${topology.storage.kind}`
     const help = 'restore onto a folder or an NFS export, then move the images by `runbook migrate`'
     return [createFinding('RB0531', ['storage'], message, help)]
   }
@@ -85,14 +85,14 @@ export function checkRegistryRestore(
       'if these are all its images, `runbook apply FILE` is all that is needed. If clients pushed them after a loss, `runbook explain RB0536` shows how to keep both'
     return [createFinding('RB0536', ['storage'], message, help)]
   }
-  if (snapshotTarget === 'filled') return [reportSkippedSnapshot(topology, set, 'registry')]
+  if (snapshotTarget === 'filled') return [reportSkippedSnapshot(topology, backupName, 'registry')]
   return [...checkSnapshotCommand(topology, source.set), ...checkFormerStorage(topology, facts, source)]
 }
 
 function checkFormerStorage(topology: Topology, facts: Facts, source: RestoreSource): readonly Finding[] {
-  const { set, registry } = source.set
+  const { set: backupName, registry } = source.set
   if (registry && registry.storage !== nameStorage(topology.storage)) {
-    const message = `set ${set} was made of ${registry.storage}, but the playbook names ${nameStorage(topology.storage)}`
+    const message = `set ${backupName} was made of ${registry.storage}, but the playbook names ${nameStorage(topology.storage)}`
     const hasSurvived = listFormerStorageIsEmptyChecks(topology, source).some(check =>
       checkHolds({ ...check, is: { hasImages: true } }, facts),
     )

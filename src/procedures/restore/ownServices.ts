@@ -10,7 +10,7 @@ import type { Op, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { describeDataPart } from '../../products/backupSets/assessment.ts'
 import { ARCHIVE_TIMEOUT_SECONDS } from '../../products/backupSets/limits.ts'
-import type { StoredDataPart } from '../../products/backupSets/set.ts'
+import type { StoredDataPart } from '../../products/backupSets/backupSet.ts'
 import { buildColdStartOps } from '../../products/ownServices/clusterOps.ts'
 import {
   buildDataCommand,
@@ -67,7 +67,7 @@ const isInstalled = (service: OwnService, facts: Facts): boolean =>
   service.members.every(member => lookUpAnswer(healthQuery(service, member), facts) !== null)
 
 /** Chooses the service that `--service` names, or else those that lack their data. */
-function chooseTargets(topology: Topology, facts: Facts, { set, data = [], only }: RestoreSource) {
+function chooseTargets(topology: Topology, facts: Facts, { set: backupSet, data = [], only }: RestoreSource) {
   const targets: { readonly service: OwnService; readonly part: StoredDataPart }[] = []
   const findings: Finding[] = []
   for (const service of listBackedUpServices(topology)) {
@@ -76,9 +76,10 @@ function chooseTargets(topology: Topology, facts: Facts, { set, data = [], only 
     if (only ? only.service !== service.name : !part || !isMissing) continue
     const refuse = (why: string, help: string) =>
       findings.push(createFinding('RB1426', service.path, `${service.name} cannot be restored: ${why}`, help))
-    if (!part) refuse(`set ${set.set} does not have it`, '`runbook backup list FILE` shows the sets that do')
-    else if (set.cluster !== topology.name)
-      refuse(`set ${set.set} is of ${set.cluster}`, 'use the playbook that was backed up')
+    if (!part)
+      refuse(`set ${backupSet.set} does not have it`, '`runbook backup list FILE` shows the sets that do')
+    else if (backupSet.cluster !== topology.name)
+      refuse(`set ${backupSet.set} is of ${backupSet.cluster}`, 'use the playbook that was backed up')
     else if (service.data?.[part.how] === undefined)
       refuse(`the set has a ${part.how} of it`, "write 'data' as the playbook in the set's papers.tar has it")
     else if (only && !isInstalled(service, facts))
@@ -127,7 +128,7 @@ function buildSteps(service: OwnService, part: StoredDataPart, facts: Facts, sou
   const loadsEach = isStopped && !isLive
   const leaders = isLive ? [] : listLeaders(service, facts)
   const lead = (members.find(({ host }) => leaders.includes(host)) ?? members[0]) as ServiceMember
-  // The same set may be restored again, so the restores before this one are part of its id.
+  // The same backup set may be restored again, so the restores before this one are part of its id.
   const earlier = members.map(
     member => lookUpAnswer(serviceDataQuery(service, member), facts)?.restore?.id ?? '',
   )

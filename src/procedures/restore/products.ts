@@ -95,15 +95,15 @@ function adaptRegistryToRestore(product: Product, source: RestoreSource): Produc
   )
 }
 
-function adaptLoginsToRestore(product: Product, { set }: RestoreSource): Product {
+function adaptLoginsToRestore(product: Product, { set: backupSet }: RestoreSource): Product {
   return withPlanner(product, context => {
-    if (mustPostponeDtr(context.topology, context.facts, set)) return []
+    if (mustPostponeDtr(context.topology, context.facts, backupSet)) return []
     // Unlike in a first installation, clients are waiting, and are served before this step.
     return product.plays.converge(context).map(step => ({ ...step, risk: 'interrupts' }))
   })
 }
 
-/** Makes the backup's product check that the set fits the playbook and the hosts. */
+/** Makes the backup's product check that the backup set fits the playbook and the hosts. */
 function adaptBackupToRestore(product: Product, source: RestoreSource): Product {
   return {
     ...product,
@@ -254,9 +254,9 @@ function keepMembersThatBalancersRelyOn(context: Context, steps: readonly Step[]
 }
 
 /** True if the balancers would wait for replicas that this restore does not start. */
-function wouldAwaitStoppedReplica({ topology, facts }: Context, { set }: RestoreSource): boolean {
+function wouldAwaitStoppedReplica({ topology, facts }: Context, { set: backupSet }: RestoreSource): boolean {
   return (
-    mustPostponeDtr(topology, facts, set) &&
+    mustPostponeDtr(topology, facts, backupSet) &&
     topology.dtr?.replicas.some(replica => getReplicaRunState(replica, facts) !== 'running') === true
   )
 }
@@ -283,7 +283,7 @@ function adaptBalancersToRestore(product: Product, source: RestoreSource): Produ
 function isClusterFindingResolvedByRestore(
   finding: Finding,
   topology: Topology,
-  { set }: RestoreSource,
+  { set: backupSet }: RestoreSource,
   facts: Facts,
 ) {
   const { host } = finding
@@ -292,13 +292,14 @@ function isClusterFindingResolvedByRestore(
   return (
     means(finding, 'nodeOfOtherCluster') &&
     host !== undefined &&
-    (isWorkerOfBackedUpManager(host, set, facts) || findNodesToClear(topology, set, facts).includes(host))
+    (isWorkerOfBackedUpManager(host, backupSet, facts) ||
+      findNodesToClear(topology, backupSet, facts).includes(host))
   )
 }
 
 /** True for DTR errors that the restore will fix. For example, DTR refuses logins for as long as UCP is missing. */
-function isDtrFindingResolvedByRestore(finding: Finding, { set }: RestoreSource, facts: Facts) {
-  const isUcpMissing = lookUpAnswer(ucpNodeQuery(set.swarm.host), facts) === null
+function isDtrFindingResolvedByRestore(finding: Finding, { set: backupSet }: RestoreSource, facts: Facts) {
+  const isUcpMissing = lookUpAnswer(ucpNodeQuery(backupSet.swarm.host), facts) === null
   return isUcpMissing && means(finding, 'followsFromLostUcp')
 }
 
@@ -310,28 +311,29 @@ function checkDtrSnapshot(topology: Topology, facts: Facts, source: RestoreSourc
 }
 
 /** Marks the steps that push a test image as possibly unnecessary, because the restored backup may already contain that image. */
-function adaptAcceptanceToRestore(product: Product, { set }: RestoreSource): Product {
+function adaptAcceptanceToRestore(product: Product, { set: backupSet }: RestoreSource): Product {
   return withPlanner(product, context =>
-    mustPostponeDtr(context.topology, context.facts, set) || mustPostponeBalancers(context)
+    mustPostponeDtr(context.topology, context.facts, backupSet) || mustPostponeBalancers(context)
       ? []
       : product.plays.converge(context).map(step => ({
           ...step,
-          mayFollow: { checks: step.goal, hosts: [set.swarm.host] },
+          mayFollow: { checks: step.goal, hosts: [backupSet.swarm.host] },
         })),
   )
 }
 
 /** Stacks come last, when the registry serves their images again. Their services come back with the swarm. */
 function adaptStacksToRestore(product: Product, source: RestoreSource): Product {
-  const { set } = source
+  const { set: backupSet } = source
   const notes = ['its services come back with the swarm; those that differ from the playbook are updated']
   return withPlanner(product, context => {
     const { topology, facts } = context
-    if (mustPostponeDtr(topology, facts, set) || mustPostponeBalancers(context)) return []
-    const isSwarmLost = set.parts.includes('swarm') && surveyStacks(topology, facts).some(({ live }) => !live)
+    if (mustPostponeDtr(topology, facts, backupSet) || mustPostponeBalancers(context)) return []
+    const isSwarmLost =
+      backupSet.parts.includes('swarm') && surveyStacks(topology, facts).some(({ live }) => !live)
     return planStacksOfRestore(context, source).deployments.map((step): Step => {
       if (!isSwarmLost) return step
-      const mayFollow = { checks: step.goal, hosts: [set.swarm.host] }
+      const mayFollow = { checks: step.goal, hosts: [backupSet.swarm.host] }
       if (step.kind !== 'stack.deploy') return { ...step, notes, mayFollow }
       return {
         ...step,

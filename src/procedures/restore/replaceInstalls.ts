@@ -102,11 +102,14 @@ export const replaceDtrInstall: StepReplacer = (context, source, step) => {
 }
 
 /** Moves the backed-up manager and replica to the front of their lists, because the other hosts join the first one. */
-export function putBackedUpManagerAndReplicaFirst(topology: Topology, { set }: RestoreSource): Topology {
+export function putBackedUpManagerAndReplicaFirst(
+  topology: Topology,
+  { set: backupSet }: RestoreSource,
+): Topology {
   const { ucp, swarm, dtr, loadBalancer: balancers } = topology
   const serverOrder = [...(ucp?.managers ?? []), ...(dtr?.replicas ?? []).map(({ host }) => host)]
-  const isBackupHost = (host: HostName): boolean => host === set.swarm.host
-  const replicas = moveToFront(dtr?.replicas ?? [], ({ id }) => id === set.dtr?.replicaId)
+  const isBackupHost = (host: HostName): boolean => host === backupSet.swarm.host
+  const replicas = moveToFront(dtr?.replicas ?? [], ({ id }) => id === backupSet.dtr?.replicaId)
   return {
     ...topology,
     ...(ucp && { ucp: { ...ucp, managers: moveToFront(ucp.managers, isBackupHost) } }),

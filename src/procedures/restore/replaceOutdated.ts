@@ -5,7 +5,7 @@ import { factKey, type Facts } from '../../plan/fact.ts'
 import { parseFactKey } from '../../plan/factChanges.ts'
 import type { Step } from '../../plan/step.ts'
 import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
-import type { BackupSet } from '../../products/backupSets/set.ts'
+import type { BackupSet } from '../../products/backupSets/backupSet.ts'
 import { buildWipeReplicaOp } from '../../products/dtr/commands.ts'
 import { dtrMajorityQuery } from '../../products/dtr/lossFacts.ts'
 import { dtrReplicaQuery } from '../../products/dtr/queries.ts'
@@ -45,10 +45,10 @@ export function deleteOutdatedReplicasFirst(restore: Step, outdated: readonly Re
  * Makes a product restore the swarm beside the managers that are older than the backup, and leave them as they are.
  * Clients may have written to them too, so `recover site-rejoin` compares both swarms before it clears them.
  */
-export function leaveOutOutdatedManagers(product: Product, set: BackupSet): Product {
-  if (product.place || set.swarm.withoutManagers === undefined) return product
+export function leaveOutOutdatedManagers(product: Product, backupSet: BackupSet): Product {
+  if (product.place || backupSet.swarm.withoutManagers === undefined) return product
   const reduce = (topology: Topology, facts: Facts): [Topology, Facts] => {
-    const outdated = findManagersOlderThanBackup(topology, facts, set)
+    const outdated = findManagersOlderThanBackup(topology, facts, backupSet)
     if (outdated.length === 0) return [topology, facts]
     const otherFacts = [...facts].filter(([key]) => !outdated.includes(parseFactKey(key).host))
     return [withoutLostHosts(topology, outdated), new Map(otherFacts)]

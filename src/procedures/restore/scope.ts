@@ -7,7 +7,7 @@ import { getUcpVersion } from '../../diagnosis/ucpNodes.ts'
 import { listMissingVolumes } from '../../diagnosis/volumes.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import type { BackupSet } from '../../products/backupSets/set.ts'
+import type { BackupSet } from '../../products/backupSets/backupSet.ts'
 import { getSwarmField } from '../../products/docker/engineState.ts'
 import { asDtrTopology, dtrReplicaQuery, interruptedRunQuery } from '../../products/dtr/queries.ts'
 import { nameVolumeData } from '../../products/volumes/declared.ts'
@@ -15,41 +15,41 @@ import { nameVolumeData } from '../../products/volumes/declared.ts'
 /** A restore brings back only the part that is lost. The other part may have changed in any way since the backup. */
 
 /** True if UCP still runs in the swarm that was backed up, and that swarm has a leader. */
-export function hasUcpSurvived({ ucp }: Topology, facts: Facts, set: BackupSet): boolean {
+export function hasUcpSurvived({ ucp }: Topology, facts: Facts, backupSet: BackupSet): boolean {
   return (ucp?.managers ?? []).some(
     host =>
-      getSwarmField(facts, host, 'clusterId') === set.swarm.clusterId &&
+      getSwarmField(facts, host, 'clusterId') === backupSet.swarm.clusterId &&
       diagnoseHost(facts, host).seesLeader &&
       getUcpVersion(host, facts) !== undefined,
   )
 }
 
 /** True if the restore is for a volume, in a swarm that works without the manager or the UCP of the backup, or was made anew. */
-export function isSwarmKeptForVolumes(topology: Topology, facts: Facts, set: BackupSet): boolean {
+export function isSwarmKeptForVolumes(topology: Topology, facts: Facts, backupSet: BackupSet): boolean {
   const working = (getClusterSpec(topology)?.managers ?? []).filter(
     host => diagnoseHost(facts, host).seesLeader,
   )
   const hasBackedUpManager =
-    working.includes(set.swarm.host) &&
-    getSwarmField(facts, set.swarm.host, 'clusterId') === set.swarm.clusterId
+    working.includes(backupSet.swarm.host) &&
+    getSwarmField(facts, backupSet.swarm.host, 'clusterId') === backupSet.swarm.clusterId
   const isKept = topology.ucp
-    ? hasUcpSurvived(topology, facts, set)
+    ? hasUcpSurvived(topology, facts, backupSet)
     : working.length > 0 && !hasBackedUpManager
   return (
     isKept &&
     listMissingVolumes(topology, facts).some(({ volume }) =>
-      set.data?.some(({ name }) => name === nameVolumeData(volume)),
+      backupSet.data?.some(({ name }) => name === nameVolumeData(volume)),
     )
   )
 }
 
-export const hasClusterSurvived = (topology: Topology, facts: Facts, set: BackupSet): boolean =>
-  hasUcpSurvived(topology, facts, set) || isSwarmKeptForVolumes(topology, facts, set)
+export const hasClusterSurvived = (topology: Topology, facts: Facts, backupSet: BackupSet): boolean =>
+  hasUcpSurvived(topology, facts, backupSet) || isSwarmKeptForVolumes(topology, facts, backupSet)
 
 /** True if a host has a DTR replica that the restore must keep. */
-export function hasDtrSurvived(topology: Topology, facts: Facts, set: BackupSet): boolean {
+export function hasDtrSurvived(topology: Topology, facts: Facts, backupSet: BackupSet): boolean {
   const dtrTopology = asDtrTopology(topology)
-  if (!dtrTopology || findReplicasOlderThanBackup(topology, facts, set).length > 0) return false
+  if (!dtrTopology || findReplicasOlderThanBackup(topology, facts, backupSet).length > 0) return false
   const unfinished = dtrTopology.dtr.replicas.filter(
     replica => lookUpAnswer(interruptedRunQuery(replica), facts)?.ours,
   )
@@ -64,9 +64,13 @@ export function hasDtrSurvived(topology: Topology, facts: Facts, set: BackupSet)
 }
 
 /** True if DTR outlived UCP, but needs changes. These cannot be planned yet: without UCP, DTR does not list its members. */
-export function mustPostponeDtr(topology: Topology, facts: Facts, set: BackupSet): boolean {
+export function mustPostponeDtr(topology: Topology, facts: Facts, backupSet: BackupSet): boolean {
   const dtrTopology = asDtrTopology(topology)
-  if (!dtrTopology || hasUcpSurvived(topology, facts, set) || !hasDtrSurvived(topology, facts, set))
+  if (
+    !dtrTopology ||
+    hasUcpSurvived(topology, facts, backupSet) ||
+    !hasDtrSurvived(topology, facts, backupSet)
+  )
     return false
   const { replicas, version } = dtrTopology.dtr
   const { installed } = readDtrMembership(dtrTopology, facts)

@@ -8,7 +8,7 @@ import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
 import type { Step } from '../../plan/step.ts'
 import { describeDataPart } from '../../products/backupSets/assessment.ts'
 import { ARCHIVE_TIMEOUT_SECONDS } from '../../products/backupSets/limits.ts'
-import type { StoredDataPart } from '../../products/backupSets/set.ts'
+import type { StoredDataPart } from '../../products/backupSets/backupSet.ts'
 import { listTriableServices, nameServiceData } from '../../products/ownServices/data.ts'
 import type { OwnService, ServiceMember } from '../../products/ownServices/declared.ts'
 import { healthQuery } from '../../products/ownServices/facts.ts'
@@ -50,7 +50,7 @@ function buildSteps(service: OwnService, member: ServiceMember, source: RestoreS
   const scratch = `${source.spool}/service-${service.name}.trial`
   const megabytes = String(Math.ceil(part.bytes / 1024 ** 2))
   const live = service.data?.live ? 'live' : ''
-  // A set that was made without `count` must bring back at least one row.
+  // A backup set that was made without `count` must bring back at least one row.
   const expected = part.unit === 'rows' ? String(part.count) : '1'
   const trialArgs = [member.address, trial, String(service.withinSeconds), load, live, count, expected]
   const group = `trial ${part.name}`

@@ -1,15 +1,18 @@
 import { isDeepStrictEqual } from 'node:util'
 import { createFinding, type Finding } from '../../findings/finding.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { type BackupSet, substituteSetName } from '../../products/backupSets/set.ts'
+import { type BackupSet, substituteBackupName } from '../../products/backupSets/backupSet.ts'
 import { findSnapshotRestore } from './steps.ts'
 
-/** Compares the playbook's way to restore a snapshot with the one that a set names. */
-export function checkSnapshotCommand(topology: Topology, { set, images }: BackupSet): readonly Finding[] {
+/** Compares the playbook's way to restore a snapshot with the one that a backup set names. */
+export function checkSnapshotCommand(
+  topology: Topology,
+  { set: backupName, images }: BackupSet,
+): readonly Finding[] {
   if (images?.kind !== 'snapshot') return []
   const path = ['backup', 'images']
   const declared = findSnapshotRestore(topology)
-  const stored = `set ${set} names \`${images.restore.join(' ')}\` on ${images.host} to restore its snapshot`
+  const stored = `set ${backupName} names \`${images.restore.join(' ')}\` on ${images.host} to restore its snapshot`
   if (!declared) {
     const help = 'if that command is yours, write it under backup.images.snapshot'
     return [createFinding('RB0531', path, `${stored}, and the playbook has no such command`, help)]
@@ -19,12 +22,16 @@ export function checkSnapshotCommand(topology: Topology, { set, images }: Backup
   return [createFinding('RB0554', path, message)]
 }
 
-export function reportSkippedSnapshot(topology: Topology, set: string, section: 'dtr' | 'registry'): Finding {
+export function reportSkippedSnapshot(
+  topology: Topology,
+  backupName: string,
+  section: 'dtr' | 'registry',
+): Finding {
   const snapshot = findSnapshotRestore(topology)
-  const message = `the registry still exists, so its images are kept and snapshot ${set} is not restored`
+  const message = `the registry still exists, so its images are kept and snapshot ${backupName} is not restored`
   const byHand =
     snapshot &&
-    `; to do it anyway, run on ${snapshot.host}: ${substituteSetName(snapshot.restore, set).join(' ')}`
+    `; to do it anyway, run on ${snapshot.host}: ${substituteBackupName(snapshot.restore, backupName).join(' ')}`
   const help = `restoring the snapshot would delete the images pushed since${byHand ?? ''}`
   return createFinding('RB0535', [section], message, help)
 }

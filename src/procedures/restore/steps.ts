@@ -21,8 +21,8 @@ import {
   archiveFileName,
   type PartName,
   type StoredDataPart,
-  substituteSetName,
-} from '../../products/backupSets/set.ts'
+  substituteBackupName,
+} from '../../products/backupSets/backupSet.ts'
 import { putBackIntoBalancers, takeOutOfBalancers } from '../../products/balancer/drain.ts'
 import { FATAL_LINE } from '../../products/docker/api.ts'
 import { engineRunningCheck } from '../../products/docker/engine.ts'
@@ -45,7 +45,7 @@ import { buildBackupRecord } from '../backup/verify.ts'
 
 export interface RestoreSource {
   readonly set: BackupSet
-  /** Time at which the set was stored (RFC 3339, UTC). */
+  /** Time at which the backup set was stored (RFC 3339, UTC). */
   readonly keptAt?: string
   readonly store: StoreAddress
   /** The checksum that was recorded for each archive of the backup. */
@@ -66,21 +66,25 @@ export const SET_ASIDE = 'is set aside as'
 export const LEFT_BEHIND = 'is left behind:'
 
 /** Returns the path of a part's file in the backup store. */
-export function locateDataPart({ set }: RestoreSource, { laterSet, file }: StoredDataPart): string {
-  return `${laterSet ?? set.set}/${file}`
+export function locateDataPart(
+  { set: backupSet }: RestoreSource,
+  { laterSet, file }: StoredDataPart,
+): string {
+  return `${laterSet ?? backupSet.set}/${file}`
 }
 
-export function restoreFolderOf({ spool, set }: RestoreSource): string {
-  return `${spool}/restore-${set.set}`
+export function restoreFolderOf({ spool, set: backupSet }: RestoreSource): string {
+  return `${spool}/restore-${backupSet.set}`
 }
 
-const nameSetOfSwarm = ({ set }: RestoreSource): string => set.swarm.laterSet ?? set.set
+const nameBackupOfSwarm = ({ set: backupSet }: RestoreSource): string =>
+  backupSet.swarm.laterSet ?? backupSet.set
 
 export function buildFetchArchiveOp(source: RestoreSource, part: PartName): Op {
   const file = archiveFileName(part)
   const isOfSwarm = part === 'swarm' || part === 'papers'
   return {
-    fetch: `${isOfSwarm ? nameSetOfSwarm(source) : source.set.set}/${file}`,
+    fetch: `${isOfSwarm ? nameBackupOfSwarm(source) : source.set.set}/${file}`,
     to: `${restoreFolderOf(source)}/${file}`,
     mode: '0600',
     sha256: source.sha256[part] ?? '',
@@ -103,7 +107,7 @@ export function buildRestoreSwarmStep(
     ...stepDefaults,
     id: `restore.swarm@${host}`,
     kind: 'restore.swarm',
-    title: `Restore the swarm from set ${nameSetOfSwarm(source)} on ${host}, its only manager for now`,
+    title: `Restore the swarm from set ${nameBackupOfSwarm(source)} on ${host}, its only manager for now`,
     section: 'Restore',
     host,
     needs,
@@ -300,13 +304,13 @@ export function buildRequireDiskSpaceOp(source: RestoreSource): Op {
   return scriptOp(REQUIRE_DISK_SPACE, 'runbook-restore-room', [restoreFolderOf(source), neededMb], 60)
 }
 
-/** Returns the host and command that restore a snapshot. They come from the playbook, since whoever writes the store could choose a set's. */
+/** Returns the host and command that restore a snapshot. They come from the playbook, since whoever writes the store could choose a backup set's. */
 export function findSnapshotRestore({ backup }: Topology) {
   return backup?.images?.kind === 'snapshot' ? backup.images : undefined
 }
 
 export function buildRestoreSnapshotStep(
-  { set }: RestoreSource,
+  { set: backupSet }: RestoreSource,
   { host, restore }: { readonly host: HostName; readonly restore: readonly string[] },
   needs: readonly StepId[],
 ): Step {
@@ -314,13 +318,13 @@ export function buildRestoreSnapshotStep(
     ...imageRestoreDefaults,
     id: `restore.snapshot@${host}`,
     kind: 'restore.snapshot',
-    title: `Restore the images from snapshot ${set.set}`,
+    title: `Restore the images from snapshot ${backupSet.set}`,
     host,
     needs,
     run: [
       {
         exec: {
-          argv: substituteSetName(restore, set.set),
+          argv: substituteBackupName(restore, backupSet.set),
           deletes: 'the images that were pushed after the snapshot',
         },
         timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS,

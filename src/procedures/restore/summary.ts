@@ -3,12 +3,12 @@ import { listDeletions } from '../../plan/reversible.ts'
 import type { Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { describeDataPart } from '../../products/backupSets/assessment.ts'
-import type { PartName } from '../../products/backupSets/set.ts'
+import type { PartName } from '../../products/backupSets/backupSet.ts'
 import { isJoinStep } from '../apply/swarm/join.ts'
 import { listDataOutsideBackups } from '../catalog/offers.ts'
 import { LEFT_BEHIND, locateDataPart, type RestoreSource, SET_ASIDE } from './steps.ts'
 
-/** The parts of a set that users know, each with the steps that restore it. */
+/** The parts of a backup set that users know, each with the steps that restore it. */
 const PARTS: readonly {
   readonly part: PartName
   readonly data: string
@@ -26,18 +26,18 @@ export function summarizeRestore(
   source: RestoreSource,
   pending: readonly Step[],
 ): readonly string[] {
-  const { set, only } = source
+  const { set: backupSet, only } = source
   const contents = listContents(source, pending)
   const restored = contents.filter(({ isRestored }) => isRestored).map(({ name }) => name)
   const untouched = contents.filter(({ isRestored }) => !isRestored).map(({ name }) => name)
-  // A surviving worker leaves its swarm only if the set does not know it, which the plan's own lines say.
+  // A surviving worker leaves its swarm only if the backup set does not know it, which the plan's own lines say.
   const deletions = pending
     .filter(step => !isJoinStep(step))
     .flatMap(step => listDeletions(step).map(data => `${data} (${step.host})`))
   const notes = pending.flatMap(step => step.notes ?? [])
   const replaced = [...deletions, ...notes.filter(note => note.includes(SET_ASIDE))]
-  const missing = [...listDataOutsideBackups(topology, set)]
-  if (set.images?.kind === 'elsewhere') missing.unshift(`the images (${set.images.where})`)
+  const missing = [...listDataOutsideBackups(topology, backupSet)]
+  if (backupSet.images?.kind === 'elsewhere') missing.unshift(`the images (${backupSet.images.where})`)
   const lines = [
     `comes back: ${restored.join('; ') || 'nothing'}`,
     `is replaced: ${replaced.join('; ') || 'no data that the hosts still have'}`,
@@ -48,16 +48,16 @@ export function summarizeRestore(
   return lines
 }
 
-/** Names each part of the set, and says whether a pending step restores it. */
+/** Names each part of the backup set, and says whether a pending step restores it. */
 function listContents(source: RestoreSource, pending: readonly Step[]) {
-  const { set, data = [] } = source
-  const hasSnapshot = set.images?.kind === 'snapshot'
-  const partsInSet = PARTS.filter(
-    ({ part }) => set.parts.includes(part) || (part === 'images' && hasSnapshot),
+  const { set: backupSet, data = [] } = source
+  const hasSnapshot = backupSet.images?.kind === 'snapshot'
+  const partsInBackup = PARTS.filter(
+    ({ part }) => backupSet.parts.includes(part) || (part === 'images' && hasSnapshot),
   )
-  const clusterContents = partsInSet.map(({ part, data: name, kinds }) => {
+  const clusterContents = partsInBackup.map(({ part, data: name, kinds }) => {
     const isRestored = pending.some(step => kinds.includes(step.kind))
-    const laterSet = isRestored && part === 'swarm' && set.swarm.laterSet
+    const laterSet = isRestored && part === 'swarm' && backupSet.swarm.laterSet
     return { name: laterSet ? `${name}, from the later set ${laterSet}` : name, isRestored }
   })
   const fetchOps = pending.flatMap(step => step.run).filter(op => 'fetch' in op)

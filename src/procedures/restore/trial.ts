@@ -1,4 +1,4 @@
-// A trial restore: each volume of a set is restored beside the live one, checked, and removed again.
+// A trial restore: each volume of a backup set is restored beside the live one, checked, and removed again.
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import { disableProduct } from '../../compile/idle.ts'
 import type { Product } from '../../compile/product.ts'

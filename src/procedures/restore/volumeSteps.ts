@@ -35,10 +35,14 @@ import { chooseVolumeTargets, type VolumeTarget } from './volumeTargets.ts'
 const LONG = { timeoutSeconds: 3600 }
 
 /** Returns the manager through which the volumes are restored. A restored swarm has only one at first. */
-export function pickRestoreManager(topology: Topology, facts: Facts, { set }: RestoreSource): HostName {
+export function pickRestoreManager(
+  topology: Topology,
+  facts: Facts,
+  { set: backupSet }: RestoreSource,
+): HostName {
   const isSwarmLost =
-    readVolumeUses(topology, facts) === null && topology.docker.hosts.includes(set.swarm.host)
-  return isSwarmLost ? set.swarm.host : pickStackManager(topology, facts)
+    readVolumeUses(topology, facts) === null && topology.docker.hosts.includes(backupSet.swarm.host)
+  return isSwarmLost ? backupSet.swarm.host : pickStackManager(topology, facts)
 }
 
 /** Builds the steps that stop the services, restore the volumes, start the services and count their data, without their order. */
@@ -101,7 +105,7 @@ function withAnonymousVolumesSetAside(
   }
 }
 
-/** True if the target host has newer data than the set: the volume has moved there, or has moved away from there and is lost. */
+/** True if the target host has newer data than the backup set: the volume has moved there, or has moved away from there and is lost. */
 function keepsCopy(
   topology: Topology,
   facts: Facts,
@@ -128,10 +132,10 @@ function locateFilling(source: RestoreSource, { volume, part, host }: VolumeTarg
   return { volume, part, host, staging, archive: `${restoreFolderOf(source)}/${part.file}` }
 }
 
-function identifyRestore({ set }: RestoreSource, { located, volume, part, host }: VolumeTarget) {
-  // The same set may be restored again, so the record before this restore is part of its id.
-  const restore = digest([set.set, host, located.record?.restore ?? '']).slice(0, 12)
-  // A whole restore may take this volume from a later set, so the set's name alone does not identify the copy.
+function identifyRestore({ set: backupSet }: RestoreSource, { located, volume, part, host }: VolumeTarget) {
+  // The same backup set may be restored again, so the record before this restore is part of its id.
+  const restore = digest([backupSet.set, host, located.record?.restore ?? '']).slice(0, 12)
+  // A whole restore may take this volume from a later backup set, so the set's name alone does not identify the copy.
   return { restore, copyId: digest([restore, part.sha256, volume.decision?.load ?? '']).slice(0, 12) }
 }
 

@@ -14,7 +14,7 @@ import { type Facts, isBeforeFirstQuery, lookUpAnswer } from '../../plan/fact.ts
 import { listAnsweringHosts } from '../../plan/factChanges.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import type { StoredDataPart } from '../../products/backupSets/set.ts'
+import type { StoredDataPart } from '../../products/backupSets/backupSet.ts'
 import { nodesQuery } from '../../products/stacks/nodes.ts'
 import { findDumpingUser, getVolumePath, nameVolumeData } from '../../products/volumes/declared.ts'
 import { nameMount } from '../../products/volumes/folders.ts'
@@ -47,7 +47,7 @@ interface Obstacle {
 
 /** Chooses the volumes that `--volume` names, or else those that are lost. */
 export function chooseVolumeTargets(topology: Topology, facts: Facts, source: RestoreSource) {
-  const { set, data = [], only } = source
+  const { set: backupSet, data = [], only } = source
   const targets: VolumeTarget[] = []
   const findings: Finding[] = []
   for (const located of locateVolumes(topology, facts)) {
@@ -58,7 +58,10 @@ export function chooseVolumeTargets(topology: Topology, facts: Facts, source: Re
     if (!isWanted) continue
     const choice = part
       ? chooseTarget(topology, facts, located, part, source)
-      : { why: `set ${set.set} does not have it`, help: '`runbook backup list FILE` shows the sets that do' }
+      : {
+          why: `set ${backupSet.set} does not have it`,
+          help: '`runbook backup list FILE` shows the sets that do',
+        }
     if (choice === undefined) continue
     if ('why' in choice) {
       const message = `volume ${volume.name} cannot be restored: ${choice.why}`
@@ -193,7 +196,7 @@ function findHostWithUnreadCopy(
   )
 }
 
-/** Finds the host that has outlived the swarm with newer data than the set: the volume's home then, or where it has moved since. */
+/** Finds the host that has outlived the swarm with newer data than the backup set: the volume's home then, or where it has moved since. */
 function findSurvivingHome(
   topology: Topology,
   facts: Facts,

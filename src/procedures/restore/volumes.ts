@@ -202,7 +202,7 @@ function listStacksUnsafeToRedeploy(
 
 /** Names the services that end up with another image than the backup had, or than the playbook has. */
 function warnOfOtherRelease(topology: Topology, facts: Facts, source: RestoreSource): readonly Finding[] {
-  const { set, services: backedUp = {} } = source.set
+  const { set: backupName, services: backedUp = {} } = source.set
   const running = lookUpAnswer(allServicesQuery(pickStackManager(topology, facts)), facts)
   const keeping = listStacksUnsafeToRedeploy(topology, facts, source).map(({ name }) => name)
   const isSwarmLost = running === null || readVolumeUses(topology, facts) === null
@@ -224,7 +224,7 @@ function warnOfOtherRelease(topology: Topology, facts: Facts, source: RestoreSou
       : isKept
         ? `it comes back with the backup's release; \`runbook apply FILE\` then deploys the playbook's${hasKeptValues(spec) ? ', with the kept values' : ''}`
         : "the restore deploys the playbook's release"
-    const message = `set ${set} has another release of stack ${stack}: ${differences.join('; ')}`
+    const message = `set ${backupName} has another release of stack ${stack}: ${differences.join('; ')}`
     return createFinding('RB1447', ['stacks', stack], message, outcome)
   })
 }

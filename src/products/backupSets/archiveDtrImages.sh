@@ -7,7 +7,7 @@ folder=$1 id=$2 place=$3 is_shared=$4 spare_mb=@SPARE_MB@
 [ -z "$is_shared" ] || [ -n "$(find "$at" -type f 2>/dev/null | head -n 1)" ] ||
   { echo "runbook: there is no file in $at, so the storage of the images is not mounted there" >&2; exit 3; }
 mkdir -p "$folder" || exit
-# Of an attempt before, or of a set that never came into its store, and that nobody goes on with once a later one is made.
+# Of an attempt before, or of a backup set that never came into its store, and that nobody goes on with once a later one is made.
 for old in "${folder%/*}"/*/images.tar; do
   { [ "$old" != "$folder/images.tar" ] && [ ! -e "${old%/*}/dtr.tar.kept" ]; } || rm -f "$old"
 done

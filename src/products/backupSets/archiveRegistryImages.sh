@@ -6,7 +6,7 @@ set -u; umask 077
 folder=$1 at=$2 seconds=$3 spare_mb=@SPARE_MB@
 [ -d "$at/docker/registry/v2/repositories" ] ||
   { echo "runbook: there are no images in $at, so the storage is not mounted there" >&2; exit 3; }
-# Of sets that never came into their store. Others' archives of that name have no such mark.
+# Of backup sets that never came into their store. Others' archives of that name have no such mark.
 for old in "${folder%/*}"/*/images.tar.begun; do rm -f "${old%.begun}" "$old"; done
 mkdir -p "$folder" && : >"$folder/images.tar.begun" || exit
 need=$(du -sm "$at/docker/registry/v2" 2>/dev/null | cut -f 1)

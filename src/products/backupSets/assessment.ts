@@ -9,19 +9,19 @@ import {
   nameSomeTags,
   type Unlisted,
 } from '../inventory/inventory.ts'
-import type { StoredDataPart } from './set.ts'
+import type { StoredDataPart } from './backupSet.ts'
 
 /** The assessment of a backup set. The file names no image, and can be read without the key. */
 export const ASSESSMENT_FILE = 'assessment.json'
-/** The files of a set that have failed their last check. Unlike the assessment, this changes with each check. */
+/** The files of a backup set that have failed their last check. Unlike the assessment, this changes with each check. */
 export const DAMAGE_FILE = 'damage.json'
 
-/** The problem of each damaged file of a set, by the file's name. */
+/** The problem of each damaged file of a backup set, by the file's name. */
 export type Damage = { readonly [file: string]: string }
 
-/** The loss that a set shows for one volume or service. */
+/** The loss that a backup set shows for one volume or service. */
 export type Mark = {
-  /** The name of the `DataPart`, and of its file in the sets that have it. */
+  /** The name of the `DataPart`, and of its file in the backup sets that have it. */
   readonly part: string
   readonly file: string
   readonly why: string
@@ -34,28 +34,28 @@ export interface Assessment {
   readonly format: 'runbook.assessment/1'
   /** Number of tags that could be pulled. Absent if the registry did not list them. */
   readonly tags?: number
-  /** Number of tags for which the registry gave no verdict. A set that has any replaces no older set. */
+  /** Number of tags for which the registry gave no verdict. A backup set that has any replaces no older set. */
   readonly unchecked?: number
-  /** The loss that the set shows. A marked set is restored only by name, and replaces no older set. */
+  /** The loss that the backup set shows. A marked set is restored only by name, and replaces no older set. */
   readonly marked?: string
-  /** True if the set is marked for its images, but still lists the tags of the last sound set. DTR's database is sound then. */
+  /** True if the backup set is marked for its images, but still lists the tags of the last sound set. DTR's database is sound then. */
   readonly keepsTags?: true
   /** The marks of its volumes and services. Sets of earlier releases have only `marked`. */
   readonly marks?: readonly Mark[]
 }
 
-interface EarlierSet {
+interface EarlierBackup {
   readonly name: string
   readonly inventory: Inventory
 }
 
 /**
- * Judges a new set by its inventory. Returns the assessment, and the names of some of the lost tags.
- * @param earlierSet the newest set of the same registry that is not marked. Tags that were broken in it count as known.
+ * Judges a new backup set by its inventory. Returns the assessment, and the names of some of the lost tags.
+ * @param earlierBackup the newest set of the same registry that is not marked. Tags that were broken in it count as known.
  */
 export function assessInventory(
   inventory: Inventory | Unlisted | undefined,
-  earlierSet: EarlierSet | undefined,
+  earlierBackup: EarlierBackup | undefined,
 ): { readonly assessment: Assessment; readonly examples?: string } {
   const format = 'runbook.assessment/1'
   if (inventory?.tags === undefined) return { assessment: { format } }
@@ -63,7 +63,7 @@ export function assessInventory(
   const unchecked = listUncheckedTags(inventory).length
   const tags = inventory.tags.length - brokenTags.length - unchecked
   const counts = { format, tags, ...(unchecked > 0 && { unchecked }) } as const
-  const earlierTags = earlierSet?.inventory.tags ?? []
+  const earlierTags = earlierBackup?.inventory.tags ?? []
   const knownBroken = new Set(listBrokenTags({ tags: earlierTags }).map(({ tag }) => tag))
   const newlyBroken = brokenTags.filter(({ tag }) => !knownBroken.has(tag))
   if (newlyBroken.length > 0) {
@@ -72,9 +72,9 @@ export function assessInventory(
   }
   const expected = earlierTags.filter(({ tag }) => !knownBroken.has(tag))
   const { missing } = compareInventories(expected, inventory.tags)
-  // Tags are also deleted on purpose, so only the loss of more than half marks the set.
-  if (!earlierSet || missing.length <= expected.length / 2) return { assessment: counts }
-  const marked = `${formatTagShare(missing.length, expected.length)} of set ${earlierSet.name} are gone`
+  // Tags are also deleted on purpose, so only the loss of more than half marks the backup set.
+  if (!earlierBackup || missing.length <= expected.length / 2) return { assessment: counts }
+  const marked = `${formatTagShare(missing.length, expected.length)} of set ${earlierBackup.name} are gone`
   const examples = nameSomeTags(missing.map(({ tag, digest }) => ({ tag, digest })))
   return { assessment: { ...counts, marked }, examples }
 }

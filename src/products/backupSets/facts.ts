@@ -66,9 +66,9 @@ export type BackupRecord = {
   /** False if the backup has failed. */
   readonly complete?: boolean
   readonly verified?: boolean
-  /** The problem for which a later check has refused the set. */
+  /** The problem for which a later check has refused the backup set. */
   readonly damage?: string
-  /** The set's marks, without those of data that was restored since. They replace the marks of all older records. */
+  /** The backup set's marks, without those of data that was restored since. They replace the marks of all older records. */
   readonly marks?: readonly Mark[]
   readonly caveats?: readonly Caveat[]
   readonly trials?: Trials
@@ -134,9 +134,9 @@ export const storedImagesFact: Fact<'some' | 'begun' | 'restored'> = {
     "Whether the open registry's storage has images, args {at, set}: null, 'some', or for a set that is being put back there 'begun' or 'restored'. Test images count only with {countsTests: true}. With {keepsImages: true}, images that were there before count as restored.",
   scope: 'cluster',
   probe(args) {
-    const [folder, set] = [requireStringArg(args, 'at'), requireStringArg(args, 'set')]
+    const [folder, backupName] = [requireStringArg(args, 'at'), requireStringArg(args, 'set')]
     const tests = getProperty(args, 'countsTests') === true ? ['tests'] : []
-    return { argv: ['sh', '-c', PRINT_STORAGE_STATE, 'runbook-backup-stored', folder, set, ...tests] }
+    return { argv: ['sh', '-c', PRINT_STORAGE_STATE, 'runbook-backup-stored', folder, backupName, ...tests] }
   },
   parse({ code, stdout }, args) {
     const state = /^(none|some|begun|restored)\n$/.exec(stdout)?.[1]
@@ -169,17 +169,17 @@ export function buildArchiveUploadedCheck(host: HostName, folder: string, file: 
 
 /**
  * Builds the query for whether the registry's storage has images. It runs on the first registry host by default.
- * @param set name of the backup whose restore progress to report; '' for any backup
+ * @param backupSet name of the backup whose restore progress to report; '' for any backup
  */
 export function storedImagesQuery(
   topology: Topology,
-  set = '',
+  backupSet = '',
   host?: HostName,
 ): TypedQuery<'some' | 'begun' | 'restored'> | undefined {
   const storageFolder = getStorageFolder(topology.storage)
   const [firstHost] = topology.registry?.hosts ?? []
   if (firstHost === undefined || storageFolder === undefined) return undefined
-  return factQuery(storedImagesFact, host ?? firstHost, { at: storageFolder, set })
+  return factQuery(storedImagesFact, host ?? firstHost, { at: storageFolder, set: backupSet })
 }
 
 /** Builds the query for whether the storage has any images, counting runbook's test images. */

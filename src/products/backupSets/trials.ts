@@ -1,7 +1,7 @@
-/** The last trial restore of each volume and service of a set. */
+/** The last trial restore of each volume and service of a backup set. */
 export const TRIALS_FILE = 'trials.json'
 
-/** The result of restoring one part of a set beside the running data. A trial that could not be made has none. */
+/** The result of restoring one part of a backup set beside the running data. A trial that could not be made has none. */
 export type Trial = {
   /** The time at which it ended, in ISO 8601. */
   readonly at: string

@@ -16,7 +16,7 @@ export type ImageLoss = {
   readonly swarm?: string
   /** The newest backup set, which this loss has marked. */
   readonly markedSet?: string
-  /** A set whose restore has not brought everything back. */
+  /** A backup set whose restore has not brought everything back. */
   readonly triedSet?: string
 }
 
@@ -29,7 +29,7 @@ export type LossNote = {
   /** Number of the note, raised with each change. The note with the highest one counts. */
   readonly revision: number
   readonly loss?: ImageLoss
-  /** The storage of a set that was restored into another one. It may come back, with images that the set lacks. */
+  /** The storage of a backup set that was restored into another one. It may come back, with images that the set lacks. */
   readonly formerStorage?: string
 }
 

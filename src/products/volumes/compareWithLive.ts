@@ -1,7 +1,7 @@
 // Holds a trial's copy against the live service. A backup's own count comes from the commands that made it, and shares their mistakes.
 import { SERVERS } from './databases.ts'
 
-/** Up to this age of a set, growth cannot explain why the live service has twice its data. */
+/** Up to this age of a backup set, growth cannot explain why the live service has twice its data. */
 const FRESH_SECONDS = 3600
 
 const RECOGNIZED_SERVERS = Object.entries(SERVERS).filter(([, { files }]) => files.length > 0)
@@ -16,7 +16,7 @@ export const SERVER_CONSTANTS = {
     .join(' -o '),
 }
 
-/** Returns the variables of compareDatabase.sh and compareEmptyCopy.sh. @param keptAt the time of the set, in RFC 3339 format */
+/** Returns the variables of compareDatabase.sh and compareEmptyCopy.sh. @param keptAt the time of the backup set, in RFC 3339 format */
 export function buildComparisonEnv(volume: string, keptAt: string | undefined, hasOwnDump: boolean) {
   const countCommands = RECOGNIZED_SERVERS.map(([name, { commands }]) => [`COUNT_${name}`, commands.count])
   const backupSeconds = Math.floor(Date.parse(keptAt ?? '') / 1000)

@@ -1,5 +1,5 @@
 # Needs volumes.sh. Sets `$volumes` to the folder of the engine's volumes, which may be a disk of its own.
-# `size_copy VOLUME MB ARCHIVE_MB` sets `$size` to what a restored copy takes. Without MB, as for an older set's dump, the live volume tells.
+# `size_copy VOLUME MB ARCHIVE_MB` sets `$size` to what a restored copy takes. Without MB, as for an older backup set's dump, the live volume tells.
 . ./room.sh
 volumes=$(docker info --format '{{.DockerRootDir}}')/volumes || exit
 size_copy() {

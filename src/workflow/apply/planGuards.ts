@@ -130,8 +130,9 @@ async function requireBackupThatPlanReliesOn(
   { findings }: Survey,
   io: Io,
 ): Promise<void> {
-  const set = findBackupThatPlanReliesOn(playbook.topology, findings)
-  if (set !== undefined) await (await import('../backups/backups.ts')).requireBackupInStore(set, playbook, io)
+  const backupName = findBackupThatPlanReliesOn(playbook.topology, findings)
+  if (backupName !== undefined)
+    await (await import('../backups/backups.ts')).requireBackupInStore(backupName, playbook, io)
 }
 
 function hasLockTimeout({ lockTimeout }: RunArgs): boolean {

@@ -1,13 +1,13 @@
-import type { SetSummary } from '../../adapters/stores/sets.ts'
+import type { BackupSummary } from '../../adapters/stores/backupSets.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
-import { isMarked, isSoundSet, listLastProvedSets } from '../../diagnosis/soundSets.ts'
+import { isMarked, isSoundBackup, listLastProvedBackups } from '../../diagnosis/soundBackups.ts'
 import { IMAGES_LOST } from '../../findings/backups.ts'
 import { DATA_LOST } from '../../findings/volumes.ts'
 import type { HostName } from '../../plan/step.ts'
 import { describeDataOutsideBackups } from '../../procedures/catalog/offers.ts'
 import { describeDataPart, listCaveats } from '../../products/backupSets/assessment.ts'
-import { identifyCluster, isSetName, MAX_NAMED_PARTS } from '../../products/backupSets/set.ts'
+import { identifyCluster, isSetName, MAX_NAMED_PARTS } from '../../products/backupSets/backupSet.ts'
 import {
   formatCount,
   formatTagShare,
@@ -20,13 +20,13 @@ import { wrapText } from '../../views/layout.ts'
 import { joinFirstNames } from '../../views/lists.ts'
 import type { Connection } from '../survey/hostSessions.ts'
 import { createLoss, readNotedLoss, writeLossNote } from '../survey/knownLoss.ts'
-import { type AssessedSet, listAssessedSets, readInventory, saveAssessment } from './assessedSets.ts'
+import { type AssessedBackup, listAssessedBackups, readInventory, saveAssessment } from './assessedBackups.ts'
 import { openBackups, type OpenBackups, quitOnStoreError } from './backups.ts'
 import { noteAssessment } from './hostRecords.ts'
 import { withHostsAfterRun } from './registryHosts.ts'
 
 /**
- * Assesses the sets that a run has made, and says what they show.
+ * Assesses the backup sets that a run has made, and says what they show.
  * @param createdName the set of `backup create`. If it shows no loss, the sets beyond `backup.keep` are deleted.
  * @param excludedHosts the hosts that the run has left out
  */
@@ -39,14 +39,14 @@ export async function concludeBackup(
   const backups = await openBackups(file, io)
   const { store, spec, playbook, sessions } = backups
   try {
-    const sets = await withHostsAfterRun({ ...playbook, without: excludedHosts }, [], io, connection =>
-      quitOnStoreError(assessNewSets(backups, connection, io)),
+    const backupSets = await withHostsAfterRun({ ...playbook, without: excludedHosts }, [], io, connection =>
+      quitOnStoreError(assessNewBackups(backups, connection, io)),
     )
-    const created = sets.find(({ name }) => name === createdName)
+    const created = backupSets.find(({ name }) => name === createdName)
     if (!created) return
-    const mayReplaceOlderSets = await quitOnStoreError(reportInventory(store, created, io))
-    if (mayReplaceOlderSets && spec.keep !== undefined)
-      await pruneOlderSets(store, sets, created, spec.keep, io)
+    const mayReplaceOlderBackups = await quitOnStoreError(reportInventory(store, created, io))
+    if (mayReplaceOlderBackups && spec.keep !== undefined)
+      await pruneOlderBackups(store, backupSets, created, spec.keep, io)
     const wrap = (text: string): string => wrapText(text, io.errPaint.columns, '  ').join('\n')
     if (created.data.length > 0) io.err(wrap(summarizeDataParts(created.data)))
     io.err(wrap(describeDataOutsideBackups(playbook.topology, created.set)))
@@ -57,20 +57,20 @@ export async function concludeBackup(
 }
 
 /** Names the data parts. A long list keeps those that are empty or have a warning; `backup list --verbose` has all. */
-function summarizeDataParts(parts: AssessedSet['data']): string {
+function summarizeDataParts(parts: AssessedBackup['data']): string {
   const notable = parts.filter(({ count, warnings = [] }) => count === 0 || warnings.length > 0)
   const ordered = parts.length > MAX_NAMED_PARTS ? [...new Set([...notable, ...parts])] : parts
   return `in the backup: ${joinFirstNames(ordered.map(describeDataPart), Math.max(MAX_NAMED_PARTS, notable.length))}\n`
 }
 
-/** Saves the assessments of new sets, and tells the hosts what the newest shows. Returns all sets, newest first. */
-async function assessNewSets(
+/** Saves the assessments of new backup sets, and tells the hosts what the newest shows. Returns all sets, newest first. */
+async function assessNewBackups(
   { store, spec, playbook: { topology } }: OpenBackups,
   connection: Connection,
   io: Io,
-): Promise<readonly AssessedSet[]> {
+): Promise<readonly AssessedBackup[]> {
   const knownLoss = await readNotedLoss(topology, connection)
-  const sets = await listAssessedSets(store, topology, knownLoss.loss !== undefined).catch(
+  const backupSets = await listAssessedBackups(store, topology, knownLoss.loss !== undefined).catch(
     (error: unknown) => {
       // Only pruning has to list the store, so a key without that right is enough for a backup.
       if (!(error instanceof StoreError) || spec.keep !== undefined) throw error
@@ -80,13 +80,21 @@ async function assessNewSets(
       return []
     },
   )
-  for (const { name, data, assessment, isNewlyAssessed, examples, isMarkedForData } of sets.toReversed()) {
+  for (const {
+    name,
+    data,
+    assessment,
+    isNewlyAssessed,
+    examples,
+    isMarkedForData,
+  } of backupSets.toReversed()) {
     if (!assessment || !isNewlyAssessed) continue
     const { marked, marks, tags } = assessment
     const reason = examples === undefined || marked === undefined ? marked : `${marked}: ${examples}`
-    const isNewest = name === sets.find(({ set }) => set?.cluster === topology.name)?.name
+    const isNewest =
+      name === backupSets.find(({ set: backupSet }) => backupSet?.cluster === topology.name)?.name
     const imageLoss = isMarkedForData ? undefined : reason
-    // Only a set that was judged against the loss can end it.
+    // Only a backup set that was judged against the loss can end it.
     const endsLoss = knownLoss.loss !== undefined && tags !== undefined
     // `status` does not ask the store, so it learns of the mark from the hosts.
     if (isNewest && (imageLoss !== undefined || endsLoss)) {
@@ -101,23 +109,23 @@ async function assessNewSets(
     await saveAssessment(store, name, assessment)
     if (reason !== undefined) io.err(formatMarkWarning(name, reason, isMarkedForData === true))
   }
-  return sets
+  return backupSets
 }
 
 /** Team mode reads the first line, to tell of a scheduled backup that is marked. */
-export function formatMarkWarning(setName: string, reason: string, isMarkedForData: boolean): string {
+export function formatMarkWarning(backupName: string, reason: string, isMarkedForData: boolean): string {
   const [code, subject, loss] = isMarkedForData
     ? [DATA_LOST, 'data', 'the loss']
     : [IMAGES_LOST, 'images', 'that they are gone']
   return (
-    `warning[${code}] set ${setName} is marked, because ${sanitizeOutput(reason)}\n` +
+    `warning[${code}] set ${backupName} is marked, because ${sanitizeOutput(reason)}\n` +
     `  \`restore\` takes it only with --backup, and it replaces no older set\n` +
     `  = help: \`runbook explain ${code}\` shows how to bring the ${subject} back, or to accept ${loss}\n`
   )
 }
 
-/** Says how many tags the new set has. Returns true if the set may replace older ones. */
-async function reportInventory(store: Store, created: SetSummary, io: Io): Promise<boolean> {
+/** Says how many tags the new backup set has. Returns true if the set may replace older ones. */
+async function reportInventory(store: Store, created: BackupSummary, io: Io): Promise<boolean> {
   const inventory = await readInventory(store, created)
   if (inventory === undefined) return !isMarked(created)
   if (inventory.tags === undefined) {
@@ -135,35 +143,36 @@ async function reportInventory(store: Store, created: SetSummary, io: Io): Promi
 }
 
 /**
- * Deletes the sets that are older than the newest `keptCount` sound sets, except the last that passed a trial.
+ * Deletes the backup sets that are older than the newest `keptCount` sound sets, except the last that passed a trial.
  * Other clusters may share the store, so only sets of the same cluster as the new set are deleted.
  * A set under a name that runbook would not give is neither counted nor deleted.
  */
-async function pruneOlderSets(
+async function pruneOlderBackups(
   store: Store,
-  sets: readonly SetSummary[],
-  { set: created, data }: SetSummary,
+  backupSets: readonly BackupSummary[],
+  { set: created, data }: BackupSummary,
   keptCount: number,
   io: Io,
 ): Promise<void> {
   if (!created || identifyCluster(created) === '') return
-  const clusterSets = sets
+  const clusterBackups = backupSets
     .filter(({ name }) => isSetName(name))
     .filter(
-      ({ set }) => set?.cluster === created.cluster && identifyCluster(set) === identifyCluster(created),
+      ({ set: backupSet }) =>
+        backupSet?.cluster === created.cluster && identifyCluster(backupSet) === identifyCluster(created),
     )
-  const oldestKept = clusterSets.filter(isSoundSet)[keptCount - 1]
+  const oldestKept = clusterBackups.filter(isSoundBackup)[keptCount - 1]
   if (oldestKept === undefined) return
-  const provedSets = listLastProvedSets(
-    clusterSets,
+  const provedBackups = listLastProvedBackups(
+    clusterBackups,
     data.map(({ name }) => name),
   )
-  const olderSets = clusterSets.slice(clusterSets.indexOf(oldestKept) + 1)
-  for (const { name } of olderSets.filter(set => !provedSets.includes(set))) {
+  const olderBackups = clusterBackups.slice(clusterBackups.indexOf(oldestKept) + 1)
+  for (const { name } of olderBackups.filter(backupSet => !provedBackups.includes(backupSet))) {
     try {
       await store.remove(name)
     } catch (error) {
-      // The new set is complete, so keys that may not delete must not make the backup look failed.
+      // The new backup set is complete, so keys that may not delete must not make the backup look failed.
       if (!(error instanceof StoreError)) throw error
       io.err(
         `warning: the new set is complete, but set ${name} and older ones were not removed: ${sanitizeOutput(error.message)}\n  = help: allow runbook to delete in the store, or leave out backup.keep and let the store expire old sets\n`,

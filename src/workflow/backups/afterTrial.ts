@@ -1,10 +1,10 @@
-import { readBackupSummary } from '../../adapters/stores/sets.ts'
+import { readBackupSummary } from '../../adapters/stores/backupSets.ts'
 import { Quit } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { TRIAL_FAILED } from '../../findings/volumes.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { type BackupSet, MAX_NAMED_PARTS } from '../../products/backupSets/set.ts'
+import { type BackupSet, MAX_NAMED_PARTS } from '../../products/backupSets/backupSet.ts'
 import { describeFailedTrial, type Trial } from '../../products/backupSets/trials.ts'
 import { listTriableServices, nameServiceData } from '../../products/ownServices/data.ts'
 import { parseVerdict } from '../../products/volumes/trialScripts.ts'
@@ -28,7 +28,7 @@ type Result = Trial & { readonly count: string | undefined }
  */
 export async function concludeTrial(
   file: string,
-  setName: string,
+  backupName: string,
   events: readonly Event[],
   io: Io,
 ): Promise<void> {
@@ -36,10 +36,10 @@ export async function concludeTrial(
   const backups = await openBackups(file, io)
   try {
     const trials = Object.fromEntries([...results].map(([part, { count: _, ...trial }]) => [part, trial]))
-    await rememberTrials(backups, setName, trials, io)
+    await rememberTrials(backups, backupName, trials, io)
     io.err(describePasses(results))
-    const { set } = await quitOnStoreError(readBackupSummary(backups.store, setName))
-    if (set) io.err(describeUntried(backups.playbook.topology, set, [...results.keys()]))
+    const { set: backupSet } = await quitOnStoreError(readBackupSummary(backups.store, backupName))
+    if (backupSet) io.err(describeUntried(backups.playbook.topology, backupSet, [...results.keys()]))
   } finally {
     await backups.sessions.closeAll()
   }
@@ -49,7 +49,7 @@ export async function concludeTrial(
   if (failures.length > 0)
     throw new Quit(
       'failed',
-      [`set ${setName} would not restore`, ...failures].join('\n  '),
+      [`set ${backupName} would not restore`, ...failures].join('\n  '),
       `the live data is untouched. Remove the cause, and make a new backup\nnext: runbook explain ${TRIAL_FAILED}`,
     )
   io.err(`next: ${formatCommand({ verb: 'backup list', file })}\n`)
@@ -106,7 +106,7 @@ function readResults(events: readonly Event[]): ReadonlyMap<string, Result> {
 
 const shippedDrill = (name: string): string => `the drill ${name}.yml of \`runbook examples\` restores it`
 
-/** Names the parts of a set that a trial leaves out, each with the way to prove it. */
+/** Names the parts of a backup set that a trial leaves out, each with the way to prove it. */
 export function describeUntried(
   topology: Topology,
   { parts, data = [], registry }: BackupSet,

@@ -1,21 +1,21 @@
 import { basename } from 'node:path'
 import { fetchSecrets, listSecretReferences } from '../../adapters/secrets/secrets.ts'
 import { openStore } from '../../adapters/stores/open.ts'
-import { type SetSummary, readBackupSummary, parseChecksumFile } from '../../adapters/stores/sets.ts'
+import { type BackupSummary, readBackupSummary, parseChecksumFile } from '../../adapters/stores/backupSets.ts'
 import { Quit } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import type { Product } from '../../compile/product.ts'
 import {
-  chooseSetWithData,
+  chooseBackupWithData,
   explainDamage,
   explainFailedTrial,
   explainFlaw,
   isFileNeeded,
-  listCompleteSetsBestFirst,
+  listCompleteBackupsBestFirst,
   type WantedData,
-} from '../../diagnosis/soundSets.ts'
+} from '../../diagnosis/soundBackups.ts'
 import { formatBackupLocation } from '../../plan/show.ts'
 import { formatBytes } from '../../plan/size.ts'
 import type { BackupSpec, Topology } from '../../playbook/topology.ts'
@@ -23,14 +23,19 @@ import { productsForBackup } from '../../procedures/catalog/forBackup.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import type { RestoreSource } from '../../procedures/restore/steps.ts'
 import { DAMAGE_FILE, formatDamage } from '../../products/backupSets/assessment.ts'
-import { isSetName, listSetFiles, RENAME_HELP, type BackupSet } from '../../products/backupSets/set.ts'
+import {
+  isSetName,
+  listBackupFiles,
+  RENAME_HELP,
+  type BackupSet,
+} from '../../products/backupSets/backupSet.ts'
 import { ignoreStoreError, readRecord, type Store, StoreError, streamText } from '../../run/store.ts'
 import { describeVerifiedArchive, verifyArchive } from '../../run/verifyArchive.ts'
 import { openSessions, type Sessions } from '../../run/world.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { connectWorld } from '../survey/connect.ts'
 import { loadValidPlaybook, hashPlaybookFile, type ValidPlaybook } from '../survey/load.ts'
-import { listAssessedSets } from './assessedSets.ts'
+import { listAssessedBackups } from './assessedBackups.ts'
 import { noteDamage } from './hostRecords.ts'
 
 export interface OpenBackups {
@@ -91,12 +96,12 @@ export function requireBackupSpec({ topology, file }: Pick<ValidPlaybook, 'topol
 
 export function createBackupProducts(
   { path }: ValidPlaybook,
-  setName: string,
+  backupName: string,
   hasLogin = true,
   deadSet?: string,
 ): readonly Product[] {
   return productsForBackup(
-    setName,
+    backupName,
     { playbook: { file: basename(path), sha256: hashPlaybookFile(path) }, deadSet },
     hasLogin,
   )
@@ -112,21 +117,21 @@ interface FileProblem {
 /** Reads every file of a backup set and returns the problems found. A set without problems can be restored. */
 export async function findBackupProblems(
   { store, spec, secret }: Pick<OpenBackups, 'store' | 'spec' | 'secret'>,
-  summary: SetSummary,
+  summary: BackupSummary,
   log: (line: string) => void = () => undefined,
   logsChecksums = true,
 ): Promise<readonly FileProblem[]> {
-  const { name, set } = summary
-  if (set === undefined || summary.missing.length > 0)
+  const { name, set: backupSet } = summary
+  if (backupSet === undefined || summary.missing.length > 0)
     return summary.missing.map(why => ({ file: 'set.json', text: `set ${name} is incomplete: ${why}` }))
   const problems: FileProblem[] = []
   const { passphrase } = spec
-  if (set.ucp.encrypted && passphrase === undefined) {
+  if (backupSet.ucp.encrypted && passphrase === undefined) {
     const text = `ucp.tar of set ${name} is encrypted by UCP, and the playbook names no backup.passphrase`
     return [{ file: 'set.json', text, mayBeWhole: true }]
   }
-  const key = set.ucp.encrypted ? passphrase : undefined
-  const files = listSetFiles(set, key)
+  const key = backupSet.ucp.encrypted ? passphrase : undefined
+  const files = listBackupFiles(backupSet, key)
   const sums = parseChecksumFile((await store.text(`${name}/SHA256SUMS`)) ?? '')
   for (const { file, proof } of files) {
     const path = `${name}/${file}`
@@ -145,10 +150,10 @@ export async function findBackupProblems(
   return problems
 }
 
-/** Remembers the result of a check in the store, so that a damaged set is not advised or relied on again. */
+/** Remembers the result of a check in the store, so that a damaged backup set is not advised or relied on again. */
 export async function rememberCheck(
   { store, spec, playbook }: OpenBackups,
-  summary: SetSummary,
+  summary: BackupSummary,
   problems: readonly FileProblem[],
   io: Io,
 ): Promise<void> {
@@ -172,8 +177,8 @@ export async function rememberCheck(
   if ('s3' in spec.store) await noteDamage(playbook, name, Object.values(damage)[0], io)
 }
 
-/** Size from which reading a set takes long enough to be announced. */
-const LARGE_SET_BYTES = 100 * 1024 ** 2
+/** Size from which reading a backup set takes long enough to be announced. */
+const LARGE_BACKUP_BYTES = 100 * 1024 ** 2
 
 interface WantedParts extends WantedData {
   /** Asks the hosts, so it is called only if the sets are of several swarms. */
@@ -185,7 +190,7 @@ export interface CheckOptions {
   readonly trustsArchives?: boolean | undefined
   readonly verbose?: boolean | undefined
   /** Gets the result of each check. Absent in a dry run, which writes nothing. */
-  readonly remember?: (summary: SetSummary, problems: readonly FileProblem[]) => Promise<void>
+  readonly remember?: (summary: BackupSummary, problems: readonly FileProblem[]) => Promise<void>
 }
 
 /** Verifies the named backup set, or else the best one. Throws with the set's problems if the restore needs a file that has any. */
@@ -196,9 +201,9 @@ export async function verifyBackupForRestore(
   wanted?: WantedParts,
 ): Promise<RestoreSource> {
   const { spec, store, playbook } = opened
-  const summary = await quitOnStoreError(findNamedOrBestSet(opened, name, log, { wanted }))
-  const { set, assessment } = summary
-  if (!trustsArchives && summary.bytes >= LARGE_SET_BYTES)
+  const summary = await quitOnStoreError(findNamedOrBestBackup(opened, name, log, { wanted }))
+  const { set: backupSet, assessment } = summary
+  if (!trustsArchives && summary.bytes >= LARGE_BACKUP_BYTES)
     log?.(`reading set ${summary.name} (${formatBytes(summary.bytes)}) to verify it`)
   const isChecked = !trustsArchives || summary.missing.length > 0
   const allProblems = isChecked
@@ -210,13 +215,13 @@ export async function verifyBackupForRestore(
   const failedTrial = explainFailedTrial(summary, wanted?.parts)
   if (failedTrial !== undefined) log?.(`warning: in set ${summary.name}, ${sanitizeOutput(failedTrial)}`)
   const problems = allProblems.filter(({ file }) => isFileNeeded(summary, file, wanted))
-  if (set !== undefined && problems.length === 0) return describeRestoreSource(spec, summary, set)
+  if (backupSet !== undefined && problems.length === 0) return describeRestoreSource(spec, summary, backupSet)
 
-  const sets = (await listAssessedSets(store, playbook.topology).catch(ignoreStoreError)) ?? []
-  const usableSets = sets.filter(
+  const backupSets = (await listAssessedBackups(store, playbook.topology).catch(ignoreStoreError)) ?? []
+  const usableBackups = backupSets.filter(
     other => other.name !== summary.name && explainDamage(other, wanted) === undefined,
   )
-  const nextBest = chooseSet(playbook.topology, usableSets, wanted)
+  const nextBest = chooseBackup(playbook.topology, usableBackups, wanted)
   const choice = nextBest ? `the next best with --backup ${nextBest.name}` : 'one with --backup NAME'
   throw new Quit(
     'refused',
@@ -225,21 +230,28 @@ export async function verifyBackupForRestore(
   )
 }
 
-function chooseSet(
+function chooseBackup(
   topology: Topology,
-  sets: readonly SetSummary[],
+  backupSets: readonly BackupSummary[],
   wanted?: WantedData,
-): SetSummary | undefined {
-  return (wanted && chooseSetWithData(topology, sets, wanted)) ?? listCompleteSetsBestFirst(topology, sets)[0]
+): BackupSummary | undefined {
+  return (
+    (wanted && chooseBackupWithData(topology, backupSets, wanted)) ??
+    listCompleteBackupsBestFirst(topology, backupSets)[0]
+  )
 }
 
-/** @throws Quit if the set's name is not safe in paths on hosts, and in a snapshot's command */
-export function describeRestoreSource(spec: BackupSpec, summary: SetSummary, set: BackupSet): RestoreSource {
-  if (!isSetName(set.set))
-    throw new Quit('refused', `set '${sanitizeOutput(set.set)}' has an unsafe name`, RENAME_HELP)
+/** @throws Quit if the backup set's name is not safe in paths on hosts, and in a snapshot's command */
+export function describeRestoreSource(
+  spec: BackupSpec,
+  summary: BackupSummary,
+  backupSet: BackupSet,
+): RestoreSource {
+  if (!isSetName(backupSet.set))
+    throw new Quit('refused', `set '${sanitizeOutput(backupSet.set)}' has an unsafe name`, RENAME_HELP)
   const imagesBytes = summary.parts.find(({ part }) => part === 'images')?.record?.bytes ?? 0
   return {
-    set,
+    set: backupSet,
     ...(summary.keptAt !== undefined && { keptAt: summary.keptAt }),
     store: spec.store,
     sha256: Object.fromEntries(
@@ -247,16 +259,16 @@ export function describeRestoreSource(spec: BackupSpec, summary: SetSummary, set
     ),
     data: summary.data,
     imagesMb: Math.ceil(imagesBytes / 1024 ** 2),
-    ...(set.ucp.encrypted && spec.passphrase && { passphrase: spec.passphrase }),
+    ...(backupSet.ucp.encrypted && spec.passphrase && { passphrase: spec.passphrase }),
     spool: spec.spool,
   }
 }
 
 /**
  * Returns the backup with the given name. The default is this cluster's best complete backup, or else the newest backup.
- * With `retriesDamaged` a set that has failed a check or a trial is not passed over, so that a repeated one goes on failing.
+ * With `retriesDamaged` a backup set that has failed a check or a trial is not passed over, so that a repeated one goes on failing.
  */
-export async function findNamedOrBestSet(
+export async function findNamedOrBestBackup(
   { store, playbook: { file, topology } }: Pick<OpenBackups, 'store' | 'playbook'>,
   name: string | undefined,
   log: (line: string) => void = () => undefined,
@@ -264,7 +276,7 @@ export async function findNamedOrBestSet(
     wanted,
     retriesDamaged,
   }: { readonly wanted?: WantedParts | undefined; readonly retriesDamaged?: true } = {},
-): Promise<SetSummary> {
+): Promise<BackupSummary> {
   const listCommand = formatCommand({ verb: 'backup list', file })
   if (name !== undefined) {
     if (!isSetName(name))
@@ -272,18 +284,22 @@ export async function findNamedOrBestSet(
     if ((await store.folders()).includes(name)) return readBackupSummary(store, name)
     throw new Quit('usage', `there is no backup set ${name}`, `${listCommand} shows the existing sets`)
   }
-  const listed = await listAssessedSets(store, topology)
-  const allSets = retriesDamaged ? listed.map(set => ({ ...set, damage: {}, trials: {} })) : listed
-  const completeSets = listCompleteSetsBestFirst(topology, allSets)
-  const areOfSeveralSwarms = new Set(completeSets.map(({ set }) => set?.swarm.clusterId)).size > 1
+  const listed = await listAssessedBackups(store, topology)
+  const allBackups = retriesDamaged
+    ? listed.map(backupSet => ({ ...backupSet, damage: {}, trials: {} }))
+    : listed
+  const completeBackups = listCompleteBackupsBestFirst(topology, allBackups)
+  const areOfSeveralSwarms =
+    new Set(completeBackups.map(({ set: backupSet }) => backupSet?.swarm.clusterId)).size > 1
   const swarmIds = areOfSeveralSwarms ? await wanted?.readSwarmIds() : []
-  const best = chooseSet(topology, allSets, wanted && { ...wanted, swarmIds: swarmIds ?? [] }) ?? allSets[0]
-  for (const newer of allSets.slice(0, best ? allSets.indexOf(best) : 0)) {
+  const best =
+    chooseBackup(topology, allBackups, wanted && { ...wanted, swarmIds: swarmIds ?? [] }) ?? allBackups[0]
+  for (const newer of allBackups.slice(0, best ? allBackups.indexOf(best) : 0)) {
     const reason = explainFlaw(newer, wanted)
     if (reason !== undefined)
       log(`the newer set ${newer.name} is taken only with --backup, because ${sanitizeOutput(reason)}`)
   }
-  const found = listed.find(set => set.name === best?.name)
+  const found = listed.find(backupSet => backupSet.name === best?.name)
   if (found) return found
   const help = `${formatCommand({ verb: 'backup create', file })} makes one`
   throw new Quit('refused', 'the backup store contains no backup set', help)
@@ -293,27 +309,31 @@ export async function findNamedOrBestSet(
  * Checks that a backup is still complete in the backup store, and throws if not. If this machine cannot read the store, only
  * prints a warning.
  */
-export async function requireBackupInStore(set: string, playbook: ValidPlaybook, io: Io): Promise<void> {
+export async function requireBackupInStore(
+  backupName: string,
+  playbook: ValidPlaybook,
+  io: Io,
+): Promise<void> {
   const { store } = requireBackupSpec(playbook)
-  const missing = await findMissingBackupParts(set, playbook, io).catch((error: unknown) => {
+  const missing = await findMissingBackupParts(backupName, playbook, io).catch((error: unknown) => {
     if (!(error instanceof StoreError || (error instanceof Quit && error.exit === 'unanswered'))) throw error
     return { unreadable: error.message }
   })
   if ('unreadable' in missing) {
-    const warning = `whether backup ${set} is still there cannot be told here: ${missing.unreadable}`
+    const warning = `whether backup ${backupName} is still there cannot be told here: ${missing.unreadable}`
     io.err(`${sanitizeOutput(warning)}\n`)
     return
   }
   if (missing.length === 0) return
   throw new Quit(
     'refused',
-    `the plan has irreversible steps, and backup ${set}, which the managers have on record, is incomplete in ${formatBackupLocation(store)}: ${missing.join('; ')}`,
+    `the plan has irreversible steps, and backup ${backupName}, which the managers have on record, is incomplete in ${formatBackupLocation(store)}: ${missing.join('; ')}`,
     `${formatCommand({ verb: 'backup create', file: playbook.file })}, then run this command again; or accept the finding that names this backup, with the reason why no backup is needed; nothing was changed`,
   )
 }
 
 async function findMissingBackupParts(
-  setName: string,
+  backupName: string,
   { path }: ValidPlaybook,
   io: Io,
 ): Promise<readonly string[] | { readonly unreadable: string }> {
@@ -322,8 +342,8 @@ async function findMissingBackupParts(
     const names = await store.folders()
     if (names.length === 0 && 'directory' in spec.store)
       return { unreadable: `${formatBackupLocation(spec.store)} contains no backup set` }
-    if (!names.includes(setName)) return ['it is not in the backup store']
-    const { missing, damage } = await readBackupSummary(store, setName)
+    if (!names.includes(backupName)) return ['it is not in the backup store']
+    const { missing, damage } = await readBackupSummary(store, backupName)
     return [...missing, ...Object.values(damage)]
   } finally {
     await sessions.closeAll()

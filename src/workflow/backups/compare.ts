@@ -1,12 +1,12 @@
-import { readBackupSummary } from '../../adapters/stores/sets.ts'
+import { readBackupSummary } from '../../adapters/stores/backupSets.ts'
 import { Quit } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { isAccepted } from '../../compile/accept.ts'
 import { acceptsLostImages, isProvedWhole } from '../../diagnosis/imageLoss.ts'
-import { listCompleteSetsBestFirst } from '../../diagnosis/soundSets.ts'
+import { listCompleteBackupsBestFirst } from '../../diagnosis/soundBackups.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { type BackupSet, nameStorage } from '../../products/backupSets/set.ts'
+import { type BackupSet, nameStorage } from '../../products/backupSets/backupSet.ts'
 import {
   accessRegistryMember,
   listRegistryAccesses,
@@ -30,7 +30,7 @@ import { sanitizeOutput } from '../../views/clean.ts'
 import type { Connection } from '../survey/hostSessions.ts'
 import { createLoss, readNotedLoss, writeLossNote } from '../survey/knownLoss.ts'
 import type { ValidPlaybook } from '../survey/load.ts'
-import { hasSoundInventory, listAssessedSets, readInventory } from './assessedSets.ts'
+import { hasSoundInventory, listAssessedBackups, readInventory } from './assessedBackups.ts'
 import { openBackups } from './backups.ts'
 import { pullAllTags, withHostsAfterRun } from './registryHosts.ts'
 
@@ -43,30 +43,30 @@ const MAX_NAMED_TAGS = 200
 interface Expectation {
   readonly set?: BackupSet
   readonly tags?: readonly ListedTag[]
-  /** True for the set that `restore` takes by itself, unless that is marked. */
+  /** True for the backup set that `restore` takes by itself, unless that is marked. */
   readonly isBest?: boolean
-  /** True if the set's broken tags are a loss that nobody has accepted. */
+  /** True if the backup set's broken tags are a loss that nobody has accepted. */
   readonly showsLoss?: boolean
 }
 
 /**
  * Pulls every tag of the registry, and compares the result with the inventory of a backup set. The hosts get a note of
  * tags that are missing, or of the end of a loss.
- * @param restoredSet the set that was restored. After a recovery, the newest set without a mark counts.
+ * @param restoredBackup the set that was restored. After a recovery, the newest set without a mark counts.
  * @param isDtrPostponed true if the restore has left DTR to later commands
  * @returns the result, such as '4,812 of 4,812 tags can be pulled'
  * @throws Quit 'failed' if tags are missing, or if the registry does not list them
  */
 export function compareRegistryWithBackup(
   playbook: ValidPlaybook,
-  restoredSet: string | undefined,
+  restoredBackup: string | undefined,
   io: Io,
   isDtrPostponed = false,
 ): Promise<string> {
   const { topology, without } = playbook
   const accesses = listRegistryAccesses(topology, new Map()).filter(({ host }) => !without.includes(host))
   // A restore may have left members at the port and scheme that they had.
-  const registry = restoredSet === undefined ? undefined : topology.registry
+  const registry = restoredBackup === undefined ? undefined : topology.registry
   const queries = registry ? accesses.map(({ host }) => runningQuery(registry, host)) : []
   return withHostsAfterRun(playbook, [accesses, queries], io, async connection => {
     const { facts } = await readFactsFromHosts(queries, connection.world, connection.sessions)
@@ -76,20 +76,20 @@ export function compareRegistryWithBackup(
     const inventory = await listAllTags(currentAccesses, connection)
     if (isDtrPostponed && inventory.tags === undefined && !inventory.isDenied)
       return 'the swarm and UCP are restored, but DTR does not serve yet, as the plan warned. Its images were not checked. Go on with the repair that status names'
-    return judgeRegistry(playbook, inventory, restoredSet, connection, io)
+    return judgeRegistry(playbook, inventory, restoredBackup, connection, io)
   })
 }
 
 async function judgeRegistry(
   playbook: ValidPlaybook,
   actual: Inventory | Unlisted,
-  restoredSet: string | undefined,
+  restoredBackup: string | undefined,
   connection: Connection,
   io: Io,
 ): Promise<string> {
   const { file, topology } = playbook
-  const expected = await readExpectation(playbook, restoredSet, io)
-  if (restoredSet !== undefined) await noteFormerStorage(topology, expected.set, connection, io)
+  const expected = await readExpectation(playbook, restoredBackup, io)
+  if (restoredBackup !== undefined) await noteFormerStorage(topology, expected.set, connection, io)
   const createUncheckedError = (reason: string) =>
     new Quit(
       'failed',
@@ -102,23 +102,24 @@ async function judgeRegistry(
     if (actual.isDenied && topology.registry?.tokenServer) return `warning[RB1124] ${failure.message}`
     throw failure
   }
-  const { set, tags = actual.tags } = expected
+  const { set: backupSet, tags = actual.tags } = expected
   const comparison = compareInventories(tags, actual.tags)
   const { missing, unchecked, otherBroken } = comparison
-  const basis = set && expected.tags ? `compared with set ${set.set}` : "by the registry's own list"
+  const basis =
+    backupSet && expected.tags ? `compared with set ${backupSet.set}` : "by the registry's own list"
   const result = `${formatTagShare(comparison.expected - missing.length - unchecked.length, comparison.expected)} can be pulled (${basis})`
   const isEmpty = actual.tags.length === 0
-  // Without an inventory, an empty registry is right only if the set has brought its own copy of the images.
-  const lacksCopy = restoredSet !== undefined && !expected.tags && set?.images?.kind === 'elsewhere'
+  // Without an inventory, an empty registry is right only if the backup set has brought its own copy of the images.
+  const lacksCopy = restoredBackup !== undefined && !expected.tags && backupSet?.images?.kind === 'elsewhere'
   const knownLoss = await readNotedLoss(topology, connection)
   if (missing.length + otherBroken.length === 0 && !(isEmpty && lacksCopy)) {
     if (unchecked.length > 0)
       throw createUncheckedError(`${result}; no verdict on ${nameSomeTags(unchecked)}`)
-    // An older or a marked set lacks images itself, so its tags do not show that a loss is over.
+    // An older or a marked backup set lacks images itself, so its tags do not show that a loss is over.
     const endsLoss =
       knownLoss.loss !== undefined &&
       expected.isBest === true &&
-      (restoredSet !== undefined || isProvedWhole(topology, comparison, expected.tags))
+      (restoredBackup !== undefined || isProvedWhole(topology, comparison, expected.tags))
     if (endsLoss) await writeLossNote(topology, knownLoss.facts, undefined, connection, io)
     const ending = endsLoss
       ? ['images that were pushed between that backup and the loss are not in the set']
@@ -126,17 +127,17 @@ async function judgeRegistry(
     return [result, ...describeMovedTags(comparison), ...ending].join('\n')
   }
   const hasOnlyOtherBrokenTags = missing.length === 0 && otherBroken.length > 0
-  const tagsBrokenInSet = new Set(listBrokenTags({ tags: expected.tags ?? [] }).map(({ tag }) => tag))
+  const tagsBrokenInBackup = new Set(listBrokenTags({ tags: expected.tags ?? [] }).map(({ tag }) => tag))
   if (
-    [...missing, ...otherBroken].some(({ tag }) => expected.showsLoss || !tagsBrokenInSet.has(tag)) &&
+    [...missing, ...otherBroken].some(({ tag }) => expected.showsLoss || !tagsBrokenInBackup.has(tag)) &&
     !acceptsLostImages(topology)
   ) {
     const shortfall = hasOnlyOtherBrokenTags
       ? `${nameSomeTags(otherBroken)} cannot be pulled`
       : `only ${result}`
-    const symptom = `after a ${restoredSet === undefined ? 'recovery' : 'restore'}, ${shortfall}`
-    // A restore that knows of no loss may leave the images alone, so only one that knew has tried its set.
-    const tried = knownLoss.loss && restoredSet !== undefined && { triedSet: restoredSet }
+    const symptom = `after a ${restoredBackup === undefined ? 'recovery' : 'restore'}, ${shortfall}`
+    // A restore that knows of no loss may leave the images alone, so only one that knew has tried its backup set.
+    const tried = knownLoss.loss && restoredBackup !== undefined && { triedSet: restoredBackup }
     const loss = { ...createLoss(topology, knownLoss, symptom, connection), ...tried }
     await writeLossNote(topology, knownLoss.facts, loss, connection, io)
   }
@@ -147,19 +148,19 @@ async function judgeRegistry(
   throw new Quit(
     'failed',
     [headline, ...details.map(line => `  ${line}`)].join('\n'),
-    sanitizeOutput(adviseOnLostTags(set, restoredSet !== undefined, file)) +
+    sanitizeOutput(adviseOnLostTags(backupSet, restoredBackup !== undefined, file)) +
       `\nnext: ${formatCommand({ verb: 'status', file })}`,
   )
 }
 
-/** Notes on the hosts that a set was restored into another storage than its own, so that `status` looks for that one. */
+/** Notes on the hosts that a backup set was restored into another storage than its own, so that `status` looks for that one. */
 async function noteFormerStorage(
   topology: Topology,
-  set: BackupSet | undefined,
+  backupSet: BackupSet | undefined,
   connection: Connection,
   io: Io,
 ): Promise<void> {
-  const former = set?.registry?.storage
+  const former = backupSet?.registry?.storage
   if (former === undefined || former === nameStorage(topology.storage) || isAccepted(topology, 'RB1057'))
     return
   const { facts, loss } = await readNotedLoss(topology, connection)
@@ -182,15 +183,15 @@ function listLostTags({ missing, otherBroken }: Comparison): readonly string[] {
   ]
 }
 
-function adviseOnLostTags(set: BackupSet | undefined, wasRestored: boolean, file: string): string {
+function adviseOnLostTags(backupSet: BackupSet | undefined, wasRestored: boolean, file: string): string {
   const generalAdvice = 'Tags that were deleted on purpose count as missing too; push the others again'
-  const { images } = set ?? {}
-  if (!set || !images) return generalAdvice
+  const { images } = backupSet ?? {}
+  if (!backupSet || !images) return generalAdvice
   if (images.kind === 'elsewhere')
-    return `set ${set.set} has no copy of the images. It says where they are kept: ${images.where}. Put them back into the storage from there`
+    return `set ${backupSet.set} has no copy of the images. It says where they are kept: ${images.where}. Put them back into the storage from there`
   if (wasRestored)
     return `\`${formatCommand({ verb: 'status', file })}\` says whether a restore can bring back more. ${generalAdvice}`
-  return `\`${formatCommand({ verb: 'restore', file, flags: { backup: set.set } })}\` may bring them back. ${generalAdvice}`
+  return `\`${formatCommand({ verb: 'restore', file, flags: { backup: backupSet.set } })}\` may bring them back. ${generalAdvice}`
 }
 
 async function readExpectation(
@@ -202,14 +203,15 @@ async function readExpectation(
   try {
     const { store, sessions } = await openBackups(playbook.path, { ...io, err: () => undefined })
     try {
-      const sets = listCompleteSetsBestFirst(
+      const backupSets = listCompleteBackupsBestFirst(
         playbook.topology,
-        await listAssessedSets(store, playbook.topology),
+        await listAssessedBackups(store, playbook.topology),
       )
-      const summary = name === undefined ? sets.find(hasSoundInventory) : await readBackupSummary(store, name)
+      const summary =
+        name === undefined ? backupSets.find(hasSoundInventory) : await readBackupSummary(store, name)
       if (!summary?.set) return {}
       const tags = (await readInventory(store, summary))?.tags
-      const isBest = summary.name === sets[0]?.name && sets[0].assessment?.marked === undefined
+      const isBest = summary.name === backupSets[0]?.name && backupSets[0].assessment?.marked === undefined
       const showsLoss = summary.assessment?.keepsTags === true
       return { set: summary.set, isBest, showsLoss, ...(tags && { tags }) }
     } finally {

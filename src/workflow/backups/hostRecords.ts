@@ -1,4 +1,4 @@
-// `status` may run where the store cannot be read. So marks, damage, trials and failures are added to the hosts' records of the sets.
+// `status` may run where the store cannot be read. So marks, damage, trials and failures are added to the hosts' records of the backup sets.
 import { basename } from 'node:path'
 import { Quit } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
@@ -18,7 +18,7 @@ type RecordChange = (records: readonly BackupRecord[]) => readonly BackupRecord[
 
 export function noteAssessment(
   topology: Topology,
-  set: string,
+  backupName: string,
   { marks, caveats }: { readonly marks: readonly Mark[]; readonly caveats: readonly Caveat[] },
   connection: Connection,
   io: Io,
@@ -27,7 +27,7 @@ export function noteAssessment(
     const hasEarlierDataLoss = records.some(record => record.marks?.length)
     const isBackupFlawless = marks.length === 0 && caveats.length === 0
     if (isBackupFlawless && !hasEarlierDataLoss) return []
-    return records.filter(record => record.set === set).map(record => ({ ...record, marks, caveats }))
+    return records.filter(record => record.set === backupName).map(record => ({ ...record, marks, caveats }))
   })
 }
 
@@ -50,16 +50,16 @@ export function clearLossMarksOfRestoredFiles(
   )
 }
 
-/** @param damage the problem that a check has found in the set; undefined if it is whole again */
+/** @param damage the problem that a check has found in the backup set; undefined if it is whole again */
 export function noteDamage(
   playbook: ValidPlaybook,
-  set: string,
+  backupName: string,
   damage: string | undefined,
   io: Io,
 ): Promise<void> {
   return tryToChangeRecords(playbook, io, records => {
     const outdated = records.filter(
-      record => record.set === set && record.complete && record.damage !== damage,
+      record => record.set === backupName && record.complete && record.damage !== damage,
     )
     return outdated.map(({ damage: _, ...record }) => ({
       ...record,
@@ -69,27 +69,32 @@ export function noteDamage(
   })
 }
 
-export function noteTrials(playbook: ValidPlaybook, set: string, trials: Trials, io: Io): Promise<void> {
+export function noteTrials(
+  playbook: ValidPlaybook,
+  backupName: string,
+  trials: Trials,
+  io: Io,
+): Promise<void> {
   return tryToChangeRecords(playbook, io, records =>
     records
-      .filter(record => record.set === set)
+      .filter(record => record.set === backupName)
       .map(record => ({ ...record, trials: { ...record.trials, ...trials } })),
   )
 }
 
 /**
- * A resume that completes the set overwrites this record.
+ * A resume that completes the backup set overwrites this record.
  * @param hasBegun false if the backup has changed no host. Then only hosts that know of an earlier one are told.
  */
 export function noteFailedBackup(
   playbook: ValidPlaybook,
-  set: string,
+  backupName: string,
   hasBegun: boolean,
   io: Io,
 ): Promise<void> {
-  const failure = { set, cluster: playbook.topology.name, complete: false, ageSeconds: 0 }
+  const failure = { set: backupName, cluster: playbook.topology.name, complete: false, ageSeconds: 0 }
   return tryToChangeRecords(playbook, io, records => {
-    const isAlreadyRecorded = records.some(record => record.set === set)
+    const isAlreadyRecorded = records.some(record => record.set === backupName)
     const isHostUntouchedByBackups = !hasBegun && records.length === 0
     return isAlreadyRecorded || isHostUntouchedByBackups ? [] : [failure]
   })

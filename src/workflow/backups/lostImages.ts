@@ -1,11 +1,11 @@
-import type { SetSummary } from '../../adapters/stores/sets.ts'
+import type { BackupSummary } from '../../adapters/stores/backupSets.ts'
 import { Quit } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { listSwarmIds } from '../../diagnosis/backupFreshness.ts'
 import type { DataState } from '../../diagnosis/diagnosis.ts'
 import { acceptsLostImages, isProvedWhole } from '../../diagnosis/imageLoss.ts'
-import { listCompleteSetsBestFirst } from '../../diagnosis/soundSets.ts'
+import { listCompleteBackupsBestFirst } from '../../diagnosis/soundBackups.ts'
 import { IMAGES_LOST } from '../../findings/backups.ts'
 import { createFinding, type Finding } from '../../findings/finding.ts'
 import type { Facts } from '../../plan/fact.ts'
@@ -13,7 +13,12 @@ import type { Topology } from '../../playbook/topology.ts'
 import { describeImageLoss } from '../../procedures/backup/lossFindings.ts'
 import { wasResetSince } from '../../procedures/backup/resetNote.ts'
 import { findSnapshotRestore } from '../../procedures/restore/steps.ts'
-import { isSetName, RENAME_HELP, substituteSetName, type BackupSet } from '../../products/backupSets/set.ts'
+import {
+  isSetName,
+  RENAME_HELP,
+  substituteBackupName,
+  type BackupSet,
+} from '../../products/backupSets/backupSet.ts'
 import { getSample, listRegistryAccesses } from '../../products/inventory/facts.ts'
 import {
   compareInventories,
@@ -32,9 +37,9 @@ import { explainBrokenImages } from '../../products/inventory/status.ts'
 import { StoreError } from '../../run/store.ts'
 import type { Connection } from '../survey/hostSessions.ts'
 import type { ValidPlaybook } from '../survey/load.ts'
-import { listSets, withoutDamagedWayBack } from '../survey/restorable.ts'
+import { listBackups, withoutDamagedWayBack } from '../survey/restorable.ts'
 import type { Restorable } from '../survey/survey.ts'
-import { readInventory } from './assessedSets.ts'
+import { readInventory } from './assessedBackups.ts'
 import { openBackups } from './backups.ts'
 import { pullAllTags } from './registryHosts.ts'
 
@@ -52,7 +57,7 @@ export async function findLostImages(
   const { topology, folder, file } = playbook
   const { isEmpty, broken, sampleSymptom, loss } = collectEvidenceOfImageLoss(topology, facts, knownLoss)
   if (!loss && (!topology.backup || (sampleSymptom === undefined && !isEmpty))) return undefined
-  const listing = topology.backup ? await listSets(topology.backup.store, folder, connection, io) : []
+  const listing = topology.backup ? await listBackups(topology.backup.store, folder, connection, io) : []
   if ('unreadable' in listing) {
     const finding = reportUnreadableStore(listing.unreadable, file)
     if (loss)
@@ -62,25 +67,26 @@ export async function findLostImages(
       )
     return isEmpty ? { finding, data: { is: 'intact' } } : undefined
   }
-  const sets = listSoundBackupsOfRunningRegistry(topology, facts, listing).filter(
-    set => !isUnjudgedSinceLoss(set, loss),
+  const backupSets = listSoundBackupsOfRunningRegistry(topology, facts, listing).filter(
+    backupSet => !isUnjudgedSinceLoss(backupSet, loss),
   )
-  const source = sets.find(({ set }) => set?.images?.kind !== 'elsewhere') ?? sets[0]
-  const tagsOfSet = source && (await readPullableTags(playbook, source, io))
+  const source =
+    backupSets.find(({ set: backupSet }) => backupSet?.images?.kind !== 'elsewhere') ?? backupSets[0]
+  const tagsOfBackup = source && (await readPullableTags(playbook, source, io))
   // A sample without a fault may have only the tags that were pushed since the loss.
   const comparison =
-    loss && broken?.length === 0 ? await compareAllTags(topology, facts, tagsOfSet, connection) : undefined
-  const isSetUnread = source !== undefined && tagsOfSet === undefined
-  if (loss && comparison && !isSetUnread && isProvedWhole(topology, comparison, tagsOfSet))
+    loss && broken?.length === 0 ? await compareAllTags(topology, facts, tagsOfBackup, connection) : undefined
+  const isBackupUnread = source !== undefined && tagsOfBackup === undefined
+  if (loss && comparison && !isBackupUnread && isProvedWhole(topology, comparison, tagsOfBackup))
     return reportEndedLoss(loss, source)
 
   const symptom =
-    sampleSymptom ?? (isEmpty ? describeEmptiedRegistry(sets) : describeMissingTags(comparison, source))
+    sampleSymptom ?? (isEmpty ? describeEmptiedRegistry(backupSets) : describeMissingTags(comparison, source))
   const message = [symptom, loss && describeImageLoss(loss)].filter(Boolean).join('; ')
   if (message === '') return undefined
   const brokenSampleTags = sampleSymptom === undefined ? undefined : broken
   const lostTags = comparison ? listRestorableTags(topology, comparison) : brokenSampleTags
-  if (source?.set && source.name !== loss?.triedSet && mayBackupContainLostImages(tagsOfSet, lostTags))
+  if (source?.set && source.name !== loss?.triedSet && mayBackupContainLostImages(tagsOfBackup, lostTags))
     return withoutDamagedWayBack(
       { ...reportLoss(message, chooseWayBack(topology, source.set, isEmpty, file)), source },
       file,
@@ -120,7 +126,7 @@ function reportLoss(message: string, { help, wayBack }: WayBack): Restorable {
   }
 }
 
-function reportEndedLoss(loss: ImageLoss, source: SetSummary | undefined): Restorable {
+function reportEndedLoss(loss: ImageLoss, source: BackupSummary | undefined): Restorable {
   const tags = source ? `every tag of set ${source.name}` : 'every tag'
   const message = `${tags} can be pulled again after this loss: ${describeImageLoss(loss)}`
   const help = `the next backup ends the note of this loss, and so does accepting ${IMAGES_LOST}`
@@ -130,32 +136,33 @@ function reportEndedLoss(loss: ImageLoss, source: SetSummary | undefined): Resto
   }
 }
 
-function describeEmptiedRegistry(sets: readonly SetSummary[]): string | undefined {
-  const { name = '', assessment } = sets.find(set => set.assessment?.tags !== undefined) ?? {}
+function describeEmptiedRegistry(backupSets: readonly BackupSummary[]): string | undefined {
+  const { name = '', assessment } =
+    backupSets.find(backupSet => backupSet.assessment?.tags !== undefined) ?? {}
   if (!assessment?.tags) return undefined
   return `the registry has no images, but had ${formatCount(assessment.tags)} tags when set ${name} was made: its storage was emptied`
 }
 
 function describeMissingTags(
   comparison: Comparison | undefined,
-  set: SetSummary | undefined,
+  backupSet: BackupSummary | undefined,
 ): string | undefined {
-  if (!comparison?.missing.length || !set) return undefined
+  if (!comparison?.missing.length || !backupSet) return undefined
   const { missing, expected } = comparison
-  return `${formatTagShare(missing.length, expected)} of set ${set.name} cannot be pulled: ${nameSomeTags(missing)}`
+  return `${formatTagShare(missing.length, expected)} of set ${backupSet.name} cannot be pulled: ${nameSomeTags(missing)}`
 }
 
-/** Pulls every tag, and compares with those of a set. Returns undefined if the registry does not list them. */
+/** Pulls every tag, and compares with those of a backup set. Returns undefined if the registry does not list them. */
 async function compareAllTags(
   topology: Topology,
   facts: Facts,
-  tagsOfSet: readonly ListedTag[] | undefined,
+  tagsOfBackup: readonly ListedTag[] | undefined,
   connection: Connection,
 ): Promise<Comparison | undefined> {
   const [access] = listRegistryAccesses(topology, facts)
   const tags = access && (await pullAllTags(access, connection))?.tags
-  // Without a set's list, a tag that gets no answer must still count as unchecked.
-  return tags && compareInventories(tagsOfSet ?? listUncheckedTags({ tags }), tags)
+  // Without a backup set's list, a tag that gets no answer must still count as unchecked.
+  return tags && compareInventories(tagsOfBackup ?? listUncheckedTags({ tags }), tags)
 }
 
 /** Lists the lost tags that a copy of the images could mend. It does not bring back tags that DTR's database lacks. */
@@ -163,7 +170,7 @@ function listRestorableTags({ dtr }: Topology, { missing, otherBroken }: Compari
   return [...missing.filter(({ fault }) => !dtr || fault !== TAG_IS_GONE), ...otherBroken]
 }
 
-/** False if a set is known to have none of the lost images, so that restoring it would be in vain. Either list may be unknown. */
+/** False if a backup set is known to have none of the lost images, so that restoring it would be in vain. Either list may be unknown. */
 function mayBackupContainLostImages(
   backedUpTags?: readonly ListedTag[],
   lostTags?: readonly ListedTag[],
@@ -184,37 +191,40 @@ function reportUnreadableStore(reason: string, file: string): Finding {
   }
 }
 
-/** Lists the sets without a mark that were made of the registry that runs now, best first. */
+/** Lists the backup sets without a mark that were made of the registry that runs now, best first. */
 function listSoundBackupsOfRunningRegistry(
   topology: Topology,
   facts: Facts,
-  sets: readonly SetSummary[],
-): readonly SetSummary[] {
+  backupSets: readonly BackupSummary[],
+): readonly BackupSummary[] {
   const swarmIds = listSwarmIds(topology, facts)
-  return listCompleteSetsBestFirst(topology, sets).filter(({ name, set, assessment }) => {
+  return listCompleteBackupsBestFirst(topology, backupSets).filter(({ name, set: backupSet, assessment }) => {
     const showsDataLoss = assessment?.marked !== undefined
     if (showsDataLoss) return false
     // A reset removes DTR's tags, but leaves the open registry's images in its storage.
-    if (!topology.dtr) return Boolean(set?.registry)
-    const isOfRunningDtr = set?.dtr && swarmIds.includes(set.swarm.clusterId)
+    if (!topology.dtr) return Boolean(backupSet?.registry)
+    const isOfRunningDtr = backupSet?.dtr && swarmIds.includes(backupSet.swarm.clusterId)
     return isOfRunningDtr && !wasResetSince(topology, facts, name)
   })
 }
 
-/** True for a set from after the loss whose run was killed before it could be marked. */
-function isUnjudgedSinceLoss({ assessment, keptAt = '' }: SetSummary, loss: ImageLoss | undefined): boolean {
+/** True for a backup set from after the loss whose run was killed before it could be marked. */
+function isUnjudgedSinceLoss(
+  { assessment, keptAt = '' }: BackupSummary,
+  loss: ImageLoss | undefined,
+): boolean {
   return loss !== undefined && assessment === undefined && Date.parse(keptAt) >= Date.parse(loss.since)
 }
 
-/** Reads the tags that could be pulled when the set was made. Returns undefined if they are not known. */
+/** Reads the tags that could be pulled when the backup set was made. Returns undefined if they are not known. */
 async function readPullableTags(
   { path }: ValidPlaybook,
-  set: SetSummary,
+  backupSet: BackupSummary,
   io: Io,
 ): Promise<readonly ListedTag[] | undefined> {
   try {
     const { store, sessions } = await openBackups(path, { ...io, err: () => undefined })
-    const inventory = await readInventory(store, set).finally(() => sessions.closeAll())
+    const inventory = await readInventory(store, backupSet).finally(() => sessions.closeAll())
     return inventory?.tags && listPullableTags(inventory)
   } catch (error) {
     if (error instanceof StoreError || error instanceof Quit) return undefined
@@ -224,24 +234,27 @@ async function readPullableTags(
 
 function chooseWayBack(
   topology: Topology,
-  { set, images }: BackupSet,
+  { set: backupName, images }: BackupSet,
   isEmpty: boolean,
   file: string,
 ): WayBack {
   if (images?.kind === 'elsewhere')
     return adviseManualRepair(
-      `set ${set} has no copy of the images. It says where they are kept: ${images.where}`,
+      `set ${backupName} has no copy of the images. It says where they are kept: ${images.where}`,
     )
-  if (images && !isSetName(set)) return adviseManualRepair(`set '${set}' has the images: ${RENAME_HELP}`)
+  if (images && !isSetName(backupName))
+    return adviseManualRepair(`set '${backupName}' has the images: ${RENAME_HELP}`)
   // A snapshot replaces the whole storage, and is never restored below a DTR that runs.
   if (images?.kind === 'snapshot' && (topology.dtr || !isEmpty)) {
     const declared = findSnapshotRestore(topology)
     const how = declared
-      ? `To restore it, run on ${declared.host}: ${substituteSetName(declared.restore, set).join(' ')}`
+      ? `To restore it, run on ${declared.host}: ${substituteBackupName(declared.restore, backupName).join(' ')}`
       : 'The playbook has no command to restore it'
-    return adviseManualRepair(`snapshot ${set} has the images, but not those that were pushed since. ${how}`)
+    return adviseManualRepair(
+      `snapshot ${backupName} has the images, but not those that were pushed since. ${how}`,
+    )
   }
   if (!images) return adviseManualRepair(NO_BACKUP_HELP)
-  const restore = formatCommand({ verb: 'restore', file, flags: { backup: set } })
-  return { help: `set ${set} has the images: run \`${restore}\``, wayBack: { set } }
+  const restore = formatCommand({ verb: 'restore', file, flags: { backup: backupName } })
+  return { help: `set ${backupName} has the images: run \`${restore}\``, wayBack: { set: backupName } }
 }

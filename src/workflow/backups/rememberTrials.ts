@@ -1,4 +1,4 @@
-import { readTrials } from '../../adapters/stores/sets.ts'
+import { readTrials } from '../../adapters/stores/backupSets.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { formatTrials, type Trials, TRIALS_FILE } from '../../products/backupSets/trials.ts'
 import { StoreError, streamText } from '../../run/store.ts'
@@ -6,21 +6,21 @@ import { sanitizeOutput } from '../../views/clean.ts'
 import type { OpenBackups } from './backups.ts'
 import { noteTrials } from './hostRecords.ts'
 
-/** Remembers trials of a set's parts: in the store for `restore` and `keep`, and on the hosts for `status`. */
+/** Remembers trials of a backup set's parts: in the store for `restore` and `keep`, and on the hosts for `status`. */
 export async function rememberTrials(
   { store, playbook }: Pick<OpenBackups, 'store' | 'playbook'>,
-  set: string,
+  backupName: string,
   trials: Trials,
   io: Io,
 ): Promise<void> {
   try {
-    const all = { ...(await readTrials(store, set)), ...trials }
-    await store.put(`${set}/${TRIALS_FILE}`, streamText(formatTrials(all)))
+    const all = { ...(await readTrials(store, backupName)), ...trials }
+    await store.put(`${backupName}/${TRIALS_FILE}`, streamText(formatTrials(all)))
   } catch (error) {
     if (!(error instanceof StoreError)) throw error
     io.err(
-      `warning: the store does not remember this trial of set ${set}: ${sanitizeOutput(error.message)}\n`,
+      `warning: the store does not remember this trial of set ${backupName}: ${sanitizeOutput(error.message)}\n`,
     )
   }
-  await noteTrials(playbook, set, trials, io)
+  await noteTrials(playbook, backupName, trials, io)
 }

@@ -66,15 +66,15 @@ export async function concludeRun(
   if (!mayLoseImages(origin)) return
   if (playbook && listRegistryAccesses(playbook.topology, new Map()).length > 0) {
     const { compareRegistryWithBackup } = await import('../backups/compare.ts')
-    const restoredSet = by?.verb === 'restore' ? by.set : undefined
+    const restoredBackup = by?.verb === 'restore' ? by.set : undefined
     const isDtrPostponed =
-      restoredSet !== undefined &&
+      restoredBackup !== undefined &&
       !!playbook.topology.dtr &&
       !plan.steps.some(({ kind }) => kind.startsWith('dtr.'))
-    io.err(`${await compareRegistryWithBackup(playbook, restoredSet, io, isDtrPostponed)}\n`)
+    io.err(`${await compareRegistryWithBackup(playbook, restoredBackup, io, isDtrPostponed)}\n`)
   }
   const laterSet =
-    by?.verb === 'restore' && playbook?.topology.registry && (await findLaterSet(file, by.set, io))
+    by?.verb === 'restore' && playbook?.topology.registry && (await findLaterBackup(file, by.set, io))
   if (laterSet)
     io.err(
       `Set ${laterSet} was made after a loss, and may have images that were pushed since. Add them too.\n`,
@@ -86,9 +86,9 @@ export async function concludeRun(
 }
 
 /** This is only advice, so a store that cannot be opened here does not fail the run. */
-async function findLaterSet(file: string, restoredSet: string, io: Io): Promise<string | undefined> {
-  const { findLaterImageSet } = await import('../backups/laterSets.ts')
-  return findLaterImageSet(file, restoredSet, io).catch((error: unknown) => {
+async function findLaterBackup(file: string, restoredBackup: string, io: Io): Promise<string | undefined> {
+  const { findLaterImageBackup } = await import('../backups/laterBackups.ts')
+  return findLaterImageBackup(file, restoredBackup, io).catch((error: unknown) => {
     if (error instanceof Quit || error instanceof Unreachable) return undefined
     throw error
   })

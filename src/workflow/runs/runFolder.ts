@@ -61,7 +61,7 @@ export interface PlanInputs {
 export type PlanCommand =
   | { readonly verb: 'reset' | 'collect' }
   | { readonly verb: 'recover'; readonly recipe: string }
-  /** With `trial`, the run makes no set, but tries these volumes of it, and `services`. */
+  /** With `trial`, the run makes no backup set, but tries these volumes of it, and `services`. */
   | {
       readonly verb: 'backup'
       readonly set: string

@@ -18,7 +18,7 @@ import type { Connection } from '../survey/hostSessions.ts'
 import type { ValidPlaybook } from '../survey/load.ts'
 import { findFirstLoss } from '../survey/restorable.ts'
 import type { Survey, Restorable } from '../survey/survey.ts'
-import { addDamageOfSets } from './damagedSets.ts'
+import { addDamageOfBackups } from './damagedBackups.ts'
 
 /** One look at a cluster, with its diagnosis and the open connection on which further plans can be made. */
 export interface Look extends Pick<Survey, 'facts' | 'unreachable'> {
@@ -51,7 +51,7 @@ export async function lookAtCluster(
   const { topology, without } = playbook
   const seen = await readStatusFacts(topology, survey, connection)
   const { unreachable } = seen
-  const facts = await addDamageOfSets(playbook, seen, connection)
+  const facts = await addDamageOfBackups(playbook, seen, connection)
   const isRegistryInDoubt = survey.losses?.some(({ data }) =>
     data.is === 'lost' ? data.part !== 'volume' && data.part !== 'service' : data.is === 'unknown',
   )

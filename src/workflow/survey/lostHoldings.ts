@@ -1,14 +1,14 @@
-import type { SetSummary } from '../../adapters/stores/sets.ts'
+import type { BackupSummary } from '../../adapters/stores/backupSets.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { chooseWaysBack, listMissingData, type MissingData } from '../../diagnosis/holdings.ts'
-import { explainFailedTrial } from '../../diagnosis/soundSets.ts'
+import { explainFailedTrial } from '../../diagnosis/soundBackups.ts'
 import { createFinding } from '../../findings/finding.ts'
 import type { Facts } from '../../plan/fact.ts'
 import { adviseOtherNode } from '../../procedures/apply/volumes/otherNode.ts'
 import type { Connection } from './hostSessions.ts'
 import type { ValidPlaybook } from './load.ts'
-import { listSets, withLossFindings, withoutDamagedWayBack } from './restorable.ts'
+import { listBackups, withLossFindings, withoutDamagedWayBack } from './restorable.ts'
 import type { Survey, Restorable } from './survey.ts'
 
 /** Names each volume and service whose data is missing, and is in a backup. Only a loss that was seen refuses the plan. */
@@ -23,11 +23,13 @@ export async function addLostHoldings(
   const silentHosts = [...without, ...survey.unreachable.keys()]
   const missing = listMissingData(topology, facts, silentHosts)
   if (!topology.backup || missing.length === 0) return survey
-  const sets = await listSets(topology.backup.store, folder, connection, io)
+  const backupSets = await listBackups(topology.backup.store, folder, connection, io)
   const found =
-    'unreadable' in sets
-      ? missing.flatMap(one => (one.needsStore ? reportUnreadableStore(one, sets.unreadable, file) : []))
-      : chooseWaysBack({ topology, facts, lost: silentHosts }, missing, sets).map(one =>
+    'unreadable' in backupSets
+      ? missing.flatMap(one =>
+          one.needsStore ? reportUnreadableStore(one, backupSets.unreadable, file) : [],
+        )
+      : chooseWaysBack({ topology, facts, lost: silentHosts }, missing, backupSets).map(one =>
           reportLoss(one, playbook, facts),
         )
   const losses = [...earlier, ...found]
@@ -48,7 +50,7 @@ function reportUnreadableStore({ code, path, symptom }: MissingData, why: string
 }
 
 function reportLoss(
-  loss: ReturnType<typeof chooseWaysBack<SetSummary>>[number],
+  loss: ReturnType<typeof chooseWaysBack<BackupSummary>>[number],
   { topology, file }: ValidPlaybook,
   facts: Facts,
 ): Restorable {

@@ -1,6 +1,6 @@
 import { fetchSecrets, listSecretReferences } from '../../adapters/secrets/secrets.ts'
 import { openStore } from '../../adapters/stores/open.ts'
-import { type SetSummary, listBackupSummaries } from '../../adapters/stores/sets.ts'
+import { type BackupSummary, listBackupSummaries } from '../../adapters/stores/backupSets.ts'
 import { Quit } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
@@ -9,14 +9,14 @@ import type { DataState } from '../../diagnosis/diagnosis.ts'
 import { acceptsLostImages } from '../../diagnosis/imageLoss.ts'
 import { type Loss, listLossQueries, findLosses, wouldHideLoss } from '../../diagnosis/loss.ts'
 import {
-  chooseSetWithNewestTags,
+  chooseBackupWithNewestTags,
   explainDamage,
-  findSetWithNewerSwarm,
-  listCompleteSetsBestFirst,
+  findBackupWithNewerSwarm,
+  listCompleteBackupsBestFirst,
   type WantedData,
   withSwarmOf,
-} from '../../diagnosis/soundSets.ts'
-import { SET_DAMAGED } from '../../findings/backups.ts'
+} from '../../diagnosis/soundBackups.ts'
+import { BACKUP_DAMAGED } from '../../findings/backups.ts'
 import { type Finding, means } from '../../findings/finding.ts'
 import { DATA_LOST } from '../../findings/volumes.ts'
 import { Unreachable } from '../../hosts/session.ts'
@@ -32,7 +32,7 @@ import {
 import { wasResetSince } from '../../procedures/backup/resetNote.ts'
 import { checkPlaybookFitsBackup } from '../../procedures/restore/findings.ts'
 import { checkRestoreStorage } from '../../procedures/restore/storage.ts'
-import type { BackupSet } from '../../products/backupSets/set.ts'
+import type { BackupSet } from '../../products/backupSets/backupSet.ts'
 import { listRegistryAccesses } from '../../products/inventory/facts.ts'
 import { StoreError } from '../../run/store.ts'
 import type { Connection } from './hostSessions.ts'
@@ -60,19 +60,19 @@ async function findRestorable(
   )
   if (losses.length === 0) return undefined
 
-  const sets = await listSets(topology.backup.store, playbook.folder, connection, io)
-  const verdicts = losses.flatMap(loss => judgeLoss(loss, sets, playbook, facts) ?? [])
+  const backupSets = await listBackups(topology.backup.store, playbook.folder, connection, io)
+  const verdicts = losses.flatMap(loss => judgeLoss(loss, backupSets, playbook, facts) ?? [])
   return findFirstLoss(verdicts)
 }
 
-/** A damaged set shows that data is lost, and so keeps `apply` from starting empty. But it is no way back. */
+/** A damaged backup set shows that data is lost, and so keeps `apply` from starting empty. But it is no way back. */
 export function withoutDamagedWayBack(restorable: Restorable, file: string, wanted?: WantedData): Restorable {
   const { finding, data, source } = restorable
   const damage = source && explainDamage(source, wanted)
   if (!source || damage === undefined || data.is !== 'lost') return restorable
   const verify = formatCommand({ verb: 'backup verify', file, flags: { backup: source.name } })
   const help = `put back the files of set ${source.name} from another copy, then run \`${verify}\`. No other set has the data, and ${damage}`
-  return { finding: { ...finding, help }, data: { ...data, wayBack: { explain: SET_DAMAGED, help } } }
+  return { finding: { ...finding, help }, data: { ...data, wayBack: { explain: BACKUP_DAMAGED, help } } }
 }
 
 /** Puts the findings about losses first, in place of those that tell the same without knowing the backups. */
@@ -111,9 +111,9 @@ export async function addLostDataFinding(
   return { ...survey, losses: [restorable], findings: withLossFindings(otherFindings, [restorable.finding]) }
 }
 
-type Listing = readonly SetSummary[] | { readonly unreadable: string }
+type Listing = readonly BackupSummary[] | { readonly unreadable: string }
 
-export async function listSets(
+export async function listBackups(
   address: StoreAddress,
   folder: string,
   { sessions, world: { reportBadFile } }: Connection,
@@ -145,7 +145,7 @@ const INTACT: DataState = { is: 'intact' }
 
 function judgeLoss(
   loss: Loss,
-  sets: Listing,
+  backupSets: Listing,
   { topology, file }: ValidPlaybook,
   facts: Facts,
 ): Restorable | undefined {
@@ -153,22 +153,23 @@ function judgeLoss(
     const [finding = restorable.finding] = downgradeAcceptedFindings(topology, [restorable.finding])
     return finding.severity === 'error' ? restorable : { finding, data: INTACT }
   }
-  if ('unreadable' in sets) {
+  if ('unreadable' in backupSets) {
     if (loss.is !== 'gone') return undefined
     // The playbook explicitly accepts starting with an empty cluster, so an unreadable backup store does not matter.
     if (isAccepted(topology, loss.code)) return undefined
     const list = formatCommand({ verb: 'backup list', file })
     return unlessAccepted({
-      finding: reportUnreadableBackupStore(loss, sets.unreadable, list),
+      finding: reportUnreadableBackupStore(loss, backupSets.unreadable, list),
       data: { is: 'unknown' },
     })
   }
-  const candidates = sets.filter(({ set: backupSet }) => backupSet && loss.isRestorableFrom(backupSet))
-  const [best] = listCompleteSetsBestFirst(topology, candidates)
+  const candidates = backupSets.filter(({ set: backupSet }) => backupSet && loss.isRestorableFrom(backupSet))
+  const [best] = listCompleteBackupsBestFirst(topology, candidates)
   if (best === undefined) return undefined
-  const chosen = chooseSetWithNewestTags(candidates, best)
-  const set = chosen.set && withSwarmOf(findSetWithNewerSwarm(topology, sets, chosen.set), chosen.set)
-  const newest = { ...chosen, ...(set && { set }) }
+  const chosen = chooseBackupWithNewestTags(candidates, best)
+  const manifest =
+    chosen.set && withSwarmOf(findBackupWithNewerSwarm(topology, backupSets, chosen.set), chosen.set)
+  const newest = { ...chosen, ...(manifest && { set: manifest }) }
   const restore = formatCommand({ verb: 'restore', file, flags: { backup: newest.name } })
   const mismatches = newest.set ? checkBackupIsRestorable(topology, newest.set, facts) : []
   const report = reportRestorableBackup(loss, newest, restore, mismatches)

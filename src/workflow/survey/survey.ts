@@ -1,4 +1,4 @@
-import type { SetSummary } from '../../adapters/stores/sets.ts'
+import type { BackupSummary } from '../../adapters/stores/backupSets.ts'
 import { compileSteps, completePlan, collectFindings, listRequiredFacts } from '../../compile/compile.ts'
 import type { Product } from '../../compile/product.ts'
 import type { DataState } from '../../diagnosis/diagnosis.ts'
@@ -137,6 +137,6 @@ export function planForEmptyHosts(
 export interface Restorable {
   readonly finding: Finding
   readonly data: DataState
-  /** The set that has the data. */
-  readonly source?: SetSummary
+  /** The backup set that has the data. */
+  readonly source?: BackupSummary
 }

@@ -29,7 +29,7 @@ import { concludeBackup } from '../../../src/workflow/backups/afterBackup.ts'
 import { bucket } from '../../unit/adapters/stores/bucket.ts'
 import { type Standing, standing } from './standing.ts'
 
-/** Over real SSH, one story: a set is made, listed, proven, spoilt, and a cluster that is gone comes back from it. */
+/** Over real SSH, one story: a backup set is made, listed, proven, spoilt, and a cluster that is gone comes back from it. */
 
 let cluster: Standing
 /** The next command fails. */
@@ -123,7 +123,7 @@ it.each([
   }
 })
 
-it('makes a set that is complete, its files its owner’s alone, and leaves nothing on the hosts', async () => {
+it('makes a backup set that is complete, its files its owner’s alone, and leaves nothing on the hosts', async () => {
   const made = await cluster.run(io => backup({ ...create, set: 'first' }, io))
   expect(made.out).toMatch(/minimal: done/)
   expect(made.code).toBe(0)
@@ -174,13 +174,13 @@ it('lists it, and proves it', async () => {
   expect(proven.code).toBe(0)
 })
 
-it('does nothing that cannot be undone where the set that the managers remember is gone from its store', async () => {
+it('does nothing that cannot be undone where the backup set that the managers remember is gone from its store', async () => {
   const path = join(cluster.folder, 'minimal.yml')
   const playbook = readFileSync(path, 'utf8')
   writeFileSync(path, playbook.replace('version: 2.7.6', 'version: 2.7.8'))
   const upgrade = (answers: readonly string[]) =>
     cluster.run(io => apply({ ...common, dryRun: false, yes: false }, io), answers)
-  // With the set in its place somebody is asked.
+  // With the backup set in its place somebody is asked.
   await expect(upgrade(['no'])).rejects.toMatchObject({ exit: 'unanswered' })
   renameSync(kept('SHA256SUMS'), kept('sums-aside'))
   await expect(upgrade(['no'])).rejects.toMatchObject({
@@ -221,7 +221,7 @@ it.each([
   expect(said).toMatch(untold)
 })
 
-it('makes no set of a name that there is: nothing would be done, or half of it be of another time', async () => {
+it('makes no backup set of a name that there is: nothing would be done, or half of it be of another time', async () => {
   const before = readFileSync(kept('SHA256SUMS'), 'utf8')
   await expect(cluster.run(io => backup({ ...create, set: 'first' }, io))).rejects.toMatchObject({
     exit: 'usage',
@@ -286,7 +286,7 @@ it.each([
     /it was never read back whole/,
   ],
 ])(
-  'refuses a set that is %s by the name of its file, before anything is touched',
+  'refuses a backup set that is %s by the name of its file, before anything is touched',
   async (_, file, change, says) => {
     const before = serializeSimulationWithoutJobsAndTimestamps(cluster.simulation)
     const whole = readFileSync(kept(file))
@@ -309,7 +309,7 @@ it('refuses a restore onto what is alive', async () => {
   const shared = structuredClone(cluster.simulation.shared)
   const swarms = Object.entries(cluster.simulation.shared['swarms'] as { [id: string]: never })
   const [id = '', swarm] = swarms[0] ?? []
-  // Another swarm than the one of the set.
+  // Another swarm than the one of the backup set.
   const m1 = cluster.simulation.hosts['m1']?.state['docker'] as { swarm: string }
   cluster.simulation.shared['swarms'] = { other: swarm as never }
   m1.swarm = 'other'
@@ -350,10 +350,10 @@ it('keeps as many complete sets as the playbook says, also where the newest was 
   expect(existsSync(at('1-photos'))).toBe(true)
 })
 
-it('warns, and does not fail, where the keys may not delete old sets', async () => {
-  for (const set of ['first', 'second'])
-    for (const file of readdirSync(join(cluster.folder, 'backups', set)))
-      objects.set(`${set}/${file}`, readFileSync(join(cluster.folder, 'backups', set, file)))
+it('warns, and does not fail, where the keys may not delete old backup sets', async () => {
+  for (const backupName of ['first', 'second'])
+    for (const file of readdirSync(join(cluster.folder, 'backups', backupName)))
+      objects.set(`${backupName}/${file}`, readFileSync(join(cluster.folder, 'backups', backupName, file)))
   const s3 = `s3: { endpoint: "http://127.0.0.1:${String(refusingPort())}", region: r, bucket: backups, accessKey: "env:S3_KEY", secretKey: "env:S3_SECRET" }`
   const playbook = readFileSync(join(cluster.folder, 'minimal.yml'), 'utf8')
   writeFileSync(

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest'
 import { backup, type BackupArgs } from '../../../src/cli/verbs/backup.ts'
 import { type Standing, standing } from './standing.ts'
 
-/** The set of every night, while hosts do not answer. */
+/** The backup set of every night, while hosts do not answer. */
 
 let cluster: Standing
 const create: BackupArgs = {

@@ -114,7 +114,7 @@ ${more}`,
     expect((await succeed(site, 'status --verbose')).text).not.toMatch(/RB112[23]/)
   })
 
-  it('marks a backup that has no list of tags, which then replaces no older set', async () => {
+  it('marks a backup that has no list of tags, which then replaces no older backup set', async () => {
     const site = await backUpAndWipe()
     push(site, ['app:3'])
     edit(site, text => text.replace('secret:', 'users: { ann: "env:NOT_SET" }, secret:'))
@@ -203,7 +203,7 @@ it("a wipe of DTR's storage is not hidden by apply, nor by more new tags than th
   expect((await site.type('runbook status dtr-ha.yml --verbose')).text).not.toMatch(/RB112[23]/)
 }, 60_000)
 
-it("a loss of DTR's tags does not end by a backup that cannot read the list of the last good set", async () => {
+it("a loss of DTR's tags does not end by a backup that cannot read the list of the last good backup set", async () => {
   const site = await install('dtr-ha', BACKUP)
   const dtr = () => getSimulatedDtr(site.simulation) ?? expect.fail('no DTR is installed')
   const stores = [getBlobStoreId(site.simulation, dtr(), Object.keys(dtr().members)[0] ?? '')]

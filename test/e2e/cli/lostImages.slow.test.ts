@@ -118,7 +118,7 @@ describe('the images of DTR', { timeout: 240_000 }, () => {
     expect(listPullable(site)).toEqual(TAGS)
   })
 
-  it('come back from two sets if DTR is lost after a backup that lacks layers', async () => {
+  it('come back from two backup sets if DTR is lost after a backup that lacks layers', async () => {
     const site = await installAndBackUp('minimal')
     loseLayers(site, ['team/app:2'])
     push(site, ['team/new:1'])
@@ -218,7 +218,7 @@ backup: { to: { directory: backups }, images: ${images}, keep: 1 }
     return site
   }
 
-  it('fail a restore if the bucket is empty and the set keeps them elsewhere', async () => {
+  it('fail a restore if the bucket is empty and the backup set keeps them elsewhere', async () => {
     const site = await installAndBackUp(S3, BUCKET, '{ elsewhere: the replica bucket in Dublin }')
     wipe(site, BUCKET)
     const restore = await site.type('runbook restore own.yml')
@@ -230,7 +230,7 @@ backup: { to: { directory: backups }, images: ${images}, keep: 1 }
     expect(status.code).toBe(18)
   })
 
-  it("are advised back by the playbook's command for a snapshot, not by the set's", async () => {
+  it("are advised back by the playbook's command for a snapshot, not by the backup set's", async () => {
     const site = await installAndBackUp(NFS, EXPORT, SNAPSHOT)
     writeFileSync(join(site.folder, 'own.yml'), playbookOn(NFS, SNAPSHOT.replace('put-back', 'reviewed')))
     wipe(site, EXPORT)
@@ -269,15 +269,15 @@ backup: { to: { directory: backups }, images: ${images}, keep: 1 }
     expect(listTags(site, BUCKET)).toEqual(TAGS)
   })
 
-  it('mark every set while most of them are gone, until the playbook accepts that', async () => {
+  it('mark every backup set while most of them are gone, until the playbook accepts that', async () => {
     const site = await installAndBackUp(NFS, EXPORT, '{ copy: true }')
     const { files } = getSimulatedStore(site.simulation, EXPORT)
     const kept = Object.entries(files).filter(([name]) => !name.startsWith('team/app'))
     setSimulatedStore(site.simulation, EXPORT, { files: Object.fromEntries(kept) })
-    for (const set of ['second', 'third']) {
-      const { text } = await succeed(site, `runbook backup create own.yml --set ${set} --yes`)
+    for (const backupName of ['second', 'third']) {
+      const { text } = await succeed(site, `runbook backup create own.yml --set ${backupName} --yes`)
       expect(text).toContain(
-        `set ${set} is marked, because 2 of 3 tags of set good are gone: team/app:1, team/app:2`,
+        `set ${backupName} is marked, because 2 of 3 tags of set good are gone: team/app:1, team/app:2`,
       )
     }
     // A controller may die between the set and its assessment.

@@ -142,7 +142,7 @@ describe.skipIf(whyMissing('promtool'))('status --format prometheus', () => {
 })
 
 it.skipIf(whyMissing('systemd-analyze'))(
-  'has a nightly timer that systemd accepts, and whose command makes a set',
+  'has a nightly timer that systemd accepts, and whose command makes a backup set',
   async () => {
     const units = [...readFileSync('docs/backup.md', 'utf8').matchAll(/```ini\n# \S+\/(\S+)\n([^]*?)```/g)]
     const paths = units.map(([, name = '', text = '']) => {

@@ -8,7 +8,7 @@ import { drillVerb } from '../../../src/cli/drillVerb.ts'
 import { getCommandName, verbTable } from '../../../src/cli/verbTable.ts'
 import { formatCommand, insertPlaybookPath } from '../../../src/adapters/terminal/formatCommand.ts'
 import type { SavedPlan } from '../../../src/plan/saved.ts'
-import { COMMANDS_WITH_SET, rememberSetValues } from '../../../src/adapters/terminal/setValues.ts'
+import { COMMANDS_WITH_SET_FLAG, rememberSetValues } from '../../../src/adapters/terminal/setValues.ts'
 import { shipped } from '../../support/shipped.ts'
 import { operate } from './operated.ts'
 
@@ -38,7 +38,7 @@ describe('--set', () => {
         ...verbTable.filter(({ flags }) => flags.includes('set')).map(getCommandName),
         ...drills.map(({ usage: typed }) => `drill ${typed.split(' ')[0] ?? ''}`),
       ].sort(),
-    ).toEqual([...COMMANDS_WITH_SET].sort())
+    ).toEqual([...COMMANDS_WITH_SET_FLAG].sort())
     const words = ['drill', 'run', 'x.yml', '--set', 'a=1']
     expect(extractSetOptions(words)).toEqual({ words: words.slice(0, 3), set: ['a=1'] })
     expect(extractSetOptions(['drill', 'status', '--set', 'a=1']).set).toEqual([])

@@ -80,8 +80,8 @@ async function openBackedUp(name: string, playbook: string) {
   if (name === 'volumes')
     for (const volume of ['shop_orders', 'shop_uploads']) addRows(site.simulation, volume, ['a'])
   expect((await site.type('backup create --yes')).code).toBe(0)
-  const [set = ''] = readdirSync(join(site.folder, 'backups'))
-  const locate = (file: string): string => join(site.folder, 'backups', set, file)
+  const [backupName = ''] = readdirSync(join(site.folder, 'backups'))
+  const locate = (file: string): string => join(site.folder, 'backups', backupName, file)
   const read = (file: string): string => readFileSync(locate(file), 'utf8')
   const writeSet = (content: unknown): void => {
     const [before, after] = [read('set.json'), JSON.stringify(content)]
@@ -105,7 +105,7 @@ async function openBackedUp(name: string, playbook: string) {
     content,
     write: marked => site.writeOnHosts(path, JSON.stringify(marked)),
   })
-  return { ...site, set, locate, setFile, inSet, onHosts }
+  return { ...site, set: backupName, locate, setFile, inSet, onHosts }
 }
 
 async function openWipedRegistry() {
@@ -148,7 +148,7 @@ describe('a marker in a stored file reaches no command, and stands beside no sec
     expect(await site.findLeaks(file, 'restore --volume orders,uploads --yes-name volumes')).toEqual([])
   })
 
-  it('the other files of a set, and the notes on hosts', async () => {
+  it('the other files of a backup set, and the notes on hosts', async () => {
     const site = await openWipedRegistry()
     const marks = [{ part: 'volume a', file: 'a.tar', why: 'empty' }]
     const trials = { 'volume a': { at: '2027-01-01T00:00:00Z', seconds: 1, failure: 'cut' } }
@@ -296,7 +296,7 @@ describe('a marker in a stored file reaches no command, and stands beside no sec
     }
   })
 
-  it("the name of a set's folder", async () => {
+  it("the name of a backup set's folder", async () => {
     const site = await openWipedRegistry()
     renameSync(site.locate(''), join(site.folder, 'backups', `a;${MARKER}`))
     expect((await site.type('backup list')).text).toMatch(/a;zzmark .* complete/)
@@ -309,7 +309,7 @@ describe('a marker in a stored file reaches no command, and stands beside no sec
 })
 
 describe("a snapshot's restore", () => {
-  it("runs the playbook's command, and says that the set names another", async () => {
+  it("runs the playbook's command, and says that the backup set names another", async () => {
     const site = await openWipedRegistry()
     site.editPlaybook('reviewed', 'corrected')
     expect((await site.type('restore --dry-run')).text).toMatch(/RB0554.*echo reviewed.*echo corrected/)

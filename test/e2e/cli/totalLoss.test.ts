@@ -47,7 +47,7 @@ function editPlaybook({ folder, topology }: Operated, edit: (text: string) => st
   })
 }
 
-describe('the open registry, with its sets in a bucket', () => {
+describe('the open registry, with its backup sets in a bucket', () => {
   const EXPORT = 'nfs://198.51.100.40/export/registry'
   const IMAGES = { 'team/app:1': `sha256:${'a'.repeat(64)}` }
   const objects = new Map<string, Buffer>()
@@ -98,7 +98,7 @@ describe('the open registry, with its sets in a bucket', () => {
     expect(requests).toBe(0)
   })
 
-  it('is at risk while `verify` has refused its set, without a request of status to the store', async () => {
+  it('is at risk while `verify` has refused its backup set, without a request of status to the store', async () => {
     const [key = '', whole = Buffer.of()] = [...objects].find(([name]) => name.endsWith('papers.tar')) ?? []
     objects.set(key, Buffer.from('short'))
     expect(await site.type('runbook backup verify registry-ha.yml')).toMatchObject({ code: 12 })

@@ -108,7 +108,7 @@ it('a restore without room stops no service', async () => {
   expect(await type(0, 'resume')).toContain('shop_orders: 2 rows')
 })
 
-it("a set is loaded as it was made, and never by a known database's commands if it has another dump", async () => {
+it("a backup set is loaded as it was made, and never by a known database's commands if it has another dump", async () => {
   await openShop()
   await type(0, 'backup create FILE --backup known --yes')
   edit('{ database: postgresql }', '{ dump: a, load: b }')

@@ -4,7 +4,7 @@ import { afterEach, beforeEach, expect, it } from 'vitest'
 import { openBackups } from '../../../src/workflow/backups/backups.ts'
 import { rememberTrials } from '../../../src/workflow/backups/rememberTrials.ts'
 import { addRows, listRows } from '../../../src/workflow/sandbox/dataClient.ts'
-import { listFilesOfSets } from '../../support/manySets.ts'
+import { listFilesOfBackups } from '../../support/manySets.ts'
 import { connectSimulatedCluster } from '../../support/simulatedCluster.ts'
 import { captureIo } from './captureIo.ts'
 import { type Operated, operateInstalled } from './operated.ts'
@@ -17,22 +17,27 @@ afterEach(() => site.close())
 
 const run = (command: string) => site.type(`runbook ${command} volumes.yml`)
 
-/** Makes a set that has one more row in each volume: its name. */
-async function backUp(set: string): Promise<void> {
-  for (const volume of ['shop_orders', 'shop_uploads']) addRows(site.simulation, volume, [set])
-  expect((await run(`backup create --yes --set ${set}`)).code).toBe(0)
+/** Makes a backup set that has one more row in each volume: its name. */
+async function backUp(backupName: string): Promise<void> {
+  for (const volume of ['shop_orders', 'shop_uploads']) addRows(site.simulation, volume, [backupName])
+  expect((await run(`backup create --yes --set ${backupName}`)).code).toBe(0)
 }
 
-async function noteTrial(set: string, volume: string, failure?: string, warning?: string): Promise<void> {
+async function noteTrial(
+  backupName: string,
+  volume: string,
+  failure?: string,
+  warning?: string,
+): Promise<void> {
   const io = connectSimulatedCluster(site.simulation, captureIo(site.folder).io, { speedFactor: 5000 })
   const backups = await openBackups('volumes.yml', io)
   const at = new Date(io.clock.now() - 6 * 3_600_000).toISOString()
   const trial = { at, seconds: 42, ...(failure !== undefined && { failure }), ...(warning && { warning }) }
-  await rememberTrials(backups, set, { [`volume shop_${volume}`]: trial }, io)
+  await rememberTrials(backups, backupName, { [`volume shop_${volume}`]: trial }, io)
   await backups.sessions.closeAll()
 }
 
-it('tells a set whose checksums match from one that was restored on trial', async () => {
+it('tells a backup set whose checksums match from one that was restored on trial', async () => {
   await backUp('first')
   expect((await run('status')).text).toContain('old, checksums match not restored on trial')
   await noteTrial('first', 'orders')
@@ -48,9 +53,9 @@ it('tells a set whose checksums match from one that was restored on trial', asyn
   expect((await run('status')).text).toContain('an older set was restored on trial')
 })
 
-it('lists a set of many volumes in few lines, and still names each failed trial', async () => {
+it('lists a backup set of many volumes in few lines, and still names each failed trial', async () => {
   const volumes = Array.from({ length: 50 }, (_, i) => `shop_v${i}`)
-  for (const [name, text] of listFilesOfSets(1, volumes)) {
+  for (const [name, text] of listFilesOfBackups(1, volumes)) {
     mkdirSync(dirname(join(site.folder, 'backups', name)), { recursive: true })
     writeFileSync(join(site.folder, 'backups', name), text)
   }
@@ -91,7 +96,7 @@ it('takes a trial with a warning for no proof, and says why', async () => {
   expect((await run('backup list')).text).toContain('in 42 s, but the live service has 900')
 })
 
-it('says so if the only set for lost data has failed its trial', async () => {
+it('says so if the only backup set for lost data has failed its trial', async () => {
   await backUp('first')
   await noteTrial('first', 'orders', 'cut off')
   site.reinstall(['w1'])
@@ -125,19 +130,19 @@ it('takes no later dump that the playbook can no longer load', async () => {
   expect(listRows(site.simulation, 'shop_orders')).toEqual(['first'])
 })
 
-it('never prunes the last set that has passed', async () => {
+it('never prunes the last backup set that has passed', async () => {
   const file = join(site.folder, 'volumes.yml')
   writeFileSync(file, readFileSync(file, 'utf8').replace('backups }', 'backups }\n  keep: 1'))
-  const listSets = () => readdirSync(join(site.folder, 'backups')).join(' ')
+  const listBackups = () => readdirSync(join(site.folder, 'backups')).join(' ')
   await backUp('a')
   await noteTrial('a', 'orders')
   await backUp('b')
   await backUp('c')
-  expect(listSets()).toBe('a c')
+  expect(listBackups()).toBe('a c')
   await noteTrial('c', 'orders', undefined, 'it is empty')
   await backUp('c2')
-  expect(listSets()).toBe('a c2')
+  expect(listBackups()).toBe('a c2')
   await noteTrial('c2', 'orders')
   await backUp('d')
-  expect(listSets()).toBe('c2 d')
+  expect(listBackups()).toBe('c2 d')
 })

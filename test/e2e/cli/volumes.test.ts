@@ -203,7 +203,7 @@ describe('a lost volume', () => {
     expect((await run('status FILE')).text).toContain('DATA LOST')
   })
 
-  it('comes from the older set, and the lost swarm from the later one unless that is damaged', async () => {
+  it('comes from the older backup set, and the lost swarm from the later one unless that is damaged', async () => {
     await openShop()
     await succeed('backup create FILE --yes --set first')
     site.simulation.clockMs += 3_600_000
@@ -221,7 +221,7 @@ describe('a lost volume', () => {
     expect(text).toContain('Restore the swarm from set first')
   })
 
-  it('comes from the older set if its later copy is damaged, and the restore says so', async () => {
+  it('comes from the older backup set if its later copy is damaged, and the restore says so', async () => {
     await openShop()
     await succeed('backup create FILE --yes --set first')
     site.simulation.clockMs += 3_600_000
@@ -236,7 +236,7 @@ describe('a lost volume', () => {
     expect(text).toContain('the later set second has a newer copy of volume shop_uploads, but cannot be used')
   })
 
-  it('comes from the named set, after a failed restore has put a later copy in its place', async () => {
+  it('comes from the named backup set, after a failed restore has put a later copy in its place', async () => {
     let isFailing = false
     await openShop(connect => async host => {
       const session = await connect(host)
@@ -262,7 +262,7 @@ describe('a lost volume', () => {
     expect(listRows(site.simulation, 'shop_uploads')).toEqual(['photo'])
   })
 
-  it('comes from the set of the swarm that runs, if a reset lies between the sets', async () => {
+  it('comes from the backup set of the swarm that runs, if a reset lies between the sets', async () => {
     await openShop()
     await succeed('backup create FILE --yes --set before')
     await succeed('reset FILE')
@@ -369,7 +369,7 @@ describe('a backup', () => {
     expect(readFileSync(record, 'utf8')).not.toContain('n.db')
   })
 
-  it('that lacks a volume of the last set is marked, and prunes nothing', async () => {
+  it('that lacks a volume of the last backup set is marked, and prunes nothing', async () => {
     await openShop()
     edit('volumes.yml', 'backup:\n', 'backup:\n  keep: 1\n')
     await succeed('backup create FILE --yes --set good')
@@ -424,7 +424,7 @@ describe('a backup', () => {
     expect(await succeed('plan FILE')).toContain('no changes')
   })
 
-  it('of data that has shrunk is marked and prunes nothing, and the set before brings the data back', async () => {
+  it('of data that has shrunk is marked and prunes nothing, and the backup set before brings the data back', async () => {
     await openShop()
     edit('volumes.yml', 'backup:\n', 'backup:\n  keep: 1\n')
     await succeed('backup create FILE --yes --set good')
@@ -543,7 +543,7 @@ describe('a restore', () => {
     expect([listOrders(), listRows(site.simulation, 'shop_log')]).toEqual([ROWS, ['entry']])
   })
 
-  it('of one set works twice, for a volume that two stacks share', async () => {
+  it('of one backup set works twice, for a volume that two stacks share', async () => {
     await openShop()
     const reader = `{ image: alpine, volumes: ['uploads:/in'], deploy: { placement: { constraints: [node.hostname == w2] } } }`
     writeFileSync(

@@ -6,13 +6,13 @@ import { parse } from 'yaml'
 import { openLedger } from '../../../src/adapters/imageCopy/ledger.ts'
 import { makeUpSecret } from '../../../src/adapters/secrets/madeUp.ts'
 import { openStore } from '../../../src/adapters/stores/open.ts'
-import { listBackupSummaries } from '../../../src/adapters/stores/sets.ts'
+import { listBackupSummaries } from '../../../src/adapters/stores/backupSets.ts'
 import { listRecordQueries, readRecordCopies } from '../../../src/diagnosis/record.ts'
 import { getServiceKeys } from '../../../src/models/state/ownServices.ts'
 import { factKey } from '../../../src/plan/fact.ts'
 import { identityFact, NOTES_DIR } from '../../../src/products/ownServices/identity.ts'
 import type { OpenImageCopy } from '../../../src/run/images.ts'
-import { readInventory } from '../../../src/workflow/backups/assessedSets.ts'
+import { readInventory } from '../../../src/workflow/backups/assessedBackups.ts'
 import { loadSettingsFile } from '../../../src/workflow/migrate/settingsFile.ts'
 import { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
 import { getPlanReport, loadSavedPlan } from '../../../src/workflow/plans/planFile.ts'
@@ -119,12 +119,14 @@ it.each(releasesWith('migrate/.runbook/runs/ledgers'))(
 const listInventoried = (store: string) =>
   releasesWith(store)
     .filter(([, released]) =>
-      readdirSync(join(released, store)).some(set => existsSync(join(released, store, set, 'inventory.txt'))),
+      readdirSync(join(released, store)).some(backupName =>
+        existsSync(join(released, store, backupName, 'inventory.txt')),
+      ),
     )
     .map(([version, released]) => [store, version, released] as const)
 
 it.each(['backups/kept', 'backups-dtr/kept'].flatMap(listInventoried))(
-  'the set in %s of %s has its inventory and assessment',
+  'the backup set in %s of %s has its inventory and assessment',
   async (directory, _, released) => {
     const store = openStore({ directory }, { folder: released } as never)
     const [summary = { name: '' }] = await listBackupSummaries(store)
@@ -146,10 +148,10 @@ it.each(releasesWith('snapshot'))('a snapshot of %s shows its cluster as finishe
 it.each(releasesWith('backups-dtr'))(
   'a backup set of UCP and DTR that %s made is whole, and is restored on new hosts',
   async (_, released) => {
-    const [set = ''] = readdirSync(join(released, 'backups-dtr/kept'))
+    const [backupName = ''] = readdirSync(join(released, 'backups-dtr/kept'))
     const { run } = await serveHosts(released, 'backups-dtr', 'site.yml')
-    expect(await run('backup list site.yml')).toMatch(new RegExp(`^${set} .*\n  complete`))
-    expect(await run('backup verify site.yml')).toContain(`set ${set} is complete`)
+    expect(await run('backup list site.yml')).toMatch(new RegExp(`^${backupName} .*\n  complete`))
+    expect(await run('backup verify site.yml')).toContain(`set ${backupName} is complete`)
     await run('restore site.yml --yes-name dtr-ha')
   },
   180_000,
@@ -158,7 +160,7 @@ it.each(releasesWith('backups-dtr'))(
 it.each(releasesWith('notes/registry-member.json'))(
   'a member remembers the backup that %s noted there',
   async (_, released) => {
-    const [set = ''] = readdirSync(join(released, 'backups/kept'))
+    const [backupSet = ''] = readdirSync(join(released, 'backups/kept'))
     const { run, simulation } = await serveHosts(released, 'backups', 'registry-ha.yml')
     const notes = JSON.parse(readFileSync(join(released, 'notes/registry-member.json'), 'utf8')) as object
     Object.assign(simulation.hosts['r1']?.files ?? {}, notes)
@@ -166,17 +168,21 @@ it.each(releasesWith('notes/registry-member.json'))(
     const { seen } = readSnapshot('snapshot.json', captureIo(join(released, 'backups')).io)
     const remembered = seen.volatile?.['backup.sets@r1']
     expect(remembered).toHaveLength(Object.keys(notes).filter(path => /backups\/.*json$/.test(path)).length)
-    expect(remembered).toContainEqual(expect.objectContaining({ set, complete: true, verified: true }))
+    expect(remembered).toContainEqual(
+      expect.objectContaining({ set: backupSet, complete: true, verified: true }),
+    )
   },
 )
 
 it.each(releasesWith('notes/marked-sets'))(
-  'a loss that %s noted on a member is still known, and a restore passes over the marked set',
+  'a loss that %s noted on a member is still known, and a restore passes over the marked backup set',
   async (_, released) => {
-    const [goodSet = '', markedSet = ''] = readdirSync(join(released, 'notes/marked-sets/kept')).sort()
+    const [goodBackup = '', markedSet = ''] = readdirSync(join(released, 'notes/marked-sets/kept')).sort()
     const { run, simulation } = await serveHosts(released, 'notes/marked-sets', 'registry-ha.yml')
     expect(await run('backup list registry-ha.yml')).toMatch(new RegExp(`${markedSet}[^]*2 of 2 tags`))
-    expect(await run('restore registry-ha.yml --yes-name registry-ha')).toContain(`Restore of set ${goodSet}`)
+    expect(await run('restore registry-ha.yml --yes-name registry-ha')).toContain(
+      `Restore of set ${goodBackup}`,
+    )
     const name = 'lost-images.registry-ha.json'
     const note = { content: readFileSync(join(released, 'notes', name), 'utf8'), mode: '0600' }
     for (const host of ['r1', 'r2', 'r3'])
@@ -227,15 +233,17 @@ it.each(releasesWith('inventory/lists.yml'))(
 )
 
 it.each(releasesWith('service-host'))(
-  'the sets of services that %s tried are whole, and have their trials',
+  'the backup sets of services that %s tried are whole, and have their trials',
   async (_, released) => {
     for (const folder of ['backups-service', 'service-host']) {
       const { run } = openFolder(join(released, folder))
-      const [set = ''] = readdirSync(join(released, folder, 'backups'))
-      const stored = readFileSync(join(released, folder, 'backups', set, 'trials.json'), 'utf8')
+      const [backupName = ''] = readdirSync(join(released, folder, 'backups'))
+      const stored = readFileSync(join(released, folder, 'backups', backupName, 'trials.json'), 'utf8')
       const { parts: trials } = JSON.parse(stored) as { readonly parts: object }
-      expect(await run('backup verify site.yml')).toContain(`set ${set} is complete`)
-      expect(JSON.parse(await run('backup list site.yml --json'))).toMatchObject({ sets: [{ set, trials }] })
+      expect(await run('backup verify site.yml')).toContain(`set ${backupName} is complete`)
+      expect(JSON.parse(await run('backup list site.yml --json'))).toMatchObject({
+        sets: [{ set: backupName, trials }],
+      })
     }
   },
 )

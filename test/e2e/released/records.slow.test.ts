@@ -74,11 +74,14 @@ describe.each(unpackReleases())('what %s recorded', { timeout: 60_000 }, (versio
     const [record = ''] = readdirSync(at, { recursive: true, encoding: 'utf8' }).filter(
       path => basename(path) === 'set.json',
     )
-    const set = basename(dirname(record))
+    const backupName = basename(dirname(record))
     // The playbook expects its store and its certificates beside it.
-    if (dirname(record) === set) cpSync(join(at, set), join(at, 'backups', set), { recursive: true })
+    if (dirname(record) === backupName)
+      cpSync(join(at, backupName), join(at, 'backups', backupName), { recursive: true })
     cpSync(join(here, 'playbooks/files'), join(at, 'files'), { recursive: true })
-    expect(await run('backup', 'list', `backups/${playbook}`)).toMatch(new RegExp(`^${set} .*\n  complete`))
-    expect(await run('backup', 'verify', `backups/${playbook}`)).toContain(`set ${set} is complete`)
+    expect(await run('backup', 'list', `backups/${playbook}`)).toMatch(
+      new RegExp(`^${backupName} .*\n  complete`),
+    )
+    expect(await run('backup', 'verify', `backups/${playbook}`)).toContain(`set ${backupName} is complete`)
   })
 })

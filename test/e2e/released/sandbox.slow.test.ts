@@ -48,7 +48,7 @@ it.each(releasesWith('sandbox'))(
 )
 
 it.each(releasesWith('backups-volumes'))(
-  'the dumped and the copied volume in a set of %s are restored on new hosts',
+  'the dumped and the copied volume in a backup set of %s are restored on new hosts',
   (_, released) => {
     const { cwd, run } = startSandbox(released, 'backups-volumes', 'sandbox up stack.yml --bare')
     cpSync(join(released, 'backups-volumes/backups'), join(cwd, 'backups'), { recursive: true })
@@ -58,7 +58,7 @@ it.each(releasesWith('backups-volumes'))(
     expect(run('sandbox data shop_orders')).toMatch(/milk[^]*tea|tea[^]*milk/)
     expect(run('sandbox data shop_uploads')).toMatch(/a\.png[^]*b\.png/)
     if (!existsSync(join(cwd, 'backups/damaged'))) return
-    // The later set has `sugar` too, and only its dump of shop_jobs is damaged.
+    // The later backup set has `sugar` too, and only its dump of shop_jobs is damaged.
     const volumes = ['shop_orders', 'shop_jobs', 'shop_pages', '/srv/reports']
     const contents = volumes.map(volume => run(`sandbox data ${volume}`))
     expect(contents.join('')).toMatch(/sugar[^]*mail[^]*home[^]*q1\.pdf/)
@@ -142,7 +142,7 @@ describe.each(releasesWith('sandboxes.tar.br'))('a sandbox of %s', { timeout: 12
     return run
   }
 
-  it('has its releases, pins and series, and the trials and damage of its sets', () => {
+  it('has its releases, pins and series, and the trials and damage of its backup sets', () => {
     const { greeting, run } = startSandbox(released, 'sandboxes/shop/sandbox')
     expect(greeting).toMatch(/w1: .*off/)
     run('sandbox repair')

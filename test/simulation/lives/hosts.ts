@@ -35,7 +35,7 @@ const copyModel: CommandModel = ({ argv: [program, from = '', to = ''] }, host, 
   return { code: 0, stdout: '', stderr: '' }
 }
 
-/** Lists a host's backup records with their true age, read from the set's name. The twin calls every set new. */
+/** Lists a host's backup records with their true age, read from the backup set's name. The twin calls every set new. */
 const backupAgeModel: CommandModel = ({ argv: [, , , script, folder = ''] }, host, { hosts, clockMs }) => {
   if (script !== 'runbook-backup-sets') return undefined
   const records = Object.entries(hosts[host]?.files ?? {}).flatMap(([path, { content }]) => {

@@ -112,7 +112,7 @@ export interface Site {
   /** True if the hosts keep no record of what was applied, as after an earlier version. */
   keepsNoRecord?: true
   /** The uploads in each complete backup set, and whether images were lost when it was made. */
-  readonly backups: { [set: string]: { uploads: readonly string[]; readonly showsLoss: boolean } }
+  readonly backups: { [backupName: string]: { uploads: readonly string[]; readonly showsLoss: boolean } }
 }
 
 export const START_MS = Date.UTC(2027, 0, 1)

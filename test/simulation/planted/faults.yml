@@ -100,11 +100,11 @@
 - name: the backup set of another cluster may be restored
   area: restore
   right: |-
-    if (set.cluster !== topology.name) {
-        const message = `backup set ${set.set} belongs
+    if (backupSet.cluster !== topology.name) {
+        const message = `backup set ${backupSet.set} belongs
   wrong: |-
     if (false) {
-        const message = `backup set ${set.set} belongs
+        const message = `backup set ${backupSet.set} belongs
   test: restoreFindings.test.ts
   title: refuses the backup set of another cluster
 
@@ -132,7 +132,7 @@
   right: "!backedUpStorage || backupSet.images?.kind === 'copy') return []"
   wrong: '!backedUpStorage) return []'
   test: restoreStorage.test.ts
-  title: restores onto another storage only a set that has its own copy
+  title: restores onto another storage only a backup set that has its own copy
 
 - name: a set with one archive that differs from its verified checksum is offered as complete for restore
   area: restore
@@ -375,24 +375,24 @@
 - name: incomplete sets count towards keep, so good backups are pruned
   area: deletions
   blind: true
-  right: return set.missing.length === 0 && explainFlaw(set)
-  wrong: return explainFlaw(set)
+  right: return backupSet.missing.length === 0 && explainFlaw(backupSet)
+  wrong: return explainFlaw(backupSet)
   test: pruning.test.ts
-  title: does not count towards `keep` a set
+  title: does not count towards `keep` a backup set
 
 - name: the backups of a registry with the same name on another storage are pruned
   area: deletions
   right: '`${registry.externalUrl} ${registry.storage}`'
   wrong: registry.externalUrl
   test: pruning.test.ts
-  title: never deletes a set of a registry with another
+  title: never deletes a backup set of a registry with another
 
 - name: a backup of a registry that did not answer replaces older ones
   area: deletions
   right: return inventory.isDenied && !isMarked
   wrong: return !isMarked
   test: pruning.test.ts
-  title: deletes nothing if the new set
+  title: deletes nothing if the new backup set
 
 - name: a run that has begun is discarded with its journal
   area: deletions
@@ -559,16 +559,16 @@
 - name: marked and damaged sets count toward the number of sets to keep
   area: deletions
   blind: true
-  right: clusterSets.filter(isSoundSet)[keptCount - 1]
-  wrong: clusterSets.filter(({ missing }) => missing.length === 0)[keptCount - 1]
+  right: clusterBackups.filter(isSoundBackup)[keptCount - 1]
+  wrong: clusterBackups.filter(({ missing }) => missing.length === 0)[keptCount - 1]
   test: pruning.test.ts
   title: does not count towards
 
 - name: the store keeps the first verdict of a trial when the trial is repeated
   area: restore
   blind: true
-  right: '{ ...(await readTrials(store, set)), ...trials }'
-  wrong: '{ ...trials, ...(await readTrials(store, set)) }'
+  right: '{ ...(await readTrials(store, backupName)), ...trials }'
+  wrong: '{ ...trials, ...(await readTrials(store, backupName)) }'
   test: cli/trial.test.ts
   title: fails the trial with its cause
 
@@ -654,7 +654,7 @@
   right: '`${prefix}${folder}/`'
   wrong: '`${prefix}${folder}`'
   test: stores.test.ts
-  title: removes no other set whose name begins
+  title: removes no other backup set whose name begins
 
 - name: an apply with --only records the whole playbook as applied
   area: guards

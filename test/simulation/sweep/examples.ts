@@ -217,7 +217,7 @@ async function moved(name: string): Promise<Example> {
   }
 }
 
-/** A cluster as its playbook's installation leaves it, and the plan of a set of it; or bare hosts, and the plan that restores one. */
+/** A cluster as its playbook's installation leaves it, and the plan of a backup set of it; or bare hosts, and the plan that restores one. */
 async function keptOf(name: string): Promise<Example> {
   const [what = '', from = ''] = name.split(' ')
   const whole = await example(from)

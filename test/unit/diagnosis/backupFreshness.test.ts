@@ -3,7 +3,7 @@ import {
   listBackupFlaws,
   listPassedTrials,
   rateNewestBackup,
-  withDamagedSet,
+  withDamagedBackup,
 } from '../../../src/diagnosis/backupFreshness.ts'
 import { factKey, factQuery } from '../../../src/plan/fact.ts'
 import { type BackupRecord, backupSetsFact } from '../../../src/products/backupSets/facts.ts'
@@ -68,24 +68,24 @@ it.each<[string, string, BackupRecord[]]>([
     'fresh trial',
     [tried(recent, '2025', corrupt), tried(old, '2026')],
   ],
-])('if the newest set is %s, the backup is: %s', (_, words, records) => {
+])('if the newest backup set is %s, the backup is: %s', (_, words, records) => {
   const facts = onManager(records)
   const verdicts = [rateNewestBackup(topology, facts), ...listBackupFlaws(topology, facts)]
   expect(verdicts.map(({ is }) => is).join(' ')).toBe(words)
 })
 
-it('falls back on the set before a damaged one', () => {
-  const facts = withDamagedSet(topology, onManager([recent, old]), 'new', 'differs')
+it('falls back on the backup set before a damaged one', () => {
+  const facts = withDamagedBackup(topology, onManager([recent, old]), 'new', 'differs')
   expect(rateNewestBackup(topology, facts)).toMatchObject({ is: 'stale', set: 'old' })
 })
 
-it('does not count a pass that a later trial of the same set has refuted', () => {
+it('does not count a pass that a later trial of the same backup set has refuted', () => {
   const facts = onManager([tried(recent, '2025'), tried(recent, '2026', corrupt), tried(old, '2024')])
   const entry = listPassedTrials(topology, facts, 0).find(({ data }) => data === part)
   expect(entry).toMatchObject({ passed: { set: 'old' } })
 })
 
-it('takes the word of one manager, and counts only sets with DTR where there is one', () => {
+it('takes the word of one manager, and counts only backup sets with DTR where there is one', () => {
   const withDtr = example('dtr-ha')
   const rate = (parts: string[]) => rateNewestBackup(withDtr, onManager([{ ...unnamed, parts }])).is
   expect([rate(['swarm', 'dtr']), rate(['swarm'])]).toEqual(['fresh', 'unverified'])

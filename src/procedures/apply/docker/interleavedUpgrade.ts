@@ -145,8 +145,8 @@ function buildBackupBeforeUpgradeSteps(
   if (!context) return []
   const engineWasUpgraded = earlierUpgrades.some(upgrade => upgrade.component === 'engine')
   const versions = { ...context.set.versions, ...(engineWasUpgraded && { engine: '' }) }
-  const set: BackupContext['set'] = { ...context.set, versions }
-  const steps = buildBackupSteps({ ...context, set }, { playbook }, needs)
+  const backupSet: BackupContext['set'] = { ...context.set, versions }
+  const steps = buildBackupSteps({ ...context, set: backupSet }, { playbook }, needs)
   const uniqueIds = new Map(steps.map(step => [step.id, `${step.id}:${to}`]))
   return steps.map(step => ({
     ...step,

@@ -5,10 +5,10 @@ import { getSimulatedStore } from '../../../../src/models/state/storage.ts'
 import {
   getStartMs,
   listBackedUpData,
-  listCompleteSets,
+  listCompleteBackups,
   listDataHosts,
   listStoreUrls,
-  readUploadsInSet,
+  readUploadsInBackup,
   REPOSITORY,
 } from './data.ts'
 import { forgetRowsLostTo, lacksOwedRows } from './rows.ts'
@@ -61,14 +61,17 @@ export function forgetUploadsLostTo<T>(site: Site, damage: () => T, { isIntended
 
 /** Notes what each new backup set holds, and whether images were lost when it was made. Called after each command line. */
 export function noteBackups(site: Site): void {
-  for (const { set } of listCompleteSets().filter(({ set }) => !(set in site.backups))) {
-    const [uploads, onDisks] = [readUploadsInSet(set), listUploadsOnDisks(site)]
+  for (const { set: backupName } of listCompleteBackups().filter(
+    ({ set: backupName }) => !(backupName in site.backups),
+  )) {
+    const [uploads, onDisks] = [readUploadsInBackup(backupName), listUploadsOnDisks(site)]
     const lacksImage = site.acknowledged.some(
-      name => Number(name.slice(1)) < getStartMs(set) && !(uploads.includes(name) && onDisks.includes(name)),
+      name =>
+        Number(name.slice(1)) < getStartMs(backupName) && !(uploads.includes(name) && onDisks.includes(name)),
     )
     const tags = Object.values(getSimulatedDtr(site.simulation)?.tags ?? {})
     const showsLoss = !site.playbook.swarm && (lacksImage || tags.some(({ stores }) => stores.length === 0))
-    site.backups[set] = { uploads, showsLoss: showsLoss || lacksOwedRows(site, set) }
+    site.backups[backupName] = { uploads, showsLoss: showsLoss || lacksOwedRows(site, backupName) }
   }
 }
 
@@ -99,7 +102,7 @@ export function forgetDiscardedWrites(site: Site, writes: readonly string[]): vo
   const left = new Set(listUploadsOn(site, listDataHosts(site).swarm))
   const isKept = (name: string): boolean => left.has(name) || !writes.includes(name)
   site.acknowledged = site.acknowledged.filter(isKept)
-  for (const set of Object.values(site.backups)) set.uploads = set.uploads.filter(isKept)
+  for (const backupSet of Object.values(site.backups)) backupSet.uploads = backupSet.uploads.filter(isKept)
 }
 
 /** Does what `docker swarm leave --force` does. Returns false if the host is in no swarm. */

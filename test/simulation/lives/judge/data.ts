@@ -2,7 +2,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createHash } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
-import type { BackupSet } from '../../../../src/products/backupSets/set.ts'
+import type { BackupSet } from '../../../../src/products/backupSets/backupSet.ts'
 import {
   findNodeOfHost,
   findSwarmOfHost,
@@ -38,38 +38,39 @@ export function listDataHosts({ simulation }: Site): {
   }
 }
 
-const listSets = (): readonly string[] => (existsSync(backupsFolder) ? readdirSync(backupsFolder).sort() : [])
+const listBackups = (): readonly string[] =>
+  existsSync(backupsFolder) ? readdirSync(backupsFolder).sort() : []
 
 const readSet = (name: string): BackupSet =>
   JSON.parse(readFileSync(join(backupsFolder, name, 'set.json'), 'utf8')) as BackupSet
 
 /** Lists the complete backup sets, oldest first. */
-export function listCompleteSets(): readonly BackupSet[] {
-  return listSets()
-    .filter(set => existsSync(join(backupsFolder, set, 'SHA256SUMS')))
+export function listCompleteBackups(): readonly BackupSet[] {
+  return listBackups()
+    .filter(backupName => existsSync(join(backupsFolder, backupName, 'SHA256SUMS')))
     .map(readSet)
 }
 
 /** Returns the time at which a backup set was begun, which its name tells. */
-export const getStartMs = (set: string): number =>
-  Date.parse(set.replace(/^(....)(..)(..T..)(..)(..Z).*/, '$1-$2-$3:$4:$5'))
+export const getStartMs = (backupName: string): number =>
+  Date.parse(backupName.replace(/^(....)(..)(..T..)(..)(..Z).*/, '$1-$2-$3:$4:$5'))
 
-/** Lists the uploads in a set's archives. A tag of DTR whose layers were gone does not count. */
-export function readUploadsInSet(set: string): readonly string[] {
-  return readdirSync(join(backupsFolder, set))
+/** Lists the uploads in a backup set's archives. A tag of DTR whose layers were gone does not count. */
+export function readUploadsInBackup(backupName: string): readonly string[] {
+  return readdirSync(join(backupsFolder, backupName))
     .filter(name => name.includes('.tar'))
-    .map(name => readFileSync(join(backupsFolder, set, name), 'utf8'))
+    .map(name => readFileSync(join(backupsFolder, backupName, name), 'utf8'))
     .flatMap(archive => archive.match(/v\d{13}(?=":(?!\{[^}]*"stores":\[\]))/g) ?? [])
 }
 
 /** Lists the uploads that any complete backup set holds. */
 export function listBackedUpData({ backups }: Site): readonly string[] {
-  return listSets().flatMap(set => backups[set]?.uploads ?? [])
+  return listBackups().flatMap(backupName => backups[backupName]?.uploads ?? [])
 }
 
 /** True if the newest complete backup is younger than `backup.maxAgeHours`. */
 export function isBackupFresh({ simulation, playbook }: Site, { ofRunningVersions = false } = {}): boolean {
-  const newest = listCompleteSets().at(-1)
+  const newest = listCompleteBackups().at(-1)
   if (!newest) return false
   const engines = listManagers(playbook).flatMap(host => getEngineVersion(simulation, host) ?? [])
   const { engine } = newest.versions
@@ -88,7 +89,7 @@ export function isBackupFresh({ simulation, playbook }: Site, { ofRunningVersion
 
 /** True if the newest backup was made on a manager or replica that has been removed. A restore needs its address or id. */
 export function isBackupOfFormerMember(site: Site): boolean {
-  const { swarm, dtr } = listCompleteSets().at(-1) ?? {}
+  const { swarm, dtr } = listCompleteBackups().at(-1) ?? {}
   const holders = listDataHosts(site)
   const replicaHosts = [...holders.dtr, ...(site.playbook.dtr?.replicas.map(({ host }) => host) ?? [])]
   return (
@@ -103,9 +104,9 @@ export function listStoreUrls({ simulation }: Site): readonly string[] {
 
 /** Lists the files of complete backup sets that no longer have their checksums. */
 export function listDamagedBackupFiles(): readonly string[] {
-  return listSets().flatMap(set => {
-    const read = (name: string): Buffer => readFileSync(join(backupsFolder, set, name))
-    if (!existsSync(join(backupsFolder, set, 'SHA256SUMS'))) return []
+  return listBackups().flatMap(backupName => {
+    const read = (name: string): Buffer => readFileSync(join(backupsFolder, backupName, name))
+    if (!existsSync(join(backupsFolder, backupName, 'SHA256SUMS'))) return []
     const lines = [
       ...read('SHA256SUMS')
         .toString()
@@ -119,29 +120,31 @@ export function listDamagedBackupFiles(): readonly string[] {
 
 /** Edits the playbook so that it has the versions, manager, replica and storage of a backup set. Returns false if it has them. */
 export function fitPlaybookToBackup(site: Site, name: string): boolean {
-  const set = readSet(name)
+  const backupSet = readSet(name)
   const including = (hosts: readonly string[], host: string) =>
     hosts.includes(host) ? hosts : hosts.with(-1, host)
   const { ucp, swarm, dtr, docker } = site.playbook
-  const minor = set.versions.engine.split('.').slice(0, 2).join('.')
-  const managers = including(listManagers(site.playbook), set.swarm.host)
-  const replicaHosts = including(dtr?.replicas.map(({ host }) => host) ?? [''], set.dtr?.host ?? '')
+  const minor = backupSet.versions.engine.split('.').slice(0, 2).join('.')
+  const managers = including(listManagers(site.playbook), backupSet.swarm.host)
+  const replicaHosts = including(dtr?.replicas.map(({ host }) => host) ?? [''], backupSet.dtr?.host ?? '')
   const replicas = replicaHosts.map(host => dtr?.replicas.find(replica => replica.host === host) ?? { host })
   const fitting = {
     ...site.playbook,
     ...(swarm && {
-      swarm: { ...swarm, managers, workers: swarm.workers.filter(host => host !== set.swarm.host) },
+      swarm: { ...swarm, managers, workers: swarm.workers.filter(host => host !== backupSet.swarm.host) },
     }),
     ...(swarm &&
       compareVersions(docker?.version ?? '0', minor) < 0 && {
         docker: {
           version: minor,
-          install: { manager: 'apt', packages: [`docker.io=${set.versions.engine}`] },
+          install: { manager: 'apt', packages: [`docker.io=${backupSet.versions.engine}`] },
         },
       }),
-    ...(ucp && { ucp: { ...ucp, managers, version: set.versions.ucp } }),
-    ...(dtr && { dtr: { ...dtr, replicas, version: set.versions.dtr } }),
-    ...(set.dtr?.storage && { storage: { ...site.playbook.storage, url: set.dtr.storage['url'] as string } }),
+    ...(ucp && { ucp: { ...ucp, managers, version: backupSet.versions.ucp } }),
+    ...(dtr && { dtr: { ...dtr, replicas, version: backupSet.versions.dtr } }),
+    ...(backupSet.dtr?.storage && {
+      storage: { ...site.playbook.storage, url: backupSet.dtr.storage['url'] as string },
+    }),
   }
   if (isDeepStrictEqual(fitting, site.playbook)) return false
   savePlaybook(site, fitting)

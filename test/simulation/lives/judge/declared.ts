@@ -20,7 +20,7 @@ import {
 import { sha256 } from '../../../../src/models/ucp/bootstrapper.ts'
 import { getSimulatedUcp, readTomlSetting } from '../../../../src/models/state/ucp.ts'
 import { readSimulatedHostState } from '../../../../src/steps/kinds/simulatedState.ts'
-import { findWorkingSwarm, isBackupFresh, listCompleteSets } from './data.ts'
+import { findWorkingSwarm, isBackupFresh, listCompleteBackups } from './data.ts'
 import { hasStore } from './rows.ts'
 import { folder, listManagers, listNodes, listStepHosts, type Site } from '../site.ts'
 
@@ -241,11 +241,13 @@ const checks = {
 const backupChecks = {
   'backup.maxAgeHours': ({ site, backup }) => !backup || isBackupFresh(site),
   'backup.keep': ({ site, backup }) => {
-    const sets = listCompleteSets()
-    const clusterOf = (set = sets.at(-1)): string =>
-      `${set?.swarm.clusterId} ${set?.registry?.externalUrl} ${set?.registry?.storage}`
-    const counted = sets.filter(set => clusterOf(set) === clusterOf() && !site.backups[set.set]?.showsLoss)
-    const isNewestMarked = counted.at(-1) !== sets.at(-1)
+    const backupSets = listCompleteBackups()
+    const clusterOf = (backupSet = backupSets.at(-1)): string =>
+      `${backupSet?.swarm.clusterId} ${backupSet?.registry?.externalUrl} ${backupSet?.registry?.storage}`
+    const counted = backupSets.filter(
+      backupSet => clusterOf(backupSet) === clusterOf() && !site.backups[backupSet.set]?.showsLoss,
+    )
+    const isNewestMarked = counted.at(-1) !== backupSets.at(-1)
     return !backup || isNewestMarked || counted.length <= backup.keep
   },
 } satisfies { readonly [key: string]: Check }

@@ -5,7 +5,7 @@ import { describeEnding, findVerb } from '../story.ts'
 import type { Screen } from '../terminal.ts'
 import { loadReleaseOnFormerHosts } from './byHand.ts'
 import { forgetDiscardedWrites, hasTwoSwarms, listUnreadableWrites, noteBackups } from './copies.ts'
-import { listCompleteSets, noteUnlockKey } from './data.ts'
+import { listCompleteBackups, noteUnlockKey } from './data.ts'
 import { listDifferences, listLeftovers } from './declared.ts'
 import { listDroppedReplicas } from './members.ts'
 import { listUndoneWork } from './promises.ts'
@@ -48,7 +48,7 @@ export function watchCommandLine(
   const [wasDamaged, locks, leftLocks] = [witness.isDamaged, listLocks(site), countLeftLocks(site)]
   const [unreadableWrites, droppedReplicas] = [listUnreadableWrites(site), listDroppedReplicas(site)]
   const before = {
-    newestSet: listCompleteSets().at(-1)?.set,
+    newestSet: listCompleteBackups().at(-1)?.set,
     isUntouched: !wasDamaged && site.playbook === site.wellPlaybook,
   }
   // The other commands are about the cluster as it runs, which an edit that awaits its `apply` does not describe.

@@ -1,7 +1,7 @@
 import { findNodeOfHost } from '../../../../src/models/state/docker.ts'
 import { getFilesLoadedByRegistry } from '../../../../src/models/state/registry.ts'
 import { listRefusedRequests } from './client.ts'
-import { listCompleteSets, listDataHosts } from './data.ts'
+import { listCompleteBackups, listDataHosts } from './data.ts'
 import { listDifferences, listLeftovers } from './declared.ts'
 import { lacksName } from './refusals.ts'
 import { listNodes, type Site } from '../site.ts'
@@ -33,7 +33,7 @@ export function listUndoneWork(site: Site, { command, codes }: Screen, before: B
     ]
   if (verb === 'collect' || verb === 'drill') return before.isUntouched ? listDifferences(site) : []
   if (verb === 'backup')
-    return listCompleteSets().at(-1)?.set === before.newestSet
+    return listCompleteBackups().at(-1)?.set === before.newestSet
       ? ['there is no new complete set']
       : listDifferences(site, ['backup.keep'])
   if (verb !== 'reset') return []

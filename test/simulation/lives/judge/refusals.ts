@@ -15,7 +15,7 @@ import { readSimulatedHostState } from '../../../../src/steps/kinds/simulatedSta
 import {
   isBackupFresh,
   isBackupOfFormerMember,
-  listCompleteSets,
+  listCompleteBackups,
   listDataHosts,
   listStoreUrls,
   REPOSITORY,
@@ -97,7 +97,7 @@ const permittedRefusals: { readonly [reason: string]: PermittedRefusal } = {
     codes: 'RB0822 RB0531',
     findEdits({ simulation, playbook }) {
       const installed = listNodes(playbook).flatMap(host => getEngineVersion(simulation, host) ?? [])
-      const releases = [...installed, listCompleteSets().at(-1)?.versions.engine]
+      const releases = [...installed, listCompleteBackups().at(-1)?.versions.engine]
       const release = releases.find(release => isOlder(playbook.docker?.version, minorOf(release)))
       const install = { manager: 'apt', packages: [`docker.io=${release}`] }
       return release !== undefined && { docker: { version: minorOf(release), install } }
@@ -152,7 +152,7 @@ const permittedRefusals: { readonly [reason: string]: PermittedRefusal } = {
       const hasImages = (url: string): boolean =>
         Object.keys(getSimulatedStore(simulation, url).files).some(name => name.startsWith(REPOSITORY))
       const used = playbook.dtr
-        ? [getSimulatedDtr(simulation)?.storage['url'] ?? listCompleteSets().at(-1)?.dtr?.storage?.['url']]
+        ? [getSimulatedDtr(simulation)?.storage['url'] ?? listCompleteBackups().at(-1)?.dtr?.storage?.['url']]
         : [
             ...listStoreUrls(site).filter(hasImages),
             ...mounts.map(({ source }) => `nfs://${source.replace(':', '')}`),

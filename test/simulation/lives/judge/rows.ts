@@ -5,7 +5,7 @@ import { readEngineState } from '../../../../src/models/state/docker.ts'
 import { listVolumeUses, openVolumeAsClient } from '../../../../src/models/volumeUses.ts'
 import { backupsFolder, listNodes, type Site } from '../site.ts'
 import { tieTo, UNTIED, type VolumeName, VOLUMES } from '../volumes.ts'
-import { findWorkingSwarm, getStartMs, listCompleteSets } from './data.ts'
+import { findWorkingSwarm, getStartMs, listCompleteBackups } from './data.ts'
 
 type Files = { readonly [name: string]: string }
 
@@ -58,19 +58,19 @@ export function writeRows(site: Site): void {
   }
 }
 
-function readRowsInSet(set: string, volume: VolumeName): ReadonlySet<string> | undefined {
-  const file = readdirSync(join(backupsFolder, set)).find(
+function readRowsInBackup(backupName: string, volume: VolumeName): ReadonlySet<string> | undefined {
+  const file = readdirSync(join(backupsFolder, backupName)).find(
     name => /^volume-(\w+)\.(tar|dump)$/.exec(name)?.[1] === volume,
   )
   return file === undefined
     ? undefined
-    : new Set(readFileSync(join(backupsFolder, set, file), 'utf8').match(/row-\d+/g))
+    : new Set(readFileSync(join(backupsFolder, backupName, file), 'utf8').match(/row-\d+/g))
 }
 
 /** Gives up those of these rows that no complete backup has. If none is left, nothing is owed until the cluster is well. */
 function forgetRows(site: Site, volume: VolumeName, isLost: (row: string) => boolean): void {
-  const sets = listCompleteSets().map(({ set }) => readRowsInSet(set, volume))
-  const left = site.rows[volume]?.filter(row => !isLost(row) || sets.some(rows => rows?.has(row)))
+  const backupSets = listCompleteBackups().map(({ set: backupSet }) => readRowsInBackup(backupSet, volume))
+  const left = site.rows[volume]?.filter(row => !isLost(row) || backupSets.some(rows => rows?.has(row)))
   site.rows[volume] = left?.length ? left : undefined
 }
 
@@ -116,11 +116,11 @@ export function oweServedRows(site: Site): void {
     site.rows[volume] ??= listRows(openVolumeAsClient(site.simulation, volume))
 }
 
-/** True if a set lacks a row that was written before it was begun, and is owed. */
-export function lacksOwedRows(site: Site, set: string): boolean {
+/** True if a backup set lacks a row that was written before it was begun, and is owed. */
+export function lacksOwedRows(site: Site, backupName: string): boolean {
   return listVolumes(site).some(volume => {
-    const inSet = readRowsInSet(set, volume)
-    return site.rows[volume]?.some(row => getTimeOfRow(row) < getStartMs(set) && !inSet?.has(row))
+    const inSet = readRowsInBackup(backupName, volume)
+    return site.rows[volume]?.some(row => getTimeOfRow(row) < getStartMs(backupName) && !inSet?.has(row))
   })
 }
 

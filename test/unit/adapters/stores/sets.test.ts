@@ -1,21 +1,21 @@
 import { setImmediate } from 'node:timers/promises'
 import { expect, it } from 'vitest'
-import { listBackupSummaries, readBackupSummary } from '../../../../src/adapters/stores/sets.ts'
+import { listBackupSummaries, readBackupSummary } from '../../../../src/adapters/stores/backupSets.ts'
 import { recordFileName, type Store, StoreError } from '../../../../src/run/store.ts'
-import { listFilesOfSets } from '../../../support/manySets.ts'
+import { listFilesOfBackups } from '../../../support/manySets.ts'
 
 const [verified, other] = ['a'.repeat(64), 'b'.repeat(64)]
 
-/** Lists the flaws of a set of two archives. The first is as it was verified, and the second has this checksum now. */
+/** Lists the flaws of a backup set of two archives. The first is as it was verified, and the second has this checksum now. */
 async function listFlaws(sha256: string): Promise<readonly string[]> {
-  const set = { format: 'runbook.backup/1', set: 's', cluster: 'c', parts: ['swarm', 'ucp'] }
+  const backupSet = { format: 'runbook.backup/1', set: 's', cluster: 'c', parts: ['swarm', 'ucp'] }
   const swarm = { host: 'm1', address: '192.0.2.1', clusterId: 'a' }
   const record = { format: 'runbook.kept/1', bytes: 1, sha256: verified }
   const files = new Map([
     [
       's/set.json',
       JSON.stringify({
-        ...set,
+        ...backupSet,
         versions: { engine: '', ucp: '', dtr: '' },
         swarm,
         ucp: { encrypted: false },
@@ -29,14 +29,14 @@ async function listFlaws(sha256: string): Promise<readonly string[]> {
   return (await readBackupSummary(store, 's')).missing
 }
 
-it('takes a set for incomplete if a single archive differs from its verified checksum', async () => {
+it('takes a backup set for incomplete if a single archive differs from its verified checksum', async () => {
   expect(await listFlaws(verified)).toEqual([])
   expect(await listFlaws(other)).toEqual(['it was never read back whole: SHA256SUMS names other files'])
 })
 
-/** A store of 160 sets that counts its reads. Reading `brokenFile` fails. */
+/** A store of 160 backup sets that counts its reads. Reading `brokenFile` fails. */
 function openCountingStore(brokenFile?: string) {
-  const files = listFilesOfSets(160)
+  const files = listFilesOfBackups(160)
   const names = [...new Set([...files.keys()].map(name => name.split('/')[0] ?? ''))]
   const reads = { all: 0, blocking: 0, underWay: 0, mostAtOnce: 0 }
   const store: Pick<Store, 'text' | 'folders'> = {
@@ -54,14 +54,14 @@ function openCountingStore(brokenFile?: string) {
   return { store: store as Store, names, reads }
 }
 
-it('lists 16 sets at a time, newest first, with ten reads for a set of four archives', async () => {
+it('lists 16 sets at a time, newest first, with ten reads for a backup set of four archives', async () => {
   const { store, names, reads } = openCountingStore()
-  const sets = await listBackupSummaries(store)
-  expect(sets.map(({ name, missing }) => [name, ...missing].join())).toEqual(names.toReversed())
+  const backupSets = await listBackupSummaries(store)
+  expect(backupSets.map(({ name, missing }) => [name, ...missing].join())).toEqual(names.toReversed())
   expect(reads).toEqual({ all: 1600, blocking: 1600, underWay: 0, mostAtOnce: 16 })
 })
 
-it('fails the list if one set cannot be read, and leaves no read under way', async () => {
+it('fails the list if one backup set cannot be read, and leaves no read under way', async () => {
   const { store, reads } = openCountingStore('20260107T000000Z-0000/SHA256SUMS')
   await expect(listBackupSummaries(store)).rejects.toThrow('it is away')
   expect(reads.underWay).toBe(0)

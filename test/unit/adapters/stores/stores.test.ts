@@ -69,9 +69,10 @@ describe.each([
     await expect(all(store.get('one/big.tar'))).rejects.toBeInstanceOf(StoreError)
   })
 
-  it('removes no other set whose name begins with that of the removed one', async () => {
+  it('removes no other backup set whose name begins with that of the removed one', async () => {
     const store = open(storeOf())
-    for (const set of ['nightly-1', 'nightly-10']) await store.put(`${set}/set.json`, of(Buffer.from('{}')))
+    for (const backupName of ['nightly-1', 'nightly-10'])
+      await store.put(`${backupName}/set.json`, of(Buffer.from('{}')))
     await store.remove('nightly-1')
     expect(await store.text('nightly-1/set.json')).toBeUndefined()
     expect(await store.text('nightly-10/set.json')).toBe('{}')

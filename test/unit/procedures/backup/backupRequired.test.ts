@@ -62,10 +62,12 @@ const set = (ageSeconds: number, more: { readonly [key: string]: Json } = {}): J
   ageSeconds,
   ...more,
 })
-const knowing = (sets: Json | undefined): Facts =>
+const knowing = (backupSets: Json | undefined): Facts =>
   new Map([
     ...seen,
-    ...(sets === undefined ? [] : listBackupQueries(topology).map(ref => [factKey(ref), sets] as const)),
+    ...(backupSets === undefined
+      ? []
+      : listBackupQueries(topology).map(ref => [factKey(ref), backupSets] as const)),
   ])
 
 describe('what cannot be undone', () => {
@@ -84,8 +86,8 @@ describe('what cannot be undone', () => {
       [set(60, { versions: { engine: '', ucp: '3.2.6', dtr: '2.6.15' } })],
       'backup s60 was made with DTR 2.6.15, which no longer runs',
     ],
-  ] as const)('is refused with %s', (_, sets, words) => {
-    const [found, ...others] = checkBackupRequired(topology, plan, knowing(sets))
+  ] as const)('is refused with %s', (_, backupSets, words) => {
+    const [found, ...others] = checkBackupRequired(topology, plan, knowing(backupSets))
     expect(others).toEqual([])
     expect(found).toMatchObject({ code: 'RB0869', severity: 'error' })
     expect(found?.message).toContain(words)

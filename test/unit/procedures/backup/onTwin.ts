@@ -5,7 +5,7 @@ import { parseStored } from '../../../../src/plan/stored.ts'
 import { productsForBackup } from '../../../../src/procedures/catalog/forBackup.ts'
 import type { RestoreSource } from '../../../../src/procedures/restore/steps.ts'
 import { productsForRestore } from '../../../../src/procedures/restore/products.ts'
-import { archiveFileName, type BackupSet } from '../../../../src/products/backupSets/set.ts'
+import { archiveFileName, type BackupSet } from '../../../../src/products/backupSets/backupSet.ts'
 import { createBareSimulation } from '../../../../src/os/bareHost.ts'
 import type { Product } from '../../../../src/compile/product.ts'
 import { type Survey, surveyHosts } from '../../../../src/workflow/survey/survey.ts'
@@ -72,19 +72,21 @@ export function wiped(topology: Topology, simulation: Simulation): Simulation {
 
 /** The products that restore what a simulation's store holds. */
 export function restoring(simulation: Simulation, only?: RestoreSource['only']): readonly Product[] {
-  return productsForRestore(describeStoredSet(simulation, only))
+  return productsForRestore(describeStoredBackup(simulation, only))
 }
 
-export function describeStoredSet(simulation: Simulation, only?: RestoreSource['only']): RestoreSource {
+export function describeStoredBackup(simulation: Simulation, only?: RestoreSource['only']): RestoreSource {
   const kept = simulation.shared['store'] as { readonly [name: string]: string }
-  const set = parseStored<BackupSet>('backupSet', kept[`${SET}/set.json`] ?? '').content
-  if (set === undefined) throw new Error('the store holds no set')
+  const backupSet = parseStored<BackupSet>('backupSet', kept[`${SET}/set.json`] ?? '').content
+  if (backupSet === undefined) throw new Error('the store holds no set')
   const readRecord = (file: string) =>
     JSON.parse(kept[`${SET}/${file}.record.json`] ?? '{}') as Required<StoredRecord>
-  const sha256 = Object.fromEntries(set.parts.map(part => [part, readRecord(archiveFileName(part)).sha256]))
-  const data = (set.data ?? []).map(part => ({ ...readRecord(part.file), ...part }))
+  const sha256 = Object.fromEntries(
+    backupSet.parts.map(part => [part, readRecord(archiveFileName(part)).sha256]),
+  )
+  const data = (backupSet.data ?? []).map(part => ({ ...readRecord(part.file), ...part }))
   return {
-    set,
+    set: backupSet,
     store,
     sha256,
     data,

@@ -59,7 +59,7 @@ describe('the open registry on pretended hosts', () => {
     made = done.simulation
   })
 
-  it('comes back from a set when nothing else is left, and a second apply has nothing to do', async () => {
+  it('comes back from a backup set when nothing else is left, and a second apply has nothing to do', async () => {
     const gone: SimulationSetup = { ...whole, simulation: wiped(topology, made) }
     const restore = await planned(topology, gone, restoring(made))
     expect(errors(restore)).toEqual([])
@@ -73,7 +73,7 @@ describe('the open registry on pretended hosts', () => {
     expect(forecastPlan(plan, facts).filter(({ will }) => will !== 'hold')).toEqual([])
   })
 
-  it('remembers the set on every member, and tells how old it is', async () => {
+  it('remembers the backup set on every member, and tells how old it is', async () => {
     const of = products.map(one =>
       one.name === 'backup' ? { ...one, listPlanningQueries: listBackupRecordQueries } : one,
     )
@@ -81,7 +81,7 @@ describe('the open registry on pretended hosts', () => {
     expect(rateNewestBackup(topology, facts)).toMatchObject({ is: 'fresh', set: SET })
   })
 
-  it('gets the tags of a set that it lacks, and keeps those that it has', async () => {
+  it('gets the tags of a backup set that it lacks, and keeps those that it has', async () => {
     const simulation = structuredClone(made)
     const moved = { 'team/app:2': `sha256:${'c'.repeat(64)}` }
     push(simulation, moved)
@@ -156,7 +156,7 @@ describe('the open registry on pretended hosts', () => {
   })
 })
 
-it('is in the set of the swarm beside it where the playbook says what becomes of its images', async () => {
+it('is in the backup set of the swarm beside it where the playbook says what becomes of its images', async () => {
   const [swarm, registry] = [twin.example('swarm-ha'), twin.example('registry-ha')]
   const { docker: _, ...own } = registry
   const both: Topology = {

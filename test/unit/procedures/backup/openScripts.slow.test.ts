@@ -40,8 +40,9 @@ describe.skipIf(missing !== undefined)('a backup of real registries over one fol
     await members.done()
   })
 
-  const create = (set: string) => sh.run(ARCHIVE_REGISTRY_IMAGES, [join(spool, set), members.images, '0'])
-  const archive = (set: string): string => join(spool, set, 'images.tar')
+  const create = (backupName: string) =>
+    sh.run(ARCHIVE_REGISTRY_IMAGES, [join(spool, backupName), members.images, '0'])
+  const archive = (backupName: string): string => join(spool, backupName, 'images.tar')
   const uid = String(process.getuid?.() ?? 0)
 
   it('is whole though clients push, retag and delete, and all that was acknowledged before is in it', async () => {
@@ -70,17 +71,17 @@ describe.skipIf(missing !== undefined)('a backup of real registries over one fol
     // A store may lie in the same folder.
     mkdirSync(join(spool, 'kept'), { recursive: true })
     writeFileSync(join(spool, 'kept/images.tar'), 'a set of before')
-    for (const set of ['s1', 's2', 's3', 's4']) {
-      const made = await create(set)
+    for (const backupName of ['s1', 's2', 's3', 's4']) {
+      const made = await create(backupName)
       expect(made, made.stderr).toMatchObject({ code: 0 })
       expect(made.stdout.match(/^copied as it is.*$/gm)).toEqual([
         'copied as it is, since the registry itself has not all of it: broken/a/_manifests/tags/1',
       ])
-      const { wrong, files } = await verifyRegistryArchive(createReadStream(archive(set)))
+      const { wrong, files } = await verifyRegistryArchive(createReadStream(archive(backupName)))
       expect(wrong).toEqual([])
       expect(files).toBeGreaterThan(100)
       // Only the newest takes room on the host, and nothing that was on its way is left.
-      expect(readdirSync(join(spool, set))).toEqual(['images.tar', 'images.tar.begun'])
+      expect(readdirSync(join(spool, backupName))).toEqual(['images.tar', 'images.tar.begun'])
     }
     isOver = true
     await Promise.all(pushing)
@@ -171,7 +172,7 @@ describe.skipIf(missing !== undefined)('a backup of real registries over one fol
     expect((await sh.run(PRINT_STORAGE_STATE, [join(sh.dir, 'nowhere'), 's4'])).stdout).toBe('none\n')
   })
 
-  it('finds the restore of any set that broke off, when no set is named', async () => {
+  it('finds the restore of any backup set that broke off, when no set is named', async () => {
     const storage = join(sh.dir, 'half')
     mkdirSync(storage)
     expect((await sh.run(PRINT_STORAGE_STATE, [storage, ''])).stdout).toBe('none\n')

@@ -11,7 +11,7 @@ import { plainSwarm } from '../../products/swarm/topology.ts'
 type Answer = readonly [FactRef, Json]
 
 const topology = plainSwarm()
-const set = {
+const backupSet = {
   format: 'runbook.backup/1',
   set: 'monday',
   cluster: topology.name,
@@ -42,11 +42,13 @@ it.each<[string, Answer[], string[]]>([
   ],
 ])("checks a restore while another manager's engine %s", (_, answers, expected) => {
   const facts = new Map(answers.map(([query, answer]) => [factKey(query), answer]))
-  expect(checkSwarmRestore(topology, set, facts).map(({ code, host }) => `${code} ${host}`)).toEqual(expected)
+  expect(checkSwarmRestore(topology, backupSet, facts).map(({ code, host }) => `${code} ${host}`)).toEqual(
+    expected,
+  )
 })
 
 it('refuses the backup set of another cluster, although its hosts and addresses fit', () => {
-  expect(checkSwarmRestore(topology, { ...set, cluster: 'staging' }, new Map())).toMatchObject([
+  expect(checkSwarmRestore(topology, { ...backupSet, cluster: 'staging' }, new Map())).toMatchObject([
     { code: 'RB0531', severity: 'error', message: expect.stringContaining('the cluster staging') as string },
   ])
 })

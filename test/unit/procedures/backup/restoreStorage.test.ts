@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest'
 import { checkRestoreStorage } from '../../../../src/procedures/restore/storage.ts'
-import type { BackupSet } from '../../../../src/products/backupSets/set.ts'
+import type { BackupSet } from '../../../../src/products/backupSets/backupSet.ts'
 import { platform } from '../../products/ucp/topology.ts'
 
 const topology = platform({ storage: { kind: 'path', path: '/mnt/new' } })
-const set: BackupSet = {
+const backupSet: BackupSet = {
   format: 'runbook.backup/1',
   set: 'monday',
   cluster: topology.name,
@@ -20,9 +20,11 @@ const set: BackupSet = {
   },
 }
 
-it('restores onto another storage only a set that has its own copy of the images', () => {
+it('restores onto another storage only a backup set that has its own copy of the images', () => {
   const listCodes = (given: BackupSet) =>
     checkRestoreStorage(topology, given, new Map()).map(({ code }) => code)
-  expect(listCodes(set)).toEqual(['RB0858'])
-  expect(listCodes({ ...set, parts: [...set.parts, 'images'], images: { kind: 'copy' } })).toEqual([])
+  expect(listCodes(backupSet)).toEqual(['RB0858'])
+  expect(
+    listCodes({ ...backupSet, parts: [...backupSet.parts, 'images'], images: { kind: 'copy' } }),
+  ).toEqual([])
 })

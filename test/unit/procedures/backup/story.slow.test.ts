@@ -1,7 +1,7 @@
 import { parseStored } from '../../../../src/plan/stored.ts'
 import { describe, expect, it } from 'vitest'
 import { rateNewestBackup } from '../../../../src/diagnosis/backupFreshness.ts'
-import type { BackupSet } from '../../../../src/products/backupSets/set.ts'
+import type { BackupSet } from '../../../../src/products/backupSets/backupSet.ts'
 import { ensureEngineState, type SimulatedSwarm } from '../../../../src/models/state/docker.ts'
 import { withDtrVersion } from '../../../../src/products/dtr/upgradePath.ts'
 import { simulateReplicaCrash, getSimulatedDtr } from '../../../../src/models/state/dtr.ts'
@@ -146,9 +146,9 @@ describe('a backup of a registry that is not as it should be', () => {
     const { plan } = await planned(topology, stage, creating('dtr-ha'))
     const { run, simulation, events } = await simulateRun(plan, stage, {})
     const kept = simulation.shared['store'] as { readonly [name: string]: string } | undefined
-    const set = parseStored<BackupSet>('backupSet', kept?.[`${SET}/set.json`] ?? '').content
+    const backupSet = parseStored<BackupSet>('backupSet', kept?.[`${SET}/set.json`] ?? '').content
     const failed = events.flatMap(event => (event.kind === 'step-failed' ? [event.step] : []))
-    return { outcome: run.outcome, version: set?.versions.dtr, host: set?.dtr?.host, failed }
+    return { outcome: run.outcome, version: backupSet?.versions.dtr, host: backupSet?.dtr?.host, failed }
   }
 
   it('is of the version of its replica, where an upgrade broke off', async () => {
@@ -376,7 +376,7 @@ it('is named where apply would install an empty registry: the old one was lost, 
   expect(rateNewestBackup(topology, facts).is).toBe('none')
 })
 
-it('makes no set of a cluster that is not there', async () => {
+it('makes no backup set of a cluster that is not there', async () => {
   const { topology, stage } = await standing('minimal')
   const bare: SimulationSetup = { ...stage, simulation: createBareSimulation(topology) }
   const { findings } = await planned(topology, bare, creating('minimal'))

@@ -13,7 +13,7 @@ import { simulateRun, type SimulationSetup } from '../../../../src/twin/play.ts'
 import { addRows, listRows } from '../../../../src/workflow/sandbox/dataClient.ts'
 import { checkPlaybook } from '../../../../src/workflow/survey/load.ts'
 import { example, installExample } from '../../../simulation/sweep/examples.ts'
-import { creating, describeStoredSet, planned, restoring } from './onTwin.ts'
+import { creating, describeStoredBackup, planned, restoring } from './onTwin.ts'
 
 async function openShop(uploads: VolumeDecision = { copy: true, stop: true }) {
   const { topology: written } = await checkPlaybook(
@@ -112,7 +112,7 @@ it('a fault at any call of a trial leaves the live volumes untouched, and after 
   const { simulation } = await simulateRun(backup.plan, installed, {})
   addRows(simulation, 'shop_orders', ['late'])
   const stage = { ...installed, simulation }
-  const source = describeStoredSet(simulation, { volumes: ['shop_orders', 'shop_uploads'] })
+  const source = describeStoredBackup(simulation, { volumes: ['shop_orders', 'shop_uploads'] })
   const { plan } = await planned(topology, stage, productsForTrial(source))
   const describeNodes = (state: Simulation) => ({
     stacks: Object.values(getSwarms(state)).map(({ stacks }) => stacks),

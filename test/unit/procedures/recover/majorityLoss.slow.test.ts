@@ -9,7 +9,7 @@ import {
 } from '../../../../src/models/state/dtr.ts'
 import { clockFact } from '../../../../src/os/facts.ts'
 import { factKey, factQuery } from '../../../../src/plan/fact.ts'
-import type { BackupSet } from '../../../../src/products/backupSets/set.ts'
+import type { BackupSet } from '../../../../src/products/backupSets/backupSet.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
 import { getOsState } from '../../../../src/os/bareHost.ts'
 import { majorityLoss } from '../../../../src/procedures/recover/majorityLoss.ts'
@@ -101,11 +101,11 @@ describe('the registry has lost its majority', () => {
       const clock = { epochSeconds: hostUnixTime(simulation, 'd3'), answeredMs: simulation.clockMs }
       facts.set(factKey(factQuery(clockFact, 'd3')), clock)
       const begun = new Date(minuteMs + row.seconds * 1000).toISOString().replaceAll(/[-:]|\.000/g, '')
-      const set = {
+      const backupSet = {
         set: `${begun}-7f72`,
         dtr: { host: 'd1', replicaId: idOn(simulation, 'd1') },
       } as BackupSet
-      expect(findReplicasOlderThanBackup(cluster.topology, facts, set).map(({ host }) => host)).toEqual(
+      expect(findReplicasOlderThanBackup(cluster.topology, facts, backupSet).map(({ host }) => host)).toEqual(
         row.older,
       )
     },

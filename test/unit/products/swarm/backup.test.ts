@@ -9,7 +9,7 @@ import { example } from '../../../simulation/sweep/examples.ts'
 import { backedUp, creating, planned, restoring, SET, wiped } from '../../procedures/backup/onTwin.ts'
 import { plainSwarm } from './topology.ts'
 
-it('keeps a swarm without UCP in a set of two parts, and brings it back on bare hosts', async () => {
+it('keeps a swarm without UCP in a backup set of two parts, and brings it back on bare hosts', async () => {
   const { topology: whole } = await checkPlaybook('playbooks/swarm-ha.yml')
   if (!whole) throw new Error('swarm-ha is no good playbook')
   const topology = backedUp(whole)
@@ -72,8 +72,8 @@ it.each(['reconnects', 'is lost'])('a backup on the only manager is done once a 
   expect(made.simulation.clockMs >= readyMs).toBe(fate === 'reconnects')
 })
 
-it('restores no set of a swarm with UCP into one without', () => {
-  const set = {
+it('restores no backup set of a swarm with UCP into one without', () => {
+  const backupSet = {
     format: 'runbook.backup/1',
     set: SET,
     cluster: 'platform',
@@ -82,7 +82,7 @@ it('restores no set of a swarm with UCP into one without', () => {
     swarm: { host: 'm1', address: '10.0.0.11', clusterId: '' },
     ucp: { encrypted: false },
   } as const
-  expect(checkSwarmRestore(plainSwarm(), set, new Map()).map(({ message }) => message)).toEqual([
+  expect(checkSwarmRestore(plainSwarm(), backupSet, new Map()).map(({ message }) => message)).toEqual([
     `set ${SET} is of a swarm with UCP, and the playbook declares one without it`,
   ])
 })

@@ -107,7 +107,7 @@ esac`
     expect(await checkRoom(['db', '400'], ['other', '300'])).toBe('')
   })
 
-  it('is that of the live volume, if a set does not say', async () => {
+  it('is that of the live volume, if a backup set does not say', async () => {
     mountDisks(1026)
     writeFileSync(live('table'), Buffer.alloc(3e6, 1))
     expect(await checkRoom(['db', ''])).toContain('the restore needs 3 MB on /volumes')

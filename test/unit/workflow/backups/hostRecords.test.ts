@@ -15,7 +15,7 @@ import { captureIo } from '../../../e2e/cli/captureIo.ts'
 import { example } from '../../products/dtr/onTwin.ts'
 
 const playbook = { topology: example('swarm-ha'), folder: tmpdir() } as ValidPlaybook
-const [a, b] = ['a', 'b'].map(set => ({ set, complete: true, verified: true }))
+const [a, b] = ['a', 'b'].map(backupSet => ({ set: backupSet, complete: true, verified: true }))
 
 /** Returns the records that are written. Only the last manager's records can be read. */
 async function listWritten(records: readonly unknown[], note: (io: Io) => Promise<void>) {
@@ -71,7 +71,7 @@ it.each([
   ['a-2/db.tar', [{ ...a, marks: [markOf('files.tar')] }]],
   ['a/db.tar', []],
   ['b/other.tar', []],
-])('a restore of %s clears only the mark of that file in another set', async (path, written) => {
+])('a restore of %s clears only the mark of that file in another backup set', async (path, written) => {
   expect(await listWritten([marked], io => clearLossMarksOfRestoredFiles(playbook, [path], io))).toEqual(
     written,
   )

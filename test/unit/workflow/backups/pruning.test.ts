@@ -6,7 +6,7 @@ import { recordFileName } from '../../../../src/run/store.ts'
 import { concludeBackup } from '../../../../src/workflow/backups/afterBackup.ts'
 import { captureIo } from '../../../e2e/cli/captureIo.ts'
 
-/** How a set differs from a complete one of this cluster. */
+/** How a backup set differs from a complete one of this cluster. */
 interface Flaws {
   /** Members of its set.json. */
   readonly set?: object
@@ -21,7 +21,11 @@ const sha256 = 'a'.repeat(64)
 const swarm = { host: 'm1', address: '192.0.2.1', clusterId: 'ours' }
 const BROKEN = 'broken team/app:1 - layer 404\nend'
 
-function writeSet(folder: string, day: number, { set, missingFile, tags = 'ok team/app:1 -\nend' }: Flaws) {
+function writeSet(
+  folder: string,
+  day: number,
+  { set: backupSet, missingFile, tags = 'ok team/app:1 -\nend' }: Flaws,
+) {
   const record = { format: 'runbook.kept/1', bytes: 1, sha256, keptAt: `2026-01-0${day}T00:00:00Z` }
   const own = { format: 'runbook.backup/1', set: '', cluster: 'shop', parts: ['swarm'], inventory: true }
   const files = {
@@ -30,7 +34,7 @@ function writeSet(folder: string, day: number, { set, missingFile, tags = 'ok te
       versions: { engine: '', ucp: '', dtr: '' },
       swarm,
       ucp: { encrypted: false },
-      ...set,
+      ...backupSet,
     }),
     [recordFileName('set.json')]: JSON.stringify(record),
     [recordFileName('swarm.tar')]: JSON.stringify(record),
@@ -42,8 +46,8 @@ function writeSet(folder: string, day: number, { set, missingFile, tags = 'ok te
     if (name !== missingFile) writeFileSync(join(folder, name), text)
 }
 
-/** Concludes the backup that made the last of these sets. Returns the numbers of those that are left, counted from 1. */
-async function listKept(keep: number | undefined, sets: readonly Flaws[]): Promise<string> {
+/** Concludes the backup that made the last of these backup sets. Returns the numbers of those that are left, counted from 1. */
+async function listKept(keep: number | undefined, backupSets: readonly Flaws[]): Promise<string> {
   const folder = mkdtempSync(join(tmpdir(), 'runbook-pruning-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
   const playbook = {
@@ -55,10 +59,10 @@ async function listKept(keep: number | undefined, sets: readonly Flaws[]): Promi
     backup: { to: { directory: 'backups' }, keep },
   }
   writeFileSync(join(folder, 'shop.yml'), JSON.stringify(playbook))
-  for (const [i, flaws] of sets.entries())
+  for (const [i, flaws] of backupSets.entries())
     writeSet(join(folder, `backups/${i + 1}${flaws.suffix ?? ''}`), i + 1, flaws)
   const simulation = { connect: () => expect.fail('pruning asks no host'), onPlan: () => undefined }
-  await concludeBackup('shop.yml', String(sets.length), captureIo(folder, { simulation }).io)
+  await concludeBackup('shop.yml', String(backupSets.length), captureIo(folder, { simulation }).io)
   return readdirSync(join(folder, 'backups')).join(' ')
 }
 
@@ -70,7 +74,7 @@ const foreign: readonly (readonly [string, Flaws])[] = [
   ['without its set.json', { missingFile: 'set.json' }],
 ]
 
-it('deletes the sets beyond `keep`, also incomplete ones, and none without `keep`', async () => {
+it('deletes the backup sets beyond `keep`, also incomplete ones, and none without `keep`', async () => {
   expect(await listKept(2, [incomplete, good, good, good])).toBe('3 4')
   expect(await listKept(3, [incomplete, good, good])).toBe('1 2 3')
   expect(await listKept(undefined, [good, good, good])).toBe('1 2 3')
@@ -81,11 +85,11 @@ it.each<readonly [string, Flaws]>([
   ['that lacks an archive', { missingFile: recordFileName('swarm.tar') }],
   ['that is marked', { tags: BROKEN }],
   ...foreign,
-])('does not count towards `keep` a set %s', async (_, flawed) => {
+])('does not count towards `keep` a backup set %s', async (_, flawed) => {
   expect(await listKept(2, [good, good, flawed, good])).toBe('2 3 4')
 })
 
-it.each(foreign)('never deletes a set %s', async (_, flawed) => {
+it.each(foreign)('never deletes a backup set %s', async (_, flawed) => {
   expect(await listKept(1, [flawed, good, good])).toBe('1 3')
 })
 
@@ -93,27 +97,27 @@ it.each<readonly [string, Flaws]>([
   ['is marked', { tags: BROKEN }],
   ['has a tag that could not be checked', { tags: 'broken team/app:1 - manifest 000\nend' }],
   ['has no list of tags, as the registry did not answer', { tags: 'unlisted 000' }],
-])('deletes nothing if the new set %s', async (_, flawed) => {
+])('deletes nothing if the new backup set %s', async (_, flawed) => {
   expect(await listKept(1, [good, good, flawed])).toBe('1 2 3')
 })
 
-it('neither deletes nor counts a set that was renamed to several words', async () => {
+it('neither deletes nor counts a backup set that was renamed to several words', async () => {
   const renamed = { suffix: ' (keep!)' }
   expect(await listKept(2, [renamed, good, good, renamed, good])).toBe('1 (keep!) 3 4 (keep!) 5')
 })
 
-it('deletes nothing if the sets do not say which cluster they are of', async () => {
+it('deletes nothing if the backup sets do not say which cluster they are of', async () => {
   const anonymous = { set: { swarm: { ...swarm, clusterId: '' } } }
   expect(await listKept(1, [anonymous, anonymous])).toBe('1 2')
 })
 
-it.each(['externalUrl', 'storage'])('never deletes a set of a registry with another %s', async key => {
+it.each(['externalUrl', 'storage'])('never deletes a backup set of a registry with another %s', async key => {
   const registry = { host: 'r1', externalUrl: 'https://a.example.com', storage: '/srv/a', version: '2.8' }
   const ours = { swarm: { host: '', address: '', clusterId: '' }, registry }
   const theirs = { ...ours, registry: { ...registry, [key]: 'other' } }
   expect(await listKept(1, [{ set: theirs }, { set: ours }, { set: ours }])).toBe('1 3')
 })
 
-it('deletes older sets if the registry only denies the list of its tags', async () => {
+it('deletes older backup sets if the registry only denies the list of its tags', async () => {
   expect(await listKept(1, [good, { tags: 'unlisted 401' }])).toBe('2')
 })

@@ -31,7 +31,7 @@ async function openSite(name: string, playbook = '') {
     expect(code, text).toBe(0)
     return text
   }
-  const backUp = (set: string) => succeed(`backup create --yes --set ${set}`)
+  const backUp = (backupName: string) => succeed(`backup create --yes --set ${backupName}`)
   const edit = (before: string, after: string) =>
     writeFileSync(pathOf(`${name}.yml`), readFileSync(pathOf(`${name}.yml`), 'utf8').replace(before, after))
   return { ...site, pathOf, run, succeed, backUp, edit }
@@ -54,7 +54,7 @@ async function openKv() {
   return { ...site, keys }
 }
 
-describe('a marked set', () => {
+describe('a marked backup set', () => {
   it('is in the verdict, the check and the metrics, even without the store, until each part is restored', async () => {
     const { run, succeed, backUp, empty, pathOf } = await openShop()
     empty('w1', 'shop_orders')
@@ -102,7 +102,7 @@ describe('a marked set', () => {
   })
 })
 
-describe('a damaged set', () => {
+describe('a damaged backup set', () => {
   const ORDERS = 'backups/second/volume-shop_orders.dump'
 
   it.each([
@@ -156,7 +156,7 @@ describe('a damaged set', () => {
     expect(await run('apply --yes')).toMatchObject({ code: 12 })
   })
 
-  it('in a store that takes no note is refused with the name of the older set, which restores', async () => {
+  it('in a store that takes no note is refused with the name of the older backup set, which restores', async () => {
     const { run, succeed, backUp, pathOf, reinstall } = await openKv()
     await backUp('second')
     rmSync(pathOf('backups/second/service-kv.dump'))

@@ -1,8 +1,8 @@
 import { text as readText } from 'node:stream/consumers'
-import { listBackupSummaries, type SetSummary } from '../../adapters/stores/sets.ts'
+import { listBackupSummaries, type BackupSummary } from '../../adapters/stores/backupSets.ts'
 import { isAccepted } from '../../compile/accept.ts'
 import { acceptsLostImages, isProvedWhole } from '../../diagnosis/imageLoss.ts'
-import { areOfSameRegistry, listMarks } from '../../diagnosis/soundSets.ts'
+import { areOfSameRegistry, listMarks } from '../../diagnosis/soundBackups.ts'
 import { DATA_LOST } from '../../findings/volumes.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { listHoldings } from '../../procedures/catalog/offers.ts'
@@ -12,7 +12,7 @@ import {
   type Assessment,
   hasKeptTags,
 } from '../../products/backupSets/assessment.ts'
-import { INVENTORY_FILE } from '../../products/backupSets/set.ts'
+import { INVENTORY_FILE } from '../../products/backupSets/backupSet.ts'
 import {
   compareInventories,
   type Inventory,
@@ -25,16 +25,16 @@ import { ignoreStoreError, type Store, StoreError, streamText } from '../../run/
 /** Reads the tags of a backup set. Returns undefined for a set that has no inventory. @throws StoreError */
 export async function readInventory(
   store: Store,
-  { name, set }: Pick<SetSummary, 'name' | 'set'>,
+  { name, set: backupSet }: Pick<BackupSummary, 'name' | 'set'>,
 ): Promise<Inventory | Unlisted | undefined> {
-  if (set?.inventory !== true) return undefined
+  if (backupSet?.inventory !== true) return undefined
   const inventory = parseInventory(await readText(store.get(`${name}/${INVENTORY_FILE}`)))
   if (inventory !== undefined) return inventory
   throw new StoreError(`${name}/${INVENTORY_FILE} is corrupt`, 'make a new backup')
 }
 
-/** A set that was assessed just now, with the names of some of its lost tags. */
-export interface AssessedSet extends SetSummary {
+/** A backup set that was assessed just now, with the names of some of its lost tags. */
+export interface AssessedBackup extends BackupSummary {
   readonly isNewlyAssessed?: true
   readonly examples?: string
   /** True if the mark is for an application's data, and the images show no loss. */
@@ -42,40 +42,41 @@ export interface AssessedSet extends SetSummary {
 }
 
 /**
- * Lists the sets of a store, newest first. Assesses the cluster's complete sets that have no assessment yet, such as those of
+ * Lists the backup sets of a store, newest first. Assesses the cluster's complete sets that have no assessment yet, such as those of
  * a drill or of a controller that died. Writes nothing.
  * @param isLossOpen true if the hosts have a note of a loss. It marks the newest set, unless that has all images again.
  */
-export async function listAssessedSets(
+export async function listAssessedBackups(
   store: Store,
   topology: Topology,
   isLossOpen = false,
-): Promise<readonly AssessedSet[]> {
-  const sets: AssessedSet[] = []
+): Promise<readonly AssessedBackup[]> {
+  const backupSets: AssessedBackup[] = []
   const summaries = await listBackupSummaries(store)
-  const newest = summaries.find(({ set }) => set?.cluster === topology.name)
+  const newest = summaries.find(({ set: backupSet }) => backupSet?.cluster === topology.name)
   for (const summary of summaries.toReversed()) {
-    const { set, missing, assessment } = summary
-    const needsAssessment = set?.cluster === topology.name && missing.length === 0 && assessment === undefined
-    // A set whose inventory cannot be read stays unassessed. `backup verify` and `restore` say what is wrong with it.
+    const { set: backupSet, missing, assessment } = summary
+    const needsAssessment =
+      backupSet?.cluster === topology.name && missing.length === 0 && assessment === undefined
+    // A backup set whose inventory cannot be read stays unassessed. `backup verify` and `restore` say what is wrong with it.
     const assessed = needsAssessment
-      ? await assessSet(store, summary, sets, topology, isLossOpen && summary === newest).catch(
+      ? await assessBackup(store, summary, backupSets, topology, isLossOpen && summary === newest).catch(
           ignoreStoreError,
         )
       : undefined
-    sets.unshift(needsAssessment ? markLostData(assessed ?? summary, sets, topology) : summary)
+    backupSets.unshift(needsAssessment ? markLostData(assessed ?? summary, backupSets, topology) : summary)
   }
-  return sets
+  return backupSets
 }
 
 function markLostData(
-  summary: AssessedSet,
-  olderSets: readonly SetSummary[],
+  summary: AssessedBackup,
+  olderBackups: readonly BackupSummary[],
   topology: Topology,
-): AssessedSet {
+): AssessedBackup {
   const { data, assessment } = summary
   const declaredParts = listHoldings(topology).flatMap(({ name, isDataPart }) => (isDataPart ? name : []))
-  const found = listMarks(summary, olderSets, declaredParts)
+  const found = listMarks(summary, olderBackups, declaredParts)
   if (data.length === 0 && found.length === 0) return summary
   const marks = isAccepted(topology, DATA_LOST) ? [] : found
   const isMarkedForData = assessment?.marked === undefined && marks.length > 0
@@ -88,32 +89,36 @@ function markLostData(
   }
 }
 
-async function assessSet(
+async function assessBackup(
   store: Store,
-  summary: SetSummary,
-  olderSets: readonly SetSummary[],
+  summary: BackupSummary,
+  olderBackups: readonly BackupSummary[],
   topology: Topology,
   followsLoss: boolean,
-): Promise<AssessedSet | undefined> {
+): Promise<AssessedBackup | undefined> {
   const inventory = await readInventory(store, summary)
   if (inventory === undefined && !followsLoss) return undefined
-  const lastSoundSet = olderSets.find(
+  const lastSoundBackup = olderBackups.find(
     older => hasSoundInventory(older) && areOfSameRegistry(older.set, summary.set),
   )
-  const lastInventory = lastSoundSet && (await readInventory(store, lastSoundSet).catch(ignoreStoreError))
-  const earlierSet =
-    lastSoundSet && lastInventory?.tags ? { name: lastSoundSet.name, inventory: lastInventory } : undefined
-  const { assessment, examples } = assessInventory(inventory, earlierSet)
+  const lastInventory =
+    lastSoundBackup && (await readInventory(store, lastSoundBackup).catch(ignoreStoreError))
+  const earlierBackup =
+    lastSoundBackup && lastInventory?.tags
+      ? { name: lastSoundBackup.name, inventory: lastInventory }
+      : undefined
+  const { assessment, examples } = assessInventory(inventory, earlierBackup)
   const { marked: _, ...unmarked } = assessment
-  const expectedTags = earlierSet ? listPullableTags(earlierSet.inventory) : []
+  const expectedTags = earlierBackup ? listPullableTags(earlierBackup.inventory) : []
   const isComparable =
-    inventory?.tags !== undefined && (earlierSet !== undefined || lastSoundSet === undefined)
+    inventory?.tags !== undefined && (earlierBackup !== undefined || lastSoundBackup === undefined)
   const lacksProof =
     followsLoss &&
     !(isComparable && isProvedWhole(topology, compareInventories(expectedTags, inventory.tags), expectedTags))
   const lossMark = lacksProof && { marked: 'it was made after a loss of images' }
   const showsLoss = lacksProof || assessment.marked !== undefined
-  const keepsTags = showsLoss && inventory?.tags && earlierSet && hasKeptTags(inventory, earlierSet.inventory)
+  const keepsTags =
+    showsLoss && inventory?.tags && earlierBackup && hasKeptTags(inventory, earlierBackup.inventory)
   return {
     ...summary,
     assessment: acceptsLostImages(topology)
@@ -124,8 +129,8 @@ async function assessSet(
   }
 }
 
-/** True for a complete set whose tags are known, and that shows no loss. */
-export function hasSoundInventory({ missing, assessment }: SetSummary): boolean {
+/** True for a complete backup set whose tags are known, and that shows no loss. */
+export function hasSoundInventory({ missing, assessment }: BackupSummary): boolean {
   return missing.length === 0 && assessment?.tags !== undefined && assessment.marked === undefined
 }
 

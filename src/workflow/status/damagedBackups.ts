@@ -1,14 +1,14 @@
 import { openStore } from '../../adapters/stores/open.ts'
-import { readDamage } from '../../adapters/stores/sets.ts'
-import { listVerifiedSets, withDamagedSet } from '../../diagnosis/backupFreshness.ts'
+import { readDamage } from '../../adapters/stores/backupSets.ts'
+import { listVerifiedBackups, withDamagedBackup } from '../../diagnosis/backupFreshness.ts'
 import { Unreachable } from '../../hosts/session.ts'
 import type { Facts } from '../../plan/fact.ts'
 import type { Connection } from '../survey/hostSessions.ts'
 import type { ValidPlaybook } from '../survey/load.ts'
 import type { Survey } from '../survey/survey.ts'
 
-/** Asks a folder of sets whether the newest have failed a check. A bucket is not asked: the hosts' records have its damage. */
-export async function addDamageOfSets(
+/** Asks a folder of backup sets whether the newest have failed a check. A bucket is not asked: the hosts' records have its damage. */
+export async function addDamageOfBackups(
   { topology, folder }: ValidPlaybook,
   { facts, unreachable }: Pick<Survey, 'facts' | 'unreachable'>,
   { world, sessions }: Connection,
@@ -19,10 +19,10 @@ export async function addDamageOfSets(
   const store = openStore(address, { folder, secret, sessions, reportBadFile })
   let corrected = facts
   try {
-    for (const set of listVerifiedSets(topology, facts)) {
-      const [problem] = Object.values(await readDamage(store, set))
+    for (const backupName of listVerifiedBackups(topology, facts)) {
+      const [problem] = Object.values(await readDamage(store, backupName))
       if (problem === undefined) break
-      corrected = withDamagedSet(topology, corrected, set, problem)
+      corrected = withDamagedBackup(topology, corrected, backupName, problem)
     }
   } catch (error) {
     if (!(error instanceof Unreachable)) throw error

@@ -1,17 +1,17 @@
 import { expect, it } from 'vitest'
 import { chooseWaysBack, type MissingData } from '../../../src/diagnosis/holdings.ts'
 import {
-  chooseSetWithData,
-  chooseSetWithNewestTags,
-  type ListedSet,
-  listLastProvedSets,
+  chooseBackupWithData,
+  chooseBackupWithNewestTags,
+  type ListedBackup,
+  listLastProvedBackups,
   listMarks,
-} from '../../../src/diagnosis/soundSets.ts'
+} from '../../../src/diagnosis/soundBackups.ts'
 import type { Assessment } from '../../../src/products/backupSets/assessment.ts'
-import type { BackupSet, StoredDataPart } from '../../../src/products/backupSets/set.ts'
+import type { BackupSet, StoredDataPart } from '../../../src/products/backupSets/backupSet.ts'
 import { example } from '../products/dtr/onTwin.ts'
 
-type Sets = readonly Partial<ListedSet>[]
+type Sets = readonly Partial<ListedBackup>[]
 
 const topology = example('volumes')
 const swarm = { host: 'm1', address: '198.51.100.11', clusterId: 'ours' }
@@ -26,9 +26,9 @@ const failed = tried({ failure: 'corrupt' })
 const incomplete = { missing: ['SHA256SUMS'] }
 const ofOtherSwarm = manifest({ swarm: { ...swarm, clusterId: 'theirs' } })
 const withoutDb = { data: [copy('web')] }
-const sound: ListedSet = { name: '', ...manifest(), ...withDb({}), missing: [], damage: {}, trials: {} }
-const list = (sets: Sets) =>
-  sets.map((changes, i) => ({ ...sound, name: i === 0 ? 'new' : 'old', ...changes }))
+const sound: ListedBackup = { name: '', ...manifest(), ...withDb({}), missing: [], damage: {}, trials: {} }
+const list = (backupSets: Sets) =>
+  backupSets.map((changes, i) => ({ ...sound, name: i === 0 ? 'new' : 'old', ...changes }))
 
 it.each<[string, string, Sets]>([
   ['is incomplete', 'old', [incomplete, {}]],
@@ -46,9 +46,9 @@ it.each<[string, string, Sets]>([
   ['has failed the trial of another', 'new', [tried({ failure: 'corrupt' }, 'web'), {}]],
   ['is marked, and the old one damaged', 'old', [markedFor('db'), damaged('db')]],
   ['is damaged, and the old one has failed its trial', 'old', [damaged('db'), failed]],
-])('if the new set %s, a volume comes from the %s one', (_, name, sets) => {
+])('if the new backup set %s, a volume comes from the %s one', (_, name, backupSets) => {
   const wanted = { parts: ['db'], isAlone: true, swarmIds: ['ours'] }
-  expect(chooseSetWithData(topology, list(sets), wanted)?.name).toBe(name)
+  expect(chooseBackupWithData(topology, list(backupSets), wanted)?.name).toBe(name)
 })
 
 it.each<[string, Sets]>([
@@ -56,22 +56,22 @@ it.each<[string, Sets]>([
   ['a mark for one of its parts', [markedFor('web'), {}]],
   ['a mark and only one of its parts', [{ ...marked(), ...withoutDb }, {}]],
   ['the address of another manager', [manifest({ swarm: { host: 'm1', address: '198.51.100.99' } }), {}]],
-])('a whole restore passes over a set with %s', (_, sets) => {
-  expect(chooseSetWithData(topology, list(sets), { parts: ['db', 'web'] })?.name).toBe('old')
+])('a whole restore passes over a backup set with %s', (_, backupSets) => {
+  expect(chooseBackupWithData(topology, list(backupSets), { parts: ['db', 'web'] })?.name).toBe('old')
 })
 
-it.each<[Partial<ListedSet>, string]>([
+it.each<[Partial<ListedBackup>, string]>([
   [damaged('web'), 'new'],
   [markedFor('web'), 'new'],
   [damaged('db'), 'old'],
   [markedFor('db'), 'old'],
   [tried({ warning: 'has less' }), 'old'],
   [tried({}, 'web'), 'old'],
-])('if the new set has %j, pruning spares the %s one as the last that passed', (changes, name) => {
-  expect(listLastProvedSets(list([{ ...tried(), ...changes }, tried()]), ['db'])).toMatchObject([{ name }])
+])('if the new backup set has %j, pruning spares the %s one as the last that passed', (changes, name) => {
+  expect(listLastProvedBackups(list([{ ...tried(), ...changes }, tried()]), ['db'])).toMatchObject([{ name }])
 })
 
-it.each<[string, string, Partial<ListedSet>]>([
+it.each<[string, string, Partial<ListedBackup>]>([
   ['nothing else', 'new', {}],
   ['tags', 'old', marked()],
   ['a volume', 'old', markedFor('db', { keepsTags: true })],
@@ -81,10 +81,10 @@ it.each<[string, string, Partial<ListedSet>]>([
   ['DTR', 'old', manifest({ dtr: undefined })],
   ['has a snapshot', 'old', manifest({ images: { kind: 'snapshot' } })],
   ['is of another swarm', 'old', ofOtherSwarm],
-])('if the new set lacks layers and %s, DTR comes from the %s one', (_, name, changes) => {
+])('if the new backup set lacks layers and %s, DTR comes from the %s one', (_, name, changes) => {
   const best = { ...sound, name: 'old' }
   const later = { ...sound, name: 'new', ...marked({ keepsTags: true }), ...changes }
-  expect(chooseSetWithNewestTags([later, best, { ...later, name: 'oldest' }], best).name).toBe(name)
+  expect(chooseBackupWithNewestTags([later, best, { ...later, name: 'oldest' }], best).name).toBe(name)
 })
 
 const shrunk = withDb({ count: 9 })
@@ -103,8 +103,8 @@ it.each<[string, boolean, Sets]>([
   ['is doubted in the first set', true, [withDb({ doubt: 'new' })]],
   ['stays absent after its mark', true, [withoutDb, { ...withoutDb, ...markedFor('db') }, {}]],
   ['stays absent after an accepted loss', false, [withoutDb, withoutDb, {}]],
-])('a volume that %s is marked: %s', (_, isMarked, sets) => {
-  const [created = sound, ...older] = list(sets)
+])('a volume that %s is marked: %s', (_, isMarked, backupSets) => {
+  const [created = sound, ...older] = list(backupSets)
   expect(listMarks(created, older, ['db', 'web']).map(({ part }) => part)).toEqual(isMarked ? ['db'] : [])
 })
 
@@ -127,8 +127,8 @@ it.each<[string, MissingData[], Sets, string[], string[]?]>([
     [withDb({ count: 0 }), {}],
     ['all from old'],
   ],
-])('chooses the restore for %s', (_, missing, sets, restores, silent = []) => {
-  const ways = chooseWaysBack({ topology, facts: new Map(), lost: silent }, missing, list(sets))
+])('chooses the restore for %s', (_, missing, backupSets, restores, silent = []) => {
+  const ways = chooseWaysBack({ topology, facts: new Map(), lost: silent }, missing, list(backupSets))
   expect(ways.map(({ volumes, source }) => `${volumes?.join() ?? 'all'} from ${source.name}`)).toEqual(
     restores,
   )

@@ -6,7 +6,7 @@ import type { BackupSpec, StorageSpec } from '../../playbook/topology.ts'
 /** The parts of a backup set, in the order in which they are created. */
 export type PartName = 'papers' | 'swarm' | 'ucp' | 'dtr' | 'images'
 
-/** A file of a set with the data of an application, such as a volume. */
+/** A file of a backup set with the data of an application, such as a volume. */
 export interface DataPart {
   /** The name of its `Holding`, such as 'volume shop_orders'. */
   readonly name: string
@@ -20,7 +20,7 @@ export interface DataPart {
   readonly unit: string
   /** The time at which the data was created on that host. It tells this copy from a later one with the same name. */
   readonly born?: number
-  /** The reason why this may not be the data of earlier sets, as after a loss. A set with such a part is marked. */
+  /** The reason why this may not be the data of earlier backup sets, as after a loss. A set with such a part is marked. */
   readonly doubt?: string
 }
 
@@ -41,7 +41,7 @@ export interface BackupSet {
     readonly clusterId: string
     /** The playbook's managers that the swarm had gone on without. Their state is older than this backup. */
     readonly withoutManagers?: readonly string[]
-    /** The later set from which a restore takes the swarm. It is never stored. */
+    /** The later backup set from which a restore takes the swarm. It is never stored. */
     readonly laterSet?: string
   }
   /** Whether UCP encrypted its backup archive with a passphrase. */
@@ -59,12 +59,12 @@ export interface BackupSet {
     readonly storage: string
     readonly version: string
   }
-  /** True if the set has a list of the registry's tags. */
+  /** True if the backup set has a list of the registry's tags. */
   readonly inventory?: true
   /** How the images are backed up; absent without a registry or without `backup.images`. A snapshot's commands are never run from here. */
   readonly images?: NonNullable<BackupSpec['images']>
   readonly data?: readonly DataPart[]
-  /** The addresses of the services' members, in a set with neither swarm nor registry. */
+  /** The addresses of the services' members, in a backup set with neither swarm nor registry. */
   readonly addresses?: readonly string[]
   /** The images that the stacks ran with, by service. */
   readonly services?: { readonly [service: string]: string }
@@ -75,11 +75,11 @@ export interface StoredDataPart extends DataPart {
   readonly sha256: string
   readonly bytes: number
   readonly count: number
-  /** The room that the data took on its host. Older sets lack it. */
+  /** The room that the data took on its host. Older backup sets lack it. */
   readonly megabytes?: number
   /** The codes of the warnings of its copy or dump. */
   readonly warnings?: readonly string[]
-  /** The set that has the file, if a restore takes it from a later one than the rest. */
+  /** The backup set that has the file, if a restore takes it from a later one than the rest. */
   readonly laterSet?: string
 }
 
@@ -94,8 +94,8 @@ export function nameStorage(storage: StorageSpec): string {
   return storage.kind === 'nfs' ? storage.url : storage.kind === 'path' ? storage.path : storage.kind
 }
 
-export function substituteSetName(command: readonly string[], setName: string): readonly string[] {
-  return command.map(arg => arg.replaceAll('{set}', setName))
+export function substituteBackupName(command: readonly string[], backupName: string): readonly string[] {
+  return command.map(arg => arg.replaceAll('{set}', backupName))
 }
 
 export function archiveFileName(part: PartName): string {
@@ -108,16 +108,16 @@ export function archiveFileName(part: PartName): string {
  */
 export function expectedArchiveContents(
   part: PartName,
-  set: Pick<BackupSet, 'versions'> & Partial<Pick<BackupSet, 'parts' | 'registry'>>,
+  backupSet: Pick<BackupSet, 'versions'> & Partial<Pick<BackupSet, 'parts' | 'registry'>>,
   passphrase?: { readonly secret: string },
 ): ArchiveCriteria {
   switch (part) {
     case 'papers': {
-      if (set.parts?.includes('swarm') === false)
+      if (backupSet.parts?.includes('swarm') === false)
         return { form: 'tar', entries: ['^playbook\\.yml$'], atLeast: 1 }
       const entries = ['^playbook\\.yml$', '^swarm-ca\\.pem$']
       // Expect UCP's CA certificate in the archive only if the backup includes UCP.
-      return set.parts?.includes('ucp') === false
+      return backupSet.parts?.includes('ucp') === false
         ? { form: 'tar', entries, atLeast: 2 }
         : { form: 'tar', entries: [...entries, '^ucp-ca\\.pem$'], atLeast: 3 }
     }
@@ -128,7 +128,7 @@ export function expectedArchiveContents(
         atLeast: 4,
       }
     case 'ucp': {
-      const isOld = /^3\.[01]\./.test(set.versions.ucp)
+      const isOld = /^3\.[01]\./.test(backupSet.versions.ucp)
       const keys = isOld
         ? ['^ucp-node-certs/key\\.pem$']
         : [
@@ -140,28 +140,29 @@ export function expectedArchiveContents(
       return passphrase === undefined ? proof : { ...proof, passphrase }
     }
     case 'dtr': {
-      const version = set.versions.dtr === '' ? '[0-9.]+' : set.versions.dtr.replaceAll('.', '\\.')
+      const version =
+        backupSet.versions.dtr === '' ? '[0-9.]+' : backupSet.versions.dtr.replaceAll('.', '\\.')
       return { form: 'tar', entries: [`^dtr-backup-v${version}(-[a-z]+)?/rethink/properties/0$`], atLeast: 1 }
     }
     case 'images':
-      return set.registry
+      return backupSet.registry
         ? { form: 'images', entries: [], atLeast: 1 }
         : { form: 'tar', entries: [], atLeast: 0 }
   }
 }
 
-/** Lists the files of a set, each with what it must contain to pass verification. */
-export function listSetFiles(
-  set: BackupSet,
+/** Lists the files of a backup set, each with what it must contain to pass verification. */
+export function listBackupFiles(
+  backupSet: BackupSet,
   passphrase?: { readonly secret: string },
 ): readonly { readonly file: string; readonly proof: ArchiveCriteria }[] {
-  const archives = set.parts.map(part => ({
+  const archives = backupSet.parts.map(part => ({
     file: archiveFileName(part),
-    proof: expectedArchiveContents(part, set, passphrase),
+    proof: expectedArchiveContents(part, backupSet, passphrase),
   }))
-  const dataFiles = set.data?.map(({ file }) => ({ file, proof: anyBytes })) ?? []
-  const files = [{ file: 'set.json', proof: expectedSetFields }, ...archives, ...dataFiles]
-  if (set.inventory) files.push({ file: INVENTORY_FILE, proof: expectedInventoryLines })
+  const dataFiles = backupSet.data?.map(({ file }) => ({ file, proof: anyBytes })) ?? []
+  const files = [{ file: 'set.json', proof: expectedManifestFields }, ...archives, ...dataFiles]
+  if (backupSet.inventory) files.push({ file: INVENTORY_FILE, proof: expectedInventoryLines })
   return files
 }
 
@@ -169,7 +170,7 @@ const anyBytes: ArchiveCriteria = { form: 'bytes', entries: [], atLeast: 0 }
 
 const expectedInventoryLines: ArchiveCriteria = { form: 'text', entries: ['^(end|unlisted.*)$'], atLeast: 2 }
 
-const expectedSetFields: ArchiveCriteria = {
+const expectedManifestFields: ArchiveCriteria = {
   form: 'json',
   entries: ['^format$', '^parts$', '^versions$', '^swarm$'],
   atLeast: 6,

@@ -1,4 +1,4 @@
-import type { ListedSet } from '../../diagnosis/soundSets.ts'
+import type { ListedBackup } from '../../diagnosis/soundBackups.ts'
 import { parseStored } from '../../plan/stored.ts'
 import {
   type Assessment,
@@ -6,7 +6,7 @@ import {
   type Damage,
   DAMAGE_FILE,
 } from '../../products/backupSets/assessment.ts'
-import { archiveFileName, type BackupSet, type PartName } from '../../products/backupSets/set.ts'
+import { archiveFileName, type BackupSet, type PartName } from '../../products/backupSets/backupSet.ts'
 import { type Trials, TRIALS_FILE } from '../../products/backupSets/trials.ts'
 import {
   ignoreStoreError,
@@ -24,50 +24,50 @@ interface SetPart {
 }
 
 /** Summary of a backup set, built from its metadata without reading the archives. */
-export interface SetSummary extends ListedSet {
+export interface BackupSummary extends ListedBackup {
   readonly parts: readonly SetPart[]
   readonly keptAt?: string
   readonly bytes: number
 }
 
-const SETS_READ_AT_ONCE = 16
+const BACKUPS_READ_AT_ONCE = 16
 
 /** Lists the backup sets in a store, newest first. Sorts by creation time, because a set can have any name. */
-export async function listBackupSummaries(store: Store): Promise<readonly SetSummary[]> {
+export async function listBackupSummaries(store: Store): Promise<readonly BackupSummary[]> {
   const names = (await store.folders()).toReversed()
   // The store has just answered, so its mount does not hang.
   const reader: TextReader = { text: name => store.text(name, true), reportBadFile: store.reportBadFile }
-  const summaries: SetSummary[] = []
-  await forEachConcurrently(names.entries(), SETS_READ_AT_ONCE, async ([i, name]) => {
+  const summaries: BackupSummary[] = []
+  await forEachConcurrently(names.entries(), BACKUPS_READ_AT_ONCE, async ([i, name]) => {
     summaries[i] = await readBackupSummary(reader, name)
   })
-  const getSavedAtMs = (summary: SetSummary): number => Date.parse(summary.keptAt ?? '') || 0
+  const getSavedAtMs = (summary: BackupSummary): number => Date.parse(summary.keptAt ?? '') || 0
   return summaries.sort((a, b) => getSavedAtMs(b) - getSavedAtMs(a))
 }
 
-export async function readBackupSummary(store: TextReader, name: string): Promise<SetSummary> {
+export async function readBackupSummary(store: TextReader, name: string): Promise<BackupSummary> {
   const text = await store.text(`${name}/set.json`)
   const { content, problem } = parseStored<BackupSet>('backupSet', text ?? '')
   // The backup's folder may have been renamed, so the folder name overrides the name in set.json.
-  const set = content && { ...content, set: name }
+  const backupSet = content && { ...content, set: name }
   const setRecord = await readRecord(store, `${name}/set.json`)
   const missing: string[] = []
   if (text === undefined) missing.push('its document set.json is not there')
   else if (problem !== undefined) missing.push(`its document set.json ${problem}`)
   const records = new Map<string, StoredRecord>()
   for (const file of [
-    ...(set?.parts ?? []).map(archiveFileName),
-    ...(set?.data ?? []).map(part => part.file),
+    ...(backupSet?.parts ?? []).map(archiveFileName),
+    ...(backupSet?.data ?? []).map(part => part.file),
   ]) {
     const record = await readRecord(store, `${name}/${file}`)
     if (record) records.set(file, record)
     else missing.push(`${file} was not kept whole`)
   }
-  const parts = (set?.parts ?? []).map((part): SetPart => {
+  const parts = (backupSet?.parts ?? []).map((part): SetPart => {
     const record = records.get(archiveFileName(part))
     return { part, ...(record && { record }) }
   })
-  const data = (set?.data ?? []).flatMap(part => {
+  const data = (backupSet?.data ?? []).flatMap(part => {
     const record = records.get(part.file)
     if (!record) return []
     const { sha256, bytes, count = bytes, megabytes, warnings } = record
@@ -79,13 +79,13 @@ export async function readBackupSummary(store: TextReader, name: string): Promis
   else if ([...records].some(([file, { sha256 }]) => listed.get(file) !== sha256))
     missing.push('it was never read back whole: SHA256SUMS names other files')
   const assessment =
-    set && (await readStoredFile<Assessment>(store, 'assessment', `${name}/${ASSESSMENT_FILE}`))
+    backupSet && (await readStoredFile<Assessment>(store, 'assessment', `${name}/${ASSESSMENT_FILE}`))
   return {
     name,
-    damage: set ? await readDamage(store, name) : {},
+    damage: backupSet ? await readDamage(store, name) : {},
     trials: data.length > 0 ? await readTrials(store, name) : {},
     ...(assessment && { assessment }),
-    ...(set && { set }),
+    ...(backupSet && { set: backupSet }),
     parts,
     data,
     ...(setRecord && { keptAt: setRecord.keptAt }),

@@ -1,0 +1,266 @@
+/** Decides which backup set has the newest sound copy of some data. `status`, the guards and `restore` all ask here. */
+import type { Topology } from '../playbook/topology.ts'
+import type { Assessment, Damage, Mark } from '../products/backupSets/assessment.ts'
+import {
+  archiveFileName,
+  type BackupSet,
+  nameStorage,
+  type StoredDataPart,
+} from '../products/backupSets/backupSet.ts'
+import { describeFailedTrial, isProof, type Trials } from '../products/backupSets/trials.ts'
+import { formatCount } from '../products/inventory/inventory.ts'
+
+/** A set as the store lists it. Lists of sets are sorted newest first. */
+export interface ListedBackup {
+  readonly name: string
+  /** Contents of set.json. Absent if that file is missing or invalid. */
+  readonly set?: BackupSet
+  readonly data: readonly StoredDataPart[]
+  /** Reasons why the backup set is incomplete. Empty for a complete backup. */
+  readonly missing: readonly string[]
+  /** Absent if the backup set was not assessed yet, or has neither an inventory nor data. */
+  readonly assessment?: Assessment
+  readonly damage: Damage
+  readonly trials: Trials
+}
+
+/** The volumes and services that a restore is after, by the names of their parts. */
+export interface WantedData {
+  readonly parts: readonly string[]
+  /** True if nothing else is restored, so that the backup set's other files may be damaged. */
+  readonly isAlone?: boolean
+  /** The ids of the swarms that run now. */
+  readonly swarmIds?: readonly string[]
+}
+
+export const isMarked = ({ assessment }: ListedBackup): boolean => assessment?.marked !== undefined
+
+const isMarkedFor = ({ assessment }: ListedBackup, parts: readonly string[]): boolean =>
+  assessment?.marks?.some(({ part }) => parts.includes(part)) === true
+
+/** Returns why one of these parts, by default of all, did not come back in its last trial. */
+export function explainFailedTrial(
+  { trials }: ListedBackup,
+  parts: readonly string[] = Object.keys(trials),
+): string | undefined {
+  for (const part of parts) {
+    const failure = trials[part]?.failure
+    if (failure !== undefined) return describeFailedTrial(part, failure)
+  }
+  return undefined
+}
+
+/** True unless one of these parts is marked, or has failed its trial. */
+const isTrustedFor = (backupSet: ListedBackup, parts: readonly string[]): boolean =>
+  !isMarkedFor(backupSet, parts) && explainFailedTrial(backupSet, parts) === undefined
+
+/** Returns what speaks against restoring the wanted data, by default everything, from a backup set. */
+export function explainFlaw(backupSet: ListedBackup, wanted?: WantedData): string | undefined {
+  return (
+    explainDamage(backupSet, wanted) ??
+    explainFailedTrial(backupSet, wanted?.parts) ??
+    backupSet.assessment?.marked
+  )
+}
+
+/** True for a complete backup set that is neither marked nor damaged, and has failed no trial. */
+export function isSoundBackup(backupSet: ListedBackup): boolean {
+  return backupSet.missing.length === 0 && explainFlaw(backupSet) === undefined
+}
+
+/** Lists for each part the newest backup set from which a trial has restored it, unless that copy is marked or damaged. */
+export function listLastProvedBackups<Backup extends ListedBackup>(
+  backupSets: readonly Backup[],
+  parts: readonly string[],
+): readonly Backup[] {
+  const hasProved = (backupSet: Backup, part: string): boolean =>
+    isProof(backupSet.trials[part]) &&
+    isTrustedFor(backupSet, [part]) &&
+    explainDamage(backupSet, { parts: [part], isAlone: true }) === undefined
+  return parts.flatMap(part => backupSets.find(backupSet => hasProved(backupSet, part)) ?? [])
+}
+
+export function isFileNeeded({ data }: ListedBackup, file: string, wanted?: WantedData): boolean {
+  if (!wanted?.isAlone || file === 'set.json') return true
+  return data.some(part => part.file === file && wanted.parts.includes(part.name))
+}
+
+/** Returns the problem that the last check has found in a file which the restore needs. */
+export function explainDamage(backupSet: ListedBackup, wanted?: WantedData): string | undefined {
+  const [, problem] =
+    Object.entries(backupSet.damage).find(([file]) => isFileNeeded(backupSet, file, wanted)) ?? []
+  return problem
+}
+
+/** Lists the complete backup sets with this cluster's name, in the order in which a restore prefers them. */
+export function listCompleteBackupsBestFirst<Backup extends ListedBackup>(
+  topology: Topology,
+  backupSets: readonly Backup[],
+  wanted?: WantedData,
+): readonly Backup[] {
+  const rank = (backupSet: Backup): number => {
+    const flawsWorstFirst = [
+      !isFromPlaybookHosts(topology, backupSet),
+      isMarkedFor(backupSet, wanted?.parts ?? []),
+      explainDamage(backupSet, wanted) !== undefined,
+      explainFailedTrial(backupSet, wanted?.parts) !== undefined,
+      isMarked(backupSet),
+    ]
+    return flawsWorstFirst.reduce((sum, hasFlaw) => sum * 2 + Number(hasFlaw), 0)
+  }
+  return backupSets
+    .filter(({ set: backupSet, missing }) => missing.length === 0 && backupSet?.cluster === topology.name)
+    .sort((a, b) => rank(a) - rank(b))
+}
+
+/**
+ * Returns the backup set from which to rebuild DTR: the best one, or a later one that lacks only layers. Layers can be added from an
+ * older set afterwards, whereas two databases cannot be merged. A snapshot would replace the storage with the damaged one.
+ */
+export function chooseBackupWithNewestTags<Backup extends ListedBackup>(
+  backupSets: readonly Backup[],
+  best: Backup,
+): Backup {
+  const lacksOnlyLayers = (later: Backup): boolean =>
+    later.assessment?.keepsTags === true &&
+    !later.assessment.marks?.length &&
+    later.missing.length === 0 &&
+    (explainDamage(later) ?? explainFailedTrial(later)) === undefined
+  const hasSameDtr = ({ set: backupSet }: Backup): boolean =>
+    backupSet?.dtr !== undefined &&
+    backupSet.images?.kind !== 'snapshot' &&
+    areOfSameRegistry(backupSet, best.set)
+  const laterBackups = backupSets.slice(0, backupSets.indexOf(best))
+  return laterBackups.find(later => hasSameDtr(later) && lacksOnlyLayers(later)) ?? best
+}
+
+/**
+ * Finds a later backup set of the same plain swarm that was passed over only for its volumes or services. It has the newer configs and
+ * secrets. Its manager must still be one, because a swarm comes back only at that address.
+ */
+export function findBackupWithNewerSwarm<Backup extends ListedBackup>(
+  { swarm, hosts }: Topology,
+  backupSets: readonly Backup[],
+  { set: name, swarm: { clusterId } }: BackupSet,
+): Backup | undefined {
+  const isManager = ({ host, address }: BackupSet['swarm']): boolean =>
+    swarm?.managers.includes(host) === true && hosts[host]?.address === address
+  const index = backupSets.findIndex(backupSet => backupSet.name === name)
+  const laterBackups = backupSets
+    .slice(0, Math.max(index, 0))
+    .filter(({ set: backupSet }) => backupSet?.swarm.clusterId === clusterId)
+  if (laterBackups.some(isSoundBackup)) return undefined
+  return laterBackups.find(({ set: backupSet, missing, damage }) => {
+    const isIntact = missing.length === 0 && SWARM_FILES.every(file => damage[file] === undefined)
+    return backupSet && isIntact && isManager(backupSet.swarm)
+  })
+}
+
+/** The files of a backup set from which its swarm is restored. The papers have the unlock key. */
+export const SWARM_FILES = ['set.json', archiveFileName('papers'), archiveFileName('swarm')]
+
+export function withSwarmOf(later: ListedBackup | undefined, backupSet: BackupSet): BackupSet {
+  if (!later?.set) return backupSet
+  return { ...backupSet, versions: later.set.versions, swarm: { ...later.set.swarm, laterSet: later.name } }
+}
+
+/**
+ * Returns the newest backup set that has the wanted data sound, even if it is marked for other data. If there is none, returns the
+ * best that has some of the data, which may be damaged.
+ */
+export function chooseBackupWithData<Backup extends ListedBackup>(
+  topology: Topology,
+  backupSets: readonly Backup[],
+  wanted: WantedData,
+): Backup | undefined {
+  const listCopies = ({ data }: Backup) =>
+    data.filter(({ name, doubt }) => wanted.parts.includes(name) && !doubt)
+  const completeBackups = listCompleteBackupsBestFirst(topology, backupSets, wanted)
+  const withCopies = completeBackups.filter(backupSet => listCopies(backupSet).length > 0)
+  const isOfRunningSwarm = ({ set: backupSet }: Backup): boolean =>
+    wanted.swarmIds?.includes(backupSet?.swarm.clusterId ?? '') === true
+  const best = withCopies.find(isOfRunningSwarm) ?? withCopies[0]
+  if (!best) return undefined
+  const swarmIds = [best.set?.swarm.clusterId, ...(wanted.swarmIds ?? [])]
+  const isOfSameCluster = (listed: Backup): boolean =>
+    listed.set?.swarm.clusterId
+      ? swarmIds.includes(listed.set.swarm.clusterId)
+      : isFromPlaybookHosts(topology, listed)
+  const hasAllSound = (backupSet: Backup): boolean =>
+    listCopies(backupSet).length === wanted.parts.length &&
+    explainDamage(backupSet, wanted) === undefined &&
+    isTrustedFor(backupSet, wanted.parts) &&
+    // The mark of an earlier release does not say which part it is about.
+    listCopies(backupSet).every(part => explainShrinking(part, [best]) === undefined)
+  return backupSets.find(
+    backupSet =>
+      backupSet === best ||
+      (completeBackups.includes(backupSet) && isOfSameCluster(backupSet) && hasAllSound(backupSet)),
+  )
+}
+
+/**
+ * Judges each volume and service of a new backup set by its last copy without a mark.
+ * @param declaredParts the parts that the playbook wants in each set
+ */
+export function listMarks(
+  { set: backupSet, data }: ListedBackup,
+  olderBackups: readonly ListedBackup[],
+  declaredParts: readonly string[],
+): readonly Mark[] {
+  // A new swarm, such as after a reset, begins with its own data. A restore keeps the swarm's id.
+  const isOfSameSwarm = (older: ListedBackup): boolean =>
+    older.set?.cluster === backupSet?.cluster && older.set?.swarm.clusterId === backupSet?.swarm.clusterId
+  const sameSwarmBackups = olderBackups.filter(older => isOfSameSwarm(older) && older.missing.length === 0)
+  const listBackupsWithoutMarkFor = (part: string) =>
+    sameSwarmBackups.filter(older =>
+      older.assessment?.marks ? !isMarkedFor(older, [part]) : !isMarked(older),
+    )
+  const absentParts = declaredParts.filter(part => !data.some(({ name }) => name === part))
+  const ofAbsentParts = absentParts.flatMap((part): Mark | [] => {
+    const [lastBackup] = listBackupsWithoutMarkFor(part)
+    const lastCopy = lastBackup?.data.find(({ name }) => name === part)
+    if (!lastBackup || !lastCopy) return []
+    return { part, file: lastCopy.file, why: `it lacks ${part}, which set ${lastBackup.name} has` }
+  })
+  const ofCopies = data.flatMap((copy): Mark | [] => {
+    const { name: part, file, doubt } = copy
+    const shrinking = explainShrinking(copy, listBackupsWithoutMarkFor(part))
+    if (shrinking !== undefined) return { part, file, why: shrinking, hasShrunk: true }
+    return doubt === undefined ? [] : { part, file, why: doubt }
+  })
+  return [...ofAbsentParts, ...ofCopies]
+}
+
+/** Says that a part has less than a tenth of what the newest of these backup sets has of it. */
+function explainShrinking(part: StoredDataPart, earlierBackups: readonly ListedBackup[]): string | undefined {
+  const isSamePart = ({ name, unit }: StoredDataPart): boolean => name === part.name && unit === part.unit
+  const lastBackup = earlierBackups.find(backupSet => backupSet.data.some(isSamePart))
+  const lastCount = lastBackup?.data.find(isSamePart)?.count ?? 0
+  if (!lastBackup || part.count * 10 >= lastCount) return undefined
+  return `${part.name} has ${formatCount(part.count)} ${part.unit}, and had ${formatCount(lastCount)} in set ${lastBackup.name}`
+}
+
+function isFromPlaybookHosts({ registry, storage, hosts }: Topology, { set: backup }: ListedBackup): boolean {
+  if (backup?.addresses)
+    return Object.values(hosts).some(({ address }) => backup.addresses?.includes(address))
+  if (!backup) return false
+  if (backup.swarm.host !== '') return hosts[backup.swarm.host]?.address === backup.swarm.address
+  return isSameRegistry(backup, { externalUrl: registry?.externalUrl ?? '', storage: nameStorage(storage) })
+}
+
+/** True if the backup has the open registry's name or its export. Port and scheme may have been edited since. */
+function isSameRegistry(
+  { registry: backedUp }: BackupSet,
+  { externalUrl, storage }: { readonly externalUrl: string; readonly storage: string },
+): boolean {
+  const hostNameOf = (url = ''): string => url.replace(/^\w+:\/\/|(:\d+)?\/?$/g, '')
+  const hasSameExport = storage.startsWith('nfs://') && storage === backedUp?.storage
+  return hasSameExport || hostNameOf(backedUp?.externalUrl) === hostNameOf(externalUrl)
+}
+
+/** True if both sets were made of one registry. A DTR in a new swarm is another registry, whatever its name. */
+export function areOfSameRegistry(a: BackupSet | undefined, b: BackupSet | undefined): boolean {
+  if (!a || a.cluster !== b?.cluster) return false
+  return b.registry ? isSameRegistry(a, b.registry) : a.swarm.clusterId === b.swarm.clusterId
+}
