@@ -9,6 +9,9 @@ const root = new URL('../', import.meta.url)
 const headerOf = (schema: string): string =>
   `// Made from schemas/${schema}.schema.json by \`npm run generate\`. Do not edit.\n`
 
+/** Gives types the code's word. The schema keeps its titles, since editors show them. */
+const renameOwnToCustom = (code: string): string => code.replaceAll(/\bOwn(?=Step|Service)/g, 'Custom')
+
 /** Paths from the top of the checkout with the text each generated file must have. */
 export async function generate(): Promise<{ readonly [path: string]: string }> {
   return {

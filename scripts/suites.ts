@@ -100,7 +100,7 @@ export const suites: readonly Suite[] = [
     ['stacks', 'rotation', 14, runLabFiles('stacks stackPipelines'), longAlone],
     ['stack-edits', 'rotation', 50, runLabFiles('stackReleases composeEdits'), long],
     ['older-versions', 'rotation', 40, runLabFiles('earlierVersions'), long],
-    ['registry', 'rotation', 50, runLabFiles('registry registryChanges registryContainer ownSteps'), long],
+    ['registry', 'rotation', 50, runLabFiles('registry registryChanges registryContainer customSteps'), long],
     ['migrate', 'rotation', 35, runLabFiles('migrate migrateAnywhere'), long],
     ['storage', 'rotation', 8, runLabFiles('nfs objectStore storageMove'), long],
     ['swarm', 'rotation', 20, runLabFiles('swarm autolock terraform'), long],

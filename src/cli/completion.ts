@@ -92,7 +92,9 @@ function completeTopCommands(typed: readonly string[]): Completion['words'] {
   ].flatMap(({ text, about }) => {
     const words = text.split(' ')
     const word = words[typed.length]
-    return word !== undefined && typed.every((own, i) => own === words[i]) ? { word, about } : []
+    return word !== undefined && typed.every((entryWords, i) => entryWords === words[i])
+      ? { word, about }
+      : []
   })
 }
 
@@ -108,7 +110,7 @@ function toCandidates(words: readonly string[]): Completion['words'] {
 }
 
 function completeFlagNames(command: Command): Completion['words'] {
-  const own = listFlags(command).flatMap(([name, { preferred, describe }]) =>
+  const entryWords = listFlags(command).flatMap(([name, { preferred, describe }]) =>
     [...(preferred === undefined ? [] : [preferred]), name].map(word => ({
       word: `--${word}`,
       about: describe,
@@ -116,7 +118,7 @@ function completeFlagNames(command: Command): Completion['words'] {
   )
   const lacksJson = (findJsonFlag(command) ?? 'json') !== 'json'
   return [
-    ...own,
+    ...entryWords,
     ...(lacksJson ? [{ word: '--json', about: 'Print JSON' }] : []),
     ...(takesFileFlag(command.entry) ? [{ word: '--file', about: flags.file.describe }] : []),
   ]
@@ -125,7 +127,7 @@ function completeFlagNames(command: Command): Completion['words'] {
 /** Returns undefined if the command has no such flag, or if the flag takes no value. */
 function completeFlagValue(command: Command, name: string): Completion | undefined {
   if (name === 'file' || name === 'playbook') return { words: [], files: PLAYBOOK_PATTERNS }
-  const flag = listFlags(command).find(([own]) => own === name)?.[1]
+  const flag = listFlags(command).find(([entryWords]) => entryWords === name)?.[1]
   if (flag === undefined && name === 'format')
     return findJsonFlag(command) && { words: toCandidates(['text', 'json']) }
   if (flag === undefined || flag.type === 'boolean') return undefined

@@ -94,10 +94,10 @@ function isJsonFlag({ flag, value }: Part): boolean {
 
 /** Returns the flag by which a command prints JSON, if it has one. */
 export function findJsonFlag({ entry }: Pick<TypedCommand, 'entry'>): FlagName | undefined {
-  const own = new Map(listFlags({ entry }))
-  return own.has('json')
+  const commandFlags = new Map(listFlags({ entry }))
+  return commandFlags.has('json')
     ? 'json'
-    : (['format', 'output'] as const).find(name => own.get(name)?.choices?.includes('json'))
+    : (['format', 'output'] as const).find(name => commandFlags.get(name)?.choices?.includes('json'))
 }
 
 function normalizeJsonFlag(part: Part, command: TypedCommand): readonly string[] | undefined {

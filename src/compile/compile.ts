@@ -112,8 +112,8 @@ export function buildProductSteps(
     // Products run in sequence: the next product depends on the final steps of all earlier products.
     const dependencyIds = new Set(allSteps.flatMap(step => step.needs))
     after = allSteps.filter(step => !dependencyIds.has(step.id)).map(step => step.id)
-    const { name, followsOwnSteps } = product
-    return { name, steps: productSteps, ...(followsOwnSteps && { followsOwnSteps }) }
+    const { name, followsCustomSteps } = product
+    return { name, steps: productSteps, ...(followsCustomSteps && { followsCustomSteps }) }
   })
 }
 

@@ -21,13 +21,13 @@ interface Group {
   /** The members that must be up. Absent if the group has no quorum. */
   readonly needs?: 'majority' | number
   /**
-   * True if own steps configure the members. A host then goes through all its outages before the next host begins, and the
+   * True if custom steps configure the members. A host then goes through all its outages before the next host begins, and the
    * steps that make a restart due wait for their host's turn. So a bad setting reaches one host only.
    */
-  readonly isSetUpByOwnSteps?: true
+  readonly isSetUpByCustomSteps?: true
 }
 
-/** A product's service on one host, with the checks that it works. Plans use these to guard a playbook's own steps. */
+/** A product's service on one host, with the checks that it works. Plans use these to guard a playbook's custom steps. */
 export interface Member {
   readonly host: HostName
   /** Absent if nobody relies on the other members. */
@@ -55,7 +55,7 @@ export interface Member {
   readonly handOver?: readonly Op[]
   /** True if the member is down, and its group works without it. A step that starts it comes first, and waits for `up`. */
   readonly isMissed?: boolean
-  /** The built-in steps that found the group or change its members, in order. They come before own steps start any member. */
+  /** The built-in steps that found the group or change its members, in order. They come before custom steps start any member. */
   readonly openingSteps?: readonly StepId[]
   /** Says why the member's state is not understood. No other member may go down before a step has brought this one back. */
   readonly doubt?: { readonly text: string; readonly help: string }

@@ -47,8 +47,8 @@ export interface Product {
   readonly name: string
   /** True if the playbook uses this product. */
   wanted(topology: Topology): boolean
-  /** True if the playbook's own steps install the product. Those without `before` or `after` run before its steps. */
-  readonly followsOwnSteps?: true
+  /** True if the playbook's custom steps install the product. Those without `before` or `after` run before its steps. */
+  readonly followsCustomSteps?: true
   readonly facts: readonly Fact[]
   /** Returns extra host queries that planning needs, beyond those in the steps' own checks. `facts`: the answers so far. */
   listPlanningQueries(topology: Topology, facts?: Facts): readonly FactRef[]
@@ -90,6 +90,6 @@ export interface Product {
   readonly listUnselectedHandlers?: (topology: Topology, facts: Facts) => readonly ChangeHandler[]
 }
 
-export interface ProductSteps extends Pick<Product, 'name' | 'followsOwnSteps'> {
+export interface ProductSteps extends Pick<Product, 'name' | 'followsCustomSteps'> {
   readonly steps: readonly Step[]
 }

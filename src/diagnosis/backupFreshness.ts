@@ -14,7 +14,7 @@ import {
   listTriableServices,
   listHostsWithServiceData,
   nameServiceData,
-} from '../products/ownServices/data.ts'
+} from '../products/customServices/data.ts'
 import { isBackedUp, listTrackedVolumes, nameVolumeData } from '../products/volumes/declared.ts'
 import { readDtrMembership } from './dtrMembers.ts'
 import { listSwarmNodes } from './swarmNodes.ts'
@@ -84,7 +84,7 @@ function shareKnownDamage(records: readonly BackupRecord[]): BackupRecord[] {
 }
 
 /** Leaves out the records of other playbooks on the same hosts. */
-function listOwnRecords(topology: Topology, facts: Facts): readonly BackupRecord[] | undefined {
+function listClusterRecords(topology: Topology, facts: Facts): readonly BackupRecord[] | undefined {
   return listBackupRecords(topology, facts)?.filter(record =>
     record.cluster === undefined
       ? couldContentsBeFromPlaybook(topology, record)
@@ -105,7 +105,7 @@ const isOfBackup = ({ restored, reset }: BackupRecord): boolean => !restored && 
 
 /** Lists the backup sets that the hosts call verified, newest first. */
 export function listVerifiedBackups(topology: Topology, facts: Facts): readonly string[] {
-  const records = listOwnRecords(topology, facts)?.filter(record => isOfBackup(record) && record.verified)
+  const records = listClusterRecords(topology, facts)?.filter(record => isOfBackup(record) && record.verified)
   return [...new Set(records?.map(({ set: backupSet }) => backupSet))]
 }
 
@@ -127,7 +127,7 @@ export function withDamagedBackup(
 }
 
 export function listBackupFlaws(topology: Topology, facts: Facts): readonly BackupFlaw[] {
-  const records = listOwnRecords(topology, facts)?.filter(isOfBackup) ?? []
+  const records = listClusterRecords(topology, facts)?.filter(isOfBackup) ?? []
   const flaws = [...listUnacceptedLossMarks(topology, records), ...listFailedTrials(topology, records)]
   const [newest] = records
   if (newest?.complete === false)
@@ -175,7 +175,7 @@ function listFailedTrials(topology: Topology, records: readonly BackupRecord[]):
 
 /** Lists the data that can be tried, each with the newest backup set that has passed, and with the warning of its last trial. */
 export function listPassedTrials(topology: Topology, facts: Facts, nowMs: number) {
-  const records = listOwnRecords(topology, facts)?.filter(isOfBackup)
+  const records = listClusterRecords(topology, facts)?.filter(isOfBackup)
   if (!records) return []
   const dataNames = [...listDeclaredVolumes(topology), ...listTriableServices(topology).map(nameServiceData)]
   return dataNames.map(data => {
@@ -211,7 +211,7 @@ function listUnacceptedLossMarks(
 
 /** Lists the warnings with which the volumes and services of the newest usable backup set were copied or dumped. */
 export function listBackupCaveats(topology: Topology, facts: Facts): readonly Caveat[] {
-  const records = listOwnRecords(topology, facts)?.filter(isOfBackup) ?? []
+  const records = listClusterRecords(topology, facts)?.filter(isOfBackup) ?? []
   const newestVerified = records.find(record => record.verified)
   const copiesOfRecord = records.filter(record => record.set === newestVerified?.set)
   return copiesOfRecord.find(record => record.caveats)?.caveats ?? []
@@ -219,7 +219,7 @@ export function listBackupCaveats(topology: Topology, facts: Facts): readonly Ca
 
 /** Returns the names of the applications' data in the newest backup; undefined if there is none, or no manager answered. */
 export function listDataOfNewestBackup(topology: Topology, facts: Facts): readonly string[] | undefined {
-  const newest = listOwnRecords(topology, facts)?.find(({ verified }) => verified)
+  const newest = listClusterRecords(topology, facts)?.find(({ verified }) => verified)
   return newest && (newest.data ?? [])
 }
 
@@ -287,7 +287,7 @@ function describeDepartedBackupSource(
 
 /** Tells whether a recent, verified backup exists. If the playbook has DTR, only backups that include DTR count. */
 export function rateNewestBackup(topology: Topology, facts: Facts): BackupFreshness {
-  const records = listOwnRecords(topology, facts)
+  const records = listClusterRecords(topology, facts)
   if (records === undefined) return { is: 'unknown' }
   const createdBackups = records.filter(isOfBackup)
   const [newest] = createdBackups

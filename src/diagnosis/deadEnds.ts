@@ -47,8 +47,8 @@ export function findDtrClusterDeadEnd(
   const gone = matchesSubset({ whole: true }, check.is) && listed.find(id => !installed.includes(id))
   if (gone) return `DTR lists replica ${gone}, which has no containers on any host of this plan; ${HELP}`
   // A replica that has just joined is listed only with its first health report.
-  const own = listSettledReplicas([check.host], facts) ?? []
-  const dropped = listMemberIds(check.is).find(id => !listed.includes(id) && !own.includes(id))
+  const hostReplicas = listSettledReplicas([check.host], facts) ?? []
+  const dropped = listMemberIds(check.is).find(id => !listed.includes(id) && !hostReplicas.includes(id))
   return dropped && `DTR has gone on without replica ${dropped}, which has to join it again; ${HELP}`
 }
 

@@ -32,7 +32,7 @@ import {
   hasDeadFormerMember,
   isClientLockedOut,
   listServicesWithoutQuorum,
-} from './ownServices.ts'
+} from './customServices.ts'
 import type { ClusterRecord } from './record.ts'
 import { type RecoveryContext, isSiteLost } from './recoveryContext.ts'
 import { diagnoseOpenRegistry, withoutUninstalledRegistryHosts } from './registry.ts'

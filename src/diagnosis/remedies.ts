@@ -1,8 +1,8 @@
 /** The one table from a diagnosis to what a person should do. */
-import { NOT_ONE_CLUSTER } from '../findings/ownServices.ts'
+import { NOT_ONE_CLUSTER } from '../findings/customServices.ts'
 import { ANONYMOUS_DATA, DATA_LOST, TRIAL_FAILED } from '../findings/volumes.ts'
 import type { Diagnosis } from './diagnosis.ts'
-import { introduceLines } from './ownServices.ts'
+import { introduceLines } from './customServices.ts'
 import type { RecipeName } from './recipeName.ts'
 
 /** A command that repairs something. The caller adds the playbook, and the silent hosts as `--without`. */

@@ -1,12 +1,12 @@
 /** Whether the members of a declared service are one cluster, and the one that was applied. */
-import { NOT_ONE_CLUSTER } from '../findings/ownServices.ts'
+import { NOT_ONE_CLUSTER } from '../findings/customServices.ts'
 import { groupByKey } from '../plan/collections.ts'
 import { type Facts, lookUpAnswer } from '../plan/fact.ts'
 import type { HostName } from '../plan/step.ts'
-import { getDataFolder } from '../products/ownServices/data.ts'
-import { hasCommand, type OwnService, type ServiceMember } from '../products/ownServices/declared.ts'
-import { healthQuery } from '../products/ownServices/facts.ts'
-import { identityQuery, NO_ID, UNKNOWN_ID } from '../products/ownServices/identity.ts'
+import { getDataFolder } from '../products/customServices/data.ts'
+import { hasCommand, type CustomService, type ServiceMember } from '../products/customServices/declared.ts'
+import { healthQuery } from '../products/customServices/facts.ts'
+import { identityQuery, NO_ID, UNKNOWN_ID } from '../products/customServices/identity.ts'
 import { groupHostsByMemberList } from './serviceLists.ts'
 
 export interface Agreement {
@@ -30,7 +30,7 @@ export interface Agreement {
 
 /** Returns the id of a member's cluster, `NO_ID` if it has no data, and undefined if it could not tell. */
 export function findClusterIdOfMember(
-  service: OwnService,
+  service: CustomService,
   member: ServiceMember,
   facts: Facts,
 ): string | undefined {
@@ -44,7 +44,7 @@ export function findClusterIdOfMember(
   return mayCommandBeWrong ? undefined : id
 }
 
-export function compareClusters(service: OwnService, facts: Facts): Agreement {
+export function compareClusters(service: CustomService, facts: Facts): Agreement {
   const members = hasCommand(service, 'identity') ? service.members : []
   const savedIds = members.flatMap(member => lookUpAnswer(identityQuery(service, member), facts)?.note ?? [])
   const notedId = savedIds.toSorted((a, b) => b.seconds - a.seconds)[0]?.id
@@ -87,7 +87,7 @@ export function listHostsOfOtherClusters({ is, sides, trustedHosts }: Agreement)
   return is === 'agreed' ? [] : sides.filter(side => !side.some(host => trustedHosts.includes(host))).flat()
 }
 
-export function adviseOnDisagreement(service: OwnService, agreement: Agreement): string {
+export function adviseOnDisagreement(service: CustomService, agreement: Agreement): string {
   const { sides, trustedHosts, isSplitByLists } = agreement
   const whyTrusted = isSplitByLists
     ? 'Each side may have writes that the other lacks. The majority is'

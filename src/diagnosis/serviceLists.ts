@@ -2,9 +2,9 @@
 import { checkHolds } from '../plan/check.ts'
 import { type Facts, lookUpAnswer } from '../plan/fact.ts'
 import type { HostName } from '../plan/step.ts'
-import { hasCommand, type OwnService, type ServiceMember } from '../products/ownServices/declared.ts'
-import { buildHealthyCheck } from '../products/ownServices/facts.ts'
-import { listNameAndAddress, rosterQuery } from '../products/ownServices/roster.ts'
+import { hasCommand, type CustomService, type ServiceMember } from '../products/customServices/declared.ts'
+import { buildHealthyCheck } from '../products/customServices/facts.ts'
+import { listNameAndAddress, rosterQuery } from '../products/customServices/roster.ts'
 
 interface MemberList {
   /** The member that has printed the list. */
@@ -17,7 +17,7 @@ export function isAmong(words: readonly string[], member: ServiceMember): boolea
 }
 
 /** Reads the lists of the healthy members. A list that lacks its own member has other words than the playbook, and is left out. */
-export function readMemberLists(service: OwnService, facts: Facts): readonly MemberList[] {
+export function readMemberLists(service: CustomService, facts: Facts): readonly MemberList[] {
   if (!hasCommand(service, 'members.list')) return []
   return service.members
     .filter(member => checkHolds(buildHealthyCheck(service, member), facts))
@@ -35,7 +35,10 @@ function excludesCluster(list: MemberList, other: MemberList): boolean {
 }
 
 /** Groups the healthy members into clusters. One list is enough to part two: etcd goes on listing a member that was forced out. */
-export function groupHostsByMemberList(service: OwnService, facts: Facts): readonly (readonly HostName[])[] {
+export function groupHostsByMemberList(
+  service: CustomService,
+  facts: Facts,
+): readonly (readonly HostName[])[] {
   const sides: MemberList[][] = []
   for (const list of readMemberLists(service, facts)) {
     const isApart = (other: MemberList) => excludesCluster(list, other) || excludesCluster(other, list)

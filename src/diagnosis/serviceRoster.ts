@@ -3,11 +3,11 @@ import { serviceFact } from '../os/facts.ts'
 import { checkHolds } from '../plan/check.ts'
 import { factQuery, type Facts, lookUpAnswer } from '../plan/fact.ts'
 import type { Check, HostName } from '../plan/step.ts'
-import { getDataFolder, serviceDataQuery } from '../products/ownServices/data.ts'
-import { hasCommand, type OwnService, type ServiceMember } from '../products/ownServices/declared.ts'
-import { buildHealthyCheck, healthQuery } from '../products/ownServices/facts.ts'
-import { NO_ID } from '../products/ownServices/identity.ts'
-import { listNameAndAddress } from '../products/ownServices/roster.ts'
+import { getDataFolder, serviceDataQuery } from '../products/customServices/data.ts'
+import { hasCommand, type CustomService, type ServiceMember } from '../products/customServices/declared.ts'
+import { buildHealthyCheck, healthQuery } from '../products/customServices/facts.ts'
+import { NO_ID } from '../products/customServices/identity.ts'
+import { listNameAndAddress } from '../products/customServices/roster.ts'
 import { findClusterIdOfMember } from './serviceIdentity.ts'
 import { isAmong, readMemberLists } from './serviceLists.ts'
 
@@ -31,7 +31,7 @@ export interface Membership {
 }
 
 /** Returns undefined if no healthy member gives a list. */
-export function diagnoseMembership(service: OwnService, facts: Facts): Membership | undefined {
+export function diagnoseMembership(service: CustomService, facts: Facts): Membership | undefined {
   const [list] = readMemberLists(service, facts)
   if (!list) return undefined
   const { member: peer, words } = list
@@ -46,7 +46,7 @@ export function diagnoseMembership(service: OwnService, facts: Facts): Membershi
   }
 }
 
-function describeFormerMember({ otherHosts, units }: OwnService, word: string): FormerMember {
+function describeFormerMember({ otherHosts, units }: CustomService, word: string): FormerMember {
   const host = otherHosts.find(other => listNameAndAddress(other).includes(word))?.host
   if (host === undefined) return { word }
   const running = { ...factQuery(serviceFact, host, { name: units[0] ?? '' }), is: { active: true } }
@@ -54,7 +54,7 @@ function describeFormerMember({ otherHosts, units }: OwnService, word: string): 
 }
 
 /** True if a member is seen to have no data. */
-function isEmpty(service: OwnService, member: ServiceMember, facts: Facts): boolean {
+function isEmpty(service: CustomService, member: ServiceMember, facts: Facts): boolean {
   if (getDataFolder(member) !== undefined)
     return lookUpAnswer(serviceDataQuery(service, member), facts)?.isFilled === false
   const isUninstalled = lookUpAnswer(healthQuery(service, member), facts) === null

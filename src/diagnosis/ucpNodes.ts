@@ -6,7 +6,7 @@ import type { UcpSpec } from '../playbook/topology.ts'
 import { containersQuery } from '../products/docker/facts.ts'
 import type { UpgradePath } from '../products/hops.ts'
 import { ucpNodeQuery } from '../products/ucp/facts.ts'
-import { ownCertificateQuery, buildCertificateServedCheck } from '../products/ucp/ownCertificate.ts'
+import { customCertificateQuery, buildCertificateServedCheck } from '../products/ucp/customCertificate.ts'
 import { findUcpUpgradePath } from '../products/ucp/upgradePath.ts'
 import { reportsNoSwarm } from './hosts.ts'
 
@@ -30,7 +30,7 @@ export function isUcpOnHost(facts: Facts, host: HostName): boolean {
 export function findManagersAwaitingNewCa(ucp: UcpSpec, facts: Facts): readonly HostName[] {
   const { certificates } = ucp
   if (!certificates) return []
-  const getCa = (host: HostName) => lookUpAnswer(ownCertificateQuery(ucp, host), facts)?.ca
+  const getCa = (host: HostName) => lookUpAnswer(customCertificateQuery(ucp, host), facts)?.ca
   const managers = ucp.managers.filter(host => isUcpOnHost(facts, host) && getCa(host) !== undefined)
   if (managers.every(host => getCa(host) === certificates.ca.sha256)) return []
   return [...new Set([...managers, ...ucp.managers])].filter(

@@ -9,8 +9,8 @@ import { dtrPages } from './dtr.ts'
 import { hostsPages } from './hosts.ts'
 import { openRegistryPages } from './openRegistry.ts'
 import { operationsPages } from './operations.ts'
-import { ownServicePages, ownServiceRulesPages } from './ownServices.ts'
-import { ownStepsPages } from './ownSteps.ts'
+import { customServicePages, customServiceRulesPages } from './customServices.ts'
+import { customStepsPages } from './customSteps.ts'
 import type { Page } from './page.ts'
 import { recoveryPages } from './recovery.ts'
 import { referencesPages } from './references.ts'
@@ -33,7 +33,7 @@ export const rulePages = {
   ...volumeRulesPages,
 }
 /** The pages of the rules that evaluate expressions, and are loaded only for a playbook that has some. */
-export const expressionRulePages = { ...ownStepsPages, ...ownServiceRulesPages }
+export const expressionRulePages = { ...customStepsPages, ...customServiceRulesPages }
 /** The pages of the findings that depend on the state of the hosts, which offline validation cannot predict. */
 export const hostPages = {
   ...hostsPages,
@@ -46,7 +46,7 @@ export const hostPages = {
   ...recoveryPages,
   ...stackPages,
   ...volumePages,
-  ...ownServicePages,
+  ...customServicePages,
 }
 
 const pages = {

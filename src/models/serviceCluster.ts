@@ -2,8 +2,13 @@
 import { getOsState } from '../os/bareHost.ts'
 import { exit } from '../os/exit.ts'
 import { parseScriptCall } from '../os/scriptCall.ts'
-import { CLUSTER_SCRIPT_PREFIX, getPositionPath } from '../products/ownServices/clusterOps.ts'
-import { IDENTITY_SCRIPT_NAME, NO_ID, NOTE_SCRIPT_NAME, NOTES_DIR } from '../products/ownServices/identity.ts'
+import { CLUSTER_SCRIPT_PREFIX, getPositionPath } from '../products/customServices/clusterOps.ts'
+import {
+  IDENTITY_SCRIPT_NAME,
+  NO_ID,
+  NOTE_SCRIPT_NAME,
+  NOTES_DIR,
+} from '../products/customServices/identity.ts'
 import type { CommandModel, Simulation } from '../twin/simulation.ts'
 import {
   getClusterKey,

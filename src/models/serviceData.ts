@@ -2,9 +2,9 @@
 import { getOsState } from '../os/bareHost.ts'
 import { exit } from '../os/exit.ts'
 import { parseScriptCall } from '../os/scriptCall.ts'
-import { DATA_SCRIPT_PREFIX, RESTORES_DIR } from '../products/ownServices/data.ts'
+import { DATA_SCRIPT_PREFIX, RESTORES_DIR } from '../products/customServices/data.ts'
 import type { CommandModel } from '../twin/simulation.ts'
-import { EMPTIED, getKeysSetAside, getServiceKeys, setServiceData } from './state/ownServices.ts'
+import { EMPTIED, getKeysSetAside, getServiceKeys, setServiceData } from './state/customServices.ts'
 import { getClusterKey } from './state/serviceCluster.ts'
 import { packTextTar, unpackTextTar } from './state/textTar.ts'
 

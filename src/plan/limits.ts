@@ -1,12 +1,12 @@
 /** Limits on what a playbook expands to. They are far above real use, and below the point where memory runs out. */
 
-/** Number of a playbook's own steps, counted once for each host and loop item. */
+/** Number of a playbook's custom steps, counted once for each host and loop item. */
 export const MAX_STEPS = 200_000
 /** Including a file (`uses`) costs as much time as this number of steps, and counts as such. */
 export const STEPS_PER_INCLUDE = 20
 /** Size of the result of one expression, or of one text with expressions. */
 export const MAX_VALUE_MB = 32
-/** Size of all commands, checks and file contents of a playbook's own steps. */
+/** Size of all commands, checks and file contents of a playbook's custom steps. */
 export const MAX_STEPS_MB = 400
 /** Number of list items that one expression may make or go through. */
 export const MAX_EXPRESSION_ITEMS = 5_000_000

@@ -66,7 +66,7 @@ export function resolvePlaybook(
   const { vars, hostVars, placeOf } = resolveValues(playbook, { roles, sources, given, report })
   const pinText = (file: string, path: Path): LocalFile => pin(file, 'text', path)
   const stepContext = createStepContext(playbook, roles, { read, sources, given }, pinText, report)
-  const ownSteps = resolveSteps(playbook, stepContext)
+  const customSteps = resolveSteps(playbook, stepContext)
   const services = resolveAllServices(playbook, stepContext)
   const topology: Topology = {
     name: playbook.name,
@@ -103,7 +103,7 @@ export function resolvePlaybook(
     ...(facts !== undefined && {
       facts: Object.fromEntries(Object.entries(facts).map(([name, fact]) => [name, buildFactSpec(fact)])),
     }),
-    ...(steps !== undefined && { steps: ownSteps }),
+    ...(steps !== undefined && { steps: customSteps }),
     ...(services.length > 0 && { services }),
   }
   return { topology, findings, placeOf }

@@ -1,5 +1,5 @@
 import { ACTION_KINDS, type ActionKind } from '../plan/actionKinds.ts'
-import type { OwnStep } from './generated/schema.gen.ts'
+import type { CustomStep } from './generated/schema.gen.ts'
 import type { TreeEntry, LocalFile } from './localFile.ts'
 import type { Path } from './placed.ts'
 import type { ActionSpec, Template } from './steps.ts'
@@ -21,7 +21,7 @@ export interface LocalFileAccess {
 }
 
 /** A step's actions, such as `file` or `command`, excluding those whose whole value is a `${{ … }}` expression. */
-export type Actions = { readonly [Key in keyof OwnStep]: Exclude<OwnStep[Key], string> }
+export type Actions = { readonly [Key in keyof CustomStep]: Exclude<CustomStep[Key], string> }
 
 type ActionResolvers = {
   readonly [Kind in ActionKind]: (

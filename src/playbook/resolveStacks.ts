@@ -36,8 +36,8 @@ export function resolveStacks(
     const envFiles = [...new Set(named.flatMap(([paths = []]) => paths))]
     const given = Object.entries(stack.variables ?? {}).flatMap(([key, text]) => {
       const used = [...text.matchAll(/\$\{\{\s*vars\.(\w+)\s*\}\}/g)].map(([, one]) => one)
-      const own = assignments.filter(assignment => used.includes(assignment.split('=')[0]))
-      return own.length > 0 ? [[key, own] as const] : []
+      const usedAssignments = assignments.filter(assignment => used.includes(assignment.split('=')[0]))
+      return usedAssignments.length > 0 ? [[key, usedAssignments] as const] : []
     })
     return {
       name,

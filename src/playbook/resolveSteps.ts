@@ -6,11 +6,11 @@ import type { HostName } from '../plan/step.ts'
 import type { NamedValues } from '../plan/valuesByFile.ts'
 import { helpForAnsibleKey } from './ansibleWords.ts'
 import { expandFolderCopy } from './folderSteps.ts'
-import type { OwnStep, Playbook } from './generated/schema.gen.ts'
+import type { CustomStep, Playbook } from './generated/schema.gen.ts'
 import { formatInlineYaml } from './inlineYaml.ts'
 import { inspectLocalFile, type LocalFile } from './localFile.ts'
 import { findExistingFilesByFillingPathTemplate } from './matchingFiles.ts'
-import { mergeOwnServices, type OwnServiceSpec, resolveOwnService } from './ownServices.ts'
+import { mergeCustomServices, type CustomServiceSpec, resolveCustomService } from './customServices.ts'
 import type { Path } from './placed.ts'
 import type { ReportFinding } from './problem.ts'
 import { suggestHost } from './references.ts'
@@ -31,7 +31,7 @@ interface StepContext extends LocalFileAccess {
   /** Number of steps resolved so far. Files that include each other several times multiply it. */
   readonly resolved: { count: number }
   /** The services of the step files so far. */
-  readonly services: OwnServiceSpec[]
+  readonly services: CustomServiceSpec[]
 }
 
 export function createStepContext(
@@ -113,8 +113,11 @@ export function resolveSteps({ steps = [] }: Playbook, context: StepContext): re
 }
 
 /** Resolves the playbook's services, and merges them with those that `resolveSteps` has added to the context. */
-export function resolveAllServices({ services }: Playbook, context: StepContext): readonly OwnServiceSpec[] {
-  return mergeOwnServices(resolveServices(services, [], context.hostNames, context), context.services)
+export function resolveAllServices(
+  { services }: Playbook,
+  context: StepContext,
+): readonly CustomServiceSpec[] {
+  return mergeCustomServices(resolveServices(services, [], context.hostNames, context), context.services)
 }
 
 /** @param hosts the hosts on which the steps beside these services may run */
@@ -123,11 +126,11 @@ function resolveServices(
   parentPath: Path,
   hosts: readonly HostName[],
   context: StepContext,
-): readonly OwnServiceSpec[] {
+): readonly CustomServiceSpec[] {
   return Object.entries(sections).map(([name, section]) => {
     const path = [...parentPath, 'services', name]
     const named = section.hosts && expandHostsAndRoles(section.hosts, [...path, 'hosts'], context)
-    return resolveOwnService(name, section, path, named?.filter(host => hosts.includes(host)) ?? hosts)
+    return resolveCustomService(name, section, path, named?.filter(host => hosts.includes(host)) ?? hosts)
   })
 }
 
@@ -142,7 +145,7 @@ type InheritedSettings = Pick<StepSpec, 'hosts' | 'before' | 'after'> & {
 }
 
 function resolveStep(
-  step: OwnStep,
+  step: CustomStep,
   path: Path,
   inherited: InheritedSettings,
   context: StepContext,
@@ -221,7 +224,7 @@ function resolveStep(
 }
 
 function resolveCleanupSteps(
-  group: OwnStep,
+  group: CustomStep,
   path: Path,
   inherited: InheritedSettings,
   context: StepContext,
@@ -251,7 +254,7 @@ function isMisspeltForEach(key: string): boolean {
 }
 
 /** Reports a step without a name, unless `name` is merely misspelt, which gets its own error. */
-function reportMissingStepName(step: OwnStep, path: Path, { report }: StepContext): void {
+function reportMissingStepName(step: CustomStep, path: Path, { report }: StepContext): void {
   if (step.name !== undefined || step.uses !== undefined) return
   if (Object.keys(step).some(key => findClosestMatch(key, ['name']) !== undefined)) return
   const help = "add a 'name' that describes the step; it is shown in plans"
@@ -259,7 +262,7 @@ function reportMissingStepName(step: OwnStep, path: Path, { report }: StepContex
 }
 
 function reportBeforeOrAfterKeyInsideGroup(
-  step: OwnStep,
+  step: CustomStep,
   path: Path,
   { group = '' }: InheritedSettings,
   { report }: StepContext,
@@ -275,7 +278,7 @@ function isActionKey(key: string): boolean {
   return playbookSchema.$defs['step']?.properties?.[key]?.$ref !== undefined
 }
 
-function splitLiteralAndExpressionActions(step: OwnStep): {
+function splitLiteralAndExpressionActions(step: CustomStep): {
   readonly literalActions: Partial<Actions>
   readonly expressionActions: readonly WholeAction[]
 } {

@@ -1,6 +1,6 @@
 import type { Host, HostName, Json, PlanSelection, StoreAddress } from '../plan/step.ts'
 import type { LocalFile } from './localFile.ts'
-import type { OwnServiceSpec } from './ownServices.ts'
+import type { CustomServiceSpec } from './customServices.ts'
 import type { StackSelection, StackSpec } from './stacks.ts'
 import type { FactSpec, StepSpec } from './steps.ts'
 
@@ -21,7 +21,7 @@ export interface Topology {
   readonly storage: StorageSpec
   readonly loadBalancer?: LoadBalancerSpec
   readonly stacks?: readonly StackSpec[]
-  readonly services?: readonly OwnServiceSpec[]
+  readonly services?: readonly CustomServiceSpec[]
   readonly backup?: BackupSpec
   readonly bundle?: BundleSpec
   /** DTR replicas and swarm nodes that the playbook marks for removal. */

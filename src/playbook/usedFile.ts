@@ -3,7 +3,7 @@ import { getPage, type Code } from '../findings/registry.ts'
 import { suggestName } from '../plan/nearest.ts'
 import type { NamedValues } from '../plan/valuesByFile.ts'
 import { createDiagnostic } from './diagnostic.ts'
-import type { OwnServices, OwnStep } from './generated/schema.gen.ts'
+import type { CustomServices, CustomStep } from './generated/schema.gen.ts'
 import { findKeyRange, type Path } from './placed.ts'
 import type { LocalFileAccess } from './resolveActions.ts'
 import { describeSchemaErrors, MINIMAL_PLAYBOOK } from './shape.ts'
@@ -18,18 +18,18 @@ export interface UsedFile {
   readonly file: string
   /** Parameters with their defaults. Null marks a required parameter. */
   readonly vars: NamedValues
-  readonly steps: readonly OwnStep[]
-  readonly services: OwnServices
+  readonly steps: readonly CustomStep[]
+  readonly services: CustomServices
 }
 
 /** Derives a step name from the name of a step file: 'node-exporter.steps.yml' becomes 'node-exporter'. */
-export function stepNameFromFile(uses: NonNullable<OwnStep['uses']>): string {
+export function stepNameFromFile(uses: NonNullable<CustomStep['uses']>): string {
   return basename(typeof uses === 'string' ? uses : uses.path).replace(/(\.steps)?\.(ya?ml|json)$/, '')
 }
 
 /** Loads the file that a step includes with `uses`. `includers` lists the including files, to detect cycles. */
 export function loadStepFile(
-  { uses = '', with: passedVars = {} }: OwnStep,
+  { uses = '', with: passedVars = {} }: CustomStep,
   path: Path,
   includers: readonly string[],
   { sources, report }: LoadContext,

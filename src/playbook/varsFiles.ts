@@ -39,8 +39,8 @@ export function loadSectionLayers(
       ? loadVariableFile(only, here, context)
       : loadPerHostVariableFiles(names, here, context)
   })
-  const own = vars === undefined ? [] : [{ values: vars as NamedValues, path: [...path, 'vars'] }]
-  return [...own, ...files.reverse()]
+  const inlineVars = vars === undefined ? [] : [{ values: vars as NamedValues, path: [...path, 'vars'] }]
+  return [...inlineVars, ...files.reverse()]
 }
 
 /** Merges several sets of variables into one. If a name occurs twice, the earlier definition wins. */

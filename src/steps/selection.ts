@@ -1,4 +1,4 @@
-/** Decides which of the playbook's own steps `--only`, `--tags` and `--skip-tags` select. Tags work as in Ansible. */
+/** Decides which of the playbook's custom steps `--only`, `--tags` and `--skip-tags` select. Tags work as in Ansible. */
 import type { StepSpec } from '../playbook/steps.ts'
 import type { SelectedScope } from '../playbook/topology.ts'
 import { findCleanedGroup, isNamedWithinScopeOf, listStepEntries, type StepEntry } from './entries.ts'

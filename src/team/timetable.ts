@@ -73,14 +73,15 @@ export function mergeTimetable(
   const committed = decides ? offered.map(adopt) : storedCommitted
   const local =
     'commit' in source ? source.local : commit ? undefined : { folder: source.folder, schedules: offered }
-  const own = local?.schedules.map(schedule => ({ ...adopt(schedule), folder: local.folder })) ?? []
+  const localSchedules =
+    local?.schedules.map(schedule => ({ ...adopt(schedule), folder: local.folder })) ?? []
   const foreign = stored.schedules.filter(
     schedule =>
       commit?.hash === stored.commit?.hash &&
       !storedCommitted.includes(schedule) &&
       (local === undefined || schedule.folder !== local.folder),
   )
-  const schedules = [...committed, ...own, ...foreign].filter(
+  const schedules = [...committed, ...localSchedules, ...foreign].filter(
     ({ name }, i, all) => all.findIndex(other => other.name === name) === i,
   )
   const removed = stored.schedules.filter(({ name }) => !schedules.some(other => other.name === name))

@@ -131,10 +131,11 @@ function formatAge(seconds: number): string {
 function renderCauses(causes: readonly Cause[], room: number, columns: number): readonly string[] {
   const lines: string[] = []
   for (const [i, cause] of causes.entries()) {
-    const own = wrapText(formatCause(cause), columns, '  ')
+    const causeLines = wrapText(formatCause(cause), columns, '  ')
     const free = room - lines.length - (i === causes.length - 1 ? 0 : 1)
-    if (i > 0 && own.length > free) return [...lines, `and ${pluralize(causes.length - i, 'more problem')}`]
-    lines.push(...clipLines(own, Math.max(1, free), columns))
+    if (i > 0 && causeLines.length > free)
+      return [...lines, `and ${pluralize(causes.length - i, 'more problem')}`]
+    lines.push(...clipLines(causeLines, Math.max(1, free), columns))
   }
   return lines
 }

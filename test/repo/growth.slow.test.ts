@@ -100,7 +100,7 @@ it('a playbook on more hosts is checked, compiled and previewed with work that g
   expect(await growth(plan, 64)).toBeLessThan(LINEAR)
 })
 
-/** A cluster of so many workers; the own steps run on different hosts, so each waits for all of the one before, and UCP's workers for one. */
+/** A cluster of so many workers; the custom steps run on different hosts, so each waits for all of the one before, and UCP's workers for one. */
 const clusterOf = (workers: number): string => {
   const names = numbers(workers).map(i => `w${i}`)
   const listed = ['m', ...names].map((name, i) => `  ${name}: { address: 198.51.${i >> 8}.${i & 255} }`)
@@ -136,7 +136,7 @@ const reportOf = (workers: number): PlanReport => {
   }
 }
 
-it('a cluster of more hosts with own steps between is planned with work that grows as they do', async () => {
+it('a cluster of more hosts with custom steps between is planned with work that grows as they do', async () => {
   expect(await growth(reportOf, 64)).toBeLessThan(LINEAR)
 })
 

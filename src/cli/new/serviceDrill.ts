@@ -1,12 +1,12 @@
 // The drills of a declared service: it loses its data on all members, one member stops, or its members fail in every way that `apply` repairs.
 import { formatInlineYaml } from '../../playbook/inlineYaml.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { getDataFolder, listBackedUpServices } from '../../products/ownServices/data.ts'
-import { hasCommand, listOwnServices, type OwnService } from '../../products/ownServices/declared.ts'
+import { getDataFolder, listBackedUpServices } from '../../products/customServices/data.ts'
+import { hasCommand, listCustomServices, type CustomService } from '../../products/customServices/declared.ts'
 import { writeDeclarePhase, writeDrillHead, writeFaultAndDetectPhases } from './drillParts.ts'
 
 /** Finds a backed-up service that has a folder to lose, and a client that notices. */
-export function findServiceForDataLossDrill(topology: Topology): OwnService | undefined {
+export function findServiceForDataLossDrill(topology: Topology): CustomService | undefined {
   // A later service may be built on an earlier one, as a database is on its store of leader locks.
   const dependentsFirst = listBackedUpServices(topology).toReversed()
   return dependentsFirst.find(({ members }) =>
@@ -15,14 +15,16 @@ export function findServiceForDataLossDrill(topology: Topology): OwnService | un
 }
 
 /** Finds a service that has a member to spare, and a client that notices. */
-export function findServiceForMemberStopDrill(topology: Topology): OwnService | undefined {
-  const withSpareMember = listOwnServices(topology).filter(({ members, needed }) => members.length > needed)
+export function findServiceForMemberStopDrill(topology: Topology): CustomService | undefined {
+  const withSpareMember = listCustomServices(topology).filter(
+    ({ members, needed }) => members.length > needed,
+  )
   return withSpareMember.find(service => hasCommand(service, 'client.read'))
 }
 
-export const describeMemberStop = ({ name }: OwnService): string => `One member of ${name} stops`
+export const describeMemberStop = ({ name }: CustomService): string => `One member of ${name} stops`
 
-export function writeMemberStopDrill(service: OwnService, name: string, cluster: string): string {
+export function writeMemberStopDrill(service: CustomService, name: string, cluster: string): string {
   const fault = { do: 'stop-service', unit: service.units[0], on: { host: service.members.at(-1)?.host } }
   return `${writeDrillHead(name, formatInlineYaml(describeMemberStop(service)), cluster)}
 objectives:
@@ -40,11 +42,11 @@ phases:
 `
 }
 
-export const describeMemberFailures = ({ name }: OwnService): string =>
+export const describeMemberFailures = ({ name }: CustomService): string =>
   `One member of ${name} loses its data, then all stop in turn`
 
 /** With the drill of the service's loss, this one runs every command of a declaration but `leader` and `handOver`. */
-export function writeMemberFailuresDrill(service: OwnService, name: string, cluster: string): string {
+export function writeMemberFailuresDrill(service: CustomService, name: string, cluster: string): string {
   const [first, ...others] = service.members.map(({ host }) => host)
   const stop = { do: 'stop-service', unit: service.units[0] }
   return `${writeDrillHead(name, formatInlineYaml(describeMemberFailures(service)), cluster)}
@@ -66,9 +68,10 @@ ${writeFaultAndDetectPhases({ ...stop, on: { hosts: others } })}
 `
 }
 
-export const describeServiceLoss = ({ name }: OwnService): string => `${name} loses its data on all members`
+export const describeServiceLoss = ({ name }: CustomService): string =>
+  `${name} loses its data on all members`
 
-export function writeServiceDrill(service: OwnService, name: string, cluster: string): string {
+export function writeServiceDrill(service: CustomService, name: string, cluster: string): string {
   const hosts = service.members.map(({ host }) => host)
   const fault = { do: 'lose-service', service: service.name, on: { hosts } }
   return `${writeDrillHead(name, formatInlineYaml(describeServiceLoss(service)), cluster)}

@@ -62,7 +62,7 @@ function listKeys(node: SchemaNode, schema: Schema): readonly Key[] {
   const entry = node.items ?? node.additionalProperties
   if (node.properties === undefined && typeof entry === 'object')
     return listKeys(resolveNode(entry, schema), schema)
-  const own = Object.entries(node.properties ?? {}).map(([name, child]) => ({
+  const directKeys = Object.entries(node.properties ?? {}).map(([name, child]) => ({
     name,
     node: resolveNode(child, schema),
     isRequired: node.required?.includes(name) === true,
@@ -72,7 +72,7 @@ function listKeys(node: SchemaNode, schema: Schema): readonly Key[] {
     const kind = listValues(variant.properties?.['kind'] ?? {}).join(' or ')
     return listKeys(variant, schema).map(key => ({ ...key, ...(kind !== '' && { kind }) }))
   })
-  return [...own, ...ofVariants]
+  return [...directKeys, ...ofVariants]
 }
 
 function resolveNode(node: SchemaNode, schema: Schema): SchemaNode {

@@ -131,12 +131,18 @@ async function takeOverFrom(
   const { registry, prefix } = parseRemoteRegistry('--from', from, args, io.cwd)
   const selection = parseSelection(args, prefix === '' ? undefined : `${prefix}/*=*`)
   const other = await loadRegistryCredentials(registry, playbook, io)
-  const own = await loadRegistryCredentials(buildRegistryEndpoint(playbook.topology, spec), playbook, io)
+  const credentials = await loadRegistryCredentials(
+    buildRegistryEndpoint(playbook.topology, spec),
+    playbook,
+    io,
+  )
   const isSwitch = args.cutover || args.back
   const request = {
     ...selection,
     also: [],
-    ...(args.back ? { copy: own, into: other, reverse: true as const } : { copy: other, into: own }),
+    ...(args.back
+      ? { copy: credentials, into: other, reverse: true as const }
+      : { copy: other, into: credentials }),
     ...(args.back && { except: [...selection.except, `*${TEST_IMAGE_REPOSITORY}`] }),
     ...(isSwitch && {
       isSwitch: true as const,

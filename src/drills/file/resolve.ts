@@ -13,7 +13,7 @@ import { suggestName } from '../../plan/nearest.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { DrillFile, Fault, Hosts } from '../../playbook/generated/drill.gen.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { checkServiceFaults, resolveServiceClient } from './ownServices.ts'
+import { checkServiceFaults, resolveServiceClient } from './customServices.ts'
 import { listQuorumsToMonitor, matchQuorumNames } from './quorums.ts'
 import { listOffers } from '../../procedures/catalog/offers.ts'
 

@@ -1,5 +1,5 @@
 import type { Remark } from '../../playbook/draft.ts'
-import type { OwnStep, Playbook } from '../../playbook/generated/schema.gen.ts'
+import type { CustomStep, Playbook } from '../../playbook/generated/schema.gen.ts'
 import type { ImportReport } from './report.ts'
 import { listAllSteps, STEP_LISTS } from './task.ts'
 import type { PlaybookVariables } from './variables.ts'
@@ -7,7 +7,7 @@ import type { PlaybookVariables } from './variables.ts'
 /** Adds the converted steps to the playbook, with the variables and facts they use. Also returns TODO notes for the user. */
 export function completePlaybook(
   base: Playbook,
-  draftedSteps: readonly OwnStep[],
+  draftedSteps: readonly CustomStep[],
   store: PlaybookVariables,
   report: ImportReport,
   templates: readonly string[],
@@ -85,20 +85,20 @@ export function completePlaybook(
 }
 
 /** Replaces each group without a name by its steps, and leaves out empty groups and lists. */
-function flattenUnnamedGroups(steps: readonly OwnStep[]): readonly OwnStep[] {
+function flattenUnnamedGroups(steps: readonly CustomStep[]): readonly CustomStep[] {
   return steps.flatMap(step => {
     if (step.steps === undefined) return [step]
     const { steps: _, rescue: __, always: ___, ...settings } = step
     const lists = STEP_LISTS.map(key => [key, flattenUnnamedGroups(step[key] ?? [])] as const)
     const nonEmptyLists = lists.filter(([, list]) => list.length > 0)
-    const group = { ...settings, ...Object.fromEntries(nonEmptyLists) } as OwnStep
+    const group = { ...settings, ...Object.fromEntries(nonEmptyLists) } as CustomStep
     if (group.steps === undefined) return group.always ?? []
     return step.name === undefined ? group.steps : [group]
   })
 }
 
 function listTodosForUntranslatedTasks(
-  steps: readonly OwnStep[],
+  steps: readonly CustomStep[],
   path: Remark['path'],
   report: ImportReport,
 ): readonly Remark[] {

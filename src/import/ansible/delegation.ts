@@ -1,4 +1,4 @@
-import type { OwnStep } from '../../playbook/generated/schema.gen.ts'
+import type { CustomStep } from '../../playbook/generated/schema.gen.ts'
 import { anyOf, fromPlaybookValue, stringifyValue, allOf } from './celValue.ts'
 import { isLocalName } from './exampleInventory.ts'
 import { RUNS_LOCALLY } from './hostPatterns.ts'
@@ -56,11 +56,11 @@ export function placeTask(module: string, { delegate, scope, targets }: Inherite
  * @param notifies true if a handler follows. After a step that names its `hosts`, it would follow on all hosts.
  */
 export function applyDelegateToAndRunOnce(
-  steps: readonly OwnStep[],
+  steps: readonly CustomStep[],
   { delegate }: Placement,
   inherited: InheritedContext,
   notifies: boolean,
-): readonly OwnStep[] {
+): readonly CustomStep[] {
   const { runsOnce, batches = [], targets = [], scope } = inherited
   if (delegate === undefined && !runsOnce) return steps
   const hosts = delegate === undefined ? batches.flatMap(batch => batch.slice(0, 1)) : [delegate]

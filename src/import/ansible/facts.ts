@@ -1,5 +1,5 @@
 import { keepResult } from '../../plan/wrapped.ts'
-import type { OwnStep, Playbook } from '../../playbook/generated/schema.gen.ts'
+import type { CustomStep, Playbook } from '../../playbook/generated/schema.gen.ts'
 import { omitUndefined, listAllSteps } from './task.ts'
 import { UnsupportedError } from './unsupported.ts'
 
@@ -61,7 +61,7 @@ export class PlaybookFacts {
   }
 
   /** Throws if the plan would need the result of a step to build this one. */
-  rejectEarlyUse(step: OwnStep | string): void {
+  rejectEarlyUse(step: CustomStep | string): void {
     if (this.usesKeptResult(typeof step === 'string' ? step : serializePartsNeededForPlanning(step)))
       throw new UnsupportedError(
         "an earlier step's output is known only during the run: it can stand in a condition, and unchanged in a command or a file's content",
@@ -92,7 +92,7 @@ export class PlaybookFacts {
   }
 
   /** Returns the `facts:` section of the generated playbook, without the facts that no step, variable or template reads. */
-  selectUsed(steps: readonly OwnStep[], others: readonly string[]): Facts {
+  selectUsed(steps: readonly CustomStep[], others: readonly string[]): Facts {
     const facts: Facts = {}
     const leaves = listLeafAndLoopSteps(steps)
     const readingTexts = JSON.stringify([...this.#readings.values()])
@@ -146,11 +146,11 @@ export class PlaybookFacts {
   }
 }
 
-function isNextUser(leaves: readonly OwnStep[], after: string, user: OwnStep | undefined): boolean {
+function isNextUser(leaves: readonly CustomStep[], after: string, user: CustomStep | undefined): boolean {
   return leaves[leaves.findIndex(({ name }) => name === after) + 1] === user
 }
 
-function listLeafAndLoopSteps(steps: readonly OwnStep[]): readonly OwnStep[] {
+function listLeafAndLoopSteps(steps: readonly CustomStep[]): readonly CustomStep[] {
   return listAllSteps(steps).flatMap(step => {
     const { steps: children, rescue, always, ...group } = step
     if (children === undefined) return [step]
@@ -162,7 +162,7 @@ function listLeafAndLoopSteps(steps: readonly OwnStep[]): readonly OwnStep[] {
  * Returns, as JSON, the parts of a step whose values must be known when the plan is made.
  * Leaves out `when`, and facts inserted into file content or command arguments, because those can be evaluated during the run.
  */
-function serializePartsNeededForPlanning({ when, ...step }: OwnStep): string {
+function serializePartsNeededForPlanning({ when, ...step }: CustomStep): string {
   const omitDeferredFacts = (key: string, value: unknown): unknown =>
     /^(content|env|stdin)$/.test(key) || (key === 'argv' && Array.isArray(value))
       ? JSON.stringify(value).replaceAll(/\$\{\{ facts\.\w+ \}\}/g, '')

@@ -1,5 +1,5 @@
 import type { Json } from '../../plan/step.ts'
-import type { OwnStep } from '../../playbook/generated/schema.gen.ts'
+import type { CustomStep } from '../../playbook/generated/schema.gen.ts'
 import { stringifyValue } from './celValue.ts'
 import { findTaskFile, inheritVarsAndCondition } from './includes.ts'
 import { type InheritedContext, inheritKeywords, parseModuleCall } from './keywords.ts'
@@ -35,7 +35,7 @@ export class Handlers {
   /** True if the play has come to a place where handlers may run. */
   mayHaveRun = false
   /** Stub steps that stand in for Ansible handler files that could not be read. */
-  #refused: OwnStep[] = []
+  #refused: CustomStep[] = []
   readonly #all: Handler[] = []
   readonly #report: ImportReport
 
@@ -74,8 +74,8 @@ export class Handlers {
 
   /** Converts the handlers that were notified since the last flush, in definition order. Handlers of roles come first. */
   flush(
-    convert: (location: SourceLocation, inherited: InheritedContext) => readonly OwnStep[],
-  ): readonly OwnStep[] {
+    convert: (location: SourceLocation, inherited: InheritedContext) => readonly CustomStep[],
+  ): readonly CustomStep[] {
     const isOfRole = ({ inherited }: Handler): number => Number(inherited.scope.fields.role !== undefined)
     const handlers = this.#all.toSorted((a, b) => isOfRole(b) - isOfRole(a))
     const names = handlers.map(listHandlerNames)

@@ -1,6 +1,6 @@
 import { isObject } from '../../plan/check.ts'
 import type { Json } from '../../plan/step.ts'
-import type { OwnStep } from '../../playbook/generated/schema.gen.ts'
+import type { CustomStep } from '../../playbook/generated/schema.gen.ts'
 import { parseKeyValuePairs, dropLoneBackslashes } from './args.ts'
 import { stringifyValue, fromPlaybookValue } from './celValue.ts'
 import { decideTaskKeyword, parseBoolean, reportDecision } from './decisions.ts'
@@ -231,7 +231,7 @@ const LIMITS = { retries: 100, delay: 3600 }
 export function convertUntil(
   task: VariableMap,
   scope: Scope,
-): Pick<OwnStep, 'retries' | 'retryDelaySeconds'> {
+): Pick<CustomStep, 'retries' | 'retryDelaySeconds'> {
   if (task['until'] === undefined) {
     if (task['retries'] !== undefined)
       scope.warn("'retries' without 'until' is left out, as by Ansible before 2.16", 'differs')

@@ -1,4 +1,4 @@
-import type { OwnStep } from '../../playbook/generated/schema.gen.ts'
+import type { CustomStep } from '../../playbook/generated/schema.gen.ts'
 import { allOf, negate, usesLoopItem } from './celValue.ts'
 import type { ImportReport } from './report.ts'
 import { definePathExistsFact } from './results.ts'
@@ -24,7 +24,7 @@ const REMOVING_PROGRAM = /^(\S*\/)?(mv|rm|rmdir|unlink)$/
  * - A guard stays a goal, which a plan can foresee, if the command visibly reaches it and no later step is about the same path.
  * - Any other guard becomes a condition. Where that is impossible, as in a loop, it stays a goal with a remark.
  */
-export function convertPathGuards(steps: readonly OwnStep[], scope: Scope, report: ImportReport): void {
+export function convertPathGuards(steps: readonly CustomStep[], scope: Scope, report: ImportReport): void {
   const allSteps = listAllSteps(steps)
   const leafSteps = allSteps.filter(step => step.steps === undefined)
   const stepsInLoops = new Set(listAllSteps(allSteps.filter(step => step.forEach !== undefined)))
@@ -56,7 +56,7 @@ export function convertPathGuards(steps: readonly OwnStep[], scope: Scope, repor
   }
 }
 
-function findPathGuard({ command }: OwnStep): PathGuard | undefined {
+function findPathGuard({ command }: CustomStep): PathGuard | undefined {
   if (typeof command !== 'object') return undefined
   const { shell = '', argv = ['sh', '-c', shell], creates, unless } = command
   // No other argument than `removes` becomes this check.
@@ -77,7 +77,7 @@ function splitIntoCommands(line: string): readonly (readonly string[])[] {
   return line.split(/[;&|\n]/).map(command => command.split(/[\s"'=<>]+/))
 }
 
-function findWrittenPath(step: OwnStep): string | undefined {
+function findWrittenPath(step: CustomStep): string | undefined {
   const { file, template, permissions } = step
   if (typeof template === 'object') return template.path
   if (typeof file === 'object') return (file.content ?? file.source) === undefined ? undefined : file.path

@@ -1,6 +1,6 @@
 import { getOrCompute } from '../../plan/cached.ts'
 import { PLACEHOLDER_TAG, PLACEHOLDER_ARGV } from '../../plan/placeholder.ts'
-import type { OwnStep } from '../../playbook/generated/schema.gen.ts'
+import type { CustomStep } from '../../playbook/generated/schema.gen.ts'
 import {
   type ImportReportEntry,
   type Outcome,
@@ -23,7 +23,7 @@ export interface UnconvertedTask {
 export class ImportReport {
   readonly entries: ImportReportEntry[] = []
   /** Stub steps for Ansible tasks that could not be converted. The user has to rewrite them by hand. */
-  readonly placeholders = new Map<OwnStep, UnconvertedTask>()
+  readonly placeholders = new Map<CustomStep, UnconvertedTask>()
   /** For each warning about behaviour that differs from Ansible, the names of the affected steps. */
   readonly differences = new Map<string, string[]>()
   /** Whether each task was translated, keyed by its source position. A task that is included twice counts once. */
@@ -81,7 +81,7 @@ export class ImportReport {
   }
 
   /** Creates a placeholder step for an Ansible task that cannot be converted. No choice of other tags leaves it out. */
-  refuse(title: string, why: string, location: SourceLocation, when = 'true'): OwnStep {
+  refuse(title: string, why: string, location: SourceLocation, when = 'true'): CustomStep {
     const name = this.takeName(title)
     const tags = [PLACEHOLDER_TAG, 'always']
     const step = { name, tags, ...(when !== 'true' && { when }), command: { argv: [...PLACEHOLDER_ARGV] } }

@@ -1,4 +1,4 @@
-import type { OwnStep } from '../../playbook/generated/schema.gen.ts'
+import type { CustomStep } from '../../playbook/generated/schema.gen.ts'
 import type { ModuleArgs } from './args.ts'
 import { allOf, fromPlaybookValue } from './celValue.ts'
 import type { Scope } from './scope.ts'
@@ -51,7 +51,7 @@ export interface TaskContext {
   readonly write: (name: string, text: string) => string
 }
 
-export interface ConvertedStep extends Partial<OwnStep> {
+export interface ConvertedStep extends Partial<CustomStep> {
   /** Suffix for the step's name, such as 'permissions', when one Ansible task becomes several steps. */
   readonly purpose?: string
   /** True if the step runs only when the step before it has changed something. */
@@ -71,7 +71,7 @@ export function checkedCommand(
   task: TaskContext,
   argv: readonly string[],
   check: readonly string[],
-): { readonly command: Exclude<OwnStep['command'], string | undefined> } {
+): { readonly command: Exclude<CustomStep['command'], string | undefined> } {
   return { command: { argv: [...argv], ...(!task.isHandler && { unless: { argv: [...check] } }) } }
 }
 
@@ -87,7 +87,7 @@ export function checkedCommandAsUser(
 }
 
 /** Builds a step that makes planning fail with `message` (a CEL expression) on hosts where the condition holds. */
-export function refuseWhere(condition: string, message: string): Pick<OwnStep, 'when' | 'command'> {
+export function refuseWhere(condition: string, message: string): Pick<CustomStep, 'when' | 'command'> {
   const when = allOf([condition, `refuse(${message})`])
   return { when, command: { argv: ['false'], unless: { argv: ['false'] } } }
 }
@@ -121,6 +121,6 @@ export const LOGIN_USER = '${{ host.user }}'
 export const STEP_LISTS = ['steps', 'rescue', 'always'] as const
 
 /** Lists the steps and groups in their order, each group before its members. */
-export function listAllSteps(steps: readonly OwnStep[]): readonly OwnStep[] {
+export function listAllSteps(steps: readonly CustomStep[]): readonly CustomStep[] {
   return steps.flatMap(step => [step, ...STEP_LISTS.flatMap(key => listAllSteps(step[key] ?? []))])
 }

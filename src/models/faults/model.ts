@@ -12,7 +12,7 @@ import {
   readEngineState,
 } from '../state/docker.ts'
 import { noteRunningReplicas, noteStoppedReplica } from '../state/dtr.ts'
-import { setServiceData } from '../state/ownServices.ts'
+import { setServiceData } from '../state/customServices.ts'
 import { resolveFolderStore } from '../state/registry.ts'
 import { updateSharedIpHeldSinceTimes } from '../state/sharedAddress.ts'
 import { updateStorageHost, setSimulatedStore, getSimulatedStore } from '../state/storage.ts'

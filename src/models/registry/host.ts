@@ -58,7 +58,7 @@ export function simulateHostScript(
       return exit(0)
     }
     case 'belongs':
-      const stdout = readOwnFile(simulation, host)?.startsWith(`# Written by runbook for ${arg}. `)
+      const stdout = readManagedFile(simulation, host)?.startsWith(`# Written by runbook for ${arg}. `)
         ? 'yes\n'
         : 'no\n'
       return exit(0, stdout)
@@ -85,7 +85,7 @@ function findUser(simulation: Simulation, host: string, uid: string) {
 }
 
 /** Returns the file whose first line names the registry's playbook: the unit, or the configuration of a registry that runs without one. */
-export function readOwnFile(simulation: Simulation, host: string): string | undefined {
+export function readManagedFile(simulation: Simulation, host: string): string | undefined {
   const files = simulation.hosts[host]?.files ?? {}
   const isRunning = getOsState(simulation, host).services[REGISTRY_UNIT]?.active === true
   return (files[registryPaths.unit] ?? (isRunning ? files[registryPaths.config] : undefined))?.content

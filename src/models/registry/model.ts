@@ -22,7 +22,7 @@ import {
 } from '../state/registry.ts'
 import { setSimulatedStore, getSimulatedHostStorage, getSimulatedStore } from '../state/storage.ts'
 import { simulateClient } from './client.ts'
-import { hasAccount, readOwnFile, simulateHostScript } from './host.ts'
+import { hasAccount, readManagedFile, simulateHostScript } from './host.ts'
 import { simulateStorageComparison, simulateStorageCopy } from './storageChange.ts'
 
 /** Exit code with which the registry's query scripts report that the thing queried does not exist. */
@@ -127,7 +127,7 @@ function simulateRegistryServiceStart(simulation: Simulation, host: string): Exi
 
 function simulateRegistryRemoval(simulation: Simulation, host: string, clusterName: string): Exit {
   const simulatedHost = simulation.hosts[host]
-  const unit = readOwnFile(simulation, host)
+  const unit = readManagedFile(simulation, host)
   if (!simulatedHost || unit === undefined) return exit(0)
   if (!unit.startsWith(`# Written by runbook for ${clusterName}. `)) {
     const stderr = `runbook: the registry on this host is not that of ${clusterName}, and stays as it is\n`
@@ -168,9 +168,9 @@ function simulateUsedStorageQuery(
   [cluster = '', folder = '']: readonly string[],
 ): Exit {
   const files = readRegistryFilesOnDisk(simulation, host)
-  const own = files[registryPaths.unit] ?? files[registryPaths.config] ?? ''
-  if (!own.startsWith(`# Written by runbook for ${cluster}. `)) return exit(NOT_FOUND)
-  const location = (files[registryPaths.config] ?? own)
+  const managedFile = files[registryPaths.unit] ?? files[registryPaths.config] ?? ''
+  if (!managedFile.startsWith(`# Written by runbook for ${cluster}. `)) return exit(NOT_FOUND)
+  const location = (files[registryPaths.config] ?? managedFile)
     .replace(/^RequiresMountsFor=(.*)/m, '    rootdirectory: "$1"')
     .match(/^ {4}(bucket|container|rootdirectory): .*\n/gm)
   if (!location) return exit(1)

@@ -28,7 +28,7 @@ import {
   withTomlSetting,
 } from '../state/ucp.ts'
 import { simulateBootstrapper, UPGRADE_HOLD_LABEL, sha256 } from './bootstrapper.ts'
-import { ownCertificateModel, formatCertificateDigests } from './ownCertificate.ts'
+import { customCertificateModel, formatCertificateDigests } from './customCertificate.ts'
 import { simulateEtcdHealth, simulateRepairScript } from './repair.ts'
 import { simulateUninstall } from './uninstall.ts'
 
@@ -40,7 +40,7 @@ export const ucpModel: CommandModel = (line, host, simulation) => {
   if (program === 'docker' && imageIndex > 0 && args.includes('run'))
     return simulateBootstrapper(line, imageIndex + 1, host, simulation)
   const scriptName = program === 'sh' && args[0] === '-c' ? (args[2] ?? '') : ''
-  const certificate = ownCertificateModel(line, host, simulation)
+  const certificate = customCertificateModel(line, host, simulation)
   if (certificate !== undefined) return certificate
   if (scriptName === 'runbook-ucp-etcd-health') return simulateEtcdHealth(host, simulation)
   if (scriptName === 'runbook-ucp-certificates') return simulateCertificateListing(simulation, host)

@@ -754,7 +754,7 @@ export interface Playbook {
   storage?: StorageSection
   loadBalancer?: LoadBalancerSection
   stacks?: Stacks
-  services?: OwnServices
+  services?: CustomServices
   /**
    * Offline bundle: a folder, relative to the playbook, with the images of UCP and DTR and the packages of the engine. `runbook bundle` makes it where there is internet. Hosts then get everything from this machine and pull nothing. With `bundleStore` the folder needs only `bundle.json`: `runbook bundle` puts the files into that bucket, and `apply` brings what the folder lacks.
    */
@@ -775,7 +775,7 @@ export interface Playbook {
   /**
    * Your own steps, for what runbook does not cover. Steps at the same point run in this order.
    */
-  steps?: OwnStep[]
+  steps?: CustomStep[]
   absent?: Absent
   /**
    * Findings that are known and accepted here, each with a reason.
@@ -1793,13 +1793,13 @@ export interface StackKeep {
 /**
  * Services that your own steps install, by name. Steps that restart, upgrade or reboot their members go one member at a time, and are refused if they would cost the quorum.
  */
-export interface OwnServices {
-  [k: string]: OwnServiceSection
+export interface CustomServices {
+  [k: string]: CustomServiceSection
 }
 /**
  * One service: where its members run, how many it needs, and how to ask them. Its commands run on each member's host.
  */
-export interface OwnServiceSection {
+export interface CustomServiceSection {
   /**
    * Hosts or roles of the members. Default: all hosts, or in a file of steps those of the step that uses it. A single one needs no list.
    *
@@ -2145,7 +2145,7 @@ export interface FactSpec {
 /**
  * One step of your own: a name, where and when it runs, and exactly one action, or `steps`.
  */
-export interface OwnStep {
+export interface CustomStep {
   /**
    * What it is for, as shown in plans. Must be unique: with the host it forms the step's id. Only a step with `uses` may go without.
    */
@@ -2262,19 +2262,19 @@ export interface OwnStep {
    *
    * @minItems 1
    */
-  rescue?: OwnStep[]
+  rescue?: CustomStep[]
   /**
    * On a step with `steps`: steps that come last on each host that began the group, also after a failure or Ctrl-C. They cannot have `rescue` or `always` themselves.
    *
    * @minItems 1
    */
-  always?: OwnStep[]
+  always?: CustomStep[]
   /**
    * Steps that belong together, in place of an action. They share `hosts`, `when`, `forEach`, `before` and `after` of this one.
    *
    * @minItems 1
    */
-  steps?: OwnStep[]
+  steps?: CustomStep[]
 }
 /**
  * A command: a list of arguments, or text for `sh`. Short form: the text of `shell` alone.

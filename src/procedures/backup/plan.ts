@@ -24,10 +24,10 @@ import {
   accessRegistryMember,
   type RegistryAccess,
 } from '../../products/inventory/facts.ts'
-import { listHostsWithServiceData } from '../../products/ownServices/data.ts'
+import { listHostsWithServiceData } from '../../products/customServices/data.ts'
 import { allServicesQuery } from '../../products/stacks/allServices.ts'
 import type { DataBackup } from './data.ts'
-import { planServiceBackup } from './ownServices.ts'
+import { planServiceBackup } from './customServices.ts'
 import { planVolumeBackup } from './volumes.ts'
 import { type RegistryBackup, planRegistryBackup, listReachableRegistryHosts } from './openRegistry.ts'
 

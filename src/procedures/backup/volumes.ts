@@ -56,14 +56,14 @@ export function planVolumeBackup(topology: Topology, facts: Facts, target: Backu
   const sources = choices.flatMap(choice => ('obstacle' in choice ? [] : choice))
   const buildStep = (source: Source): Step => buildVolumeStep(topology, target, source)
   const live = sources.filter(({ volume }) => !volume.decision?.stop)
-  const liveCopies = [...groupByKey(live, ({ volume }) => volume.stack.name).values()].map(own =>
-    own.map(buildStep),
+  const liveCopies = [...groupByKey(live, ({ volume }) => volume.stack.name).values()].map(stackCopies =>
+    stackCopies.map(buildStep),
   )
   const stopping = sources.filter(({ volume }) => volume.decision?.stop)
   const stopped = groupByKey(stopping, ({ volume }) => volume.stack.name)
-  const pauses = [...stopped].flatMap(([name, own]) => {
-    const services = listServicesToHold(own)
-    const pause = { manager, section: 'Backup', name, services, steps: own.map(buildStep) }
+  const pauses = [...stopped].flatMap(([name, stackCopies]) => {
+    const services = listServicesToHold(stackCopies)
+    const pause = { manager, section: 'Backup', name, services, steps: stackCopies.map(buildStep) }
     // Stopping a service would end the healthy tasks of an unfinished release for good.
     return pauseServices(topology, { ...pause, group: `backup ${target.name} ${name}` }).map(step =>
       step.kind === 'volume.stop' ? { ...step, requires: listReadyChecks(manager, services) } : step,

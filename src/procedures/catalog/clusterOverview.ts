@@ -1,7 +1,7 @@
 import type { ClusterOverview } from '../../plan/clusterOverview.ts'
 import type { StorageSpec, Topology } from '../../playbook/topology.ts'
 import { isMainPool, listPools, MIGRATED_POOL } from '../../products/balancer/pools.ts'
-import { listOwnServices } from '../../products/ownServices/declared.ts'
+import { listCustomServices } from '../../products/customServices/declared.ts'
 import { replicaHosts } from '../../products/storage/target.ts'
 
 export function buildClusterOverview(topology: Topology): ClusterOverview {
@@ -16,7 +16,7 @@ export function buildClusterOverview(topology: Topology): ClusterOverview {
       // After a migration, the servers are hosts of another playbook.
       backends: pool.name === MIGRATED_POOL ? [] : pool.servers.map(({ host }) => host),
     }))
-  const services = listOwnServices(topology).map(
+  const services = listCustomServices(topology).map(
     one => [one.name, one.members.map(({ host }) => host)] as const,
   )
   const balancerHosts = topology.roles['loadBalancer'] ?? []

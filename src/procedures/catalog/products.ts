@@ -1,5 +1,5 @@
 import type { Product } from '../../compile/product.ts'
-import { createPlaybookStepsProduct } from '../ownSteps/product.ts'
+import { createPlaybookStepsProduct } from '../customSteps/product.ts'
 import { acceptance } from './acceptance.ts'
 import { backup } from './backup.ts'
 import { loadBalancer } from './balancer.ts'
@@ -12,7 +12,7 @@ import { images, imagesAhead } from './images.ts'
 import { inventory } from './inventory.ts'
 import { migration } from './migrate.ts'
 import { os } from './os.ts'
-import { ownServices, serviceClients } from './ownServices.ts'
+import { customServices, serviceClients } from './customServices.ts'
 import { registry } from './registry.ts'
 import { stacks } from './stacks.ts'
 import { storage } from './storage.ts'
@@ -40,7 +40,7 @@ const builtInProducts: readonly Product[] = [
   volumes,
   backup,
   migration,
-  ownServices,
+  customServices,
   serviceClients,
 ]
 

@@ -3,8 +3,8 @@ import type { Canaries, CanaryRequest, CanaryResult, ClientCanary, Drill } from 
 import type { Exit } from '../../plan/exit.ts'
 import type { HostName, Value } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { listOwnServices } from '../../products/ownServices/declared.ts'
-import { CLIENT_SCRIPT_NAME, describeGroup } from '../../products/ownServices/facts.ts'
+import { listCustomServices } from '../../products/customServices/declared.ts'
+import { CLIENT_SCRIPT_NAME, describeGroup } from '../../products/customServices/facts.ts'
 import { curlLoginConfig } from '../../products/curlLogin.ts'
 import { chooseTestAccount } from '../../products/registry/facts.ts'
 import { canaryScript, openCanaryScript } from './canaryScript.ts'
@@ -94,7 +94,7 @@ export function buildClientCanary(
   topology: Topology,
   { service: tested }: Drill['canaries'],
 ): ClientCanary | undefined {
-  const service = listOwnServices(topology).find(({ name }) => name === tested?.name)
+  const service = listCustomServices(topology).find(({ name }) => name === tested?.name)
   const member = service?.members.find(({ host }) => host === tested?.host)
   if (!service || !member) return undefined
   return (action, KEY) => {

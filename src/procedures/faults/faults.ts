@@ -3,8 +3,8 @@ import type { FaultKind, FaultSpec } from '../../plan/drill.ts'
 import type { Check, HostName, Step, Change } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { listPools } from '../../products/balancer/pools.ts'
-import { getDataFolder } from '../../products/ownServices/data.ts'
-import { listOwnServices } from '../../products/ownServices/declared.ts'
+import { getDataFolder } from '../../products/customServices/data.ts'
+import { listCustomServices } from '../../products/customServices/declared.ts'
 import { getStorageFolder } from '../../products/registry/config.ts'
 import { s3EndpointUrl } from '../../products/storage/target.ts'
 import { injectFaultScript, undoScript } from './scripts.ts'
@@ -141,7 +141,7 @@ function buildFaultArgs(fault: FaultSpec, host: HostName, topology: Topology): r
       return [getStorageFolder(topology.storage) ?? '', String(topology.registry?.uid ?? 0)]
     case 'lose-service': {
       const { members = [], units = [] } =
-        listOwnServices(topology).find(({ name }) => name === fault.service) ?? {}
+        listCustomServices(topology).find(({ name }) => name === fault.service) ?? {}
       return [members.filter(member => member.host === host).map(getDataFolder)[0] ?? '', units.join(' ')]
     }
     case 'skew-clock':

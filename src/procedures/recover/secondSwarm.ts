@@ -13,10 +13,10 @@ export function listManagersOfOwnSwarm(
   facts: Facts,
   host: HostName,
 ): readonly HostName[] {
-  const own = diagnoseHost(facts, host)
+  const hostState = diagnoseHost(facts, host)
   const agrees = ({ seesLeader, peers }: HostState): boolean =>
-    seesLeader && peers.join() === own.peers.join()
-  return own.seesLeader
+    seesLeader && peers.join() === hostState.peers.join()
+  return hostState.seesLeader
     ? listPeers(topology, facts, host).filter(peer => agrees(diagnoseHost(facts, peer)))
     : []
 }

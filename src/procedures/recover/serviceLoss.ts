@@ -1,6 +1,6 @@
-import { explainMissingServiceData } from '../../diagnosis/ownServices.ts'
-import { listBackedUpServices } from '../../products/ownServices/data.ts'
-import { ownServices } from '../catalog/ownServices.ts'
+import { explainMissingServiceData } from '../../diagnosis/customServices.ts'
+import { listBackedUpServices } from '../../products/customServices/data.ts'
+import { customServices } from '../catalog/customServices.ts'
 import { defineRecoveryRecipe } from './defineRecipe.ts'
 import type { Recipe } from './recipe.ts'
 import { refuseRecovery } from './refusals.ts'
@@ -23,9 +23,9 @@ export const serviceLoss: Recipe = defineRecoveryRecipe({
       : refuseRecovery('service-loss', 'no service is known to have lost its data', ['services']),
   parts: () => [
     {
-      productName: ownServices.name,
+      productName: customServices.name,
       play: () => [],
-      listQueries: topology => ownServices.listPlanningQueries(topology),
+      listQueries: topology => customServices.listPlanningQueries(topology),
     },
   ],
 })

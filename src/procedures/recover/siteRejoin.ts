@@ -164,7 +164,7 @@ function adaptRecoveryPartToSiteRejoin(part: RecipePart, lost: readonly HostName
     getClusterSectionName(context.topology) === part.productName ? planNodeRejoin(lost)(context) : []
   if (part.productName === 'docker') return { ...part, play: planEngineStarts(lost) }
   if (part.productName !== 'ucp' && part.productName !== 'swarm') return part
-  const getOwnSpec = (topology: Topology) =>
+  const getClusterSection = (topology: Topology) =>
     getClusterSectionName(topology) === part.productName
       ? getClusterSpec(withoutLostHosts(topology, lost))
       : undefined
@@ -173,11 +173,11 @@ function adaptRecoveryPartToSiteRejoin(part: RecipePart, lost: readonly HostName
     play: planRejoin,
     listQueries: (topology, facts) => [
       ...(part.listQueries?.(topology) ?? []),
-      ...(getOwnSpec(topology) ? listVolumeQueries(withoutLostHosts(topology, lost), facts) : []),
-      ...(getOwnSpec(topology)?.managers.map(swarmObjectsQuery) ?? []),
+      ...(getClusterSection(topology) ? listVolumeQueries(withoutLostHosts(topology, lost), facts) : []),
+      ...(getClusterSection(topology)?.managers.map(swarmObjectsQuery) ?? []),
     ],
     findings(topology, facts) {
-      const spec = getOwnSpec(topology)
+      const spec = getClusterSection(topology)
       const context = { topology, facts, lost }
       // A manager that was given up may be a worker in the playbook by now.
       const removed = [...listRemovedManagers(context), ...listRemovedWorkersStillConnected(context)]

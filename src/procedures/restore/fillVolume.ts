@@ -79,10 +79,10 @@ export function buildFillOps(
     store,
     ...long,
   }
-  const hasOwnDump = part.how === 'dump' && part.database === undefined
+  const hasCustomDump = part.how === 'dump' && part.database === undefined
   const comparing = {
     ...long,
-    ...(isTrial && { env: buildComparisonEnv(volume.name, source.keptAt, hasOwnDump) }),
+    ...(isTrial && { env: buildComparisonEnv(volume.name, source.keptAt, hasCustomDump) }),
   }
   const [user, loading] = [findDumpingUser(volume), findLoading(volume, part)]
   if (!user || !loading) {

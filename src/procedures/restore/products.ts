@@ -37,7 +37,7 @@ import { checkSwarmRestore, listRestoreQueries } from './findings.ts'
 import { findNodesToClear, isWorkerOfBackedUpManager } from './leaveLostSwarm.ts'
 import { putManagersFirst } from './managersFirst.ts'
 import { listImageRestoreQueries, checkRegistryRestore, withImageRestoreStep } from './openImages.ts'
-import { withServiceRestore } from './ownServices.ts'
+import { withServiceRestore } from './customServices.ts'
 import {
   deleteOutdatedReplicasFirst,
   factsWithoutReplicas,
@@ -126,7 +126,7 @@ function adaptBackupToRestore(product: Product, source: RestoreSource): Product 
   }
 }
 
-/** The playbook's own steps run in a restore as they do in `apply`, so all their findings stay. */
+/** The playbook's custom steps run in a restore as they do in `apply`, so all their findings stay. */
 function keepFindingsForRestore(product: Product): Product {
   if (product.place) return product
   return {

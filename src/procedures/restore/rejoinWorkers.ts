@@ -23,7 +23,7 @@ const listNodeProducts = (topology: Topology) =>
 
 /** Lists the wiped workers whose lost volumes all come back, so that no service starts there without its data. */
 export function listWorkersToRejoin(topology: Topology, facts: Facts, { only }: RestoreSource) {
-  // Own steps that precede a product may prepare the host, such as by mounting the disk of its volumes.
+  // Custom steps that precede a product may prepare the host, such as by mounting the disk of its volumes.
   const mayNeedCustomSetupFirst = listStepEntries(topology.steps ?? []).some(
     ({ spec }) => spec.before !== undefined,
   )

@@ -1,7 +1,7 @@
 // A trial restore of declared services: each dump is loaded into a throwaway server on one member, and counted.
 import { disableProduct } from '../../compile/idle.ts'
 import type { Product } from '../../compile/product.ts'
-import { listLeaders } from '../../diagnosis/ownServices.ts'
+import { listLeaders } from '../../diagnosis/customServices.ts'
 import { NO_UNDO } from '../../os/steps.ts'
 import { chainSteps } from '../../plan/dependencies.ts'
 import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
@@ -9,24 +9,24 @@ import type { Step } from '../../plan/step.ts'
 import { describeDataPart } from '../../products/backupSets/assessment.ts'
 import { ARCHIVE_TIMEOUT_SECONDS } from '../../products/backupSets/limits.ts'
 import type { StoredDataPart } from '../../products/backupSets/backupSet.ts'
-import { listTriableServices, nameServiceData } from '../../products/ownServices/data.ts'
-import type { OwnService, ServiceMember } from '../../products/ownServices/declared.ts'
-import { healthQuery } from '../../products/ownServices/facts.ts'
-import { buildTrialOp } from '../../products/ownServices/trial.ts'
-import { ownServices } from '../catalog/ownServices.ts'
-import { buildServiceStep } from '../ownServices/steps.ts'
+import { listTriableServices, nameServiceData } from '../../products/customServices/data.ts'
+import type { CustomService, ServiceMember } from '../../products/customServices/declared.ts'
+import { healthQuery } from '../../products/customServices/facts.ts'
+import { buildTrialOp } from '../../products/customServices/trial.ts'
+import { customServices } from '../catalog/customServices.ts'
+import { buildServiceStep } from '../customServices/steps.ts'
 import { locateDataPart, type RestoreSource } from './steps.ts'
 
 export function buildServiceTrial(source: RestoreSource, names: readonly string[]): Product {
-  const planService = (service: OwnService, facts: Facts): readonly Step[] => {
+  const planService = (service: CustomService, facts: Facts): readonly Step[] => {
     const part = source.data?.find(({ name }) => name === nameServiceData(service))
     if (!part || !names.includes(service.name)) return []
     return buildSteps(service, chooseMember(service, facts), source, part)
   }
   return {
-    ...disableProduct(ownServices),
+    ...disableProduct(customServices),
     wanted: () => names.length > 0,
-    listPlanningQueries: topology => ownServices.listPlanningQueries(topology),
+    listPlanningQueries: topology => customServices.listPlanningQueries(topology),
     plays: {
       converge: ({ topology, facts, after }) =>
         chainSteps(
@@ -38,14 +38,19 @@ export function buildServiceTrial(source: RestoreSource, names: readonly string[
 }
 
 /** The trial needs the service's programs. It takes processor time and memory, so the leader is spared. */
-function chooseMember(service: OwnService, facts: Facts): ServiceMember {
+function chooseMember(service: CustomService, facts: Facts): ServiceMember {
   const leaders = listLeaders(service, facts)
   const installed = service.members.filter(member => lookUpAnswer(healthQuery(service, member), facts))
   const followers = installed.filter(({ host }) => !leaders.includes(host))
   return (followers.at(-1) ?? installed[0] ?? service.members[0]) as ServiceMember
 }
 
-function buildSteps(service: OwnService, member: ServiceMember, source: RestoreSource, part: StoredDataPart) {
+function buildSteps(
+  service: CustomService,
+  member: ServiceMember,
+  source: RestoreSource,
+  part: StoredDataPart,
+) {
   const { 'data.trial': trial = '', 'data.load': load = '', 'data.count': count = '' } = member.commands
   const scratch = `${source.spool}/service-${service.name}.trial`
   const megabytes = String(Math.ceil(part.bytes / 1024 ** 2))

@@ -29,7 +29,7 @@ import {
 import { pickStackManager } from '../apply/stacks/survey.ts'
 import { listVolumeQueries } from '../apply/volumes/converge.ts'
 import { chooseTrialNode } from '../apply/volumes/otherNode.ts'
-import { ownServices } from '../catalog/ownServices.ts'
+import { customServices } from '../catalog/customServices.ts'
 import { products } from '../catalog/products.ts'
 import { volumes } from '../catalog/volumes.ts'
 import {
@@ -73,7 +73,7 @@ export function productsForTrial(
     },
   }
   return products.map(product => {
-    if (product === ownServices) return buildServiceTrial(source, services)
+    if (product === customServices) return buildServiceTrial(source, services)
     return product === volumes ? trial : disableProduct(product)
   })
 }

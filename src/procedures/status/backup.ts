@@ -3,10 +3,10 @@ import type { Problem } from '../../compile/offer.ts'
 import type { StatusRow } from '../../compile/product.ts'
 import { listBackupFlaws } from '../../diagnosis/backupFreshness.ts'
 import { isActiveNode } from '../../diagnosis/hosts.ts'
-import { diagnoseOwnService } from '../../diagnosis/ownServices.ts'
+import { diagnoseCustomService } from '../../diagnosis/customServices.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { listBackedUpServices } from '../../products/ownServices/data.ts'
+import { listBackedUpServices } from '../../products/customServices/data.ts'
 import { registryMemberQuery } from '../../products/registry/facts.ts'
 import { describeNewestBackup } from '../backup/backupRequired.ts'
 
@@ -15,7 +15,7 @@ function isInstalled(topology: Topology, facts: Facts): boolean {
   const managers = getClusterSpec(topology)?.managers
   if (managers) return managers.some(host => isActiveNode(facts, host))
   if (registry) return registry.hosts.some(host => lookUpAnswer(registryMemberQuery(registry, host), facts))
-  return listBackedUpServices(topology).some(service => diagnoseOwnService(service, facts).up > 0)
+  return listBackedUpServices(topology).some(service => diagnoseCustomService(service, facts).up > 0)
 }
 
 export function buildBackupStatusRows(topology: Topology, facts: Facts): readonly StatusRow[] {

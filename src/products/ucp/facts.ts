@@ -18,7 +18,7 @@ import { isNotSwarmManager, isObjectMissing } from '../dockerMessages.ts'
 import { REFUSED_PASSWORD_ADVICE } from '../errorHints.ts'
 import { buildGetConfigCommand } from './commands.ts'
 import { parseLicenseExpiryMs } from './license.ts'
-import { ownCertificateFact } from './ownCertificate.ts'
+import { customCertificateFact } from './customCertificate.ts'
 import {
   AWAIT_PING_SCRIPT,
   LIST_CERTIFICATES_SCRIPT,
@@ -308,7 +308,7 @@ export const ucpFacts: readonly Fact[] = [
   ucpConfigFact,
   ucpCaFact,
   certificateFilesFact,
-  ownCertificateFact,
+  customCertificateFact,
   webCertificateFact,
   ucpLicenseFact,
   controllerPortFact,

@@ -17,13 +17,13 @@ export const SERVER_CONSTANTS = {
 }
 
 /** Returns the variables of compareDatabase.sh and compareEmptyCopy.sh. @param keptAt the time of the backup set, in RFC 3339 format */
-export function buildComparisonEnv(volume: string, keptAt: string | undefined, hasOwnDump: boolean) {
+export function buildComparisonEnv(volume: string, keptAt: string | undefined, hasCustomDump: boolean) {
   const countCommands = RECOGNIZED_SERVERS.map(([name, { commands }]) => [`COUNT_${name}`, commands.count])
   const backupSeconds = Math.floor(Date.parse(keptAt ?? '') / 1000)
   const freshUntilSeconds = Number.isNaN(backupSeconds) ? 0 : backupSeconds + FRESH_SECONDS
   return {
     LIVE: volume,
     FRESH_UNTIL: String(freshUntilSeconds),
-    ...(hasOwnDump && (Object.fromEntries(countCommands) as Record<string, string>)),
+    ...(hasCustomDump && (Object.fromEntries(countCommands) as Record<string, string>)),
   }
 }

@@ -8,7 +8,7 @@ import { findEnginesToStart } from '../../diagnosis/sleepingCluster.ts'
 import { filterStepsKeepingDependencies } from '../../plan/dependencies.ts'
 import { sortByDependencies } from '../../plan/order.ts'
 import { products } from '../../procedures/catalog/products.ts'
-import { findReachable } from '../../procedures/ownSteps/place.ts'
+import { findReachable } from '../../procedures/customSteps/place.ts'
 import { loginLoss } from '../../procedures/recover/loginLoss.ts'
 import { powerCut } from '../../procedures/recover/powerCut.ts'
 import type { Recipe } from '../../procedures/recover/recipe.ts'
@@ -24,7 +24,7 @@ import type { PlanRequest, RunArgs } from './planRequest.ts'
 const MOST_STARTS = 3
 
 /**
- * Brings back those of the playbook's own steps that come before the start of an engine on their host, since it may not start
+ * Brings back those of the playbook's custom steps that come before the start of an engine on their host, since it may not start
  * without them. All others, and their findings, wait for the second plan: only a running cluster shows whom they interrupt.
  */
 function addStepsBeforeEngines(product: Product): Product {

@@ -37,7 +37,9 @@ export function reportSupportDates(
     for (const end of new Map(ends.map(entry => [entry.line, entry])).values()) {
       // Skip Docker on a cluster without UCP: it may be the community edition, which has no end-of-support dates. If the
       // playbook sets its own date for Docker, report that date anyway.
-      const hasOverride = topology.support?.some(own => own.product === section && own.line === end.line)
+      const hasOverride = topology.support?.some(
+        override => override.product === section && override.line === end.line,
+      )
       if (section === 'docker' && !topology.ucp && hasOverride !== true) continue
       rows.push(buildEndOfSupportRow(product, end, nowMs))
       findings.push(...checkSupportEnd(product, section, end, topology.support, nowMs))
@@ -77,17 +79,17 @@ function buildEndOfSupportRow(
 function checkSupportEnd(
   product: string,
   section: SupportedProduct,
-  { line, later: laterRelease, ...own }: SupportEnd,
+  { line, later: laterRelease, ...override }: SupportEnd,
   dates: Topology['support'],
   nowMs: number,
 ): readonly Finding[] {
-  const { ends, source } = own.ends === undefined ? (laterRelease ?? own) : own
+  const { ends, source } = override.ends === undefined ? (laterRelease ?? override) : override
   if (ends === undefined || source === undefined) return []
   const days = daysUntil(ends, nowMs)
   if (days >= NOTE_DAYS) return []
   const when = days < 0 ? `ended on ${ends}` : `ends in ${days} days, on ${ends}`
   const limit =
-    own.ends === undefined && laterRelease ? ` at the latest, with that of ${laterRelease.line}` : ''
+    override.ends === undefined && laterRelease ? ` at the latest, with that of ${laterRelease.line}` : ''
   // When suggesting an upgrade, skip the versions whose support also ends soon.
   const day = new Date(nowMs + NOTE_DAYS * DAY_MS).toISOString().slice(0, 10)
   const next = listNewerReleaseLinesSupportedAfter(section, line, day, dates)

@@ -3,7 +3,7 @@ import type { Finding } from '../../findings/finding.ts'
 import { toUtf8 } from '../../plan/encoding.ts'
 import { createLocalFileReader } from '../../playbook/read.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { checkCertificates } from '../../products/ownCertificates.ts'
+import { checkCertificates } from '../../products/customCertificates.ts'
 
 export const CERTIFICATE_SECTIONS = ['ucp', 'dtr', 'registry'] as const
 

@@ -166,7 +166,7 @@ export async function loadWithAllRules(
     import('../../procedures/catalog/products.ts'),
   ])
   await loadToolsFor(loadedTopology)
-  const customStepProducts = products.filter(product => product.place ?? product.followsOwnSteps)
+  const customStepProducts = products.filter(product => product.place ?? product.followsCustomSteps)
   return loaded.recheckWithRules(topology =>
     checkPlaybookRules(topology, [
       ...checkFiles(topology),

@@ -129,8 +129,8 @@ async function findSupportingHosts(
   isDrainOnly: boolean,
 ): Promise<readonly HostName[]> {
   if ((topology.steps ?? []).length === 0) return []
-  const { expandSteps } = await import('../../procedures/ownSteps/expand.ts')
-  const { listHostsThatMayGoDown } = await import('../../procedures/ownSteps/outages.ts')
+  const { expandSteps } = await import('../../procedures/customSteps/expand.ts')
+  const { listHostsThatMayGoDown } = await import('../../procedures/customSteps/outages.ts')
   const { products } = await import('../../procedures/catalog/products.ts')
   const { hosts } = topology
   const expansion = expandSteps({ ...topology, only }, new Map())

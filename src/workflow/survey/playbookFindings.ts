@@ -1,4 +1,4 @@
-import { findingKey } from '../../procedures/ownSteps/duplicateFindings.ts'
+import { findingKey } from '../../procedures/customSteps/duplicateFindings.ts'
 import { addCertificateFindings } from './certificateFindings.ts'
 import type { ValidPlaybook } from './load.ts'
 import type { Survey } from './survey.ts'

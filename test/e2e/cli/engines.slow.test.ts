@@ -26,7 +26,7 @@ it('status names a full data folder', async () => {
   expect(shown.replaceAll(/\s+/g, ' ')).toContain('the disk of /var/lib/docker is full: 3 MB free')
 })
 
-it('stopped engines are not healthy, and own steps before them are part of the plan that starts them', async () => {
+it('stopped engines are not healthy, and custom steps before them are part of the plan that starts them', async () => {
   for (const host of ['m1', 'm2', 'm3'])
     Object.assign(getOsState(cluster.simulation, host).services['docker'] ?? {}, { active: false })
   expect(await showStatus()).toMatch(/Docker Engine +degraded/)

@@ -50,7 +50,7 @@ it('has a page for every kind of step that a play of the catalog writes', () => 
   expect([...written].filter(kind => !paged.includes(kind))).toEqual([])
 })
 
-it('has a page for every action that a playbook may name in its own steps', () => {
+it('has a page for every action that a playbook may name in its custom steps', () => {
   const step = playbookSchema.$defs['step']
   const places = (
     'name hosts before after when risk on onChange retries retryDelaySeconds tags ' +

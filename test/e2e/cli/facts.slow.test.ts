@@ -2,7 +2,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { checkStepsAgainstFacts } from '../../../src/procedures/ownSteps/rules.ts'
+import { checkStepsAgainstFacts } from '../../../src/procedures/customSteps/rules.ts'
 import { apply } from '../../../src/cli/verbs/apply.ts'
 import { plan } from '../../../src/cli/verbs/plan.ts'
 import { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'

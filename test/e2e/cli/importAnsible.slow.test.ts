@@ -13,7 +13,7 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
-import { expandSteps } from '../../../src/procedures/ownSteps/expand.ts'
+import { expandSteps } from '../../../src/procedures/customSteps/expand.ts'
 import { loadStepTools } from '../../../src/steps/language/interpreters.ts'
 import { type ImportArgs, importFile } from '../../../src/cli/verbs/import.ts'
 import { showValue } from '../../../src/plan/show.ts'

@@ -11,7 +11,7 @@ import type { Quit } from '../../../src/adapters/terminal/exit.ts'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import { captureIo } from './captureIo.ts'
 
-/** One story on a pretend cluster whose playbook has own steps too. */
+/** One story on a pretend cluster whose playbook has custom steps too. */
 
 const file = 'own.yml'
 let folder = ''
@@ -77,7 +77,7 @@ it('a first manager alone is refused while others could not vote', async () => {
   expect(has('/srv/first')).toEqual([])
 })
 
-it('of a worker what needs no other host is done, its own steps too, and the rest is named', async () => {
+it('of a worker what needs no other host is done, its custom steps too, and the rest is named', async () => {
   expect(await applying('w1')).toBe(0)
   expect(out).toMatch(/left undone, as --only leaves out d1, d2, d3, m1:\s+ucp\.join@w1/)
   expect(has('/srv/first')).toEqual(['w1'])

@@ -5,7 +5,7 @@ import { generateIdentity, identityToRecipient } from 'age-encryption'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { stopService } from '../../../src/models/faults/damage.ts'
 import { readEngineState } from '../../../src/models/state/docker.ts'
-import { getServiceKeys, setServiceData } from '../../../src/models/state/ownServices.ts'
+import { getServiceKeys, setServiceData } from '../../../src/models/state/customServices.ts'
 import { addRows, listRows } from '../../../src/workflow/sandbox/dataClient.ts'
 import { operateInstalled } from './operated.ts'
 

@@ -174,7 +174,7 @@ it('a rollback whose record a later release has replaced is refused', async () =
   expect(listRunning()).toBe('3 3 3')
 })
 
-it("a rollback of a playbook's own step stops where a record is gone, and does not end with 0", async () => {
+it("a rollback of a playbook's custom step stops where a record is gone, and does not end with 0", async () => {
   await deploy()
   const steps = `steps:
   - { name: first, hosts: [m1], line: { path: /etc/a, line: one, create: true } }

@@ -123,7 +123,7 @@ it('once it is back, what was left undone is done, and nothing else', async () =
   expect(out).toMatch(/no changes/)
 })
 
-it('of a built cluster one manager may be out: its majority is left, and only its own steps wait', async () => {
+it('of a built cluster one manager may be out: its majority is left, and only its custom steps wait', async () => {
   up('m3', false)
   expect(await plan({ ...planning, without: 'm3' }, cluster.io)).toBe(0)
   up('m3', true)

@@ -93,7 +93,7 @@ for deb in $(find debs -name '*.deb'); do dpkg-deb --fsys-tarfile $deb | tar -x 
   return layer
 }
 
-function readOwnFile(name: string): string {
+function readManagedFile(name: string): string {
   return readFileSync(join(import.meta.dirname, name), 'utf8')
 }
 
@@ -107,7 +107,7 @@ function findInnermostChild(pid: number): number {
 export async function openSandbox(machine: Machine, files: string, labHost?: number): Promise<Sandbox> {
   const isolate =
     labHost === undefined ? ISOLATE : ['nsenter', '--all', '-t', String(labHost), 'unshare', '--mount']
-  const python = ['/usr/bin/python3', '-c', readOwnFile('host.py')]
+  const python = ['/usr/bin/python3', '-c', readManagedFile('host.py')]
   // The shell stays as the first process of the namespace, and collects orphans.
   const shell = ['sh', '-c', 'mount -t tmpfs none /dev/shm && "$@"; exit', 'sh']
   const [program, ...words] = [
@@ -136,7 +136,7 @@ export async function openSandbox(machine: Machine, files: string, labHost?: num
       ...(machine.packages ? [unpackPackages(machine.packages, DOWNLOAD)] : []),
       ...(machine.hasCollections ? [unpackPackages('ansible', DOWNLOAD)] : []),
     ],
-    files: { '/ansible_side.py': readOwnFile('ansible_side.py'), ...machine.standIns },
+    files: { '/ansible_side.py': readManagedFile('ansible_side.py'), ...machine.standIns },
     hidden: labHost === undefined ? ['/tmp', '/run'] : ['/tmp'],
   })
   const link = localLink([

@@ -34,7 +34,7 @@ export function drawEvent(site: Site, random: () => number): string {
     [0.5, playbook.backup, 'reset'],
     [0.3, kind.drills.length, `drill ${pick(kind.drills)}`],
     [18, true, `set ${key} ${JSON.stringify(pick(values))}`],
-    [2, kind.ownSteps, `own-steps ${pick([1, 2, 3])}`],
+    [2, kind.customSteps, `own-steps ${pick([1, 2, 3])}`],
     [2, kind.rotated.length, `rotate ${pick(kind.rotated)}`],
     [6, hasEngines && !playbook.stacks?.store, `set stacks ${JSON.stringify(hasEngines && pick(stackSets))}`],
     [2, playbook.stacks?.shop, 'rotate SHOP_API_TOKEN'],

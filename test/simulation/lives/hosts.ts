@@ -27,7 +27,7 @@ const FAILURE: Exit = { code: 1, stdout: '', stderr: 'Input/output error\n' }
 const UNKNOWN: Exit = { code: undefined, stdout: '', stderr: 'the job is gone and left no exit' }
 const HANGING: PendingCommand = { tookMs: Infinity, finish: () => UNKNOWN, stop: () => undefined }
 
-/** Simulates `cp`, by which the playbook of own steps shows that a change was followed. */
+/** Simulates `cp`, by which the playbook of custom steps shows that a change was followed. */
 const copyModel: CommandModel = ({ argv: [program, from = '', to = ''] }, host, { hosts }) => {
   const { files = {} } = hosts[host] ?? {}
   if (program !== 'cp' || files[from] === undefined) return undefined

@@ -15,7 +15,7 @@ export interface Kind {
   /** Environment variables whose values are rotated. */
   readonly rotated: readonly CheckedKey[]
   /** Steps that the event `own-steps` adds to a cluster's playbook. */
-  readonly ownSteps?: readonly object[]
+  readonly customSteps?: readonly object[]
   readonly drills: readonly string[]
 }
 
@@ -29,7 +29,7 @@ const certificatesOf = (product: string): object => ({
 })
 
 /** Steps on the members of a cluster. A new release restarts the service that the cluster lives on. */
-const listOwnSteps = (hosts: readonly string[], service: string): readonly object[] =>
+const listCustomSteps = (hosts: readonly string[], service: string): readonly object[] =>
   [
     { name: 'Swapping', sysctl: { name: 'vm.swappiness', value: '${{ vars.swappiness }}' } },
     { name: 'Account', forEach: '${{ vars.users }}', user: { name: '${{ item }}' } },
@@ -95,7 +95,7 @@ export const kinds: readonly Kind[] = [
       'loadBalancer.ucp.port': [8443, 9443],
     },
     rotated: ['UCP_ADMIN_PASSWORD'],
-    ownSteps: listOwnSteps(['manager', 'dtr'], 'docker'),
+    customSteps: listCustomSteps(['manager', 'dtr'], 'docker'),
     drills: ['dtr-replica-loss', 'dtr-node-loss', 'dtr-majority-loss', 'ucp-manager-loss', 'lb-loss'],
   },
   {
@@ -119,7 +119,7 @@ export const kinds: readonly Kind[] = [
       'loadBalancer.registry.port': [443, 8443],
     },
     rotated: ['REGISTRY_SECRET', 'ALICE_PASSWORD'],
-    ownSteps: listOwnSteps(['registry'], 'docker-registry'),
+    customSteps: listCustomSteps(['registry'], 'docker-registry'),
     drills: ['registry-member-loss', 'registry-lb-loss'],
   },
   {
@@ -149,7 +149,7 @@ export const kinds: readonly Kind[] = [
       })),
     },
     rotated: [],
-    ownSteps: listOwnSteps(['manager'], 'docker'),
+    customSteps: listCustomSteps(['manager'], 'docker'),
     drills: [],
   },
   {

@@ -138,7 +138,7 @@ function changeSite(terminal: Terminal, event: string): readonly string[] {
   if (name === 'set') savePlaybook(site, withKey(site.playbook, first, JSON.parse(rest.join(' '))))
   else if (name === 'own-steps') {
     const vars = { release: Number(first), swappiness: 10 * Number(first), users: [`user${first}`] }
-    savePlaybook(site, { ...site.playbook, vars, steps: site.kind.ownSteps ?? [] })
+    savePlaybook(site, { ...site.playbook, vars, steps: site.kind.customSteps ?? [] })
   } else if (name === 'next-run')
     terminal.mishap = { kind: first as Mishap['kind'], effects: Number(rest[0]), calls: Number(rest[1]) }
   else if (name === 'rotate') {

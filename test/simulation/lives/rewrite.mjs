@@ -8,7 +8,7 @@ const cachedFunctions = {
     listRequiredFacts: ['byArguments', 'value', 'identity', 'identity', 'facts'],
   },
   'src/diagnosis/dtrMembers.ts': { readDtrMembership: ['whileFactsLast', 1] },
-  'src/products/ownCertificates.ts': {
+  'src/products/customCertificates.ts': {
     parseCertificatesOrError: ['byText'],
     checkPrivateKey: ['byArguments', 'value', 'identity', 'identity'],
   },
@@ -23,8 +23,8 @@ const cachedFunctions = {
   'src/playbook/shape.ts': { validatePlaybookAgainstSchema: ['byArguments', 'identity', 'value'] },
   'src/playbook/yaml.ts': { parseYaml: ['byArguments', 'value'] },
   'src/run/observe.ts': { tryParseQueryOutput: ['byOutput'] },
-  'src/procedures/ownSteps/expand.ts': { expandSteps: ['byArguments', 'value', 'facts'] },
-  'src/procedures/ownSteps/rules.ts': { validatePlaybookSteps: ['byArguments', 'value'] },
+  'src/procedures/customSteps/expand.ts': { expandSteps: ['byArguments', 'value', 'facts'] },
+  'src/procedures/customSteps/rules.ts': { validatePlaybookSteps: ['byArguments', 'value'] },
   'src/views/fileChange.ts': { buildPatchWithSecretsMasked: ['byArguments', 'value', 'value', 'value'] },
   'src/workflow/survey/connect.ts': { indexFactDefinitions: ['byArguments', 'identity'] },
   'src/workflow/survey/survey.ts': {

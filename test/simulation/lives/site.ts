@@ -198,7 +198,7 @@ export function listStorageHosts(playbook: Playbook): readonly string[] {
   return playbook.registry?.hosts ?? listReplicaHosts(playbook)
 }
 
-/** Lists the hosts on which the playbook's own steps run. */
+/** Lists the hosts on which the playbook's custom steps run. */
 export function listStepHosts(playbook: Playbook): readonly string[] {
   if (!playbook.steps) return []
   const members = [...listManagers(playbook), ...listStorageHosts(playbook)]

@@ -637,7 +637,7 @@
   blind: true
   right: run "$2" >&2 && cat "$DUMP"
   wrong: run "$2" >&2; cat "$DUMP"
-  test: ownServices/data.test.ts
+  test: customServices/data.test.ts
   title: although it has written a part of its file
 
 - name: a resumed deployment overwrites its undo record with the specs of the new release
@@ -693,7 +693,7 @@
   blind: true
   right: esac </dev/null || fail "'dump' of $name has failed"
   wrong: esac </dev/null || echo >&2 "'dump' of $name has failed"
-  test: ownServices/data.test.ts
+  test: customServices/data.test.ts
   title: dump fails although it has written a part
 
 - name: a storage move neither copies nor reports files that exist with other content

@@ -45,11 +45,11 @@ const sampled = [
   ...[...collectNames(), ...backupNames(), ...migrateNames()],
 ]
 /** Beside everything else only these of the recipes have room: those with steps of their own. */
-const ownSteps =
+const customSteps =
   /^(dtr-majority-loss: two of three registry|ucp-quorum-loss: two of three managers gone|dc-loss)/
 const among = values.all
   ? sampled
-  : sampled.filter(name => !lossNames().includes(name) || ownSteps.test(name))
+  : sampled.filter(name => !lossNames().includes(name) || customSteps.test(name))
 const names =
   positionals.length > 0 ? positionals : values.losses ? lossNames() : [...exampleNames(), ...among]
 const seed = Number(values.seed)

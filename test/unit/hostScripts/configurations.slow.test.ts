@@ -3,7 +3,7 @@ import { activateKeepalivedScript } from '../../../src/products/balancer/address
 import {
   BACKUP_CERTIFICATE_SCRIPT,
   RESTORE_CERTIFICATE_SCRIPT,
-} from '../../../src/products/ucp/ownCertificate.ts'
+} from '../../../src/products/ucp/customCertificate.ts'
 import { MOUNT_SCRIPT } from '../../../src/steps/kinds/mountScript.ts'
 import { script, tryWithEachFailure } from './failingPrograms.ts'
 

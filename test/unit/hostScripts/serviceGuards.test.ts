@@ -1,8 +1,8 @@
-import { buildDataCommand, RESTORES_DIR } from '../../../src/products/ownServices/data.ts'
-import type { OwnService, ServiceMember } from '../../../src/products/ownServices/declared.ts'
+import { buildDataCommand, RESTORES_DIR } from '../../../src/products/customServices/data.ts'
+import type { CustomService, ServiceMember } from '../../../src/products/customServices/declared.ts'
 import { tryCases } from './shellCases.ts'
 
-const service = { name: 'db', units: [] } as unknown as OwnService
+const service = { name: 'db', units: [] } as unknown as CustomService
 const member = { commands: {}, env: {} } as unknown as ServiceMember
 const scripts = (['look', 'copy', 'dump', 'clear', 'reset', 'load', 'count'] as const).map(name => {
   const [, , text = ''] = buildDataCommand(name, service, member).argv as string[]

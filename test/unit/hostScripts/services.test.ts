@@ -1,6 +1,6 @@
 import { readPlaybook } from '../../../src/playbook/read.ts'
-import { buildDataCommand } from '../../../src/products/ownServices/data.ts'
-import { listOwnServices } from '../../../src/products/ownServices/declared.ts'
+import { buildDataCommand } from '../../../src/products/customServices/data.ts'
+import { listCustomServices } from '../../../src/products/customServices/declared.ts'
 import { OWNER, tryWithEachFailure } from './failingPrograms.ts'
 
 const PLAYBOOK = `runbook: 1
@@ -10,7 +10,7 @@ services: { db: { unit: db, healthy: 'true', data: { copy: /host/data } } }`
 
 function buildCommand(name: Parameters<typeof buildDataCommand>[0], ...args: readonly string[]) {
   const { topology, diagnostics } = readPlaybook(PLAYBOOK, 'site.yml', () => 'missing')
-  const [service] = topology ? listOwnServices(topology) : []
+  const [service] = topology ? listCustomServices(topology) : []
   if (!service?.members[0]) throw new Error(JSON.stringify(diagnostics))
   return buildDataCommand(name, service, service.members[0], ...args)
 }

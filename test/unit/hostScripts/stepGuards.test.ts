@@ -2,9 +2,9 @@ import { createHash } from 'node:crypto'
 import { quote } from '../../../src/plan/quote.ts'
 import { showValue } from '../../../src/plan/show.ts'
 import type { Op } from '../../../src/plan/step.ts'
-import type { OwnService, ServiceMember } from '../../../src/products/ownServices/declared.ts'
-import { buildHandOverOps } from '../../../src/products/ownServices/handOver.ts'
-import { buildNoteOp, NOTES_DIR } from '../../../src/products/ownServices/identity.ts'
+import type { CustomService, ServiceMember } from '../../../src/products/customServices/declared.ts'
+import { buildHandOverOps } from '../../../src/products/customServices/handOver.ts'
+import { buildNoteOp, NOTES_DIR } from '../../../src/products/customServices/identity.ts'
 import { draftAuthorizedKeys } from '../../../src/steps/kinds/authorizedKeys.ts'
 import { buildFetchOp } from '../../../src/steps/kinds/download.ts'
 import { EDIT_LINES_SCRIPT } from '../../../src/steps/kinds/editScript.ts'
@@ -103,7 +103,7 @@ const service = {
   units: [],
   members: [member, member],
   withinSeconds: 0,
-} as unknown as OwnService
+} as unknown as CustomService
 tryCases('a hand-over', { hand_over: toShell(buildHandOverOps(service, member)[0]) }, 'touch leads', {
   'is asked only of the leader': `stub resign 'rm leads'; hand_over; gone leads; hand_over`,
   'fails with its command': `stub resign 'rm leads; false'; ends 1 hand_over`,

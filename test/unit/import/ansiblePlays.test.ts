@@ -3,7 +3,7 @@ import { type ImportedPlays, importPlays } from '../../../src/import/ansible/con
 import { SECRET_NOT_COPIED } from '../../../src/import/ansible/secretValues.ts'
 import type { PlaybookFiles } from '../../../src/import/ansible/task.ts'
 import { renderDraft } from '../../../src/playbook/draft.ts'
-import type { OwnStep } from '../../../src/playbook/generated/schema.gen.ts'
+import type { CustomStep } from '../../../src/playbook/generated/schema.gen.ts'
 import { loadStepTools } from '../../../src/steps/language/interpreters.ts'
 import { createExampleHosts } from '../../support/exampleHosts.ts'
 import { placeholder } from './importFiles.ts'
@@ -51,7 +51,7 @@ function play(tasks: string, more = ''): ImportedPlays {
   return made(`- hosts: all\n  become: yes\n  ${vars}\n${more}  tasks:\n${indented}\n`)
 }
 
-function stepsOf({ draft }: ImportedPlays): readonly OwnStep[] {
+function stepsOf({ draft }: ImportedPlays): readonly CustomStep[] {
   return draft.playbook.steps ?? []
 }
 

@@ -7,7 +7,7 @@ import { importAnsiblePlaybook, writeTemplates } from '../../../src/cli/verbs/im
 import { showValue } from '../../../src/plan/show.ts'
 import type { Json } from '../../../src/plan/step.ts'
 import { loadPlaybook } from '../../../src/playbook/read.ts'
-import { expandSteps } from '../../../src/procedures/ownSteps/expand.ts'
+import { expandSteps } from '../../../src/procedures/customSteps/expand.ts'
 import { loadStepTools } from '../../../src/steps/language/interpreters.ts'
 import type { Io } from '../../../src/adapters/terminal/io.ts'
 

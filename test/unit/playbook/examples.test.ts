@@ -9,7 +9,7 @@ const names = readdirSync(folder).filter(name => name.endsWith('.yml'))
 const load = (name: string) => loadPlaybook(folder + name, checkPlaybookRules)
 
 describe('the worked examples', () => {
-  it('are the five that are promised, one of own steps, the open registry, a swarm without UCP, a stack, and volumes', () => {
+  it('are the five that are promised, one of custom steps, the open registry, a swarm without UCP, a stack, and volumes', () => {
     expect(names.sort()).toEqual([
       'dtr-5-s3.yml',
       'dtr-ha.yml',

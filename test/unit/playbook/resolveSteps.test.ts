@@ -22,7 +22,7 @@ const read = (name: string) => {
 }
 const load = (steps: string) => readPlaybook(head + steps, 'toy.yml', read)
 
-describe('own steps in a playbook', () => {
+describe('custom steps in a playbook', () => {
   it('have their hosts resolved, in order and each once, and their defaults filled in', () => {
     const { topology, diagnostics } = load(`vars: { port: 80 }
 steps:

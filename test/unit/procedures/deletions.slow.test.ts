@@ -3,7 +3,7 @@ import { describe, expect, it, onTestFinished } from 'vitest'
 import type { RecipeName } from '../../../src/diagnosis/recipeName.ts'
 import { ensureEngineState, readEngineState } from '../../../src/models/state/docker.ts'
 import { getSimulatedDtr } from '../../../src/models/state/dtr.ts'
-import { getKeysSetAside, getServiceKeys } from '../../../src/models/state/ownServices.ts'
+import { getKeysSetAside, getServiceKeys } from '../../../src/models/state/customServices.ts'
 import {
   getSimulatedStore,
   listSimulatedImages,

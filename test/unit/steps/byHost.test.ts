@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { factKey, type Facts } from '../../../src/plan/fact.ts'
 import { showValue } from '../../../src/plan/show.ts'
-import { checkStepsAgainstFacts } from '../../../src/procedures/ownSteps/rules.ts'
+import { checkStepsAgainstFacts } from '../../../src/procedures/customSteps/rules.ts'
 import { machine } from './toy.ts'
 import { writtenPlaybooks } from './written.ts'
 

@@ -1,7 +1,7 @@
 import { beforeAll, expect, it } from 'vitest'
 import { factKey } from '../../../src/plan/fact.ts'
 import type { ActionSpec } from '../../../src/playbook/steps.ts'
-import { describeGoal } from '../../../src/procedures/ownSteps/describe.ts'
+import { describeGoal } from '../../../src/procedures/customSteps/describe.ts'
 import { loadStepTools } from '../../../src/steps/language/interpreters.ts'
 import { made, seen } from './toy.ts'
 

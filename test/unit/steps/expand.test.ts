@@ -1,5 +1,5 @@
 import { beforeAll, expect, it } from 'vitest'
-import { expandSteps } from '../../../src/procedures/ownSteps/expand.ts'
+import { expandSteps } from '../../../src/procedures/customSteps/expand.ts'
 import { loadStepTools } from '../../../src/steps/language/interpreters.ts'
 import { readPlaybook } from '../../../src/playbook/read.ts'
 

@@ -27,8 +27,8 @@ import { openSessions, type World } from '../../../src/run/world.ts'
 import { localLink } from '../hosts/localShell.ts'
 import { facts, products, step, topologyOf, toySecret } from './toy.ts'
 
-/** Own steps through the real wire, a real shell and real files: what the twin cannot be wrong about. */
-describe('own steps on this machine', () => {
+/** Custom steps through the real wire, a real shell and real files: what the twin cannot be wrong about. */
+describe('custom steps on this machine', () => {
   let folder = ''
   const run = `steps-${process.pid}-${Math.round(performance.timeOrigin)}`
   beforeAll(async () => {

@@ -4,8 +4,8 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { collectFindings } from '../../../src/compile/compile.ts'
 import { products } from '../../../src/procedures/catalog/products.ts'
-import { expandSteps } from '../../../src/procedures/ownSteps/expand.ts'
-import { ownStepsPages } from '../../../src/findings/ownSteps.ts'
+import { expandSteps } from '../../../src/procedures/customSteps/expand.ts'
+import { customStepsPages } from '../../../src/findings/customSteps.ts'
 import { checkPlaybook } from '../../../src/workflow/survey/load.ts'
 import { machine } from './toy.ts'
 
@@ -20,7 +20,7 @@ vars: { port: 8080 }
 steps:
 `
 
-describe('own steps that are wrong', () => {
+describe('custom steps that are wrong', () => {
   let folder = ''
   beforeAll(() => {
     folder = mkdtempSync(join(tmpdir(), 'steps-'))
@@ -284,7 +284,7 @@ describe('own steps that are wrong', () => {
   })
 
   it('have a page each', () => {
-    for (const [code, { why, fix }] of Object.entries(ownStepsPages)) {
+    for (const [code, { why, fix }] of Object.entries(customStepsPages)) {
       expect(code).toMatch(/^RB09\d\d$/)
       expect(why.length + fix.length).toBeGreaterThan(80)
     }

@@ -105,7 +105,7 @@ describe('the size of a plan and of its comment', () => {
   })
 })
 
-describe("the playbook's own steps", () => {
+describe("the playbook's custom steps", () => {
   const release = (atOnce: number, more = ''): string =>
     playbookOf(`  - name: New release
     hosts: ${fifty}

@@ -1,4 +1,4 @@
-import type { OwnStep } from '../../../playbook/generated/schema.gen.ts'
+import type { CustomStep } from '../../../playbook/generated/schema.gen.ts'
 import { allOf, rejectOverlongExpressions } from '../celValue.ts'
 import type { ModuleCall } from '../keywords.ts'
 import { appendLoopLabel, type Loop } from '../loops.ts'
@@ -59,18 +59,18 @@ interface CommonParts {
   readonly when: string
   readonly loop: Loop | undefined
   readonly causes: readonly string[] | undefined
-  readonly keys: Pick<OwnStep, 'retries' | 'retryDelaySeconds' | 'tags'>
+  readonly keys: Pick<CustomStep, 'retries' | 'retryDelaySeconds' | 'tags'>
 }
 
 export function assembleSteps(
   variants: readonly Variant[],
   { title, when, loop, causes, keys }: CommonParts,
   report: ImportReport,
-): readonly OwnStep[] {
+): readonly CustomStep[] {
   return variants.flatMap(variant => {
     let previous = ''
     return variant.steps.map(
-      ({ purpose, followsChange, when: actionCondition = 'true', ...action }): OwnStep => {
+      ({ purpose, followsChange, when: actionCondition = 'true', ...action }): CustomStep => {
         const labels = [...variant.labels, ...(purpose === undefined ? [] : [purpose])]
         const base = report.takeName(labels.length === 0 ? title : `${title} (${labels.join(', ')})`)
         const name = loop === undefined ? base : appendLoopLabel(base, loop)
@@ -81,7 +81,7 @@ export function assembleSteps(
         const stepWhen = condition === 'true' ? undefined : condition
         const control = omitUndefined({ ...keys, when: stepWhen, forEach: loop?.forEach, onChange })
         rejectOverlongExpressions([`\${{ ${condition} }}`, control, action])
-        return { name, ...control, ...action } as OwnStep
+        return { name, ...control, ...action } as CustomStep
       },
     )
   })

@@ -1,4 +1,4 @@
-import type { OwnStep } from '../../../playbook/generated/schema.gen.ts'
+import type { CustomStep } from '../../../playbook/generated/schema.gen.ts'
 import type { InheritedContext } from '../keywords.ts'
 import { childLocation, type SourceLocation } from '../source.ts'
 import type { Conversion, LocatedTask } from './moduleCall.ts'
@@ -8,12 +8,12 @@ export function convertBlock(
   { location, task, title }: LocatedTask,
   inherited: InheritedContext,
   conversion: Conversion,
-  convertList: (location: SourceLocation, inherited: InheritedContext) => readonly OwnStep[],
-): readonly OwnStep[] {
+  convertList: (location: SourceLocation, inherited: InheritedContext) => readonly CustomStep[],
+): readonly CustomStep[] {
   const { scope } = inherited
   const { store } = scope.fields
   const { handlers, report } = conversion
-  const convertCleanUp = (key: string): OwnStep[] => [
+  const convertCleanUp = (key: string): CustomStep[] => [
     ...convertList(childLocation(location, key), { ...inherited, cleansUp: true }),
   ]
   const steps = convertList(childLocation(location, 'block'), {

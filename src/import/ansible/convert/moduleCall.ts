@@ -1,5 +1,5 @@
 import type { Json } from '../../../plan/step.ts'
-import type { OwnStep } from '../../../playbook/generated/schema.gen.ts'
+import type { CustomStep } from '../../../playbook/generated/schema.gen.ts'
 import { createFilledMap } from '../builtins.ts'
 import { translateCondition } from '../cel.ts'
 import { allOf, anyOf, type CelValue, createLiteral, stringifyValue } from '../celValue.ts'
@@ -106,14 +106,14 @@ export function convertModuleCall(
   call: ModuleCall,
   outer: InheritedContext,
   conversion: Conversion,
-): readonly OwnStep[] {
+): readonly CustomStep[] {
   const { location, task, title, outerWhen } = locatedTask
   const { report } = conversion
   const trigger = splitChangeTrigger(task['when'], conversion)
   const taskScope = withTaskVariables(task, outer.scope).where(outerWhen)
   const { store } = taskScope.fields
   const register = typeof task['register'] === 'string' ? task['register'] : undefined
-  const skip = (why?: string): readonly OwnStep[] => {
+  const skip = (why?: string): readonly CustomStep[] => {
     report.addUnneeded(location, title, why)
     if (register === undefined) return []
     conversion.registered.set(register, { steps: [], when: 'false' })
@@ -150,10 +150,10 @@ export function convertModuleCall(
     )
   const causes = trigger.causes ?? outer.causes
   const tags = inherited.tags.length === 0 ? {} : { tags: [...inherited.tags] }
-  const place = (steps: readonly OwnStep[], notifies = false): readonly OwnStep[] =>
+  const place = (steps: readonly CustomStep[], notifies = false): readonly CustomStep[] =>
     applyDelegateToAndRunOnce(steps, placement, inherited, notifies)
   /** The steps that keep what the task reads. They are added when all its uses are known. */
-  const keepers: OwnStep[] = []
+  const keepers: CustomStep[] = []
   const addStep = (argv: readonly string[]): string => {
     const name = report.takeName(title)
     keepers.push(

@@ -1,5 +1,5 @@
 import { keepResult } from '../../../plan/wrapped.ts'
-import type { OwnStep } from '../../../playbook/generated/schema.gen.ts'
+import type { CustomStep } from '../../../playbook/generated/schema.gen.ts'
 import { createFieldOnlyValue, requireName } from '../builtins.ts'
 import { translateCondition } from '../cel.ts'
 import { type CelValue, stringifyValue, createCondition, allOf } from '../celValue.ts'
@@ -83,7 +83,7 @@ export function keepCommandOutput(
   task: VariableMap,
   call: ModuleCall,
   converted: ConvertedStep | undefined,
-  step: OwnStep,
+  step: CustomStep,
   result: ResultContext,
   finish: (step: ConvertedStep) => ConvertedStep,
 ): CelValue | undefined {

@@ -1,6 +1,6 @@
 import { isSecretName } from '../../../plan/secretNames.ts'
 import type { Json } from '../../../plan/step.ts'
-import type { OwnStep, Playbook } from '../../../playbook/generated/schema.gen.ts'
+import type { CustomStep, Playbook } from '../../../playbook/generated/schema.gen.ts'
 import { stringifyValue } from '../celValue.ts'
 import { matchHosts, nameHosts, splitHostPattern, listNamedGroups } from '../hostPatterns.ts'
 import { loadOrDeferVarsFile } from '../includes.ts'
@@ -23,7 +23,7 @@ import { VAULTED } from '../yamlValues.ts'
 
 /** Hosts that go through a play in batches of one size. A `serial` with several sizes divides a play into several of these. */
 export interface PlayPart {
-  readonly group: Pick<OwnStep, 'hosts' | 'atOnce' | 'mayFail'>
+  readonly group: Pick<CustomStep, 'hosts' | 'atOnce' | 'mayFail'>
   /** The hosts of the whole play, whatever its `order`. Absent for a play that is refused, like `batches`. */
   readonly playHosts?: readonly string[]
   readonly batches?: readonly (readonly string[])[]

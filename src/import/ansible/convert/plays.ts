@@ -1,5 +1,5 @@
 import type { Json } from '../../../plan/step.ts'
-import type { OwnStep, Playbook } from '../../../playbook/generated/schema.gen.ts'
+import type { CustomStep, Playbook } from '../../../playbook/generated/schema.gen.ts'
 import type { ImportResult } from '../../launchpad.ts'
 import type { ParseError } from '../../leaves.ts'
 import type { ImportReportEntry } from '../../outcome.ts'
@@ -184,10 +184,10 @@ class PlayConverter {
     }
   }
 
-  convertPlays(location: SourceLocation, place: PlaybookPlace): readonly OwnStep[] {
+  convertPlays(location: SourceLocation, place: PlaybookPlace): readonly CustomStep[] {
     const plays = asList(valueAt(location))
     const { report } = this.#conversion
-    return plays.flatMap((value, i): readonly OwnStep[] => {
+    return plays.flatMap((value, i): readonly CustomStep[] => {
       const here = childLocation(location, i)
       const play = asMap(value)
       const key = Object.keys(play).find(name => IMPORT.test(name))
@@ -203,7 +203,7 @@ class PlayConverter {
     })
   }
 
-  #importPlaybook(file: Json | undefined, { files, imports }: PlaybookPlace): readonly OwnStep[] {
+  #importPlaybook(file: Json | undefined, { files, imports }: PlaybookPlace): readonly CustomStep[] {
     const name = stripRoleOrPlaybookFolder(stringifyValue(file))
     const path = files.find(name, 'tasks')?.path
     if (path === undefined || imports.length > MAX_INCLUDE_DEPTH)
@@ -216,12 +216,12 @@ class PlayConverter {
     return steps
   }
 
-  #convertPlay(location: SourceLocation, place: PlaybookPlace, isOnly: boolean): readonly OwnStep[] {
+  #convertPlay(location: SourceLocation, place: PlaybookPlace, isOnly: boolean): readonly CustomStep[] {
     const play = asMap(valueAt(location))
     const title = getPlayTitle(play)
     const { report } = this.#conversion
     const store = this.#store
-    const convertPart = ({ group, ...part }: PlayPart, refusal?: string): readonly OwnStep[] => {
+    const convertPart = ({ group, ...part }: PlayPart, refusal?: string): readonly CustomStep[] => {
       const keywords = refusal === undefined ? play : { vars: play['vars'] ?? null }
       const inherited = this.#buildContext(location, keywords, place, { group, ...part })
       for (const { text, weight } of store.differences.splice(0))
@@ -275,7 +275,7 @@ class PlayConverter {
     }
   }
 
-  #convertTasks(location: SourceLocation, inherited: InheritedContext): readonly OwnStep[] {
+  #convertTasks(location: SourceLocation, inherited: InheritedContext): readonly CustomStep[] {
     const roles = convertRoleListToIncludeTasks(childLocation(location, 'roles'))
     const handlers = new Handlers(this.#conversion.report)
     this.#conversion.handlers = handlers
@@ -348,7 +348,7 @@ class PlayConverter {
     if (user !== 'root') this.#playbook.ssh = { ...this.#playbook.ssh, user, sudo: 'nopasswd' }
   }
 
-  complete(steps: readonly OwnStep[]): ImportedPlays {
+  complete(steps: readonly CustomStep[]): ImportedPlays {
     const { hosts, head, settings = NO_SETTINGS } = this.#options
     const { report } = this.#conversion
     convertPathGuards(steps, Scope.create(this.#store, this.#options.beside), report)

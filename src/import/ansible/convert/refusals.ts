@@ -1,4 +1,4 @@
-import type { OwnStep } from '../../../playbook/generated/schema.gen.ts'
+import type { CustomStep } from '../../../playbook/generated/schema.gen.ts'
 import { parseKeyValuePairs } from '../args.ts'
 import { allOf, stringifyValue } from '../celValue.ts'
 import { reportAnsibleVariable, decideVariable } from '../decisions.ts'
@@ -25,7 +25,7 @@ export function refuseTask(
   why: string,
   inherited: InheritedContext,
   conversion: Conversion,
-): readonly OwnStep[] {
+): readonly CustomStep[] {
   const scope = withTaskVariables(task, inherited.scope)
   const trigger = splitChangeTrigger(task['when'], conversion)
   const early = (condition: string): string => (usesTaskResult(condition) ? 'true' : condition)

@@ -1,5 +1,5 @@
 import { canonicalJson } from '../../../plan/canonical.ts'
-import type { OwnStep } from '../../../playbook/generated/schema.gen.ts'
+import type { CustomStep } from '../../../playbook/generated/schema.gen.ts'
 import { StepError } from '../../../steps/errors.ts'
 import { reportCopied, reportDropped } from '../../outcome.ts'
 import { parseKeyValuePairs } from '../args.ts'
@@ -76,7 +76,7 @@ export class TaskConverter {
     this.#laterRoles = []
   }
 
-  convertList(location: SourceLocation, inherited: InheritedContext): readonly OwnStep[] {
+  convertList(location: SourceLocation, inherited: InheritedContext): readonly CustomStep[] {
     const tasks = valueAt(location)
     if (tasks === undefined || tasks === null) return []
     if (!Array.isArray(tasks))
@@ -84,7 +84,7 @@ export class TaskConverter {
     return tasks.flatMap((_, i) => this.convertTask(childLocation(location, i), inherited))
   }
 
-  flushHandlers(): readonly OwnStep[] {
+  flushHandlers(): readonly CustomStep[] {
     return this.#conversion.handlers.flush((location, inherited) => this.convertTask(location, inherited))
   }
 
@@ -92,7 +92,7 @@ export class TaskConverter {
     location: SourceLocation,
     outer: InheritedContext,
     task = asMap(valueAt(location)),
-  ): readonly OwnStep[] {
+  ): readonly CustomStep[] {
     const withLater = this.#laterRoles.reduce((scope, role) => withRoleVariables(role, scope), outer.scope)
     const inherited = this.#laterRoles.length === 0 ? outer : { ...outer, scope: withRoleChain(withLater) }
     const { report } = this.#conversion
@@ -120,7 +120,7 @@ export class TaskConverter {
   }
 
   /** Refuses a task, or each of the tasks that a block or an include leads to. */
-  #refuse(locatedTask: LocatedTask, why: string, inherited: InheritedContext): readonly OwnStep[] {
+  #refuse(locatedTask: LocatedTask, why: string, inherited: InheritedContext): readonly CustomStep[] {
     const { location, task, outerWhen } = locatedTask
     const key = Object.keys(task).find(name => INCLUDE.test(name.replace(/^ansible\.\w+\./, '')))
     if (key === undefined && task['block'] === undefined)
@@ -143,7 +143,7 @@ export class TaskConverter {
     return steps
   }
 
-  #convertByKind(locatedTask: LocatedTask, inherited: InheritedContext): readonly OwnStep[] {
+  #convertByKind(locatedTask: LocatedTask, inherited: InheritedContext): readonly CustomStep[] {
     const { location, task, title } = locatedTask
     if (task['block'] !== undefined)
       return convertBlock(
@@ -170,7 +170,7 @@ export class TaskConverter {
     if (call.module === 'set_fact' || call.module === 'include_vars')
       return convertVariables(locatedTask, call, inherited, this.#conversion.report)
     noteSurroundings(locatedTask, scope, this.#conversion.report)
-    const convert = (one: VariableMap, name: string): readonly OwnStep[] =>
+    const convert = (one: VariableMap, name: string): readonly CustomStep[] =>
       convertModuleCall(
         { ...locatedTask, task: one, title: name },
         parseModuleCall(one),
@@ -205,7 +205,7 @@ export class TaskConverter {
     { location, task, title, outerWhen }: LocatedTask,
     { args }: ModuleCall,
     { scope }: InheritedContext,
-  ): readonly OwnStep[] {
+  ): readonly CustomStep[] {
     const action = stringifyValue(args['_raw_params'])
     if (/^(noop|reset_connection|refresh_inventory|clear_host_errors)$/.test(action)) {
       this.#conversion.report.addUnneeded(location, title, 'it changes no host')
@@ -240,7 +240,7 @@ export class TaskConverter {
     locatedTask: LocatedTask,
     { module, args }: ModuleCall,
     outer: InheritedContext,
-  ): readonly OwnStep[] {
+  ): readonly CustomStep[] {
     const { location, task, title, outerWhen } = locatedTask
     const { report } = this.#conversion
     const taskScope = withTaskVariables(task, outer.scope)
@@ -279,14 +279,16 @@ export class TaskConverter {
     )
       taskScope.warn('a tag of the include or of a task chooses the step, and Ansible asks both', 'differs')
     if (loop === undefined || steps.length === 0) return steps
-    return [{ name: appendLoopLabel(report.takeName(title), loop), forEach: loop.forEach, steps } as OwnStep]
+    return [
+      { name: appendLoopLabel(report.takeName(title), loop), forEach: loop.forEach, steps } as CustomStep,
+    ]
   }
 
   #convertFiles(
     { location, task, title }: LocatedTask,
     args: VariableMap,
     inherited: InheritedContext,
-  ): readonly OwnStep[] {
+  ): readonly CustomStep[] {
     const { _raw_params: raw, file = raw, ...others } = args
     const [unsupported] = Object.keys(others)
     if (unsupported !== undefined || /\s\w+=/.test(stringifyValue(file).replaceAll(/\{\{.*?\}\}/g, '')))
@@ -310,7 +312,7 @@ export class TaskConverter {
     return [...requireCandidate(title, outerWhen, { files, isRequired }, this.#conversion.report), ...steps]
   }
 
-  #convertFile(path: string, inherited: InheritedContext): readonly OwnStep[] {
+  #convertFile(path: string, inherited: InheritedContext): readonly CustomStep[] {
     const root = loadYamlSourceFile(path, inherited.scope.fields.files)
     this.#addLaterRoles(listImportedRoles(root, inherited.scope), inherited)
     return this.#descend(path, () =>
@@ -333,7 +335,7 @@ export class TaskConverter {
     this.#laterRoles = [...this.#laterRoles, ...added]
   }
 
-  #descend(name: string, convert: () => readonly OwnStep[]): readonly OwnStep[] {
+  #descend(name: string, convert: () => readonly CustomStep[]): readonly CustomStep[] {
     if (this.#depth > MAX_INCLUDE_DEPTH) throw new UnsupportedError(`'${name}' includes itself`)
     this.#depth += 1
     try {
@@ -344,7 +346,7 @@ export class TaskConverter {
   }
 
   /** Converts a role to a group of steps, after the roles that it depends on. */
-  #convertRole(location: SourceLocation, args: VariableMap, outer: InheritedContext): readonly OwnStep[] {
+  #convertRole(location: SourceLocation, args: VariableMap, outer: InheritedContext): readonly CustomStep[] {
     const { name, tasks_from: from = 'main', entry, rolespec_validate, ...others } = args
     const defaults: VariableMap = { public: false, allow_duplicates: true }
     const unsupported = Object.keys(others).find(key => others[key] !== defaults[key])

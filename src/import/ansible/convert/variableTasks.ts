@@ -1,4 +1,4 @@
-import type { OwnStep } from '../../../playbook/generated/schema.gen.ts'
+import type { CustomStep } from '../../../playbook/generated/schema.gen.ts'
 import { translateCondition } from '../cel.ts'
 import { allOf, negate, anyOf } from '../celValue.ts'
 import { EACH_HOST_FOR_ITSELF } from '../delegation.ts'
@@ -17,7 +17,7 @@ export function convertVariables(
   call: ModuleCall,
   inherited: InheritedContext,
   report: ImportReport,
-): readonly OwnStep[] {
+): readonly CustomStep[] {
   if (inherited.refusal !== undefined) throw new UnsupportedError(inherited.refusal)
   const hasLoop = findLoopKey(task) !== undefined && !isFirstFound(task)
   const isInLoop = inherited.scope.fields.loopVars.size > 0
@@ -47,7 +47,7 @@ export function requireCandidate(
   when: string,
   { files, isRequired }: Candidates,
   report: ImportReport,
-): readonly OwnStep[] {
+): readonly CustomStep[] {
   const noFile = allOf([when, negate(anyOf(files.map(file => file.when)))])
   if (!isRequired || noFile === 'false') return []
   const name = report.takeName(`${title.replaceAll(/\bitem\b/g, 'entry')} (file must exist)`)

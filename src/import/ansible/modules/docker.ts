@@ -166,8 +166,8 @@ const convertContainer: ModuleConverter = (args, task) => {
   ]
   const env = readMap(args, 'env', task)
   // Values reach the client in its environment, since they may be secrets. These would also change what the client does.
-  const own = Object.keys(env).find(key => /^(DOCKER_\w+|HOME|LC_ALL|LD_\w+|PATH)$/.test(key))
-  if (own !== undefined) throw new UnsupportedError(`'${own}' under 'env'`)
+  const reservedName = Object.keys(env).find(key => /^(DOCKER_\w+|HOME|LC_ALL|LD_\w+|PATH)$/.test(key))
+  if (reservedName !== undefined) throw new UnsupportedError(`'${reservedName}' under 'env'`)
   const networks = asList(args.take('networks')).map(network => {
     const { name: given, ...others } = asMap(network)
     if (typeof given !== 'string' || Object.keys(others).length > 0)

@@ -39,21 +39,21 @@ export function deleteDroppedReplicasAtStart(
   const mayRun = [...leftovers]
   const earlier: StepId[] = []
   return steps.map(step => {
-    const own = dropped.filter(({ host }) => host === step.host)
-    if (step.kind !== 'docker.start' || own.length === 0 || !reportingReplica) return step
+    const droppedOnHost = dropped.filter(({ host }) => host === step.host)
+    if (step.kind !== 'docker.start' || droppedOnHost.length === 0 || !reportingReplica) return step
     const deleteFirst = mayRun.map(replica => ({ ...buildWipeReplicaOp(replica), on: replica.host }))
     const needs = [...step.needs, ...earlier]
-    mayRun.push(...own)
+    mayRun.push(...droppedOnHost)
     earlier.push(step.id)
     return {
       ...step,
-      title: `Start Docker Engine on ${step.host}, and delete the dropped replica ${own.map(({ id }) => id).join(', ')}`,
+      title: `Start Docker Engine on ${step.host}, and delete the dropped replica ${droppedOnHost.map(({ id }) => id).join(', ')}`,
       needs,
       requires: [
         ...step.requires,
         ...mayRun.map(({ id }) => ({ ...dtrMemberQuery(dtrTopology, reportingReplica, id), is: null })),
       ],
-      run: [...deleteFirst, ...step.run, ...own.map(buildWipeReplicaOp)],
+      run: [...deleteFirst, ...step.run, ...droppedOnHost.map(buildWipeReplicaOp)],
     }
   })
 }

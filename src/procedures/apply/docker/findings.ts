@@ -61,7 +61,7 @@ function checkDebianEngine({ docker }: Topology, facts: Facts, host: HostName): 
   return [createFinding('RB1401', VERSION_PATH, message, `set docker.version to '${offered.version}'`, host)]
 }
 
-/** Reports an installed engine that runbook could not start or enable, unless an own step gets there first. */
+/** Reports an installed engine that runbook could not start or enable, unless a custom step gets there first. */
 function checkEngineUnit(topology: Topology, facts: Facts, host: HostName): readonly Finding[] {
   if (lookUpAnswer(serviceRunningCheck(host, 'docker'), facts) !== null) return []
   const message = `${host} has Docker, but no unit docker.service: it may come from a snap, run rootless, or be only the client`

@@ -10,7 +10,7 @@ import {
 } from '../../../products/dtr/loginAddress.ts'
 import { asDtrTopology, queryUcpManagerUsedForDtrLogins } from '../../../products/dtr/queries.ts'
 import { buildUcpHealthyCheck } from '../../../products/ucp/cluster.ts'
-import { buildCertificateServedCheck } from '../../../products/ucp/ownCertificate.ts'
+import { buildCertificateServedCheck } from '../../../products/ucp/customCertificate.ts'
 import { buildReplaceCertificateStep } from '../ucp/recertify.ts'
 import { createDtrContext, type DtrContext, withTargetVersion } from './context.ts'
 import { buildMoveLoginsStep } from './login.ts'

@@ -19,7 +19,7 @@ import {
 } from '../../../products/dtr/loginAddress.ts'
 import type { DtrTopology } from '../../../products/dtr/queries.ts'
 import { ucpWebCertificateQuery } from '../../../products/ucp/facts.ts'
-import { buildCertificateServedCheck } from '../../../products/ucp/ownCertificate.ts'
+import { buildCertificateServedCheck } from '../../../products/ucp/customCertificate.ts'
 
 function listCaQueries(dtrTopology: DtrTopology, address: string) {
   return {

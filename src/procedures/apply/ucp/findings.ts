@@ -23,7 +23,7 @@ import {
   ucpWebCertificateQuery,
 } from '../../../products/ucp/facts.ts'
 import { parseLicenseExpiryMs } from '../../../products/ucp/license.ts'
-import { ownCertificateQuery } from '../../../products/ucp/ownCertificate.ts'
+import { customCertificateQuery } from '../../../products/ucp/customCertificate.ts'
 import { willEnforceContentTrust } from '../../../products/ucp/trust.ts'
 import { wouldDowngradeEtcd } from '../../../products/ucp/upgradePath.ts'
 import { listBackupQueries, adjustFindingToBackupState } from '../../backup/backupRequired.ts'
@@ -46,7 +46,7 @@ export function listUcpPreflightQueries(topology: Topology): readonly FactRef[] 
   const leaving = findHostsToRemove(topology, ucp)
   return [
     ...(ucp.certificates
-      ? ucp.managers.flatMap(host => [{ fact: 'ucp.certificates', host }, ownCertificateQuery(ucp, host)])
+      ? ucp.managers.flatMap(host => [{ fact: 'ucp.certificates', host }, customCertificateQuery(ucp, host)])
       : []),
     ...ucp.managers.flatMap(host => [ucpWebCertificateQuery(ucp, host), nodeLabelsQuery(host)]),
     ...leaving.flatMap(host => [swarmQuery(host), ...(topology.dtr ? [] : [dtrContainersQuery(host)])]),

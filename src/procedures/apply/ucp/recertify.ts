@@ -9,12 +9,12 @@ import { putBackIntoBalancers, takeOutOfBalancers } from '../../../products/bala
 import { buildUcpHealthyCheck } from '../../../products/ucp/cluster.ts'
 import { buildWriteCertificateOps } from '../../../products/ucp/commands.ts'
 import {
-  ownCertificateQuery,
+  customCertificateQuery,
   buildRestoreCertificateCommand,
   buildCertificateServedCheck,
   buildBackupCertificateCommand,
   restartControllerCommand,
-} from '../../../products/ucp/ownCertificate.ts'
+} from '../../../products/ucp/customCertificate.ts'
 import { buildBackInLoadBalancerChecks, waitForPeers } from '../../upgrade/inService.ts'
 
 /**
@@ -35,7 +35,7 @@ export function buildReplaceCertificateSteps(
   const isChanging = ucp.managers.some(
     host =>
       isUcpOnHost(facts, host) &&
-      lookUpAnswer(ownCertificateQuery(ucp, host), facts) !== undefined &&
+      lookUpAnswer(customCertificateQuery(ucp, host), facts) !== undefined &&
       !checkHolds(buildCertificateServedCheck(ucp, certificates, host), facts),
   )
   const steps = ucp.managers
@@ -99,9 +99,9 @@ function buildRestoreOldCertificateChange(
   backupTag: string,
   restartOps: readonly Op[],
 ): Change | undefined {
-  const current = lookUpAnswer(ownCertificateQuery(ucp, host), facts)
+  const current = lookUpAnswer(customCertificateQuery(ucp, host), facts)
   if (!current?.cert || current.served !== true) return undefined
-  const oldCertificateCheck: Check = { ...ownCertificateQuery(ucp, host), is: current }
+  const oldCertificateCheck: Check = { ...customCertificateQuery(ucp, host), is: current }
   return {
     goal: [oldCertificateCheck, buildUcpHealthyCheck(ucp, host)],
     run: [{ exec: buildRestoreCertificateCommand(backupTag), timeoutSeconds: 60 }, ...restartOps],

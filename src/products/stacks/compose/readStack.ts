@@ -283,9 +283,11 @@ function checkDeclared(section: Section, key: string, declared: Declared): void 
     refuse(`${kind} ${key}: ${kind}.external.name and ${kind}.name conflict; only use ${kind}.name`)
   if (section === 'secrets' && external === false && driver && file)
     refuse(`secret ${key}: secret.driver and secret.file conflict; only use secret.driver`)
-  const own = (['driver', 'driver_opts', 'labels'] as const).find(
+  const conflictingKey = (['driver', 'driver_opts', 'labels'] as const).find(
     one => Object.keys(declared[one] ?? {}).length > 0,
   )
-  if (section === 'volumes' && external !== false && own !== undefined)
-    refuse(`conflicting parameters "external" and "${own}" specified for volume "${key}"`, [own])
+  if (section === 'volumes' && external !== false && conflictingKey !== undefined)
+    refuse(`conflicting parameters "external" and "${conflictingKey}" specified for volume "${key}"`, [
+      conflictingKey,
+    ])
 }

@@ -4,7 +4,7 @@ import { containerFact, volumeFact } from '../../../../src/products/docker/facts
 import { nodeLabelsFact } from '../../../../src/products/docker/swarmFacts.ts'
 import { findHintForErrorOutput } from '../../../../src/products/errorHints.ts'
 import { certificateFilesFact } from '../../../../src/products/ucp/facts.ts'
-import { ownCertificateFact } from '../../../../src/products/ucp/ownCertificate.ts'
+import { customCertificateFact } from '../../../../src/products/ucp/customCertificate.ts'
 
 const args = { name: 'x', port: '443' }
 const refusal = (message: string) => ({
@@ -17,7 +17,7 @@ it.each<[string, Fact]>([
   ['volume x not found', volumeFact],
   ['get x: no such volume', volumeFact],
   ['volume ucp-controller-server-certs not found', certificateFilesFact],
-  ['volume ucp-controller-server-certs not found', ownCertificateFact],
+  ['volume ucp-controller-server-certs not found', customCertificateFact],
   ['node x not found', nodeLabelsFact],
 ])('"%s" means that the object is missing', (message, fact) => {
   expect(fact.parse(refusal(message), args)).toBeNull()

@@ -4,7 +4,7 @@ import { loginManagerFact } from '../../../../src/products/dtr/facts.ts'
 import { planCaRotation } from '../../../../src/procedures/apply/dtr/caRotation.ts'
 import { getSimulatedDtr } from '../../../../src/models/state/dtr.ts'
 import { queryUcpManagerUsedForDtrLogins, type DtrTopology } from '../../../../src/products/dtr/queries.ts'
-import { ownCertificateQuery } from '../../../../src/products/ucp/ownCertificate.ts'
+import { customCertificateQuery } from '../../../../src/products/ucp/customCertificate.ts'
 import { factKey } from '../../../../src/plan/fact.ts'
 import type { Json, Step } from '../../../../src/plan/step.ts'
 import type { CommandModel } from '../../../../src/twin/simulation.ts'
@@ -102,7 +102,7 @@ describe('how a registry is led over to another authority', () => {
     const facts = new Map<string, Json>(
       Object.entries(authorities).flatMap(([host, ca]): [string, Json][] => [
         [factKey({ fact: 'ucp.node', host }), { version: '3.2.6' }],
-        [factKey(ownCertificateQuery(one.ucp, host)), { ca, cert: 'cert', key: true, served: true }],
+        [factKey(customCertificateQuery(one.ucp, host)), { ca, cert: 'cert', key: true, served: true }],
       ]),
     )
     if (asks !== undefined) facts.set(factKey(queryUcpManagerUsedForDtrLogins(one, replica)), asks)

@@ -11,8 +11,8 @@ import {
   RESTORE_CERTIFICATE_SCRIPT,
   BACKUP_CERTIFICATE_SCRIPT,
   READ_CERTIFICATE_SCRIPT,
-  ownCertificateFact,
-} from '../../../../src/products/ucp/ownCertificate.ts'
+  customCertificateFact,
+} from '../../../../src/products/ucp/customCertificate.ts'
 import { checkUcp } from '../../../../src/procedures/apply/ucp/findings.ts'
 import { factKey } from '../../../../src/plan/fact.ts'
 import { forecastPlan } from '../../../../src/plan/preview.ts'
@@ -117,7 +117,7 @@ describe('a new certificate of the same authority', () => {
 
   it('is unknown without openssl, and is then not taken for a change of authority', () => {
     const exit = { code: 3, stdout: '', stderr: 'there is no openssl on this host\n' }
-    expect(ownCertificateFact.parse(exit, undefined)).toBeUndefined()
+    expect(customCertificateFact.parse(exit, undefined)).toBeUndefined()
     const facts = new Map([[factKey({ fact: 'ucp.node', host: 'm1' }), { version: '3.2.6', image: '' }]])
     expect(findManagersAwaitingNewCa(wearing('new').ucp ?? expect.fail(), facts)).toEqual([])
   })
@@ -154,7 +154,7 @@ describe('the scripts, run for real', () => {
     const port = String((server.address() as AddressInfo).port)
     const asked = async () => {
       const { code, ...said } = await one.run(READ_CERTIFICATE_SCRIPT, [port])
-      return ownCertificateFact.parse({ ...said, code: code ?? undefined }, undefined)
+      return customCertificateFact.parse({ ...said, code: code ?? undefined }, undefined)
     }
     const files = (name: string) => ({
       ca: digest(`authority of ${name}\n`),

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import type { FirewallSpec } from '../../../../src/playbook/steps.ts'
 import { firewallFact } from '../../../../src/steps/kinds/firewall.ts'
-import { checkStepsAgainstFacts } from '../../../../src/procedures/ownSteps/rules.ts'
+import { checkStepsAgainstFacts } from '../../../../src/procedures/customSteps/rules.ts'
 import { made, stageOf, step, topologyOf, wrong } from '../toy.ts'
 
 // The real ufw, firewalld and nftables are in test/lab/library.lab.test.ts.

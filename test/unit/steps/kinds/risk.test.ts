@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, it } from 'vitest'
-import { expandSteps } from '../../../../src/procedures/ownSteps/expand.ts'
-import { validatePlaybookSteps } from '../../../../src/procedures/ownSteps/rules.ts'
+import { expandSteps } from '../../../../src/procedures/customSteps/expand.ts'
+import { validatePlaybookSteps } from '../../../../src/procedures/customSteps/rules.ts'
 import { loadStepTools } from '../../../../src/steps/language/interpreters.ts'
 import type { ActionSpec, StepSpec } from '../../../../src/playbook/steps.ts'
 import { made, seen, stageOf, step, topologyOf } from '../toy.ts'

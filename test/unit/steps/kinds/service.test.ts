@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, it } from 'vitest'
 import { getOsState } from '../../../../src/os/bareHost.ts'
-import { checkStepsAgainstFacts } from '../../../../src/procedures/ownSteps/rules.ts'
+import { checkStepsAgainstFacts } from '../../../../src/procedures/customSteps/rules.ts'
 import { loadStepTools } from '../../../../src/steps/language/interpreters.ts'
 import type { ServiceSpec } from '../../../../src/playbook/steps.ts'
 import { runWithStubs } from '../stubs.ts'

@@ -7,7 +7,7 @@ import {
 import { loadStepTools } from '../../../../src/steps/language/interpreters.ts'
 import { forecastPlan } from '../../../../src/plan/preview.ts'
 import type { DrainSpec, StepSpec } from '../../../../src/playbook/steps.ts'
-import { listUserDrainCommands } from '../../../../src/procedures/ownSteps/drain.ts'
+import { listUserDrainCommands } from '../../../../src/procedures/customSteps/drain.ts'
 import { stageOf, step, topologyOf } from '../toy.ts'
 import { writtenPlaybooks } from '../written.ts'
 

@@ -38,7 +38,7 @@ interface Options {
   readonly edit?: (example: string) => string
 }
 
-/** Plans a shipped example with own steps added, on the cluster that the example installs. */
+/** Plans a shipped example with custom steps added, on the cluster that the example installs. */
 async function planSteps(name: string, steps: readonly object[], options: Options = {}) {
   const { isBare, meanwhile, without = [], more = '', edit = String } = options
   const file = join(folder, 'site.yml')
@@ -118,7 +118,7 @@ const stop = (hosts: readonly string[], name = 'docker') => ({
 })
 const start = (hosts: readonly string[], name = 'docker') => ({ name: 'Start', hosts, service: { name } })
 
-describe('own steps that restart what a group lives on', () => {
+describe('custom steps that restart what a group lives on', () => {
   it.each<[string, readonly string[], object, string]>([
     ['swarm-ha', MANAGERS, restart('docker'), 'docker.swarm'],
     ['swarm-ha', MANAGERS, { command: { argv: ['systemctl', 'restart', 'docker'] } }, 'docker.swarm'],
@@ -215,7 +215,7 @@ describe('own steps that restart what a group lives on', () => {
   })
 })
 
-describe('own steps that stop what a group lives on', () => {
+describe('custom steps that stop what a group lives on', () => {
   it.each([
     stop(MANAGERS),
     stop(MANAGERS, 'containerd'),
@@ -330,7 +330,7 @@ describe('the firewall after the plan', () => {
   })
 })
 
-describe('own steps on a swarm with autolock that has no leader without the host', () => {
+describe('custom steps on a swarm with autolock that has no leader without the host', () => {
   const playbook = (swarm: string) => (text: string) =>
     text
       .replace('managers: [m1, m2, m3]', `managers: [m1]\n  autolock: true${swarm}`)

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import type { ExpandedEntry } from '../../../../src/procedures/ownSteps/expansion.ts'
-import { insertPlaybookSteps } from '../../../../src/procedures/ownSteps/place.ts'
+import type { ExpandedEntry } from '../../../../src/procedures/customSteps/expansion.ts'
+import { insertPlaybookSteps } from '../../../../src/procedures/customSteps/place.ts'
 import type { ProductSteps } from '../../../../src/compile/product.ts'
 import { sortByDependencies } from '../../../../src/plan/order.ts'
 import type { Step } from '../../../../src/plan/step.ts'
@@ -109,7 +109,7 @@ describe('place', () => {
     expect(needsOf(first, 'docker.install@a')).toEqual(['step.x@a'])
   })
 
-  it('puts a step after everything, other own steps too', () => {
+  it('puts a step after everything, other custom steps too', () => {
     const { steps } = insertPlaybookSteps(products, [own('last', {}), own('x', { after: 'dtr' }, 1)], kinds)
     expect(needsOf(steps, 'step.x@a')).toEqual(['dtr.install@c'])
     expect(needsOf(steps, 'step.last@a')).toEqual(['step.x@a'])

@@ -1,6 +1,6 @@
 import { beforeAll, expect, it } from 'vitest'
 import { compilePlan } from '../../../../src/compile/compile.ts'
-import { checkStepsAgainstFacts } from '../../../../src/procedures/ownSteps/rules.ts'
+import { checkStepsAgainstFacts } from '../../../../src/procedures/customSteps/rules.ts'
 import { loadStepTools } from '../../../../src/steps/language/interpreters.ts'
 import { excludeHosts, parseWithoutFlag } from '../../../../src/workflow/survey/excludeHosts.ts'
 import { products, seen as facts, step, topologyOf } from '../../steps/toy.ts'

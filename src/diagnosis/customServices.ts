@@ -1,0 +1,241 @@
+import { isAccepted } from '../compile/accept.ts'
+import { NOT_ONE_CLUSTER } from '../findings/customServices.ts'
+import { machineQuery } from '../os/facts.ts'
+import { checkHolds } from '../plan/check.ts'
+import { type Facts, lookUpAnswer } from '../plan/fact.ts'
+import { countQuorum, isMajorityLost, type Margin } from '../plan/quorum.ts'
+import type { HostName, Quorum, Voter } from '../plan/step.ts'
+import { getDataFolder, serviceDataQuery } from '../products/customServices/data.ts'
+import {
+  hasCommand,
+  listCustomServices,
+  type CustomService,
+  type ServiceMember,
+} from '../products/customServices/declared.ts'
+import { buildHealthyCheck, healthQuery, listReplyQueries } from '../products/customServices/facts.ts'
+import { NO_ID } from '../products/customServices/identity.ts'
+import { buildListedCheck, listNameAndAddress } from '../products/customServices/roster.ts'
+import type { Diagnosis } from './diagnosis.ts'
+import type { RecoveryContext } from './recoveryContext.ts'
+import {
+  adviseOnDisagreement,
+  compareClusters,
+  explainDisagreement,
+  findClusterIdOfMember,
+  listHostsOfOtherClusters,
+} from './serviceIdentity.ts'
+import { diagnoseMembership, type Membership } from './serviceRoster.ts'
+
+/** The state of a declared service. 'absent': no host that answers has it. */
+export interface CustomServiceState extends Margin {
+  readonly is: 'absent' | 'healthy' | 'degraded' | 'lost' | 'unknown'
+}
+
+function isAbsent(service: CustomService, facts: Facts): boolean {
+  const answers = service.members.map(member => lookUpAnswer(healthQuery(service, member), facts))
+  return answers.includes(null) && !answers.some(Boolean)
+}
+
+/**
+ * Once a service exists, every declared member counts, even one whose host is empty: the others still wait for its vote.
+ * If the service adds and removes members, its own list decides.
+ */
+export function buildServiceQuorum(service: CustomService, facts: Facts): Quorum {
+  const isNew = isAbsent(service, facts)
+  const membership = hasCommand(service, 'members.add') ? diagnoseMembership(service, facts) : undefined
+  const declaredVoters = service.members.map(member => {
+    const health = healthQuery(service, member)
+    const exists = { ...(isNew ? health : machineQuery(member.host)), is: {} }
+    const countsAsMember = membership?.newcomers.includes(member)
+      ? buildListedCheck(service, membership.peer, listNameAndAddress(member))
+      : exists
+    const isHealthy = { ...buildHealthyCheck(service, member), is: { healthy: true } }
+    const hasUnknownHealth = { ...health, is: { healthy: null } }
+    return { name: member.host, member: countsAsMember, up: isHealthy, untold: hasUnknownHealth }
+  })
+  const formerVoters = membership ? listFormerVoters(service, membership) : []
+  const { name, needs } = service
+  return { name, ...(needs !== 'majority' && { needs }), voters: [...declaredVoters, ...formerVoters] }
+}
+
+function listFormerVoters(service: CustomService, { peer, former }: Membership): readonly Voter[] {
+  return former.map(({ word: listedName, host, running: runningCheck }) => {
+    const listedCheck = buildListedCheck(service, peer, [listedName])
+    if (runningCheck) return { name: host ?? listedName, member: listedCheck, up: runningCheck }
+    // No host can be asked about it, so it is untold for as long as it is listed.
+    const unlistedCheck = { ...listedCheck, is: { isListed: false } }
+    return { name: listedName, member: listedCheck, up: unlistedCheck, untold: listedCheck }
+  })
+}
+
+export function diagnoseCustomService(service: CustomService, facts: Facts): CustomServiceState {
+  const counts = countQuorum(buildServiceQuorum(service, facts), facts)
+  if (isAbsent(service, facts)) return { ...counts, is: 'absent' }
+  const hasQuorum = counts.spare >= 0
+  if (hasQuorum) return { ...counts, is: counts.up === counts.members ? 'healthy' : 'degraded' }
+  // Silent hosts may still serve, unless the members that answer run and miss them.
+  const answers = service.members.flatMap(member => lookUpAnswer(healthQuery(service, member), facts) ?? [])
+  const running = answers.filter(({ unit }) => unit === 'running')
+  const areAllRunningUnhealthy = running.length > 0 && running.every(({ healthy }) => healthy === false)
+  return { ...counts, is: isMajorityLost(counts) || areAllRunningUnhealthy ? 'lost' : 'unknown' }
+}
+
+export function listLeaders(service: CustomService, facts: Facts): readonly string[] {
+  return listReplyQueries(service, 'leader').flatMap(query =>
+    lookUpAnswer(query, facts)?.passes ? query.host : [],
+  )
+}
+
+/**
+ * True if a client has to be served through every member. Some clients work on the leader alone, and one that works nowhere
+ * may wait for a later step.
+ */
+export function doFollowersServeClients(service: CustomService, facts: Facts): boolean {
+  const leaders = service.members.length > 1 ? listLeaders(service, facts) : []
+  const servingNonLeaders = listReplyQueries(service, 'client.read').filter(
+    query => lookUpAnswer(query, facts)?.passes === true && !leaders.includes(query.host),
+  )
+  const undetectedLeaderCount = mayHaveUnnamedLeader(service) ? 1 : 0
+  return servingNonLeaders.length > undetectedLeaderCount
+}
+
+/** True if the service says nothing of its members' roles, so that one member alone may serve the client. */
+export function mayHaveUnnamedLeader(service: CustomService): boolean {
+  return service.members.length > 1 && !hasCommand(service, 'leader') && !hasCommand(service, 'identity')
+}
+
+/** Says whether `bootstrap` has to start the service. If enough members run with their data, `healthy` may be wrong instead. */
+export function diagnoseColdStart(service: CustomService, facts: Facts): 'no' | 'due' | 'awaitsAnswers' {
+  if (!hasCommand(service, 'bootstrap')) return 'no'
+  const answers = service.members.map(member => lookUpAnswer(healthQuery(service, member), facts))
+  const runningWithData = service.members.filter(
+    (member, i) => answers[i]?.unit === 'running' && findClusterIdOfMember(service, member, facts) !== NO_ID,
+  )
+  const mayAnyBeHealthy = answers.some(health => health && health.healthy !== false)
+  const areAllSilent = answers.every(health => health === undefined)
+  if (runningWithData.length >= service.needed || mayAnyBeHealthy || areAllSilent) return 'no'
+  return answers.includes(undefined) ? 'awaitsAnswers' : 'due'
+}
+
+/** Returns the id that every member must have. There is none for a cluster that is new, lost or split. */
+export function findExpectedClusterId(service: CustomService, facts: Facts): string | undefined {
+  const { is: verdict, notedId, observedId } = compareClusters(service, facts)
+  if (verdict !== 'agreed' || explainMissingServiceData(service, facts) !== undefined) return undefined
+  return notedId ?? observedId
+}
+
+/** Says how the members disagree, if clients can reach one of another cluster. */
+export function explainLiveDisagreement(service: CustomService, facts: Facts): string | undefined {
+  const agreement = compareClusters(service, facts)
+  const foreignMembers = service.members.filter(({ host }) =>
+    listHostsOfOtherClusters(agreement).includes(host),
+  )
+  const isAnyRunning = foreignMembers.some(
+    member => lookUpAnswer(healthQuery(service, member), facts)?.unit === 'running',
+  )
+  return isAnyRunning ? explainDisagreement(agreement) : undefined
+}
+
+/** Lists the hosts of the members that are seen to lack their unit or their data. */
+function listHostsWithoutUnitOrData(service: CustomService, facts: Facts): readonly HostName[] {
+  // A note shows that `identity` prints something where there is data.
+  const isIdExpected = compareClusters(service, facts).notedId !== undefined
+  const emptyMembers = service.members.filter(member => {
+    const isFolderEmpty = lookUpAnswer(serviceDataQuery(service, member), facts)?.isFilled === false
+    const isUnitMissing = lookUpAnswer(healthQuery(service, member), facts) === null
+    const hasLostId = isIdExpected && findClusterIdOfMember(service, member, facts) === NO_ID
+    return isFolderEmpty || isUnitMissing || hasLostId
+  })
+  return emptyMembers.map(({ host }) => host)
+}
+
+/** Says why a service lacks its data, to follow its name. A silent host counts as one that has it. */
+export function explainMissingServiceData(service: CustomService, facts: Facts): string | undefined {
+  const { members, needed } = service
+  const answers = members.map(member => lookUpAnswer(serviceDataQuery(service, member), facts))
+  if (answers.some(data => data?.restore?.done === false)) return 'is half restored'
+  const agreement = compareClusters(service, facts)
+  const clusterCount = agreement.sides.length
+  const isReplacedByOtherCluster = agreement.is === 'gone' && clusterCount > 0
+  if (isReplacedByOtherCluster) return explainDisagreement(agreement)
+  const { up, spare } = diagnoseCustomService(service, facts)
+  const healthyWithoutData = members.filter(
+    member =>
+      checkHolds(buildHealthyCheck(service, member), facts) &&
+      findClusterIdOfMember(service, member, facts) === NO_ID,
+  )
+  const upWithData = up - healthyWithoutData.length
+  const isBootstrapped = hasCommand(service, 'bootstrap') && clusterCount === 1
+  const canFetchFromHealthyMember = upWithData > 0 && (spare >= 0 || isBootstrapped)
+  if (upWithData >= needed || canFetchFromHealthyMember) return undefined
+  const bare = listHostsWithoutUnitOrData(service, facts)
+  const sign = healthyWithoutData.length > 0 ? ", where 'identity' prints nothing" : ''
+  return members.length - bare.length < needed ? `has no data on ${bare.join(', ')}${sign}` : undefined
+}
+
+/** Prepares the user's text to follow a colon. Several lines begin on a line of their own. */
+export function introduceLines(text: string): string {
+  const lines = text.trim()
+  return (lines.includes('\n') ? '\n' : ' ') + lines
+}
+
+/** Advises on the members that still have files of a service that lacks its data. Undefined if none is seen to. */
+export function describeSurvivors(service: CustomService, facts: Facts): string | undefined {
+  const { name, members, whenLost } = service
+  const answers = members.map(member => lookUpAnswer(serviceDataQuery(service, member), facts))
+  if (answers.some(data => data?.restore?.done === false)) return undefined
+  const bare = listHostsWithoutUnitOrData(service, facts)
+  // Files may outlast their unit, if only the system disk is new.
+  const hasFiles = (member: ServiceMember, i: number): boolean =>
+    answers[i]?.isFilled === true &&
+    (getDataFolder(member) === undefined
+      ? !bare.includes(member.host)
+      : findClusterIdOfMember(service, member, facts) !== NO_ID)
+  const hosts = members.filter(hasFiles).map(({ host }) => host)
+  if (hosts.length === 0) return undefined
+  const newer = `the data on ${hosts.join(', ')} may be newer than the backup`
+  if (hasCommand(service, 'bootstrap') || compareClusters(service, facts).is === 'gone')
+    return `${newer}. To go on from there, accept RB1427 for one apply`
+  const procedure =
+    whenLost === undefined ? 'as its own manual says' : `by your procedure:${introduceLines(whenLost)}`
+  return `${newer}. To keep it, rebuild ${name} from there ${procedure}`
+}
+
+/** Advises on the first service whose members disagree, unless the playbook has chosen a side. */
+export function adviseOnSplitService({ topology, facts }: RecoveryContext): string | undefined {
+  if (isAccepted(topology, NOT_ONE_CLUSTER)) return undefined
+  const split = listCustomServices(topology).find(service => compareClusters(service, facts).is === 'split')
+  return split && adviseOnDisagreement(split, compareClusters(split, facts))
+}
+
+/** True if a service counts on a member that has left the playbook, and is not known to run. */
+export function hasDeadFormerMember({ topology, facts }: RecoveryContext): boolean {
+  const services = listCustomServices(topology).filter(service => hasCommand(service, 'members.remove'))
+  const former = services.flatMap(service => diagnoseMembership(service, facts)?.former ?? [])
+  return former.some(({ running }) => !running || !checkHolds(running, facts))
+}
+
+/** True if all members of a service are healthy, and none serves a client. */
+export function isClientLockedOut({ topology, facts }: RecoveryContext): boolean {
+  return listCustomServices(topology).some(service => {
+    const replies = listReplyQueries(service, 'client.read').flatMap(
+      query => lookUpAnswer(query, facts) ?? [],
+    )
+    const isRefused = replies.length > 0 && replies.every(({ passes }) => passes === false)
+    return isRefused && diagnoseCustomService(service, facts).is === 'healthy'
+  })
+}
+
+/** Lists the services whose quorum is lost, or would be with the silent hosts. */
+export function listServicesWithoutQuorum({
+  topology,
+  facts,
+  lost,
+}: RecoveryContext): Diagnosis['servicesWithoutQuorum'] {
+  return listCustomServices(topology).flatMap(service => {
+    const { name, whenLost, members, needed } = service
+    const areTooFewLeft = members.filter(({ host }) => !lost.includes(host)).length < needed
+    const isLost = areTooFewLeft || diagnoseCustomService(service, facts).is === 'lost'
+    return isLost ? { name, ...(whenLost !== undefined && { whenLost }) } : []
+  })
+}

@@ -1,0 +1,67 @@
+// The parts of a drill that concern the playbook's declared services.
+import { createFinding, type Finding } from '../../findings/finding.ts'
+import type { Drill, Phase } from '../../plan/drill.ts'
+import { suggestName } from '../../plan/nearest.ts'
+import type { DrillFile } from '../../playbook/generated/drill.gen.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { getDataFolder } from '../../products/customServices/data.ts'
+import { listCustomServices } from '../../products/customServices/declared.ts'
+
+interface Client {
+  readonly service?: NonNullable<Drill['canaries']['service']>
+  readonly every?: { readonly read: string; readonly write?: string }
+  readonly findings: readonly Finding[]
+}
+
+function listFaultsWithPaths(phases: readonly Phase[]) {
+  return phases.flatMap((phase, i) =>
+    phase.kind === 'fault'
+      ? phase.faults.map((fault, k) => ({ ...fault, path: ['phases', i, 'fault', 'faults', k] }))
+      : [],
+  )
+}
+
+/** Reports each `lose-service` fault on a host that has no data folder of that service. */
+export function checkServiceFaults(topology: Topology, phases: readonly Phase[]): readonly Finding[] {
+  const services = listCustomServices(topology)
+  return listFaultsWithPaths(phases).flatMap(({ do: kind, service = '', hosts, path }) => {
+    const { members = [] } = services.find(({ name }) => name === service) ?? {}
+    const hostWithoutData = hosts.find(
+      host => !members.some(member => member.host === host && getDataFolder(member)),
+    )
+    if (kind !== 'lose-service' || hostWithoutData === undefined) return []
+    const message = `${hostWithoutData} has no data folder of a service '${service}'`
+    const help = "'service' names one of the playbook's services, whose 'data' has 'copy' or 'folder'"
+    return createFinding('RB1420', path, message, help)
+  })
+}
+
+/** Chooses the member whose client the drill uses: that of `canaries.from`, or else one that no fault strikes, if there is one. */
+export function resolveServiceClient(
+  { canaries = {} }: DrillFile,
+  topology: Topology,
+  phases: readonly Phase[],
+): Client {
+  if (canaries.service === undefined) return { findings: [] }
+  const servicesWithClient = listCustomServices(topology).filter(
+    ({ members }) => members[0]?.commands['client.read'] !== undefined,
+  )
+  const { name, members = [] } = servicesWithClient.find(({ name }) => name === canaries.service) ?? {}
+  const struckHosts = listFaultsWithPaths(phases).flatMap(({ hosts }) => hosts)
+  const member =
+    members.find(({ host }) => host === canaries.from) ??
+    members.find(({ host }) => !struckHosts.includes(host)) ??
+    members[0]
+  if (name === undefined || !member) {
+    const knownNames = servicesWithClient.map(service => service.name)
+    const message = `${topology.name} has no service '${canaries.service}' with a client`
+    const help = suggestName(canaries.service, knownNames, "services with 'client'")
+    return { findings: [createFinding('RB1420', ['canaries', 'service'], message, help)] }
+  }
+  const interval = canaries.serviceEvery ?? '1s'
+  return {
+    service: { name, host: member.host },
+    every: { read: interval, ...(member.commands['client.write'] && { write: interval }) },
+    findings: [],
+  }
+}

@@ -1,0 +1,107 @@
+import {
+  explainMissingServiceData,
+  doFollowersServeClients,
+  listLeaders,
+} from '../../diagnosis/customServices.ts'
+import { compareClusters, explainDisagreement } from '../../diagnosis/serviceIdentity.ts'
+import { createFinding } from '../../findings/finding.ts'
+import { checkHolds } from '../../plan/check.ts'
+import { type Facts, isBeforeFirstQuery } from '../../plan/fact.ts'
+import type { Check, Step } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import type { DataPart } from '../../products/backupSets/backupSet.ts'
+import {
+  buildDataCommand,
+  listBackedUpServices,
+  nameServiceData,
+} from '../../products/customServices/data.ts'
+import type { CustomService, ServiceMember } from '../../products/customServices/declared.ts'
+import { buildHealthyCheck, buildServesCheck, healthQuery } from '../../products/customServices/facts.ts'
+import { buildHandOverOps } from '../../products/customServices/handOver.ts'
+import { identityQuery } from '../../products/customServices/identity.ts'
+import { buildCaptureStep, type DataBackup, type BackupDestination } from './data.ts'
+
+/** Plans one copy or dump of each declared service. */
+export function planServiceBackup(topology: Topology, facts: Facts, target: BackupDestination): DataBackup {
+  const choices = listBackedUpServices(topology).map(service => ({
+    service,
+    member: chooseMemberToBackUp(service, facts),
+  }))
+  const sources = choices.flatMap(({ service, member }) => (member ? { service, member } : []))
+  return {
+    parts: sources.map(({ service, member }) => describePart(service, member)),
+    steps: sources.map(({ service, member }) => buildServiceStep(target, service, member, facts)),
+    findings: choices.flatMap(({ service, member }) => {
+      const why =
+        explainMissingServiceData(service, facts) ?? explainDisagreement(compareClusters(service, facts))
+      const message = `${service.name} cannot be backed up: it ${why ?? 'has no healthy member'}`
+      return member
+        ? []
+        : createFinding('RB1425', service.path, message, '`runbook status FILE` says what to do')
+    }),
+  }
+}
+
+/** The leader has the newest data, but is not to be stopped while another member will do. */
+function chooseMemberToBackUp(service: CustomService, facts: Facts): ServiceMember | undefined {
+  if (explainMissingServiceData(service, facts) !== undefined) return undefined
+  const { is: verdict, trustedHosts } = compareClusters(service, facts)
+  const isFit = (member: ServiceMember): boolean =>
+    (verdict === 'agreed' || trustedHosts.includes(member.host)) &&
+    listBackupSourceChecks(service, member, facts).every(check => checkHolds(check, facts))
+  const healthy = service.members.filter(member => isBeforeFirstQuery(facts) || isFit(member))
+  const leaders = listLeaders(service, facts)
+  const isLeaderUnlessBackupStopsIt = ({ host }: ServiceMember) =>
+    leaders.includes(host) === !service.data?.stop
+  return healthy.find(isLeaderUnlessBackupStopsIt) ?? healthy[0]
+}
+
+/** Lists the checks that a member is healthy, belongs to the noted cluster, and serves a client as the others do. */
+function listBackupSourceChecks(
+  service: CustomService,
+  member: ServiceMember,
+  facts: Facts,
+): readonly Check[] {
+  const { notedId: id } = compareClusters(service, facts)
+  const sameClusterChecks = id === undefined ? [] : [{ ...identityQuery(service, member), is: { id } }]
+  const clientChecks = doFollowersServeClients(service, facts) ? [buildServesCheck(service, member)] : []
+  return [buildHealthyCheck(service, member), ...sameClusterChecks, ...clientChecks]
+}
+
+function describePart(service: CustomService, { host }: ServiceMember): DataPart {
+  const { copy, count } = service.data ?? {}
+  const part = { name: nameServiceData(service), host }
+  return copy === undefined
+    ? { ...part, file: `service-${service.name}.dump`, how: 'dump', unit: count ? 'rows' : 'bytes' }
+    : { ...part, file: `service-${service.name}.tar`, how: 'copy', unit: 'files' }
+}
+
+function buildServiceStep(
+  target: BackupDestination,
+  service: CustomService,
+  member: ServiceMember,
+  facts: Facts,
+): Step {
+  const { 'data.dump': dump, 'data.count': count = '' } = member.commands
+  const stop = service.data?.stop ? 'stop' : ''
+  const command =
+    dump === undefined
+      ? buildDataCommand('copy', service, member, stop)
+      : buildDataCommand('dump', service, member, target.folder, dump, count)
+  const step = buildCaptureStep(target, describePart(service, member), command)
+  const healthy = [buildHealthyCheck(service, member)]
+  const requires = listBackupSourceChecks(service, member, facts)
+  if (stop === '') return { ...step, requires, ...(dump !== undefined && { notes: [dump] }) }
+  return {
+    ...step,
+    title: `${step.title}, which is stopped meanwhile`,
+    during: [{ ...healthQuery(service, member), is: { healthy: false } }],
+    run: [
+      ...buildHandOverOps(service, member),
+      ...step.run,
+      { await: healthy, withinSeconds: service.withinSeconds },
+    ],
+    goal: [...step.goal, ...healthy],
+    risk: 'interrupts',
+  }
+}

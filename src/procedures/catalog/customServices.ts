@@ -1,0 +1,87 @@
+import { emptyProduct } from '../../compile/idle.ts'
+import type { Product } from '../../compile/product.ts'
+import { buildServiceQuorum } from '../../diagnosis/customServices.ts'
+import { serviceClusterModel } from '../../models/serviceCluster.ts'
+import { diagnoseMembership } from '../../diagnosis/serviceRoster.ts'
+import { customServicesModel } from '../../models/customServices.ts'
+import { serviceDataModel } from '../../models/serviceData.ts'
+import type { Facts } from '../../plan/fact.ts'
+import type { FactRef } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { dataFact, serviceDataQuery, listBackedUpServices } from '../../products/customServices/data.ts'
+import { hasCommand, listCustomServices, type CustomService } from '../../products/customServices/declared.ts'
+import {
+  buildHealthyCheck,
+  healthFact,
+  healthQuery,
+  listReplyQueries,
+  replyFact,
+} from '../../products/customServices/facts.ts'
+import { identityFact, identityQuery } from '../../products/customServices/identity.ts'
+import { customServiceStepKinds } from '../../products/customServices/kinds.ts'
+import { rosterFact, rosterQuery } from '../../products/customServices/roster.ts'
+import { checkCustomServices } from '../../products/customServices/rules.ts'
+import { awaitServiceClients, checkServicesOnHosts, convergeServices } from '../customServices/converge.ts'
+import { listServiceMembers } from '../customServices/members.ts'
+import {
+  buildServiceStatusRows,
+  listServiceHealth,
+  listServiceHoldings,
+  listServiceOffers,
+  listServiceProblems,
+} from '../customServices/status.ts'
+
+function listServiceQueries(topology: Topology, service: CustomService, facts: Facts): readonly FactRef[] {
+  const { former = [] } = diagnoseMembership(service, facts) ?? {}
+  const needsData = listBackedUpServices(topology).includes(service) || hasCommand(service, 'members.add')
+  return [
+    ...listReplyQueries(service, 'leader'),
+    ...listReplyQueries(service, 'client.read'),
+    ...former.flatMap(({ running }) => running ?? []),
+    ...service.members.flatMap(member => [
+      healthQuery(service, member),
+      ...(needsData ? [serviceDataQuery(service, member)] : []),
+      ...(hasCommand(service, 'identity') ? [identityQuery(service, member)] : []),
+      ...(hasCommand(service, 'members.list') ? [rosterQuery(service, member)] : []),
+    ]),
+  ]
+}
+
+/** The services that the playbook declares, and that its custom steps install. */
+export const customServices: Product = {
+  name: 'services',
+  wanted: topology => topology.services !== undefined,
+  followsCustomSteps: true,
+  facts: [healthFact, replyFact, dataFact, identityFact, rosterFact],
+  listPlanningQueries: (topology, facts = new Map()) =>
+    listCustomServices(topology).flatMap(service => listServiceQueries(topology, service, facts)),
+  plays: { converge: convergeServices },
+  quorums: (topology, facts) =>
+    listCustomServices(topology).map(service => buildServiceQuorum(service, facts)),
+  listMembers: listServiceMembers,
+  serves: listServiceOffers,
+  holds: listServiceHoldings,
+  listProblems: listServiceProblems,
+  healthy: topology =>
+    listCustomServices(topology).flatMap(service =>
+      service.members.map(member => buildHealthyCheck(service, member)),
+    ),
+  status: buildServiceStatusRows,
+  health: listServiceHealth,
+  rules: checkCustomServices,
+  findings: checkServicesOnHosts,
+  kinds: customServiceStepKinds,
+  model: (line, host, simulation) =>
+    customServicesModel(line, host, simulation) ??
+    serviceDataModel(line, host, simulation) ??
+    serviceClusterModel(line, host, simulation),
+}
+
+/** The last wait for the services' clients. It is a product of its own, so that steps with `after: services` come before it. */
+export const serviceClients: Product = {
+  ...emptyProduct,
+  name: 'service clients',
+  wanted: ({ services = [] }) => services.some(({ commands }) => commands['client.read'] !== undefined),
+  followsCustomSteps: true,
+  plays: { converge: awaitServiceClients },
+}

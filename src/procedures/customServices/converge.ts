@@ -1,0 +1,136 @@
+import type { StepPlanner } from '../../compile/product.ts'
+import { doFollowersServeClients, mayHaveUnnamedLeader } from '../../diagnosis/customServices.ts'
+import { diagnoseMembership } from '../../diagnosis/serviceRoster.ts'
+import { createFinding, type Finding } from '../../findings/finding.ts'
+import { NO_UNDO } from '../../os/steps.ts'
+import { checkHolds } from '../../plan/check.ts'
+import { chainSteps } from '../../plan/dependencies.ts'
+import { type Facts, isBeforeFirstQuery } from '../../plan/fact.ts'
+import type { Check, Step, StepId } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import {
+  hasCommand,
+  listCustomServices,
+  type CustomService,
+  type ServiceMember,
+} from '../../products/customServices/declared.ts'
+import {
+  buildHealthyCheck,
+  buildLeaderServesCheck,
+  buildServesCheck,
+} from '../../products/customServices/facts.ts'
+import { expandSteps } from '../customSteps/expand.ts'
+import { isLeftStopped } from '../customSteps/outages.ts'
+import { checkColdStart } from './coldStart.ts'
+import { checkAgreement, planRecordingClusterId } from './identity.ts'
+import { describeMembers, explainInconclusiveCommand, planOpenings } from './members.ts'
+import { planMemberChanges } from './membership.ts'
+import { buildServiceStep } from './steps.ts'
+
+/** Custom steps install a service. What is left: to found it or change its members, to wait for them, and to note its identity. */
+export const convergeServices: StepPlanner = ({ topology, facts, after }) =>
+  listCustomServices(topology).flatMap(service => {
+    const awaited = listAwaitedMembers(topology, service, facts)
+    const openings = awaited.length === 0 ? [] : chainSteps(after, planOpenings(topology, service, facts))
+    const opened = openings.length === 0 ? after : listIds(openings.slice(-1))
+    const ofMembers = awaited.flatMap(member => {
+      const title = `Wait until ${service.name} is healthy on ${member.host}`
+      const wait = buildWaitStep(service, buildHealthyCheck(service, member), { kind: 'service.wait', title })
+      return chainSteps(opened, [wait, ...planRecordingClusterId(service, member, facts)])
+    })
+    const removals = chainSteps(listIds(ofMembers), planMemberChanges(topology, service, facts).last)
+    return [...openings, ...ofMembers, ...removals]
+  })
+
+export const awaitServiceClients: StepPlanner = ({ topology, facts, after }) =>
+  listCustomServices(topology).flatMap(service => {
+    if (!hasCommand(service, 'client.read')) return []
+    const mayNeedLeader = !isBeforeFirstQuery(facts) && !doFollowersServeClients(service, facts)
+    const awaited = listAwaitedMembers(topology, service, facts)
+    if (mayNeedLeader && mayHaveUnnamedLeader(service))
+      return planWaitForAnyMember(service, awaited, facts, after)
+    const buildCheck =
+      mayNeedLeader && hasCommand(service, 'leader') ? buildLeaderServesCheck : buildServesCheck
+    return awaited.map(member => {
+      const title = `Wait until ${service.name} answers a client on ${member.host}`
+      return buildWaitStep(service, buildCheck(service, member), {
+        kind: 'service.answer',
+        title,
+        needs: after,
+      })
+    })
+  })
+
+/** No goal can say "on any member". So the step is skipped while the member that serves now still does. */
+function planWaitForAnyMember(
+  service: CustomService,
+  awaited: readonly ServiceMember[],
+  facts: Facts,
+  needs: readonly StepId[],
+): readonly Step[] {
+  const checks = awaited.map(member => buildServesCheck(service, member))
+  const likeliest = checks.find(check => checkHolds(check, facts)) ?? checks[0]
+  // A member that is stopped on purpose may be the one that serves.
+  if (!likeliest || awaited.length < service.members.length) return []
+  const step = buildServiceStep(service, likeliest.host, {
+    kind: 'service.answer',
+    title: `Wait until one member of ${service.name} answers a client`,
+    needs,
+    onlyFor: [likeliest],
+    run: [{ await: checks, anyOne: true, withinSeconds: service.withinSeconds }],
+    goal: [],
+    undo: NO_UNDO,
+  })
+  return [step]
+}
+
+const listIds = (steps: readonly Step[]): readonly StepId[] => steps.map(({ id }) => id)
+
+/** Lists the members that custom steps do not stop on purpose. */
+function listAwaitedMembers(
+  topology: Topology,
+  service: CustomService,
+  facts: Facts,
+): readonly ServiceMember[] {
+  const { selectedEntries } = expandSteps(topology, facts)
+  const stopped = describeMembers(service, facts).filter(member => isLeftStopped(selectedEntries, member))
+  return service.members.filter(({ host }) => !stopped.some(member => member.host === host))
+}
+
+function buildWaitStep(
+  service: CustomService,
+  check: Check,
+  fields: Pick<Step, 'kind' | 'title'> & Partial<Step>,
+) {
+  const run = [{ await: [check], withinSeconds: service.withinSeconds }]
+  return buildServiceStep(service, check.host, { ...fields, goal: [check], run, undo: NO_UNDO })
+}
+
+export function checkServicesOnHosts(topology: Topology, facts: Facts): readonly Finding[] {
+  return listCustomServices(topology).flatMap(service => [
+    ...checkAgreement(topology, service, facts),
+    ...checkColdStart(service, facts),
+    ...planMemberChanges(topology, service, facts).findings,
+    ...checkMemberCommandsAnswer(service, facts),
+    ...checkMemberListIsReadable(service, facts),
+  ])
+}
+
+function checkMemberCommandsAnswer(service: CustomService, facts: Facts): readonly Finding[] {
+  return service.members.flatMap(member => {
+    const problem = explainInconclusiveCommand(service, member, facts)
+    if (problem === undefined) return []
+    const help = `try the command on ${member.host}, and correct it`
+    return createFinding('RB1422', service.path, `${service.name} ${problem}`, help, member.host)
+  })
+}
+
+function checkMemberListIsReadable(service: CustomService, facts: Facts): readonly Finding[] {
+  const healthy = service.members.find(member => checkHolds(buildHealthyCheck(service, member), facts))
+  if (!healthy || !hasCommand(service, 'members.list')) return []
+  const isListReadable = diagnoseMembership(service, facts) !== undefined
+  if (isListReadable) return []
+  const message = `${service.name} could not tell its members, so none is added or removed`
+  const help = `on ${healthy.host}, 'members.list' must print only names or addresses, as the playbook has them`
+  return [createFinding('RB1422', service.path, message, help, healthy.host)]
+}

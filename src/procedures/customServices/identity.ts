@@ -1,0 +1,63 @@
+import { isAccepted } from '../../compile/accept.ts'
+import { findExpectedClusterId, explainMissingServiceData } from '../../diagnosis/customServices.ts'
+import {
+  adviseOnDisagreement,
+  compareClusters,
+  explainDisagreement,
+} from '../../diagnosis/serviceIdentity.ts'
+import { createFinding, type Finding } from '../../findings/finding.ts'
+import { NOT_ONE_CLUSTER } from '../../findings/customServices.ts'
+import { NO_UNDO } from '../../os/steps.ts'
+import { checkHolds } from '../../plan/check.ts'
+import type { Facts } from '../../plan/fact.ts'
+import type { Step } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { hasCommand, type CustomService, type ServiceMember } from '../../products/customServices/declared.ts'
+import { buildHealthyCheck } from '../../products/customServices/facts.ts'
+import {
+  buildNoteOp,
+  identityQuery,
+  listHasIdChecks,
+  readIdAtRunTime,
+} from '../../products/customServices/identity.ts'
+import { buildServiceStep } from './steps.ts'
+
+/** Plans the member's note. If the plan cannot know the id, the member must agree with the first healthy one. */
+export function planRecordingClusterId(
+  service: CustomService,
+  member: ServiceMember,
+  facts: Facts,
+): readonly Step[] {
+  if (!hasCommand(service, 'identity')) return []
+  const id = findExpectedClusterId(service, facts)
+  const healthy = service.members.find(peer => checkHolds(buildHealthyCheck(service, peer), facts))
+  const referenceMember = healthy ?? service.members[0] ?? member
+  // Another member may lead first, and the reference member gets its id from that one.
+  const isReferenceAwaited = id === undefined && referenceMember !== member
+  const waitForId = { await: listHasIdChecks(service, referenceMember), withinSeconds: service.withinSeconds }
+  const note = buildNoteOp(service, member, id ?? readIdAtRunTime(service, referenceMember))
+  const step = buildServiceStep(service, member.host, {
+    kind: 'service.note',
+    title: `Note on ${member.host} which cluster ${service.name} is`,
+    run: isReferenceAwaited ? [waitForId, note] : [note],
+    goal: [{ ...identityQuery(service, member), is: { isNoted: true, ...(id !== undefined && { id }) } }],
+    undo: NO_UNDO,
+  })
+  return [step]
+}
+
+export function checkAgreement(topology: Topology, service: CustomService, facts: Facts): readonly Finding[] {
+  const agreement = compareClusters(service, facts)
+  const disagreement = explainDisagreement(agreement)
+  const isLossAccepted =
+    isAccepted(topology, 'RB1427') && explainMissingServiceData(service, facts) !== undefined
+  if (disagreement === undefined || isLossAccepted) return []
+  return [
+    createFinding(
+      NOT_ONE_CLUSTER,
+      service.path,
+      `${service.name} ${disagreement}`,
+      adviseOnDisagreement(service, agreement),
+    ),
+  ]
+}

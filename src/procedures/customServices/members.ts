@@ -1,0 +1,127 @@
+import type { Member } from '../../compile/member.ts'
+import {
+  diagnoseColdStart,
+  diagnoseCustomService,
+  doFollowersServeClients,
+  listLeaders,
+} from '../../diagnosis/customServices.ts'
+import { findClusterIdOfMember } from '../../diagnosis/serviceIdentity.ts'
+import { machineQuery } from '../../os/facts.ts'
+import { checkHolds } from '../../plan/check.ts'
+import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
+import type { Step } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import {
+  listCustomServices,
+  type CustomService,
+  type ServiceMember,
+} from '../../products/customServices/declared.ts'
+import {
+  clientQuery,
+  describeHealth,
+  healthQuery,
+  listReplyQueries,
+} from '../../products/customServices/facts.ts'
+import { buildHandOverOps } from '../../products/customServices/handOver.ts'
+import { listHasIdChecks, NO_ID } from '../../products/customServices/identity.ts'
+import { planColdStart } from './coldStart.ts'
+import { planMemberChanges } from './membership.ts'
+import { listReturnChecks } from './returnChecks.ts'
+
+export function listServiceMembers(topology: Topology, facts: Facts): readonly Member[] {
+  return listCustomServices(topology).flatMap(service => {
+    const openingSteps = planOpenings(topology, service, facts).map(({ id }) => id)
+    return describeMembers(service, facts).map(member => ({ ...member, openingSteps }))
+  })
+}
+
+/** Plans the steps that come before custom steps start a member. */
+export function planOpenings(topology: Topology, service: CustomService, facts: Facts): readonly Step[] {
+  return [...planColdStart(service, facts), ...planMemberChanges(topology, service, facts).first]
+}
+
+/** Returns one member for each host and unit. */
+export function describeMembers(service: CustomService, facts: Facts): readonly Member[] {
+  const { name, needs, units, packages, withinSeconds } = service
+  const state = diagnoseCustomService(service, facts)
+  const hasQuorum = state.is === 'healthy' || state.is === 'degraded'
+  const leaders = listLeaders(service, facts)
+  return service.members.flatMap(member => {
+    const query = healthQuery(service, member)
+    const health = lookUpAnswer(query, facts)
+    const isDown = health !== undefined && health?.healthy !== true
+    const doubt = findDoubt(service, member, facts)
+    return units.map(unit => ({
+      host: member.host,
+      group: { name, needs, isSetUpByCustomSteps: true },
+      livesOn: { unit, boundTo: [`${unit}@*`], packages },
+      running: { ...query, is: { unit: 'running' } },
+      down: [{ ...query, is: { healthy: false } }],
+      up: listReturnChecks(service, member, facts),
+      returnSeconds: withinSeconds,
+      isLeader: leaders.includes(member.host),
+      handOver: hasQuorum ? buildHandOverOps(service, member) : [],
+      // A member can become healthy on its own once another one is healthy.
+      isMissed: state.up > 0 && (isDown || describeRefusal(service, member, facts) !== undefined),
+      ...(doubt && { doubt }),
+    }))
+  })
+}
+
+/** Says which command of a member gives no answer, to follow "NAME on HOST". Silent hosts are reported elsewhere. */
+export function explainInconclusiveCommand(
+  service: CustomService,
+  member: ServiceMember,
+  facts: Facts,
+): string | undefined {
+  const health = lookUpAnswer(healthQuery(service, member), facts)
+  const isHostSilent = health === undefined && !lookUpAnswer(machineQuery(member.host), facts)
+  if (isHostSilent) return undefined
+  const isHealthUnknown = health === undefined || health?.healthy === null
+  if (isHealthUnknown) return describeHealth(health)
+  if (!health?.healthy) return undefined
+  if (findClusterIdOfMember(service, member, facts) === NO_ID)
+    return "runs without data: 'identity' prints nothing"
+  const hasClusterId = listHasIdChecks(service, member).every(check => checkHolds(check, facts))
+  if (!hasClusterId) return "could not tell its cluster: 'identity' fails, or prints nothing"
+  const leaderQuery = listReplyQueries(service, 'leader').find(({ host }) => host === member.host)
+  const reply = leaderQuery && lookUpAnswer(leaderQuery, facts)
+  return reply?.passes === null ? `could not tell whether it leads: 'leader' ${reply.why ?? ''}` : undefined
+}
+
+/** Says that a healthy member does not serve a client as the others do, to follow "NAME on HOST". */
+export function describeRefusal(
+  service: CustomService,
+  member: ServiceMember,
+  facts: Facts,
+): string | undefined {
+  if (!doFollowersServeClients(service, facts)) return undefined
+  const isHealthy = lookUpAnswer(healthQuery(service, member), facts)?.healthy === true
+  const reply = lookUpAnswer(clientQuery(service, member), facts)
+  return isHealthy && reply?.passes === false
+    ? `serves no client: 'client.read' ${reply.why ?? 'fails'}`
+    : undefined
+}
+
+function findDoubt(service: CustomService, member: ServiceMember, facts: Facts): Member['doubt'] {
+  const { host } = member
+  const untold = explainInconclusiveCommand(service, member, facts)
+  if (untold !== undefined)
+    return { text: `the member on ${host} ${untold}`, help: `correct the command, or repair ${host}` }
+  const refusal = describeRefusal(service, member, facts)
+  if (refusal !== undefined)
+    return { text: `the member on ${host} ${refusal}`, help: `correct the setting that has reached ${host}` }
+  if (diagnoseColdStart(service, facts) === 'due') return undefined
+  const health = lookUpAnswer(healthQuery(service, member), facts)
+  const running = service.members.filter(
+    one => lookUpAnswer(healthQuery(service, one), facts)?.unit === 'running',
+  )
+  // If too few members run, the lack of a quorum explains why they are not healthy.
+  if (health?.unit !== 'running' || health.healthy || running.length < service.needed) return undefined
+  const stop = `systemctl stop ${service.units.join(' ')}`
+  const help =
+    diagnoseCustomService(service, facts).spare >= 0
+      ? `repair ${host} first, or go on with --without ${host}`
+      : `check that 'healthy' is right. If ${service.name} really is down, run \`${stop}\` on every member: apply then starts them together`
+  return { text: `the member on ${host} ${describeHealth(health)}`, help }
+}

@@ -1,0 +1,169 @@
+/** Makes a service's own list of members follow the playbook, one member at a time. */
+import { buildServiceQuorum, explainMissingServiceData } from '../../diagnosis/customServices.ts'
+import { diagnoseMembership, type FormerMember } from '../../diagnosis/serviceRoster.ts'
+import { createFinding, type Finding } from '../../findings/finding.ts'
+import { serviceFact } from '../../os/facts.ts'
+import { execOp } from '../../os/steps.ts'
+import { checkHolds } from '../../plan/check.ts'
+import { factQuery, type Facts, lookUpAnswer } from '../../plan/fact.ts'
+import { countNeededMembers, countQuorum } from '../../plan/quorum.ts'
+import type { Op, Step } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { buildAddOps, buildRemoveOp } from '../../products/customServices/clusterOps.ts'
+import { hasCommand, type CustomService, type ServiceMember } from '../../products/customServices/declared.ts'
+import { buildHealthyCheck, healthQuery } from '../../products/customServices/facts.ts'
+import { buildHandOverOps } from '../../products/customServices/handOver.ts'
+import { listHasIdChecks } from '../../products/customServices/identity.ts'
+import { buildListedCheck, listNameAndAddress } from '../../products/customServices/roster.ts'
+import { listReturnChecks } from './returnChecks.ts'
+import { buildServiceStep } from './steps.ts'
+
+/** A service may refuse a change of its members for some seconds after the last one, as etcd does. */
+const RETRIES = { retries: 3 }
+
+interface MemberChanges {
+  /** The steps that come before custom steps start a member. */
+  readonly first: readonly Step[]
+  /** The steps that wait until all of the playbook's members are healthy. */
+  readonly last: readonly Step[]
+  readonly findings: readonly Finding[]
+}
+
+/** Former members that are not known to run leave before any joins, if the others keep the quorum. The rest leave last. */
+export function planMemberChanges({ prune }: Topology, service: CustomService, facts: Facts): MemberChanges {
+  const membership = diagnoseMembership(service, facts)
+  if (!membership || explainMissingServiceData(service, facts) !== undefined)
+    return { first: [], last: [], findings: [] }
+  const { peer, former, emptied } = membership
+  const newcomers = membership.newcomers.filter(
+    one => lookUpAnswer(healthQuery(service, one), facts) !== undefined,
+  )
+  const quorum = buildServiceQuorum(service, facts)
+  const { up, members } = countQuorum(quorum, facts)
+  const hasVotes = hasCommand(service, 'members.remove')
+  const leaving = former.filter(({ host }) => prune && (hasVotes || host !== undefined))
+  const dead = leaving.filter(({ running }) => hasVotes && !(running && checkHolds(running, facts)))
+  const leavingFirst = up >= countNeededMembers(quorum, members - 1) ? dead : []
+  const staying = former.filter(member => !leaving.includes(member))
+  const size = members - leavingFirst.length
+  // A single member has no way to grow but through a moment without a quorum.
+  const mayAdd = size === 1 || up + emptied.length >= countNeededMembers(quorum, size + 1)
+  const remove = (member: FormerMember): Step => buildRemoveStep(service, peer, member, facts)
+  // The member may have been the leader, so its removal ends when the others are healthy again.
+  const awaitHealth = {
+    await: service.members.map(member => buildHealthyCheck(service, member)),
+    withinSeconds: service.withinSeconds,
+  }
+  const removeLast = (member: FormerMember): Step => {
+    const step = remove(member)
+    return { ...step, run: [...planHandOver(service, member, facts), ...step.run, awaitHealth] }
+  }
+  const add = (member: ServiceMember): Step => buildAddStep(service, peer, member, facts)
+  return {
+    first: [
+      ...leavingFirst.map(remove),
+      ...emptied.flatMap(member => [buildRemoveWipedMemberStep(service, peer, member), add(member)]),
+      ...newcomers.map(add),
+    ],
+    last: leaving.filter(member => !leavingFirst.includes(member)).map(removeLast),
+    findings: [
+      ...staying.map(member => reportFormerMember(service, member)),
+      ...(newcomers[0] && !mayAdd ? [refuseNewcomer(service, newcomers[0], staying)] : []),
+    ],
+  }
+}
+
+function planHandOver(service: CustomService, { host, running }: FormerMember, facts: Facts): readonly Op[] {
+  const leaving = service.otherHosts.find(other => other.host === host)
+  if (!leaving || !running || !checkHolds(running, facts)) return []
+  const withLeaving = { ...service, members: [...service.members, leaving] }
+  return buildHandOverOps(withLeaving, leaving).map(op => ({ ...op, on: leaving.host }))
+}
+
+function buildAddStep(
+  service: CustomService,
+  peer: ServiceMember,
+  member: ServiceMember,
+  facts: Facts,
+): Step {
+  const { name, withinSeconds } = service
+  return buildServiceStep(service, member.host, {
+    kind: 'service.add',
+    title: `Add ${member.host} to ${name}`,
+    notes: [`by: ${member.commands['members.add'] ?? ''}`],
+    run: [
+      ...buildAddOps(service, peer, member),
+      { await: listReturnChecks(service, member, facts), withinSeconds },
+    ],
+    goal: [
+      buildListedCheck(service, peer, listNameAndAddress(member)),
+      buildHealthyCheck(service, member),
+      ...listHasIdChecks(service, member),
+    ],
+    ...RETRIES,
+  })
+}
+
+function buildRemoveWipedMemberStep(
+  service: CustomService,
+  peer: ServiceMember,
+  member: ServiceMember,
+): Step {
+  const isListed = false
+  return buildServiceStep(service, member.host, {
+    kind: 'service.remove',
+    title: `Remove ${member.host}, which has lost its data, from ${service.name}`,
+    notes: [`by: ${peer.commands['members.remove'] ?? ''}`],
+    // Its package may have started the member since the plan.
+    onlyFor: [buildHealthyCheck(service, member)],
+    run: [buildRemoveOp(service, peer, listNameAndAddress(member))],
+    goal: [buildListedCheck(service, peer, listNameAndAddress(member), isListed)],
+    ...RETRIES,
+  })
+}
+
+function buildRemoveStep(
+  service: CustomService,
+  peer: ServiceMember,
+  former: FormerMember,
+  facts: Facts,
+): Step {
+  const { word, host, running } = former
+  const command = peer.commands['members.remove']
+  const units = running && lookUpAnswer(running, facts) ? service.units : []
+  const isOff = { active: false, enabled: false }
+  return buildServiceStep(service, peer.host, {
+    id: `service.remove@${peer.host}:${service.name}:${word}`,
+    kind: 'service.remove',
+    title: `Remove ${host ?? word} from ${service.name}`,
+    ...(command !== undefined && { notes: [`by: ${command}`] }),
+    run: [
+      ...(command === undefined ? [] : [buildRemoveOp(service, peer, [word])]),
+      ...units.map(unit => execOp(['systemctl', 'disable', '--now', unit], service.withinSeconds, host)),
+    ],
+    goal: [
+      buildListedCheck(service, peer, [word], false),
+      ...units.map(name => ({ ...factQuery(serviceFact, host ?? '', { name }), is: isOff })),
+    ],
+    withinSeconds: service.withinSeconds,
+    ...RETRIES,
+  })
+}
+
+function reportFormerMember(service: CustomService, { word: listedName, host }: FormerMember): Finding {
+  const message = `${host ?? listedName} is a member of ${service.name}, and the playbook does not list it there`
+  const canPrune = host !== undefined || hasCommand(service, 'members.remove')
+  const help = canPrune
+    ? '`runbook apply FILE --prune` removes it'
+    : `stop ${service.units.join(' and ')} there, or list it under hosts for \`runbook apply FILE --prune\``
+  return createFinding('RB1429', service.path, message, help)
+}
+
+function refuseNewcomer(service: CustomService, { host }: ServiceMember, staying: readonly FormerMember[]) {
+  const message = `${service.name} would have no quorum between the addition of ${host} and its start`
+  const help =
+    staying.length > 0
+      ? `remove ${staying.map(one => one.host ?? one.word).join(', ')} first: \`runbook apply FILE --prune\``
+      : `repair the other members first: \`runbook apply FILE --without ${host}\``
+  return createFinding('RB1430', service.path, message, help)
+}

@@ -1,0 +1,20 @@
+import { findExpectedClusterId, doFollowersServeClients } from '../../diagnosis/customServices.ts'
+import type { Facts } from '../../plan/fact.ts'
+import type { Check } from '../../plan/step.ts'
+import type { CustomService, ServiceMember } from '../../products/customServices/declared.ts'
+import { buildHealthyCheck, buildServesCheck } from '../../products/customServices/facts.ts'
+import { identityQuery } from '../../products/customServices/identity.ts'
+
+/** Lists the checks that a member is back: it is healthy, belongs to the same cluster as before, and serves a client. */
+export function listReturnChecks(
+  service: CustomService,
+  member: ServiceMember,
+  facts: Facts,
+): readonly Check[] {
+  const id = findExpectedClusterId(service, facts)
+  return [
+    buildHealthyCheck(service, member),
+    ...(id === undefined ? [] : [{ ...identityQuery(service, member), is: { id } }]),
+    ...(doFollowersServeClients(service, facts) ? [buildServesCheck(service, member)] : []),
+  ]
+}

@@ -1,0 +1,182 @@
+import { formatJsonValue } from '../../os/text.ts'
+import { checkHolds, isObject, matchesSubset } from '../../plan/check.ts'
+import { factKey, type Facts, isFact } from '../../plan/fact.ts'
+import type { StepDescriber } from '../../plan/kind.ts'
+import { inferHandlerVerb, PENDING_MARKERS_FACT, stripHandlerBookkeeping } from '../../plan/markers.ts'
+import type { FactName } from '../../plan/names.gen.ts'
+import type { Check, Command, Json, Step } from '../../plan/step.ts'
+import { hideUrlPasswords } from '../../plan/urlPasswords.ts'
+import { readHandOverCommand } from '../../products/customServices/handOver.ts'
+import { upgradesFact } from '../../steps/kinds/availableUpgrades.ts'
+import { commandFact } from '../../steps/kinds/command.ts'
+import { versionsFact } from '../../steps/kinds/upgrade.ts'
+import { VALIDATE_SCRIPT_NAME } from '../../steps/kinds/validatedWrite.ts'
+import { conditionFact } from '../../steps/language/runtimeCondition.ts'
+import { describeKnownCheck, describePackageUpgrades } from './describeChecks.ts'
+import { listUserDrainCommands } from './drain.ts'
+
+type LabelledCommands = ReturnType<StepDescriber['playbookCommands']>
+
+export function listPlaybookStepCommands(step: Step): LabelledCommands {
+  if (!step.run.some(op => 'exec' in op) && !step.goal.some(({ fact }) => fact === commandFact.name))
+    return []
+  const handOvers = step.run.flatMap(op => readHandOverCommand(op) ?? [])
+  const run = step.run.filter(op => readHandOverCommand(op) === undefined)
+  const commands = listOpsBeforeRejoin({ ...step, run }).flatMap(op => ('exec' in op ? [op.exec] : []))
+  const goalCommands = step.goal.flatMap(({ fact, args }) =>
+    fact === commandFact.name && isObject(args) ? [{ argv: args['argv'] as readonly string[] }] : [],
+  )
+  return [
+    ...handOvers.map(command => ({ label: 'a leader first hands over by', command })),
+    ...extractFileValidationCommands(step, commands).map(command => ({ label: 'validated by', command })),
+    ...listUserWrittenCommands(step, commands).map(command => ({ label: '$', command })),
+    ...goalCommands.map(command => ({ label: 'checked by', command })),
+  ]
+}
+
+/** A `command` step waits only for members of a group. What follows the wait after its command brings those back. */
+function listOpsBeforeRejoin({ kind, run }: Step): Step['run'] {
+  const start = run.findIndex(op => 'exec' in op)
+  const end = kind === 'step.command' ? run.findIndex((op, i) => i > start && 'await' in op) : -1
+  return end < 0 ? run : run.slice(0, end)
+}
+
+/**
+ * Returns the commands that the user wrote in a step, for display in the plan.
+ * A user's command is never hidden just because it resembles one of runbook's own scripts.
+ */
+function listUserWrittenCommands(step: Step, commands: readonly Command[]): readonly Command[] {
+  if (step.kind === 'steps.drain') return listUserDrainCommands(step)
+  if (step.kind !== 'step.command') return []
+  const withoutBookkeeping = commands.filter(command => stripHandlerBookkeeping(command) !== undefined)
+  if (withoutBookkeeping.length === 0) return commands
+  return isTriggeredByChange(step)
+    ? withoutBookkeeping.flatMap(command => stripHandlerBookkeeping(command) ?? [])
+    : withoutBookkeeping
+}
+
+function isTriggeredByChange({ goal }: Step): boolean {
+  return goal.some(({ fact }) => fact === PENDING_MARKERS_FACT)
+}
+
+const VALIDATE_WRAPPER_ARG_COUNT = 5
+
+/** Extracts the user's `validate` commands, which follow the arguments of runbook's wrapper script. */
+function extractFileValidationCommands({ kind }: Step, commands: readonly Command[]): readonly Command[] {
+  if (kind === 'step.command') return []
+  return commands.flatMap(({ argv }, i) => {
+    const [, , script, scriptName] = argv
+    if (scriptName !== VALIDATE_SCRIPT_NAME) return []
+    const editWithSameScript = commands.slice(i + 1).find(later => later.argv[2] === script)
+    const wrapperArgCount = editWithSameScript?.argv.length ?? VALIDATE_WRAPPER_ARG_COUNT
+    return [{ argv: argv.slice(wrapperArgCount) }]
+  })
+}
+
+/** The kinds of check that are left out of a step's description, because they are internal or shown elsewhere in the plan. */
+const UNDESCRIBED_FACTS = [
+  PENDING_MARKERS_FACT,
+  'step.decided',
+  versionsFact.name,
+  upgradesFact.name,
+  conditionFact.name,
+  commandFact.name,
+]
+const PATH_FACTS: readonly FactName[] = ['step.path', 'step.file', 'step.same', 'step.line']
+const CONTENT_FIELDS = ['sha256', 'same', 'content']
+
+/** Describes what a step still has to change on its host, as in 'user ann: shell sh -> bash'. */
+export function describeGoal(step: Step, facts: Facts, diffedPaths: ReadonlySet<string>): readonly string[] {
+  if (step.kind === 'step.command' || step.kind === 'step.pause' || step.kind === 'steps.drain') return []
+  const checks = step.goal.filter(({ fact }) => !UNDESCRIBED_FACTS.includes(fact))
+  const unmet = checks.filter(check => !checkHolds(check, facts))
+  const upgrades = describePackageUpgrades(step)
+  const subjectsByState = new Map<string, Set<string>>()
+  for (const check of unmet.length + upgrades.length > 0 || isTriggeredByChange(step) ? unmet : checks) {
+    const isShownAsDiff = isFact(check.fact, ...PATH_FACTS) && diffedPaths.has(getSubjectName(check))
+    const state = describeWantedState(check, facts.get(factKey(check)), isShownAsDiff)
+    if (state === '') continue
+    const key = `${getSubjectNoun(check)}\0${state}`
+    subjectsByState.set(key, (subjectsByState.get(key) ?? new Set()).add(getSubjectName(check)))
+  }
+  return [
+    ...describeTriggeredAction(step, checks),
+    ...[...subjectsByState].map(([key, names]) => {
+      const [noun = '', state = ''] = key.split('\0')
+      return `${`${noun} ${[...names].join(', ')}`.trim()}: ${state}`
+    }),
+    ...upgrades,
+    ...(step.kind === 'step.download' ? listUrls(step).map(url => `from ${hideUrlPasswords(url)}`) : []),
+  ]
+}
+
+function describeTriggeredAction(step: Step, [service]: readonly Check[]): readonly string[] {
+  if (step.kind !== 'step.service' || service === undefined || !isTriggeredByChange(step)) return []
+  return [`service ${getSubjectName(service)}: ${inferHandlerVerb(step)}`]
+}
+
+function listUrls({ run }: Step): readonly string[] {
+  const args = run.flatMap(op => ('exec' in op ? op.exec.argv : [])).filter(arg => typeof arg === 'string')
+  return [...new Set(args.filter(arg => /^\w+:\/\/\S+$/.test(arg)))]
+}
+
+const SUBJECT_ARGUMENTS = ['name', 'path', 'url', 'port']
+
+function getSubjectNoun({ fact }: Check): string {
+  return isFact(fact, ...PATH_FACTS) ? '' : fact.replace(/^\w+\./, '')
+}
+
+function findSubjectArgument({ args }: Check): string | undefined {
+  return SUBJECT_ARGUMENTS.find(name => isObject(args) && typeof args[name] === 'string')
+}
+
+function getSubjectName(check: Check): string {
+  const name = findSubjectArgument(check)
+  return name !== undefined && isObject(check.args) ? formatValue(check.args[name] ?? '') : ''
+}
+
+/** Describes the state that a check wants. Returns '' if the file's diff already shows the change. */
+function describeWantedState(check: Check, actual: Json | undefined, isShownAsDiff: boolean): string {
+  const { args, is: wanted } = check
+  if (wanted === null) return 'removed'
+  const specialDescription = isShownAsDiff ? undefined : describeKnownCheck(check, actual)
+  if (specialDescription !== undefined) return specialDescription
+  const settings = Object.entries(isObject(args) ? args : {}).filter(
+    ([name]) => ![findSubjectArgument(check), 'content', 'ifMissing'].includes(name),
+  )
+  const fields = isObject(wanted) ? listChangedFields(wanted, actual, isShownAsDiff) : []
+  if (isShownAsDiff) return fields.join(', ')
+  const settingTexts = settings.map(([name, value]) =>
+    name === getSubjectNoun(check) ? formatValue(value) : `${name} ${formatValue(value)}`,
+  )
+  return [...settingTexts, ...fields].join(', ') || 'present'
+}
+
+function listChangedFields(
+  wanted: { readonly [name: string]: Json },
+  actual: Json | undefined,
+  isShownAsDiff: boolean,
+): readonly string[] {
+  // For a mount, describe only its fstab entry (`boot`). The active mount (`now`) would repeat the same values.
+  if (isObject(wanted['boot']) && isObject(wanted['now']))
+    return listChangedFields(wanted['boot'], undefined, isShownAsDiff)
+  return Object.entries(wanted).flatMap(([name, value]) => {
+    const current = isObject(actual) ? actual[name] : undefined
+    if (matchesSubset(value, current)) return []
+    if (CONTENT_FIELDS.includes(name))
+      return isShownAsDiff ? [] : [current === undefined ? 'new content' : 'other content']
+    if (name === 'kind') return value === 'file' && current === undefined ? [] : [formatValue(value)]
+    if (name === 'mode' && value === '0644' && current === undefined) return []
+    const before = current === undefined || typeof current === 'object' ? '' : `${formatValue(current)} -> `
+    return [`${name} ${before}${formatValue(value)}`]
+  })
+}
+
+function formatValue(value: Json): string {
+  if (typeof value === 'boolean') return value ? 'yes' : 'no'
+  if (Array.isArray(value)) return value.map(formatValue).join(' ') || 'none'
+  if (!isObject(value)) return formatJsonValue(value)
+  return Object.entries(value)
+    .map(([name, member]) => (member === true ? name : `${name}=${formatValue(member)}`))
+    .join(' ')
+}

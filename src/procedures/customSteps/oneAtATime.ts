@@ -1,0 +1,398 @@
+/**
+ * Custom steps that take members of a group down do so on one host after another. Each outage waits for the end of the one before,
+ * and ends when its members are back in their groups. Quorum lines and refusals follow from `during` and `afterwards`.
+ */
+import type { Member } from '../../compile/member.ts'
+import type { Product } from '../../compile/product.ts'
+import { type Finding, createFinding } from '../../findings/finding.ts'
+import { buildStartOp } from '../../os/unitScripts.ts'
+import { factsAfterChecksPass, updateFactsAsIfChecksPass } from '../../plan/assumeChecks.ts'
+import { getOrCompute } from '../../plan/cached.ts'
+import { canonicalJson } from '../../plan/canonical.ts'
+import { checkHolds } from '../../plan/check.ts'
+import { groupByKey } from '../../plan/collections.ts'
+import { factKey, type Facts } from '../../plan/fact.ts'
+import { listAnsweringHosts } from '../../plan/factChanges.ts'
+import { comesFromPlaybook } from '../../plan/only.ts'
+import { sortByDependencies } from '../../plan/order.ts'
+import { countNeededMembers } from '../../plan/quorum.ts'
+import type { Check, Op, Step, StepId } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { isBootSetting } from '../../steps/kinds/service.ts'
+import type { ExpandedEntry } from './expansion.ts'
+import { createAwaitedMembershipStepLookup } from './openings.ts'
+import { findOutages, listStartsOfStoppedPeers, type Outage, type Surroundings } from './outages.ts'
+import { listPendingSteps } from './pendingSteps.ts'
+import { findReachable, type Placement } from './place.ts'
+import { holdCausesUntilTheirTurn, type ListAncestors, sortOutages } from './turns.ts'
+
+const PEERS_SECONDS = 300
+const RETURN_SECONDS = 900
+
+export function takeMembersDownOneAtATime(
+  steps: readonly Step[],
+  expanded: readonly ExpandedEntry[],
+  topology: Topology,
+  facts: Facts,
+  products: readonly Product[],
+): Placement {
+  const entries = new Map(
+    expanded.flatMap(entry => [...(entry.disruptions?.keys() ?? [])].map(id => [id, entry] as const)),
+  )
+  if (entries.size === 0) return { steps, findings: [] }
+  const byId = new Map(steps.map(step => [step.id, step]))
+  const update = (id: StepId, change: (step: Step) => Partial<Step>): void => {
+    const step = byId.get(id)
+    if (step) byId.set(id, { ...step, ...change(step) })
+  }
+  const listAncestors = (id: StepId): ReadonlySet<StepId> =>
+    findReachable([id], later => byId.get(later)?.needs ?? [])
+  const sorted = sortByDependencies(steps)
+  const surroundingsByPlace = new Map<string, Surroundings>()
+  let pendingIds: ReadonlySet<StepId> | undefined
+  const mayRun = ({ id }: Step): boolean =>
+    (pendingIds ??= new Set(listPendingSteps(sorted, topology, facts).map(step => step.id))).has(id)
+  const listOpeningsBefore = createAwaitedMembershipStepLookup(sorted, topology, facts, products)
+  const disrupting = sorted.flatMap(step => {
+    const entry = entries.get(step.id)
+    if (entry === undefined) return []
+    const place = [entry.spec.after, entry.spec.before, ...listOpeningsBefore(step.id)].join()
+    const surroundings = (): Surroundings =>
+      getOrCompute(surroundingsByPlace, place, () => {
+        const ancestors = listAncestors(step.id)
+        return predictFactsAndMembersAfter(
+          sorted.filter(({ id }) => ancestors.has(id)),
+          topology,
+          facts,
+          products,
+        )
+      })
+    return [
+      {
+        step,
+        disruptions: entry.disruptions?.get(step.id) ?? [],
+        surroundings,
+        mayRun: () => mayRun(step),
+      },
+    ]
+  })
+  const outages = findOutages(disrupting)
+  const ofGroups = sortOutages(
+    outages.filter(({ members }) => [...members].some(({ group }) => group !== undefined)),
+    listAncestors,
+  )
+  const addNeed = (id: StepId, need: StepId): void => update(id, ({ needs }) => ({ needs: [...needs, need] }))
+  const overlaps = chainOutages(ofGroups, listAncestors, addNeed)
+  for (const outage of ofGroups) {
+    const { first } = outage
+    const starts = listStartsOfStoppedPeers(outage, disrupting).filter(
+      ({ id }) => outage.mayRun() && !listAncestors(id).has(first.id),
+    )
+    for (const { id } of starts) addNeed(first.id, id)
+    if (starts.length > 0)
+      update(first.id, ({ run }) => ({ run: [...buildWaitForSilentPeers(outage), ...run] }))
+  }
+  holdCausesUntilTheirTurn(ofGroups, sorted, listAncestors, addNeed)
+  for (const outage of outages) {
+    const members = [...outage.members]
+    const during = dropDuplicates(members.flatMap(({ down = [] }) => down))
+    const isAlone = overlaps.get(outage)?.length === 0 && outage.last !== undefined
+    const interrupts = dropDuplicates(
+      members.map(({ group, livesOn }) =>
+        group ? group.name + (isAlone ? describePace(group, outage) : '') : `what runs on ${livesOn.unit}`,
+      ),
+    )
+    for (const { id } of outage.causes)
+      update(id, ({ risk }) => ({ during, interrupts, risk: risk === 'none' ? 'interrupts' : risk }))
+  }
+  // A playbook that drains hosts, by `drain` or by commands on the balancers, decides itself when they get clients again.
+  const commandHosts = new Set(steps.filter(({ kind }) => kind === 'step.command').map(({ host }) => host))
+  const returned = new Set<string>()
+  const findings = ofGroups.flatMap(outage => {
+    const { first, last } = outage
+    const entry = entries.get(first.id)
+    const isDrained = entry?.groups.some(({ drain = false }) => drain !== false) === true
+    const others = overlaps.get(outage) ?? []
+    const isWrapped = canPassSecretAcrossOutage(outage, entry)
+    const waits = planWaits(
+      outage,
+      others,
+      returned,
+      isWrapped,
+      ({ host }) => !isDrained && !commandHosts.has(host),
+    )
+    const doubts = entry && outage.mayRun() ? reportDoubtfulPeers(outage, returned, entry) : []
+    for (const member of outage.members)
+      if (member.isMissed && last && outage.mayRun()) returned.add(identifyMember(member))
+    for (const { withOwnSecret: { wrap } = {} } of isWrapped ? outage.members : [])
+      if (wrap)
+        update(first.id, ({ run, undo }) => ({
+          run: wrap(run),
+          ...(undo && { undo: { ...undo, run: wrap(undo.run) } }),
+        }))
+    const handOver = dropDuplicates([...outage.members].flatMap(member => member.handOver ?? []))
+    update(first.id, ({ run, undo, during }) => ({
+      run: withPeersAwaited(run, handOver, waits.before),
+      ...(undo && first === last && { undo: { ...undo, run: [...handOver, ...undo.run] } }),
+      ...(first !== last && during.length > 0 && { afterwards: during }),
+    }))
+    if (last) update(last.id, step => addReturn(step, outage, waits.after))
+    if (!entry) return []
+    const lockedOut = isWrapped ? [] : reportLockedOut(outage, entry).filter(outage.mayRun)
+    return [...reportGroupsLeftEmpty(outage, others, ofGroups, entry), ...lockedOut, ...doubts]
+  })
+  return { steps: [...byId.values()], findings: dropDuplicates(findings) }
+}
+
+/** Awaits the peers before a step's first op, and again right before the op that takes the member down. */
+function withPeersAwaited(
+  run: readonly Op[],
+  handOver: readonly Op[],
+  waitForPeers: readonly Op[],
+): readonly Op[] {
+  const [firstOp] = run
+  const harmlessOps = firstOp && isBootSetting(firstOp) ? [firstOp] : []
+  const disruptiveOps = run.slice(harmlessOps.length)
+  const preparations = [...handOver, ...harmlessOps]
+  if (preparations.length === 0) return [...waitForPeers, ...disruptiveOps]
+  return [...waitForPeers, ...preparations, ...waitForPeers, ...disruptiveOps]
+}
+
+const identifyMember = ({ group, host }: Member): string => `${group?.name ?? ''}@${host}`
+
+function describePace(group: NonNullable<Member['group']>, outage: Outage): string {
+  if (!group.isSetUpByCustomSteps) return ', one at a time'
+  const peers = listPeersByGroup(outage, []).find(one => one.group.name === group.name)?.all ?? []
+  const { expected } = outage.surroundings
+  const isGroupInService = peers.some(peer => peer.isMissed === true || checkHolds(peer.running, expected))
+  if (!isGroupInService) return ''
+  const leader = [...peers, ...outage.members].find(
+    member => member.group?.name === group.name && member.isLeader,
+  )
+  const leaderNote = leader ? `, the leader ${leader.host} last` : ''
+  return `, one at a time, each healthy before the next${leaderNote}`
+}
+
+/**
+ * Refuses to take a member down beside one whose state is not understood. That one may be the first victim of the same change.
+ * @param returned the missed members that earlier steps bring back
+ */
+function reportDoubtfulPeers(
+  outage: Outage,
+  returned: ReadonlySet<string>,
+  { path, name }: ExpandedEntry,
+): readonly Finding[] {
+  return listPeersByGroup(outage, []).flatMap(({ group, all }) => {
+    if ([...outage.members].some(member => member.group?.name === group.name && member.isMissed)) return []
+    const { doubt } = all.find(peer => peer.doubt && !returned.has(identifyMember(peer))) ?? {}
+    return doubt
+      ? createFinding(
+          'RB1423',
+          path,
+          `'${name}' takes a member of ${group.name} down, but ${doubt.text}`,
+          doubt.help,
+        )
+      : []
+  })
+}
+
+/** True if the outage begins and ends within a command that outlives it, and whose input is free for a secret. */
+function canPassSecretAcrossOutage({ first, last }: Outage, entry: ExpandedEntry | undefined): boolean {
+  const isSingleStep = first === last
+  const disruptions = entry?.disruptions?.get(first.id)
+  if (!isSingleStep || !disruptions) return false
+  const takesHostDown = disruptions.some(({ on }) => on === 'host')
+  const isStdinTaken = first.run.some(op => 'exec' in op && op.exec.stdin !== undefined)
+  return !takesHostDown && !isStdinTaken
+}
+
+function reportLockedOut({ members }: Outage, { path, name }: ExpandedEntry): readonly Finding[] {
+  return [...members].flatMap(({ host, withOwnSecret: unlockWithOwnKey, rejoin: unlockThroughPeer }) => {
+    if (!unlockWithOwnKey || unlockThroughPeer) return []
+    const message = `after '${name}' ${host} would wait for a key that no other host can tell`
+    return createFinding('RB1252', path, message, unlockWithOwnKey.help, host)
+  })
+}
+
+/** With `--only`, built-in steps may be left out, and hosts that did not answer get none. Their goals are not counted on. */
+function predictFactsAndMembersAfter(
+  earlierSteps: readonly Step[],
+  topology: Topology,
+  facts: Facts,
+  products: readonly Product[],
+): Surroundings {
+  const answeringHosts = listAnsweringHosts(facts)
+  const maySkipBuiltInSteps = topology.only !== undefined
+  const certainSteps = maySkipBuiltInSteps ? [] : earlierSteps.filter(step => !comesFromPlaybook(step))
+  const certainGoals = certainSteps.flatMap(step => step.goal).filter(({ host }) => answeringHosts.has(host))
+  const expected = new Map(facts)
+  updateFactsAsIfChecksPass(expected, certainGoals)
+  const members = products.flatMap(product => product.listMembers?.(topology, expected) ?? [])
+  return { expected, membersByHost: groupByKey(members, ({ host }) => host) }
+}
+
+/**
+ * Makes each outage wait for the end of those before it. Returns, for each outage, the others that it cannot be kept apart from:
+ * they never end, or the playbook ends them only after this one has begun.
+ */
+function chainOutages(
+  outages: readonly Outage[],
+  listAncestors: ListAncestors,
+  addNeed: (id: StepId, need: StepId) => void,
+): ReadonlyMap<Outage, readonly Outage[]> {
+  const overlaps = new Map(outages.map(outage => [outage, [] as Outage[]]))
+  let open: readonly Outage[] = []
+  for (const outage of outages) {
+    const { id } = outage.first
+    const waitFor = (step: Step | undefined): boolean => {
+      if (step === undefined || listAncestors(step.id).has(id)) return false
+      if (!listAncestors(id).has(step.id)) addNeed(id, step.id)
+      return true
+    }
+    open = open.filter(({ last }) => !waitFor(last))
+    for (const other of open) {
+      waitFor(other.first)
+      overlaps.get(other)?.push(outage)
+      overlaps.get(outage)?.push(other)
+    }
+    open = [...open, outage]
+  }
+  return overlaps
+}
+
+/** Lists the groups of an outage, each with its members on other hosts: all of them, and those that stay up. */
+function listPeersByGroup(outage: Outage, concurrentOutages: readonly Outage[]) {
+  const affectedGroups = [...outage.members].flatMap(member => member.group ?? [])
+  const groupsByName = new Map(affectedGroups.map(group => [group.name, group]))
+  const clusterMembers = [...outage.surroundings.membersByHost.values()].flat()
+  const getHost = ({ first: firstStep }: Outage) => firstStep.host
+  return [...groupsByName.values()].map(group => {
+    const isInGroup = (member: Member): boolean => member.group?.name === group.name
+    const peers = clusterMembers.filter(member => isInGroup(member) && member.host !== getHost(outage))
+    const hostsAlsoDown = concurrentOutages.filter(other => [...other.members].some(isInGroup)).map(getHost)
+    return { group, all: peers, staying: peers.filter(peer => !hostsAlsoDown.includes(peer.host)) }
+  })
+}
+
+const countHosts = (members: readonly Member[]): number => new Set(members.map(({ host }) => host)).size
+
+/** True if a group has no quorum with this number of its hosts up. */
+function lacksQuorum({ needs = 0 }: NonNullable<Member['group']>, up: number, hosts: number): boolean {
+  return up < (needs === 'majority' ? countNeededMembers({}, hosts) : needs)
+}
+
+/**
+ * Waits for the peers that have not answered, if the others alone cannot keep the quorum that their starts bring back.
+ * A plan `--without` these peers then leaves the outage undone.
+ */
+function buildWaitForSilentPeers(outage: Outage): readonly Op[] {
+  const isSilent = (peer: Member): boolean => !outage.surroundings.expected.has(factKey(peer.running))
+  const checks = listPeersByGroup(outage, []).flatMap(({ group, all: peers }) => {
+    const silentPeers = peers.filter(isSilent)
+    const answeringCount = countHosts(peers) - countHosts(silentPeers)
+    const sizeWithOwnHost = countHosts(peers) + 1
+    return lacksQuorum(group, answeringCount, sizeWithOwnHost) ? silentPeers.map(peer => peer.running) : []
+  })
+  return checks.length === 0 ? [] : [{ await: dropDuplicates(checks), withinSeconds: PEERS_SECONDS }]
+}
+
+/**
+ * Plans the waits around an outage. The one before it also covers a member that failed since planning, or whose return a killed
+ * run did not see. Only what passed before is waited for, and the missed members that the plan brings back. Nothing is
+ * waited for in a group that the plan leaves without a quorum.
+ */
+function planWaits(
+  outage: Outage,
+  others: readonly Outage[],
+  returned: ReadonlySet<string>,
+  isWrapped: boolean,
+  sendsClients: (inService: Check) => boolean,
+): { readonly before: readonly Op[]; readonly after: readonly Op[] } {
+  const peers = listPeersByGroup(outage, others)
+  const isQuorumLost = peers.some(({ group, all, staying }) =>
+    lacksQuorum(group, countHosts(staying) + 1, countHosts(all) + 1),
+  )
+  if (isQuorumLost) return { before: [], after: [] }
+  const comingBack = [
+    ...[...outage.members].filter(({ isMissed }) => isMissed),
+    ...peers.flatMap(({ staying }) => staying).filter(peer => returned.has(identifyMember(peer))),
+  ]
+  const expected = factsAfterChecksPass(
+    outage.surroundings.expected,
+    comingBack.flatMap(({ running, up = [] }) => [running, ...up]),
+  )
+  const downHosts = others.map(({ first }) => first.host).filter(host => host !== outage.first.host)
+  const waitUntil = (checks: readonly Check[], withinSeconds: number): readonly Op[] => {
+    const passing = checks.filter(check => checkHolds(check, expected) && !downHosts.includes(check.host))
+    return passing.length === 0 ? [] : [{ await: dropDuplicates(passing), withinSeconds }]
+  }
+  const listBackChecks = ({ up = [], inService = [] }: Member) => [...up, ...inService.filter(sendsClients)]
+  const members = [...outage.members].filter(({ running }) => checkHolds(running, expected))
+  const limit = (fallback: number): number =>
+    Math.max(...[...outage.members].map(({ returnSeconds = fallback }) => returnSeconds))
+  return {
+    before: waitUntil(
+      peers.flatMap(({ staying }) => staying).flatMap(peer => [peer.running, ...listBackChecks(peer)]),
+      limit(PEERS_SECONDS),
+    ),
+    after: [
+      ...waitUntil(
+        members.map(({ running }) => running),
+        limit(RETURN_SECONDS),
+      ),
+      ...dropDuplicates(
+        members.flatMap(({ rejoin = [], withOwnSecret }) => (withOwnSecret && isWrapped ? [] : rejoin)),
+      ),
+      ...waitUntil(members.flatMap(listBackChecks), limit(RETURN_SECONDS)),
+    ],
+  }
+}
+
+/** Extends the step that ends an outage. Its rollback waits as well, if it takes the members down once more. */
+function addReturn(
+  step: Step,
+  { first, members, surroundings }: Outage,
+  waits: readonly Op[],
+): Partial<Step> {
+  const { id, kind, run, undo, takes } = step
+  const isFirstStep = id === first.id
+  const upChecks = [...members].flatMap(({ up = [], isMissed }) => {
+    if (isMissed) return up
+    return up.filter(check => !isFirstStep && checkHolds(check, surroundings.expected))
+  })
+  // The rollback of a restart leaves a stopped unit stopped. A member that the run has made fail must come back, though.
+  const units = kind === 'step.service' ? dropDuplicates([...members].map(({ livesOn }) => livesOn.unit)) : []
+  const starts = units.map(unit => buildStartOp(unit, 300))
+  return {
+    ...(upChecks.length > 0 && { afterwards: dropDuplicates(upChecks) }),
+    ...(waits.length > 0 && {
+      run: [...run, ...waits],
+      takes: { p50Seconds: takes.p50Seconds + 10, p90Seconds: takes.p90Seconds + 60 },
+      ...(undo && isFirstStep && { undo: { ...undo, run: [...undo.run, ...starts, ...waits] } }),
+    }),
+  }
+}
+
+/** Warns at the outage that takes the last member of a group down. A group with a quorum is refused earlier, by RB0868. */
+function reportGroupsLeftEmpty(
+  outage: Outage,
+  others: readonly Outage[],
+  inOrder: readonly Outage[],
+  { path, name }: ExpandedEntry,
+): readonly Finding[] {
+  const earlier = others.filter(other => inOrder.indexOf(other) < inOrder.indexOf(outage))
+  return listPeersByGroup(outage, earlier)
+    .filter(({ group, all, staying }) => group.needs === undefined && all.length > 0 && staying.length === 0)
+    .map(({ group }) =>
+      createFinding(
+        'RB1251',
+        path,
+        `after '${name}' all of ${group.name} are down at the same time, and no client is served`,
+        "write 'state: restarted', or start the unit again in a later step with the same hosts",
+      ),
+    )
+}
+
+function dropDuplicates<Item extends Check | Op | Finding | string>(items: readonly Item[]): readonly Item[] {
+  return [...new Map(items.map(item => [canonicalJson(item), item])).values()]
+}

@@ -1,0 +1,194 @@
+/** Joins what custom steps touch with what the products live on, and so finds out when which member is down. */
+import type { Foundation, Member } from '../../compile/member.ts'
+import { checkHolds, contradictsExpectedJson } from '../../plan/check.ts'
+import { groupByKey } from '../../plan/collections.ts'
+import { getMember } from '../../plan/effects.ts'
+import { factKey, type Facts } from '../../plan/fact.ts'
+import { matchesAnyName } from '../../plan/namePatterns.ts'
+import type { HostName, Step } from '../../plan/step.ts'
+import type { Disruption, UnitEffect } from '../../steps/kinds/disruptions.ts'
+import type { ExpandedEntry } from './expansion.ts'
+
+/** The cluster as a step finds it: after the built-in steps that it waits for. */
+export interface Surroundings {
+  readonly expected: Facts
+  readonly membersByHost: ReadonlyMap<HostName, readonly Member[]>
+}
+
+export interface DisruptingStep {
+  readonly step: Step
+  readonly disruptions: readonly Disruption[]
+  readonly surroundings: () => Surroundings
+  /** False if the plan finds nothing to do for the step. */
+  readonly mayRun: () => boolean
+}
+
+/** The time for which members on one host are down: a single step, or all from a stop to the next start. */
+export interface Outage {
+  readonly first: Step
+  readonly mayRun: () => boolean
+  readonly surroundings: Surroundings
+  readonly members: Set<Member>
+  /** The steps that take a member down. */
+  readonly causes: Step[]
+  /** The step after which all members run again. Absent if the plan leaves one stopped. */
+  last?: Step
+}
+
+/** An outage that has not ended yet, with the units that are stopped. */
+interface Ongoing {
+  readonly outage: Outage
+  readonly stopped: Map<string, UnitEffect>
+}
+
+/** @param steps in the order of their dependencies */
+export function findOutages(steps: readonly DisruptingStep[]): readonly Outage[] {
+  const outages: Outage[] = []
+  const ongoing = new Map<HostName, Ongoing>()
+  for (const disrupting of steps) {
+    const { step, disruptions, mayRun } = disrupting
+    const { outage, stopped }: Ongoing = ongoing.get(step.host) ?? {
+      outage: {
+        first: step,
+        mayRun,
+        surroundings: disrupting.surroundings(),
+        members: new Set<Member>(),
+        causes: [],
+      },
+      stopped: new Map<string, UnitEffect>(),
+    }
+    const { expected, membersByHost } = outage.surroundings
+    for (const disruption of disruptions)
+      for (const member of membersByHost.get(step.host) ?? []) {
+        const { unit } = member.livesOn
+        const effect = findEffectOnMember(disruption, disrupting, member, steps, expected)
+        const isStop = effect === 'stop' || effect === 'disable'
+        if (effect === undefined || (isStop && !mayRun())) continue
+        if (isStop) stopped.set(unit, stopped.get(unit) === 'disable' ? 'disable' : effect)
+        else if (effect !== 'try-restart' && (disruption.on !== 'host' || stopped.get(unit) !== 'disable'))
+          stopped.delete(unit)
+        if (effect === 'start') continue
+        outage.members.add(member)
+        if (!outage.causes.includes(step)) outage.causes.push(step)
+      }
+    if (outage.members.size === 0) continue
+    if (outage.first === step) outages.push(outage)
+    if (stopped.size > 0) ongoing.set(step.host, { outage, stopped })
+    else {
+      outage.last = step
+      ongoing.delete(step.host)
+    }
+  }
+  return outages
+}
+
+/** A member that does not run is left alone, unless its group misses it. The step that brings it back counts as a restart. */
+function findEffectOnMember(
+  disruption: Disruption,
+  step: DisruptingStep,
+  { host, livesOn, running, isMissed }: Member,
+  steps: readonly DisruptingStep[],
+  expected: Facts,
+): UnitEffect | undefined {
+  const effect = findEffectOnMemberUnit(disruption, livesOn, expected)
+  if (!contradictsExpectedJson(running.is, expected.get(factKey(running)))) return effect
+  if (!isMissed || (effect !== 'start' && effect !== 'restart') || !step.mayRun()) return undefined
+  // A new member is often started before its settings are written, and can join only after the restart that follows them.
+  const restartsMember = (later: DisruptingStep): boolean =>
+    later.step.host === host &&
+    later.disruptions.some(
+      one => one.on !== 'host' && findEffectOnMemberUnit(one, livesOn, expected) === 'restart',
+    ) &&
+    later.mayRun()
+  return effect === 'start' && steps.slice(steps.indexOf(step) + 1).some(restartsMember)
+    ? undefined
+    : 'restart'
+}
+
+/**
+ * Lists the steps that start the stopped members of an outage's group, if that has no quorum. They come before the outage,
+ * which would otherwise take away the majority that the first of them makes.
+ */
+export function listStartsOfStoppedPeers(
+  { first, members, surroundings: { expected, membersByHost } }: Outage,
+  steps: readonly DisruptingStep[],
+): readonly Step[] {
+  const groups = [...members].flatMap(member => member.group ?? [])
+  const ownGroupNames = groups.filter(group => group.isSetUpByCustomSteps).map(group => group.name)
+  const isStoppedPeer = ({ host, group, running, isMissed }: Member): boolean =>
+    host !== first.host &&
+    ownGroupNames.includes(group?.name ?? '') &&
+    !isMissed &&
+    contradictsExpectedJson(running.is, expected.get(factKey(running)))
+  const starts = steps.filter(({ step, disruptions, mayRun }) => {
+    const stoppedPeers = membersByHost.get(step.host)?.filter(isStoppedPeer) ?? []
+    const effects = stoppedPeers.flatMap(({ livesOn }) =>
+      disruptions.map(disruption => findEffectOnMemberUnit(disruption, livesOn, expected)),
+    )
+    const isStart = effects.includes('start') || effects.includes('restart')
+    return isStart && !step.cleanup && mayRun()
+  })
+  return starts.map(({ step }) => step)
+}
+
+/** True if the disruption starts or restarts the member's unit by its name. */
+export function startsUnitOf({ livesOn }: Member, disruption: Disruption): boolean {
+  const effect = findEffectOnMemberUnit(disruption, livesOn, new Map())
+  return disruption.on !== 'host' && 'unit' in disruption.on && (effect === 'start' || effect === 'restart')
+}
+
+/** True if the last of the steps that start or stop a member's unit stops it. */
+export function isLeftStopped(entries: readonly ExpandedEntry[], { host, livesOn }: Member): boolean {
+  const disruptionsOfHost = entries.flatMap(({ steps, disruptions }) => {
+    const stepsOfHost = steps.filter(step => step.host === host && !step.cleanup)
+    return stepsOfHost.flatMap(step => disruptions?.get(step.id) ?? [])
+  })
+  const effects = disruptionsOfHost.map(disruption => findEffectOnMemberUnit(disruption, livesOn, new Map()))
+  const lastEffect = effects.findLast(effect => effect !== undefined && effect !== 'try-restart')
+  return lastEffect === 'stop' || lastEffect === 'disable'
+}
+
+/**
+ * Lists the hosts on which steps may take a member down, judging by the playbook alone.
+ * A package that is merely to be present or absent does not count, since it usually is so already.
+ */
+export function listHostsThatMayGoDown(
+  entries: readonly ExpandedEntry[],
+  members: readonly Member[],
+): ReadonlySet<HostName> {
+  const membersByHost = groupByKey(members, ({ host }) => host)
+  const takesDown = (disruption: Disruption, host: HostName): boolean => {
+    const { unless: skipCheck } = disruption
+    const isUsuallySkipped = skipCheck !== undefined && getMember(skipCheck.is, 'version') === undefined
+    if (isUsuallySkipped) return false
+    const membersOfHost = membersByHost.get(host) ?? []
+    const effects = membersOfHost.map(({ livesOn }) => findEffectOnMemberUnit(disruption, livesOn, new Map()))
+    return effects.some(effect => effect !== undefined && effect !== 'start')
+  }
+  const steps = entries.flatMap(({ steps: all, disruptions }) =>
+    all.filter(({ id, host }) => disruptions?.get(id)?.some(disruption => takesDown(disruption, host))),
+  )
+  return new Set(steps.map(({ host }) => host))
+}
+
+/** Returns what a disruption does to the unit that a member lives on. A reload that keeps serving counts as a start. */
+function findEffectOnMemberUnit(
+  disruption: Disruption,
+  member: Foundation,
+  facts: Facts,
+): UnitEffect | undefined {
+  const { on: target, effect, unless: skipCheck } = disruption
+  if (target === 'host') return effect
+  if ('package' in target) {
+    const matchesWildcard = target.package === '*' && member.packages.length > 0
+    if (!matchesWildcard && !matchesAnyName(member.packages, target.package)) return undefined
+    const isOutcomeUnknown = skipCheck === undefined || !facts.has(factKey(skipCheck))
+    if (isOutcomeUnknown) return 'try-restart'
+    return checkHolds(skipCheck, facts) ? undefined : effect
+  }
+  const effectOfReload = member.reloads ? 'start' : 'restart'
+  if (target.unit === member.unit) return effect === 'reload' ? effectOfReload : effect
+  const spreadsToMember = effect !== 'start' && matchesAnyName(member.boundTo ?? [], target.unit)
+  if (!spreadsToMember) return undefined
+  return effect === 'stop' || effect === 'disable' ? 'stop' : 'try-restart'
+}

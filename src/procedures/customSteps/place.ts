@@ -1,0 +1,282 @@
+import type { ProductSteps } from '../../compile/product.ts'
+import { type Finding, createFinding } from '../../findings/finding.ts'
+import type { Code } from '../../findings/registry.ts'
+import { getOrCompute } from '../../plan/cached.ts'
+import { groupByKey } from '../../plan/collections.ts'
+import type { HostName, Step, StepId } from '../../plan/step.ts'
+import { createBarrierStep } from './barrier.ts'
+import { orderByBatch, type RankHosts } from './batches.ts'
+import type { ExpandedEntry } from './expansion.ts'
+
+export interface Placement {
+  readonly steps: readonly Step[]
+  readonly findings: readonly Finding[]
+}
+
+/**
+ * Inserts the user's steps among the built-in steps, by adding dependencies. Below, X is a product, such as UCP, or a step kind.
+ * - A step with `before: X` runs just before X, once everything that X depends on is done.
+ * - A step with `after: X` runs just after X, before anything that depends on X.
+ * - A step with neither key runs last, but before the products that custom steps install.
+ * Steps at the same position keep their playbook order.
+ * If two consecutive steps run on different hosts, the second waits until the first has finished on all its hosts.
+ * @param kinds returns every step kind that a plan of this playbook can contain
+ */
+export function insertPlaybookSteps(
+  products: readonly ProductSteps[],
+  expanded: readonly ExpandedEntry[],
+  kinds: () => ReadonlySet<string>,
+  rank: RankHosts = () => 0,
+): Placement {
+  const findings: Finding[] = []
+  const productSteps = products.flatMap(({ steps }) => steps)
+  const graph = new StepGraph(productSteps)
+  const following = new Set(
+    products.flatMap(({ followsCustomSteps, steps }) => (followsCustomSteps ? idsOf(steps) : [])),
+  )
+  const windowOf = (key: 'after' | 'before', anchorName: string): InsertionWindow | 'unknown' | 'none' => {
+    const index = products.findIndex(({ name }) => name === anchorName)
+    if (index >= 0) return findNeighbourStepsForInsertion(key, index, products)
+    const ofKind = productSteps.filter(step => step.kind === anchorName)
+    if (ofKind.length > 0) return { [key]: idsOf(ofKind) }
+    return kinds().has(anchorName) ? 'none' : 'unknown'
+  }
+  const groups = groupByKey(expanded, ({ spec }) => JSON.stringify([spec.after ?? null, spec.before ?? null]))
+  // Insert steps with `before` or `after` first, so that steps without a position end up after them too.
+  const ordered = [...groups.values()].sort((a, b) => Number(isPlacedLast(a)) - Number(isPlacedLast(b)))
+  for (const group of ordered) {
+    const [first] = group
+    if (first === undefined) continue
+    const reportOnGroup = (code: Code, key: string, message: string, help?: string): readonly Finding[] =>
+      group.map(({ path }) => createFinding(code, [...path, key], message, help))
+    const windows = { after: {} as InsertionWindow, before: {} as InsertionWindow }
+    const problems = (['after', 'before'] as const).flatMap(key => {
+      const anchorName = first.spec[key]
+      const window = anchorName === undefined ? {} : windowOf(key, anchorName)
+      if (window === 'none')
+        return reportOnGroup(
+          'RB0912',
+          key,
+          `this plan has no step '${anchorName ?? ''}', so the step is left out`,
+        )
+      if (window !== 'unknown') {
+        windows[key] = window
+        return []
+      }
+      const names = [...products.map(({ name }) => name), ...kinds()].sort()
+      const help = `products and kinds of steps here: ${names.join(', ')}`
+      return reportOnGroup('RB0910', key, `nothing here is called '${anchorName ?? ''}'`, help)
+    })
+    findings.push(...problems)
+    if (problems.length > 0) continue
+    const after = windows.after.after ?? windows.before.after
+    const before =
+      isPlacedLast(group) && following.size > 0
+        ? [...following]
+        : (windows.before.before ?? windows.after.before)
+    if (after !== undefined && before !== undefined && graph.runsBefore(before, after)) {
+      const [earlier = '', later = ''] = [first.spec.before, first.spec.after]
+      const message = `'${later}' itself comes after '${earlier}', so nothing can come after the one and before the other`
+      const help = "delete one of 'before' and 'after', or swap them"
+      findings.push(...reportOnGroup('RB0911', 'before', message, help))
+      continue
+    }
+    insertGroup(orderByBatch(group, rank), graph, after, before)
+  }
+  const steps = graph.steps().toSorted((a, b) => Number(following.has(a.id)) - Number(following.has(b.id)))
+  return { steps, findings }
+}
+
+/** If linking two sets of steps directly needs more dependencies than this, one intermediate step is inserted between them instead. */
+const MAX_DIRECT_DEPENDENCIES = 1000
+
+interface InsertionWindow {
+  readonly after?: readonly StepId[]
+  readonly before?: readonly StepId[]
+}
+
+/**
+ * Finds where to insert a step that must run before or after the setup of a product, such as UCP.
+ * If the plan has no steps for that product, the step goes where they would have been, next to a neighboring product's steps.
+ */
+function findNeighbourStepsForInsertion(
+  side: 'after' | 'before',
+  productIndex: number,
+  products: readonly ProductSteps[],
+): InsertionWindow {
+  const productSteps = products[productIndex]?.steps ?? []
+  if (productSteps.length > 0) return { [side]: idsOf(productSteps) }
+  const earlier = products.slice(0, productIndex).findLast(({ steps }) => steps.length > 0)
+  if (earlier !== undefined) return { after: idsOf(earlier.steps) }
+  const later = products.slice(productIndex).find(({ steps }) => steps.length > 0)
+  return later === undefined ? {} : { before: idsOf(later.steps) }
+}
+
+function idsOf(steps: readonly Step[]): readonly StepId[] {
+  return steps.map(step => step.id)
+}
+
+function isPlacedLast([first]: readonly ExpandedEntry[]): boolean {
+  return first?.spec.after === undefined && first?.spec.before === undefined
+}
+
+function insertGroup(
+  expanded: readonly ExpandedEntry[],
+  graph: StepGraph,
+  after: readonly StepId[] | undefined,
+  before: readonly StepId[] | undefined,
+): void {
+  const group = expanded.filter(({ steps }) => steps.length > 0)
+  const last = group.at(-1)
+  if (last === undefined) return
+  const entry =
+    after !== undefined
+      ? graph.lastOf(after)
+      : before !== undefined
+        ? graph.dependenciesOfFirst(before)
+        : graph.finalSteps()
+  const dependents =
+    before !== undefined ? graph.firstOf(before) : after !== undefined ? graph.firstDependentsOf(after) : []
+  /** The most recently inserted step on each host. */
+  let previous = new Map<HostName, Step>()
+  for (const stage of mergeLoopIterationsIntoOneEntry(group)) {
+    const hosts = new Set(stage.steps.map(({ host }) => host))
+    const sameHosts = isSameHostList([...hosts], [...previous.keys()])
+    const predecessors = previous.size === 0 ? entry : idsOf([...previous.values()])
+    const needs = sameHosts
+      ? []
+      : graph.joinWithBarrierIfMany(predecessors, hosts.size, () =>
+          createBarrierStep('before', stage, predecessors),
+        )
+    const last = new Map<HostName, Step>()
+    for (const step of stage.steps) {
+      const predecessor = last.get(step.host) ?? (sameHosts ? previous.get(step.host) : undefined)
+      graph.add({ ...step, needs: predecessor === undefined ? needs : [predecessor.id] })
+      last.set(step.host, step)
+    }
+    previous = last
+  }
+  const exits = idsOf([...previous.values()])
+  const needs = graph.joinWithBarrierIfMany(exits, dependents.length, () =>
+    createBarrierStep('after', last, exits),
+  )
+  for (const dependent of dependents) graph.addDependencies(dependent, needs)
+}
+
+/** Merges the iterations of a `forEach` step into one entry, so that hosts need not wait for each other after every item. */
+function mergeLoopIterationsIntoOneEntry(expanded: readonly ExpandedEntry[]): readonly ExpandedEntry[] {
+  const mergedEntries: (ExpandedEntry & { readonly steps: Step[] })[] = []
+  for (const entry of expanded) {
+    const last = mergedEntries.at(-1)
+    const continuesLoop = last?.path.join() === entry.path.join() && entry.spec.forEach !== undefined
+    if (continuesLoop && !beginsNextBatch(entry, last)) last.steps.push(...entry.steps)
+    else mergedEntries.push({ ...entry, steps: [...entry.steps] })
+  }
+  return mergedEntries
+}
+
+/** True if `entry` is for other hosts of a group with `atOnce`. Two batches adjoin if the loop is the group's only step. */
+function beginsNextBatch(entry: ExpandedEntry, previous: ExpandedEntry): boolean {
+  const runsInBatches = entry.groups.some(({ atOnce }) => atOnce !== undefined)
+  if (!runsInBatches) return false
+  const previousHosts = new Set(previous.steps.map(({ host }) => host))
+  return !entry.steps.some(({ host }) => previousHosts.has(host))
+}
+
+function isSameHostList(hosts: readonly HostName[], others: readonly HostName[]): boolean {
+  return hosts.length === others.length && hosts.every((host, i) => host === others[i])
+}
+
+class StepGraph {
+  readonly #steps: Map<StepId, Step>
+  constructor(steps: readonly Step[]) {
+    this.#steps = new Map(steps.map(step => [step.id, step]))
+  }
+  steps(): readonly Step[] {
+    return [...this.#steps.values()]
+  }
+  add(step: Step): void {
+    if (this.#steps.has(step.id)) throw new Error(`two steps have the id ${step.id}`)
+    this.#steps.set(step.id, step)
+  }
+  addDependencies(id: StepId, more: readonly StepId[]): void {
+    const step = this.#steps.get(id)
+    if (step !== undefined) this.#steps.set(id, { ...step, needs: [...new Set([...step.needs, ...more])] })
+  }
+  /**
+   * Returns the steps to wait for: `ids`, or one new step that waits for all of `ids` if many steps depend on them.
+   * Without that extra step, the number of dependencies would grow quadratically.
+   */
+  joinWithBarrierIfMany(
+    ids: readonly StepId[],
+    dependents: number,
+    createBarrier: () => Step,
+  ): readonly StepId[] {
+    if (ids.length < 2 || dependents < 2 || ids.length * dependents <= MAX_DIRECT_DEPENDENCIES) return ids
+    const barrierStep = createBarrier()
+    this.add(barrierStep)
+    return [barrierStep.id]
+  }
+  finalSteps(): readonly StepId[] {
+    const needed = new Set(this.steps().flatMap(step => step.needs))
+    return [...this.#steps.keys()].filter(id => !needed.has(id))
+  }
+  /** Returns the steps that run first among `ids`: those that depend on no other step in `ids`. */
+  firstOf(ids: readonly StepId[]): readonly StepId[] {
+    const later = this.#transitiveDependents(ids)
+    return ids.filter(id => !later.has(id))
+  }
+  /** Returns the steps that run last among `ids`: those on which no other step in `ids` depends. */
+  lastOf(ids: readonly StepId[]): readonly StepId[] {
+    const inner = this.#transitiveDependencies(ids)
+    return ids.filter(id => !inner.has(id))
+  }
+  dependenciesOfFirst(ids: readonly StepId[]): readonly StepId[] {
+    return [...new Set(this.firstOf(ids).flatMap(id => this.#steps.get(id)?.needs ?? []))]
+  }
+  /** Returns the steps that directly follow the given steps. A step that lies between two of the given steps does not count. */
+  firstDependentsOf(ids: readonly StepId[]): readonly StepId[] {
+    const set = new Set(ids)
+    const before = this.#transitiveDependencies(ids)
+    const behind = this.#transitiveDependents(ids)
+    const isAfter = (id: StepId): boolean => behind.has(id) && !set.has(id)
+    return [...this.#steps.values()]
+      .filter(
+        ({ id, needs }) =>
+          isAfter(id) &&
+          !before.has(id) &&
+          needs.some(need => set.has(need) || (isAfter(need) && before.has(need))),
+      )
+      .map(({ id }) => id)
+  }
+  /** True if a step in `to` depends on a step in `from`, or if the two lists share a step. */
+  runsBefore(from: readonly StepId[], to: readonly StepId[]): boolean {
+    const behind = this.#transitiveDependencies(to)
+    const targets = new Set(to)
+    return from.some(id => behind.has(id) || targets.has(id))
+  }
+  #transitiveDependencies(ids: readonly StepId[]): ReadonlySet<StepId> {
+    return findReachable(ids, id => this.#steps.get(id)?.needs ?? [])
+  }
+  #transitiveDependents(ids: readonly StepId[]): ReadonlySet<StepId> {
+    const dependents = new Map<StepId, StepId[]>()
+    for (const { id, needs } of this.#steps.values())
+      for (const need of needs) getOrCompute(dependents, need, () => []).push(id)
+    return findReachable(ids, id => dependents.get(id) ?? [])
+  }
+}
+
+export function findReachable(
+  ids: readonly StepId[],
+  neighboursOf: (id: StepId) => readonly StepId[],
+): ReadonlySet<StepId> {
+  const reached = new Set<StepId>()
+  const pending = [...ids]
+  for (let id = pending.pop(); id !== undefined; id = pending.pop())
+    for (const neighbour of neighboursOf(id)) {
+      if (reached.has(neighbour)) continue
+      reached.add(neighbour)
+      pending.push(neighbour)
+    }
+  return reached
+}

@@ -1,0 +1,126 @@
+/**
+ * The steps that users write under `steps:` in a playbook. Read in this order:
+ * 1. `stepKind.ts` defines what a kind of step provides. `sysctl.ts` is a short example, and `kindTable.ts` lists all kinds.
+ * 2. `expand.ts` turns each playbook entry into one step per host and loop item.
+ * 3. `place.ts` orders those steps among the built-in steps, and `oneAtATime.ts` keeps their outages apart.
+ * 4. `rules.ts` reports errors in the playbook, and `caveats.ts` what the kinds foresee on the hosts.
+ */
+import { buildProductSteps } from '../../compile/compile.ts'
+import type { Product, ProductSteps } from '../../compile/product.ts'
+import { type Finding, means } from '../../findings/finding.ts'
+import { simulatePlaybookCommand } from '../../models/customSteps.ts'
+import type { Facts } from '../../plan/fact.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { playbookStepFacts, playbookStepKindPages } from '../../steps/kinds/kindTable.ts'
+import { hasStepTools } from '../../steps/language/interpreters.ts'
+import type { RankHosts } from './batches.ts'
+import { listCaveatQueries, reportCaveats } from './caveats.ts'
+import { decidedFact, listQueriesNeededToBuildSteps, expandSteps } from './expand.ts'
+import { linkRuntimeFacts } from './knownAfter.ts'
+import { allowStartByPackage } from './newUnits.ts'
+import { takeMembersDownOneAtATime } from './oneAtATime.ts'
+import { moveMembershipStepsBeforeStarts } from './openings.ts'
+import {
+  listPendingHandlerQueries,
+  buildMarkerCleanupSteps,
+  reportOrphanedMarkers,
+} from './orphanedMarkers.ts'
+import { insertPlaybookSteps, type Placement } from './place.ts'
+import { checkStepsAgainstFacts, validatePlaybookSteps } from './rules.ts'
+import { rankMembers } from './turns.ts'
+import { listUnselectedHandlers } from './unselectedHandlers.ts'
+
+/** Gives the playbook's `steps:` the same interface as the installers of Docker or UCP. Await `loadStepTools()` before use. */
+export function createPlaybookStepsProduct(products: readonly Product[]): Product {
+  const placeSteps = (topology: Topology, facts: Facts): GuardedPlacement =>
+    insertUserStepsAmongBuiltInSteps(topology, facts, buildProductSteps(topology, products, facts), products)
+  return {
+    name: 'steps',
+    wanted: topology => (topology.steps ?? []).length > 0,
+    facts: [...playbookStepFacts, decidedFact],
+    listPlanningQueries: topology => [
+      ...listQueriesNeededToBuildSteps(topology),
+      ...listPendingHandlerQueries(topology),
+      ...listCaveatQueries(topology),
+    ],
+    plays: { converge: () => [] },
+    quorums: () => [],
+    healthy: () => [],
+    status: () => [],
+    rules: topology => [
+      ...validatePlaybookSteps(topology),
+      ...(hasStepTools() ? checkStepOrder(topology, placeSteps) : []),
+    ],
+    findings(topology, facts) {
+      const placement = placeSteps(topology, facts)
+      return [
+        ...checkStepsAgainstFacts(topology, facts),
+        ...(topology.only === undefined ? reportOrphanedMarkers(topology, facts) : []),
+        ...selectFindingsOfThisPlan(placement),
+        ...reportCaveats(topology, facts, placement.steps),
+      ]
+    },
+    kinds: playbookStepKindPages,
+    model: simulatePlaybookCommand,
+    place: ({ topology, facts }, stepsByProduct) => [
+      ...insertUserStepsAmongBuiltInSteps(
+        topology,
+        facts,
+        stepsByProduct.filter(({ name }) => name !== 'steps'),
+        products,
+      ).steps,
+      // Add steps that discard pending `onChange` actions whose step was removed from the playbook.
+      // Do not do so with `--only`, because a step that was merely not selected would look removed.
+      ...(topology.only === undefined ? buildMarkerCleanupSteps(topology, facts) : []),
+    ],
+    listUnselectedHandlers,
+  }
+}
+
+type GuardedPlacement = Placement & { readonly outages: readonly Finding[] }
+
+function insertUserStepsAmongBuiltInSteps(
+  topology: Topology,
+  facts: Facts,
+  stepsByProduct: readonly ProductSteps[],
+  products: readonly Product[],
+): GuardedPlacement {
+  const { selectedEntries: expanded } = expandSteps(topology, facts)
+  const listStepKinds = (): ReadonlySet<string> => listBuiltInStepKinds(topology, products)
+  const members = products.flatMap(
+    one => (one.followsCustomSteps && one.listMembers?.(topology, facts)) ?? [],
+  )
+  const rank: RankHosts = hosts => rankMembers(members.filter(({ host }) => hosts.includes(host)))
+  const { steps, findings } = insertPlaybookSteps(stepsByProduct, expanded, listStepKinds, rank)
+  const opened = moveMembershipStepsBeforeStarts(steps, expanded, members, facts)
+  const linked = linkRuntimeFacts(opened, expanded, stepsByProduct, topology, listStepKinds)
+  const guarded = takeMembersDownOneAtATime(linked.steps, expanded, topology, facts, products)
+  return {
+    steps: guarded.steps.map(step => allowStartByPackage(step, topology, facts)),
+    findings: [...findings, ...linked.findings],
+    outages: guarded.findings,
+  }
+}
+
+/** Selects the findings that depend on the hosts. Validation has reported the others. */
+function selectFindingsOfThisPlan({ findings, outages }: GuardedPlacement): readonly Finding[] {
+  return [...findings.filter(finding => means(finding, 'skippedStep')), ...outages]
+}
+
+function listBuiltInStepKinds(topology: Topology, products: readonly Product[]): ReadonlySet<string> {
+  return new Set(
+    buildProductSteps(topology, products, new Map()).flatMap(({ steps }) => steps.map(({ kind }) => kind)),
+  )
+}
+
+function checkStepOrder(
+  topology: Topology,
+  placeSteps: (topology: Topology, facts: Facts) => Placement,
+): readonly Finding[] {
+  try {
+    return placeSteps(topology, new Map()).findings
+  } catch {
+    // Planning can throw if the playbook has other errors. Other validation rules report those, so report nothing here.
+    return []
+  }
+}

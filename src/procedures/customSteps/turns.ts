@@ -1,0 +1,65 @@
+/** The order in which members go down: first those that are down already, and the leaders last. */
+import type { Member } from '../../compile/member.ts'
+import { factKey } from '../../plan/fact.ts'
+import type { Step, StepId } from '../../plan/step.ts'
+import type { Outage } from './outages.ts'
+
+export type ListAncestors = (id: StepId) => ReadonlySet<StepId>
+
+/** Returns a number that is lower for members whose turn comes earlier. */
+export function rankMembers(members: Iterable<Member>): number {
+  const all = [...members]
+  return all.some(({ isMissed }) => isMissed) ? -1 : all.filter(({ isLeader }) => isLeader).length
+}
+
+const isSetUpByCustomSteps = ({ members }: Outage): boolean =>
+  [...members].some(({ group }) => group?.isSetUpByCustomSteps)
+
+/**
+ * Sorts outages by rank, as far as their steps' dependencies allow. Within a rank they go host by host, except those of
+ * leaders: there the order of the steps keeps each leader the last of its own group.
+ */
+export function sortOutages(outages: readonly Outage[], listAncestors: ListAncestors): readonly Outage[] {
+  if (!outages.some(isSetUpByCustomSteps)) return outages
+  const hosts = outages.map(({ first }) => first.host)
+  const waiting = outages
+    .map(outage => {
+      const rank = rankMembers(outage.members)
+      const ancestors = listAncestors(outage.first.id)
+      const after = outages.filter(({ first }) => ancestors.has(first.id))
+      return { outage, rank, position: rank > 0 ? 0 : hosts.indexOf(outage.first.host), after }
+    })
+    .sort((a, b) => a.rank - b.rank || a.position - b.position)
+  const sorted = new Set<Outage>()
+  while (waiting.length > 0) {
+    const next = waiting.findIndex(({ after }) => after.every(earlier => sorted.has(earlier)))
+    for (const { outage } of waiting.splice(next, 1)) sorted.add(outage)
+  }
+  return [...sorted]
+}
+
+/** Makes the steps that make a member's restart due wait until the member before it is back. */
+export function holdCausesUntilTheirTurn(
+  outages: readonly Outage[],
+  steps: readonly Step[],
+  listAncestors: ListAncestors,
+  addNeed: (id: StepId, need: StepId) => void,
+): void {
+  for (const [i, outage] of outages.entries()) {
+    if (!isSetUpByCustomSteps(outage)) continue
+    const { host, goal } = outage.first
+    const markers = new Set(goal.map(factKey))
+    const causes = steps.filter(
+      step => step.host === host && step.leaves?.some(left => markers.has(factKey(left))),
+    )
+    for (const cause of causes) {
+      const { last } =
+        outages
+          .slice(0, i)
+          .findLast(
+            other => other.first.host !== host && other.last && !listAncestors(other.last.id).has(cause.id),
+          ) ?? {}
+      if (last && !listAncestors(cause.id).has(last.id)) addNeed(cause.id, last.id)
+    }
+  }
+}

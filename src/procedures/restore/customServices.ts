@@ -1,0 +1,212 @@
+// Brings back the data of declared services. A service that is installed gets it before the playbook's custom steps can start it empty.
+import { emptyProduct } from '../../compile/idle.ts'
+import type { Product } from '../../compile/product.ts'
+import { explainMissingServiceData, listLeaders } from '../../diagnosis/customServices.ts'
+import { createFinding, type Finding, means } from '../../findings/finding.ts'
+import { digest } from '../../plan/canonical.ts'
+import { chainSteps } from '../../plan/dependencies.ts'
+import { type Facts, isBeforeFirstQuery, lookUpAnswer } from '../../plan/fact.ts'
+import type { Op, Step } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { describeDataPart } from '../../products/backupSets/assessment.ts'
+import { ARCHIVE_TIMEOUT_SECONDS } from '../../products/backupSets/limits.ts'
+import type { StoredDataPart } from '../../products/backupSets/backupSet.ts'
+import { buildColdStartOps } from '../../products/customServices/clusterOps.ts'
+import {
+  buildDataCommand,
+  serviceDataQuery,
+  getDataFolder,
+  listBackedUpServices,
+  nameServiceData,
+} from '../../products/customServices/data.ts'
+import { hasCommand, type CustomService, type ServiceMember } from '../../products/customServices/declared.ts'
+import { buildHealthyCheck, healthQuery } from '../../products/customServices/facts.ts'
+import { buildNoteOp, readIdAtRunTime } from '../../products/customServices/identity.ts'
+import { customServices } from '../catalog/customServices.ts'
+import { buildServiceStep } from '../customServices/steps.ts'
+import { locateDataPart, restoreFolderOf, type RestoreSource, SET_ASIDE } from './steps.ts'
+
+/** Adds two products in front of that of the services: one before the playbook's custom steps, and one after them. */
+export function withServiceRestore(products: readonly Product[], source: RestoreSource): readonly Product[] {
+  const buildProduct = (when: 'early' | 'late'): Product => ({
+    ...emptyProduct,
+    name: `service data, ${when}`,
+    wanted: topology => listBackedUpServices(topology).length > 0,
+    listPlanningQueries: topology => customServices.listPlanningQueries(topology),
+    plays: {
+      converge: ({ topology, facts, after }) =>
+        chainSteps(
+          after,
+          chooseTargets(topology, facts, source).targets.flatMap(
+            ({ service, part }) => buildSteps(service, part, facts, source)[when],
+          ),
+        ),
+    },
+    ...(when === 'late' && {
+      followsCustomSteps: true,
+      findings: (topology, facts) => chooseTargets(topology, facts, source).findings,
+    }),
+  })
+  const withoutFindingsOfTargets = (product: Product): Product => ({
+    ...product,
+    findings(topology, facts) {
+      const paths = chooseTargets(topology, facts, source).targets.map(({ service }) => service.path.join())
+      const isMended = (finding: Finding) =>
+        means(finding, 'notOneCluster') && paths.includes(finding.path.join())
+      return product.findings(topology, facts).filter(finding => !isMended(finding))
+    },
+  })
+  return products.flatMap(product =>
+    product.name === customServices.name
+      ? [buildProduct('early'), buildProduct('late'), withoutFindingsOfTargets(product)]
+      : product,
+  )
+}
+
+const isInstalled = (service: CustomService, facts: Facts): boolean =>
+  service.members.every(member => lookUpAnswer(healthQuery(service, member), facts) !== null)
+
+/** Chooses the service that `--service` names, or else those that lack their data. */
+function chooseTargets(topology: Topology, facts: Facts, { set: backupSet, data = [], only }: RestoreSource) {
+  const targets: { readonly service: CustomService; readonly part: StoredDataPart }[] = []
+  const findings: Finding[] = []
+  for (const service of listBackedUpServices(topology)) {
+    const part = data.find(({ name }) => name === nameServiceData(service))
+    const isMissing = isBeforeFirstQuery(facts) || explainMissingServiceData(service, facts) !== undefined
+    if (only ? only.service !== service.name : !part || !isMissing) continue
+    const refuse = (why: string, help: string) =>
+      findings.push(createFinding('RB1426', service.path, `${service.name} cannot be restored: ${why}`, help))
+    if (!part)
+      refuse(`set ${backupSet.set} does not have it`, '`runbook backup list FILE` shows the sets that do')
+    else if (backupSet.cluster !== topology.name)
+      refuse(`set ${backupSet.set} is of ${backupSet.cluster}`, 'use the playbook that was backed up')
+    else if (service.data?.[part.how] === undefined)
+      refuse(`the set has a ${part.how} of it`, "write 'data' as the playbook in the set's papers.tar has it")
+    else if (only && !isInstalled(service, facts))
+      refuse('a member is not installed', 'restore without --service, or apply first')
+    else targets.push({ service, part })
+  }
+  return { targets, findings }
+}
+
+function createOpBuilder(service: CustomService) {
+  return (
+    script: Parameters<typeof buildDataCommand>[0],
+    member: ServiceMember,
+    ...args: readonly string[]
+  ): Op => ({
+    exec: buildDataCommand(script, service, member, ...args),
+    on: member.host,
+    timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS,
+  })
+}
+
+function buildStartOps(service: CustomService): readonly Op[] {
+  const run = createOpBuilder(service)
+  return hasCommand(service, 'bootstrap')
+    ? buildColdStartOps(service)
+    : service.members.map(member => run('start', member))
+}
+
+/** Sets the service up anew, with `lead` as its leader. Custom steps or an earlier try may have filled the folders since they were cleared. */
+function buildFreshStartOps(service: CustomService, leader: ServiceMember): readonly Op[] {
+  const buildOp = createOpBuilder(service)
+  const { members, needed, withinSeconds } = service
+  const reset = leader.commands['data.reset']
+  const ops = members.map(member => buildOp('empty', member))
+  if (reset !== undefined) ops.push(buildOp('reset', leader, reset))
+  const canLeaderStartAlone = needed === 1 && !hasCommand(service, 'bootstrap')
+  if (canLeaderStartAlone)
+    ops.push(buildOp('start', leader), { await: [buildHealthyCheck(service, leader)], withinSeconds })
+  return [...ops, ...buildStartOps(service)]
+}
+
+function buildSteps(service: CustomService, part: StoredDataPart, facts: Facts, source: RestoreSource) {
+  const { name, members, withinSeconds } = service
+  const isStopped = members.some(member => getDataFolder(member) !== undefined)
+  const isLive = service.data?.live === true
+  const loadsEach = isStopped && !isLive
+  const leaders = isLive ? [] : listLeaders(service, facts)
+  const lead = (members.find(({ host }) => leaders.includes(host)) ?? members[0]) as ServiceMember
+  // The same backup set may be restored again, so the restores before this one are part of its id.
+  const earlier = members.map(
+    member => lookUpAnswer(serviceDataQuery(service, member), facts)?.restore?.id ?? '',
+  )
+  const id = digest([source.set.set, earlier]).slice(0, 12)
+  const file = `${restoreFolderOf(source)}/${part.file}`
+  const awaitHealth = { await: members.map(member => buildHealthyCheck(service, member)), withinSeconds }
+  const run = createOpBuilder(service)
+  const reaches = (stage: 'cleared' | 'loaded' | 'done', member: ServiceMember) => ({
+    ...serviceDataQuery(service, member),
+    is: { restore: { id, [stage]: true } },
+  })
+  const buildStep = (
+    { host }: ServiceMember,
+    fields: Pick<Step, 'kind' | 'title' | 'run' | 'goal'> & Partial<Step>,
+  ): Step =>
+    buildServiceStep(service, host, {
+      section: 'Restore',
+      takes: { p50Seconds: 10, p90Seconds: 300 },
+      ...fields,
+    })
+  const clear = members.map(member => {
+    const [{ host }, folder = ''] = [member, getDataFolder(member)]
+    const isReplacing = isStopped && lookUpAnswer(serviceDataQuery(service, member), facts)?.isFilled === true
+    return buildStep(member, {
+      kind: 'service.clear',
+      title: isStopped
+        ? `Stop ${name} on ${host}, and empty ${folder}`
+        : `Note on ${host} that ${name} is being restored`,
+      ...(isReplacing && { notes: [`what ${host} has now ${SET_ASIDE} ${folder}.before-TIME`] }),
+      run: [run('clear', member, id)],
+      goal: [reaches('cleared', member)],
+      ...(isStopped && { risk: 'interrupts' }),
+    })
+  })
+  const load = (loadsEach ? members : [lead]).map(member => {
+    const { 'data.load': command = '' } = member.commands
+    const isOverwriting = !isStopped && isInstalled(service, facts)
+    const loading = buildDataCommand('load', service, member, id, file, command, ...(isLive ? ['live'] : []))
+    return buildStep(member, {
+      kind: 'service.load',
+      title: `Restore ${describeDataPart(part)} on ${member.host}`,
+      notes: command === '' ? [] : [`loaded by: ${command}`],
+      run: [
+        ...(isLive ? buildFreshStartOps(service, lead) : []),
+        ...(loadsEach ? [] : [awaitHealth]),
+        {
+          fetch: locateDataPart(source, part),
+          to: file,
+          mode: '0600',
+          sha256: part.sha256,
+          store: source.store,
+          timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS,
+        },
+        {
+          exec: { ...loading, ...(isOverwriting && { deletes: `the data that ${name} has now` }) },
+          on: member.host,
+          timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS,
+        },
+      ],
+      goal: [reaches('loaded', member)],
+    })
+  })
+  const count = part.unit === 'rows' ? lead.commands['data.count'] : undefined
+  const start = buildStep(lead, {
+    kind: 'service.start',
+    title: loadsEach ? `Start ${name} with the restored data` : `Check the restored data of ${name}`,
+    run: [
+      ...(loadsEach ? buildStartOps(service) : []),
+      awaitHealth,
+      ...(count === undefined ? [] : [run('count', lead, count, String(part.count))]),
+      ...(hasCommand(service, 'identity')
+        ? members.map(member => buildNoteOp(service, member, readIdAtRunTime(service, lead)))
+        : []),
+      ...members.map(member => run('finish', member, id)),
+    ],
+    goal: members.map(member => reaches('done', member)),
+  })
+  return isStopped && isInstalled(service, facts)
+    ? { early: [...clear, ...load, start], late: [] }
+    : { early: clear, late: [...load, start] }
+}

@@ -1,0 +1,150 @@
+/** The data of a declared service: where it lies, and the scripts that save it and bring it back. */
+import { embedScript } from '../../embed/script.ts'
+import { COUNT_FAILED } from '../../findings/volumes.ts'
+import { createScriptProbe, scriptCommand } from '../../os/scriptCall.ts'
+import { type Fact, factQuery } from '../../plan/fact.ts'
+import type { Command, HostName } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { RUN_USER_COMMAND, WARN_OF_CHANGES } from '../backupSets/dataScripts.ts'
+import { hasCommand, listCustomServices, type CustomService, type ServiceMember } from './declared.ts'
+
+/** Folder with one file for each restored service. The file has the restore's id and its stage on this host. */
+export const RESTORES_DIR = '/var/lib/runbook/restores'
+
+export function listBackedUpServices(topology: Topology): readonly CustomService[] {
+  return topology.backup
+    ? listCustomServices(topology).filter(({ data }) => (data?.copy ?? data?.dump) !== undefined)
+    : []
+}
+
+export function listTriableServices(topology: Topology): readonly CustomService[] {
+  return listBackedUpServices(topology).filter(service => hasCommand(service, 'data.trial'))
+}
+
+export function listHostsWithServiceData(topology: Topology): readonly HostName[] {
+  return [
+    ...new Set(listBackedUpServices(topology).flatMap(({ members }) => members.map(({ host }) => host))),
+  ]
+}
+
+export const nameServiceData = ({ name }: CustomService): string => `service ${name}`
+
+export const getDataFolder = ({ commands }: ServiceMember): string | undefined =>
+  commands['data.copy'] ?? commands['data.folder']
+
+export const SHELL_FUNCTIONS = embedScript('products/customServices/functions.sh', {
+  RUN_USER_COMMAND,
+  RESTORES_DIR,
+  COUNT_FAILED,
+})
+
+const SCRIPTS = {
+  look: `if [ -z "$folder" ] || is_filled; then echo filled; else echo empty; fi
+[ ! -e "${RESTORES_DIR}/$name" ] || cat "${RESTORES_DIR}/$name"`,
+  /** Argument: 'stop' or ''. tar ends with 1 if a file has changed meanwhile. */
+  copy: `${WARN_OF_CHANGES}
+[ -d "$folder" ] || fail "there is no folder $folder"
+if [ -n "$1" ]; then trap 'systemctl start $units >/dev/null 2>&1' EXIT; trap 'exit 1' HUP INT PIPE TERM; systemctl stop $units || exit; fi
+began=$(date +%s.%N)
+files=$(find "$folder/" ! -type d -printf . | wc -c)
+tar --create --format=posix --sparse --xattrs --xattrs-include='*' --directory "$folder" . || [ $? = 1 ] || exit 2
+warn_of_changes "service $name" "$folder" "$began"
+echo "count $files" >&2`,
+  /** Arguments: a folder for the dump, `dump`, and `count` or ''. */
+  dump: `umask 077; mkdir -p "$1" && scratch=$(mktemp -d "$1/dump.XXXXXX") || exit
+trap 'rm -rf "$scratch"' EXIT; trap 'exit 1' HUP INT PIPE TERM
+[ -z "$3" ] || count "$3"
+export DUMP="$scratch/dump"
+case $2 in *'$DUMP'* | *'\${DUMP}'*) run "$2" >&2 && cat "$DUMP" ;; *) run "$2" ;; esac </dev/null || fail "'dump' of $name has failed"
+[ -z "$3" ] || echo "count $rows" >&2`,
+  /** Argument: the restore's id. */
+  clear: `note "$1" begun || exit
+[ -z "$folder" ] || set_aside
+note "$1" cleared`,
+  empty: 'set_aside',
+  /** Argument: `reset`. */
+  reset: `run "$1" </dev/null >/dev/null || fail "'reset' of $name has failed"`,
+  /** Arguments: the restore's id, the fetched file, `load` or '' for an archive, and 'live' or ''. tar maps owners by their names. */
+  load: `[ -z "$folder" ] || [ -n "$4" ] || set_aside
+export DUMP="$2"
+if [ -n "$3" ]; then run "$3" <"$2" >/dev/null || fail "'load' of $name has failed"
+else mkdir -p "$folder" && tar --extract --file "$2" --directory "$folder" --same-permissions --xattrs --xattrs-include='*' || exit; fi
+sync; note "$1" loaded && rm -f "$2"`,
+  /** Waits only until the units are starting, since a unit may not count as started before other members run. */
+  start: `systemctl reset-failed $units 2>/dev/null; systemctl start --no-block $units || exit
+for _ in $(seq 20); do systemctl is-active $units | grep -qx inactive || break; sleep 0.5; done`,
+  /** Arguments: `count`, and the backup's number. A busy service changes between count and dump, so only a loss of half fails. */
+  count: `count "$1"
+[ $((rows * 2)) -ge "$2" ] || fail "'count' of $name says $rows after the load, and the backup had $2"
+echo "$name: 'count' says $rows; the backup had $2"`,
+  /** Argument: the restore's id. */
+  finish: 'note "$1" done',
+}
+
+export const DATA_SCRIPT_PREFIX = 'runbook-service-data-'
+
+/** Lists the arguments that `SHELL_FUNCTIONS` takes. */
+export function listServiceArgs(service: CustomService, member: ServiceMember): readonly string[] {
+  return [service.name, getDataFolder(member) ?? '', service.units.join(' ')]
+}
+
+export function buildDataCommand(
+  script: keyof typeof SCRIPTS,
+  service: CustomService,
+  member: ServiceMember,
+  ...args: readonly string[]
+): Command {
+  const needsEnv = ['dump', 'reset', 'load', 'count'].includes(script) && Object.keys(member.env).length > 0
+  return {
+    ...scriptCommand(`${SHELL_FUNCTIONS}\n${SCRIPTS[script]}`, `${DATA_SCRIPT_PREFIX}${script}`, [
+      ...listServiceArgs(service, member),
+      ...args,
+    ]),
+    ...(needsEnv && { env: member.env }),
+  }
+}
+
+const RESTORE_STAGES = ['begun', 'cleared', 'loaded', 'done']
+
+type ServiceData = {
+  readonly isFilled: boolean
+  readonly restore?: {
+    readonly id: string
+    readonly cleared: boolean
+    readonly loaded: boolean
+    readonly done: boolean
+  }
+}
+
+export const dataFact: Fact<ServiceData> = {
+  name: 'service.data',
+  about:
+    "The data of a declared service on a member, args {service, folder, units}: {isFilled, restore: {id, cleared, loaded, done}}. isFilled is true if no folder is declared. restore is the last one's progress here.",
+  scope: 'cluster',
+  probe: createScriptProbe(`${SHELL_FUNCTIONS}\n${SCRIPTS.look}`, `${DATA_SCRIPT_PREFIX}look`, [
+    'service',
+    'folder',
+    'units',
+  ]),
+  parse({ code, stdout }) {
+    const [state, id, stage = ''] = stdout.trim().split(/\s+/)
+    if (code !== 0 || (state !== 'filled' && state !== 'empty')) return undefined
+    const hasReached = (wanted: string): boolean =>
+      RESTORE_STAGES.indexOf(stage) >= RESTORE_STAGES.indexOf(wanted)
+    const restore = id !== undefined && {
+      id,
+      cleared: hasReached('cleared'),
+      loaded: hasReached('loaded'),
+      done: hasReached('done'),
+    }
+    return { isFilled: state === 'filled', ...(restore && { restore }) }
+  },
+}
+
+export function serviceDataQuery({ name, units }: CustomService, member: ServiceMember) {
+  return factQuery(dataFact, member.host, {
+    service: name,
+    folder: getDataFolder(member) ?? '',
+    units: units.join(' '),
+  })
+}

@@ -1,0 +1,176 @@
+/** Evaluates the playbook's `services:`, and those of its step files, for each member's host. */
+import { createFinding, type Finding } from '../../findings/finding.ts'
+import { getOrCompute } from '../../plan/cached.ts'
+import { mapValues } from '../../plan/collections.ts'
+import { countNeededMembers } from '../../plan/quorum.ts'
+import type { HostName, Value } from '../../plan/step.ts'
+import type { CustomServiceSpec, ServiceCommand } from '../../playbook/customServices.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { type KeyPath, StepError, UndecidedError } from '../../steps/errors.ts'
+import { createLanguageWithFacts, type ExpressionLanguage } from '../../steps/language/expression.ts'
+import { HostScopes } from '../../steps/language/hostScopes.ts'
+import { expandLoops, selectExpressionLanguage } from '../../steps/language/loops.ts'
+import { getFactCelTypes, resolveHostFacts } from '../../steps/language/playbookFacts.ts'
+import { createValueReader } from '../../steps/language/reader.ts'
+import type { Scope } from '../../steps/language/scope.ts'
+
+export interface ServiceMember extends Pick<CustomServiceSpec, 'commands'> {
+  readonly host: HostName
+  readonly address: string
+  readonly env: { readonly [name: string]: Value }
+}
+
+export interface CustomService extends Omit<CustomServiceSpec, 'hosts' | 'commands' | 'env' | 'needs'> {
+  readonly needs: 'majority' | number
+  /** Number of members that must be healthy. */
+  readonly needed: number
+  readonly members: readonly ServiceMember[]
+  /** The playbook's hosts that are no members, among which a former member may be. Their commands have the first member's variables. */
+  readonly otherHosts: readonly ServiceMember[]
+}
+
+export function hasCommand({ members }: CustomService, key: ServiceCommand): boolean {
+  return members[0]?.commands[key] !== undefined
+}
+
+interface DeclaredServices {
+  readonly services: readonly CustomService[]
+  readonly findings: readonly Finding[]
+}
+
+const servicesBySpecs = new WeakMap<readonly CustomServiceSpec[], DeclaredServices>()
+
+export function listCustomServices(topology: Topology): readonly CustomService[] {
+  return readDeclaredServices(topology).services
+}
+
+/** Evaluates the declared services. A service with a wrong expression is left out, and has a finding. */
+export function readDeclaredServices(topology: Topology): DeclaredServices {
+  const { services: specs, vars = {}, hostVars = {} } = topology
+  if (!specs) return { services: [], findings: [] }
+  return getOrCompute(servicesBySpecs, specs, () => {
+    const language = createLanguageWithFacts(getFactCelTypes(topology), vars, ...Object.values(hostVars))
+    const findScopes = createScopeFinder(topology, language)
+    const findings: Finding[] = []
+    const services = specs.flatMap(spec => {
+      const scopes = findScopes(spec)
+      if (scopes === undefined) {
+        const message = `the members of ${spec.name} depend on what the hosts say, so nothing guards the service`
+        findings.push(
+          createFinding('RB1424', [...getIncludingStepPath(spec), 'uses'], message, "choose them by 'hosts'"),
+        )
+        return []
+      }
+      try {
+        return groupMembers(
+          spec,
+          scopes.map(scope => evaluateMember(spec, scope, language)),
+          evaluateOtherHosts(spec, scopes, language),
+        )
+      } catch (error) {
+        findings.push(reportExpressionError(spec, error))
+        return []
+      }
+    })
+    return { services, findings }
+  })
+}
+
+/** Creates a function that returns the variables on each member's host. It returns undefined if they depend on facts. */
+function createScopeFinder(topology: Topology, language: ExpressionLanguage) {
+  const hostScopes = new HostScopes(topology, new Map(), host => resolveHostFacts(topology, host, new Map()))
+  const scopesByFile = new Map<string, ReadonlyMap<HostName, Scope>>()
+  const undecidedPaths: KeyPath[] = []
+  try {
+    expandLoops(topology.services?.some(isFromStepFile) ? (topology.steps ?? []) : [], {
+      language,
+      scopeOf: host => hostScopes.of(host),
+      pathOf: (_, name) => ['vars', name],
+      reportError: () => undefined,
+      reportUndecided: path => undecidedPaths.push(path),
+      onIncludedFile: (path, scopes) =>
+        scopesByFile.set(path.join(), new Map([...scopes, ...(scopesByFile.get(path.join()) ?? [])])),
+    })
+  } catch (error) {
+    // The validation of the steps reports this error, and those that `reportError` gets.
+    if (!(error instanceof StepError)) throw error
+  }
+  return (spec: CustomServiceSpec): readonly Scope[] | undefined => {
+    if (!isFromStepFile(spec)) return spec.hosts.map(host => hostScopes.of(host))
+    const scopes = spec.hosts.flatMap(
+      host => scopesByFile.get(getIncludingStepPath(spec).join())?.get(host) ?? [],
+    )
+    const isUndecided = undecidedPaths.some(path => path.every((key, i) => key === spec.path[i]))
+    return isUndecided || scopes.some(({ later: laterValues = [] }) => laterValues.length > 0)
+      ? undefined
+      : scopes
+  }
+}
+
+/** Returns the path of the step whose file declares the service, by dropping `services.NAME`. */
+const getIncludingStepPath = ({ path }: CustomServiceSpec) => path.slice(0, -2)
+
+const isFromStepFile = ({ path }: CustomServiceSpec): boolean => path[0] === 'steps'
+
+function evaluateMember(
+  { commands, env }: CustomServiceSpec,
+  scope: Scope,
+  language: ExpressionLanguage,
+): ServiceMember {
+  const evaluate = createValueReader(selectExpressionLanguage(scope, language), scope)
+  return {
+    host: scope.host.name,
+    address: scope.host.address,
+    commands: mapValues(commands, (text, key) => evaluate.text(text, key.split('.'))),
+    env: mapValues(env, (text, name) => evaluate.value(text, ['env', name])),
+  }
+}
+
+/** A command that cannot be evaluated for a host without the service's settings is no error. That host then has none. */
+function evaluateOtherHosts(
+  spec: CustomServiceSpec,
+  scopes: readonly Scope[],
+  language: ExpressionLanguage,
+): readonly ServiceMember[] {
+  const [memberScope] = scopes
+  const canHaveFormerMembers = spec.commands['members.list'] !== undefined
+  if (!memberScope || !canHaveFormerMembers) return []
+  const nonMembers = memberScope.hosts.filter(({ name }) => !scopes.some(({ host }) => host.name === name))
+  return nonMembers.map(host => {
+    try {
+      return evaluateMember(spec, { ...memberScope, host }, language)
+    } catch (error) {
+      if (!(error instanceof StepError)) throw error
+      return { host: host.name, address: host.address, commands: {}, env: {} }
+    }
+  })
+}
+
+/** Groups the members into one service, or with `needs: each` into one service for each member. */
+function groupMembers(
+  spec: CustomServiceSpec,
+  members: readonly ServiceMember[],
+  otherHosts: readonly ServiceMember[],
+): readonly CustomService[] {
+  const { hosts: _, commands: __, env: ___, needs, ...settings } = spec
+  if (needs === 'each')
+    return members.map(member => ({
+      ...settings,
+      name: `${spec.name}-${member.host}`,
+      needs: 1,
+      needed: 1,
+      members: [member],
+      otherHosts: [],
+    }))
+  const needed = needs === 'majority' ? countNeededMembers({}, members.length) : needs
+  return members.length === 0 ? [] : [{ ...settings, needs, needed, members, otherHosts }]
+}
+
+function reportExpressionError({ name, path }: CustomServiceSpec, error: unknown): Finding {
+  if (error instanceof UndecidedError) {
+    const message = `the commands of ${name} cannot depend on 'machine' or 'facts'`
+    return createFinding('RB0904', path, message, 'let the command itself find out')
+  }
+  if (!(error instanceof StepError)) throw error
+  return createFinding(error.code, error.variablePath ?? [...path, ...error.path], error.message, error.help)
+}

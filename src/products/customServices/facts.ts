@@ -1,0 +1,200 @@
+/** Runs the read-only commands of a declared service. Only exit codes are kept, since the output may hold secrets. */
+import { embedScript } from '../../embed/script.ts'
+import { scriptCommand } from '../../os/scriptCall.ts'
+import { getProperty, noMasking, requireStringArg } from '../../os/text.ts'
+import type { Exit } from '../../plan/exit.ts'
+import { type Fact, factQuery, type Facts, lookUpAnswer } from '../../plan/fact.ts'
+import type { Check, Command, HostName, Json } from '../../plan/step.ts'
+import type { ServiceCommand } from '../../playbook/customServices.ts'
+import { hasCommand, type CustomService, type ServiceMember } from './declared.ts'
+
+export const COMMAND_TIMEOUT_SECONDS = 10
+export const ASK_SCRIPT_NAME = 'runbook-service-ask'
+export const CLIENT_SCRIPT_NAME = 'runbook-service-client'
+
+const ASK_SCRIPT = embedScript('products/customServices/ask.sh', { COMMAND_TIMEOUT_SECONDS })
+
+/** The result of a command. `passes` is null if it could not tell, and `why` completes "the command …". */
+type Reply = { readonly passes: boolean | null; readonly why?: string }
+
+type Health = {
+  readonly unit: 'running' | 'starting' | 'stopped'
+  readonly healthy: boolean | null
+  readonly why?: string
+}
+
+const TIMEOUT_EXIT_CODES = [124, 137]
+const CANNOT_RUN_EXIT_CODES = [126, 127]
+const NOT_FOUND = /^sh: (?:(?:line )?\d+: )?([\w./+-]{1,80}): (?:command )?not found$/m
+const SYNTAX_ERROR = /^sh: .*syntax error/im
+/** Matches a usage text. Some programs end with 0 after an unknown subcommand, as `etcdctl endpoint helth` does. */
+const USAGE = /^\s*usage:|\b(?:unknown|unrecognized|invalid) (?:sub)?(?:command|flag|option)\b/im
+const TIMEOUT_REASON = `did not end within ${COMMAND_TIMEOUT_SECONDS} s`
+
+function explainUnusableResult(
+  exitCode: number,
+  output: string,
+  maskSecrets: (text: string) => string,
+): string | undefined {
+  if (maskSecrets(output) !== output) return 'printed a secret; send its output to /dev/null'
+  if (TIMEOUT_EXIT_CODES.includes(exitCode)) return TIMEOUT_REASON
+  const missingProgram = NOT_FOUND.exec(output)?.[1]
+  if (missingProgram !== undefined) return `calls ${missingProgram}, which was not found`
+  if (CANNOT_RUN_EXIT_CODES.includes(exitCode)) return `could not be run (exit code ${exitCode})`
+  if (SYNTAX_ERROR.test(output)) return 'has a syntax error'
+  return USAGE.test(output) ? 'printed its usage, or that it does not know an argument' : undefined
+}
+
+export function parseReply(
+  { code, stdout }: Exit,
+  maskSecrets = noMasking,
+): (Reply & Pick<Health, 'unit'>) | null | undefined {
+  if (code !== 0) return undefined
+  const lines = stdout.trimEnd().split('\n')
+  const [unitState, exitCode] = (lines.pop() ?? '').split(' ')
+  if (unitState === 'absent') return null
+  if (unitState === 'stopped' || unitState === 'starting') return { unit: unitState, passes: false }
+  if (unitState !== 'running') return undefined
+  const whyUnusable = explainUnusableResult(Number(exitCode), lines.join('\n'), maskSecrets)
+  if (whyUnusable !== undefined) return { unit: unitState, passes: null, why: whyUnusable }
+  return exitCode === '0'
+    ? { unit: unitState, passes: true }
+    : { unit: unitState, passes: false, why: `ends with ${Number(exitCode)}` }
+}
+
+export function buildAskCommand(args: Json | undefined): Command {
+  const scriptArgs = ['command', 'key', 'service', 'group'].map(name => requireStringArg(args, name))
+  const env = getProperty(args, 'env') as Command['env']
+  return {
+    ...scriptCommand(ASK_SCRIPT, ASK_SCRIPT_NAME, [
+      ...scriptArgs,
+      ...requireStringArg(args, 'units').split(' '),
+    ]),
+    ...(env && { env }),
+  }
+}
+
+/** Lists the commands that were run for these answers, for the plan to show. */
+export function listAskedCommands(
+  facts: Facts,
+): readonly { readonly host: HostName; readonly command: Command }[] {
+  return [...facts.keys()].sort().flatMap(key => {
+    const [, host, args] = /^service\.(?:health|reply|identity|roster)@(\S+) (.*)$/s.exec(key) ?? []
+    if (host === undefined || args === undefined) return []
+    return { host, command: { argv: ['sh', '-c', requireStringArg(JSON.parse(args) as Json, 'command')] } }
+  })
+}
+
+/** Describes a member's health, in words that follow the name of its service. */
+export function describeHealth(health: Health | null | undefined): string {
+  if (health === undefined) return 'could not be asked'
+  if (health === null) return 'is not installed: its unit does not exist'
+  if (health.unit !== 'running') return health.unit === 'stopped' ? 'is stopped' : 'is still starting'
+  if (health.healthy === true) return 'is healthy'
+  const verdict = health.healthy === null ? 'runs, but could not tell its health' : 'runs, but is not healthy'
+  return `${verdict}: 'healthy' ${health.why ?? 'fails'}`
+}
+
+const explainHealth = (health: Health | null, host: string): string =>
+  `the member on ${host} ${describeHealth(health)}`
+
+export const healthFact: Fact<Health> = {
+  name: 'service.health',
+  about:
+    "A member of a declared service, args {service, units, command, env}: null if a unit does not exist, or {unit: 'running'|'starting'|'stopped', healthy, why}. healthy is null if the command could not tell.",
+  scope: 'cluster',
+  subject: (args, host) => `${requireStringArg(args, 'service')} on ${host}`,
+  reason: explainHealth,
+  provesStep: true,
+  findDeadEnd(check, facts) {
+    const health = lookUpAnswer<Health>(check, facts)
+    if (health === undefined) return undefined
+    const isDeadEnd =
+      health === null ||
+      health.unit === 'stopped' ||
+      (health.healthy === null && health.why !== TIMEOUT_REASON)
+    return isDeadEnd ? explainHealth(health, check.host) : undefined
+  },
+  probe: buildAskCommand,
+  parse(exit, _, maskSecrets) {
+    const reply = parseReply(exit, maskSecrets)
+    if (!reply) return reply
+    const { passes: healthy, ...rest } = reply
+    return { ...rest, healthy }
+  },
+}
+
+function explainReply(reply: Reply | null, host: string): string {
+  return `a client gets no answer through ${host}: 'client.read' ${reply?.why ?? 'cannot run while the member is down'}`
+}
+
+export const replyFact: Fact<Reply> = {
+  name: 'service.reply',
+  about:
+    'The result of `leader` or `client.read` of a declared service, args {service, key, units, command, env}: null if a unit does not exist, or {passes, why}. passes is null if the command could not tell.',
+  scope: 'cluster',
+  subject: (args, host) => `a client of ${requireStringArg(args, 'service')} on ${host}`,
+  reason: explainReply,
+  provesStep: true,
+  findDeadEnd(check, facts) {
+    const reply = lookUpAnswer<Reply>(check, facts)
+    return reply?.passes === null && reply.why !== TIMEOUT_REASON
+      ? explainReply(reply, check.host)
+      : undefined
+  },
+  probe: buildAskCommand,
+  parse: (exit, _, maskSecrets) => parseReply(exit, maskSecrets),
+}
+
+/** Describes the members to simulated hosts: how many are needed, their units and their addresses. */
+export function describeGroup(service: CustomService): string {
+  const { needed, units, members } = service
+  const keys = (['bootstrap', 'members.add'] as const).filter(key => hasCommand(service, key))
+  const addresses = members.map(({ address }) => address)
+  return JSON.stringify({ needed, units, addresses, ...(keys.length > 0 && { keys }) })
+}
+
+export function buildAskArgs(service: CustomService, member: ServiceMember, key: ServiceCommand) {
+  const env = { ...member.env, ...(key === 'client.read' && { KEY: 'runbook-status' }) }
+  return {
+    service: service.name,
+    key,
+    command: member.commands[key] ?? '',
+    units: service.units.join(' '),
+    group: describeGroup(service),
+    ...(Object.keys(env).length > 0 && { env }),
+  }
+}
+
+export function healthQuery(service: CustomService, member: ServiceMember) {
+  return factQuery(healthFact, member.host, buildAskArgs(service, member, 'healthy'))
+}
+
+export function buildHealthyCheck(service: CustomService, member: ServiceMember): Check {
+  return { ...healthQuery(service, member), is: { unit: 'running', healthy: true } }
+}
+
+export function clientQuery(service: CustomService, member: ServiceMember) {
+  return factQuery(replyFact, member.host, buildAskArgs(service, member, 'client.read'))
+}
+
+export function buildServesCheck(service: CustomService, member: ServiceMember): Check {
+  return { ...clientQuery(service, member), is: { passes: true } }
+}
+
+/** Builds a check that passes on a follower, and on the leader if a client is served there. */
+export function buildLeaderServesCheck(service: CustomService, member: ServiceMember): Check {
+  const args = buildAskArgs(service, member, 'client.read')
+  const passUnlessLeader = `(${member.commands.leader ?? ''}\n) >/dev/null 2>&1 || exit 0`
+  const command = `${passUnlessLeader}\n${args.command}`
+  return { ...factQuery(replyFact, member.host, { ...args, command }), is: { passes: true } }
+}
+
+/** Lists the queries of an optional command, one for each member. */
+export function listReplyQueries(service: CustomService, key: 'leader' | 'client.read') {
+  return service.members.flatMap(member =>
+    member.commands[key] === undefined
+      ? []
+      : factQuery(replyFact, member.host, buildAskArgs(service, member, key)),
+  )
+}

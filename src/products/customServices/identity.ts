@@ -1,0 +1,91 @@
+/** The identity of a member's cluster, as it is now and as the last `apply` noted it. Only a digest of the command's output is kept. */
+import { scriptCommand } from '../../os/scriptCall.ts'
+import { getProperty, requireStringArg } from '../../os/text.ts'
+import { type Fact, factQuery } from '../../plan/fact.ts'
+import type { Check, Command, Json, Op, Value } from '../../plan/step.ts'
+import { hasCommand, type CustomService, type ServiceMember } from './declared.ts'
+import { buildAskArgs, COMMAND_TIMEOUT_SECONDS } from './facts.ts'
+
+/** Folder with one file for each service. The file has the digest of the identity, and the time of the note. */
+export const NOTES_DIR = '/var/lib/runbook/services'
+export const IDENTITY_SCRIPT_NAME = 'runbook-service-identity'
+export const NOTE_SCRIPT_NAME = 'runbook-service-note'
+
+/** Stands for the id of a member that has no data. */
+export const NO_ID = 'none'
+/** Stands for the id of a member on which the command has failed. */
+export const UNKNOWN_ID = 'untold'
+
+/** Sets `id` from the command $1. $2 names the service, and $3 describes it to simulated hosts. */
+const READ_ID = `note="${NOTES_DIR}/$2"
+if ! printed=$(timeout -k 1 ${COMMAND_TIMEOUT_SECONDS} sh -c "$1" </dev/null 2>/dev/null); then id=${UNKNOWN_ID}
+elif [ -z "$printed" ]; then id=${NO_ID}
+else id=$(printf %s "$printed" | sha256sum | cut -c 1-12); fi`
+
+const IDENTITY_SCRIPT = `${READ_ID}
+echo "$id"
+[ ! -e "$note" ] || cat "$note"`
+
+/** Notes the id, which must be $4. */
+const NOTE_SCRIPT = `${READ_ID}
+case $id in
+${NO_ID} | ${UNKNOWN_ID}) echo "'identity' of $2 fails on this member, or prints nothing" >&2; exit 1 ;;
+"$4") mkdir -p ${NOTES_DIR} && echo "$id $(date +%s)" >"$note.new" && sync "$note.new" && mv "$note.new" "$note" ;;
+*) echo "this member of $2 belongs to another cluster than the others" >&2; exit 1 ;;
+esac`
+
+type Identity = {
+  readonly id: string
+  readonly hasId: boolean
+  readonly isNoted: boolean
+  readonly note?: { readonly id: string; readonly seconds: number }
+}
+
+function buildCommand(script: string, name: string, args: Json | undefined, ...more: Value[]): Command {
+  const scriptArgs = ['command', 'service', 'group'].map(key => requireStringArg(args, key))
+  const env = getProperty(args, 'env') as Command['env']
+  return { ...scriptCommand(script, name, [...scriptArgs, ...more]), ...(env && { env }) }
+}
+
+export const identityFact: Fact<Identity> = {
+  name: 'service.identity',
+  about:
+    "The cluster of a declared service's member, args {service, command, env}: {id, hasId, isNoted, note: {id, seconds}}. id is a digest of the command's output, 'none' if that is empty, or 'untold' if the command fails.",
+  scope: 'cluster',
+  subject: (args, host) => `the identity of ${requireStringArg(args, 'service')} on ${host}`,
+  reason: (identity, host) =>
+    identity?.hasId === false
+      ? `'identity' fails on ${host}, or prints nothing`
+      : `the member on ${host} belongs to another cluster than the others`,
+  provesStep: true,
+  probe: args => buildCommand(IDENTITY_SCRIPT, IDENTITY_SCRIPT_NAME, args),
+  parse({ code, stdout }, args, _masked, report) {
+    const [id = '', notedId, seconds] = stdout.trim().split(/\s+/)
+    if (code !== 0 || id === '') return undefined
+    const isBadNote = notedId !== undefined && !/^[0-9a-f]{1,12}$/.test(notedId)
+    if (isBadNote)
+      report?.(`${NOTES_DIR}/${requireStringArg(args, 'service')}`, 'does not begin with a digest')
+    const note = notedId !== undefined && !isBadNote && { id: notedId, seconds: Number(seconds) || 0 }
+    return { id, hasId: id !== NO_ID && id !== UNKNOWN_ID, isNoted: id === notedId, ...(note && { note }) }
+  },
+}
+
+export function identityQuery(service: CustomService, member: ServiceMember) {
+  return factQuery(identityFact, member.host, buildAskArgs(service, member, 'identity'))
+}
+
+/** Lists the check that a member can tell its cluster, if the service has `identity`. */
+export function listHasIdChecks(service: CustomService, member: ServiceMember): readonly Check[] {
+  return hasCommand(service, 'identity') ? [{ ...identityQuery(service, member), is: { hasId: true } }] : []
+}
+
+/** Returns the id that a member has when the value is used. */
+export function readIdAtRunTime(service: CustomService, member: ServiceMember): Value {
+  return { fact: identityQuery(service, member), pick: 'id' }
+}
+
+export function buildNoteOp(service: CustomService, member: ServiceMember, expectedId: Value): Op {
+  const args = buildAskArgs(service, member, 'identity')
+  const exec = buildCommand(NOTE_SCRIPT, NOTE_SCRIPT_NAME, args, expectedId)
+  return { exec, on: member.host, timeoutSeconds: 3 * COMMAND_TIMEOUT_SECONDS }
+}

@@ -1,0 +1,45 @@
+/** The service's own list of its members. */
+import { getProperty, requireStringArg } from '../../os/text.ts'
+import { type Fact, factQuery } from '../../plan/fact.ts'
+import type { Check } from '../../plan/step.ts'
+import type { CustomService, ServiceMember } from './declared.ts'
+import { buildAskArgs, buildAskCommand, parseReply } from './facts.ts'
+
+const NAME_OR_ADDRESS = /^[\w:][\w.:-]*$/
+
+type Roster = { readonly words: readonly string[]; readonly listedAs: string; readonly isListed: boolean }
+
+export const rosterFact: Fact<Roster> = {
+  name: 'service.roster',
+  about:
+    "The members that a declared service lists, args {service, units, command, env, sought}: {words, isListed, listedAs}. listedAs is the word of `sought` that the list has, or '-'.",
+  scope: 'cluster',
+  subject: (args, host) => `the members of ${requireStringArg(args, 'service')}, as ${host} lists them`,
+  probe: buildAskCommand,
+  parse(exit, args, maskSecrets) {
+    if (parseReply(exit, maskSecrets)?.passes !== true) return undefined
+    const printed = exit.stdout.trim().split('\n').slice(0, -1).join(' ')
+    const words = [...new Set(printed.split(/\s+/).filter(Boolean))].sort()
+    if (words.length === 0 || !words.every(word => NAME_OR_ADDRESS.test(word))) return undefined
+    const sought = (getProperty(args, 'sought') ?? []) as readonly string[]
+    const listedAs = words.find(word => sought.includes(word))
+    return { words, listedAs: listedAs ?? '-', isListed: listedAs !== undefined }
+  },
+}
+
+/** Asks `peer` for the list. @param sought the words by which it may name one member */
+export function rosterQuery(service: CustomService, peer: ServiceMember, sought: readonly string[] = []) {
+  const args = buildAskArgs(service, peer, 'members.list')
+  return factQuery(rosterFact, peer.host, { ...args, command: `exec 2>/dev/null; ${args.command}`, sought })
+}
+
+export function buildListedCheck(
+  service: CustomService,
+  peer: ServiceMember,
+  sought: readonly string[],
+  isListed = true,
+): Check {
+  return { ...rosterQuery(service, peer, sought), is: { isListed } }
+}
+
+export const listNameAndAddress = ({ host, address }: ServiceMember): readonly string[] => [host, address]

@@ -1,0 +1,94 @@
+import { createFinding, type Finding } from '../../findings/finding.ts'
+import type { ServiceCommand } from '../../playbook/customServices.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { getDataFolder } from './data.ts'
+import { hasCommand, type CustomService, readDeclaredServices } from './declared.ts'
+
+export function checkCustomServices(topology: Topology): readonly Finding[] {
+  const { services, findings } = readDeclaredServices(topology)
+  return [
+    ...findings,
+    ...services.flatMap(service => [...checkService(service, services), ...checkData(service)]),
+  ]
+}
+
+/** Folders that a restore must never empty. */
+const SYSTEM_FOLDER =
+  /^\/(bin|boot|dev|etc|home|lib|opt|proc|root|run|sbin|srv|sys|tmp|(usr|var)(\/(bin|lib|local|log|share))?)$/
+
+/** The keys of `data` that choose how it is backed up, each with the keys that may stand beside it. */
+const OPTIONS_BY_METHOD = {
+  copy: ['stop'],
+  dump: ['load', 'folder', 'count', 'live', 'reset', 'trial'],
+  elsewhere: [],
+  disposable: [],
+}
+const PLAIN_ABSOLUTE_PATH = /^(\/\w[\w.@+-]*)+$/
+
+const isSafeToEmpty = (folder: string): boolean =>
+  PLAIN_ABSOLUTE_PATH.test(folder) && !SYSTEM_FOLDER.test(folder)
+
+function checkData({ name, path, data, members }: CustomService): readonly Finding[] {
+  if (!data) return []
+  const refuse = (message: string, help: string) => [
+    createFinding('RB1420', [...path, 'data'], `'data' of ${name} ${message}`, help),
+  ]
+  const [method, options = []] =
+    Object.entries<string[]>(OPTIONS_BY_METHOD).find(([key]) => key in data) ?? []
+  if (method === undefined)
+    return refuse('does not say how it is backed up', "write 'copy', 'dump', 'elsewhere' or 'disposable'")
+  const strayKey = Object.keys(data).find(key => key !== method && !options.includes(key))
+  if (strayKey !== undefined)
+    return refuse(`has '${method}', which does not go with '${strayKey}'`, 'delete one of them')
+  if (method === 'dump' && data.load === undefined)
+    return refuse('could be dumped, and never restored', "add 'load'")
+  if (data.live && data.folder === undefined) return refuse("has 'live' without 'folder'", "add 'folder'")
+  if (data.reset !== undefined && !data.live) return refuse("has 'reset' without 'live'", "add 'live: true'")
+  if (data.trial !== undefined && (data.folder === undefined || data.count === undefined))
+    return refuse("has 'trial', which needs 'folder' and 'count'", 'add them')
+  const unsafeFolder = members
+    .map(getDataFolder)
+    .find(folder => folder !== undefined && !isSafeToEmpty(folder))
+  return unsafeFolder === undefined
+    ? []
+    : refuse(
+        `names '${unsafeFolder}', which a restore would empty`,
+        `name a folder of its own, without a final slash, such as /var/lib/${name}`,
+      )
+}
+
+/** The commands that need another one. */
+const COMPANIONS: readonly (readonly [ServiceCommand, ServiceCommand])[] = [
+  ['bootstrap', 'position'],
+  ['position', 'bootstrap'],
+  ['members.add', 'members.remove'],
+  ['members.remove', 'members.add'],
+]
+
+function checkService(service: CustomService, allServices: readonly CustomService[]): readonly Finding[] {
+  const { name, path, needed, members } = service
+  const { handOver, leader } = members[0]?.commands ?? {}
+  if (allServices.find(other => other.name === name) !== service)
+    return [
+      createFinding('RB1420', path, `two services are called ${name}`, 'declare it once, for all its hosts'),
+    ]
+  if (handOver !== undefined && leader === undefined) {
+    const message = `nothing tells on which member of ${name} 'handOver' is to run`
+    return [createFinding('RB1420', [...path, 'handOver'], message, "add 'leader'")]
+  }
+  const [key, companion] =
+    COMPANIONS.find(([a, b]) => hasCommand(service, a) && !hasCommand(service, b)) ?? []
+  if (key !== undefined && companion !== undefined) {
+    const message = `${name} has '${key}' without '${companion}'`
+    return [createFinding('RB1420', [...path, ...key.split('.')], message, `add '${companion}'`)]
+  }
+  if (needed > members.length) {
+    const message = `${name} needs ${needed} members, and has ${members.length}`
+    return [createFinding('RB1420', [...path, 'needs'], message, "add hosts, or lower 'needs'")]
+  }
+  const hasSpareMember = needed < members.length
+  const isSingleServer = needed === 1
+  if (hasSpareMember || isSingleServer) return []
+  const message = `${name} needs all its ${needed} members, so each restart costs its quorum`
+  return [createFinding('RB1421', path, message, "add a member, or lower 'needs'")]
+}

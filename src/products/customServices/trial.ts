@@ -1,0 +1,55 @@
+// The scripts of a trial restore of a service's dump. The commands of a real restore run on a member, but in namespaces of their
+// own: an empty folder lies over the data folder, all else is read-only, and they see no live process, socket or network.
+import { embedScript } from '../../embed/script.ts'
+import { RUN_USER_COMMAND } from '../backupSets/dataScripts.ts'
+import { COPY_HAS_LESS, COUNT_FAILED } from '../../findings/volumes.ts'
+import { scriptCommand } from '../../os/scriptCall.ts'
+import type { Op } from '../../plan/step.ts'
+import { ARCHIVE_TIMEOUT_SECONDS } from '../backupSets/limits.ts'
+import { AWAIT_TRIAL, ROOM } from '../volumes/room.ts'
+import { DATA_SCRIPT_PREFIX, listServiceArgs, SHELL_FUNCTIONS, RESTORES_DIR } from './data.ts'
+import type { CustomService, ServiceMember } from './declared.ts'
+
+const LOAD_AND_COUNT = embedScript('products/customServices/loadAndCount.sh', {
+  RUN_USER_COMMAND,
+  RESTORES_DIR,
+  COUNT_FAILED,
+  COPY_HAS_LESS,
+})
+
+/** After the arguments of `SHELL_FUNCTIONS`, each takes the trial's folder. The dump is fetched to `tmp/dump` in there. */
+const SCRIPTS = {
+  /** Further argument: the dump's megabytes. */
+  prepare: `${SHELL_FUNCTIONS}
+${ROOM}
+[ -d "$folder" ] || fail "$name cannot be tried here, since there is no folder $folder"
+rm -rf "$1" && (umask 077 && mkdir -p "$1/data") && mkdir -m 1777 "$1/tmp" || exit
+chown "$(stat -L -c %u:%g "$folder")" "$1/data" && chmod "$(stat -L -c %a "$folder")" "$1/data" || exit
+size=$(du -sm "$folder/" 2>/dev/null | cut -f 1)
+claims=$(claim "$1" $((\${size:-0} + $2))) && echo "$claims" | require_room 'the trial'`,
+  /** Takes the arguments of `LOAD_AND_COUNT`, whose end takes the server with it. A dump that does not load is a verdict. */
+  try: `find "$4/data" -mindepth 1 -delete || exit
+${AWAIT_TRIAL}
+unshare --mount --net --ipc --pid --fork --mount-proc sh -c "$LOAD_AND_COUNT" sh "$@" &
+job=$!
+end_trial() { grep -ls "^PPid:.$job$" /proc/[0-9]*/status | cut -d / -f 3 | xargs -r kill -KILL; }
+await_trial $job "$4"
+code=$?
+[ $code = 3 ] || exit $code
+echo "failed 0 service $1"`,
+  discard: 'rm -rf "$4"',
+}
+
+export function buildTrialOp(
+  script: keyof typeof SCRIPTS,
+  service: CustomService,
+  member: ServiceMember,
+  ...args: readonly string[]
+): Op {
+  const command = scriptCommand(SCRIPTS[script], DATA_SCRIPT_PREFIX + script, [
+    ...listServiceArgs(service, member),
+    ...args,
+  ])
+  const exec = script === 'try' ? { ...command, env: { ...member.env, LOAD_AND_COUNT } } : command
+  return { exec, timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS }
+}
