@@ -74,15 +74,15 @@ export async function startHosts(count: number, directory: string): Promise<Benc
       ],
       { stdio: ['ignore', 'ignore', 'pipe'] },
     )
-    let said = ''
-    child.stderr.on('data', (bytes: Buffer) => (said = `${said}${bytes.toString()}`.slice(-2000)))
+    let output = ''
+    child.stderr.on('data', (bytes: Buffer) => (output = `${output}${bytes.toString()}`.slice(-2000)))
     children.push(child)
     const address = `10.${network}.1.${number}`
     await until(
-      `sshd of h${number} (${said})`,
+      `sshd of h${number} (${output})`,
       30_000,
       async () => {
-        if (child.exitCode !== null) throw new Error(`h${number} did not start: ${said}`)
+        if (child.exitCode !== null) throw new Error(`h${number} did not start: ${output}`)
         return (await measureConnectMs(address)) === undefined ? undefined : true
       },
       20,

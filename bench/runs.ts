@@ -64,8 +64,8 @@ export async function runOnce(
   await sleep(200)
   const run = { ...cost, beganMs, hostCpuSeconds: hostCpu() - hostCpuBefore }
   if (cost.code !== 0) {
-    const said = readFileSync(output, 'utf8').trimEnd().split('\n').slice(-5).join(' | ')
-    return { ...run, wrong: `ended with ${cost.code}: ${said}` }
+    const printed = readFileSync(output, 'utf8').trimEnd().split('\n').slice(-5).join(' | ')
+    return { ...run, wrong: `ended with ${cost.code}: ${printed}` }
   }
   const wrong = hosts.map((host, i) => verifyHost(workload, host, before[i])).find(one => one !== undefined)
   return { ...run, ...(wrong !== undefined && { wrong }) }

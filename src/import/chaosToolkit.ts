@@ -11,7 +11,7 @@ import {
 import { containsSecret, redactSecrets } from './secrets.ts'
 
 export type ImportedExperiment =
-  | { readonly drill: DrillFile; readonly said: readonly ImportReportEntry[] }
+  | { readonly drill: DrillFile; readonly reportEntries: readonly ImportReportEntry[] }
   | ParseError
 
 type Phase = DrillFile['phases'][number]
@@ -72,7 +72,7 @@ export function importExperiment(
       guards: { require: ['quorums-full', 'canaries-good'] },
       phases: [...convertSection('method'), ...convertSection('rollbacks'), { verify: {} }],
     },
-    said: leaves.map(leaf => ({
+    reportEntries: leaves.map(leaf => ({
       line: leaf.line,
       at: leaf.path.join('.'),
       ...describeLeafOutcome(leaf, configuration),

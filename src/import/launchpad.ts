@@ -13,7 +13,9 @@ import {
 import { convertInstallFlags, convertProductSetting, SECRET_NOT_COPIED } from './productSettings.ts'
 import { containsSecret } from './secrets.ts'
 
-export type ImportResult = { readonly draft: Draft; readonly said: readonly ImportReportEntry[] } | ParseError
+export type ImportResult =
+  | { readonly draft: Draft; readonly reportEntries: readonly ImportReportEntry[] }
+  | ParseError
 
 const SUPPORTED_API_VERSION = /^launchpad\.mirantis\.com\/(?:mke\/)?v1\.([1-6])$/
 
@@ -51,7 +53,7 @@ export function importLaunchpad(text: string, options: LaunchpadImportOptions): 
   const playbook = assemblePlaybook(state)
   return {
     draft: { playbook, remarks: state.remarks, head: options.head },
-    said: entries.map(entry => reconcileWithPlaybook(entry, playbook, state)),
+    reportEntries: entries.map(entry => reconcileWithPlaybook(entry, playbook, state)),
   }
 }
 

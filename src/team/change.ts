@@ -79,13 +79,13 @@ export function createChangeWorkflow(
     const id = DBOS.workflowID ?? ''
     let approvals: readonly Approval[] = []
     const end = async (
-      { code, said }: StageResult,
+      { code, said: output }: StageResult,
       plan?: string,
       isDropped = false,
     ): Promise<StageResult> => {
       if (plan !== undefined || code !== exits.ok)
-        await report({ kind: 'ended', id, request, plan, code, said, isDropped })
-      return { code, said }
+        await report({ kind: 'ended', id, request, plan, code, said: output, isDropped })
+      return { code, said: output }
     }
     for (let round = 0; round < MAX_REPLANS; round++) {
       const planned = await DBOS.runStep(() => stages.plan(id, request), { name: workflowNames.plan })
@@ -106,11 +106,11 @@ export function createChangeWorkflow(
           timeoutSeconds: APPROVAL_TIMEOUT_SECONDS,
         })
         if (message?.kind !== 'approval') {
-          const said =
+          const output =
             message === null
               ? `nobody answered for 30 days\n${missing.said}`
               : `withdrawn by ${message.by}; nothing was changed\n`
-          return end({ code: exits.unanswered, said }, plan, true)
+          return end({ code: exits.unanswered, said: output }, plan, true)
         }
         approvals = [...approvals.filter(({ by }) => by !== message.by), message]
       }

@@ -22,7 +22,7 @@ export interface Notice {
 const MAX_PLAN_LINES = 60
 
 export function buildChangeNotice(event: ChangeEvent): Notice {
-  const { id: change, request, plan, said } = event
+  const { id: change, request, plan, said: output } = event
   const name = `change ${change} (${request.file}, requested by ${request.by})`
   const planText = plan === undefined ? '' : renderShortPlan(plan)
   const show = `runbook team show ${change}`
@@ -36,7 +36,7 @@ export function buildChangeNotice(event: ChangeEvent): Notice {
           : ({ event: 'failed', subject: `${name} failed with exit code ${code}` } as const)
     // The plan's last line is about planning, and would deny the run.
     const endedPlan = planText.replace(/,\s+nothing\s+was\s+changed$/m, '')
-    return { id: `${change} ended`, ...ending, change, code, body: joinParagraphs(said, endedPlan, show) }
+    return { id: `${change} ended`, ...ending, change, code, body: joinParagraphs(output, endedPlan, show) }
   }
   const { digest, voided } = event
   const commands = `${show}\nrunbook team approve ${change} --digest ${digest.slice(0, 12)}`
@@ -48,7 +48,7 @@ export function buildChangeNotice(event: ChangeEvent): Notice {
     id: `${change} plan ${event.round}`,
     event: voided.length === 0 ? 'waits' : 'void',
     subject: `${name} ${voided.length === 0 ? 'waits for approval' : 'needs new approvals'}`,
-    body: joinParagraphs(reason, said, planText, commands),
+    body: joinParagraphs(reason, output, planText, commands),
     change,
   }
 }

@@ -51,10 +51,10 @@ export function createChangeStages(io: Io, rulesBranch: string): ChangeStages {
         io.cwd,
       )
       const { code } = result
-      const said = formatOutputTail(result)
-      if (code !== exits.changes) return { code, said }
+      const output = formatOutputTail(result)
+      if (code !== exits.changes) return { code, said: output }
       const plan = readFileSync(path, 'utf8')
-      return { code, said, plan, digest: readSavedPlan(plan).digest }
+      return { code, said: output, plan, digest: readSavedPlan(plan).digest }
     },
     missing(id, request, plan, received) {
       const path = writePlanAndApprovals(id, plan, received)

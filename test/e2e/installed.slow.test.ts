@@ -23,8 +23,8 @@ it('is no error without what builds it, as after `npm ci --omit=dev`', () => {
   const clone = mkdtempSync(join(tmpdir(), 'runbook-clone-'))
   for (const name of ['package.json', 'scripts'])
     cpSync(join(root, name), join(clone, name), { recursive: true })
-  const said = execFileSync('npm', ['run', '--silent', 'prepare'], { cwd: clone, encoding: 'utf8' })
-  expect(said).toBe('')
+  const output = execFileSync('npm', ['run', '--silent', 'prepare'], { cwd: clone, encoding: 'utf8' })
+  expect(output).toBe('')
   rmSync(clone, { recursive: true })
 })
 
@@ -53,11 +53,11 @@ it('starts itself and reads beside itself only in files that know the single exe
 
 it('has shell scripts with line ends that hosts take, also in a checkout on Windows', () => {
   const script = 'src/hosts/agent/base.sh'
-  const said = execFileSync('git', ['check-attr', 'text', 'eol', '--', script], {
+  const output = execFileSync('git', ['check-attr', 'text', 'eol', '--', script], {
     cwd: root,
     encoding: 'utf8',
   })
-  expect(said).toBe(`${script}: text: auto\n${script}: eol: lf\n`)
+  expect(output).toBe(`${script}: text: auto\n${script}: eol: lf\n`)
 })
 
 it('is refused by name on Windows where a journal would have to be written', () => {

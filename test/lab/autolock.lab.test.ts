@@ -41,7 +41,7 @@ describe.skipIf(reason !== undefined)('managers that lock themselves, on real en
     rmSync(directory, { recursive: true, force: true })
   })
 
-  const said = async (...words: string[]): Promise<RunbookEnd> => {
+  const readOutput = async (...words: string[]): Promise<RunbookEnd> => {
     const began = Date.now()
     const end = await runbook(directory, words)
     const seconds = ((Date.now() - began) / 1000).toFixed(0)
@@ -50,7 +50,7 @@ describe.skipIf(reason !== undefined)('managers that lock themselves, on real en
     if (key !== '') expect(`${end.out}${end.err}`).not.toContain(key.slice(9))
     return end
   }
-  const done = async (...words: string[]): Promise<string> => outputOf(await said(...words))
+  const done = async (...words: string[]): Promise<string> => outputOf(await readOutput(...words))
   const stateOf = async (host: string): Promise<string> =>
     (await lab.host(host).exec(`docker info --format '{{.Swarm.LocalNodeState}}'`)).out.trim()
   const allUnlocked = async (): Promise<void> => {
@@ -75,17 +75,17 @@ describe.skipIf(reason !== undefined)('managers that lock themselves, on real en
         ? true
         : undefined,
     )
-    const status = await said('status', 'lab.yml', '--verbose')
+    const status = await readOutput('status', 'lab.yml', '--verbose')
     expect(status.code).toBe(18)
     expect(status.out).toContain('RB0810')
     expect(status.err).toContain('runbook recover ucp-locked lab.yml')
     expect(`${status.out}${status.err}`).not.toMatch(
       /ucp-(manager|quorum|total)-loss|absent\.nodes|not installed/,
     )
-    const plan = await said('plan', 'lab.yml')
+    const plan = await readOutput('plan', 'lab.yml')
     expect(plan.code).toBe(12)
     expect(plan.out).not.toMatch(/Demote|Remove m2|Join |Install UCP/)
-    expect((await said('recover', 'lab.yml')).out).toMatch(/^-> +ucp-locked/m)
+    expect((await readOutput('recover', 'lab.yml')).out).toMatch(/^-> +ucp-locked/m)
     expect(await done('recover', 'ucp-locked', 'lab.yml', '--yes')).toMatch(/\b1 change\b/)
     await allUnlocked()
   })
@@ -93,7 +93,9 @@ describe.skipIf(reason !== undefined)('managers that lock themselves, on real en
   test('after a power cut none tells the key, and the one that the playbook refers to opens all', async () => {
     await Promise.all(managers.map(async host => await lab.host(host).exec('systemctl restart docker')))
     expect(await Promise.all(managers.map(stateOf))).toEqual(['locked', 'locked', 'locked'])
-    expect((await said('status', 'lab.yml', '--verbose')).err).toContain('runbook recover ucp-locked lab.yml')
+    expect((await readOutput('status', 'lab.yml', '--verbose')).err).toContain(
+      'runbook recover ucp-locked lab.yml',
+    )
     writeFileSync(join(directory, 'unlock.key'), `${key}\n`, { mode: 0o600 })
     writePlaybook(lab, directory, { ...options, unlockKey: 'file:unlock.key' })
     await done('recover', 'ucp-locked', 'lab.yml', '--yes')

@@ -37,10 +37,10 @@ describe.skipIf(reason !== undefined)('known databases on a real swarm', () => {
 
   async function type(code: number, ...words: string[]): Promise<string> {
     const ended = await site.run(words)
-    const said = ended.out + ended.err
-    console.info(`$ runbook ${words.join(' ')}\n${said}`)
-    expect(ended.code, said).toBe(code)
-    return said.replaceAll(/\s+/g, ' ')
+    const output = ended.out + ended.err
+    console.info(`$ runbook ${words.join(' ')}\n${output}`)
+    expect(ended.code, output).toBe(code)
+    return output.replaceAll(/\s+/g, ' ')
   }
 
   async function write(service: Service, count = 1): Promise<void> {
@@ -114,8 +114,8 @@ describe.skipIf(reason !== undefined)('known databases on a real swarm', () => {
     backedUp = { ...written }
     await withWriters(type(0, 'backup', 'create', site.file, '--backup', 'good', '--yes'))
     const before = await listObjects()
-    const said = await withWriters(type(0, 'backup', 'trial', site.file, '--yes'))
-    expect(said.match(/restored on trial in .*?, with 5\d{3} (rows|keys)/g)).toHaveLength(4)
+    const output = await withWriters(type(0, 'backup', 'trial', site.file, '--yes'))
+    expect(output.match(/restored on trial in .*?, with 5\d{3} (rows|keys)/g)).toHaveLength(4)
     expect(await listObjects()).toEqual(before)
     for (const service of SERVICES) await expectEntries(service, written[service])
   })
@@ -166,18 +166,18 @@ describe.skipIf(reason !== undefined)('known databases on a real swarm', () => {
       const uploaded = await site.lab.host('w1').exec('ls -d /var/lib/runbook/backup/*.trial')
       return uploaded.code === 0 ? site.lab.host('w1').must('systemctl stop writer') : undefined
     })
-    const [said] = await Promise.all([
+    const [output] = await Promise.all([
       type(15, 'backup', 'create', site.file, '--backup', 'own', '--yes'),
       stopWriter,
     ])
     site.remove('backup.trial')
-    expect(said).toMatch(/shop_orders failed: .*role "reporter" does not exist/)
-    expect(said).toMatch(/shop_stock failed: .*Access denied for user 'healthcheck'/)
-    expect(said).toMatch(/shop_notes failed: .*has a database \(my notes\.db\), and changed/)
+    expect(output).toMatch(/shop_orders failed: .*role "reporter" does not exist/)
+    expect(output).toMatch(/shop_stock failed: .*Access denied for user 'healthcheck'/)
+    expect(output).toMatch(/shop_notes failed: .*has a database \(my notes\.db\), and changed/)
   })
 
   test('a restore by own commands waits for the final server, and shows what the load has skipped', async () => {
-    const said = await type(
+    const output = await type(
       0,
       'restore',
       site.file,
@@ -188,7 +188,7 @@ describe.skipIf(reason !== undefined)('known databases on a real swarm', () => {
       '--yes-name',
       'volumes',
     )
-    expect(said).toMatch(/RB1460.*role "reporter" does not exist/)
+    expect(output).toMatch(/RB1460.*role "reporter" does not exist/)
     // The end of the init script has created this user.
     await expectEntries('postgres', backedUp.postgres)
   })
@@ -202,7 +202,7 @@ describe.skipIf(reason !== undefined)('known databases on a real swarm', () => {
   })
 
   test('a service that does not start after its restore is reported with its log', async () => {
-    const said = await type(
+    const output = await type(
       15,
       'restore',
       site.file,
@@ -213,8 +213,8 @@ describe.skipIf(reason !== undefined)('known databases on a real swarm', () => {
       '--yes-name',
       'volumes',
     )
-    expect(said).toMatch(/service mariadb keeps failing.*Access denied for user 'healthcheck'/)
-    expect(said).not.toContain('{"')
+    expect(output).toMatch(/service mariadb keeps failing.*Access denied for user 'healthcheck'/)
+    expect(output).not.toContain('{"')
     // The crashes before this start do not count against it.
     await type(0, 'restore', site.file, '--backup', 'good', '--volume', 'stock', '--yes-name', 'volumes')
   })

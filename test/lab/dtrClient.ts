@@ -31,10 +31,10 @@ export async function pushImages(
     for (const tag of tags.map(each => `admin/${name}:${each}`)) {
       const image = `${registryName}/${tag}`
       const build = `docker commit --message ${tag} "$(docker create ${sampleImage} none)" ${image} >/dev/null`
-      const said = await lab
+      const output = await lab
         .host(host)
         .must(`${login} && ${build} && docker push ${image} && docker rmi ${image} >/dev/null`, adminPassword)
-      pushed.push({ tag, digest: /sha256:\w{64}/.exec(said)?.[0] ?? '' })
+      pushed.push({ tag, digest: /sha256:\w{64}/.exec(output)?.[0] ?? '' })
     }
   }
   return pushed

@@ -43,7 +43,7 @@ describe.skipIf(reason !== undefined)('everyday playbooks on real hosts', () => 
     site = await placeExample(lab, `everyday/${name}.yml`, { hosts })
     sites.push(site)
   }
-  const said = async (...words: string[]): Promise<RunbookEnd> => {
+  const readOutput = async (...words: string[]): Promise<RunbookEnd> => {
     const began = Date.now()
     const end = await site.run(words)
     console.info(
@@ -51,7 +51,7 @@ describe.skipIf(reason !== undefined)('everyday playbooks on real hosts', () => 
     )
     return end
   }
-  const done = async (...words: string[]): Promise<string> => outputOf(await said(...words))
+  const done = async (...words: string[]): Promise<string> => outputOf(await readOutput(...words))
   /** Applied, and applied again with nothing left to do. */
   const twice = async (name: string, ...more: string[]): Promise<void> => {
     await done('apply', `${name}.yml`, '--yes', ...more)
@@ -95,7 +95,7 @@ describe.skipIf(reason !== undefined)('everyday playbooks on real hosts', () => 
       'UseDNS: maybe',
     )
     writeFileSync(join(site.directory, 'sshd.yml'), wrong)
-    expect((await said('apply', 'sshd.yml', '--yes')).code).toBe(15)
+    expect((await readOutput('apply', 'sshd.yml', '--yes')).code).toBe(15)
     expect(await on('w1', 'sha256sum /etc/ssh/sshd_config')).toBe(before)
     expect(await on('w1', 'find /var/lib/runbook/owed -type f | wc -l')).toBe('0')
   })
@@ -171,9 +171,9 @@ dpkg-deb -Znone -b /tmp/package update.deb >/dev/null`,
     const before = await on('w2', 'cat /proc/sys/kernel/random/boot_id')
     const strict = readFileSync(join(site.directory, 'patch.yml'), 'utf8').replace('mayFail: 1', 'mayFail: 0')
     writeFileSync(join(site.directory, 'strict.yml'), strict)
-    expect((await said('apply', 'strict.yml', '--yes')).code).toBe(11)
+    expect((await readOutput('apply', 'strict.yml', '--yes')).code).toBe(11)
     expect(await on('w2', 'cat /proc/sys/kernel/random/boot_id')).toBe(before)
-    const end = await said('apply', 'patch.yml', '--yes')
+    const end = await readOutput('apply', 'patch.yml', '--yes')
     expect(end.code).toBe(15)
     expect(`${end.out}${end.err}`).toContain('--only w3')
     expect(await on('w2', 'cat /proc/sys/kernel/random/boot_id')).not.toBe(before)
@@ -244,7 +244,7 @@ setsid sh /root/ask </dev/null >/dev/null 2>&1 &`,
         `mkdir ${own} && printf '[Service]\\nExecStart=\\nExecStart=/bin/sleep 9999\\n' >${own}/wrong.conf`,
       )
       const words = ['apply', 'rolling.yml', '--yes', '--set', 'release=r5']
-      expect((await said(...words)).code).toBe(15)
+      expect((await readOutput(...words)).code).toBe(15)
       expect(await Promise.all(web.map(release))).toEqual(['r5', 'r5', 'r4'])
       expect(await states()).toBe('up out up')
       await on('w2', `rm -r ${own} && systemctl daemon-reload && systemctl restart app`)

@@ -32,12 +32,12 @@ describe.skipIf(reason !== undefined)('jobs under a real systemd', { timeout: 90
       { ...sh(script), stdin: 'from stdin', env: { TOKEN: 'a-canary-value' } },
       { job: `${run}.${name}`, timeoutMs, onLine: (_, text) => lines.push(text) },
     )
-    const said = async (text: string): Promise<void> => {
+    const readOutput = async (text: string): Promise<void> => {
       for (let tries = 0; tries < 300 && !lines.includes(text); tries++)
         await new Promise(resolve => setTimeout(resolve, 50))
       expect(lines).toContain(text)
     }
-    return { exit, said }
+    return { exit, output: readOutput }
   }
 
   beforeAll(async () => {
@@ -51,7 +51,7 @@ describe.skipIf(reason !== undefined)('jobs under a real systemd', { timeout: 90
   test('a job is a unit named for it, gets its input and environment, and neither is in what systemd shows', async () => {
     const session = await open()
     const job = begin(session, 'web.join@m1.1.0', 'cat; echo; echo "$TOKEN"; echo up; sleep 2; exit 4')
-    await job.said('up')
+    await job.output('up')
     const name = unit('web.join:m1.1.0')
     expect(await ask(session, `systemctl is-active ${name}`)).toBe('active')
     expect(
@@ -73,7 +73,7 @@ describe.skipIf(reason !== undefined)('jobs under a real systemd', { timeout: 90
     await ask(session, `printf %s '${script}' >${old} && chmod 755 ${old}`)
     expect(await ask(session, 'command -v systemd-run')).toBe(old)
     const job = begin(session, 'old', 'echo up; sleep 2')
-    await job.said('up')
+    await job.output('up')
     expect(await ask(session, `systemctl is-active ${unit('old')}; rm ${old}`)).toBe('active')
     expect((await job.exit).code).toBe(0)
     await session.close()
@@ -83,7 +83,7 @@ describe.skipIf(reason !== undefined)('jobs under a real systemd', { timeout: 90
     const session = await open()
     const file = `/root/${run}`
     const job = begin(session, 'long', `echo x >>${file}; echo up; sleep 6; echo down`)
-    await job.said('up')
+    await job.output('up')
     // Whoever stops sshd has to be out of its reach.
     const stop =
       'systemctl kill -s KILL ssh.service; systemctl stop "session-*.scope"; systemctl reset-failed ssh; systemctl restart ssh'
@@ -121,7 +121,7 @@ describe.skipIf(reason !== undefined)('jobs under a real systemd', { timeout: 90
   test('a supervisor that was killed leaves an unknown exit, never a success', async () => {
     const session = await open()
     const job = begin(session, 'killed', 'echo up; sleep 300')
-    await job.said('up')
+    await job.output('up')
     await ask(session, `systemctl kill -s KILL ${unit('killed')}`)
     expect((await job.exit).code).toBeUndefined()
     await session.close()

@@ -31,7 +31,7 @@ describe.skipIf(reason !== undefined)('an object store that only the hosts reach
       storage: { kind: 's3', bucket, region, endpoint, ...keys, secure: false },
     })
   }
-  const said = async (...words: string[]): Promise<RunbookEnd> => {
+  const readOutput = async (...words: string[]): Promise<RunbookEnd> => {
     const began = Date.now()
     const end = await runbook(directory, words)
     console.info(
@@ -60,7 +60,7 @@ describe.skipIf(reason !== undefined)('an object store that only the hosts reach
 
   test('stops the run before anybody joins, with the reason', async () => {
     playbook(store.endpoint.replace(/\/\/[^:]+/, '//store.lab'))
-    const end = await said('apply', 'lab.yml', '--yes')
+    const end = await readOutput('apply', 'lab.yml', '--yes')
     console.info(end.out.slice(-3000), end.err.slice(-2000))
     expect(end.code).toBe(15)
     expect(end.out).toMatch(/503 storage/)
@@ -68,8 +68,8 @@ describe.skipIf(reason !== undefined)('an object store that only the hosts reach
 
   test('is done when the playbook names one that the registry reaches', async () => {
     playbook(store.endpoint)
-    const end = await said('apply', 'lab.yml', '--yes')
+    const end = await readOutput('apply', 'lab.yml', '--yes')
     expect(end.code, `${end.out.slice(-4000)}\n${end.err.slice(-2000)}`).toBe(0)
-    expect((await said('apply', 'lab.yml', '--yes')).out).toMatch(/\b0 changes\b/)
+    expect((await readOutput('apply', 'lab.yml', '--yes')).out).toMatch(/\b0 changes\b/)
   })
 })

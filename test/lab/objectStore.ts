@@ -38,8 +38,10 @@ export async function startObjectStore(address: string): Promise<ObjectStore> {
   writeFileSync(join(folder, 'proxy.conf'), proxyConfig(folder, address))
   const log = join(folder, 'log')
   const servers = [...kinds, 'proxy'].map(kind => {
-    const said = openSync(log, 'a')
-    return spawn(`swift-${kind}-server`, [join(folder, `${kind}.conf`)], { stdio: ['ignore', said, said] })
+    const output = openSync(log, 'a')
+    return spawn(`swift-${kind}-server`, [join(folder, `${kind}.conf`)], {
+      stdio: ['ignore', output, output],
+    })
   })
   const stop = (): void => {
     for (const server of servers) server.kill()
@@ -58,9 +60,9 @@ export async function startObjectStore(address: string): Promise<ObjectStore> {
       (await makeBucket(store)).code === 0 ? true : undefined,
     )
   } catch (error) {
-    const said = readFileSync(log, 'utf8')
+    const output = readFileSync(log, 'utf8')
     stop()
-    throw new Error(`the object store does not start: ${said.slice(-2000)}`, { cause: error })
+    throw new Error(`the object store does not start: ${output.slice(-2000)}`, { cause: error })
   }
   return store
 }

@@ -97,9 +97,9 @@ docker pull -q ${registry}/admin/offline:1`,
     expect(refused.code).toBe(12)
     expect(refused.err).toContain('bundle/bundle.json is not there')
     await call('bundle', 'lab.yml')
-    const said = await call('apply', 'lab.yml', '--yes', '--verbose')
-    expect(said).toContain(`Load the images of UCP ${ucpVersion}`)
-    expect(said).not.toContain('pulled ')
+    const output = await call('apply', 'lab.yml', '--yes', '--verbose')
+    expect(output).toContain(`Load the images of UCP ${ucpVersion}`)
+    expect(output).not.toContain('pulled ')
     const name = `https://${lab.host('d1').address}/api/v0/repositories/admin`
     await get(lab, name, `-u 'admin:${adminPassword}' -d '{"name":"offline"}'`)
     const pushed = await lab

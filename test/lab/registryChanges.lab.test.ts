@@ -31,7 +31,7 @@ describe.skipIf(reason !== undefined)('registry-ha.yml as it ships, through the 
   async function type(...words: readonly string[]) {
     const { code, out, err } = await site.run(words)
     const next = [...`${out}\n${err}`.matchAll(/^next: (runbook .*)$/gm)].map(([, line = '']) => line)
-    return { code, next, said: `${err}\n${out}`.replaceAll(/\s+/g, ' ') }
+    return { code, next, output: `${err}\n${out}`.replaceAll(/\s+/g, ' ') }
   }
 
   /** Types a line of advice, and agrees where it asks. */
@@ -44,22 +44,22 @@ describe.skipIf(reason !== undefined)('registry-ha.yml as it ships, through the 
   /** Types every `next:` of `status`; then the registry has to be healthy. Answers all that was printed. */
   async function followStatus(): Promise<string> {
     const status = await type('status', site.file, '--verbose')
-    expect(status.next, status.said).not.toEqual([])
-    let { said } = status
+    expect(status.next, status.output).not.toEqual([])
+    let { output } = status
     for (const line of status.next) {
       const result = await typeAdvice(line)
-      expect(result.code, `${line}: ${result.said.slice(-3000)}`).toBe(0)
-      said += result.said
+      expect(result.code, `${line}: ${result.output.slice(-3000)}`).toBe(0)
+      output += result.output
     }
     await expectHealthy()
-    return said
+    return output
   }
 
   async function expectHealthy(): Promise<void> {
-    const { said } = await type('status', site.file, '--verbose')
-    expect(said).toMatch(/registry +\S* *healthy/)
-    expect(said).toContain('both work')
-    expect(said).not.toContain('runbook apply')
+    const { output } = await type('status', site.file, '--verbose')
+    expect(output).toMatch(/registry +\S* *healthy/)
+    expect(output).toContain('both work')
+    expect(output).not.toContain('runbook apply')
   }
 
   const failures = ({ pushes, pulls }: Phase) => ({ ...pushes.reasons, ...pulls.reasons })
@@ -84,10 +84,10 @@ describe.skipIf(reason !== undefined)('registry-ha.yml as it ships, through the 
 
   test('refuses a port that another program has', async () => {
     site.set('registry.port', 8080)
-    const { code, said } = await type('apply', site.file, '--yes')
+    const { code, output } = await type('apply', site.file, '--yes')
     site.set('registry.port', 5001)
     expect(code).not.toBe(0)
-    expect(said).toMatch(/port 8080 on r\d is taken by/)
+    expect(output).toMatch(/port 8080 on r\d is taken by/)
   })
 
   test('loses one member and no more to a port that the balancers cannot reach, however often it is resumed', async () => {
@@ -97,10 +97,10 @@ describe.skipIf(reason !== undefined)('registry-ha.yml as it ships, through the 
     site.set('registry.port', 5002)
     const phase = await client.during('port that a firewall closes, resumed twice', async () => {
       const failed = await type('apply', site.file, '--yes')
-      expect(failed.next[0], failed.said.slice(-3000)).toMatch(/^runbook resume/)
+      expect(failed.next[0], failed.output.slice(-3000)).toMatch(/^runbook resume/)
       const again = await typeAdvice(failed.next[0] ?? '')
       expect([failed.code, again.code]).toEqual([15, 15])
-      expect((await type('status', site.file, '--verbose')).said).toContain('2 of 3 up; r1')
+      expect((await type('status', site.file, '--verbose')).output).toContain('2 of 3 up; r1')
       await firewall('-D')
       expect((await typeAdvice(again.next[0] ?? '')).code).toBe(0)
       await expectHealthy()
@@ -167,8 +167,8 @@ describe.skipIf(reason !== undefined)('registry-ha.yml as it ships, through the 
     if (to === 'http') site.remove('registry.certificates')
     else site.set('registry.certificates', certificates)
     const { pulls } = await client.during(`TLS ${way}`, async () => {
-      const [said] = await Promise.all([followStatus(), followScheme(to)])
-      expect(said).toContain(`clients must change from ${from} to ${to} when r1 is back`)
+      const [output] = await Promise.all([followStatus(), followScheme(to)])
+      expect(output).toContain(`clients must change from ${from} to ${to} when r1 is back`)
     })
     expect(pulls.failed).toBeLessThan(pulls.tried / 5)
     expect(failures(await client.during(`after TLS ${way}`, () => sleep(1000)))).toEqual({})
@@ -186,7 +186,7 @@ describe.skipIf(reason !== undefined)('registry-ha.yml as it ships, through the 
   test('goes from three members to two', async () => {
     site.set('registry.hosts', ['r1', 'r2'])
     const phase = await client.during('3 to 2 members', async () => {
-      expect((await type('plan', site.file)).said).toContain(
+      expect((await type('plan', site.file)).output).toContain(
         `runbook apply ${site.file} --prune to stop the registry`,
       )
       await site.done('apply', site.file, '--prune', '--yes')
@@ -200,22 +200,22 @@ describe.skipIf(reason !== undefined)('registry-ha.yml as it ships, through the 
     site.addHost('r4', { site: 'a' })
     site.set('registry.hosts', ['r1', 'r2', 'r3', 'r4'])
     await applyUnnoticed('2 to 4 members')
-    expect((await type('status', site.file, '--verbose')).said).toContain('4 of 4 up')
+    expect((await type('status', site.file, '--verbose')).output).toContain('4 of 4 up')
   })
 
   test('tells of a full storage, takes no member out for a change meanwhile, and goes on when there is room', async () => {
     const { pulls } = await client.during('storage full, port changed, storage free', async () => {
       await site.lab.fillStorage()
       const status = await type('status', site.file, '--verbose')
-      expect([status.code, status.said]).toEqual([
+      expect([status.code, status.output]).toEqual([
         18,
         expect.stringContaining('push fails: the storage is full'),
       ])
       site.set('registry.port', 5000)
       const failed = await type('apply', site.file, '--yes')
       const again = await typeAdvice(failed.next[0] ?? '')
-      expect([failed.code, again.code], again.said.slice(-3000)).toEqual([15, 15])
-      expect((await type('status', site.file, '--verbose')).said).toContain('4 of 4 up')
+      expect([failed.code, again.code], again.output.slice(-3000)).toEqual([15, 15])
+      expect((await type('status', site.file, '--verbose')).output).toContain('4 of 4 up')
       await site.lab.freeStorage()
       expect((await typeAdvice(again.next[0] ?? '')).code).toBe(0)
       await expectHealthy()
@@ -230,7 +230,7 @@ describe.skipIf(reason !== undefined)('registry-ha.yml as it ships, through the 
     const { pulls } = await client.during('balancer cut off', async () => {
       for (const member of ['r1', 'r2', 'r3', 'r4']) await site.lab.partition(holder, member)
       await expect.poll(() => hasAddress(holder), { timeout: 60_000, interval: 1000 }).toBe(false)
-      expect((await type('status', site.file, '--verbose')).said).toContain('0 of 4 up')
+      expect((await type('status', site.file, '--verbose')).output).toContain('0 of 4 up')
       await site.lab.heal()
       await sleep(5000)
       await expectHealthy()

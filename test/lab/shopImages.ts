@@ -48,11 +48,11 @@ systemctl daemon-reload && systemctl restart docker`
     registry,
     async push(image, build, command = NGINX) {
       const name = `${registry}/${image}`
-      const said = await m1.must(
+      const output = await m1.must(
         `docker build -q -t ${name} - && ${docker} push ${name} && docker rmi ${name}`,
         `FROM shop-base\nLABEL build=${build}\nSTOPSIGNAL SIGQUIT\nCMD ${JSON.stringify(command)}\n`,
       )
-      return /digest: (\S+)/.exec(said)?.[1] ?? ''
+      return /digest: (\S+)/.exec(output)?.[1] ?? ''
     },
   }
 }

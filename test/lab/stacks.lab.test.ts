@@ -130,7 +130,7 @@ describe.skipIf(reason !== undefined)('stack.yml on a real swarm, with private i
 
   test('a service without a place fails, and so does one whose image cannot be pulled', async () => {
     const missing = `${images.registry}/redis@sha256:${'0'.repeat(64)}`
-    for (const [keys, said] of [
+    for (const [keys, output] of [
       [
         'image: "${REGISTRY}/redis:7-alpine", deploy: { placement: { constraints: [node.labels.gpu == yes] } }',
         'cannot be placed: no suitable node',
@@ -138,7 +138,7 @@ describe.skipIf(reason !== undefined)('stack.yml on a real swarm, with private i
       [`image: "${missing}"`, 'cannot get its image: No such image'],
     ] as const) {
       editFile(site, COMPOSE, 'services:\n', `services:\n  extra: { ${keys} }\n`)
-      expect(await fail()).toContain(`service extra ${said}`)
+      expect(await fail()).toContain(`service extra ${output}`)
       await site.done('rollback', '--yes')
       editFile(site, COMPOSE, / {2}extra.*\n/, '')
       expect(await plan()).not.toMatch(/extra|Deploy/)
@@ -218,9 +218,9 @@ describe.skipIf(reason !== undefined)('stack.yml on a real swarm, with private i
     site.remove('swarm.nodes')
 
     writeFileSync(join(site.directory, 'drill.yml'), describeDrill(`http://${m1.address}:8001/`))
-    const said = await site.done('drill', 'run', 'drill.yml', '--mode', 'live', '--yes')
-    console.info(said)
-    expect(said).toMatch(/RTO url +met[^]*RTO url .* [1-9]\d* of \d+ requests failed/)
+    const output = await site.done('drill', 'run', 'drill.yml', '--mode', 'live', '--yes')
+    console.info(output)
+    expect(output).toMatch(/RTO url +met[^]*RTO url .* [1-9]\d* of \d+ requests failed/)
     // The drill ends with the first answer. Until the other tasks are back too, a plan would deploy the stack again.
     await until('all tasks', 180_000, async () => ((await plan()).includes('no changes') ? true : undefined))
   })

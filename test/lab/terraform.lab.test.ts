@@ -57,10 +57,10 @@ describe.skipIf(reason !== undefined)(
         join(folder, 'terraform.tfvars'),
         `managers = ${toMap({ m1: 'm1' })}\nworkers = ${toMap(workers)}\n`,
       )
-      let said = ''
-      for (const line of commands) said = await type(line.replace(/^runbook apply$/, '$& --yes'))
-      console.info(said)
-      return said.replaceAll(/\s+/g, ' ')
+      let output = ''
+      for (const line of commands) output = await type(line.replace(/^runbook apply$/, '$& --yes'))
+      console.info(output)
+      return output.replaceAll(/\s+/g, ' ')
     }
 
     const listNodes = async (): Promise<readonly string[]> =>

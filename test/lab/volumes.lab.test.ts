@@ -92,10 +92,10 @@ describe.skipIf(reason !== undefined)("an application's data on a real swarm", (
       const rows = await ask("select coalesce(to_regclass('orders')::text, 'no table')")
       if (rows === 'no table') early.push(rows)
     }
-    const said = await beside(look, type(...words, '--yes-name', 'volumes'))
+    const output = await beside(look, type(...words, '--yes-name', 'volumes'))
     expect([early, await sumUpTo(backedUp.last)]).toEqual([[], backedUp.sum])
     expect(await type('plan', site.file)).toContain('no changes')
-    return said
+    return output
   }
 
   async function followStatus(): Promise<string> {

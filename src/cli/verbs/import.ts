@@ -84,7 +84,7 @@ export async function importFile(args: ImportArgs, io: Io): Promise<number> {
         }),
   )
   writeGeneratedPlaybook(imported.draft, out, io)
-  printImportReport(args.file, imported.said, io)
+  printImportReport(args.file, imported.reportEntries, io)
   return concludeImport((await checkPlaybook(resolve(io.cwd, out))).diagnostics, false, out, io)
 }
 
@@ -111,7 +111,7 @@ async function importPlaysFile(text: string, options: PlaybookImportOptions, io:
       continue
     }
     io.out([...printed, ...[...plays.templates.keys()].map(name => `wrote template ${name}\n`)].join(''))
-    printWeightedReport(options, plays.said, io)
+    printWeightedReport(options, plays.reportEntries, io)
     const { translated, left, unreadFiles } = plays.tasks
     const unread = `; a role or file that could not be read counts as one task (${unreadFiles} here)`
     io.out(`${translated} of ${translated + left} tasks are translated${unreadFiles > 0 ? unread : ''}\n`)
@@ -144,7 +144,7 @@ function importChaosExperiment(text: string, args: ImportArgs, io: Io): number {
   const imported = requireParsed(args.file, importExperiment(text, { cluster, file: basename(args.file) }))
   const headerComment = `# Translated from ${JSON.stringify(basename(args.file))} by runbook import. TODO: replace manual steps with built-in faults where possible; hosts undo those by themselves.\n`
   writeOutputFile(outputFile, `${headerComment}${stringify(imported.drill, { lineWidth: 0 })}`, io)
-  printImportReport(args.file, imported.said, io)
+  printImportReport(args.file, imported.reportEntries, io)
   const { diagnostics } = loadDrill(path)
   printDiagnostics(diagnostics, outputFile, io)
   io.err(`next: ${formatCommand({ verb: 'drill plan', file: outputFile })}\n`)

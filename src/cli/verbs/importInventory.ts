@@ -54,7 +54,7 @@ export function importAnsibleInventoryFile(
   })
   return 'message' in imported
     ? imported
-    : { ...imported, said: [...reportSettings(settings), ...imported.said] }
+    : { ...imported, reportEntries: [...reportSettings(settings), ...imported.reportEntries] }
 }
 
 export function playbookNameFromPath(path: string): string {

@@ -184,7 +184,7 @@ function convertHosts(
     throw new Quit('invalid', `${file ?? ''}:${imported.line}: ${sanitizeOutput(imported.message)}`)
   return {
     ...imported,
-    said: imported.said.map(reportEntry => ({ ...(file && { file }), ...reportEntry })),
+    reportEntries: imported.reportEntries.map(reportEntry => ({ ...(file && { file }), ...reportEntry })),
     inventory,
     isExample: file === undefined,
     localHost: options.localHost,

@@ -120,7 +120,7 @@ export async function show(
   io: Io,
 ): Promise<number> {
   return withTeamClient(args, io, async client => {
-    const { plan, plans: _plans, said, ...change } = await client.find(args.change)
+    const { plan, plans: _plans, said: output, ...change } = await client.find(args.change)
     if (args.out !== undefined) {
       if (plan === undefined)
         throw new Quit('usage', `${args.change} has no plan: ${describeChangeStage(change)}`)
@@ -129,7 +129,7 @@ export async function show(
     if (change.stage === 'to approve' && change.digest !== undefined)
       await client.recordShownPlan(change.id, localUserName(), change.digest)
     if (args.json) {
-      io.out(`${JSON.stringify({ format: 'runbook.change/1', ...change, said })}\n`)
+      io.out(`${JSON.stringify({ format: 'runbook.change/1', ...change, said: output })}\n`)
       return exits.ok
     }
     const signers = listSigners(change)
@@ -141,7 +141,7 @@ export async function show(
     const parts = [
       head.join('\n'),
       ...(plan === undefined ? [] : [await renderPlan(readSavedPlan(plan), 'text', io.outPaint, args)]),
-      ...(change.stage === 'over' ? [said] : []),
+      ...(change.stage === 'over' ? [output] : []),
     ]
     ;(io.page ?? io.out)(`${parts.map(part => part.trimEnd()).join('\n\n')}\n`)
     if (change.stage === 'to approve')

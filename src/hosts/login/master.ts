@@ -49,7 +49,7 @@ export async function openControlMaster(
   const logText = readLogOrEmpty(logFile)
   const seconds = options.connectTimeoutSeconds
   if (code !== 0)
-    throw explainMasterFailure({ host: host.name, where, code, late, said: logText, stderr, seconds })
+    throw explainMasterFailure({ host: host.name, where, code, late, log: logText, stderr, seconds })
   const { hostKey } = parseHostKeyFromLog(logText)
   const socketArgs = ['-F', 'none', '-S', controlSocket]
   const sessionOptions = ['-o', 'ControlMaster=no', '-o', 'ProxyCommand=false', '-o', 'LogLevel=ERROR']

@@ -13,7 +13,7 @@ export interface MasterExit {
   /** True if runbook killed `ssh` after the timeout. */
   readonly late: boolean
   /** The output of `ssh -v`. */
-  readonly said: string
+  readonly log: string
   /** The error output of `ssh`. The server's notices are there, and not in the log. */
   readonly stderr?: string
   readonly seconds: number
@@ -21,7 +21,7 @@ export interface MasterExit {
 
 /** Derives an error from the log of `ssh`. Matching on text is safe because OpenSSH is not localized. */
 export function explainMasterFailure(exit: MasterExit): Unreachable {
-  const { host, where, code, late: timedOut, said: log, stderr = '', seconds } = exit
+  const { host, where, code, late: timedOut, log, stderr = '', seconds } = exit
   const unreachable = (reason: UnreachableReason, problem: string, help: string): Unreachable =>
     new Unreachable(host, reason, `${where}: ${problem}`, help)
   if (typeof code === 'string' && log === '' && !timedOut)

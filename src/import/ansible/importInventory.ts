@@ -167,7 +167,7 @@ export function importInventory(
   remarks.push({ path: ['steps'], text: 'add steps for these hosts', todo: true })
   return {
     draft: { playbook: buildPlaybook(name, hosts, roles, vars), remarks: hideUrlPasswords(remarks), head },
-    said: hideUrlPasswords(report),
+    reportEntries: hideUrlPasswords(report),
   }
 }
 

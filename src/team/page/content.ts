@@ -76,9 +76,9 @@ export async function readTeamPage(
 }
 
 function describeCluster(driftCheck: ScheduleStatus): Entry {
-  const { name, file, code, cluster, endedAt, said = '', wrong = [] } = driftCheck
+  const { name, file, code, cluster, endedAt, said: output = '', wrong = [] } = driftCheck
   const details =
-    cluster?.plan === undefined ? { title: 'Output', text: said } : { title: 'Plan', text: cluster.plan }
+    cluster?.plan === undefined ? { title: 'Output', text: output } : { title: 'Plan', text: cluster.plan }
   const groups = Object.entries(cluster?.groups ?? {})
   const isDegraded = groups.some(([, { up, members }]) => up < members)
   const [state, tone] = ((): readonly [string, Entry['tone']] => {
@@ -200,7 +200,15 @@ function describeDrills(drillsDir: string, warn: (text: string) => void): readon
     })
 }
 
-function describeSchedule({ name, at, does, file, wrong, said = '', endedAt }: ScheduleStatus): Entry {
+function describeSchedule({
+  name,
+  at,
+  does,
+  file,
+  wrong,
+  said: output = '',
+  endedAt,
+}: ScheduleStatus): Entry {
   const result = wrong?.length ? `${wrong.length} to investigate` : 'all is well'
   return {
     anchor: `schedule-${name}`,
@@ -214,7 +222,7 @@ function describeSchedule({ name, at, does, file, wrong, said = '', endedAt }: S
     ],
     texts: [
       { title: 'Problems', text: wrong?.join('\n') ?? '' },
-      { title: 'Output', text: said },
+      { title: 'Output', text: output },
     ],
   }
 }

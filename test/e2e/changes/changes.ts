@@ -320,8 +320,8 @@ async function inFolder<T>(
   try {
     write('before.yml', change.before ?? (() => undefined), turned, change.of)
     write('after.yml', change.after, turned, change.of)
-    const io = ioIn(folder, said => {
-      throw new Error(`${change.name}: ${said}`)
+    const io = ioIn(folder, output => {
+      throw new Error(`${change.name}: ${output}`)
     })
     const before = await loadValidPlaybook('before.yml', io)
     const after = await loadValidPlaybook('after.yml', io, change.prune)
@@ -332,7 +332,7 @@ async function inFolder<T>(
 }
 
 /** As much of the outside as reading a playbook needs. */
-export function ioIn(folder: string, err: (said: string) => void): Io {
+export function ioIn(folder: string, err: (output: string) => void): Io {
   return { cwd: folder, env: {}, err, coloured: { out: false, err: false } } as unknown as Io
 }
 

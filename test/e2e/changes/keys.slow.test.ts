@@ -22,9 +22,9 @@ describe.each(Object.entries(clusters))('on a cluster that stands, %s', (_, { as
 
   /** Kinds of steps that have something to do, and codes of all findings. */
   async function seen(edit: Edit): Promise<readonly string[]> {
-    let said = ''
+    let output = ''
     const io = ioIn(folder, text => {
-      said += text
+      output += text
     })
     write('after.yml', all(as, edit))
     try {
@@ -39,7 +39,7 @@ describe.each(Object.entries(clusters))('on a cluster that stands, %s', (_, { as
       return [...kinds, ...findings.map(({ code }) => code)]
     } catch (error) {
       if (!(error instanceof Quit)) throw error
-      return [...said.matchAll(/^error\[(RB\d{4})\]/gm)].map(([, code = '']) => code)
+      return [...output.matchAll(/^error\[(RB\d{4})\]/gm)].map(([, code = '']) => code)
     }
   }
 
@@ -62,8 +62,8 @@ describe.each(Object.entries(clusters))('on a cluster that stands, %s', (_, { as
     }
     for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, 'files', name), text)
     write('before.yml', as)
-    const io = ioIn(folder, said => {
-      throw new Error(said)
+    const io = ioIn(folder, output => {
+      throw new Error(output)
     })
     simulation = (
       await createSimulatedHosts(

@@ -74,11 +74,11 @@ test.skipIf(cannot !== undefined)(
     await untilTrue(() => pids().length === 2)
     await expect(aborting('nothing')).rejects.toMatchObject({ exit: 'usage' })
     expect(pids().map(alive)).toEqual([true, true])
-    expect({ code: await aborting(), said: second.out }).toMatchObject({
+    expect({ code: await aborting(), output: second.out }).toMatchObject({
       code: 0,
-      said: expect.stringMatching(/hangs on real: killed with its process group/) as string,
+      output: expect.stringMatching(/hangs on real: killed with its process group/) as string,
     })
-    expect({ code: await run, said: first.out + first.err }).toMatchObject({ code: 17 })
+    expect({ code: await run, output: first.out + first.err }).toMatchObject({ code: 17 })
     expect(pids().map(alive)).toEqual([false, false])
     const journal = readdirSync(join(folder, 'runs'))
       .map(id => readFileSync(join(folder, 'runs', id, 'journal.jsonl'), 'utf8'))
@@ -88,9 +88,9 @@ test.skipIf(cannot !== undefined)(
     expect(await history({ file: 'abort.yml', runsDir: 'runs', json: false }, second.io)).toBe(0)
     expect(second.out).toMatch(/ aborted \S+-abort-1\w{4} it hangs · real/)
     // What is over is not killed again.
-    expect({ code: await aborting(), said: second.out }).toMatchObject({
+    expect({ code: await aborting(), output: second.out }).toMatchObject({
       code: 0,
-      said: expect.stringContaining('nothing was done') as string,
+      output: expect.stringContaining('nothing was done') as string,
     })
     first.clear()
     expect(await resume(running, first.io)).toBe(17)

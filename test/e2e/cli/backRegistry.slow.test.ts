@@ -14,7 +14,7 @@ import { captureIo } from './captureIo.ts'
 /** The way back from a registry that grew, on one pretend cluster. Each test goes on where the one before ended. */
 
 const folder = mkdtempSync(join(tmpdir(), 'runbook-back-registry-'))
-const said = captureIo(folder)
+const captured = captureIo(folder)
 let cluster: DirectCluster
 const ran: string[] = []
 let fails: RegExp | undefined
@@ -40,7 +40,7 @@ beforeAll(async () => {
     join(folder, 'one.yml'),
     three.replace(/\n( +)- host: d2\n[^]*?- host: d3[^\n]*(\n\1 +\S[^\n]*)*/, ''),
   )
-  cluster = simulateCluster((await loadValidPlaybook('dtr-ha.yml', said.io)).topology, said.io, {
+  cluster = simulateCluster((await loadValidPlaybook('dtr-ha.yml', captured.io)).topology, captured.io, {
     speedFactor: 2000,
     spoil: injectFaults,
   })
@@ -49,12 +49,12 @@ afterAll(() => rmSync(folder, { recursive: true }))
 
 const running = { output: 'plain' as const, parallel: 10, runsDir: 'runs', yes: true }
 const applying = (file: string): Promise<number> => {
-  said.clear()
+  captured.clear()
   ran.length = 0
   return apply({ ...running, file, dryRun: false }, cluster.io)
 }
 const back = (): Promise<number> => {
-  said.clear()
+  captured.clear()
   ran.length = 0
   return rollback(running, cluster.io)
 }
@@ -76,9 +76,9 @@ it('a join that failed and the one before it are undone: one removed through the
   fails = undefined
   expect(members()).toEqual(['d1', 'd2'])
   const code = await back()
-  expect({ code, err: said.err.slice(-600) }).toMatchObject({ code: 0 })
+  expect({ code, err: captured.err.slice(-600) }).toMatchObject({ code: 0 })
   expect(members()).toEqual(['d1'])
-  expect(said.out).toMatch(/Undo: Join replica \S+ \[cannot be undone\] +d2/)
+  expect(captured.out).toMatch(/Undo: Join replica \S+ \[cannot be undone\] +d2/)
   const removals = ran.filter(words => /runbook-dtr-leave/.test(words))
   expect(removals.join('\n')).toMatch(/remove[^]*--existing-replica-id/)
   expect(removals.every(words => words.startsWith('d1 '))).toBe(true)

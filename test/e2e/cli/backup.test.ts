@@ -205,10 +205,10 @@ it.each([
   const s3 =
     's3: { endpoint: "http://127.0.0.1:1", region: r, bucket: backups, accessKey: "env:S3_KEY", secretKey: "env:S3_SECRET" }'
   writeFileSync(path, playbook.replace('version: 2.7.6', 'version: 2.7.8').replace('directory: backups', s3))
-  let said = ''
+  let output = ''
   const upgrading = cluster.run(
     io => {
-      const err = (text: string): void => void (said += text)
+      const err = (text: string): void => void (output += text)
       return apply({ ...common, dryRun: false, yes: false }, { ...io, err, env: { ...io.env, ...env } })
     },
     ['no'],
@@ -218,7 +218,7 @@ it.each([
     message: expect.not.stringContaining('S3') as string,
   })
   writeFileSync(path, playbook)
-  expect(said).toMatch(untold)
+  expect(output).toMatch(untold)
 })
 
 it('makes no backup set of a name that there is: nothing would be done, or half of it be of another time', async () => {

@@ -52,9 +52,9 @@ describe('complete', () => {
 
 /** What bash would show, by the script that it is given. `word`: what bash takes for the last word: it also breaks at '='. */
 function inBash(line: string, word: string, answer: string): readonly string[] {
-  const said = captureIo('/', { env: {} })
-  completion({ shell: 'bash' }, said.io)
-  const script = `${said.out}
+  const captured = captureIo('/', { env: {} })
+  completion({ shell: 'bash' }, captured.io)
+  const script = `${captured.out}
 runbook() { printf '%s' "$ANSWER"; }
 COMP_LINE=$LINE COMP_POINT=\${#LINE}
 _runbook runbook "$WORD"
@@ -70,9 +70,9 @@ describe('completion', () => {
   })
 
   it('answers the scripts, and nobody else, with words', () => {
-    const said = captureIo('/', { env: { RUNBOOK_COMPLETE: 'runbook schema pl' } })
-    completion({ shell: 'fish' }, said.io)
-    expect(said.out).toContain('plan\t\n')
-    expect(said.out).not.toContain('complete -c')
+    const captured = captureIo('/', { env: { RUNBOOK_COMPLETE: 'runbook schema pl' } })
+    completion({ shell: 'fish' }, captured.io)
+    expect(captured.out).toContain('plan\t\n')
+    expect(captured.out).not.toContain('complete -c')
   })
 })

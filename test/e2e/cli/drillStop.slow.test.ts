@@ -16,9 +16,9 @@ it('leaves what a recovery went on without off, and says how it comes back', asy
   const { state } = cluster.simulation.hosts['d1'] ?? {}
   const fault = { kind: 'stop-engine', state: 'on', undoMs: 1e15, kept: [], givenUp: true }
   Object.assign(state ?? {}, { drill: { f1: fault } })
-  const said = await cluster.run(io => drillStop({ file: 'minimal.yml' }, io))
-  expect(said.code).toBe(exits.ok)
-  expect(said.out).toMatch(
+  const result = await cluster.run(io => drillStop({ file: 'minimal.yml' }, io))
+  expect(result.code).toBe(exits.ok)
+  expect(result.out).toMatch(
     /^d1: f1 undone\nd1: what was broken there stays off, .*recover site-rejoin \S*minimal.yml/,
   )
   expect(services['docker']?.active).toBe(false)
@@ -26,8 +26,10 @@ it('leaves what a recovery went on without off, and says how it comes back', asy
 
 it('does not say that no fault is on where no host answered, and says why none did', async () => {
   for (const host of Object.values(cluster.simulation.hosts)) host.up = false
-  const said = await cluster.run(io => drillStop({ file: 'minimal.yml' }, io))
-  expect(said.code).toBe(exits.unreachable)
-  expect(said.out).toBe('')
-  expect(said.err).toMatch(/^d1: could not be asked \(d1 \(.+\); a fault there is undone by its own timer$/m)
+  const result = await cluster.run(io => drillStop({ file: 'minimal.yml' }, io))
+  expect(result.code).toBe(exits.unreachable)
+  expect(result.out).toBe('')
+  expect(result.err).toMatch(
+    /^d1: could not be asked \(d1 \(.+\); a fault there is undone by its own timer$/m,
+  )
 })

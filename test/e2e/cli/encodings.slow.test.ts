@@ -25,12 +25,15 @@ describe.each<[string, (text: string) => Buffer]>([
 ])('files in %s with a byte order mark', { timeout: 30_000 }, (name, encode) => {
   const folder = join(root, name)
   cpSync(join(findPackageRoot(), 'playbooks'), folder, { recursive: true })
-  const said = captureIo(folder)
+  const captured = captureIo(folder)
   const convert = (file: string): void =>
     writeFileSync(join(folder, file), encode(readFileSync(join(folder, file), 'utf8')))
   const plannedSteps = async (playbook: string) => {
-    expect(await typed(['plan', playbook, '--offline', '--out', 'plan.json'], said.io), said.err).toBe(0)
-    return loadSavedPlan('plan.json', said.io).plan.steps
+    expect(
+      await typed(['plan', playbook, '--offline', '--out', 'plan.json'], captured.io),
+      captured.err,
+    ).toBe(0)
+    return loadSavedPlan('plan.json', captured.io).plan.steps
   }
 
   it.each([
@@ -46,10 +49,10 @@ describe.each<[string, (text: string) => Buffer]>([
 
   it('are read as saved plans', async () => {
     await plannedSteps('everyday/people.yml')
-    const clean = loadSavedPlan('plan.json', said.io)
+    const clean = loadSavedPlan('plan.json', captured.io)
     convert('plan.json')
     expect(readFileTextIfSavedPlan(join(folder, 'plan.json'))).toBeDefined()
-    expect(loadSavedPlan('plan.json', said.io)).toEqual(clean)
+    expect(loadSavedPlan('plan.json', captured.io)).toEqual(clean)
   })
 
   it('reach a host unchanged when a step copies them, and as UTF-8 when they are pinned as text', async () => {
@@ -70,7 +73,7 @@ describe.each<[string, (text: string) => Buffer]>([
     writeFileSync(join(folder, 'approvals.yml'), encode('people: { ann: ssh-ed25519 AAAA }\napprovals: {}\n'))
     const commit = 'git -c user.name=x -c user.email=x@example.com -c commit.gpgsign=false commit -qm rules'
     execFileSync('sh', ['-c', `git init -q -b main && git add approvals.yml && ${commit}`], { cwd: folder })
-    expect(readApprovalRules('main', 'site.yml', said.io)?.people).toEqual({ ann: 'ssh-ed25519 AAAA' })
+    expect(readApprovalRules('main', 'site.yml', captured.io)?.people).toEqual({ ann: 'ssh-ed25519 AAAA' })
   })
 
   it('keep their encoding when a host key is added', () => {

@@ -47,10 +47,10 @@ describe('exec with piped input', () => {
         exec: line => Promise.resolve(answer(line)),
       }
     }
-    const said = await cluster.run(io =>
+    const result = await cluster.run(io =>
       exec({ ...args, ...flags }, { ...io, readInput, simulation: { connect, onPlan: () => undefined } }),
     )
-    return { ...said, received }
+    return { ...result, received }
   }
 
   it.each([false, true])('sends it to every host with --stdin (--write: %s)', async write => {
@@ -74,11 +74,11 @@ describe('exec with piped input', () => {
 
 describe('exec', () => {
   it('shows what each host says, and leaves a line in its audit log', async () => {
-    const said = await cluster.run(io =>
+    const result = await cluster.run(io =>
       exec({ ...args, '--': ['docker', 'ps', '--format', '{{.Names}}'] }, io),
     )
-    expect(said.code).toBe(0)
-    expect(said.out).toMatch(/^d1 \| dtr-[^]*^m1 \| ucp-/m)
+    expect(result.code).toBe(0)
+    expect(result.out).toMatch(/^d1 \| dtr-[^]*^m1 \| ucp-/m)
     expect(audit('d1').at(-1)).toMatchObject({
       did: 'looked',
       name: 'minimal',
@@ -95,8 +95,8 @@ describe('exec', () => {
     ['docker node ls', /^m1 \| ID +HOSTNAME +STATUS .*\n.* m1 +Ready +Active +Leader/],
     ['docker network ls', /^m1 \| NAME\nm1 \| bridge\n/],
   ])('prints a table for %s', async (line, table) => {
-    const said = await cluster.run(io => exec({ ...args, where: 'm1', '--': line.split(' ') }, io))
-    expect(said.out).toMatch(table)
+    const result = await cluster.run(io => exec({ ...args, where: 'm1', '--': line.split(' ') }, io))
+    expect(result.out).toMatch(table)
   })
 
   it.each([
@@ -144,8 +144,8 @@ describe('exec', () => {
       help: 'add --yes',
     })
     await expect(cluster.run(io => exec(change, io), ['n'])).rejects.toMatchObject({ exit: 'unanswered' })
-    const said = await cluster.run(io => exec(change, io), ['y'])
-    expect(said.code).toBe(0)
+    const result = await cluster.run(io => exec(change, io), ['y'])
+    expect(result.code).toBe(0)
     expect(cluster.simulation.hosts['m1']?.files['/srv/x/']).toBeDefined()
     expect(audit('m1').at(-1)).toMatchObject({ did: 'changed', command: 'install -d -m 0755 /srv/x' })
     expect(cluster.simulation.hosts['m1']?.custody?.leases.at(-1)?.ended).toBeDefined()
@@ -180,11 +180,11 @@ describe('exec', () => {
   it('says of a host that cannot be asked that it could not, and ends with 11', async () => {
     const host = cluster.simulation.hosts['d1']
     if (host) host.up = false
-    const said = await cluster.run(io => exec(args, io))
+    const result = await cluster.run(io => exec(args, io))
     if (host) host.up = true
-    expect(said.code).toBe(11)
-    expect(said.err).toMatch(/^d1 ! could not be reached: /m)
-    expect(said.out).toMatch(/^m1 \| /m)
+    expect(result.code).toBe(11)
+    expect(result.err).toMatch(/^d1 ! could not be reached: /m)
+    expect(result.out).toMatch(/^m1 \| /m)
   })
 })
 

@@ -25,13 +25,13 @@ steps:
   - { name: Token, hosts: [w1], file: { path: /srv/token, content: "\${{ facts.token }}" } }
 `
 let folder = ''
-let said = ''
+let output = ''
 let cluster: DirectCluster
 
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'runbook-facts-'))
   writeFileSync(join(folder, 'site.yml'), playbook)
-  const { io } = captureIo(folder, { out: text => void (said += text), err: text => void (said += text) })
+  const { io } = captureIo(folder, { out: text => void (output += text), err: text => void (output += text) })
   cluster = simulateCluster((await loadValidPlaybook('site.yml', io)).topology, io, {
     speedFactor: 2000,
   })
@@ -82,7 +82,7 @@ it('keeps secret ones out of all that it writes', async () => {
     .filter(one => one.isFile())
     .map(one => readFileSync(join(one.parentPath, one.name), 'utf8'))
   expect(written.length).toBeGreaterThan(2)
-  expect([...written, said].join('\n')).not.toContain('very-secret')
+  expect([...written, output].join('\n')).not.toContain('very-secret')
 })
 
 it.each([
@@ -98,11 +98,11 @@ it.each([
 `
   const lastStep = `  - { name: Later, hosts: [k1], when: facts.later == "x", file: { path: /x, content: x } }\n`
   writeFileSync(join(folder, 'more.yml'), playbook.replace('facts:\n', more) + lastStep)
-  said = ''
+  output = ''
   await plan({ file: 'more.yml', format, offline, detailedExitcode: false }, cluster.io)
-  expect(said).toContain('k1, w1')
+  expect(output).toContain('k1, w1')
   for (const command of ['touch /srv/unused', 'cat /srv/release', 'cat /srv/token', 'cat /srv/later'])
-    expect(said).toContain(command)
+    expect(output).toContain(command)
 })
 
 it('names a command that ran without an answer, since no plan records it', async () => {

@@ -28,20 +28,20 @@ async function run(args: Partial<ImportArgs>): Promise<{ code: number; out: stri
 }
 
 it('writes a playbook, names file and line of all that is not as it was, and counts', async () => {
-  const said = await run({})
-  expect(said.out).toMatch(/^made\.yml: 1 host, /)
-  expect(said.out).toMatch(/v1\.6-minimal\.yaml:18: spec\.mke\.adminPassword: converted: not copied/)
-  expect(said.out).toMatch(/\n\d+ values: \d+ carried over, \d+ converted, \d+ not carried over\n$/)
-  expect(said.out).not.toMatch(/secret$/m)
-  expect(said.code).toBe(0)
-  expect(said.err).toMatch(/next: runbook validate made\.yml\n$/)
+  const result = await run({})
+  expect(result.out).toMatch(/^made\.yml: 1 host, /)
+  expect(result.out).toMatch(/v1\.6-minimal\.yaml:18: spec\.mke\.adminPassword: converted: not copied/)
+  expect(result.out).toMatch(/\n\d+ values: \d+ carried over, \d+ converted, \d+ not carried over\n$/)
+  expect(result.out).not.toMatch(/secret$/m)
+  expect(result.code).toBe(0)
+  expect(result.err).toMatch(/next: runbook validate made\.yml\n$/)
   expect(readFileSync(join(folder, 'made.yml'), 'utf8')).toContain('# Translated from v1.6-minimal.yaml')
 })
 
 it('ends with 10 where the playbook needs mending, and says where', async () => {
-  const said = await run({ file: 'v1.3-migration.yaml' })
-  expect(said.code).toBe(10)
-  expect(said.err).toMatch(
+  const result = await run({ file: 'v1.3-migration.yaml' })
+  expect(result.code).toBe(10)
+  expect(result.err).toMatch(
     /error\[RB0127\][^]*made\.yml:\d+[^]*docs: [^\n]*\n\n\d errors?[^\n]*\nmend made\.yml first\nnext: runbook validate made\.yml\n$/,
   )
 })
@@ -64,15 +64,15 @@ it('refuses what is no file of Launchpad, and a name that is taken', async () =>
 it('makes a drill of an experiment of Chaos Toolkit that can be planned as it is, and copies no secret', async () => {
   const experiment = join(findPackageRoot(), 'test/support/fixtures/chaostoolkit/experiment.json')
   const playbook = join(findPackageRoot(), 'playbooks/dtr-ha.yml')
-  const said = await run({ file: experiment, out: 'drill.yml', playbook })
-  expect(said.code).toBe(0)
-  expect(said.out).toMatch(
+  const result = await run({ file: experiment, out: 'drill.yml', playbook })
+  expect(result.code).toBe(0)
+  expect(result.out).toMatch(
     /json:26: method\.0\.provider: not carried over: not called: .*`do: stop-containers`/,
   )
-  expect(said.out).toMatch(/json:6: secrets: not carried over/)
-  expect(said.out).toMatch(/\n18 values: \d+ carried over, \d+ converted, \d+ not carried over\n$/)
+  expect(result.out).toMatch(/json:6: secrets: not carried over/)
+  expect(result.out).toMatch(/\n18 values: \d+ carried over, \d+ converted, \d+ not carried over\n$/)
   const text = readFileSync(join(folder, 'drill.yml'), 'utf8')
-  expect(`${said.out}${said.err}${text}`).not.toContain('hunter2')
+  expect(`${result.out}${result.err}${text}`).not.toContain('hunter2')
   const { drill } = await loadValidDrill('drill.yml', { cwd: folder, err: () => undefined } as unknown as Io)
   expect(drill.phases.map(({ id, kind, title }) => [id, kind, title])).toEqual([
     ['method-1', 'manual', 'stop-a-replica'],
@@ -94,9 +94,9 @@ it('copies no secret out of the names of an experiment', async () => {
       ],
     }),
   )
-  const said = await run({ file: 'named.json', out: 'drill.yml' })
+  const result = await run({ file: 'named.json', out: 'drill.yml' })
   const text = readFileSync(join(folder, 'drill.yml'), 'utf8')
-  expect(`${said.out}${said.err}${text}`).not.toContain('hunter2')
+  expect(`${result.out}${result.err}${text}`).not.toContain('hunter2')
   expect(text).toContain('title: Rotate the token of a replica')
 })
 
@@ -133,8 +133,8 @@ it('plans as long as an experiment pauses', async () => {
     join(folder, 'pauses.json'),
     `{ "title": "Pauses", "method": [${method}], "configuration": { "wait": 900 } }`,
   )
-  const said = await run({ file: 'pauses.json', out: 'drill.yml' })
+  const result = await run({ file: 'pauses.json', out: 'drill.yml' })
   const text = readFileSync(join(folder, 'drill.yml'), 'utf8')
   expect(text.match(/planned: .*/g)).toEqual(['planned: 600s', 'planned: 930s', 'planned: 1s'])
-  expect(said.out).toMatch(/method\.3\.pauses\.after: not carried over/)
+  expect(result.out).toMatch(/method\.3\.pauses\.after: not carried over/)
 })

@@ -62,8 +62,8 @@ function perform(op: Op, from: string): void {
 
 it('makes the same files as Ansible', async () => {
   writeFileSync(join(folder, 'files/hosts'), 'here ansible_host=198.51.100.1 ansible_user=root\n')
-  const said = await run('files', { inventory: 'hosts' })
-  expect(said.out).not.toMatch(/not carried over: (?!its condition never holds)/)
+  const result = await run('files', { inventory: 'hosts' })
+  expect(result.out).not.toMatch(/not carried over: (?!its condition never holds)/)
   const to = join(folder, 'to')
   mkdirSync(to)
   await loadStepTools()
@@ -87,32 +87,32 @@ it('makes the same files as Ansible', async () => {
 
 it('translates a playbook with its roles, templates and inventory, and says what is left to do', async () => {
   rmSync(join(folder, 'site/runbook.yml'), { force: true })
-  const said = await run('site', { inventory: 'inventory.ini' })
-  expect(said.code).toBe(10)
-  expect(said.out).toMatch(/^site\.yml:\d+: nothing: not carried over: it names no module/m)
-  expect(said.out.match(/^[A-Z][\w ]+:$/gm)).toEqual([
+  const result = await run('site', { inventory: 'inventory.ini' })
+  expect(result.code).toBe(10)
+  expect(result.out).toMatch(/^site\.yml:\d+: nothing: not carried over: it names no module/m)
+  expect(result.out.match(/^[A-Z][\w ]+:$/gm)).toEqual([
     'Not converted:',
     'Differs in some cases:',
     'Without effect on the hosts:',
   ])
-  expect(said.out.match(/the command runs in the folder .*\n.*/g)).toEqual([
+  expect(result.out.match(/the command runs in the folder .*\n.*/g)).toEqual([
     expect.stringMatching(/\n {2}also site\.yml:\d+: Migrate$/),
   ])
-  expect(said.out).toMatch(/^\d+ values and tasks: \d+ carried over/m)
-  expect(said.err).toMatch(/mend runbook\.yml first\nnext: runbook validate runbook\.yml\n$/)
+  expect(result.out).toMatch(/^\d+ values and tasks: \d+ carried over/m)
+  expect(result.err).toMatch(/mend runbook\.yml first\nnext: runbook validate runbook\.yml\n$/)
   const text = readFileSync(join(folder, 'site/runbook.yml'), 'utf8')
   await expect(text).toMatchFileSnapshot(
     join(findPackageRoot(), 'test/support/fixtures/ansible/site/runbook.yml'),
   )
   const template = readFileSync(join(folder, 'site/templates/site.conf.liquid'), 'utf8')
   expect(template).toContain('listen {{ vars.http_port | text }};')
-  expect(`${said.out}${said.err}${text}${template}`).not.toMatch(/hunter2|ANSIBLE_VAULT/)
+  expect(`${result.out}${result.err}${text}${template}`).not.toMatch(/hunter2|ANSIBLE_VAULT/)
 })
 
 it('knows the inventory that ansible.cfg names', async () => {
   writeFileSync(join(folder, 'site/ansible.cfg'), '[defaults]\ninventory = ./inventory.ini\n')
-  const said = await run('site', { out: 'usual.yml' })
-  expect(said.out).toMatch(/^usual\.yml: 3 hosts, /)
+  const result = await run('site', { out: 'usual.yml' })
+  expect(result.out).toMatch(/^usual\.yml: 3 hosts, /)
 })
 
 it('keeps templates that are there already, and takes an inventory only for a playbook', async () => {

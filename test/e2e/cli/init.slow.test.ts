@@ -29,12 +29,12 @@ it('writes a playbook whose plan is empty, and changes nothing', async () => {
   for (const host of Object.values(cluster.simulation.hosts))
     host.custody ??= { leases: [], audit: [], kept: {} }
   const before = serializeSimulationWithoutJobsAndTimestamps(cluster.simulation)
-  const said = await cluster.run(io => init(args, io))
-  expect(said.out).toMatch(
+  const result = await cluster.run(io => init(args, io))
+  expect(result.out).toMatch(
     /^found\.yml: 2 hosts, 1 TODO to review\n {2}TODO loadBalancer: [^]*its plan is empty/,
   )
-  expect(said.err).toBe('next: runbook status found.yml\n')
-  expect(said.code).toBe(0)
+  expect(result.err).toBe('next: runbook status found.yml\n')
+  expect(result.code).toBe(0)
   expect(serializeSimulationWithoutJobsAndTimestamps(cluster.simulation) === before).toBe(true)
   const text = readFileSync(join(cluster.folder, 'found.yml'), 'utf8')
   expect(text).toMatch(
@@ -56,13 +56,13 @@ it('logs in with a password of an age file as well', async () => {
   encrypter.addRecipient(await identityToRecipient(identity))
   const { folder } = cluster
   writeFileSync(join(folder, 'mine.txt'), identity, { mode: 0o600 })
-  const said = await cluster.run(async io => {
+  const result = await cluster.run(async io => {
     const password = io.env['UCP_ADMIN_PASSWORD'] ?? ''
     writeFileSync(join(folder, 'admin.age'), await encrypter.encrypt(password))
     const env = { RUNBOOK_AGE_IDENTITIES: join(folder, 'mine.txt') }
     return init({ ...args, out: 'sealed.yml', adminPassword: 'age:admin.age' }, { ...io, env })
   })
-  expect(said.out).toMatch(/its plan is empty/)
+  expect(result.out).toMatch(/its plan is empty/)
 })
 
 it('never writes over a file without a word', async () => {
@@ -92,8 +92,8 @@ it.each([
   const refused = cluster.run(io => init({ ...args, from, out: 'other.yml' }, io))
   await expect(refused).rejects.toMatchObject({ exit: 'usage' })
   await refused.catch((error: unknown) => {
-    const { message: said, help = '' } = error as { message: string; help?: string }
-    expect(`${said} ${help}`).toMatch(message)
+    const { message: output, help = '' } = error as { message: string; help?: string }
+    expect(`${output} ${help}`).toMatch(message)
   })
 })
 

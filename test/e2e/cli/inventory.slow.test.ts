@@ -28,9 +28,9 @@ afterAll(() => rmSync(folder, { recursive: true }))
 writePageExample(folder)
 
 async function print(file: string, ...flags: readonly string[]): Promise<string> {
-  const said = captureIo(folder)
-  expect(await typed(['inventory', file, ...flags], said.io)).toBe(0)
-  return said.out
+  const captured = captureIo(folder)
+  expect(await typed(['inventory', file, ...flags], captured.io)).toBe(0)
+  return captured.out
 }
 
 function write(name: string, text: string, mode = 0o644): string {
@@ -67,15 +67,15 @@ async function readExample(name: string, format: string) {
   const set = loadPlaybook(path).diagnostics.flatMap(({ help = '' }) =>
     [...help.matchAll(/--set (\w+)=/g)].map(([, variable = '']) => `${variable}=a`),
   )
-  const said = captureIo(folder, { set })
-  const { topology } = await loadValidPlaybook(path, said.io)
-  const options = buildSshOptions(topology.hosts, topology.ssh, () => '', said.io)
+  const captured = captureIo(folder, { set })
+  const { topology } = await loadValidPlaybook(path, captured.io)
+  const options = buildSshOptions(topology.hosts, topology.ssh, () => '', captured.io)
   const routes = Object.values(topology.hosts).map(async host => ({
     host: host.name,
     ...(await resolveRoute(host, options, folder)),
   }))
-  await typed(['inventory', path, '--format', format], said.io)
-  return { text: said.out, routes: await Promise.all(routes) }
+  await typed(['inventory', path, '--format', format], captured.io)
+  return { text: captured.out, routes: await Promise.all(routes) }
 }
 
 describe.skipIf(whyMissing('ssh', 'ansible-inventory'))('runbook inventory', () => {
@@ -132,8 +132,10 @@ describe.skipIf(whyMissing('ssh', 'ansible-inventory'))('runbook inventory', () 
         : write('script', '#!/bin/sh\ncat answer.json', 0o755)
     const message =
       'msg={{ [inventory_hostname, ansible_host, ansible_user, runbook_site] | to_json | b64encode }}'
-    const said = run('ansible', '-i', source, 'all', '-m', 'debug', '-a', message)
-    const seen = [...said.matchAll(/"msg": "(.*)"/g)].map(([, text = '']): unknown => JSON.parse(atob(text)))
+    const result = run('ansible', '-i', source, 'all', '-m', 'debug', '-a', message)
+    const seen = [...result.matchAll(/"msg": "(.*)"/g)].map(([, text = '']): unknown =>
+      JSON.parse(atob(text)),
+    )
     expect(seen).toEqual(
       expect.arrayContaining([
         ['no', '198.51.100.1', TEXT, site],

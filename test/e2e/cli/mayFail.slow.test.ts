@@ -24,13 +24,13 @@ steps:
     file: { path: /srv/patched, content: "1" }
 `
 let folder = ''
-let said = ''
+let output = ''
 let cluster: SimulatedCluster
 
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'runbook-may-fail-'))
   writeFileSync(join(folder, file), playbook)
-  const { io } = captureIo(folder, { out: text => void (said += text), err: text => void (said += text) })
+  const { io } = captureIo(folder, { out: text => void (output += text), err: text => void (output += text) })
   cluster = await serveSimulatedClusterOverSsh((await loadValidPlaybook(file, io)).topology, io, {
     speedFactor: 2000,
   })
@@ -42,7 +42,7 @@ afterAll(async () => {
 
 const running = { output: 'plain' as const, parallel: 10, runsDir: 'runs' }
 const applying = (mayFail?: number): Promise<number> => {
-  said = ''
+  output = ''
   return apply(
     { ...running, file, dryRun: false, yes: true, ...(mayFail !== undefined && { mayFail }) },
     cluster.io,
@@ -62,7 +62,7 @@ it('goes on without a host that does not answer, if one may fail', async () => {
   await expect(applying(0)).rejects.toMatchObject({ exit: 'unreachable' })
   expect(patched()).toEqual([])
   expect(await applying(1)).toBe(15)
-  expect(said).toContain(
+  expect(output).toContain(
     'w3 did not answer, and nothing was done there: run the same command again later, or for them alone with --only w3\n',
   )
   expect(patched()).toEqual(['w1', 'w2'])
@@ -79,7 +79,7 @@ it('goes on without a host that fails, and a resume does what is missing', async
   expect(await applying(1)).toBe(15)
   expect(patched()).toEqual(['w2', 'w3'])
   files('w1')['/srv/ready'] = { content: '', mode: '0644' }
-  said = ''
+  output = ''
   const run = readdirSync(join(folder, 'runs')).sort().at(-1) ?? ''
   expect(await resume({ ...running, run, yes: true, replan: false }, cluster.io)).toBe(0)
   expect(patched()).toEqual(['w1', 'w2', 'w3'])
@@ -99,18 +99,18 @@ steps:
       - { name: Release, file: { path: /srv/patched, content: "1" } }
 `
   writeFileSync(join(folder, 'fifty.yml'), many)
-  const { io } = captureIo(folder, { out: text => void (said += text), err: text => void (said += text) })
+  const { io } = captureIo(folder, { out: text => void (output += text), err: text => void (output += text) })
   const { topology } = await loadValidPlaybook('fifty.yml', io)
   const fifty = await serveSimulatedClusterOverSsh(topology, io, { speedFactor: 2000 })
   try {
     const lost = fifty.simulation.hosts['h17']
     if (lost === undefined) throw new Error('there is no h17')
     lost.up = false
-    said = ''
+    output = ''
     const code = await apply({ ...running, file: 'fifty.yml', dryRun: false, yes: true }, fifty.io)
-    expect(code, said.slice(-600)).toBe(15)
-    expect(said).toContain('h17 did not answer')
-    expect(said).toContain('--only h17')
+    expect(code, output.slice(-600)).toBe(15)
+    expect(output).toContain('h17 did not answer')
+    expect(output).toContain('--only h17')
     const done = hosts.filter(host => fifty.simulation.hosts[host]?.files['/srv/patched'] !== undefined)
     expect(done).toEqual(hosts.filter(host => host !== 'h17'))
   } finally {

@@ -68,12 +68,12 @@ describe('an assistant beside a cluster', () => {
       explain: { what: 'RB0312' },
       runs: { playbook: 'minimal.yml' },
     }
-    const said: { [tool: string]: string } = {}
-    for (const { name } of mcpTools) said[name] = (await assistant.call(name, given[name])).text
-    expect(said['plan']).toContain('already done')
-    expect(said['status']).toContain('healthy')
-    expect(said['explain']).toContain('RB0312')
-    expect(Object.values(said).join()).not.toMatch(/canary|Pa55/)
+    const output: { [tool: string]: string } = {}
+    for (const { name } of mcpTools) output[name] = (await assistant.call(name, given[name])).text
+    expect(output['plan']).toContain('already done')
+    expect(output['status']).toContain('healthy')
+    expect(output['explain']).toContain('RB0312')
+    expect(Object.values(output).join()).not.toMatch(/canary|Pa55/)
     expect(state()).toBe(before)
   })
 

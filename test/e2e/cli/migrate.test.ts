@@ -15,12 +15,12 @@ writeFileSync(
   join(folder, 'dtr.yml'),
   readFileSync(join(folder, 'dtr-ha.yml'), 'utf8').replaceAll('198.51.100.', '127.0.1.'),
 )
-const said = captureIo(folder, { clock: createSteadyClock(), env: {} })
+const captured = captureIo(folder, { clock: createSteadyClock(), env: {} })
 afterAll(() => rmSync(folder, { recursive: true }))
 
 const migrate = (line: string): Promise<number> => {
-  said.clear()
-  return typed(['migrate', ...line.split(' ')], said.io)
+  captured.clear()
+  return typed(['migrate', ...line.split(' ')], captured.io)
 }
 
 it.each([
@@ -65,13 +65,17 @@ it.skipIf(missing !== undefined)('takes over a part of another registry, and giv
     await other.push('theirs/app', '1')
     const command = `own.yml --from ${other.url}/team --yes`
     expect(await migrate(`${command} --json`)).toBe(0)
-    expect(JSON.parse(said.out)).toMatchObject({ format: 'runbook.migration/1', repositories: 1, copied: 1 })
-    expect(said.err).toContain(`next: runbook migrate own.yml --from ${other.url}/team --cutover`)
+    expect(JSON.parse(captured.out)).toMatchObject({
+      format: 'runbook.migration/1',
+      repositories: 1,
+      copied: 1,
+    })
+    expect(captured.err).toContain(`next: runbook migrate own.yml --from ${other.url}/team --cutover`)
     expect(await own.digest('app', '1')).toBe(digest)
 
     const newer = await own.push('app', '1')
     expect(await migrate(`${command} --cutover --quiet-time 0`)).toBe(0)
-    expect(said.out).toContain('left as they are:\n  app:1')
+    expect(captured.out).toContain('left as they are:\n  app:1')
     expect(await migrate(`${command} --back --quiet-time 0`)).toBe(0)
     expect([await own.digest('app', '1'), await other.digest('team/app', '1')]).toEqual([newer, newer])
   } finally {

@@ -16,7 +16,7 @@ if (missing !== undefined) process.stdout.write(`migrate --from is not tried: ${
 describe.skipIf(missing !== undefined)('migrate --from', () => {
   const folder = mkdtempSync(join(tmpdir(), 'runbook-last-push-'))
   const [old, own, front] = [new RealRegistry(), new RealRegistry(), new TokenFront()]
-  const said = captureIo(folder, { clock: createSteadyClock(), env: {} })
+  const captured = captureIo(folder, { clock: createSteadyClock(), env: {} })
   beforeAll(async () => {
     await Promise.all([old.start(), own.start(), front.start()])
     front.registryPort = old.port
@@ -32,14 +32,14 @@ describe.skipIf(missing !== undefined)('migrate --from', () => {
 
   /** Returns the exit code, and all that the user gets to read. */
   async function migrate(flags: string, from = old.url): Promise<{ code: number; text: string }> {
-    said.clear()
+    captured.clear()
     const line = `migrate own.yml --from ${from} --yes --quiet-time 0 ${flags}`.trim()
-    const code = await typed(line.split(' '), said.io).catch((error: unknown) => {
+    const code = await typed(line.split(' '), captured.io).catch((error: unknown) => {
       if (!(error instanceof Quit)) throw error
-      said.err += `${error.message}\n${error.help ?? ''}`
+      captured.err += `${error.message}\n${error.help ?? ''}`
       return exits[error.exit]
     })
-    return { code, text: said.out + said.err }
+    return { code, text: captured.out + captured.err }
   }
   /** Moves the tag 'prod' and deletes the image that it named, as Gitea does. */
   async function replace(registry: RealRegistry, name: string, image = {}): Promise<string> {
@@ -197,7 +197,7 @@ describe.skipIf(missing !== undefined)('migrate --from', () => {
     await old.push('nightly/app', '1')
     const { code, text } = await migrate(`--json ${flags}`, old.url + path)
     expect([code, text.includes('next:')]).toEqual([0, images > 0])
-    expect(JSON.parse(said.out)).toMatchObject({ images, warnings: [expect.stringContaining(message)] })
+    expect(JSON.parse(captured.out)).toMatchObject({ images, warnings: [expect.stringContaining(message)] })
   })
 
   it('tells nobody to switch while an image that can be pulled stays behind unnamed', async () => {

@@ -80,14 +80,14 @@ async function openSite(
   cpSync(join(findPackageRoot(), 'playbooks'), folder, { recursive: true })
   chmodSync(join(folder, 'files/registry-key.pem'), 0o600)
   appendFileSync(join(folder, `${name}.yml`), more)
-  const said = captureIo(folder, {
+  const captured = captureIo(folder, {
     env,
     interactive: true,
     question: text => Promise.resolve(text.includes('[y/N]') ? 'y' : name),
   })
-  const { topology } = await loadValidPlaybook(`${name}.yml`, said.io)
+  const { topology } = await loadValidPlaybook(`${name}.yml`, captured.io)
   const simulation = installed ?? { ...createBareSimulation(topology), clockMs: Date.now() }
-  const io = connectSimulatedCluster(simulation, said.io, {
+  const io = connectSimulatedCluster(simulation, captured.io, {
     speedFactor: 5000,
     ...(injectFaults && { spoil: injectFaults }),
   })
@@ -96,17 +96,17 @@ async function openSite(
     topology,
     simulation,
     async type(command, answer) {
-      said.clear()
+      captured.clear()
       const { words, set } = extractSetOptions(command.split(' ').slice(1))
       const question = answer === undefined ? io.question : () => Promise.resolve(answer)
       const code = await typed(words, { ...io, set, question }).catch((error: unknown) => {
         if (!(error instanceof Quit)) throw error
-        said.err += `${error.message}\n${error.help ?? ''}\n`
+        captured.err += `${error.message}\n${error.help ?? ''}\n`
         return exits[error.exit]
       })
-      const all = said.out + said.err
+      const all = captured.out + captured.err
       const next = [...all.matchAll(/^next: (.*)$/gm)].map(([, line = '']) => line)
-      return { code, stdout: said.out, text: all.replaceAll(/\s+/g, ' '), next }
+      return { code, stdout: captured.out, text: all.replaceAll(/\s+/g, ' '), next }
     },
     reinstall(hosts) {
       const bare = createBareSimulation(topology).hosts

@@ -26,12 +26,12 @@ const folder = mkdtempSync(join(tmpdir(), 'runbook-procedures-'))
 const write = (rest: string): void => writeFileSync(join(folder, file), head + rest)
 const put = (name: string, more = ''): string =>
   `{ name: ${name}, file: { path: /srv/${name}, content: x }, ${more} }`
-let said = ''
+let output = ''
 let cluster: DirectCluster
 
 beforeAll(async () => {
   write(`steps: [${put('first')}]`)
-  const { io } = captureIo(folder, { out: text => void (said += text), err: text => void (said += text) })
+  const { io } = captureIo(folder, { out: text => void (output += text), err: text => void (output += text) })
   cluster = simulateCluster((await loadValidPlaybook(file, io)).topology, io, {
     speedFactor: 2000,
   })
@@ -40,7 +40,7 @@ afterAll(() => rmSync(folder, { recursive: true }))
 
 const running = { output: 'plain' as const, parallel: 10, runsDir: 'runs' }
 const applying = (more: Partial<ApplyArgs> = {}, io: Partial<Io> = {}): Promise<number> => {
-  said = ''
+  output = ''
   return apply({ ...running, file, dryRun: false, yes: true, ...more }, { ...cluster.io, ...io })
 }
 const has = (path: string): boolean => cluster.simulation.hosts['w1']?.files[path] !== undefined
@@ -54,7 +54,7 @@ describe("Ansible's flags", () => {
   - { name: Shop, hosts: [web], tags: [shop], steps: [${put('config', 'tags: [config]')}, ${put('cache')}], always: [${put('open', 'tags: [door]')}] }
   - { name: restart, hosts: [web], onChange: [config], command: { argv: [touch, /srv/restarted] } }
 `)
-    said = ''
+    output = ''
     await plan(
       { file, format: 'text', offline: true, detailedExitcode: false, out: 'plan.json', ...flags },
       cluster.io,
@@ -105,7 +105,7 @@ describe("Ansible's flags", () => {
   it('names what is left out, in the plan and after the run of the saved plan', async () => {
     await select({ tags: 'config', limit: 'w1' })
     const names = 'steps left out: base; wipe; cache\nhosts left out: db1, w2\n'
-    expect(said).toContain(names)
+    expect(output).toContain(names)
     await plan(
       {
         file,
@@ -119,7 +119,7 @@ describe("Ansible's flags", () => {
       cluster.io,
     )
     expect(await applying({ plan: 'plan.json' })).toBe(0)
-    expect(said.slice(said.indexOf('shop: done'))).toContain(names)
+    expect(output.slice(output.indexOf('shop: done'))).toContain(names)
     expect(['/srv/restarted', '/srv/cache'].map(has)).toEqual([true, false])
   })
 
@@ -143,13 +143,13 @@ describe('an imported task that is not converted', () => {
   - { name: Pool, zfs: name=x, when: inventory_hostname == "w2" }
   - { name: Swap, mount: { path: swap, state: absent } }`,
     )
-    said = ''
+    output = ''
     expect(
       await importFile({ file: 'shop.yml', inventory: 'hosts.ini', out: file, force: true }, cluster.io),
     ).toBe(10)
-    expect(said).toMatch(/Swap: not carried over: 'swap' is not a plain absolute path[^]*1 of 3 tasks/)
+    expect(output).toMatch(/Swap: not carried over: 'swap' is not a plain absolute path[^]*1 of 3 tasks/)
     expect(await applying({ dryRun: true })).toBe(0)
-    expect(said).toContain("'Pool' was not translated from Ansible")
+    expect(output).toContain("'Pool' was not translated from Ansible")
     for (const flags of [{}, { tags: 'config' }])
       await expect(applying(flags)).rejects.toThrow(
         /not translated from Ansible, first 'Pool on w2'; nothing was done/,
@@ -187,7 +187,7 @@ steps:
   it('is answered by a later command, one question at a time', async () => {
     pauses('two')
     expect(await applying({}, nobody)).toBe(19)
-    expect(said).toContain('--answer yes')
+    expect(output).toContain('--answer yes')
     expect(await answering('yes')).toBe(19)
     expect(has('/srv/two')).toBe(false)
     expect(await answering('no')).toBe(15)
@@ -200,9 +200,9 @@ steps:
     pauses('three')
     await applying({}, nobody)
     Object.assign(cluster.simulation.hosts['w1']?.files['/srv/lag'] ?? {}, { content: 'high' })
-    said = ''
+    output = ''
     expect(await answering('yes')).toBe(19)
-    expect(said).toContain('Lag is high')
+    expect(output).toContain('Lag is high')
   })
 
   it('ends on SIGTERM', async () => {
@@ -214,7 +214,7 @@ steps:
         setTimeout(() => reject(new Error('the prompt went on')), 0)
       })
     expect(await applying({}, { interactive: true, question })).toBe(143)
-    expect(said).not.toContain('the prompt went on')
+    expect(output).not.toContain('the prompt went on')
   })
 })
 
@@ -228,7 +228,7 @@ describe('a failed waitFor', () => {
   ])('for %s says its cause once, in words', async (keys, cause) => {
     write(`steps: [{ name: Up, hosts: [w1], waitFor: { ${keys}, withinSeconds: 1 } }]`)
     expect(await applying()).toBe(15)
-    const [, ...lines] = said.slice(said.indexOf('failed: Up')).trimEnd().split('\n')
+    const [, ...lines] = output.slice(output.indexOf('failed: Up')).trimEnd().split('\n')
     expect(lines).toEqual([expect.stringMatching(cause), expect.stringMatching(/^next:/)])
   })
 })
@@ -239,8 +239,8 @@ describe('rollback', () => {
   it('is not promised by a plan with a step that has no undo', async () => {
     write(`steps: [{ name: All, hosts: [w1], steps: [${put('plain')}, ${wait}] }]`)
     await applying({ onFailure: 'rollback' })
-    expect(said).toMatch(/rollback stops at step \d+, which has no undo/)
-    expect(said).not.toContain('nothing is irreversible')
+    expect(output).toMatch(/rollback stops at step \d+, which has no undo/)
+    expect(output).not.toContain('nothing is irreversible')
   })
 
   it('undoes all that the plan calls reversible, across a pause and a cleanup', async () => {
@@ -254,8 +254,8 @@ describe('rollback', () => {
         { interactive: true, question: () => Promise.resolve('yes') },
       ),
     ).toBe(16)
-    expect(said).toContain('nothing is irreversible')
-    expect(said).toContain('cleaned up: reopened on w1')
+    expect(output).toContain('nothing is irreversible')
+    expect(output).toContain('cleaned up: reopened on w1')
     expect(['/srv/made', '/srv/reopened'].map(has)).toEqual([false, true])
   })
 })

@@ -34,15 +34,15 @@ steps:
 `,
     )
     const child = spawn('unshare', [...own, process.execPath, shipped, 'plan', 'x.yml'], { cwd: folder })
-    let said = ''
-    child.stderr.on('data', (chunk: Buffer) => (said += chunk.toString()))
+    let output = ''
+    child.stderr.on('data', (chunk: Buffer) => (output += chunk.toString()))
     const ended = new Promise(resolve => child.once('exit', resolve))
     await Promise.race([asked, ended])
     const inside = spawnSync('pgrep', ['-P', String(child.pid)], { encoding: 'utf8' }).stdout.trim()
     // Never 0, which would be all of our own group.
-    expect(inside, said).toMatch(/^[1-9]\d*$/)
+    expect(inside, output).toMatch(/^[1-9]\d*$/)
     process.kill(Number(inside), signal)
-    expect(await ended, said).toBe(code)
+    expect(await ended, output).toBe(code)
     server.close()
     rmSync(folder, { recursive: true })
   },

@@ -28,10 +28,10 @@ async function roundTrips(steps: readonly object[], runs: number): Promise<reado
     join(folder, 'site.yml'),
     stringify({ runbook: 1, name: 'trips', hosts: { h1: { address: '198.51.100.11' } }, steps }),
   )
-  let said = ''
+  let output = ''
   const io: Io = {
-    out: text => (said += text),
-    err: text => (said += text),
+    out: text => (output += text),
+    err: text => (output += text),
     outPaint: noPaint,
     errPaint: noPaint,
     coloured: { out: false, err: false },
@@ -58,7 +58,7 @@ async function roundTrips(steps: readonly object[], runs: number): Promise<reado
     const counts: number[] = []
     for (let run = 0; run < runs; run++) {
       line.reset()
-      said = ''
+      output = ''
       const args = {
         file: 'site.yml',
         dryRun: false,
@@ -68,7 +68,7 @@ async function roundTrips(steps: readonly object[], runs: number): Promise<reado
         runsDir: 'runs',
       } as const
       const code = await apply(args, { ...there, detour: slow })
-      if (code !== 0) throw new Error(`apply ended with ${code}: ${said}`)
+      if (code !== 0) throw new Error(`apply ended with ${code}: ${output}`)
       counts.push(line.flights())
     }
     return counts

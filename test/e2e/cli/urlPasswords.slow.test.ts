@@ -26,21 +26,21 @@ steps:
 )
 
 it('warns of each step with a password in a URL, and shows the password in no view of the plan', async () => {
-  const said = captureIo(folder)
-  expect(await typed(['validate', site], said.io)).toBe(0)
-  expect((said.out + said.err).match(/warning\[RB0963\]/g)).toHaveLength(3)
+  const captured = captureIo(folder)
+  expect(await typed(['validate', site], captured.io)).toBe(0)
+  expect((captured.out + captured.err).match(/warning\[RB0963\]/g)).toHaveLength(3)
   for (const format of ['text', 'md', 'html'])
-    expect(await typed(['plan', site, '--offline', '--commands', '--format', format], said.io)).toBe(0)
-  expect(await typed(['plan', site, '--offline'], said.io)).toBe(0)
-  expect(said.out).toContain('https://ann:(hidden)@example.com/tool')
-  expect(said.out + said.err).not.toContain('hunter2')
+    expect(await typed(['plan', site, '--offline', '--commands', '--format', format], captured.io)).toBe(0)
+  expect(await typed(['plan', site, '--offline'], captured.io)).toBe(0)
+  expect(captured.out).toContain('https://ann:(hidden)@example.com/tool')
+  expect(captured.out + captured.err).not.toContain('hunter2')
 })
 
 it('keeps the password out of the log and the journal of a failed download', async () => {
-  const said = captureIo(folder)
+  const captured = captureIo(folder)
   const cluster = await serveSimulatedClusterOverSsh(
-    (await loadValidPlaybook(site, said.io)).topology,
-    said.io,
+    (await loadValidPlaybook(site, captured.io)).topology,
+    captured.io,
     {
       speedFactor: 2000,
       spoil: connect => async host => ({
@@ -62,5 +62,5 @@ it('keeps the password out of the log and the journal of a failed download', asy
   const [run = ''] = readdirSync(join(folder, 'runs'))
   const journal = readFileSync(join(folder, 'runs', run, 'journal.jsonl'), 'utf8')
   expect(journal).toContain('could not be fetched')
-  expect(journal + said.out + said.err).not.toContain('hunter2')
+  expect(journal + captured.out + captured.err).not.toContain('hunter2')
 })

@@ -38,13 +38,13 @@ function getUcpPassword(released: string): string {
 }
 
 function openFolder(cwd: string, env: NodeJS.ProcessEnv = {}) {
-  const said = captureIo(cwd, { env: { ...SECRETS, ...env } })
-  const run = async (line: string, code = 0, io = said.io): Promise<string> => {
-    said.clear()
-    expect(await typed(line.split(' '), io), said.out + said.err).toBe(code)
-    return said.out
+  const captured = captureIo(cwd, { env: { ...SECRETS, ...env } })
+  const run = async (line: string, code = 0, io = captured.io): Promise<string> => {
+    captured.clear()
+    expect(await typed(line.split(' '), io), captured.out + captured.err).toBe(code)
+    return captured.out
   }
-  return { io: said.io, run }
+  return { io: captured.io, run }
 }
 
 /** Gives a playbook of a release the certificates that it names, and bare simulated hosts. */

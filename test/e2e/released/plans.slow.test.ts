@@ -66,13 +66,13 @@ const ymlIn = (path: string): readonly string[] => readdirSync(path).filter(name
 describe.each(unpackReleases())('what %s wrote', { timeout: 60_000 }, (version, released) => {
   const here = join(folder, version)
   cpSync(released, here, { recursive: true })
-  const said = captureIo(here)
+  const captured = captureIo(here)
   const run = async (...argv: readonly string[]): Promise<string> => {
-    said.clear()
-    expect(await typed(argv, said.io), said.out + said.err).toBe(0)
-    return said.out
+    captured.clear()
+    expect(await typed(argv, captured.io), captured.out + captured.err).toBe(0)
+    return captured.out
   }
-  const saved = (file: string): SavedPlan => loadSavedPlan(file, said.io)
+  const saved = (file: string): SavedPlan => loadSavedPlan(file, captured.io)
   const idsIn = (file: string): readonly string[] => saved(file).plan.steps.map(({ id }) => id)
 
   it.each(ymlIn(join(released, 'playbooks')))('playbooks/%s is valid and has the same steps', async name => {
@@ -98,10 +98,10 @@ describe.each(unpackReleases())('what %s wrote', { timeout: 60_000 }, (version, 
 
   it('every drill is valid, and one can be planned and rehearsed', async () => {
     const drills = join('playbooks', 'drills')
-    said.clear()
+    captured.clear()
     // None was carried out here: exit 18.
-    expect(await typed(['drill', 'check', drills], said.io), said.err).toBe(exits.unsteady)
-    expect(said.out.trim().split('\n')).toHaveLength(ymlIn(join(released, drills)).length)
+    expect(await typed(['drill', 'check', drills], captured.io), captured.err).toBe(exits.unsteady)
+    expect(captured.out.trim().split('\n')).toHaveLength(ymlIn(join(released, drills)).length)
     const lost = join(drills, 'lb-loss.yml')
     expect(await run('drill', 'plan', lost)).toContain('Loss of the balancer')
     const answers = join(drills, 'answers/rehearsal.yml')

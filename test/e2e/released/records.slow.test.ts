@@ -17,11 +17,11 @@ afterAll(() => rmSync(folder, { recursive: true, force: true }))
 describe.each(unpackReleases())('what %s recorded', { timeout: 60_000 }, (version, released) => {
   const here = join(folder, version)
   cpSync(released, here, { recursive: true })
-  const said = captureIo(here)
+  const captured = captureIo(here)
   const run = async (...argv: readonly string[]): Promise<string> => {
-    said.clear()
-    expect(await typed(argv, said.io), said.out + said.err).toBe(0)
-    return said.out
+    captured.clear()
+    expect(await typed(argv, captured.io), captured.out + captured.err).toBe(0)
+    return captured.out
   }
 
   const interrupted = readdirSync(join(here, 'interrupted')).filter(name => name !== 'host.key')

@@ -91,7 +91,7 @@ async function serveHost(root: string, first: string, originChanges: Partial<Run
   writeFileSync(path, JSON.stringify({ ...origin, playbook: join(root, 'site.yml'), ...originChanges }))
   const sshd = await startSshd([], {}, isolated(root, first))
   servers.push(sshd)
-  const said = captureIo(root, {
+  const captured = captureIo(root, {
     // Eight times as fast: the controller waits 10 s for what may still come about by itself.
     clock: createDemoClock(Date.now(), 8),
     detour: {
@@ -104,7 +104,7 @@ async function serveHost(root: string, first: string, originChanges: Partial<Run
       options: { knownHosts: sshd.knownHosts },
     },
   })
-  return { run, said }
+  return { run, output: captured }
 }
 
 interface Case {
@@ -158,9 +158,13 @@ describe.skipIf(why !== undefined).each(releasesWith('in-window'))('a run of %s'
 
       const jobs = readdirSync(join(root, 'lib/runbook/jobs'))
       const long = jobs.find(job => job.includes('long')) ?? ''
-      const { run, said } = await serveHost(root, isAtWork ? atWork(long) : '', isOlder && { tool: '0.0.9' })
+      const { run, output } = await serveHost(
+        root,
+        isAtWork ? atWork(long) : '',
+        isOlder && { tool: '0.0.9' },
+      )
       const resume = (...flags: readonly string[]): Promise<number> =>
-        typed(['resume', run, '--output', 'plain', ...flags], said.io)
+        typed(['resume', run, '--output', 'plain', ...flags], output.io)
       let isRefused = false
       const code = await resume().catch((error: unknown) => {
         // No test shows what steps meant before the first release, so it makes a new plan of what is left.
@@ -168,7 +172,7 @@ describe.skipIf(why !== undefined).each(releasesWith('in-window'))('a run of %s'
         isRefused = true
         return resume('--replan', '--yes')
       })
-      expect(code, said.out + said.err).toBe(0)
+      expect(code, output.out + output.err).toBe(0)
       expect(isRefused).toBe(isOlder === true)
       expect(readFileSync(join(site, 'lines'), 'utf8').trim().split('\n')).toEqual([...short, 'long', 'last'])
       expect(readFileSync(join(site, 'settings'), 'utf8')).toBe('kept\n')
@@ -188,8 +192,8 @@ it.skipIf(why !== undefined).each(releasesWith('owed'))(
     writeFileSync(join(root, 'tmp/long'), 'done\n')
     const ownEtc = `mkdir /run/upper /run/work && echo port=8080 >/run/upper/app.conf &&
     mount -t overlay -o lowerdir=/etc,upperdir=/run/upper,workdir=/run/work overlay /etc || exit`
-    const { run, said } = await serveHost(root, ownEtc)
-    expect(await typed(['resume', run, '--output', 'plain'], said.io), said.out + said.err).toBe(0)
+    const { run, output } = await serveHost(root, ownEtc)
+    expect(await typed(['resume', run, '--output', 'plain'], output.io), output.out + output.err).toBe(0)
     expect(readFileSync(join(root, 'tmp/restarts'), 'utf8')).toBe('restarted\n')
     expect(existsSync(join(root, 'lib/runbook/owed/owed/restart@a/settings'))).toBe(false)
   },
@@ -207,13 +211,13 @@ it.skipIf(why !== undefined).each(releasesWith('cleanup'))(
     execFileSync('tar', ['-xzf', join(root, 'host-folder.tar.gz'), '-C', join(root, 'lib')])
     writeFileSync(join(site, 'closed'), '')
     writeFileSync(join(site, 'lines'), 'close\n')
-    const { run, said } = await serveHost(root, '')
-    const resume = (): Promise<number> => typed(['resume', run, '--output', 'plain'], said.io)
+    const { run, output } = await serveHost(root, '')
+    const resume = (): Promise<number> => typed(['resume', run, '--output', 'plain'], output.io)
     const readLines = (): string => readFileSync(join(site, 'lines'), 'utf8').trim().replaceAll('\n', ' ')
-    expect(await resume(), said.out + said.err).toBe(15)
+    expect(await resume(), output.out + output.err).toBe(15)
     expect(readLines()).toBe('close back open')
     writeFileSync(join(site, 'allowed'), '')
-    expect(await resume(), said.out + said.err).toBe(0)
+    expect(await resume(), output.out + output.err).toBe(0)
     expect(readLines()).toBe('close back open close switch open')
   },
   120_000,
@@ -235,11 +239,11 @@ it
     writeFileSync(join(root, 'lib/runbook/lease/2.beat'), `${Math.floor(uptime())} ${boot}`)
     const ownFiles = `mkdir /run/upper /run/work && mount --bind "$0/srv" /srv &&
     mount -t overlay -o lowerdir=/etc,upperdir=/run/upper,workdir=/run/work overlay /etc && groupadd released || exit`
-    const { run, said } = await serveHost(root, ownFiles)
+    const { run, output } = await serveHost(root, ownFiles)
     const rollBack = (...flags: readonly string[]): Promise<number> =>
-      typed(['rollback', run, '--yes', '--output', 'plain', ...flags], said.io)
+      typed(['rollback', run, '--yes', '--output', 'plain', ...flags], output.io)
     await expect(rollBack()).rejects.toThrow(/frozen by root@(vm|ops).*(audit|release)/)
-    expect(await rollBack('--despite-freeze', 'test'), said.out + said.err).toBe(0)
+    expect(await rollBack('--despite-freeze', 'test'), output.out + output.err).toBe(0)
     expect(readFileSync(join(root, 'srv/app/conf'), 'utf8')).toBe('a=1\nswap on\n')
   },
   120_000,

@@ -31,5 +31,5 @@ export async function killedApart(here: Team): Promise<{
   for (const one of runbooks) process.kill(one, 'SIGKILL')
   await until('it is over', async () => (await here.requests.find(id)).stage === 'over', 500)
   const { code } = await here.requests.find(id)
-  return { code, begun: installs(here.hosts), said: second.said() }
+  return { code, begun: installs(here.hosts), said: second.output() }
 }

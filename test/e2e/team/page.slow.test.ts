@@ -24,9 +24,9 @@ it("lists a folder's runs and drills with their plans, and judges no drill that 
   const journal = join(folders.drillsDir, readdirSync(folders.drillsDir)[0] ?? '', 'journal.jsonl')
   writeFileSync(journal, `${readFileSync(journal, 'utf8').split('\n').slice(0, 5).join('\n')}\n`)
   expect(await read('Drills')).toMatchObject([{ state: 'not ended', tone: 'plain' }])
-  const said = captureIo(released)
-  drillHistory({ drillsDir: folders.drillsDir, json: false }, said.io)
-  expect(said.out).toMatch(/not ended +open /)
+  const captured = captureIo(released)
+  drillHistory({ drillsDir: folders.drillsDir, json: false }, captured.io)
+  expect(captured.out).toMatch(/not ended +open /)
 })
 
 it("keeps users' text on the page as text", () => {

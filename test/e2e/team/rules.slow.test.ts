@@ -124,14 +124,17 @@ describe('team approve', () => {
 
   it('shows a person what has changed, and then asks', async () => {
     const answers = ['', 'y']
-    const said = captureIo('/', { interactive: true, question: () => Promise.resolve(answers.shift() ?? '') })
-    await expect(requirePlanSeen(replaced, second, 'ann', undefined, said.io)).rejects.toThrow(
+    const captured = captureIo('/', {
+      interactive: true,
+      question: () => Promise.resolve(answers.shift() ?? ''),
+    })
+    await expect(requirePlanSeen(replaced, second, 'ann', undefined, captured.io)).rejects.toThrow(
       'nothing was signed',
     )
-    expect(said.err).toMatch(
+    expect(captured.err).toMatch(
       new RegExp(`has replaced plan ${first.digest.slice(0, 12)}:\nhosts that changed: gate, node-1`),
     )
-    await requirePlanSeen(replaced, second, 'ann', undefined, said.io)
+    await requirePlanSeen(replaced, second, 'ann', undefined, captured.io)
     expect(answers).toEqual([])
   })
 

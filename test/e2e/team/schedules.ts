@@ -60,7 +60,7 @@ schedules:
     const bare = await waitForSchedules(({ wrong = [] }) => wrong.length > 0)
     const applied = start(here.folder, ['apply', playbook, '--yes', '--lock-timeout=10m'])
     const { code } = await applied.ended
-    if (code !== 0) throw new Error(applied.said())
+    if (code !== 0) throw new Error(applied.output())
     const well = await waitForSchedules(({ wrong = [] }) => wrong.length === 0)
     const readNotices = (): string[] => readFileSync(path('told'), 'utf8').trimEnd().split('\n')
     await until('the team is told', () =>

@@ -179,8 +179,8 @@ describe('who has no team', () => {
   }, 30_000)
 
   it('is told where its settings are wrong', () => {
-    let said = ''
-    const io = { ...createProcessIo(false, true), cwd: folder, err: (text: string) => void (said += text) }
+    let output = ''
+    const io = { ...createProcessIo(false, true), cwd: folder, err: (text: string) => void (output += text) }
     expect(readTeamSettings('HEAD', io)).toBeUndefined()
     const write = (text: string): void => {
       writeFileSync(join(folder, 'team.yml'), text)
@@ -195,7 +195,7 @@ describe('who has no team', () => {
     expect(() => readTeamSettings('HEAD', io)).toThrow('team.yml: 1 error')
     write("team: 1\nschedules:\n  a: { drfit: site.yml, at: '@daily' }\n")
     expect(() => readTeamSettings('HEAD', io)).toThrow('team.yml: 1 error')
-    expect(said).toMatch(/team\.yml:3:8[^]*did you mean 'drift'/)
+    expect(output).toMatch(/team\.yml:3:8[^]*did you mean 'drift'/)
   })
 })
 

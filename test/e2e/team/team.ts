@@ -60,8 +60,8 @@ export async function until(
 async function areReady(workers: readonly Started[]): Promise<void> {
   await until('workers are ready', () => {
     const lost = workers.find(({ child }) => child.exitCode !== null)
-    if (lost !== undefined) throw new Error(lost.said())
-    return workers.every(one => one.said().includes('is ready'))
+    if (lost !== undefined) throw new Error(lost.output())
+    return workers.every(one => one.output().includes('is ready'))
   })
 }
 
@@ -128,8 +128,8 @@ export async function team(url: string, count: number, more: NodeJS.ProcessEnv =
       const one = start(folder, ['team', ...words], { env })
       const ended = await one.ended
       if (ended.code !== code)
-        throw new Error(`team ${words.join(' ')}: ${String(ended.code)}: ${one.said()}`)
-      return one.said()
+        throw new Error(`team ${words.join(' ')}: ${String(ended.code)}: ${one.output()}`)
+      return one.output()
     },
     async sign(change, who) {
       const { digest = '' } = await self.requests.find(change)

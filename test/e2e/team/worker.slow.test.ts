@@ -66,8 +66,8 @@ schedules: { drift: { drift: ${playbook}, at: '*/20 * * * * *' } }
       const page = (served.page = start(here.folder, ['team', 'page', '--listen', '0'], {
         env: { RUNBOOK_TEAM_DATABASE: server.url },
       }))
-      await until('the page is served', () => page.said().includes('http:') || page.child.exitCode !== null)
-      const url = /http:\S+/.exec(page.said())?.[0] ?? page.said()
+      await until('the page is served', () => page.output().includes('http:') || page.child.exitCode !== null)
+      const url = /http:\S+/.exec(page.output())?.[0] ?? page.output()
       const html = await (await fetch(url)).text()
       for (const text of [
         `id="${id}"`,
@@ -85,7 +85,7 @@ schedules: { drift: { drift: ${playbook}, at: '*/20 * * * * *' } }
         html,
         JSON.stringify(hook.received),
         ...smtp.mails,
-        here.workers()[0]?.said(),
+        here.workers()[0]?.output(),
       ].join()
       expect(everything).not.toMatch(new RegExp(`Pa55-phrase|s3cret|${new URL(server.url).password}`))
       const kept = process.env['RUNBOOK_TEAM_PAGE']
@@ -109,7 +109,7 @@ schedules: { drift: { drift: ${playbook}, at: '*/20 * * * * *' } }
       rmSync(folder, { recursive: true })
       await until('the worker ends', () => worker.child.exitCode !== null, 200, 60_000)
       expect((await worker.ended).code).toBe(64)
-      expect(worker.said()).toContain(`a team worker cannot use the folder ${folder}`)
+      expect(worker.output()).toContain(`a team worker cannot use the folder ${folder}`)
       expect(await here.ask(0, 'list')).toContain('no worker is running')
     } finally {
       await here.close()

@@ -144,14 +144,14 @@ export class Comparison {
     const options = { file: 'site.yml', out: 'runbook.yml', inventory: 'hosts.ini', force: true, from: '' }
     const imported = importAnsiblePlaybook(JSON.stringify([play]), options, io)
     if ('message' in imported) throw new Error(imported.message)
-    const left = imported.said.find(({ became }) => became === 'left')
+    const left = imported.reportEntries.find(({ became }) => became === 'left')
     if (left !== undefined) return { failure: left.text }
     writeTemplates(imported.templates, this.#folder)
     const path = join(this.#folder, 'runbook.yml')
     writeFileSync(path, stringify(imported.draft.playbook, { aliasDuplicateObjects: false }))
     const { topology, diagnostics } = loadPlaybook(path, () => [])
     if (topology === undefined) return { failure: diagnostics.map(({ message }) => message).join('; ') }
-    return { topology, remarks: imported.said.map(({ text }) => text) }
+    return { topology, remarks: imported.reportEntries.map(({ text }) => text) }
   }
 
   /** Returns whether a step has changed something, or the reason why the run failed. */

@@ -106,7 +106,7 @@ function evaluateImported(
   const { selectedEntries: made, findings } = expandSteps(topology, new Map())
   return sources.map((source, i) => {
     const at = steps.findIndex(({ name }) => name === `case ${i}`)
-    const isLeft = imported.said.some(entry => entry.at === `case ${i}` && entry.became === 'left')
+    const isLeft = imported.reportEntries.some(entry => entry.at === `case ${i}` && entry.became === 'left')
     if (isLeft || findings.some(({ path }) => path[1] === at)) return undefined
     const [write] = made
       .filter(({ name }) => name === `case ${i}`)

@@ -30,7 +30,7 @@ interface Row {
   readonly number: number
   readonly there: string
   readonly here: string
-  readonly said: string
+  readonly output: string
   readonly ok: boolean
 }
 
@@ -77,7 +77,7 @@ const rows: readonly (() => Promise<Row>)[] = [
       number: 1,
       there: 'a destructive command is shown as skipping, changed=0',
       here: 'a replica is taken out',
-      said: `${first?.id ?? '?'}: ${first?.risk ?? '?'}, '${/dtr:\S+ remove/.exec(shown)?.[0] ?? '?'}' word for word`,
+      output: `${first?.id ?? '?'}: ${first?.risk ?? '?'}, '${/dtr:\S+ remove/.exec(shown)?.[0] ?? '?'}' word for word`,
       ok:
         first?.risk === 'irreversible' &&
         /dtr:\S+ remove /.test(shown) &&
@@ -91,7 +91,7 @@ const rows: readonly (() => Promise<Row>)[] = [
       number: 2,
       there: 'what a skipped command would have registered is empty, and the diff is wrong',
       here: 'a node joins by a token that only the cluster knows',
-      said: `the value is named, not empty: ${late ?? '?'}`,
+      output: `the value is named, not empty: ${late ?? '?'}`,
       ok: late !== undefined && (await comesTrue(named('grow-3-to-5'))),
     }
   },
@@ -112,7 +112,7 @@ const rows: readonly (() => Promise<Row>)[] = [
       number: 3,
       there: 'the check fails because a file of an earlier task is not there yet',
       here: 'a step uses a file that the step before writes',
-      said: `${both.length} steps to run, no error`,
+      output: `${both.length} steps to run, no error`,
       ok: both.length === 2 && (await comesTrue(change)),
     }
   },
@@ -123,7 +123,7 @@ const rows: readonly (() => Promise<Row>)[] = [
       number: 4,
       there: 'no package matching, because an earlier task would have added the repository',
       here: 'an engine from a source that the same plan adds',
-      said: shown.includes('sources.list.d') && shown.includes('docker-ee=') ? 'source, then package' : '?',
+      output: shown.includes('sources.list.d') && shown.includes('docker-ee=') ? 'source, then package' : '?',
       ok: shown.indexOf('sources.list.d') < shown.indexOf('docker-ee=') && (await comesTrue(change)),
     }
   },
@@ -136,7 +136,7 @@ const rows: readonly (() => Promise<Row>)[] = [
       number: 5,
       there: 'asserts fail falsely, because questions are skipped too',
       here: 'a plan for a cluster that is there',
-      said: `${facts.size} questions were asked and answered; ${known} conditions stand on them`,
+      output: `${facts.size} questions were asked and answered; ${known} conditions stand on them`,
       ok: facts.size > 10 && (await exitOf(minimal)) === exits.ok,
     }
   },
@@ -169,7 +169,7 @@ const rows: readonly (() => Promise<Row>)[] = [
       number: 6,
       there: 'a task with check_mode: false really changes the host',
       here: 'the whole plan, and a play that tries to write',
-      said: `state hash ${same ? 'unchanged' : 'CHANGED'}; ${refused} of 2 writes thrown back by the sessions`,
+      output: `state hash ${same ? 'unchanged' : 'CHANGED'}; ${refused} of 2 writes thrown back by the sessions`,
       ok: same && refused === 2,
     }
   },
@@ -179,7 +179,7 @@ const rows: readonly (() => Promise<Row>)[] = [
       number: 7,
       there: 'exit 0 whether or not something would change',
       here: 'plan --detailed-exitcode, with changes and without',
-      said: `exit ${pending} and exit ${none}`,
+      output: `exit ${pending} and exit ${none}`,
       ok: pending === 2 && none === 0,
     }
   },
@@ -200,7 +200,7 @@ const rows: readonly (() => Promise<Row>)[] = [
       number: 8,
       there: 'diffs print secrets, or no_log hides the whole diff',
       here: 'a file with a name and a password in it',
-      said: shown.join(' and '),
+      output: shown.join(' and '),
       ok:
         shown.length === 2 &&
         shown[1]?.includes('secret://env:UCP_ADMIN_PASSWORD') === true &&
@@ -215,7 +215,7 @@ const rows: readonly (() => Promise<Row>)[] = [
       number: 9,
       there: 'modules that always say changed',
       here: 'the same playbook again',
-      said: `${moving} of ${saved.plan.steps.length} steps would run`,
+      output: `${moving} of ${saved.plan.steps.length} steps would run`,
       ok: moving === 0 && saved.plan.steps.length > 20,
     }
   },
@@ -234,7 +234,7 @@ const rows: readonly (() => Promise<Row>)[] = [
       number: 10,
       there: 'a typing error in a tag or a start runs nothing and exits 0',
       here: 'a mistyped flag, a run that is not there',
-      said: ends.join(', '),
+      output: ends.join(', '),
       ok: ends.every(end => end === 'exit 64'),
     }
   },
@@ -245,7 +245,7 @@ const rows: readonly (() => Promise<Row>)[] = [
       number: 11,
       there: 'the restart, the risky part, is missing',
       here: "a balancer's configuration changes",
-      said: /systemctl (?:re\S+) \S+/.exec(shown)?.[0] ?? '?',
+      output: /systemctl (?:re\S+) \S+/.exec(shown)?.[0] ?? '?',
       ok: /(reload|restart)/.test(shown) && (await comesTrue(change)),
     }
   },
@@ -257,7 +257,7 @@ const rows: readonly (() => Promise<Row>)[] = [
       number: 12,
       there: 'commands that take long are refused in check mode',
       here: 'an upgrade of the registry',
-      said: `planned with its command, up to ${seconds / 60} min`,
+      output: `planned with its command, up to ${seconds / 60} min`,
       ok: seconds > 600 && (await comesTrue(named('upgrade-dtr'))),
     }
   },
@@ -281,7 +281,7 @@ const rows: readonly (() => Promise<Row>)[] = [
       number: 13,
       there: 'long output: one host at a time is advised',
       here: 'one step on each of 500 hosts, as a comment',
-      said: `${text.length} characters; first line: ${firstLine.slice(4)}`,
+      output: `${text.length} characters; first line: ${firstLine.slice(4)}`,
       ok: text.length <= 60_000 && firstLine.includes('500'),
     }
   },
@@ -289,10 +289,10 @@ const rows: readonly (() => Promise<Row>)[] = [
 
 let failed = 0
 for (const make of rows) {
-  const { number, there, here, said, ok } = await make()
+  const { number, there, here, output, ok } = await make()
   if (!ok) failed += 1
   console.log(
-    `A${String(number).padEnd(3)}there  ${there}\n    here   ${here}\n    said   ${said}\n    ${ok ? 'true' : 'NOT SO'}\n`,
+    `A${String(number).padEnd(3)}there  ${there}\n    here   ${here}\n    said   ${output}\n    ${ok ? 'true' : 'NOT SO'}\n`,
   )
 }
 console.log(`${rows.length - failed} of ${rows.length} said what came true`)

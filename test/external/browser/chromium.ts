@@ -92,13 +92,17 @@ export function open(name: string): Browser {
     const parts = (rest + chunk.toString()).split('\0')
     rest = parts.pop() ?? ''
     for (const part of parts) {
-      const said = JSON.parse(part) as Message & { id?: number; result?: object; error?: { message: string } }
-      const asked = said.id === undefined ? undefined : waiting.get(said.id)
-      if (said.id === undefined) for (const listener of listeners) listener(said)
+      const output = JSON.parse(part) as Message & {
+        id?: number
+        result?: object
+        error?: { message: string }
+      }
+      const asked = output.id === undefined ? undefined : waiting.get(output.id)
+      if (output.id === undefined) for (const listener of listeners) listener(output)
       else if (asked !== undefined) {
-        waiting.delete(said.id)
-        if (said.error) asked.reject(new Error(said.error.message))
-        else asked.resolve(said.result ?? {})
+        waiting.delete(output.id)
+        if (output.error) asked.reject(new Error(output.error.message))
+        else asked.resolve(output.result ?? {})
       }
     }
   })

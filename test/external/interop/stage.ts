@@ -92,10 +92,10 @@ export async function stage(): Promise<Stage> {
     within,
     tryOut: (transport, at, more = {}, host = {}) =>
       within(transport, at, more, host, async session => {
-        const [said] = await session.probe([sh('printf "%s|" "$@"', "it's", '!x', 'ü')], {
+        const [output] = await session.probe([sh('printf "%s|" "$@"', "it's", '!x', 'ü')], {
           timeoutMs: 20_000,
         })
-        expect(said, { code: 0, stdout: "it's|!x|ü|", stderr: '' })
+        expect(output, { code: 0, stdout: "it's|!x|ü|", stderr: '' })
         const line = { ...sh('cat; echo err >&2; exit 7'), stdin: 'secret\n' }
         jobs += 1
         const job = { job: `${run}/${String(jobs)}`, timeoutMs: 20_000, onLine: () => undefined }

@@ -105,8 +105,8 @@ function fetchNode(major: number, folder: string): string | undefined {
     if (existsSync(node)) return node
     throw new Error(`the package ${name} has no bin/node`)
   } catch (error) {
-    const said = String((error as { readonly stderr?: unknown }).stderr ?? error)
-    const line = said.split('\n').find(one => /error/i.test(one)) ?? 'it cannot be installed'
+    const output = String((error as { readonly stderr?: unknown }).stderr ?? error)
+    const line = output.split('\n').find(one => /error/i.test(one)) ?? 'it cannot be installed'
     reportMissing(`node ${major} (${line.trim()})`)
   }
   return undefined

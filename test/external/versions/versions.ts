@@ -171,8 +171,10 @@ const trials: readonly Trial[] = [
     held: root => {
       put(root, '/etc/ssh/ssh_config.d/runbook.conf', 'Host d1\n  HostName 198.51.100.21\n  ProxyJump b\n')
       const ended = inRoot(root, ['ssh', '-G', '--', 'd1'])
-      const said = JSON.stringify(ended.code === 0 && parseSshConfig(ended.stdout, 'd1'))
-      return said.includes('198.51.100.21') && said.includes('"b') ? undefined : `${said} ${ended.stderr}`
+      const output = JSON.stringify(ended.code === 0 && parseSshConfig(ended.stdout, 'd1'))
+      return output.includes('198.51.100.21') && output.includes('"b')
+        ? undefined
+        : `${output} ${ended.stderr}`
     },
   },
 ]
@@ -200,8 +202,8 @@ async function tried(release: Release): Promise<number> {
   const root = await rootOf(release)
   let bad = 0
   for (const { program, version, what, held } of trials) {
-    const said = inRoot(root, version)
-    const [number = '?'] = /\d+\.\d+[\w.:+~-]*/.exec(`${said.stdout}${said.stderr}`) ?? []
+    const output = inRoot(root, version)
+    const [number = '?'] = /\d+\.\d+[\w.:+~-]*/.exec(`${output.stdout}${output.stderr}`) ?? []
     const outcome = await held(root)
     if (outcome !== undefined) bad += 1
     process.stdout.write(

@@ -40,20 +40,20 @@ export async function killed(): Promise<boolean> {
   const alive: Started[] = []
   const rows: string[][] = []
   let good = true
-  const run = async (desk: string, words: readonly string[]): Promise<{ code: number; said: string }> => {
+  const run = async (desk: string, words: readonly string[]): Promise<{ code: number; output: string }> => {
     const one = start(desk, words)
     alive.push(one)
     const late = setTimeout(() => one.child.kill('SIGKILL'), 120_000)
     const { code } = await one.ended
     clearTimeout(late)
-    return { code, said: one.said() }
+    return { code, output: one.output() }
   }
   try {
     const desk = hosts.desk('desk')
     writeFileSync(join(desk, drillFile), drill)
     writeFileSync(join(desk, 'answers.yml'), 'declare: { by: lead, answer: true }\n')
     const built = await run(desk, ['apply', playbook, '--yes', '--output', 'plain'])
-    if (built.code !== 0) throw new Error(`the cluster could not be made: ${built.said.slice(-2000)}`)
+    if (built.code !== 0) throw new Error(`the cluster could not be made: ${built.output.slice(-2000)}`)
     for (const [phase, pattern] of Object.entries(phases)) {
       for (const way of ['resume', 'timer', 'stop'] as const) {
         const words = ['drill', 'run', drillFile, '--yes', '--answers', 'answers.yml']
@@ -65,29 +65,29 @@ export async function killed(): Promise<boolean> {
             one => one.state === 'on',
           )
         const wasOn = isOn()
-        let said: string
+        let output: string
         let ok: boolean
         if (way === 'resume') {
           const end = await run(desk, ['drill', 'resume', '--answers', 'answers.yml'])
-          ok = (end.code === 0 || end.code === 18) && /drill ended: done/.test(end.said)
-          said = ok ? `resumed, exit ${String(end.code)}` : end.said.slice(-1500)
+          ok = (end.code === 0 || end.code === 18) && /drill ended: done/.test(end.output)
+          output = ok ? `resumed, exit ${String(end.code)}` : end.output.slice(-1500)
         } else {
           if (way === 'timer') await sleep(RINGS_AFTER_MS)
           const end = await run(desk, ['drill', 'stop', drillFile])
-          const undone = /: \S+ undone/.test(end.said)
+          const undone = /: \S+ undone/.test(end.output)
           ok = end.code === 0 && (way === 'stop' ? undone === wasOn : !undone)
-          said = `${wasOn ? (way === 'timer' ? 'undone by the timer' : 'undone by drill stop') : 'no fault was on'}, stop exit ${String(end.code)}`
-          if (!ok) said += end.said.slice(-1500)
+          output = `${wasOn ? (way === 'timer' ? 'undone by the timer' : 'undone by drill stop') : 'no fault was on'}, stop exit ${String(end.code)}`
+          if (!ok) output += end.output.slice(-1500)
         }
         ok &&= reached && !isOn()
         good &&= ok
-        rows.push([phase, way, ok ? 'ok' : 'WRONG', said])
-        process.stdout.write(`${phase} ${way}: ${ok ? 'ok' : 'WRONG'}: ${said}\n`)
+        rows.push([phase, way, ok ? 'ok' : 'WRONG', output])
+        process.stdout.write(`${phase} ${way}: ${ok ? 'ok' : 'WRONG'}: ${output}\n`)
         // The killed controller holds the hosts still; whoever pulled the lever says that it is over.
         if (way !== 'resume')
           await run(desk, ['lock', 'break', playbook, '--reason', 'the controller was killed'])
         const whole = await run(desk, ['apply', playbook, '--yes', '--output', 'plain'])
-        if (whole.code !== 0) throw new Error(`not whole again: ${whole.said.slice(-1500)}`)
+        if (whole.code !== 0) throw new Error(`not whole again: ${whole.output.slice(-1500)}`)
       }
     }
     process.stdout.write(`${alignColumns([['killed in', 'then', '', ''], ...rows]).join('\n')}\n`)
@@ -103,13 +103,13 @@ export async function killed(): Promise<boolean> {
 
 async function killAt(one: Started, pattern: RegExp): Promise<boolean> {
   for (;;) {
-    if (pattern.test(one.said())) {
+    if (pattern.test(one.output())) {
       one.child.kill('SIGKILL')
       await one.ended
       return true
     }
     if (one.child.exitCode !== null) {
-      process.stdout.write(`it ended before: ${one.said().slice(-1500)}\n`)
+      process.stdout.write(`it ended before: ${one.output().slice(-1500)}\n`)
       return false
     }
     await sleep(20)

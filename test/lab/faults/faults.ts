@@ -40,7 +40,7 @@ const say = (line: string): void => void process.stdout.write(`${line}\n`)
 const sought = { commandLines: 0, rootsEnvironments: 0, files: 0, hits: [] as string[] }
 
 /** Looks for the secret while `work` goes on, and in what is left on hosts and here afterwards. */
-async function searched<T extends { readonly said: string }>(
+async function searched<T extends { readonly output: string }>(
   lab: Lab,
   story: Story,
   folder: string,
@@ -56,7 +56,7 @@ async function searched<T extends { readonly said: string }>(
       const left = await filesWith(wanted, [...there.flat(), folder])
       sought.hits.push(
         ...left,
-        ...wanted.filter(form => done.said.includes(form)).map(() => `output: ${folder}`),
+        ...wanted.filter(form => done.output.includes(form)).map(() => `output: ${folder}`),
       )
       sought.files += there.flat().length + 1
       return done
@@ -70,13 +70,13 @@ async function searched<T extends { readonly said: string }>(
 }
 
 function show(what: string, number: number, played: Played): void {
-  const { kind, host, at, codes, asked, seconds, wrong, said } = played
+  const { kind, host, at, codes, asked, seconds, wrong, output } = played
   const how = codes.length === 1 ? 'rode through' : `exits ${codes.join(' ')}`
   const person = asked > 0 ? `, asked ${String(asked)}` : ''
   say(
     `${what} ${String(number).padStart(3)}  ${kind.padEnd(18)} ${host} at ${at}: ${how}${person}, ${seconds.toFixed(0)} s${wrong.length === 0 ? '' : `  WRONG: ${wrong.join('; ')}`}`,
   )
-  if (wrong.length > 0 || values.verbose) say(said.slice(-6000))
+  if (wrong.length > 0 || values.verbose) say(output.slice(-6000))
 }
 
 const newSecret = (wild: string): string => `canary-${randomBytes(9).toString('base64url')}${wild}`
@@ -97,7 +97,7 @@ async function steps(count: number, root: string): Promise<readonly Played[]> {
         const at = (name: string) => ({ lab, story, secret, folder: join(root, name), draw: random(0) })
         const calm = await undisturbed(at(`calm-${String(lane)}`))
         if (calm.wrong.length > 0)
-          throw new Error(`undisturbed: ${calm.wrong.join('; ')}\n${calm.said.slice(-3000)}`)
+          throw new Error(`undisturbed: ${calm.wrong.join('; ')}\n${calm.output.slice(-3000)}`)
         while (next < count) {
           const mine = next++
           const kind = chosen[mine % chosen.length]
@@ -128,7 +128,7 @@ async function installs(count: number, root: string): Promise<readonly Played[]>
       const run = async (words: readonly string[], folder: string): Promise<string> => {
         const one = controller({ folder, secret }, words)
         await one.ended
-        return one.said()
+        return one.output()
       }
       const story = installStory(lab, secret, run)
       const folder = join(root, `install-${String(mine)}`)
@@ -137,7 +137,7 @@ async function installs(count: number, root: string): Promise<readonly Played[]>
         const beganMs = performance.now()
         const calm = await searched(lab, story, folder, secret, () => undisturbed(given))
         if (calm.wrong.length > 0)
-          throw new Error(`undisturbed: ${calm.wrong.join('; ')}\n${calm.said.slice(-3000)}`)
+          throw new Error(`undisturbed: ${calm.wrong.join('; ')}\n${calm.output.slice(-3000)}`)
         records = calm.records
         say(
           `install undisturbed: ${String(records)} records, ${((performance.now() - beganMs) / 1000).toFixed(0)} s`,

@@ -26,7 +26,7 @@ export interface Played {
   /** Nothing: whole, and each effect once. */
   readonly wrong: readonly string[]
   /** Everything that the controllers said. */
-  readonly said: string
+  readonly output: string
 }
 
 export interface Given {
@@ -51,7 +51,7 @@ export function controller(
 /** The undisturbed run of a story: how many records there are to draw from. */
 export async function undisturbed(
   given: Given,
-): Promise<{ readonly records: number; readonly wrong: readonly string[]; readonly said: string }> {
+): Promise<{ readonly records: number; readonly wrong: readonly string[]; readonly output: string }> {
   const { story, folder } = given
   mkdirSync(folder, { recursive: true })
   await story.prepare(false)
@@ -61,7 +61,7 @@ export async function undisturbed(
   one.onLine = (_, count) => (records = count)
   const { code } = await one.ended
   const wrong = code === 0 ? await story.wrong(folder) : [`exit ${String(code)}`]
-  return { records, wrong, said: one.said() }
+  return { records, wrong, output: one.output() }
 }
 
 /** A run that is struck at a random point, and resumed until it is done. */
@@ -79,7 +79,7 @@ export async function struck(given: Given, kind: FaultKind, records: number): Pr
   await story.prepare(kind.wantsSmall === true)
   const file = story.write(folder)
   const codes: (number | string)[] = []
-  let said = ''
+  let output = ''
   let asked = 0
   /** Ends when the process does; one that hangs is killed and says so. */
   const ended = async (one: Started): Promise<void> => {
@@ -91,7 +91,7 @@ export async function struck(given: Given, kind: FaultKind, records: number): Pr
       await one.ended
       codes.push('hung')
     } else codes.push(end.code)
-    said += one.said()
+    output += one.output()
   }
   const first = controller(given, ['apply', file, '--yes', '--output', 'json'], trouble.clockFile, offMs)
   const point = new Promise<void>(resolve => {
@@ -113,7 +113,7 @@ export async function struck(given: Given, kind: FaultKind, records: number): Pr
   if (first.child.exitCode !== 0) await reachable(host)
   for (let tries = 0; codes.at(-1) !== 0 && tries < MOST_RESUMES; tries++) {
     // In doubt once: the host may know, so it is asked. In doubt again: a person looks.
-    const [, step] = /--assume (\S+)=done/.exec(said.slice(said.lastIndexOf('Look at the host'))) ?? []
+    const [, step] = /--assume (\S+)=done/.exec(output.slice(output.lastIndexOf('Look at the host'))) ?? []
     const inDoubt = codes.at(-1) === 17 && codes.at(-2) === 17 && step !== undefined
     if (inDoubt) asked += 1
     const answer = inDoubt ? ['--assume', `${step}=${(await story.wasDone(step)) ? 'done' : 'not-done'}`] : []
@@ -131,6 +131,6 @@ export async function struck(given: Given, kind: FaultKind, records: number): Pr
     asked,
     seconds: (performance.now() - beganMs) / 1000,
     wrong,
-    said,
+    output,
   }
 }

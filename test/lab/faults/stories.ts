@@ -159,8 +159,8 @@ export function installStory(
       const status = await clusterStatus(lab, 'd1', password)
       const words = Object.values(status?.replica_health ?? {})
       if (words.join() !== 'OK') found.push(`replicas: ${words.join() || 'no answer'}`)
-      const said = await runbook(['apply', 'lab.yml', '--yes'], folder)
-      if (!/\b0 changes\b/.test(said)) found.push(`a second apply: ${said.slice(-400)}`)
+      const result = await runbook(['apply', 'lab.yml', '--yes'], folder)
+      if (!/\b0 changes\b/.test(result)) found.push(`a second apply: ${result.slice(-400)}`)
       return found
     },
   }

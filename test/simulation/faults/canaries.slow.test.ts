@@ -68,44 +68,46 @@ test.runIf(isWhole)(
   'a random secret is nowhere after apply, failure, rollback, resume elsewhere and a crash, with debug output',
   async () => {
     const here = (hosts = await serveHosts('env:UCP_ADMIN_PASSWORD', injectFaults))
-    const said: { readonly place: string; readonly text: string }[] = []
+    const output: { readonly place: string; readonly text: string }[] = []
     const run = async (desk: string, words: readonly string[], preload = ''): Promise<number> => {
       const one = start(here.desk(desk), [...words, '--debug'], {
         env: { UCP_ADMIN_PASSWORD: secret },
         preload,
       })
       const { code } = await one.ended
-      said.push({
+      output.push({
         place: `output of ${words.slice(0, 2).join(' ')} (exit ${String(code)})`,
-        text: one.said(),
+        text: one.output(),
       })
       return code
     }
-    const last = (): string => (said.at(-1)?.text ?? '').slice(-2500)
+    const last = (): string => (output.at(-1)?.text ?? '').slice(-2500)
     expect({
       code: await run('a', ['plan', playbook, '-o', 'plan.json', '--format', 'json']),
-      said: last(),
+      output: last(),
     }).toMatchObject({ code: 0 })
     expect({
       code: await run('a', ['apply', playbook, '--yes', '--output', 'json']),
-      said: last(),
+      output: last(),
     }).toMatchObject({ code: 15 })
     expect(last()).toContain('‹masked›')
     expect(await run('a', ['rollback', '--yes'])).toBe(12)
     expect(await run('a', ['resume', '--output', 'plain'])).toBe(15)
     // Whatever is wrong inside: an error of ours that holds the secret in its words, thrown where nobody waits for it.
     const crash = `const { write } = process.stderr; process.stderr.write = text => { if (/FAILED/.test(text)) setImmediate(() => { throw new Error('injected: ' + process.env.UCP_ADMIN_PASSWORD) }); return write.call(process.stderr, text) }`
-    expect({ code: await run('a', ['resume'], crash), said: last() }).toMatchObject({ code: 1 })
+    expect({ code: await run('a', ['resume'], crash), output: last() }).toMatchObject({ code: 1 })
     expect(last()).toMatch(/injected: ‹masked›[^]*at /)
     fails = false
     here.aged += 100
-    expect({ code: await run('b', ['resume', '--from-host', 'd1', playbook]), said: last() }).toMatchObject({
-      code: 0,
-    })
+    expect({ code: await run('b', ['resume', '--from-host', 'd1', playbook]), output: last() }).toMatchObject(
+      {
+        code: 0,
+      },
+    )
     await run('b', ['status', playbook, '--json'])
     await run('b', ['history', playbook])
     const left = [
-      ...said,
+      ...output,
       ...files(here.folder).map(({ place, text }) => ({ place: place.slice(here.folder.length), text })),
       ...argv.map(text => ({ place: 'argv on a host', text })),
       ...Object.entries(here.simulation.hosts).flatMap(([name, host]) => [

@@ -85,7 +85,7 @@ export interface Controller {
   /** The line stands still in both directions for so long; no bytes are lost. */
   freeze(ms: number): void
   /** Everything it said. */
-  readonly said: () => string
+  readonly output: () => string
   /** Called after each record of its journal. */
   onRecord: () => void
   /** Calls wait for this: a stopped process. */
@@ -94,7 +94,7 @@ export interface Controller {
 
 export function controller(where: Cluster, skewMs = 0): Controller {
   let dead = false
-  let said = ''
+  let output = ''
   const sockets = new Set<Socket>()
   const alive = <T>(value: T): T => {
     if (dead) throw new Killed()
@@ -146,16 +146,16 @@ export function controller(where: Cluster, skewMs = 0): Controller {
         for (const socket of sockets) socket.resume()
       }, ms)
     },
-    said: () => said,
+    output: () => output,
     onRecord: () => undefined,
     gate: Promise.resolve(),
     io: {
       out(text) {
-        said += text
+        output += text
         // With --output json one line an event is written, after its record is on disk.
         if (text.startsWith('{')) self.onRecord()
       },
-      err: text => void (said += text),
+      err: text => void (output += text),
       outPaint: noPaint,
       errPaint: noPaint,
       coloured: { out: false, err: false },

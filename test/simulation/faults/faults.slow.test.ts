@@ -83,7 +83,7 @@ test(`${String(RUNS)} runs with a fault at a random point, from seed ${String(SE
           if (!/there is no run/.test(String(error))) throw error
           ended = await go(here, again)
           if (ended.code === 14)
-            throw new Error(`nothing was journalled and yet hosts are held:\n${again.said()}`)
+            throw new Error(`nothing was journalled and yet hosts are held:\n${again.output()}`)
         }
       }
       tally[how] = (tally[how] ?? 0) + 1
@@ -161,7 +161,7 @@ describe('several controllers', () => {
         codes: [0, ...Array<number>(many - 1).fill(14)],
         wrong: [],
       })
-      expect(all.filter(by => /held by run/.test(by.said())).length + 1).toBeGreaterThanOrEqual(1)
+      expect(all.filter(by => /held by run/.test(by.output())).length + 1).toBeGreaterThanOrEqual(1)
     },
     60_000,
   )
@@ -216,7 +216,7 @@ describe('several controllers', () => {
     const { code } = await go(here, holder)
     await broken
     expect(code).toBe(14)
-    expect(holder.said()).toMatch(/"why":"fenced"/)
+    expect(holder.output()).toMatch(/"why":"fenced"/)
     expect([...here.begun.values()].every(times => times === 1)).toBe(true)
     expect(here.begun.size).toBeLessThan(6)
   }, 60_000)

@@ -39,7 +39,7 @@ it.skipIf(noSshd !== undefined)(
       writeFileSync(`${root}/go`, '')
       expect(await host.run(mine, 'resume', '-y')).toMatchObject({ code: 0 })
       expect(host.calls()).toBe('restart chrony\n')
-      expect((await host.run(mine, 'apply', 'site.yml', '-y')).said).toContain('no changes')
+      expect((await host.run(mine, 'apply', 'site.yml', '-y')).output).toContain('no changes')
 
       rmSync(`${root}/go`)
       host.desk('mine', withServer(host, 'two'))
@@ -47,12 +47,12 @@ it.skipIf(noSshd !== undefined)(
       writeFileSync(`${root}/go`, '')
       expect(await host.run(mine, 'abandon', '-y')).toMatchObject({ code: 0 })
       const other = host.desk('other', withServer(host, 'two'))
-      expect((await host.run(other, 'plan', 'site.yml')).said).toMatch(
+      expect((await host.run(other, 'plan', 'site.yml')).output).toMatch(
         /1 change on .* 3 ~ Time service \[pending since run \S+/,
       )
       expect(await host.run(other, 'apply', 'site.yml', '-y')).toMatchObject({ code: 0 })
       expect(host.calls()).toBe('restart chrony\nrestart chrony\n')
-      expect((await host.run(other, 'apply', 'site.yml', '-y')).said).toContain('no changes')
+      expect((await host.run(other, 'apply', 'site.yml', '-y')).output).toContain('no changes')
     } finally {
       host.end()
     }
@@ -87,13 +87,13 @@ it.skipIf(noRoot !== undefined)(
     try {
       const mine = host.desk('mine', steps)
       await host.killWhen(() => host.calls() !== '', mine, 'apply', 'site.yml', '-y')
-      const { code, said } = await host.run(mine, 'resume', '-y')
-      expect([code, host.calls(), readFileSync(`${root}/state`, 'utf8')], said).toEqual([
+      const { code, output: result } = await host.run(mine, 'resume', '-y')
+      expect([code, host.calls(), readFileSync(`${root}/state`, 'utf8')], result).toEqual([
         0,
         'reboot\n',
         'running\n',
       ])
-      expect((await host.run(mine, 'apply', 'site.yml', '-y')).said).toContain('no changes')
+      expect((await host.run(mine, 'apply', 'site.yml', '-y')).output).toContain('no changes')
 
       // The same, and somebody else begins anew while the host is on its way.
       rmSync(`${root}/grub`)
@@ -102,7 +102,7 @@ it.skipIf(noRoot !== undefined)(
       expect(await host.run(mine, 'abandon', '-y')).toMatchObject({ code: 0 })
       writeFileSync(`${root}/abandoned`, '')
       const again = await host.run(host.desk('other', steps), 'apply', 'site.yml', '-y')
-      expect([again.code, host.calls()], again.said).toEqual([0, 'reboot\nreboot\n'])
+      expect([again.code, host.calls()], again.output).toEqual([0, 'reboot\nreboot\n'])
       expect(readFileSync(`${root}/state`, 'utf8')).toBe('running\n')
     } finally {
       host.end()

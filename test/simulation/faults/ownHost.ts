@@ -15,7 +15,10 @@ export interface OwnHost {
   calls(): string
   /** A folder of its own, as another person has it, with these steps for w1 in site.yml. */
   desk(of: string, steps: string): string
-  run(folder: string, ...words: readonly string[]): Promise<{ readonly code: number; readonly said: string }>
+  run(
+    folder: string,
+    ...words: readonly string[]
+  ): Promise<{ readonly code: number; readonly output: string }>
   /** Kills the controller as soon as this is so. */
   killWhen(isSo: () => boolean, folder: string, ...words: readonly string[]): Promise<void>
   end(): void
@@ -39,9 +42,9 @@ hosts: { w1: { address: 127.0.0.1, port: ${String(sshd.port)} } }
 steps:
 `
   const notes = `${isRoot ? '/var/lib/runbook' : join(root, '.runbook')}/owed/${name}`
-  const ended = async (started: Started): Promise<{ code: number; said: string }> => {
+  const ended = async (started: Started): Promise<{ code: number; output: string }> => {
     const { code } = await started.ended
-    return { code, said: started.said().replaceAll(/\s+/g, ' ') }
+    return { code, output: started.output().replaceAll(/\s+/g, ' ') }
   }
   return {
     root,
@@ -59,7 +62,7 @@ steps:
       const started = start(folder, words)
       const limit = performance.now() + 60_000
       while (!isSo()) {
-        if (performance.now() > limit || started.child.exitCode !== null) throw new Error(started.said())
+        if (performance.now() > limit || started.child.exitCode !== null) throw new Error(started.output())
         await new Promise(resolve => setTimeout(resolve, 20))
       }
       started.child.kill('SIGKILL')

@@ -69,8 +69,8 @@ describe('controllers that are processes of their own', () => {
       )
       const codes = (await Promise.all(all.map(one => one.ended))).map(({ code }) => code)
       // One that comes when the winner is through finds nothing to do, which is no second run either.
-      const idle = all.filter(one => one.said().includes('no changes')).length
-      const changed = all.filter(one => /: done, [1-9]\d* changes/.test(one.said())).length
+      const idle = all.filter(one => one.output().includes('no changes')).length
+      const changed = all.filter(one => /: done, [1-9]\d* changes/.test(one.output())).length
       expect({
         changed,
         others: codes.filter(code => code !== 0),
@@ -97,10 +97,10 @@ describe('controllers that are processes of their own', () => {
     await sleep(300)
     const early = applying(here, 'early')
     expect((await early.ended).code).toBe(14)
-    expect(early.said()).toMatch(/held by run/)
+    expect(early.output()).toMatch(/held by run/)
     here.aged += 100
     const next = resuming(here, 'next', 'd1', -300)
-    expect({ code: (await next.ended).code, said: next.said().slice(-600) }).toMatchObject({ code: 0 })
+    expect({ code: (await next.ended).code, output: next.output().slice(-600) }).toMatchObject({ code: 0 })
     const before = [...here.begun]
     sleeper.child.kill('SIGCONT')
     expect((await sleeper.ended).code).toBe(14)
@@ -129,21 +129,21 @@ describe('controllers that are processes of their own', () => {
       here.aged += 100
       const second = resuming(here, 'elsewhere', 'd1')
       let { code } = await second.ended
-      let said = second.said()
+      let output = second.output()
       if (code === 0) elsewhere += 1
       else {
         // Killed before the hosts had a whole copy: whoever has the folder goes on.
         const third = start(`${here.folder}/first`, ['resume', '--output', 'json'])
         alive.push(third)
         code = (await third.ended).code
-        said += third.said()
+        output += third.output()
       }
       const wrong =
         installs(here).join() === once.join() && listLeasedHosts(here).length === 0
           ? ''
           : `, began ${installs(here).join()}`
       if (code !== 0 || wrong !== '')
-        failures.push(`after record ${String(after)}: exit ${String(code)}${wrong}: ${said.slice(-400)}`)
+        failures.push(`after record ${String(after)}: exit ${String(code)}${wrong}: ${output.slice(-400)}`)
       await here.close()
     }
     process.stdout.write(

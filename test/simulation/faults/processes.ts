@@ -113,7 +113,7 @@ export async function serveHosts(
 export interface Started {
   readonly child: ChildProcess
   readonly ended: Promise<{ readonly code: number; readonly signal: NodeJS.Signals | null }>
-  readonly said: () => string
+  readonly output: () => string
   /** Called with each whole line of stdout: with `--output json`, one for each record that is on disk. */
   onLine: (line: string, count: number) => void
 }
@@ -136,12 +136,12 @@ export function start(
     env: { ...env, HOME: folder, SSH_AUTH_SOCK: '', UCP_ADMIN_PASSWORD: 'Pa55-phrase', ...options.env },
     stdio: ['ignore', 'pipe', 'pipe'],
   })
-  let said = ''
+  let output = ''
   let rest = ''
   let count = 0
   const self: Started = {
     child,
-    said: () => said,
+    output: () => output,
     onLine: () => undefined,
     ended: new Promise((resolve, reject) => {
       child.once('error', reject).once('close', (code, signal) => {
@@ -150,12 +150,12 @@ export function start(
     }),
   }
   child.stdout.on('data', (chunk: Buffer) => {
-    said += chunk.toString()
+    output += chunk.toString()
     const lines = `${rest}${chunk.toString()}`.split('\n')
     rest = lines.pop() ?? ''
     for (const line of lines) self.onLine(line, ++count)
   })
-  child.stderr.on('data', (chunk: Buffer) => (said += chunk.toString()))
+  child.stderr.on('data', (chunk: Buffer) => (output += chunk.toString()))
   return self
 }
 

@@ -96,14 +96,14 @@ export const laws: readonly Law[] = [
   {
     name: 'what ssh -G and ssh -v print',
     make: () => ({
-      property: fc.property(mutated(sshConfigs), mutated(logs), (config, said) => {
+      property: fc.property(mutated(sshConfigs), mutated(logs), (config, output) => {
         const { identityFiles, proxyJump, port } = parseSshConfig(config, 'm1')
         if (port < 1 || port > 65_535) throw new Error(`port ${String(port)}`)
         proxyJump?.split(',').forEach(parseJumpHop)
         const values = { originalHost: 'm1', hostname: 'h', port, user: 'u', home: '/', keyName: 'k' }
         for (const file of identityFiles) expandTokens(file, values)
-        parseHostKeyFromLog(said)
-        explainMasterFailure({ host: 'm1', where: 'm1', code: 255, late: false, said, seconds: 1 })
+        parseHostKeyFromLog(output)
+        explainMasterFailure({ host: 'm1', where: 'm1', code: 255, late: false, log: output, seconds: 1 })
       }),
     }),
   },

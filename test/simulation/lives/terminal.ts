@@ -104,7 +104,7 @@ export class Terminal {
   }
 
   private async run(command: string, controller: Controller): Promise<Screen> {
-    const said = captureIo(folder, {
+    const captured = captureIo(folder, {
       env: this.site.env,
       interactive: true,
       clock: { now: () => time.now(), sleep: ms => controller.whileAlive(() => time.sleep(ms)) },
@@ -116,7 +116,7 @@ export class Terminal {
     })
     const [startMs, struckBefore] = [time.now(), this.struck]
     let refusal = ''
-    const code = await runLine(command, said.io).catch((error: unknown) => {
+    const code = await runLine(command, captured.io).catch((error: unknown) => {
       if (controller.isDead) return KILLED
       const quit = error instanceof Unreachable ? new Quit('unreachable', error.message, error.help) : error
       if (!(quit instanceof Quit)) throw quit
@@ -124,11 +124,11 @@ export class Terminal {
       return exits[quit.exit]
     })
     controller.cleanUpAfterDeath()
-    const text = controller.isDead ? '' : said.out + said.err + refusal
+    const text = controller.isDead ? '' : captured.out + captured.err + refusal
     this.witness.keepTexts(`the output of ${findVerb(command)}`, [text])
     const { effects, plan, isDead } = controller
     const screen = {
-      ...{ command, code: isDead ? KILLED : code, out: said.out, text, refusal, effects, plan },
+      ...{ command, code: isDead ? KILLED : code, out: captured.out, text, refusal, effects, plan },
       ...listFindingCodes(text, refusal),
       steps: [...controller.steps],
       seconds: Math.round((time.now() - startMs) / 1000),

@@ -113,14 +113,14 @@ export async function pair(
   name: string,
   topology: Topology,
 ): Promise<Ending> {
-  const said = { start: start.name, playbook: name }
+  const output = { start: start.name, playbook: name }
   const simulation = structuredClone(start.simulation)
   for (const host of Object.values(simulation.hosts)) host.jobs = {}
   const seen = await look(topology, simulation)
   if (seen.unreachable.size > 0)
-    return { ...said, end: 'refused', why: `unreachable: ${[...seen.unreachable.keys()].join(', ')}` }
+    return { ...output, end: 'refused', why: `unreachable: ${[...seen.unreachable.keys()].join(', ')}` }
   const errors = [...new Set(seen.findings.filter(one => one.severity === 'error').map(one => one.code))]
-  if (errors.length > 0) return { ...said, end: 'refused', why: errors.sort().join(', ') }
+  if (errors.length > 0) return { ...output, end: 'refused', why: errors.sort().join(', ') }
   const { performance, lowest } = await watched(seen.plan, simulation)
   const { run, events } = performance
   if (run.outcome !== 'done') {
@@ -128,7 +128,7 @@ export async function pair(
     const last = events.at(-1)
     const held = last?.kind === 'run-ended' ? last.held?.[0] : undefined
     return {
-      ...said,
+      ...output,
       end: 'wrong',
       why: `ended ${run.outcome ?? 'nowhere'} at ${failed?.[0] ?? held?.step ?? '?'}: ${canonicalJson(failed?.[1].failure ?? held ?? {}).slice(0, 400)}`,
     }
@@ -147,22 +147,27 @@ export async function pair(
     fidelity: { planned, asPlanned, strays, ifNeeded, unseen },
   }
   if (lowest < printed)
-    return { ...said, ...margins, end: 'wrong', why: `margin ${lowest}, the plan printed ${printed}` }
+    return { ...output, ...margins, end: 'wrong', why: `margin ${lowest}, the plan printed ${printed}` }
   const after = structuredClone(performance.simulation)
   for (const host of Object.values(after.hosts)) host.jobs = {}
   const again = await look(topology, after)
   const errorsAfter = again.findings.filter(one => one.severity === 'error').map(one => one.code)
-  if (errorsAfter.length > 0) return { ...said, end: 'wrong', why: `then refused: ${errorsAfter.join(', ')}` }
+  if (errorsAfter.length > 0)
+    return { ...output, end: 'wrong', why: `then refused: ${errorsAfter.join(', ')}` }
   const more = forecastPlan(again.plan, again.facts).filter(one => one.will !== 'hold')
   if (more.length > 0)
-    return { ...said, end: 'wrong', why: `the second apply would do ${more.map(one => one.step).join(', ')}` }
+    return {
+      ...output,
+      end: 'wrong',
+      why: `the second apply would do ${more.map(one => one.step).join(', ')}`,
+    }
   const unmet = products
     .filter(product => product.wanted(topology))
     .flatMap(product => product.healthy(topology))
     .filter(check => !checkHolds(check, again.facts))
   if (unmet.length > 0)
-    return { ...said, end: 'wrong', why: `not as declared: ${unmet.slice(0, 3).map(showCheck).join('; ')}` }
-  return { ...said, ...margins, end: 'reached', why: '' }
+    return { ...output, end: 'wrong', why: `not as declared: ${unmet.slice(0, 3).map(showCheck).join('; ')}` }
+  return { ...output, ...margins, end: 'reached', why: '' }
 }
 
 /** The lowest margin of the registry's database that the plan prints. */

@@ -20,7 +20,7 @@ describe('a rehearsal at a terminal', () => {
   const questions: string[] = []
   let [drawn, drawnWhileAsking] = ['', '']
   stream.on('data', (chunk: Buffer) => (drawn += chunk.toString()))
-  const said = captureIo(folder, {
+  const captured = captureIo(folder, {
     interactive: true,
     terminal: { stream: stream as unknown as NodeJS.WriteStream, paint: noPaint, unicode: false },
     clock: { now: () => Date.parse('2031-05-06T07:08:00Z'), sleep: ms => sleep(ms) },
@@ -36,7 +36,7 @@ describe('a rehearsal at a terminal', () => {
   const readDrill = () => readSavedDrill(join(folder, 'drills'), undefined)
   beforeAll(async () => {
     const file = join(findPackageRoot(), 'playbooks/drills/dtr-majority-loss.yml')
-    expect(await drillRun({ file, yes: false, drillsDir: 'drills' }, said.io)).toBe(0)
+    expect(await drillRun({ file, yes: false, drillsDir: 'drills' }, captured.io)).toBe(0)
   })
   afterAll(() => rmSync(folder, { recursive: true }))
 

@@ -28,16 +28,16 @@ import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 const folder = mkdtempSync(join(tmpdir(), 'runbook-drill-verbs-'))
 const file = join(findPackageRoot(), 'playbooks', 'drills', 'storage-loss.yml')
 const drillsDir = join(folder, 'drills')
-let said = ''
+let output = ''
 const io = {
   ...createProcessIo(false, true),
   cwd: folder,
-  out: (text: string): void => void (said += text),
+  out: (text: string): void => void (output += text),
   err: (): void => undefined,
 }
 const takeOutput = (): string => {
-  const text = said
-  said = ''
+  const text = output
+  output = ''
   return text
 }
 const report = { drillsDir, format: 'text', sign: false } as const

@@ -55,7 +55,7 @@ describe('the report names', () => {
     ['retries', play('', 'retries: 5,')],
     ['throttle', play('throttle: 1,')],
   ])('%s', (name, files) => {
-    expect(importFiles({ ...play(''), ...files }).said.join('\n')).toMatch(
+    expect(importFiles({ ...play(''), ...files }).reportEntries.join('\n')).toMatch(
       new RegExp(`^'${name}'(:| is not needed|.* is left out)`, 'm'),
     )
   })
@@ -65,7 +65,7 @@ describe('the report names', () => {
       ...play('', 'no_log: no, become_method: sudo,'),
       'ansible.cfg': '[defaults]\nhash_behaviour=replace',
     }
-    expect(importFiles(files).said.join('\n')).not.toContain('left out')
+    expect(importFiles(files).reportEntries.join('\n')).not.toContain('left out')
   })
 
   it('the variables that it cannot place without an inventory', () => {

@@ -39,7 +39,7 @@ describe('loops', () => {
       'ann /home/ann a',
       'ann /home/ann b',
     ])
-    expect(importTasks([overPeople(), print('{{ home }}')], files).said).toContain(
+    expect(importTasks([overPeople(), print('{{ home }}')], files).reportEntries).toContain(
       "'home' is set in a loop that has ended",
     )
   })
@@ -92,7 +92,7 @@ describe('variables', () => {
 
   it('with numbers as keys get a remark', () => {
     const task = print('{{ ports | list }}', 'vars: { ports: { 443: a, 80: b } }')
-    expect(importTasks([task]).said.join()).toContain("the keys of 'ports' that are numbers")
+    expect(importTasks([task]).reportEntries.join()).toContain("the keys of 'ports' that are numbers")
   })
 
   it('from a missing file stop only the hosts that need it', () => {
@@ -110,7 +110,9 @@ describe('variables', () => {
   })
 
   it("named like a method of Python's maps get a remark", () => {
-    expect(importTasks([print('{{ people[0].keys }}')]).said.join()).toContain("'.keys' is a key here")
+    expect(importTasks([print('{{ people[0].keys }}')]).reportEntries.join()).toContain(
+      "'.keys' is a key here",
+    )
   })
 })
 
@@ -128,7 +130,7 @@ it("does not demand of a command the path under 'creates' that a later task writ
 it("remarks on the working folder of a command without 'chdir'", () => {
   const hasRemark = (line: string): boolean =>
     importTasks([`{ shell: ${line} }`])
-      .said.join()
+      .reportEntries.join()
       .includes('in the folder /')
   expect([hasRemark('make'), hasRemark('make chdir=/srv')]).toEqual([true, false])
 })

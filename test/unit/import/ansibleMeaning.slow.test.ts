@@ -22,7 +22,7 @@ describe('a handler', () => {
   })
 
   it('that is missing gets a remark', () => {
-    expect(importFiles({ 'site.yml': `- hosts: all\n${NOTIFYING}` }).said).toContainEqual(
+    expect(importFiles({ 'site.yml': `- hosts: all\n${NOTIFYING}` }).reportEntries).toContainEqual(
       expect.stringContaining("is called 'restart app'"),
     )
   })
@@ -87,7 +87,7 @@ describe('variables', () => {
   })
 
   it('are secrets by name and value together', () => {
-    const { playbook, said } = importFiles({
+    const { playbook, reportEntries: output } = importFiles({
       'site.yml': `- hosts: w1
   vars: { password_max_days: 90, password_auth: "no", people: [{ name: ann, password: hunter2 }] }
   tasks:
@@ -99,7 +99,7 @@ describe('variables', () => {
       password_auth: 'no',
       people: [{ name: 'ann', password: '${{ secret("env:PEOPLE_0_PASSWORD") }}' }],
     })
-    expect(JSON.stringify([playbook, said])).not.toContain('hunter2')
+    expect(JSON.stringify([playbook, output])).not.toContain('hunter2')
   })
 })
 
@@ -190,9 +190,9 @@ describe('a delegated task', () => {
   })
 
   it('runs once on another host of the play', () => {
-    const { expand, said } = importTask('command: "touch /{{ word }}", delegate_to: w2')
+    const { expand, reportEntries: output } = importTask('command: "touch /{{ word }}", delegate_to: w2')
     expect(expand().effects).toEqual(['w2: touch /a'])
-    expect(said).toContain('the step runs once on w2, and the task once for each host')
+    expect(output).toContain('the step runs once on w2, and the task once for each host')
   })
 
   it.each([
@@ -202,7 +202,7 @@ describe('a delegated task', () => {
     ['local_action: command touch /x', 'runs on this machine'],
     ['command: "cat /{{ inventory_hostname }}", register: r, delegate_to: w2', 'with values of each host'],
   ])('is not translated: %s', (keys, why) => {
-    expect(importTask(keys).said.join()).toContain(why)
+    expect(importTask(keys).reportEntries.join()).toContain(why)
   })
 })
 
@@ -217,10 +217,10 @@ it('prints YAML that has the data of the variable', () => {
 
 it('refuses a task whose expression would be too long for a playbook', () => {
   const when = Array.from({ length: 80 }, (_, i) => `size | default(0) != ${i}`)
-  const { said } = importFiles({
+  const { reportEntries: output } = importFiles({
     'site.yml': JSON.stringify([{ hosts: 'all', tasks: [{ shell: `id {{ [${when.join()}] }}` }] }]),
   })
-  expect(said).toContain('an expression becomes longer than 2000 characters')
+  expect(output).toContain('an expression becomes longer than 2000 characters')
 })
 
 it('finds a role of a collection beside the playbook', () => {

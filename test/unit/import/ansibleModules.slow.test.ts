@@ -34,7 +34,11 @@ function importTask(task: object, vars: object = {}) {
   })
   if ('message' in imported) throw new Error(imported.message)
   const [step] = imported.draft.playbook.steps ?? []
-  return { step, remarks: imported.said.map(({ text }) => text).join('\n'), templates: imported.templates }
+  return {
+    step,
+    remarks: imported.reportEntries.map(({ text }) => text).join('\n'),
+    templates: imported.templates,
+  }
 }
 
 /** Runs the command of a task's step on this machine, with the programs in `folder` first, and returns its output. */

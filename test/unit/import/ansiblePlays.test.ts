@@ -394,7 +394,7 @@ describe('around tasks', () => {
   it('leaves out what runs only if somebody asks for its tags', () => {
     const all = play('- shell: id\n  tags: [never, debug]\n- block: [{ shell: id }]\n  tags: never')
     expect(stepsOf(all)).toEqual([])
-    expect(all.said.map(({ text }) => text)).toContain("its tag 'never' keeps it from running")
+    expect(all.reportEntries.map(({ text }) => text)).toContain("its tag 'never' keeps it from running")
   })
 
   it('refuses the tasks of a block or another file where what is said of it has no counterpart', () => {

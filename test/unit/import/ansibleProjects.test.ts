@@ -150,7 +150,7 @@ describe('a task', () => {
     const copy = (dest: string) =>
       importPlay(`hosts: all, tasks: [{ copy: { src: a.conf, dest: ${dest} } }]`, { 'a.conf': '' })
     expect(copy('/etc/nginx/conf.d').steps).toMatchObject([{ file: { path: '/etc/nginx/conf.d/a.conf' } }])
-    expect(copy('/srv/app').said.join()).toContain("'dest' is taken for a file")
+    expect(copy('/srv/app').reportEntries.join()).toContain("'dest' is taken for a file")
   })
 
   it.each([

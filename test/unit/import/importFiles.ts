@@ -72,14 +72,14 @@ export function importFiles(files: { readonly [path: string]: string }, flags: o
     )
     return { effects, codes: findings.map(({ code }) => code) }
   }
-  const said = imported.said.map(({ text }) => text)
-  const left = imported.said.filter(({ became }) => became === 'left').map(({ text }) => text)
+  const output = imported.reportEntries.map(({ text }) => text)
+  const left = imported.reportEntries.filter(({ became }) => became === 'left').map(({ text }) => text)
   const todos = imported.draft.remarks.map(({ text }) => text)
-  const everything = JSON.stringify([imported.draft, imported.said, [...imported.templates]])
+  const everything = JSON.stringify([imported.draft, imported.reportEntries, [...imported.templates]])
   return {
     playbook,
     steps: playbook.steps ?? [],
-    said,
+    reportEntries: output,
     left,
     todos,
     tasks: imported.tasks,

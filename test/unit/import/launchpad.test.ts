@@ -15,7 +15,7 @@ const files = readdirSync(folder).filter(name => name.endsWith('.yaml'))
 function imported(
   text: string,
   env: { readonly [name: string]: string } = {},
-): { readonly draft: Draft; readonly said: readonly ImportReportEntry[] } {
+): { readonly draft: Draft; readonly reportEntries: readonly ImportReportEntry[] } {
   const made = importLaunchpad(text, {
     env: name => env[name],
     publicRepository: getVendorImageRepository,
@@ -30,23 +30,23 @@ const of = (name: string, env?: { readonly [name: string]: string }): ReturnType
 
 describe.each(files)('%s', name => {
   const text = readFileSync(join(folder, name), 'utf8')
-  const { draft, said } = imported(text)
+  const { draft, reportEntries: output } = imported(text)
 
   it('says of every value what became of it, at its line', () => {
     // Every key of the file is on a line that something is said about, but for those that only hold others.
-    const spoken = new Set(said.map(one => one.line))
+    const spoken = new Set(output.map(one => one.line))
     const lines = text.split('\n')
-    for (const one of said) expect(lines[one.line - 1], `${one.at} on line ${one.line}`).toMatch(/\S/)
+    for (const one of output) expect(lines[one.line - 1], `${one.at} on line ${one.line}`).toMatch(/\S/)
     const values = lines.flatMap((line, i) => (/^\s*(- )?("?[\w-]+"?): *[^\s#&*|]/.test(line) ? [i + 1] : []))
     const inWholes = lines.flatMap((line, i) =>
       /debug:|max-|insecure-reg|port: 2000|10\.0\.0\.3$|enabled:/.test(line) ? [i + 1] : [],
     )
     expect(values.filter(line => !spoken.has(line) && !inWholes.includes(line))).toEqual([])
-    expect(said.filter(one => one.text.startsWith('unknown'))).toEqual([])
+    expect(output.filter(one => one.text.startsWith('unknown'))).toEqual([])
   })
 
   it('copies no password, neither into the playbook nor into what is said', () => {
-    const all = `${renderDraft(draft, 'x.json')}${JSON.stringify(said)}`
+    const all = `${renderDraft(draft, 'x.json')}${JSON.stringify(output)}`
     for (const password of ['orcaorcaorca', 'miradmin']) expect(all).not.toContain(password)
     expect(all).toContain('env:UCP_ADMIN_PASSWORD')
   })
@@ -80,8 +80,10 @@ spec:
 ${lines}`
 
 it('says where the address belongs that a host advertises to the swarm', () => {
-  const { said } = imported(withMke('').replace('    ssh:', '    swarmAddress: 10.0.0.11\n    ssh:'))
-  expect(said.find(({ at }) => at.endsWith('swarmAddress'))?.text).toContain('write 10.0.0.11 there')
+  const { reportEntries: output } = imported(
+    withMke('').replace('    ssh:', '    swarmAddress: 10.0.0.11\n    ssh:'),
+  )
+  expect(output.find(({ at }) => at.endsWith('swarmAddress'))?.text).toContain('write 10.0.0.11 there')
 })
 
 describe('secrets', () => {
@@ -98,8 +100,8 @@ describe('secrets', () => {
     ],
     ['with one dash', `    installFlags: [-admin-username root -admin-password hunter2 -san a.example.com]`],
   ])('finds a password among flags: %s', (_, flags) => {
-    const { draft, said } = imported(withMke(flags))
-    expect(`${renderDraft(draft, 'x.json')}${JSON.stringify(said)}`).not.toContain('hunter2')
+    const { draft, reportEntries: output } = imported(withMke(flags))
+    expect(`${renderDraft(draft, 'x.json')}${JSON.stringify(output)}`).not.toContain('hunter2')
     expect(draft.playbook.ucp).toMatchObject({ adminUsername: 'root', sans: ['a.example.com'] })
     expect(draft.playbook.ucp).not.toHaveProperty('extraFlags')
   })
@@ -114,12 +116,12 @@ describe('secrets', () => {
     `imageRepo: https://me:hunter2@registry.example.com/mirantis`,
     `colour: { adminPass: hunter2 }`,
   ])('does not copy %s', line => {
-    const { draft, said } = imported(withMke(`    ${line}`))
-    expect(`${renderDraft(draft, 'x.json')}${JSON.stringify(said)}`).not.toContain('hunter2')
+    const { draft, reportEntries: output } = imported(withMke(`    ${line}`))
+    expect(`${renderDraft(draft, 'x.json')}${JSON.stringify(output)}`).not.toContain('hunter2')
   })
 
   it('takes plain settings of a configuration with their remarks, and only names the others', () => {
-    const { draft, said } = imported(
+    const { draft, reportEntries: output } = imported(
       withMke(`    configData: |-
       [scheduling_configuration]
         default_node_orchestrator = "kubernetes" # as the team wants
@@ -147,9 +149,9 @@ describe('secrets', () => {
       },
       'auth.ldap': { reader_dn: 'cn=reader' },
     })
-    const told = said.filter(({ at }) => at === 'spec.mke.configData').map(({ text }) => text)
+    const told = output.filter(({ at }) => at === 'spec.mke.configData').map(({ text }) => text)
     expect(told.join()).toMatch(/auth\.ldap\.reader_password.*log_configuration\.client_secret/)
-    expect(`${renderDraft(draft, 'x.json')}${JSON.stringify(said)}`).not.toContain('hunter2')
+    expect(`${renderDraft(draft, 'x.json')}${JSON.stringify(output)}`).not.toContain('hunter2')
   })
 })
 
@@ -181,7 +183,7 @@ spec:
   })
 
   it('takes in what `<<` shares between hosts, at the line where it does', () => {
-    const { draft, said } = imported(`apiVersion: launchpad.mirantis.com/mke/v1.3
+    const { draft, reportEntries: output } = imported(`apiVersion: launchpad.mirantis.com/mke/v1.3
 kind: mke
 spec:
   hosts:
@@ -197,7 +199,7 @@ spec:
       m1: { address: '10.0.0.1', user: 'ubuntu', port: 2222 },
       w1: { address: '10.0.0.2', user: 'ubuntu', port: 2222 },
     })
-    expect(said.filter(({ at }) => at === 'spec.hosts.1.ssh.user')).toMatchObject([{ line: 9 }])
+    expect(output.filter(({ at }) => at === 'spec.hosts.1.ssh.user')).toMatchObject([{ line: 9 }])
   })
 
   it('takes a version without quotes as it is written', () => {
@@ -210,7 +212,7 @@ spec:
   })
 
   it('carries over NFS, names, ids and versions of a file without gaps, to a playbook without an error', () => {
-    const { draft, said } = of('v1.5-nfs.yaml')
+    const { draft, reportEntries: output } = of('v1.5-nfs.yaml')
     expect(draft.playbook).toMatchObject({
       name: 'blue-cluster',
       hosts: { m1: { address: '10.0.0.1', user: 'ubuntu', sudo: 'nopasswd', identityFile: '~/.ssh/id_rsa' } },
@@ -235,7 +237,7 @@ spec:
       checkPlaybookRules,
     )
     expect(diagnostics.filter(one => one.severity === 'error')).toEqual([])
-    expect(said.filter(one => one.became === 'left').map(one => `${one.line} ${one.at}`)).toEqual([
+    expect(output.filter(one => one.became === 'left').map(one => `${one.line} ${one.at}`)).toEqual([
       '17 spec.mcr.channel',
       '18 spec.mcr.installURLLinux',
       '19 spec.mcr.installURLWindows',
@@ -246,11 +248,11 @@ spec:
   })
 
   it('reads the older words of v1.1 and says what it leaves, hooks and engine settings too', () => {
-    const { draft, said } = of('v1.1-footloose.yaml')
+    const { draft, reportEntries: output } = of('v1.1-footloose.yaml')
     expect(draft.playbook).toMatchObject({
       hosts: { m1: { address: '127.0.0.1', port: 9022 }, d1: { port: 9023 } },
     })
-    const lost = said.filter(one => one.became === 'left').map(one => one.at)
+    const lost = output.filter(one => one.became === 'left').map(one => one.at)
     expect(lost).toEqual(['spec.hosts.0.engineConfig', 'spec.hosts.0.hooks', 'spec.hosts.1.engineConfig'])
   })
 
@@ -291,9 +293,11 @@ spec:
   })
 
   it('takes an empty key for none, and says so', () => {
-    const { draft, said } = imported(withMke('    adminUsername:\n    licenseFilePath:\n    imageRepo:\n'))
+    const { draft, reportEntries: output } = imported(
+      withMke('    adminUsername:\n    licenseFilePath:\n    imageRepo:\n'),
+    )
     expect(renderDraft(draft, 'x.json')).not.toContain('null')
-    expect(said.filter(({ text }) => text === 'it is empty')).toHaveLength(3)
+    expect(output.filter(({ text }) => text === 'it is empty')).toHaveLength(3)
   })
 
   it('fills in defaults of variables, and a dollar for two', () => {
@@ -310,7 +314,7 @@ spec:
   })
 
   it('makes up no address, and calls nothing carried over that is not written', () => {
-    const { draft, said } = imported(`apiVersion: launchpad.mirantis.com/mke/v1.4
+    const { draft, reportEntries: output } = imported(`apiVersion: launchpad.mirantis.com/mke/v1.4
 spec:
   hosts:
   - { role: manager, ssh: { address: 198.51.100.11 } }
@@ -321,7 +325,7 @@ spec:
 `)
     expect(draft.playbook.hosts['w1']?.address).toBe('')
     expect(draft.remarks.map(({ text }) => text).join()).toMatch(/spec\.hosts\[1\] has no address/)
-    const lost = said.filter(({ became }) => became === 'left').map(({ at }) => at)
+    const lost = output.filter(({ became }) => became === 'left').map(({ at }) => at)
     expect(lost).toEqual([
       'spec.hosts.1.localhost',
       'spec.hosts.2.ssh.address',
@@ -331,7 +335,7 @@ spec:
   })
 
   it('has one folder of images for all hosts', () => {
-    const { draft, said } = imported(`apiVersion: launchpad.mirantis.com/mke/v1.4
+    const { draft, reportEntries: output } = imported(`apiVersion: launchpad.mirantis.com/mke/v1.4
 spec:
   hosts:
   - { role: manager, ssh: { address: 198.51.100.11 }, imageDir: ./images }
@@ -340,17 +344,17 @@ spec:
 `)
     expect(renderDraft(draft, 'x.json')).toContain('\nbundle: ./images\n')
     expect(draft.remarks.find(({ path }) => path[0] === 'bundle')?.text).toContain('runbook bundle')
-    expect(said.filter(({ at }) => at.endsWith('imageDir')).map(({ became }) => became)).toEqual([
+    expect(output.filter(({ at }) => at.endsWith('imageDir')).map(({ became }) => became)).toEqual([
       'changed',
       'left',
     ])
   })
 
   it('names keys that neither knows', () => {
-    const { said } = imported(
+    const { reportEntries: output } = imported(
       'apiVersion: launchpad.mirantis.com/mke/v1.6\nspec:\n  mke:\n    colour: blue\n',
     )
-    expect(said.at(-1)).toEqual({
+    expect(output.at(-1)).toEqual({
       line: 4,
       at: 'spec.mke.colour',
       became: 'left',

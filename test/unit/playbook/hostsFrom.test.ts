@@ -22,7 +22,7 @@ function load(content: string | Uint8Array, names: string, more?: string) {
   return {
     topology,
     digest,
-    said: diagnostics.map(({ code, line, message }) => `${line} ${code} ${message}`),
+    output: diagnostics.map(({ code, line, message }) => `${line} ${code} ${message}`),
   }
 }
 
@@ -33,8 +33,8 @@ describe('the output of OpenTofu', () => {
   it('gives hosts and roles, and fills the lists of members', () => {
     const swarm =
       'ssh: { user: deploy }\nswarm: { managers: [managers], workers: [w9, workers] }\nhosts: { w9: 198.51.100.39 }'
-    const { topology, said } = load(TOFU, 'outputs: [managers, workers, hidden]', swarm)
-    expect(said).toEqual([])
+    const { topology, output } = load(TOFU, 'outputs: [managers, workers, hidden]', swarm)
+    expect(output).toEqual([])
     expect(topology?.swarm).toMatchObject({ managers: ['m1', 'm2', 'm3'], workers: ['w9', 'w1', 'w2'] })
     expect(topology?.hosts).toMatchObject({
       m2: { address: '198.51.100.12', site: 'b', user: 'deploy', roles: ['manager', 'managers'] },
@@ -66,7 +66,7 @@ dtr: { version: 2.7.6, externalUrl: https://dtr.example.com, replicas: [${replic
   })
 
   it('is read as PowerShell writes it', () => {
-    expect(load(Buffer.from(`\uFEFF${TOFU}`, 'utf16le'), 'outputs: [workers]').said).toEqual([])
+    expect(load(Buffer.from(`\uFEFF${TOFU}`, 'utf16le'), 'outputs: [workers]').output).toEqual([])
   })
 
   it('changes the digest with an address, and not with a sensitive value or the order of hosts', () => {
@@ -84,7 +84,7 @@ dtr: { version: 2.7.6, externalUrl: https://dtr.example.com, replicas: [${replic
     ['none', "'none' has no host"],
     ['constructor', "'constructor' is missing"],
   ])('refuses the output %s', (name, message) => {
-    expect(load(TOFU, `outputs: [${name}]`).said).toEqual([`3 RB0133 in 'hosts.json', ${message}`])
+    expect(load(TOFU, `outputs: [${name}]`).output).toEqual([`3 RB0133 in 'hosts.json', ${message}`])
   })
 
   it.each([
@@ -94,7 +94,7 @@ dtr: { version: 2.7.6, externalUrl: https://dtr.example.com, replicas: [${replic
     '2001:db8:85a3:8d3:1319:8a2e:370:7348',
     'a0a1b2c3d4e5f0a1b2c3d4e5f0a1b2c3-123456.us-east-1.elb.amazonaws.com',
   ])('takes %s for an address', address => {
-    expect(load(toOutputs({ a: { w1: address } }), 'outputs: [a]').said).toEqual([])
+    expect(load(toOutputs({ a: { w1: address } }), 'outputs: [a]').output).toEqual([])
   })
 
   it.each([
@@ -103,9 +103,9 @@ dtr: { version: 2.7.6, externalUrl: https://dtr.example.com, replicas: [${replic
     '0a1b2c3d4e5f0a1b2c3d4e5f0a1b2c3d',
     '0a1b2c3d-4e5f-4a1b-8c3d-4e5f0a1b2c3d',
   ])('only warns of %s, which can be a host name', address => {
-    const { topology, said } = load(toOutputs({ a: { w1: address } }), 'outputs: [a]')
+    const { topology, output } = load(toOutputs({ a: { w1: address } }), 'outputs: [a]')
     expect(topology?.hosts['w1']?.address).toBe(address)
-    expect(said).toEqual(["3 RB0135 in 'hosts.json', the address of w1 looks like a token or a password"])
+    expect(output).toEqual(["3 RB0135 in 'hosts.json', the address of w1 looks like a token or a password"])
   })
 
   const BY_ADDRESS = { 'ip-10-0-1-11': '10.0.1.11', 'ip-10-0-1-12': '10.0.1.12' }
@@ -129,8 +129,8 @@ dtr: { version: 2.7.6, externalUrl: https://dtr.example.com, replicas: [${replic
       BY_ADDRESS,
     ],
   ])('reads the shape %j', (value, more, addresses) => {
-    const { topology, said } = load(toOutputs({ a: value }), `outputs: [a]${more}`)
-    expect(said).toEqual([])
+    const { topology, output } = load(toOutputs({ a: value }), `outputs: [a]${more}`)
+    expect(output).toEqual([])
     expect(mapValues(topology?.hosts ?? {}, host => host.address)).toEqual(addresses)
   })
 
@@ -174,7 +174,7 @@ dtr: { version: 2.7.6, externalUrl: https://dtr.example.com, replicas: [${replic
     [{ w1: { address: 'w1', password: SECRET } }, "'a.w1.password' is an unknown key"],
     [{ 'w 1': 'w1' }, "'a.w 1' is not a valid name for a host"],
   ])('names the key of the wrong host %j', (hosts, message) => {
-    expect(load(toOutputs({ a: hosts }), 'outputs: [a]').said).toEqual([
+    expect(load(toOutputs({ a: hosts }), 'outputs: [a]').output).toEqual([
       `3 RB0133 in 'hosts.json', ${message}`,
     ])
   })
@@ -183,7 +183,9 @@ dtr: { version: 2.7.6, externalUrl: https://dtr.example.com, replicas: [${replic
     [{ a: { w1: 'x' }, b: { w1: 'y' } }, "'b.w1' differs from 'w1' in another output"],
     [{ a: { w1: 'x' }, b: { a: 'y' } }, "'a' has the name of a host"],
   ])('refuses two meanings of a name in %j', (outputs, message) => {
-    expect(load(toOutputs(outputs), 'outputs: [a, b]').said).toEqual([`3 RB0246 in 'hosts.json', ${message}`])
+    expect(load(toOutputs(outputs), 'outputs: [a, b]').output).toEqual([
+      `3 RB0246 in 'hosts.json', ${message}`,
+    ])
   })
 
   it('accepts a host in two outputs, and an output that is named after its only host', () => {
@@ -194,12 +196,12 @@ dtr: { version: 2.7.6, externalUrl: https://dtr.example.com, replicas: [${replic
 
 describe('the list of ansible-inventory', () => {
   it('gives the hosts of groups and their children, also of a group named like a built-in role', () => {
-    const { topology, said } = load(
+    const { topology, output } = load(
       ANSIBLE,
       'groups: [manager, workers]',
       'swarm: { managers: [manager], workers: [workers] }',
     )
-    expect(said).toEqual([])
+    expect(output).toEqual([])
     expect(topology?.hosts).toMatchObject({
       m1: { address: '198.51.100.11', user: 'deploy', port: 22, site: '{{ a }}', roles: ['manager'] },
       w1: { address: '10.0.0.5', user: 'ops', port: 2222, jump: 'm1', roles: ['worker', 'workers'] },
@@ -214,7 +216,7 @@ describe('the list of ansible-inventory', () => {
     ['local', "'_meta.hostvars.localhost.ansible_connection' is not ssh"],
     ['none', "'none' has no host"],
   ])('refuses the group %s', (name, message) => {
-    expect(load(ANSIBLE, `groups: [${name}]`).said).toEqual([`3 RB0133 in 'hosts.json', ${message}`])
+    expect(load(ANSIBLE, `groups: [${name}]`).output).toEqual([`3 RB0133 in 'hosts.json', ${message}`])
   })
 
   it('gives the hosts of grandchildren, also if the groups form a circle', () => {
@@ -225,7 +227,7 @@ describe('the list of ansible-inventory', () => {
 
   it('refuses the form of --export, in which hosts lack the variables of their groups', () => {
     const exported = { _meta: { hostvars: {} }, a: { hosts: ['w1'], vars: { ansible_user: 'ops' } } }
-    expect(load(JSON.stringify(exported), 'groups: [a]').said).toEqual([expect.stringContaining('RB0132')])
+    expect(load(JSON.stringify(exported), 'groups: [a]').output).toEqual([expect.stringContaining('RB0132')])
   })
 })
 
@@ -238,18 +240,18 @@ describe.each([
   it('is refused wherever it is cut off', () => {
     const cuts = Array.from({ length: Math.floor(text.length / 20) }, (_, i) => text.slice(0, i * 20))
     for (const content of ['{}\n', 'null', '[]', ...cuts])
-      expect(load(content, names).said).toEqual([
+      expect(load(content, names).output).toEqual([
         expect.stringMatching(/^3 RB0132 file 'hosts.json' is (empty|cut off)/),
       ])
   })
 
   it('is not called cut off if other text stands before it, and that text is not quoted', () => {
     for (const content of [`${SECRET}${text}`, `[WARNING]: ${SECRET}\n${text}`]) {
-      const { said } = load(content, names)
-      expect(said).toEqual([
+      const { output } = load(content, names)
+      expect(output).toEqual([
         expect.stringMatching(/^3 RB0132 file 'hosts.json' has other text before its JSON/),
       ])
-      expect(said.join()).not.toContain(SECRET)
+      expect(output.join()).not.toContain(SECRET)
     }
   })
 
@@ -273,5 +275,5 @@ it.each([
   ['output: workers', 'RB0122'],
   ['outputs: workers', 'RB0121'],
 ])('reports only the mistake in the section with %s', (names, code) => {
-  expect(load(TOFU, names).said).toEqual([expect.stringContaining(`3 ${code}`)])
+  expect(load(TOFU, names).output).toEqual([expect.stringContaining(`3 ${code}`)])
 })

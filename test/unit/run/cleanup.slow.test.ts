@@ -79,7 +79,7 @@ async function prepare(steps: string, ...failingCommands: readonly string[]) {
     return {
       outcome: run?.outcome ?? 'killed',
       calls: calls.count,
-      said: run ? describeCleanup(plan, run) : [],
+      output: run ? describeCleanup(plan, run) : [],
     }
   }
   const on = (host: string): string =>
@@ -90,13 +90,13 @@ async function prepare(steps: string, ...failingCommands: readonly string[]) {
 describe('a group with rescue and always', () => {
   it('runs always, and no rescue, if nothing fails', async () => {
     const { go, on } = await prepare(procedure())
-    expect(await go()).toMatchObject({ outcome: 'done', said: [] })
+    expect(await go()).toMatchObject({ outcome: 'done', output: [] })
     expect(on('a')).toBe('close work check open next')
   })
 
   it('cleans up the host that failed, and touches no host that had not begun', async () => {
     const { go, on } = await prepare(procedure('atOnce: 1,'), 'b work')
-    expect(await go()).toMatchObject({ outcome: 'failed', said: ['cleaned up: revert on b; open on b'] })
+    expect(await go()).toMatchObject({ outcome: 'failed', output: ['cleaned up: revert on b; open on b'] })
     expect(['a', 'b', 'c'].map(on)).toEqual(['close work check open', 'close work revert open', ''])
   })
 
@@ -130,7 +130,7 @@ describe('a group with rescue and always', () => {
     const { go, on } = await prepare(procedure('atOnce: 1,'))
     expect(await go({ fault: { at: 1, kind: 'reply-lost' } })).toMatchObject({
       outcome: 'in-doubt',
-      said: ['not cleaned up: revert on a; open on a'],
+      output: ['not cleaned up: revert on a; open on a'],
     })
     expect((await go()).outcome).toBe('done')
     expect(on('a')).toBe('close work check open next')
@@ -138,7 +138,7 @@ describe('a group with rescue and always', () => {
 
   it('runs always although the rescue fails, and does not try that rescue later', async () => {
     const { go, on, failing } = await prepare(procedure('atOnce: 1,'), 'a work', 'a revert')
-    expect((await go()).said).toEqual(['cleaned up: open on a', 'not cleaned up: revert on a'])
+    expect((await go()).output).toEqual(['cleaned up: open on a', 'not cleaned up: revert on a'])
     failing.delete('a work')
     expect((await go()).outcome).toBe('done')
     expect(on('a')).toBe('close work revert open close work check open next')
@@ -146,7 +146,7 @@ describe('a group with rescue and always', () => {
 
   it('repeats only the always step if that is what failed', async () => {
     const { go, on, failing } = await prepare(procedure('atOnce: 1,'), 'a open')
-    expect((await go()).said).toEqual(['not cleaned up: open on a'])
+    expect((await go()).output).toEqual(['not cleaned up: open on a'])
     failing.clear()
     await go()
     expect(on('a')).toBe('close work check open open next')
@@ -195,10 +195,10 @@ describe('a group with rescue and always', () => {
         for (const kind of ['killed-before', 'killed-after'] as const) {
           const { go, on } = await prepare(steps, 'b work')
           expect((await go({ fault: { at, kind } })).outcome).toBe('killed')
-          const { outcome, said } = await go()
+          const { outcome, output } = await go()
           const where = `${kind} at call ${at}`
           expect(outcome, where).toBe('failed')
-          expect(said.join(), where).not.toContain('not cleaned up')
+          expect(output.join(), where).not.toContain('not cleaned up')
           for (const host of ['a', 'b', 'c'].filter(name => on(name) !== ''))
             expect(on(host).match(/open/g), `${where}, ${host}: ${on(host)}`).toHaveLength(1)
           expect(on('b'), where).toMatch(/^close (work )+revert open$/)

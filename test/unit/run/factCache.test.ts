@@ -79,7 +79,7 @@ describe('what is believed', () => {
     const slow = new Promise<void>(resolve => {
       first.go = resolve
     })
-    const { world } = setting({ a: scripted({ show: () => ({ said: ++connects }) }) }, { facts })
+    const { world } = setting({ a: scripted({ show: () => ({ output: ++connects }) }) }, { facts })
     const sessions = openSessions(world.hosts, world.connect)
     let asked = 0
     const cache = createFactCache(new Map(), [], world, {
@@ -102,6 +102,6 @@ describe('what is believed', () => {
     await cache.ask([member('a')])
     first.go()
     await older
-    expect(cache.latest().get('web.member@a')).toEqual({ said: 2 })
+    expect(cache.latest().get('web.member@a')).toEqual({ output: 2 })
   })
 })

@@ -100,8 +100,8 @@ describe('observe', () => {
     const { world } = setting({ a: scripted() })
     world.redact.add('a-Passphrase-of-26-letters')
     for (let before = 170; before < 200; before += 5) {
-      const said = bad(7, `${'x'.repeat(before)}a-Passphrase-of-26-letters`)
-      const session = { probe: () => Promise.resolve([said]) } as never
+      const output = bad(7, `${'x'.repeat(before)}a-Passphrase-of-26-letters`)
+      const session = { probe: () => Promise.resolve([output]) } as never
       const sessions = { to: () => Promise.resolve(session), closeAll: () => Promise.resolve() }
       const { failureReasons: untold } = await readFactsFromHosts([ref('a')], world, sessions)
       expect(untold.get('web.member@a')).not.toMatch(/a-P/)
@@ -114,8 +114,8 @@ describe('observe', () => {
   ] as const)('nor in an answer that quotes them: %o', async (fact, args, most) => {
     const { world } = setting({ a: scripted() }, { facts: new Map([[fact.name, fact]]) })
     world.redact.add('a-Passphrase-of-26-letters')
-    const said = `${'x'.repeat(most - 10)}a-Passphrase-of-26-letters`
-    const session = { probe: () => Promise.resolve([{ code: 28, stdout: said, stderr: said }]) } as never
+    const output = `${'x'.repeat(most - 10)}a-Passphrase-of-26-letters`
+    const session = { probe: () => Promise.resolve([{ code: 28, stdout: output, stderr: output }]) } as never
     const sessions = { to: () => Promise.resolve(session), closeAll: () => Promise.resolve() }
     const { facts } = await readFactsFromHosts([{ fact: fact.name, host: 'a', args }], world, sessions)
     expect(JSON.stringify([...facts.values()])).toMatch(/xxx‹masked›"/)

@@ -187,7 +187,7 @@ async function applyTwice(
     const opaque = steps.filter(({ actions: [action] }) => isOpaque(action)).map(({ name }) => name)
     const changedAgain = two.changed.filter(name => !opaque.includes(name))
     expect(changedAgain, about).toEqual([])
-    const may = Object.keys(one.said).filter(name => one.said[name] === 'depend')
+    const may = Object.keys(one.forecastByStep).filter(name => one.forecastByStep[name] === 'depend')
     const mayRan = may.filter(name => one.changed.includes(name)).length
     return { steps: steps.length, may: may.length, mayRan }
   } finally {

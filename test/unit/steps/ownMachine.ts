@@ -133,7 +133,7 @@ async function applyOn(root: string, runId: string, steps: readonly StepSpec[]) 
       failure === undefined ? [] : [`${named(id)}: ${JSON.stringify(failure)}`],
     ),
     /** What the plan said of each step, by its name. */
-    said: Object.fromEntries(outlooks.map(({ step, will }) => [named(step), will])),
+    forecastByStep: Object.fromEntries(outlooks.map(({ step, will }) => [named(step), will])),
     changed: [...ended.steps].flatMap(([id, { how }]) => (how === 'changed' ? [named(id)] : [])),
     notInPlan: compareRunWithPlan(plan, events, outlooks).unplanned.map(({ step }) => named(step)),
   }

@@ -31,18 +31,18 @@ const report = (): PlanReport => {
 
 it('a step that holds until an earlier one has run is in every form, with that step and its risk', () => {
   const origin = { playbook: 'site.yml', places: {}, tool: '0' }
-  const said = 'only if its goal is no longer met after step 1'
+  const output = 'only if its goal is no longer met after step 1'
   const text = renderPlanText(report()).replaceAll(/\s+/g, ' ')
   expect(text).toContain('1 change (+1 if needed) on 1 host')
   expect(text).toContain('cannot be undone: Convert the data (step 2 on m1)')
-  expect(text).toContain(`2 ? Convert the data [${said}; cannot be undone] m1`)
+  expect(text).toContain(`2 ? Convert the data [${output}; cannot be undone] m1`)
   for (const form of [
     renderPlanMarkdown(report(), { playbook: 'site.yml' }),
     renderPlanHtml(report(), 'site.yml'),
     renderPlanJunit(report(), origin),
     renderPrintableRunbook(report(), questions).replace('Needed if', 'only if'),
   ])
-    expect(form).toContain(said)
+    expect(form).toContain(output)
   expect(renderPlanBash(report(), questions)).toContain('step_2() {')
   expect(renderPlanSarif(report(), origin)).toContain('risk.irreversible')
   expect(JSON.parse(renderChangeCountsForGitlab(report()))).toEqual({ create: 0, update: 2, delete: 0 })

@@ -14,7 +14,7 @@ it('lets through our own colours and nothing else that steers a terminal', () =>
 
 it('escapes control characters in JSON without changing its value', () => {
   const value = { name: '\u009B8m\u202E', list: ['##vso[x]'] }
-  const said = escapeControlsExceptColours(`${JSON.stringify(value)}\n`)
-  expect(said).not.toMatch(/[\u009B\u202E]|##vso/)
-  expect(JSON.parse(said)).toEqual(value)
+  const output = escapeControlsExceptColours(`${JSON.stringify(value)}\n`)
+  expect(output).not.toMatch(/[\u009B\u202E]|##vso/)
+  expect(JSON.parse(output)).toEqual(value)
 })

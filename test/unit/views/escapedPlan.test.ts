@@ -98,12 +98,12 @@ describe('a plan with text that would show something else than what runs', () =>
 it('a run, its summary and a status spell out names', () => {
   const step = saved.plan.steps.find(one => one.title.startsWith('Log in'))
   if (step === undefined) throw new Error('the step is gone')
-  let said = ''
-  const view = createLogView(saved.plan, text => void (said += text))
+  let output = ''
+  const view = createLogView(saved.plan, text => void (output += text))
   const at = '2026-01-01T00:00:00.000Z'
   view.show({ at, kind: 'step-started', step: step.id, attempt: 1 })
-  expect(said).toContain('Log in\\x1b[0m CI\\n::error')
-  expectSeen(said)
+  expect(output).toContain('Log in\\x1b[0m CI\\n::error')
+  expectSeen(output)
   const failure = { why: 'exit', host: 'm1', op: 0, shown: 'x', code: 1, lastLines: [] } as const
   const run = applyEvent(createRunState('r', saved.plan, saved.digest), {
     at,

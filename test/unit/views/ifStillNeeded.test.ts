@@ -22,14 +22,14 @@ const report = {
   digest: digest(plan),
   outlooks: forecastPlan(plan, sample.half),
 }
-const said = 'only if still needed after step 3'
+const output = 'only if still needed after step 3'
 
 describe('a step that is needed only if something does not come true by itself', () => {
   it('is said to be so, with the step it depends on, in every form that lists steps', () => {
     const text = renderPlanText(report)
     expect(text).toContain('1 change (+1 if needed) on 2 hosts')
     expect(text).toContain('5 ? Put the three nodes behind the gate')
-    expect(text.replaceAll(/\s+/g, ' ')).toContain(said)
+    expect(text.replaceAll(/\s+/g, ' ')).toContain(output)
     expect(text).not.toContain('may run')
     expect(Math.max(...text.split('\n').map(line => line.length))).toBeLessThanOrEqual(80)
     const origin = { playbook: 'site.yml', places: {}, tool: '0' }
@@ -39,7 +39,7 @@ describe('a step that is needed only if something does not come true by itself',
       renderPlanJunit(report, origin),
       renderPrintableRunbook(report, new Map()).replace('Needed if', 'only if'),
     ])
-      expect(form).toContain(said)
+      expect(form).toContain(output)
     const document = JSON.parse(renderPlanJson(report)) as { counts: unknown; outlook: { after?: unknown }[] }
     expect(document.counts).toEqual({ run: 1, hold: 3, depend: 1, ifNeeded: 1, opaque: 0 })
     expect(document.outlook[4]?.after).toEqual(['group.join@node-2'])
@@ -50,7 +50,7 @@ describe('a step that is needed only if something does not come true by itself',
       '? Install group 3.2 [only if needed, which could not be checked yet]',
     )
     expect(plan.steps.map(step => describeRunCondition(report, step)).filter(one => one !== '')).toEqual([
-      said,
+      output,
     ])
   })
 })

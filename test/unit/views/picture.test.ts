@@ -41,9 +41,9 @@ describe('the picture of a cluster', () => {
     ['', /\nflowchart TB\n[^]*registry.example.com[^]*lb2[^]*site c[^]*storage \(nfs\)[^]*z2-->s/],
     [' --format svg', /^<svg [^]*registry.example.com[^]*site c[^]*export\/registry/],
   ])('is printed by graph%s', async (flags, expected) => {
-    const said = captureIo(findPackageRoot())
-    expect(await typed(`graph playbooks/registry-ha.yml${flags}`.split(' '), said.io)).toBe(0)
-    expect(said.out).toMatch(expected)
+    const captured = captureIo(findPackageRoot())
+    expect(await typed(`graph playbooks/registry-ha.yml${flags}`.split(' '), captured.io)).toBe(0)
+    expect(captured.out).toMatch(expected)
   })
 
   it('stays small for 500 hosts', () => {

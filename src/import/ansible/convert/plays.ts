@@ -61,7 +61,7 @@ export interface PlayImportOptions {
 
 export interface ImportedPlays {
   readonly draft: Translated['draft']
-  readonly said: readonly ImportReportEntry[]
+  readonly reportEntries: readonly ImportReportEntry[]
   /** Contents of the converted templates, by output path. */
   readonly templates: ReadonlyMap<string, string>
   /** Task counts for the import report. Tasks that need no step, such as `debug`, are not counted. */
@@ -381,17 +381,19 @@ class PlayConverter {
     const ofInventory = hosts.draft.remarks.filter(
       ({ path, text }) => path[0] !== 'steps' && !isSettled(text),
     )
-    const said = [
+    const reportEntries = [
       ...reportSettings(settings),
-      ...hosts.said.filter(({ text }) => !text.includes('more Jinja than')),
+      ...hosts.reportEntries.filter(({ text }) => !text.includes('more Jinja than')),
     ]
-    for (const text of new Set(said.filter(({ weight }) => weight === 'differs').map(entry => entry.text)))
+    for (const text of new Set(
+      reportEntries.filter(({ weight }) => weight === 'differs').map(entry => entry.text),
+    ))
       remarks.push({ path: ['hosts'], text, todo: true, isReported: true })
     const translated = [...report.tasks.values()].filter(Boolean).length
     const used = JSON.stringify(steps)
     return {
       draft: { playbook, remarks: hideUrlPasswords([...ofInventory, ...remarks]), head },
-      said: hideUrlPasswords([...said, ...report.entries]),
+      reportEntries: hideUrlPasswords([...reportEntries, ...report.entries]),
       templates: new Map([...this.#templates].filter(([path]) => used.includes(JSON.stringify(path)))),
       tasks: { translated, left: report.tasks.size - translated, unreadFiles: report.unread },
       isUnfinished: report.isUnfinished || hosts.isExample === true || hosts.localHost !== undefined,

@@ -121,14 +121,14 @@ async function open(forge: StandInForge, { folder, base, head: merged } = usual,
     async apply(saved = savedPlan()): Promise<string> {
       const variables = Object.entries(environments[forge](pull.url, merged))
       const env = Object.fromEntries(variables.filter(([name]) => !/REQUEST|_PR_|_REF$/.test(name)))
-      const said = captureIo(folder, { env })
+      const captured = captureIo(folder, { env })
       const required = findRequiredApprovals(
         { file: 'plan.json', approvalsFrom: 'main' },
         'site.yml',
-        said.io,
+        captured.io,
       )
-      if (required !== undefined) await requireReviewsOrSignatures(required, 'site.yml', saved, said.io)
-      return said.err
+      if (required !== undefined) await requireReviewsOrSignatures(required, 'site.yml', saved, captured.io)
+      return captured.err
     },
   }
 }

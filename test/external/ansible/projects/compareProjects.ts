@@ -174,7 +174,7 @@ async function runImported(project: Project, cwd: string): Promise<Outcome & { i
   writeFileSync(`${cwd}/runbook.yml`, stringify(playbook, { aliasDuplicateObjects: false }))
   const placeholder = remarks.find(({ original }) => original !== undefined)
   if (placeholder !== undefined) return { failure: placeholder.text }
-  const isExcused = [...imported.said, ...remarks].some(
+  const isExcused = [...imported.reportEntries, ...remarks].some(
     ({ text }) => EXCUSES.test(text) || (choice !== undefined && EXCUSES_WITH_TAGS.test(text)),
   )
   if (playbook.steps?.length === 0) return { marks: [], isExcused }

@@ -24,7 +24,7 @@ export function registryConfig({ settings, secrets }: Data): string {
     storage: {
       ...(registryStorage === undefined
         ? { filesystem: { rootdirectory: '/storage', maxthreads: 25 } }
-        : said(registryStorage)),
+        : readOutput(registryStorage)),
       delete: { enabled: true },
       redirect: { disable: true },
       maintenance: { readonly: { enabled: readOnlyRegistry } },
@@ -48,7 +48,7 @@ export function registryConfig({ settings, secrets }: Data): string {
 }
 
 /** Settings that are empty are left out, as the driver would take them for said. */
-function said(storage: Readonly<Record<string, unknown>>): object {
+function readOutput(storage: Readonly<Record<string, unknown>>): object {
   return Object.fromEntries(
     Object.entries(storage).map(([name, section]) => [
       name,

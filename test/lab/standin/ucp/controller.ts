@@ -101,8 +101,8 @@ async function handle(question: Question): Promise<void> {
     return
   }
   if (/^\/api\/ucp\/backups?(\/|$)/.test(path)) {
-    const said = await backups(path, message, `${state.repository}/ucp:${state.version}`)
-    answer(response, said.status, said.body)
+    const output = await backups(path, message, `${state.repository}/ucp:${state.version}`)
+    answer(response, output.status, output.body)
     return
   }
   await (ownPaths[question.path] ?? clusterPath)(question)

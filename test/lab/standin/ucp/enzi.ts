@@ -26,8 +26,8 @@ export async function enzi(words: readonly string[]): Promise<void> {
   log('debug', `connecting to DB Addrs: [${address}]`)
   const store = authStoreAt(address, mountedCredentials())
   const status = await authStoreStatus(store).catch((error: unknown) => {
-    const said = error instanceof Error ? error.message : String(error)
-    throw new Fatal(`unable to connect to database cluster: rethinkdb: ${said}`)
+    const output = error instanceof Error ? error.message : String(error)
+    throw new Fatal(`unable to connect to database cluster: rethinkdb: ${output}`)
   })
   if (words[at] === 'db-status') process.stdout.write(`${JSON.stringify(status, undefined, 2)}\n`)
   else await reconfigure(store, status, Number(own.text('num-replicas')), own.on('emergency-repair'))

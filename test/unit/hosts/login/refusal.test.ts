@@ -44,18 +44,25 @@ test('a server that keeps us out for a while is told as that, not only as MaxSta
     message: expect.stringContaining('Not allowed at this time') as string,
     help: expect.stringContaining('PerSourcePenalties') as string,
   })
-  const said =
+  const output =
     'debug1: kex_exchange_identification: banner line 0: Not allowed at this time\nkex_exchange_identification: Connection closed by remote host\n'
-  const failed = explainMasterFailure({ host: 'm1', where: 'm1', code: 255, late: false, said, seconds: 5 })
+  const failed = explainMasterFailure({
+    host: 'm1',
+    where: 'm1',
+    code: 255,
+    late: false,
+    log: output,
+    seconds: 5,
+  })
   expect(failed.help).toContain('PerSourcePenalties')
 })
 
 test("an expired account is not blamed on the network by the system's ssh", () => {
-  const said = `debug1: Authenticating to 192.0.2.1:22 as 'ops'
+  const output = `debug1: Authenticating to 192.0.2.1:22 as 'ops'
 Connection closed by 192.0.2.1 port 22
 `
   const stderr = 'Your account has expired; please contact your system administrator.\n'
-  const exit = { host: 'm1', where: 'm1', code: 255, late: false, said, stderr, seconds: 5 }
+  const exit = { host: 'm1', where: 'm1', code: 255, late: false, log: output, stderr, seconds: 5 }
   const failed = explainMasterFailure(exit)
   expect(failed.message).toMatch(/during the login: .*the server said: "Your account has expired/)
   expect(failed.help).toContain('an account that has expired')
@@ -78,9 +85,9 @@ test('a server whose algorithms this transport does not know: the other transpor
 test.each([
   ['Bad configuration option: usekeychain', 'IgnoreUnknown usekeychain'],
   ['Bad owner or permissions on /root/.ssh/config', 'cp -r'],
-])('where ssh says "%s", the advice is of use there', async (said, help) => {
+])('where ssh says "%s", the advice is of use there', async (output, help) => {
   const program = join(folder, 'ssh')
-  writeFileSync(program, `#!/bin/sh\necho "${said}" >&2\nexit 255\n`)
+  writeFileSync(program, `#!/bin/sh\necho "${output}" >&2\nexit 255\n`)
   chmodSync(program, 0o755)
   const failed = await resolveRoute(
     host(),
@@ -88,10 +95,17 @@ test.each([
     folder,
   ).catch((error: unknown) => error)
   expect(failed).toMatchObject({
-    message: expect.stringContaining(said) as string,
+    message: expect.stringContaining(output) as string,
     help: expect.stringContaining(help) as string,
   })
-  const master = explainMasterFailure({ host: 'm1', where: 'm1', code: 255, late: false, said, seconds: 5 })
+  const master = explainMasterFailure({
+    host: 'm1',
+    where: 'm1',
+    code: 255,
+    late: false,
+    log: output,
+    seconds: 5,
+  })
   expect(master.help).toContain(help)
 })
 

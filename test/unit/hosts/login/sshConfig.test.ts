@@ -245,9 +245,9 @@ test('a path with spaces is one file, and an interface stands for its address', 
 test('a user id without an account has no configuration, and is told so once', async () => {
   const program = join(folder, 'ssh-for-nobody')
   writeFileSync(program, '#!/bin/sh\necho "No user exists for uid 12345" >&2\nexit 255\n', { mode: 0o755 })
-  const said: string[] = []
-  const read = createSshConfigReader({ program, warn: text => said.push(text) })
+  const output: string[] = []
+  const read = createSshConfigReader({ program, warn: text => output.push(text) })
   expect(await read('a', {})).toBeUndefined()
   expect(await read('b', {})).toBeUndefined()
-  expect(said).toEqual([expect.stringContaining('No user exists for uid 12345')])
+  expect(output).toEqual([expect.stringContaining('No user exists for uid 12345')])
 })

@@ -17,7 +17,7 @@ test('a host that lets us in and then hangs until the line is given up is not sa
   }
   const link = createHostLink('m1', hangs, {
     reconnectSeconds: 0,
-    refused: said => new Unreachable('m1', 'connect', `no shell: ${said}`, ''),
+    refused: output => new Unreachable('m1', 'connect', `no shell: ${output}`, ''),
   })
   const error = await failure(link.use(() => Promise.resolve('never')))
   expect(error.message).toBe('no shell: it says nothing after the login')
@@ -36,7 +36,7 @@ test('a host that has answered, and for a moment can start no shell, is asked ag
   }
   const link = createHostLink('m1', () => Promise.resolve(connection), {
     reconnectSeconds: 20,
-    refused: said => new Unreachable('m1', 'connect', `no shell: ${said}`, ''),
+    refused: output => new Unreachable('m1', 'connect', `no shell: ${output}`, ''),
   })
   expect(await link.use(() => Promise.resolve('first'))).toBe('first')
   // Both at once, so that a further shell is wanted.

@@ -12,12 +12,12 @@ interface Script {
 
 /**
  * A link whose shells answer from a list: the words of the end mark of each message's last call, 'late', or a loss.
- * @param said what each answer says on standard output
+ * @param output what each answer says on standard output
  */
 function scripted(
   answers: readonly (readonly string[] | 'late' | 'lost')[],
   greeted = true,
-  said = 'x',
+  output = 'x',
 ): Script {
   const sent: (readonly AgentCall[])[] = []
   const left = [...answers]
@@ -29,7 +29,7 @@ function scripted(
       if (answer === 'lost') return Promise.reject(new ShellLost(true, ''))
       if (answer === 'late') return Promise.resolve('late')
       for (const id of wanted) {
-        sink(id, 'out', Buffer.from(said))
+        sink(id, 'out', Buffer.from(output))
         ends.set(id, answer)
       }
       return Promise.resolve('done')
@@ -120,7 +120,7 @@ test.each([
   [['wait'], undefined, 'the host knows no such command'],
   [['gone'], undefined, 'gone without an exit code'],
   [['rc', '3'], 3, ''],
-] as const)('a job that may only be asked about is never begun: %j', async (answer, code, said) => {
+] as const)('a job that may only be asked about is never begun: %j', async (answer, code, output) => {
   const script = scripted(['lost', answer])
   const exit = await session(script).exec(line, {
     job: 'j',
@@ -129,7 +129,7 @@ test.each([
     onLine: () => undefined,
   })
   expect(exit.code).toBe(code)
-  expect(exit.stderr).toContain(said)
+  expect(exit.stderr).toContain(output)
   expect(script.sent.map(kinds)).toEqual([['follow'], ['follow']])
 })
 

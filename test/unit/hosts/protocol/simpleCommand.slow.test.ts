@@ -72,8 +72,8 @@ describe.each(SHELLS)('%s', (name, command) => {
     // The help of busybox-static also lists its programs.
     const busybox = 'for word in $(help); do case $(type $word) in *builtin) echo $word ;; esac; done'
     const asked = { dash: '', bash: 'compgen -b; compgen -k', busybox }[name] ?? ''
-    const said = execFileSync(file, [...flags, '-c', asked], { encoding: 'utf8' })
-    const own = said.split(/\s+/)
+    const output = execFileSync(file, [...flags, '-c', asked], { encoding: 'utf8' })
+    const own = output.split(/\s+/)
     if (name !== 'dash') expect(own).toContain('cd')
     const harmless = ['', 'echo', 'test', 'true', 'false']
     for (const word of [...own, 'chdir', 'exit', 'eval'])

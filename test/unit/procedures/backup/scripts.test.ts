@@ -274,14 +274,14 @@ describe('what a bootstrapper prints', () => {
     ['   --no-passphrase   Opt out to encrypt', 'backup --id x --no-passphrase'],
   ])('is made without a passphrase by the flags that this release has: %s', async (help, given) => {
     const one = host(`*--help) echo '${help}' ;;\nbackup*) echo "$*" ;;`)
-    const said = await one.run(scripts.ADD_NO_PASSPHRASE_FLAG, [
+    const result = await one.run(scripts.ADD_NO_PASSPHRASE_FLAG, [
       'docker/ucp:3.1.9',
       'docker',
       'backup',
       '--id',
       'x',
     ])
-    expect(said).toMatchObject({ code: 0, stdout: `${given}\n` })
+    expect(result).toMatchObject({ code: 0, stdout: `${given}\n` })
   })
 
   it('is an archive only when it ended well and printed something', async () => {

@@ -30,12 +30,12 @@ esac
 })
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
-function find(said: string, exit = 0): { readonly code: number | null; readonly out: string } {
+function find(output: string, exit = 0): { readonly code: number | null; readonly out: string } {
   const words = ['find', 'dtr.example.com', 'admin/runbook-drill', 'drill-7', sha(manifest)]
   const { status, stdout } = spawnSync('sh', ['-c', canaryScript, 'x', ...words], {
     encoding: 'utf8',
     input: 'user = "a:b"\n',
-    env: { PATH: `${folder}:${process.env['PATH'] ?? ''}`, BLOB: said, BLOB_EXIT: String(exit) },
+    env: { PATH: `${folder}:${process.env['PATH'] ?? ''}`, BLOB: output, BLOB_EXIT: String(exit) },
   })
   return { code: status, out: stdout.trim() }
 }

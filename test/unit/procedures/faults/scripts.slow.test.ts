@@ -293,10 +293,10 @@ describe('faults as shell', () => {
     ['nonsense', [], 'there is no fault nonsense'],
     ['cut-storage', ['/'], 'is on no other host'],
     ['lose-images', ['/nowhere', '0'], "there are no images in a folder '/nowhere'"],
-  ])('%s that cannot be is refused, and leaves nothing', (kind, words, said) => {
+  ])('%s that cannot be is refused, and leaves nothing', (kind, words, output) => {
     const seen = run(injectFaultScript, 'f4', '600', kind, ...words)
     expect(seen.code).toBe(4)
-    expect(seen.err).toContain(said)
+    expect(seen.err).toContain(output)
     expect(state('f4')).toBeUndefined()
   })
 

@@ -58,7 +58,7 @@ describe('founding the swarm anew', () => {
   it('waits for a leader, then founds once, forces a snapshot and puts the interval back; no token is shown', async () => {
     const one = host(answers)
     const { code, stdout, stderr } = await refound(one)
-    expect({ code, said: stdout + stderr }).toEqual({ code: 0, said: '' })
+    expect({ code, output: stdout + stderr }).toEqual({ code: 0, output: '' })
     expect(await one.calls(/sleep 5/)).toHaveLength(3)
     expect(await one.calls(/swarm|network/)).toEqual([
       'docker swarm init --force-new-cluster --advertise-addr 198.51.100.13:2377',

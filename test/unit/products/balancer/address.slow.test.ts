@@ -389,7 +389,7 @@ describe('before keepalived first starts on a host', () => {
     const { code, stderr } = await one.run(script, [ip, ip, String(routerId), 'eth0'])
     const did = existsSync(join(one.dir, 'did')) ? readFileSync(join(one.dir, 'did'), 'utf8') : ''
     one.done()
-    return { code, said: stderr.trim(), did: did.includes('start keepalived') }
+    return { code, output: stderr.trim(), did: did.includes('start keepalived') }
   }
 
   it.each([
@@ -404,9 +404,9 @@ describe('before keepalived first starts on a host', () => {
     ],
     ['nobody who could listen', ['192.0.2.10', 51, 'FAILED', 1], 'could not listen'],
   ] as const)('meets %s', async (_, [ip, id, has, listens], refusal) => {
-    const { code, said, did } = await start(ip, id, has, listens)
+    const { code, output, did } = await start(ip, id, has, listens)
     expect({ code, did }).toEqual(refusal === '' ? { code: 0, did: true } : { code: 4, did: false })
-    expect(said).toContain(refusal)
+    expect(output).toContain(refusal)
   })
 })
 

@@ -220,30 +220,30 @@ done`
       return `${String(answers.filter(one => one === 'lost').length)} of ${String(answers.length)} requests lost`
     }
     await pause(500)
-    const said: string[] = [`nothing happens: ${lost()}`]
+    const output: string[] = [`nothing happens: ${lost()}`]
 
     lb1.must(['sh', '-c', 'kill -9 $(cat /run/haproxy.pid)'])
     await until('lb2 has the address', () => lb2.holds && !lb1.holds)
     await pause(500)
-    said.push(`the balancer dies: ${lost()}`)
+    output.push(`the balancer dies: ${lost()}`)
 
     serve(lb1)
     await pause(3000)
     expect([lb1.holds, lb2.holds]).toEqual([false, true])
-    said.push(`it is back, and the address stays: ${lost()}`)
+    output.push(`it is back, and the address stays: ${lost()}`)
 
     // So far neither has reached a member.
     const memberIsUp = 'disable health dtr_https/d1;set server dtr_https/d1 health up\n'
     lb1.must(['socat', '-', `UNIX-CONNECT:${haproxyPaths.socket}`], memberIsUp)
     await until('lb1 has the address again', () => lb1.holds && !lb2.holds, 25)
-    said.push(`only the other reaches a member: ${lost()}`)
+    output.push(`only the other reaches a member: ${lost()}`)
 
     lb1.die()
     await until('lb2 has the address again', () => lb2.holds)
     await pause(500)
-    said.push(`the host dies: ${lost()}`)
-    process.stdout.write(`${said.join('\n')}\n`)
-    expect(said[0]).toMatch(/^nothing happens: 0 of [1-9]/)
-    expect(said[2]).toMatch(/: 0 of [1-9]/)
+    output.push(`the host dies: ${lost()}`)
+    process.stdout.write(`${output.join('\n')}\n`)
+    expect(output[0]).toMatch(/^nothing happens: 0 of [1-9]/)
+    expect(output[2]).toMatch(/: 0 of [1-9]/)
   }, 100_000)
 })

@@ -6,15 +6,15 @@ const host = () => bench({ systemctl: 'echo "$*"' })
 
 it('has the balancer of before make way for good once the new one runs', async () => {
   const one = host()
-  const said = await one.run(replaceServiceScript, ['haproxy', 'echo', 'new one'])
-  expect(said).toMatchObject({ code: 0, stdout: 'stop haproxy\nnew one\ndisable haproxy\n' })
+  const result = await one.run(replaceServiceScript, ['haproxy', 'echo', 'new one'])
+  expect(result).toMatchObject({ code: 0, stdout: 'stop haproxy\nnew one\ndisable haproxy\n' })
   one.done()
 })
 
 it('puts it back where the new one does not start: clients are served all the same', async () => {
   const one = host()
-  const said = await one.run(replaceServiceScript, ['haproxy', 'false'])
-  expect(said).toEqual({
+  const result = await one.run(replaceServiceScript, ['haproxy', 'false'])
+  expect(result).toEqual({
     code: 1,
     stdout: 'stop haproxy\nstart haproxy\n',
     stderr: 'runbook: haproxy serves again\n',

@@ -45,7 +45,7 @@ esac`,
   const told = readFileSync(join(one.dir, 'said'), 'utf8').split('\n').filter(Boolean)
   one.done()
   expect(end.stderr).toBe('')
-  const said = told.map(line => {
+  const output = told.map(line => {
     const [at = '', server = '', state = ''] = line
       .replace('set server ', '')
       .replace(' state', '')
@@ -55,9 +55,9 @@ esac`,
   /** Who takes new connections at a look, as the balancer was told. */
   const serving = (at: number): string =>
     names
-      .filter(name => said.findLast(s => s.at <= at && s.server === `dtr_https/${name}`)?.state !== 'drain')
+      .filter(name => output.findLast(s => s.at <= at && s.server === `dtr_https/${name}`)?.state !== 'drain')
       .join(' ')
-  return { code: end.code, said, serving, log: end.stdout }
+  return { code: end.code, output, serving, log: end.stdout }
 }
 
 const times = (count: number, states: string): string[] => Array.from({ length: count }, () => states)
@@ -73,7 +73,7 @@ describe('steering while members are renewed one by one', () => {
       ...['uux', 'uua'],
       ...times(9, 'uuu'),
     ]
-    const { code, serving, said, log } = await steered('d3', looks)
+    const { code, serving, output, log } = await steered('d3', looks)
     expect(code).toBe(0)
     looks.forEach((states, at) => {
       for (const [i, name] of names.entries())
@@ -82,7 +82,7 @@ describe('steering while members are renewed one by one', () => {
     })
     expect([serving(0), serving(14), serving(26), serving(99)]).toEqual(['d3', 'd1', 'd1 d2', 'd1 d2 d3'])
     // Both pools of a host, always.
-    expect(said.filter(one => one.server.startsWith('dtr_http/')).length).toBe(said.length / 2)
+    expect(output.filter(one => one.server.startsWith('dtr_http/')).length).toBe(output.length / 2)
     expect(log).toBe('new connections go to: d3\nnew connections go to: d1\nnew connections go to: d1 d2\n')
   })
 

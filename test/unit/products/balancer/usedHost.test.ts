@@ -70,8 +70,8 @@ it.skipIf(!existsSync('/proc/uptime')).each([
   const host = hostWith({
     systemctl: `echo NRestarts=${restarts}; echo ActiveEnterTimestampMonotonic=${since}`,
   })
-  const { code, ...said } = await host.run(haproxyStateScript)
-  expect(haproxyFact.parse({ ...said, code: code ?? -1 }, undefined)).toEqual(answer)
+  const { code, ...result } = await host.run(haproxyStateScript)
+  expect(haproxyFact.parse({ ...result, code: code ?? -1 }, undefined)).toEqual(answer)
 })
 
 it('gives NGINX the last addresses of a name while DNS is away, and refuses a name that it never knew', async () => {

@@ -169,9 +169,9 @@ describe('a failed replica', () => {
       wipe(simulation, 'd3')
     })
     const { seen } = await will(playbook(['d1', 'd2', 'd3']), found)
-    const said = seen.findings.filter(({ severity }) => severity === 'error')
-    expect(said.map(({ code }) => code)).toEqual(['RB0891', 'RB0885'])
-    expect(said[1]?.message).toMatch(/while the registry is without its quorum$/)
+    const output = seen.findings.filter(({ severity }) => severity === 'error')
+    expect(output.map(({ code }) => code)).toEqual(['RB0891', 'RB0885'])
+    expect(output[1]?.message).toMatch(/while the registry is without its quorum$/)
   })
 })
 

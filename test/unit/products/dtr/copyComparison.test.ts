@@ -19,8 +19,8 @@ describe('whether images were copied, asked of two real folders', () => {
     )
     const look = async (most = '500', folder = 'new') => {
       const words = [most, ID, 'path', `${one.dir}/${folder}`]
-      const said = await one.run(compareStorageScript, words)
-      return copyComparisonFact.parse({ ...said, code: said.code ?? undefined }, undefined)
+      const result = await one.run(compareStorageScript, words)
+      return copyComparisonFact.parse({ ...result, code: result.code ?? undefined }, undefined)
     }
     return { ...one, look, sh: (script: string) => one.run(`cd "$1" && ${script}`, [one.dir]) }
   }

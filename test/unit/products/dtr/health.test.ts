@@ -69,11 +69,11 @@ it.each<[string, string, (simulation: Simulation) => void]>([
     },
   ],
 ])('sends nobody to drop members where the storage is away for %s', async (_, word, change) => {
-  const said = await after(change)
-  expect(said).toMatchObject({ state: 'degraded', verdict: [word], fits: ['storage-loss'] })
-  expect(said.recipe).toMatch(/^repair the storage.* recover storage-loss/)
-  expect(said.codes).not.toContain('RB0891')
-  expect(said.database).toEqual({ up: 3, members: 3, spare: 1 })
+  const output = await after(change)
+  expect(output).toMatchObject({ state: 'degraded', verdict: [word], fits: ['storage-loss'] })
+  expect(output.recipe).toMatch(/^repair the storage.* recover storage-loss/)
+  expect(output.codes).not.toContain('RB0891')
+  expect(output.database).toEqual({ up: 3, members: 3, spare: 1 })
 })
 
 const withoutContainers = (simulation: Simulation, hosts: readonly string[]): void => {
@@ -85,12 +85,12 @@ const withoutContainers = (simulation: Simulation, hosts: readonly string[]): vo
 }
 
 it('does not take a registry for one that never was while its volumes are there', async () => {
-  const said = await after(simulation => {
+  const output = await after(simulation => {
     withoutContainers(simulation, ['d1', 'd2', 'd3'])
   })
-  expect(said).toMatchObject({ state: 'lost', verdict: ['lost majority'], fits: ['dtr-majority-loss'] })
+  expect(output).toMatchObject({ state: 'lost', verdict: ['lost majority'], fits: ['dtr-majority-loss'] })
   // No empty one is installed in its place.
-  expect(said.codes).toContain('RB0891')
+  expect(output.codes).toContain('RB0891')
 })
 
 it.each<[string, (simulation: Simulation) => void]>([
@@ -115,17 +115,17 @@ it.each<[string, (simulation: Simulation) => void]>([
     },
   ],
 ])('cannot tell of a registry whose hosts %s', async (_, change) => {
-  const said = await after(change)
-  expect(said).toMatchObject({ state: 'unknown', verdict: ['could not tell'] })
-  expect(said.recipe).not.toContain('install')
+  const output = await after(change)
+  expect(output).toMatchObject({ state: 'unknown', verdict: ['could not tell'] })
+  expect(output.recipe).not.toContain('install')
 })
 
 it('does not call a majority lost that it could not ask for', async () => {
-  const said = await after(simulation => {
+  const output = await after(simulation => {
     const ucp = getSimulatedUcp(simulation)
     if (ucp) ucp.adminPasswordSha256 = sha256('changed in UCP meanwhile')
   })
-  expect(said).toMatchObject({ state: 'unknown', verdict: ['could not tell'] })
-  expect(said.recipe).not.toContain('dtr-majority-loss')
-  expect(said.codes).toContain('RB0854')
+  expect(output).toMatchObject({ state: 'unknown', verdict: ['could not tell'] })
+  expect(output.recipe).not.toContain('dtr-majority-loss')
+  expect(output.codes).toContain('RB0854')
 })

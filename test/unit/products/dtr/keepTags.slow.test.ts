@@ -90,8 +90,8 @@ it.each([
   async (given, rest) => {
     settings = given
     const one = bench()
-    const said = await one.run(switchStorageScript, [port], `${LOGIN}${section}\n`)
-    expect(said).toMatchObject({ code: 0, stderr: '' })
+    const result = await one.run(switchStorageScript, [port], `${LOGIN}${section}\n`)
+    expect(result).toMatchObject({ code: 0, stderr: '' })
     expect(put.map(text => JSON.parse(text) as unknown)).toEqual([
       { keep_metadata: true, storage: JSON.parse(section) as unknown, ...rest },
     ])
@@ -104,9 +104,9 @@ it.each(['{"config":{"storage":{"filesystem":{}}}}', '{"storage":null}', '[]', '
   async given => {
     settings = given
     const one = bench()
-    const said = await one.run(switchStorageScript, [port], `${LOGIN}${section}\n`)
-    expect(said.code).toBe(3)
-    expect(said.stderr).toContain('nothing was changed')
+    const result = await one.run(switchStorageScript, [port], `${LOGIN}${section}\n`)
+    expect(result.code).toBe(3)
+    expect(result.stderr).toContain('nothing was changed')
     expect(put).toEqual([])
     one.done()
   },
@@ -130,10 +130,10 @@ it.each(['GET', 'PUT'])('prints only the codes of a failed %s of the storage set
 
 async function sampleImages() {
   const one = bench()
-  const said = await one.run(checkImagesScript, ['dtr.example.com', port, '3'], LOGIN)
+  const result = await one.run(checkImagesScript, ['dtr.example.com', port, '3'], LOGIN)
   one.done()
-  const answer = imageIntegrityFact.parse({ ...said, code: said.code ?? undefined }, undefined)
-  return { answer, stderr: said.stderr }
+  const answer = imageIntegrityFact.parse({ ...result, code: result.code ?? undefined }, undefined)
+  return { answer, stderr: result.stderr }
 }
 
 it('tells of an image in each repository whether all of it is in the storage', async () => {

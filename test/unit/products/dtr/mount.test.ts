@@ -5,9 +5,9 @@ import { bench } from '../../procedures/sh.ts'
 const ID = '0123456789ab'
 const ask = async (docker: string) => {
   const one = bench({ docker })
-  const said = await one.run(mountScript, [ID])
+  const result = await one.run(mountScript, [ID])
   one.done()
-  return mountFact.parse({ ...said, code: said.code ?? undefined }, undefined)
+  return mountFact.parse({ ...result, code: result.code ?? undefined }, undefined)
 }
 const volume = (name: string) =>
   `case "$*" in "volume ls"*) echo dtr-ca-${ID}; echo ${name} ;; *device*" ${name}") echo :/images ;; *" ${name}") echo addr=10.0.0.9,rw,nfsvers=4 ;; *) exit 1 ;; esac`

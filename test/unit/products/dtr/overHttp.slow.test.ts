@@ -296,9 +296,10 @@ esac
     const one = bench({ docker })
     const { code } = await one.run(pushScript, ['dtr.example.com', 'admin/check', 'proof', 'admin'], PASSWORD)
     expect(code).toBe(5)
-    const said = (await one.run('cat "$1/said"; cat "$1/password"; tar -tf "$1/image.tar"', [one.dir])).stdout
-    const dir = /--config (\S+) login/.exec(said)?.[1] ?? ''
-    expect(said.replaceAll(dir, 'DIR').split('\n')).toEqual([
+    const output = (await one.run('cat "$1/said"; cat "$1/password"; tar -tf "$1/image.tar"', [one.dir]))
+      .stdout
+    const dir = /--config (\S+) login/.exec(output)?.[1] ?? ''
+    expect(output.replaceAll(dir, 'DIR').split('\n')).toEqual([
       '--config DIR login --username admin --password-stdin dtr.example.com',
       'import - dtr.example.com/admin/check:proof',
       '--config DIR push dtr.example.com/admin/check:proof',

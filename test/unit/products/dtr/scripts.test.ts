@@ -154,8 +154,8 @@ describe('the listing of a host', () => {
 
   it.each(['ps', 'volume'])('cannot be told where docker %s fails', async verb => {
     const one = bench({ docker: `[ "$1" != ${verb} ] || { echo 'no answer' >&2; exit 1; }` })
-    const { code, ...said } = await one.run(listReplicasScript, [])
-    expect(replicaFact.parse({ code: code ?? undefined, ...said }, undefined)).toBeUndefined()
+    const { code, ...result } = await one.run(listReplicasScript, [])
+    expect(replicaFact.parse({ code: code ?? undefined, ...result }, undefined)).toBeUndefined()
     one.done()
   })
 

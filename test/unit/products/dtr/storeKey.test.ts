@@ -5,10 +5,10 @@ import { bench } from '../../procedures/sh.ts'
 const ask = async (key: string, accesskey: string) => {
   const answer = `{"storage": {"s3": {"bucket": "b", "accesskey": "${accesskey}", "secretkey": "x"}}}`
   const one = bench({ curl: `cat >/dev/null; printf '%s' '${answer}'` })
-  const said = await one.run(storeKeyScript, ['443'], `${key}\nuser = "admin:pw"\n`)
+  const result = await one.run(storeKeyScript, ['443'], `${key}\nuser = "admin:pw"\n`)
   one.done()
-  expect(said.stdout).not.toMatch(/AKIA|"/)
-  return storeKeyFact.parse({ ...said, code: said.code ?? undefined }, undefined)
+  expect(result.stdout).not.toMatch(/AKIA|"/)
+  return storeKeyFact.parse({ ...result, code: result.code ?? undefined }, undefined)
 }
 
 it('tells whether the registry has this access key, and prints neither', async () => {

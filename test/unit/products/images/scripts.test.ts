@@ -46,8 +46,8 @@ describe('images on a host', () => {
   const pulled = (made: Bench): readonly string[] =>
     readFileSync(`${made.dir}/pulled`, 'utf8').split('\n').filter(Boolean).sort()
   const ask = async (made: Bench) => {
-    const { code, ...said } = await made.run(home(made, listScript), ['docker/ucp:1'])
-    return releaseImagesFact.parse({ code: code ?? undefined, ...said }, { image: 'docker/ucp:1' })
+    const { code, ...result } = await made.run(home(made, listScript), ['docker/ucp:1'])
+    return releaseImagesFact.parse({ code: code ?? undefined, ...result }, { image: 'docker/ucp:1' })
   }
   const list = ['docker', 'run', '--rm', 'docker/ucp:1', 'images']
 

@@ -36,14 +36,14 @@ describe.skipIf(missing !== undefined)('a real HAProxy before real registries', 
 
   const states = (): Promise<unknown> =>
     new Promise(resolve => {
-      let said = ''
+      let output = ''
       const socket = connect(join(dir, 'runbook.sock'))
-      socket.on('data', data => (said += data.toString()))
+      socket.on('data', data => (output += data.toString()))
       socket.on('error', () => {
         resolve(undefined)
       })
       socket.on('end', () => {
-        resolve(parseHaproxyState(said)?.servers['registry'])
+        resolve(parseHaproxyState(output)?.servers['registry'])
       })
       socket.write('show info;show stat -1 4 -1\n')
     })

@@ -131,8 +131,8 @@ describe.skipIf(missing !== undefined)('real registries over one folder', () => 
     const pushing = Array.from({ length: 3 }, async (_, client) => {
       for (let i = 0; !isOver; i += 1) {
         const name = `collect/${String(client)}-${String(i)}`
-        const said = await members.push(name).catch(() => 0)
-        if (typeof said === 'string') taken.push([name, said])
+        const output = await members.push(name).catch(() => 0)
+        if (typeof output === 'string') taken.push([name, output])
         else refused += 1
       }
     })

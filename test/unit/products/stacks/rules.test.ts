@@ -57,8 +57,8 @@ it.each([
     '',
     'RB1323 app/compose.yml:3: service web has 1000000000 replicas',
   ],
-])('reports %s %s', (compose, keys, said) => {
-  expect(check(compose, keys)).toContain(said)
+])('reports %s %s', (compose, keys, output) => {
+  expect(check(compose, keys)).toContain(output)
 })
 
 it('finds a file whose path has a variable', () => {

@@ -136,9 +136,9 @@ describe('a standing cluster', () => {
     const simulation = await standing(platform())
     const topology = changed(['m1', 'm2', 'w1'], ['m3', 'w2'])
     const facts = await look(topology, stageOf(topology, simulation))
-    const said = collectFindings(topology, products, facts).filter(({ severity }) => severity === 'error')
+    const output = collectFindings(topology, products, facts).filter(({ severity }) => severity === 'error')
     const id = (host: string): string => findNodeOfHost(simulation, host)?.id ?? ''
-    expect(said.map(({ code, help }) => `${code} ${help?.split(';')[0] ?? ''}`)).toEqual([
+    expect(output.map(({ code, help }) => `${code} ${help?.split(';')[0] ?? ''}`)).toEqual([
       `RB0844 once all other managers are healthy, run on m1: docker node demote ${id('m3')}`,
       `RB0844 on m1: docker node promote ${id('w1')}`,
     ])

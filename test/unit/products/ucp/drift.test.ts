@@ -35,11 +35,11 @@ it('says that nothing moves the pods to another range, with and without a regist
   if (!ucp) throw new Error('the platform is not what it was')
   const simulation = await standing(topology)
   const moved = { ...more, ucp: { ...ucp, podCidr: '172.20.0.0/16' } }
-  const said =
+  const output =
     'RB0829 UCP was installed with the pod address range 192.168.0.0/16, but the playbook says 172.20.0.0/16'
-  expect(await refused(moved, simulation)).toEqual([said])
+  expect(await refused(moved, simulation)).toEqual([output])
   expect(await refused({ ...moved, ucp: { ...moved.ucp, config: { auth: { a: 1 } } } }, simulation)).toEqual([
-    said,
+    output,
   ])
 })
 

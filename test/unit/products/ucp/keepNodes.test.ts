@@ -27,7 +27,7 @@ function seen(more: Partial<Topology>, keepNodes?: readonly string[], os = 'wind
   ])
   return {
     going: findNodesToRemove(topology, facts).map(({ name }) => name),
-    said: checkForeignSwarms(topology, ucp, 'm1', facts)
+    output: checkForeignSwarms(topology, ucp, 'm1', facts)
       .filter(({ code }) => code === 'RB0846')
       .map(({ message, help }) => `${message}: ${help ?? ''}`),
   }
@@ -47,11 +47,11 @@ describe('nodes that the playbook does not name', () => {
   })
 
   it('are never advised to be pruned where that would take away what no playbook can name', () => {
-    const [spare, windows, ...more] = seen({}).said
+    const [spare, windows, ...more] = seen({}).output
     expect(more).toEqual([])
     expect(spare).toMatch(/does not name: spare: .*--prune/)
     expect(windows).toMatch(/WIN-APP01.*ucp\.keepNodes/)
     expect(windows).not.toContain('--prune`')
-    expect(seen({}, ['WIN-APP01', 'spare']).said).toEqual([])
+    expect(seen({}, ['WIN-APP01', 'spare']).output).toEqual([])
   })
 })

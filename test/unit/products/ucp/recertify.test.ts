@@ -153,8 +153,8 @@ describe('the scripts, run for real', () => {
     await new Promise<void>(resolve => server.listen(0, '127.0.0.1', resolve))
     const port = String((server.address() as AddressInfo).port)
     const asked = async () => {
-      const { code, ...said } = await one.run(READ_CERTIFICATE_SCRIPT, [port])
-      return customCertificateFact.parse({ ...said, code: code ?? undefined }, undefined)
+      const { code, ...result } = await one.run(READ_CERTIFICATE_SCRIPT, [port])
+      return customCertificateFact.parse({ ...result, code: code ?? undefined }, undefined)
     }
     const files = (name: string) => ({
       ca: digest(`authority of ${name}\n`),

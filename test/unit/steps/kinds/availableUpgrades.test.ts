@@ -51,8 +51,8 @@ it('finds the fixes of apt that a later update hides, or that it does not offer'
 })
 
 it('tells which source fails, without its password', () => {
-  const said = 'W: old key\nE: Failed to fetch https://ann:secret@vendor/x  404'
-  expect(list({ 'apt-cache': '', 'apt-get': `echo '${said}' >&2; exit 100` })).toEqual({
+  const output = 'W: old key\nE: Failed to fetch https://ann:secret@vendor/x  404'
+  expect(list({ 'apt-cache': '', 'apt-get': `echo '${output}' >&2; exit 100` })).toEqual({
     error: 'E: Failed to fetch https://ann:(hidden)@vendor/x 404',
   })
 })

@@ -65,9 +65,9 @@ it.each([
   [['allow from 192.0.2.0/24 to any port 22 proto tcp'], /^done$/],
 ])('closes the port of SSH only if one of %j lets it in', (others, outcome) => {
   const host = prepareHost(['allow 22/tcp', ...others], { state: 'absent' })
-  const said = host.apply()
-  expect(said).toMatch(outcome)
-  expect(host.rules().includes('allow 22/tcp')).toBe(said !== 'done')
+  const output = host.apply()
+  expect(output).toMatch(outcome)
+  expect(host.rules().includes('allow 22/tcp')).toBe(output !== 'done')
 })
 
 it('keeps the only rule for SSH in a rollback, if the firewall was turned on since', () => {

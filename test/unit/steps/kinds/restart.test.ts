@@ -29,9 +29,9 @@ describe('a service that is restarted', () => {
   /** What was asked of systemctl since the last time. */
   const calls = (): string => {
     const file = `${machine.root}/calls`
-    const said = existsSync(file) ? readFileSync(file, 'utf8') : ''
+    const output = existsSync(file) ? readFileSync(file, 'utf8') : ''
     rmSync(file, { force: true })
-    return said
+    return output
   }
 
   it('has taken over what has changed, once for each change', async () => {
@@ -44,7 +44,7 @@ describe('a service that is restarted', () => {
       expect(readFileSync(`${machine.root}/run/app`, 'utf8')).toBe(content)
       expect(calls()).toBe('enable app\nreset-failed app\nrestart app\n')
       expect(await machine.apply(steps(content))).toMatchObject({
-        said: { Settings: 'hold', App: 'hold' },
+        forecastByStep: { Settings: 'hold', App: 'hold' },
         changed: [],
       })
     }
@@ -73,7 +73,7 @@ describe('a service that is restarted', () => {
     expect(await machine.apply(steps('one'))).toMatchObject({ outcome: 'failed' })
     unit('active enabled\n')
     expect(await machine.apply(steps('one'))).toMatchObject({
-      said: { Settings: 'hold', App: 'run' },
+      forecastByStep: { Settings: 'hold', App: 'run' },
       changed: ['App'],
     })
   })

@@ -56,8 +56,8 @@ describe('a service', () => {
     const topology = topologyOf([step(service('running', true))])
     const stage = stageOf(topology)
     getOsState(stage.simulation, 'm1').services['chrony'] = { active: false, enabled: false, fixed: 'static' }
-    const said = checkStepsAgainstFacts(topology, (await stage.plan()).facts)
-    expect(said.map(({ code, path, host }) => [code, path.join('.'), host])).toEqual([
+    const output = checkStepsAgainstFacts(topology, (await stage.plan()).facts)
+    expect(output.map(({ code, path, host }) => [code, path.join('.'), host])).toEqual([
       ['RB0915', 'steps.0.service', 'm1'],
     ])
     getOsState(stage.simulation, 'm1').services['chrony'] = {

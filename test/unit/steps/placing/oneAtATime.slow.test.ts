@@ -76,7 +76,7 @@ async function planSteps(name: string, steps: readonly object[], options: Option
     codes: findings
       .map(({ code, severity }) => `${severity} ${code}`)
       .filter(code => /RB0868|RB1251|^error/.test(code)),
-    said: findings.map(({ code, host, message }) => `${code} ${host ?? ''} ${message}`).join('\n'),
+    output: findings.map(({ code, host, message }) => `${code} ${host ?? ''} ${message}`).join('\n'),
     impacts: listPlanImpacts(report)
       .map(({ label, text: rest }) => `${label}: ${rest}`)
       .join('\n'),
@@ -290,43 +290,43 @@ describe('the firewall after the plan', () => {
     [[{ name: 'On', command: { shell: 'ufw --force enable' } }]],
     [[{ name: 'On', service: { name: 'firewalld' } }]],
   ])('cuts off the swarm: %j', async steps => {
-    const { said } = await planSteps('swarm-ha', steps)
-    expect(said).toContain('RB1230 m2 after this step the firewall blocks 2377/tcp, 7946/tcp, 4789/udp')
-    expect(said).toContain('RB1277 m2 the firewall does not block ports that Docker publishes')
+    const { output } = await planSteps('swarm-ha', steps)
+    expect(output).toContain('RB1230 m2 after this step the firewall blocks 2377/tcp, 7946/tcp, 4789/udp')
+    expect(output).toContain('RB1277 m2 the firewall does not block ports that Docker publishes')
   })
 
   it("cuts off the swarm's own data path port", async () => {
     const edit = (text: string) => text.replace('\nswarm:\n', '\nswarm:\n  dataPathPort: 7789\n')
-    const { said } = await planSteps('swarm-ha', [enable, open('198.51.100.0/24')], { edit, isBare: true })
-    expect(said).toContain('the firewall blocks 7789/udp')
+    const { output } = await planSteps('swarm-ha', [enable, open('198.51.100.0/24')], { edit, isBare: true })
+    expect(output).toContain('the firewall blocks 7789/udp')
   })
 
   it('lets the swarm through if a step opens its ports', async () => {
-    expect((await planSteps('swarm-ha', [enable, open('198.51.100.0/24')])).said).not.toContain('RB1230')
+    expect((await planSteps('swarm-ha', [enable, open('198.51.100.0/24')])).output).not.toContain('RB1230')
   })
 
   it('lacks a rule that a step deletes', async () => {
     const firewall = { active: true, '2377/tcp ': true }
     const steps = [{ name: 'Close', firewall: { ports: [2377], state: 'absent' } }]
-    const { said } = await planSteps('swarm-ha', steps, {
+    const { output } = await planSteps('swarm-ha', steps, {
       meanwhile: simulation => Object.assign(getMutableSimulatedHostState(simulation, 'm1'), { firewall }),
     })
-    expect(said.match(/RB1230 .*?,/g)).toEqual(['RB1230 m1 after this step the firewall blocks 2377/tcp,'])
+    expect(output.match(/RB1230 .*?,/g)).toEqual(['RB1230 m1 after this step the firewall blocks 2377/tcp,'])
   })
 
   it("lacks the rule for a balancer's port that a step deletes", async () => {
     const firewall = { active: true, '443/tcp ': true }
     const steps = [{ name: 'Close', firewall: { ports: [443], state: 'absent' } }]
-    const { said } = await planSteps('registry-ha', steps, {
+    const { output } = await planSteps('registry-ha', steps, {
       meanwhile: simulation => Object.assign(getMutableSimulatedHostState(simulation, 'lb1'), { firewall }),
     })
-    expect(said).toMatch(/RB1230 lb1 .* 443\/tcp, and so cuts off the clients/)
+    expect(output).toMatch(/RB1230 lb1 .* 443\/tcp, and so cuts off the clients/)
   })
 
   it('cuts off clients and the shared address on balancers', async () => {
-    const { said } = await planSteps('registry-ha', [enable])
-    expect(said).toMatch(/lb1 .* 443\/tcp, and so cuts off the clients/)
-    expect(said).toMatch(/lb1 .* vrrp, and so cuts off the balancers' shared address/)
+    const { output } = await planSteps('registry-ha', [enable])
+    expect(output).toMatch(/lb1 .* 443\/tcp, and so cuts off the clients/)
+    expect(output).toMatch(/lb1 .* vrrp, and so cuts off the balancers' shared address/)
   })
 })
 

@@ -62,7 +62,7 @@ async function adopted(
   topology: Topology | undefined
   todo: readonly string[]
   run: readonly string[]
-  said: string
+  output: string
 }> {
   const { plan, stage } = await example(name)
   const simulation = await installExample(name)
@@ -92,9 +92,9 @@ async function adopted(
   )
   const text = renderDraft(draft, 'x.json')
   const { topology, digest, diagnostics } = readPlaybook(text, 'x.yml', copied, checkPlaybookRules)
-  const said = diagnostics.map(({ severity, code, message }) => `${severity} ${code} ${message}`).join('\n')
+  const output = diagnostics.map(({ severity, code, message }) => `${severity} ${code} ${message}`).join('\n')
   const todo = draft.remarks.filter(one => one.todo).map(one => `${one.path.join('.')}: ${one.text}`)
-  if (!topology || digest === undefined) return { draft, text, topology, todo, run: [], said }
+  if (!topology || digest === undefined) return { draft, text, topology, todo, run: [], output }
   const world = make(topology, stage.secret)
   const seen = await surveyHosts(
     topology,
@@ -109,7 +109,7 @@ async function adopted(
     text,
     topology,
     todo,
-    said,
+    output,
     run: forecastPlan(seen.plan, seen.facts)
       .filter(one => one.will !== 'hold')
       .map(one => one.step),
@@ -120,8 +120,8 @@ describe('adopt', () => {
   it.each(['dtr-ha', 'minimal', 'dtr-5-s3', 'multi-site', 'msr-2.9-mke-3', 'steps'])(
     'of a cluster as %s makes it writes a playbook with an empty plan',
     async name => {
-      const { text, run, said, todo } = await adopted(name)
-      expect(said).not.toMatch(/^error/m)
+      const { text, run, output, todo } = await adopted(name)
+      expect(output).not.toMatch(/^error/m)
       expect(run, text).toEqual([])
       expect(text).toMatch(/^# yaml-language-server: \$schema=x\.json\n# Read by a test\.\nrunbook: 1\n/)
       // What no node tells is said, and nothing else is left open.
@@ -131,8 +131,8 @@ describe('adopt', () => {
   )
 
   it('of a swarm without UCP writes one with an empty plan: its ranges, labels and availability too', async () => {
-    const { text, topology, run, said, todo } = await adopted('swarm-ha', undefined, {})
-    expect(said).not.toMatch(/^error/m)
+    const { text, topology, run, output, todo } = await adopted('swarm-ha', undefined, {})
+    expect(output).not.toMatch(/^error/m)
     expect(run, text).toEqual([])
     expect(todo).toEqual([])
     expect(topology?.swarm).toEqual({
@@ -192,8 +192,8 @@ describe('adopt', () => {
 
   it('of an open registry starts from one member; its balancers name the others', async () => {
     const given = { lb1: '198.51.100.8', lb2: '198.51.100.9' }
-    const { topology, run, said, text } = await adopted('registry-ha', undefined, {}, given)
-    expect(said).not.toMatch(/^error/m)
+    const { topology, run, output, text } = await adopted('registry-ha', undefined, {}, given)
+    expect(output).not.toMatch(/^error/m)
     expect(topology?.registry).toMatchObject({ hosts: ['r1', 'r2', 'r3'], version: '2.8', port: 5000 })
     expect(topology?.storage).toMatchObject({ kind: 'nfs', url: 'nfs://198.51.100.40/export/registry' })
     expect(topology?.loadBalancer).toMatchObject({ hosts: ['lb1', 'lb2'], registry: { port: 443 } })

@@ -76,7 +76,7 @@ it.each([
     'echo "No user exists for uid 12345" >&2; exit 255',
     /No user exists/,
   ],
-])('a ssh-keygen that %s is not taken for a bad signature', (_, script, said) => {
+])('a ssh-keygen that %s is not taken for a bad signature', (_, script, output) => {
   sign('ann')
   const [bin, path] = [mkdtempSync(join(tmpdir(), 'runbook-bin-')), process.env['PATH']]
   const real = execFileSync('sh', ['-c', 'command -v git'], { encoding: 'utf8' }).trim()
@@ -84,7 +84,7 @@ it.each([
   if (script !== undefined) writeFileSync(join(bin, 'ssh-keygen'), `#!/bin/sh\n${script}\n`, { mode: 0o755 })
   process.env['PATH'] = bin
   try {
-    expect(() => check()).toThrow(said)
+    expect(() => check()).toThrow(output)
   } finally {
     process.env['PATH'] = path
     rmSync(bin, { recursive: true })

@@ -70,15 +70,15 @@ async function exportFile(selection = {}): Promise<string> {
 async function importFile(pay?: ProjectSettings): Promise<string> {
   const document = { format: 'runbook.harbor-settings/1', projects: { pay } }
   if (pay) writeFileSync(join(folder, 'settings.yml'), JSON.stringify(document))
-  const said = captureIo(folder)
+  const captured = captureIo(folder)
   const projects = loadSettingsFile('settings.yml', folder)
   await importSettings(
     { url: harbor.url, members: [], login },
     projects,
     { dryRun: false, yes: true },
-    said.io,
+    captured.io,
   )
-  return said.out
+  return captured.out
 }
 
 /** Maps each member but the project's creator to its role: 1 is projectAdmin, 2 developer, 3 guest. */

@@ -72,18 +72,18 @@ const answers: Record<string, object> = {
 
 const [dtr, harbor] = [new TokenFront(), new HarborMock()]
 const folder = mkdtempSync(join(tmpdir(), 'runbook-settings-'))
-const said = captureIo(folder)
+const captured = captureIo(folder)
 const login = { username: 'admin', password: 'pass word' }
 const file = join(folder, 'harbor.yml')
 const exportFile = () =>
-  exportSettings({ url: dtr.url, members: [dtr.member], login }, { except: [] }, 'harbor.yml', said.io)
+  exportSettings({ url: dtr.url, members: [dtr.member], login }, { except: [] }, 'harbor.yml', captured.io)
 const importFile = (dryRun = false) => {
-  said.clear()
+  captured.clear()
   return importSettings(
     { url: harbor.url, members: [], login },
     loadSettingsFile('harbor.yml', folder),
     { dryRun, yes: true },
-    said.io,
+    captured.io,
   )
 }
 
@@ -168,7 +168,7 @@ it('writes a private file that widens no right, and names what has no counterpar
 it('creates the settings in Harbor, names accounts that it lacks, and changes nothing the second time', async () => {
   harbor.users.push('ann', 'bob')
   expect(await importFile(true)).toBe(0)
-  expect(said.out.replace(harbor.member, 'HARBOR')).toMatchInlineSnapshot(`
+  expect(captured.out.replace(harbor.member, 'HARBOR')).toMatchInlineSnapshot(`
     "+ ann: create the project, public
     + ann: add ann as projectAdmin
     + dev: create the project, private, with scan on push
@@ -190,9 +190,11 @@ it('creates the settings in Harbor, names accounts that it lacks, and changes no
   harbor.users.push('robot')
   harbor.list('/repositories').push({ name: 'dev/api', description: '' })
   await importFile()
-  expect(said.out).toContain('+ dev: set the description of api\n+ dev: add robot as developer\n2 changes')
+  expect(captured.out).toContain(
+    '+ dev: set the description of api\n+ dev: add robot as developer\n2 changes',
+  )
   await importFile()
-  expect(said.out).toMatch(/^0 changes/)
+  expect(captured.out).toMatch(/^0 changes/)
   expect(harbor.list('/projects/dev/members').map(entry => [entry['entity_name'], entry['role_id']])).toEqual(
     [
       ['admin', 1],
@@ -229,10 +231,10 @@ it("follows edits of the file, but does not publish somebody else's repository",
   )
   harbor.list('/repositories').push({ name: 'dev/theirs', description: '' })
   await importFile()
-  expect(said.out).toContain(
+  expect(captured.out).toContain(
     '! by hand: dev: the Harbor project should be public, but that would also affect repository dev/theirs, which is not in the settings file',
   )
-  expect(said.out).toContain(
+  expect(captured.out).toContain(
     '! by hand: dev: change bob from guest to maintainer; that would also open dev/theirs',
   )
   expect(harbor.list('/projects/dev/webhook/policies')).toMatchObject([
@@ -260,7 +262,7 @@ it('names a list that DTR refuses, instead of taking it for empty', async () => 
   dtr.instead = (message, response) =>
     message.url?.includes('/teams?') ? Boolean(response.writeHead(403).end()) : answer(message, response)
   await exportFile()
-  expect(said.out).toContain('not read: teams; DTR answers 403')
+  expect(captured.out).toContain('not read: teams; DTR answers 403')
 })
 
 it("holds requests to Harbor's OpenAPI file", () => {

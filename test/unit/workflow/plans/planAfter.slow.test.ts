@@ -23,11 +23,11 @@ async function planChange(before: readonly string[], after: readonly string[]): 
     ['new.yml', after],
   ] as const)
     writeFileSync(join(folder, file), [...head, ...steps.map(step => `  - ${step}`), ''].join('\n'))
-  const said = captureIo(folder)
+  const captured = captureIo(folder)
   const argv = ['plan', 'new.yml', '--offline', '--after', 'old.yml', '--out', 'plan.json']
-  expect(await typed(argv, said.io), said.err).toBe(0)
-  expect(() => loadSavedPlan('plan.json', said.io)).not.toThrow()
-  return said.out
+  expect(await typed(argv, captured.io), captured.err).toBe(0)
+  expect(() => loadSavedPlan('plan.json', captured.io)).not.toThrow()
+  return captured.out
 }
 
 const site = (text: string): readonly string[] => [
@@ -69,9 +69,12 @@ it.each([
     const playbook = `${readFileSync(join(folder, 'minimal.yml'), 'utf8')}backup: { to: { directory: backups }, images: { copy: true } }\n`
     writeFileSync(join(folder, 'old.yml'), playbook)
     writeFileSync(join(folder, 'new.yml'), playbook.replace(from, to))
-    const said = captureIo(folder)
-    expect(await typed(['plan', 'new.yml', '--offline', '--after', 'old.yml'], said.io), said.err).toBe(0)
-    const text = said.out.replaceAll(/\s+/g, ' ')
+    const captured = captureIo(folder)
+    expect(
+      await typed(['plan', 'new.yml', '--offline', '--after', 'old.yml'], captured.io),
+      captured.err,
+    ).toBe(0)
+    const text = captured.out.replaceAll(/\s+/g, ' ')
     expect(text).toMatch(new RegExp(`warning.${code}.*apply will require a recent backup`))
     expect(text).not.toContain('no record')
   },

@@ -213,10 +213,10 @@ it('what a host has gone on to by itself, unheard, is neither undone nor taken f
   ])
   expect(site.ran).toEqual(['h1 one', 'h1 two'])
   // What is named as the way out finds it too.
-  const said: string[] = []
+  const output: string[] = []
   const step = 'step.command@h1:two'
-  await abort({ runsDir: 'runs', step, yes: true }, { ...site.io, out: text => void said.push(text) })
-  expect(said.join('')).toMatch(/^step\.command@h1:two on h1: /)
+  await abort({ runsDir: 'runs', step, yes: true }, { ...site.io, out: text => void output.push(text) })
+  expect(output.join('')).toMatch(/^step\.command@h1:two on h1: /)
 }, 60_000)
 
 it('a resume that waited for the hosts goes on where the run has come to by then', async () => {
@@ -317,10 +317,10 @@ it('undoing a run that changed nothing gives its hosts back, and no line of it s
   site.applying().catch(() => undefined)
   await untilTrue(() => site.ran.length === 1)
   site.loseController(/"run-started"/)
-  const said: string[] = []
-  const io = { ...site.io, out: (text: string) => void said.push(text) }
+  const output: string[] = []
+  const io = { ...site.io, out: (text: string) => void output.push(text) }
   expect(await rollback({ ...running, output: 'json', yes: true }, io)).toBe(0)
-  expect(said).toEqual([])
+  expect(output).toEqual([])
   expect(await site.locks()).toBe('h1,h2: free\n')
 })
 

@@ -74,18 +74,18 @@ it('masks the secret of a step that another one prints: before its turn, and aft
   const { folder, person, io } = await site({ KEY: 'hunter2-key' }, steps, connect => async host => ({
     ...(await connect(host)),
     exec({ argv: [word = ''] }, { onLine }) {
-      const said = word === 'uses' ? '' : `${word} KEY=hunter2-key`
-      onLine('out', said)
-      return Promise.resolve({ code: word === 'fails' ? 3 : 0, stdout: `${said}\n`, stderr: '' })
+      const output = word === 'uses' ? '' : `${word} KEY=hunter2-key`
+      onLine('out', output)
+      return Promise.resolve({ code: word === 'fails' ? 3 : 0, stdout: `${output}\n`, stderr: '' })
     },
   }))
   expect(await apply({ ...running, file: 'site.yml', dryRun: false, yes: true }, io)).toBe(15)
   expect(await resume(running, io)).toBe(15)
   const [run = ''] = readdirSync(join(folder, 'runs'))
   const journal = readFileSync(join(folder, 'runs', run, 'journal.jsonl'), 'utf8')
-  const said = `${person.out}${person.err}${journal}`.split('\n').filter(line => /KEY=/.test(line))
-  expect(said.length).toBeGreaterThan(5)
-  expect(said.filter(line => line.includes('hunter2'))).toEqual([])
+  const output = `${person.out}${person.err}${journal}`.split('\n').filter(line => /KEY=/.test(line))
+  expect(output.length).toBeGreaterThan(5)
+  expect(output.filter(line => line.includes('hunter2'))).toEqual([])
 })
 
 it('Ctrl-C at a question stops the run as it does anywhere else: nothing more is begun, exit 130', async () => {

@@ -33,7 +33,7 @@ afterEach(async () => {
 async function applied(
   between: (simulation: Simulation) => void,
   before: (simulation: Simulation) => void = () => undefined,
-): Promise<{ readonly code: number; readonly asked: number; readonly said: string }> {
+): Promise<{ readonly code: number; readonly asked: number; readonly output: string }> {
   const folder = mkdtempSync(join(tmpdir(), 'runbook-undertake-'))
   ends.push(() => rmSync(folder, { recursive: true }))
   writeFileSync(join(folder, 'site.yml'), stringify(playbook))
@@ -79,7 +79,7 @@ async function applied(
     person.io.err(String(error))
     return error instanceof Quit ? exits[error.exit] : exits.bug
   })
-  return { code, asked, said: person.out + person.err }
+  return { code, asked, output: person.out + person.err }
 }
 
 /** What a run leaves that came and went; or that is at work yet. */
@@ -111,8 +111,8 @@ const moreCpus = (simulation: Simulation): void => {
 }
 
 it('where nobody was at work since the plan was made, its questions are not asked again', async () => {
-  const { code, asked, said } = await applied(() => undefined)
-  expect({ code, said }).toMatchObject({ code: 0 })
+  const { code, asked, output } = await applied(() => undefined)
+  expect({ code, output }).toMatchObject({ code: 0 })
   // The step goes in a window, which looks by itself; the twin does so with two questions.
   expect(asked).toBe(2)
 })
@@ -128,7 +128,7 @@ it('where another run came and went, they are, and a plan that does not fit any 
     moreCpus(simulation)
   })
   expect(end.code).toBe(13)
-  expect(end.said).toMatch(
+  expect(end.output).toMatch(
     /the cluster was changed between the plan and the lock on its hosts\n {2}hosts that answer differently: h1\n {2}this step is needed now, and was not in the plan: Two \(\S+\)\n?$/,
   )
 })
@@ -138,7 +138,7 @@ it('a step that was told to hold and would run by now is not run: nobody agreed 
     const host = simulation.hosts['h1']
     if (host) host.files['/srv/two'] = { content, mode: '0644' }
   }
-  const { code, said } = await applied(
+  const { code, output } = await applied(
     simulation => {
       heldBetween(simulation)
       two('something else\n')(simulation)
@@ -149,17 +149,17 @@ it('a step that was told to hold and would run by now is not run: nobody agreed 
     },
   )
   expect(code).toBe(13)
-  expect(said).toContain('the plan showed this step as done, but it would run now: Two')
+  expect(output).toContain('the plan showed this step as done, but it would run now: Two')
 })
 
 it('nobody is asked about a plan whose hosts somebody else has', async () => {
   let isAsked = false
   const ask = (): void => void (isAsked = true)
-  const { code, said } = await applied(ask, simulation => {
+  const { code, output } = await applied(ask, simulation => {
     heldBetween(simulation, false)
   })
   expect({ code, isAsked }).toEqual({ code: exits.locked, isAsked: false })
-  expect(said).toContain('by run other')
+  expect(output).toContain('by run other')
 })
 
 it('a run whose host is gone is not resumed, and the host is named', async () => {
@@ -217,7 +217,7 @@ describe('a run that never began', () => {
   ): Promise<{
     readonly code: unknown
     readonly isKept: boolean
-    readonly said: string
+    readonly output: string
     readonly id: string
   }> {
     const where = await toyCluster()
@@ -248,13 +248,13 @@ describe('a run that never began', () => {
       }
     }
     const { code, at } = await go(where, { ...by, connect })
-    return { code, isKept: existsSync(at.folder), said: by.said(), id: at.id }
+    return { code, isKept: existsSync(at.folder), output: by.output(), id: at.id }
   }
 
   it('stays here to be given up where nobody knows whether a host is held by it', async () => {
-    const { code, isKept, said, id } = await begun('take')
+    const { code, isKept, output, id } = await begun('take')
     expect({ code, isKept }).toEqual({ code: exits.unreachable, isKept: true })
-    expect(said).toContain(`run ${id} never began, but h1 may still be locked by it: runbook abandon ${id}`)
+    expect(output).toContain(`run ${id} never began, but h1 may still be locked by it: runbook abandon ${id}`)
   })
 
   it('stays here where a host did not hear that it steps back', async () => {

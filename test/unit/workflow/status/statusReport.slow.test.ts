@@ -212,8 +212,8 @@ describe('reportOf', () => {
     const EXPIRED = 'x509: certificate has expired or is not yet valid'
     const halted = async (state: 'locked' | 'error', hosts: readonly string[]): Promise<StatusReport> => {
       const simulation = structuredClone(whole)
-      const said = state === 'locked' ? LOCKED : EXPIRED
-      for (const host of hosts) ensureEngineState(simulation, host).halted = { state, said }
+      const output = state === 'locked' ? LOCKED : EXPIRED
+      for (const host of hosts) ensureEngineState(simulation, host).halted = { state, said: output }
       simulation.clockMs += 60_000
       return await reported(simulation)
     }

@@ -60,9 +60,9 @@ describe('a step that would cost a group its majority', () => {
   it('runs alone where the playbook overrides it, and plan, journal and report say why', async () => {
     const reason = 'the third manager is replaced next week'
     const { plan, findings, facts } = await planned({ ...topology, accepts: [{ code: 'RB0868', reason }] })
-    const said = findings.filter(one => one.code === 'RB0868')
-    expect(said.length).toBeGreaterThan(0)
-    for (const one of said) {
+    const output = findings.filter(one => one.code === 'RB0868')
+    expect(output.length).toBeGreaterThan(0)
+    for (const one of output) {
       expect(one.severity).toBe('note')
       expect(one.message).toContain(`(accepted: ${reason})`)
     }

@@ -54,13 +54,13 @@ it('says once what keeps us from all hosts behind a bastion that wants a code be
       name,
       loginRefusedError({ host: 'bastion', where: 'bastion (ops@192.0.2.1:22)', ...tried }, ''),
     ])
-  let said = ''
+  let output = ''
   try {
     requireReachable({ unreachable: new Map(behind()) })
   } catch (error) {
-    said = (error as Quit).message
+    output = (error as Quit).message
   }
-  expect(said.match(/requires a second one \(keyboard-interactive\)/g)).toHaveLength(1)
-  expect(said).toContain('the same applies to m1, m2, d1\n')
-  expect(said).toContain('password: prompt:')
+  expect(output.match(/requires a second one \(keyboard-interactive\)/g)).toHaveLength(1)
+  expect(output).toContain('the same applies to m1, m2, d1\n')
+  expect(output).toContain('password: prompt:')
 })

@@ -14,11 +14,11 @@ it('names hosts that keep us waiting, and nobody when all answer', async () => {
         : Promise.resolve(host === 'm2' ? silent : answers),
     closeAll: () => Promise.resolve(),
   }
-  let said = ''
+  let output = ''
   const ask = (hosts: readonly string[]): Promise<unknown> =>
     reportSlowHostsDuring(
       sessions,
-      text => void (said += text),
+      text => void (output += text),
       watched =>
         Promise.race([
           Promise.allSettled(hosts.map(async host => (await watched.to(host)).probe([], { timeoutMs: 1 }))),
@@ -27,10 +27,10 @@ it('names hosts that keep us waiting, and nobody when all answer', async () => {
       20,
     )
   await ask(['m1', 'm3'])
-  expect(said).toBe('')
+  expect(output).toBe('')
   await ask(['m1', 'm2'])
-  expect(said).toBe('waiting for an answer from m2\n')
-  said = ''
+  expect(output).toBe('waiting for an answer from m2\n')
+  output = ''
   await ask(['lb1', 'm2'])
-  expect(said).toBe('lb1 cannot be reached; waiting for an answer from m2\n')
+  expect(output).toBe('lb1 cannot be reached; waiting for an answer from m2\n')
 })
