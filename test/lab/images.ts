@@ -163,7 +163,7 @@ export async function imageSeed(of: Layout, root: string, say: (text: string) =>
   writeFileSync(join(staging, 'dtr.mjs'), dtr)
   cpSync(join(root, 'usr/bin/docker-registry'), join(staging, 'docker-registry'))
   await stageEtcd(staging)
-  await stageBase(root, staging)
+  await baseSetup(root, staging)
   await buildOn(of, root, staging, seed)
   await removeTree(staging)
   await forgetOthers(of, 'images-', seed)
@@ -194,7 +194,7 @@ mv packages/usr/bin/etcd packages/usr/bin/etcdctl .`
 }
 
 /** Root of the images: busybox and its links, node, openssl and the libraries they need, all from what is here. */
-async function stageBase(root: string, staging: string): Promise<void> {
+async function baseSetup(root: string, staging: string): Promise<void> {
   const base = join(staging, 'base')
   for (const each of [
     'bin',

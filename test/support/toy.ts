@@ -146,7 +146,7 @@ export function toyPlan(names: readonly string[]): Plan {
   }
 }
 
-export function toyStage(names: readonly string[]): SimulationSetup {
+export function toySetup(names: readonly string[]): SimulationSetup {
   return {
     simulation: toySimulation(names),
     models: [toyModel],

@@ -99,7 +99,7 @@ async function applyEarlierPlaybook(
     )
     const ended = await simulateRun(
       { ...plan, steps },
-      addCustomCommandModel(plan, createSimulationSetup(playbook, simulation)).stage,
+      addCustomCommandModel(plan, createSimulationSetup(playbook, simulation)).setup,
       {},
     )
     simulation = ended.simulation
@@ -130,11 +130,11 @@ async function applyEarlierPlaybook(
 }
 
 export function createSimulatedPlanningEnvironment(playbook: ValidPlaybook, simulation: Simulation): World {
-  const stage = createSimulationSetup(playbook, simulation)
+  const setup = createSimulationSetup(playbook, simulation)
   const clock = createVirtualClock(simulation.clockMs)
-  const connect = connectTwin(structuredClone(simulation), stage.models, clock)
+  const connect = connectTwin(structuredClone(simulation), setup.models, clock)
   const ask = (): Promise<never> => Promise.reject(new Error('planning must not prompt the operator'))
-  return { ...stage, hosts: playbook.topology.hosts, connect, clock, ask, redact: createRedact() }
+  return { ...setup, hosts: playbook.topology.hosts, connect, clock, ask, redact: createRedact() }
 }
 
 export async function planAgainstSimulatedHosts(
@@ -173,7 +173,7 @@ export async function rehearsePlan(
       `this plan cannot be rehearsed from ${from}: there, ${describeStepDifference(extraIds, missingIds)}`,
       'name the playbook that was last applied to these hosts: --after OLD.yml',
     )
-  const { stage, taken } = addCustomCommandModel(plan, createSimulationSetup(playbook, simulation))
+  const { setup, taken } = addCustomCommandModel(plan, createSimulationSetup(playbook, simulation))
   try {
     const pairs = sampling.pairs ?? 0
     const isDrawn = createFaultSampler(sampling.most === 0 ? undefined : sampling.most, sampling.seed)
@@ -185,11 +185,11 @@ export async function rehearsePlan(
       return isDrawn(fault, calls)
     }
     const reportProgress = (): void => sampling.tell?.(++finished, total)
-    const result = await rehearse(plan, stage, wanted, reportProgress)
+    const result = await rehearse(plan, setup, wanted, reportProgress)
     const { calls } = result
     const drawPairs: Parameters<typeof playFaultCases>[2] = all =>
       generateRandomFaultPairs(all, pairs, createSeededRandom(sampling.seed))
-    const twice = pairs === 0 ? undefined : await playFaultCases(plan, stage, drawPairs, reportProgress)
+    const twice = pairs === 0 ? undefined : await playFaultCases(plan, setup, drawPairs, reportProgress)
     const at = ({ at: call, kind }: Fault): string => `${kind} at call ${call + 1} of ${calls}`
     return {
       from,
@@ -250,9 +250,9 @@ export function createSimulationSetup(
   }
 }
 
-export function addCustomCommandModel(plan: Plan, stage: SimulationSetup) {
-  const { taken, model } = simulateCustomCommands(plan, stage.models, stage.simulation)
-  return { stage: { ...stage, models: [model, ...stage.models] }, taken: taken.length }
+export function addCustomCommandModel(plan: Plan, setup: SimulationSetup) {
+  const { taken, model } = simulateCustomCommands(plan, setup.models, setup.simulation)
+  return { setup: { ...setup, models: [model, ...setup.models] }, taken: taken.length }
 }
 
 function readFileIfChecksumMatches(path: string, sha256: Digest): string {

@@ -27,8 +27,8 @@ const countSeconds = (from = '', to = ''): number => (Date.parse(to) - Date.pars
 async function compare(name: string, playbook: ValidPlaybook, simulation: Simulation): Promise<void> {
   const seen = await planAgainstSimulatedHosts(playbook, simulation)
   const report = getPlanReport(buildSavedPlan(playbook, seen, 'offline'))
-  const { stage } = addCustomCommandModel(seen.plan, createSimulationSetup(playbook, simulation))
-  const { events, run } = await simulateRun(seen.plan, stage, {})
+  const { setup } = addCustomCommandModel(seen.plan, createSimulationSetup(playbook, simulation))
+  const { events, run } = await simulateRun(seen.plan, setup, {})
   expect(run.outcome).toBe('done')
   const took = countSeconds(events[0]?.at, events.at(-1)?.at)
   const steps = report.plan.steps.map(step => {

@@ -19,7 +19,7 @@ import { loadPlaybook } from '../../../src/playbook/read.ts'
 import { playbookSchema } from '../../../src/playbook/schemaAt.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import { simulateRun } from '../../../src/twin/play.ts'
-import { look, PASSWORD, planOf, products, stageOf, standing } from '../../unit/products/ucp/onTwin.ts'
+import { look, PASSWORD, planOf, products, createSetup, standing } from '../../unit/products/ucp/onTwin.ts'
 import { platform } from '../../unit/products/ucp/topology.ts'
 
 /**
@@ -52,8 +52,8 @@ const shippedPlans = (): readonly string[] => {
 describe('defects of another installer', () => {
   it('4: a failed install is not a success', async () => {
     const topology = platform()
-    const stage = { ...stageOf(topology), secret: () => 'short' }
-    const done = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
+    const setup = { ...createSetup(topology), secret: () => 'short' }
+    const done = await simulateRun(planOf(topology, await look(topology, setup)), setup, {})
     expect(done.run.steps.get('ucp.install@m1')?.state).toBe('failed')
     expect(done.run.steps.get('ucp.join@m2')?.state).toBe('waiting')
   })
@@ -71,8 +71,8 @@ describe('defects of another installer', () => {
     const simulation = await standing(platform())
     const host = simulation.hosts['m3']
     if (host) host.up = false
-    const stage = stageOf(platform(), simulation)
-    const done = await simulateRun(planOf(platform(), await look(platform(), stage)), stage, {})
+    const setup = createSetup(platform(), simulation)
+    const done = await simulateRun(planOf(platform(), await look(platform(), setup)), setup, {})
     expect(done.run.outcome).not.toBe('done')
   })
 
@@ -110,7 +110,7 @@ describe('defects of another installer', () => {
 
   it('11: engines are not touched when they are as wanted', async () => {
     const simulation = await standing(platform())
-    const facts = await look(platform(), stageOf(platform(), simulation))
+    const facts = await look(platform(), createSetup(platform(), simulation))
     expect(forecastPlan(planOf(platform(), facts), facts).filter(({ will }) => will !== 'hold')).toEqual([])
   })
 
@@ -123,9 +123,9 @@ describe('defects of another installer', () => {
   })
 
   it('13: the password is in no argument list, event or plan', async () => {
-    const stage = stageOf(platform())
-    const plan = planOf(platform(), await look(platform(), stage))
-    const done = await simulateRun(plan, stage, {})
+    const setup = createSetup(platform())
+    const plan = planOf(platform(), await look(platform(), setup))
+    const done = await simulateRun(plan, setup, {})
     expect(canonicalJson([plan as never, done.events as never, done.argv as never])).not.toContain(PASSWORD)
   })
 
@@ -136,7 +136,7 @@ describe('defects of another installer', () => {
     simulation.hosts['w2'] = other
     const foreign = startSwarm(simulation, 'w2', '10.9.9.9')
     expect(foreign).not.toBe('')
-    const facts = await look(platform(), stageOf(platform(), simulation))
+    const facts = await look(platform(), createSetup(platform(), simulation))
     expect(
       collectFindings(platform(), products, facts).map(({ code, host }) => `${code} ${host ?? ''}`),
     ).toContain('RB0840 w2')
@@ -146,7 +146,7 @@ describe('defects of another installer', () => {
     const simulation = await standing(withAbsent([]))
     const host = simulation.hosts['m1']
     if (host) host.up = false
-    const facts = await look(platform(), stageOf(platform(), simulation))
+    const facts = await look(platform(), createSetup(platform(), simulation))
     const join = planOf(platform(), facts).steps.find(({ id }) => id === 'ucp.join@w1')
     expect(join?.requires.find(({ host: asked }) => asked !== 'w1')?.host).toBe('m2')
   })
@@ -154,7 +154,7 @@ describe('defects of another installer', () => {
   it('16: without --prune nothing is removed, and nothing fails for it', async () => {
     const simulation = await standing(platform())
     const { absent: _, ...topology } = withAbsent(['w2'])
-    const facts = await look(topology, stageOf(topology, simulation))
+    const facts = await look(topology, createSetup(topology, simulation))
     const plan = planOf(topology, facts)
     expect(plan.steps.filter(({ kind }) => /demote|drain|strike|leave|sweep/.test(kind))).toEqual([])
   })
@@ -199,9 +199,9 @@ describe('defects of another installer', () => {
   it('21: a removed host leaves the swarm itself, and may join again', async () => {
     const simulation = await standing(platform())
     const topology = withAbsent(['w2'])
-    const stage = stageOf(topology, simulation)
-    const done = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
-    const facts = await look(platform(), stageOf(platform(), done.simulation))
+    const setup = createSetup(topology, simulation)
+    const done = await simulateRun(planOf(topology, await look(topology, setup)), setup, {})
+    const facts = await look(platform(), createSetup(platform(), done.simulation))
     expect(
       collectFindings(platform(), products, facts).filter(({ severity }) => severity === 'error'),
     ).toEqual([])

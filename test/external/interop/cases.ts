@@ -7,7 +7,7 @@ import type { SshOptions } from '../../../src/hosts/login/options.ts'
 import { whyMissing } from '../../support/programs.ts'
 import type { Host } from '../../../src/plan/step.ts'
 import { dropbearCases } from './dropbearCases.ts'
-import { expect, sh, type Stage, text, type Transport } from './stage.ts'
+import { expect, sh, type Setup, text, type Transport } from './setup.ts'
 
 /** One way in. `refusal`: what a transport says that cannot do it, by name. */
 export interface Case {
@@ -17,7 +17,7 @@ export interface Case {
   run(transport: Transport): Promise<void>
 }
 
-export function cases(here: Stage): readonly Case[] {
+export function cases(here: Setup): readonly Case[] {
   const { sshd, key, server, forUsers, user, tryOut } = here
   const me = userInfo().username
   const needsRoot = (): string | undefined => (here.isRoot ? undefined : 'only root can make users')

@@ -1,10 +1,10 @@
 import { join } from 'node:path'
 import { noDropbear, startDropbear } from '../../unit/hosts/dropbear.ts'
 import type { Case } from './cases.ts'
-import type { Stage } from './stage.ts'
+import type { Setup } from './setup.ts'
 
 /** The small SSH server of routers and rescue systems. */
-export function dropbearCases({ sshd, user, tryOut, isRoot }: Stage): readonly Case[] {
+export function dropbearCases({ sshd, user, tryOut, isRoot }: Setup): readonly Case[] {
   const missing = (): string | undefined => (isRoot ? noDropbear : 'only root can make users')
   return [
     {

@@ -1,12 +1,12 @@
 import { cases } from './cases.ts'
-import { stage } from './stage.ts'
+import { setUp } from './setup.ts'
 
 /**
  * Every way in that people have, with both transports, against real servers on loopback. Prints a table; ends with 1 when
  * something breaks. `refused` is a refusal by name that is meant; `n.a.` could not be tried here, and says why.
  */
 const transports = ['ssh2', 'openssh'] as const
-const here = await stage()
+const here = await setUp()
 const notes: string[] = []
 let broken = 0
 console.log(`${'way in'.padEnd(52)}${transports.map(name => name.padEnd(10)).join('')}`)

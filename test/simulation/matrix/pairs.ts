@@ -95,12 +95,12 @@ export interface Ending {
 
 /** Read-only: what is there, and what would be done about it. @throws when looking has changed anything */
 export async function look(topology: Topology, simulation: Simulation): Promise<Survey> {
-  const stage = stageOf(simulation)
+  const setup = createSetup(simulation)
   const clock = createVirtualClock(simulation.clockMs)
   const looked = structuredClone(simulation)
-  const connect = connectTwin(looked, stage.models, clock, { guardProbes: true })
+  const connect = connectTwin(looked, setup.models, clock, { guardProbes: true })
   const ask = (): Promise<never> => Promise.reject(new Error('planning asks nobody'))
-  const world = { ...stage, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }
+  const world = { ...setup, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }
   const seen = await surveyHosts(topology, 'matrix', products, world, openSessions(topology.hosts, connect))
   const state = (of: Simulation): string => canonicalJson({ ...of, clockMs: 0 })
   if (state(looked) !== state(simulation)) throw new Error('looking has changed the simulation')
@@ -193,16 +193,16 @@ export async function watched(
     if (members.length > 0) lowest = Math.min(lowest, up - (Math.floor(members.length / 2) + 1))
     return undefined
   }
-  const stage = stageOf(simulation)
+  const setup = createSetup(simulation)
   const performance = await simulateRun(
     plan,
-    { ...stage, models: [spy, ...stage.models] },
+    { ...setup, models: [spy, ...setup.models] },
     { guardProbes: true },
   )
   return { performance, lowest }
 }
 
-export function stageOf(simulation: Simulation): SimulationSetup {
+export function createSetup(simulation: Simulation): SimulationSetup {
   return {
     simulation,
     models: products.map(product => product.model),

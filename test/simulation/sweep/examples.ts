@@ -26,7 +26,7 @@ import { simulateCustomCommands } from '../../../src/workflow/plans/customComman
 import { backedUp, creating, restoring, wiped } from '../../unit/procedures/backup/onTwin.ts'
 import { type Loss, losses } from '../../unit/procedures/recover/losses.ts'
 import { type Change, changes, playbooksOf } from '../../e2e/changes/changes.ts'
-import { toyPlan, toyStage } from '../../support/toy.ts'
+import { toyPlan, toySetup } from '../../support/toy.ts'
 import { canary } from './canary.ts'
 import { installOnce } from '../../support/installOnce.ts'
 
@@ -37,7 +37,7 @@ const NOW_MS = Date.UTC(2026, 0, 1)
 export interface Example {
   readonly name: string
   readonly plan: Plan
-  readonly stage: SimulationSetup
+  readonly setup: SimulationSetup
 }
 
 /** The names of all worked examples, and the engine's own toy product. */
@@ -89,8 +89,8 @@ function lossName({ what, recipe }: Loss): string {
  * @throws when the playbook has an error
  */
 export async function example(name: string): Promise<Example> {
-  const { plan, stage } = await getOrCompute(examples, name, () => planExample(name))
-  return { name, plan, stage: { ...stage, simulation: structuredClone(stage.simulation) } }
+  const { plan, setup } = await getOrCompute(examples, name, () => planExample(name))
+  return { name, plan, setup: { ...setup, simulation: structuredClone(setup.simulation) } }
 }
 
 const examples = new Map<string, Promise<Example>>()
@@ -98,7 +98,7 @@ const examples = new Map<string, Promise<Example>>()
 async function planExample(name: string): Promise<Example> {
   if (name === 'toy') {
     const hosts = ['a', 'b', 'c', 'd', 'e']
-    return { name, plan: toyPlan(hosts), stage: { ...toyStage(hosts), secret: canary } }
+    return { name, plan: toyPlan(hosts), setup: { ...toySetup(hosts), secret: canary } }
   }
   const change = changes.find(one => one.name === name)
   if (change !== undefined) return changed(change)
@@ -113,17 +113,17 @@ async function planExample(name: string): Promise<Example> {
   if (hasErrors(diagnostics) || !topology || digest === undefined) {
     throw new Error(`${name}.yml: ${diagnostics.map(({ code, message }) => `${code} ${message}`).join('; ')}`)
   }
-  const stage = stageOf({ ...createBareSimulation(topology), clockMs: NOW_MS }, file =>
+  const setup = createSetup({ ...createBareSimulation(topology), clockMs: NOW_MS }, file =>
     readFileSync(join(folder, file), 'utf8'),
   )
-  return { name, ...(await planned(name, topology, digest, stage)) }
+  return { name, ...(await planned(name, topology, digest, setup)) }
 }
 
 /** Returns the hosts as the example's run leaves them. */
 export function installExample(name: string): Promise<Simulation> {
   return installOnce(['example', name], async () => {
-    const { plan, stage } = await example(name)
-    const { simulation } = await simulateRun(plan, stage, {})
+    const { plan, setup } = await example(name)
+    const { simulation } = await simulateRun(plan, setup, {})
     for (const host of Object.values(simulation.hosts)) host.jobs = {}
     return simulation
   })
@@ -139,13 +139,16 @@ async function changed(change: Change): Promise<Example> {
   }
   const [old, fresh] = [createBareSimulation(before.topology), createBareSimulation(after.topology)]
   const bare = { ...old, hosts: { ...fresh.hosts, ...old.hosts }, clockMs: NOW_MS }
-  const first = await planned(change.name, before.topology, before.digest, stageOf(bare, file))
-  const { run, simulation } = await simulateRun(first.plan, first.stage, {})
+  const first = await planned(change.name, before.topology, before.digest, createSetup(bare, file))
+  const { run, simulation } = await simulateRun(first.plan, first.setup, {})
   if (run.outcome !== 'done') throw new Error(`${change.name}: what is before it ended ${run.outcome ?? '?'}`)
   for (const host of Object.values(simulation.hosts)) host.jobs = {}
   change.meanwhile?.(simulation)
   const { topology, digest } = after
-  return { name: change.name, ...(await planned(change.name, topology, digest, stageOf(simulation, file))) }
+  return {
+    name: change.name,
+    ...(await planned(change.name, topology, digest, createSetup(simulation, file))),
+  }
 }
 
 /** A cluster that stood as its playbook says, what was lost of it, and the recipe's plan. */
@@ -159,9 +162,9 @@ async function lost(loss: Loss): Promise<Example> {
   const simulation = await installExample(whole.name)
   loss.change(simulation, { ...createBareSimulation(topology), clockMs: NOW_MS })
   const gone = loss.lost ?? []
-  const stage = { ...whole.stage, simulation }
+  const setup = { ...whole.setup, simulation }
   const name = lossName(loss)
-  return { name, ...(await planned(name, topology, digest, stage, recipe.products(gone), gone)) }
+  return { name, ...(await planned(name, topology, digest, setup, recipe.products(gone), gone)) }
 }
 
 /** A cluster as its playbook's installation leaves it, and the plan of other products than `apply` has: by default, that takes all away. */
@@ -170,7 +173,7 @@ async function taken(name: string, from: string, of = resetProducts): Promise<Ex
   const { topology, digest } = await checkPlaybook(join(folder, `${from}.yml`))
   if (!topology || digest === undefined) throw new Error(`${from}.yml is no good playbook`)
   const simulation = await installExample(whole.name)
-  return { name, ...(await planned(name, topology, digest, { ...whole.stage, simulation }, of)) }
+  return { name, ...(await planned(name, topology, digest, { ...whole.setup, simulation }, of)) }
 }
 
 /** DTR and the open registry side by side, and the plan that leads clients from one to the other; back: after they went over. */
@@ -183,11 +186,11 @@ async function moved(name: string): Promise<Example> {
   const { lb1: __, lb2: ___, ...members } = given.hosts
   const hosts = { ...members, ...topology.hosts }
   const young = { ...alone, hosts: members, registry: given.registry }
-  const stage = stageOf({ ...createBareSimulation(young), clockMs: NOW_MS }, old.stage.file)
-  const made = await planned(name, young, digest, stage)
+  const setup = createSetup({ ...createBareSimulation(young), clockMs: NOW_MS }, old.setup.file)
+  const made = await planned(name, young, digest, setup)
   const [a, b] = await Promise.all([
-    simulateRun(old.plan, old.stage, {}),
-    simulateRun(made.plan, made.stage, {}),
+    simulateRun(old.plan, old.setup, {}),
+    simulateRun(made.plan, made.setup, {}),
   ])
   const shared = Object.fromEntries(
     [...new Set([...Object.keys(a.simulation.shared), ...Object.keys(b.simulation.shared)])].map(key => [
@@ -206,14 +209,14 @@ async function moved(name: string): Promise<Example> {
       also: [],
       except: [],
     })
-  const there = await planned(name, both, digest, { ...old.stage, simulation }, going('cutover'))
+  const there = await planned(name, both, digest, { ...old.setup, simulation }, going('cutover'))
   if (name.startsWith('cutover')) return { name, ...there }
-  const gone = await simulateRun(there.plan, there.stage, {})
+  const gone = await simulateRun(there.plan, there.setup, {})
   if (gone.run.outcome !== 'done') throw new Error(`${name}: the way there ended ${gone.run.outcome ?? '?'}`)
   for (const host of Object.values(gone.simulation.hosts)) host.jobs = {}
   return {
     name,
-    ...(await planned(name, both, digest, { ...old.stage, simulation: gone.simulation }, going('back'))),
+    ...(await planned(name, both, digest, { ...old.setup, simulation: gone.simulation }, going('back'))),
   }
 }
 
@@ -225,15 +228,15 @@ async function keptOf(name: string): Promise<Example> {
   if (!plain || digest === undefined) throw new Error(`${from}.yml is no good playbook`)
   const topology = backedUp(plain)
   const simulation = await installExample(whole.name)
-  const stage = { ...whole.stage, simulation }
-  const create = await planned(name, topology, digest, stage, creating(from))
+  const setup = { ...whole.setup, simulation }
+  const create = await planned(name, topology, digest, setup, creating(from))
   if (what === 'backup') return { name, ...create }
-  const made = await simulateRun(create.plan, create.stage, {})
-  const gone = { ...stage, simulation: wiped(topology, made.simulation) }
+  const made = await simulateRun(create.plan, create.setup, {})
+  const gone = { ...setup, simulation: wiped(topology, made.simulation) }
   return { name, ...(await planned(name, topology, digest, gone, restoring(made.simulation))) }
 }
 
-function stageOf(simulation: Simulation, file: SimulationSetup['file']): SimulationSetup {
+function createSetup(simulation: Simulation, file: SimulationSetup['file']): SimulationSetup {
   return {
     simulation,
     models: products.map(product => product.model),
@@ -249,21 +252,21 @@ export async function planned(
   name: string,
   topology: Topology,
   digest: Digest,
-  stage: SimulationSetup,
+  setup: SimulationSetup,
   of: readonly Product[] = products,
   without: readonly HostName[] = [],
-): Promise<Pick<Example, 'plan' | 'stage'>> {
-  const clock = createVirtualClock(stage.simulation.clockMs)
-  const connect = connectTwin(structuredClone(stage.simulation), stage.models, clock, { guardProbes: true })
+): Promise<Pick<Example, 'plan' | 'setup'>> {
+  const clock = createVirtualClock(setup.simulation.clockMs)
+  const connect = connectTwin(structuredClone(setup.simulation), setup.models, clock, { guardProbes: true })
   const { hosts } = topology
   const ask = (): Promise<never> => Promise.reject(new Error('planning asks nobody'))
-  const world = { ...stage, hosts, connect, clock, ask, redact: createRedact() }
+  const world = { ...setup, hosts, connect, clock, ask, redact: createRedact() }
   const sessions = openSessions(topology.hosts, connect)
   const seen = await surveyHosts(topology, digest, of, world, sessions, { without })
   const { plan, unreachable, findings } = excludeHosts(seen, without)
   if (unreachable.size > 0) throw new Error(`${name}: pretend hosts could not be asked`)
   const errors = findings.filter(({ severity }) => severity === 'error').map(({ code }) => code)
   if (errors.length > 0) throw new Error(`${name}: refused: ${errors.join(', ')}`)
-  const { model } = simulateCustomCommands(plan, stage.models, stage.simulation)
-  return { plan, stage: { ...stage, models: [model, ...stage.models] } }
+  const { model } = simulateCustomCommands(plan, setup.models, setup.simulation)
+  return { plan, setup: { ...setup, models: [model, ...setup.models] } }
 }

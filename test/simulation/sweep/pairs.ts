@@ -38,8 +38,8 @@ async function work(share: string): Promise<void> {
   const [mine = 0, of = 1] = share.split('/').map(Number)
   for (const name of names) {
     try {
-      const { plan, stage } = await example(name)
-      const found = await playFaultCases(plan, stage, calls =>
+      const { plan, setup } = await example(name)
+      const found = await playFaultCases(plan, setup, calls =>
         [
           ...buildTimeoutCases(calls),
           ...generateRandomFaultPairs(calls, Number(values.pairs), random(Number(values.seed))),

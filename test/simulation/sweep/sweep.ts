@@ -106,11 +106,11 @@ async function work(share: string): Promise<void> {
       process.send?.({ name, seconds: (performance.now() - startedMs) / 1000, ...rest } satisfies Share)
     }
     try {
-      const { plan, stage } = await example(name)
+      const { plan, setup } = await example(name)
       const isDrawn = createFaultSampler(drawnOf(name), seed)
       const sharers = sharersOf(name, of)
       const isMine = ({ at }: Fault): boolean => sharers[at % sharers.length] === mine
-      const result = await rehearse(plan, stage, (fault, calls) => isMine(fault) && isDrawn(fault, calls))
+      const result = await rehearse(plan, setup, (fault, calls) => isMine(fault) && isDrawn(fault, calls))
       // A collection or a migration opens again at its end what it closed at first, so only those goals are not meant to last.
       const closed = plan.steps.filter(({ kind }) => kind.endsWith('.close')).flatMap(({ goal }) => goal)
       const passing = new Set(closed.map(showCheck))

@@ -38,7 +38,7 @@ const forManagers = (count: string) =>
 
 describe('two of three managers are lost', () => {
   const lost = ['m1', 'm2']
-  const damage = () => switchPower(cluster.stage.simulation, false, ...lost)
+  const damage = () => switchPower(cluster.setup.simulation, false, ...lost)
 
   it('counts them as members that are down until each group is repaired', async () => {
     const seen = await cluster.look(damage(), quorumLoss.products(lost), lost)
@@ -51,7 +51,7 @@ describe('two of three managers are lost', () => {
   })
 
   it('counts them too if they were rebuilt', async () => {
-    const simulation = structuredClone(cluster.stage.simulation)
+    const simulation = structuredClone(cluster.setup.simulation)
     const bare = createBareSimulation(cluster.topology)
     for (const host of lost) Object.assign(simulation.hosts, { [host]: bare.hosts[host] })
     const seen = await cluster.look(simulation, quorumLoss.products([]))
@@ -63,7 +63,7 @@ describe('two of three managers are lost', () => {
     const simulation = damage()
     const { plan } = await cluster.look(simulation, quorumLoss.products(lost), lost)
     const steps = plan.steps.slice(0, plan.steps.findIndex(({ kind }) => kind === 'docker.refound') + 1)
-    const cut = await simulateRun({ ...plan, steps }, { ...cluster.stage, simulation }, {})
+    const cut = await simulateRun({ ...plan, steps }, { ...cluster.setup, simulation }, {})
     const { facts } = await cluster.look(cut.simulation, quorumLoss.products(lost), lost)
     const unread = new Map([...facts].filter(([key]) => !key.startsWith('ucp.etcd@')))
     expect(countNow({ plan, facts: unread }).slice(0, 2)).toEqual([
@@ -88,7 +88,7 @@ describe('two of three managers are lost', () => {
 
 it('does not count replicas that an emergency repair has dropped', async () => {
   const lost = ['d1', 'd2']
-  const damaged = switchPower(cluster.stage.simulation, false, ...lost)
+  const damaged = switchPower(cluster.setup.simulation, false, ...lost)
   const { simulation } = await recovered(cluster, damaged, majorityLoss, lost)
   expect(countNow(await cluster.look(simulation, products))).toContain('DTR database 1/1 up can lose 0')
   const rejoin = await cluster.look(switchPower(simulation, true, ...lost), siteRejoin.products([]))
@@ -97,7 +97,7 @@ it('does not count replicas that an emergency repair has dropped', async () => {
 })
 
 it("does not call the majority of DTR's database lost while it accepts writes", async () => {
-  const { facts } = await cluster.look(cluster.stage.simulation, products)
+  const { facts } = await cluster.look(cluster.setup.simulation, products)
   const withoutWebServers = new Map(
     [...facts].map(([key, answer]): [string, Json] => {
       if (/^dtr\.ping@d[12]/.test(key)) return [key, null]

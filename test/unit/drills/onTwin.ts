@@ -40,12 +40,12 @@ export async function rehearse(
   const { playbook } = of
   const install = async () => (await createSimulatedHosts(playbook, playbook)).simulation
   const simulation = left ?? (await installOnce(playbook.path, install))
-  const stage = createSimulationSetup(playbook, simulation)
+  const setup = createSimulationSetup(playbook, simulation)
   const clock = createVirtualClock(simulation.clockMs)
-  const connect = connectTwin(simulation, stage.models, clock)
+  const connect = connectTwin(simulation, setup.models, clock)
   const { hosts } = playbook.topology
   const ask = (): Promise<never> => Promise.reject(new Error('nobody answers'))
-  const { facts, secret, file: text } = stage
+  const { facts, secret, file: text } = setup
   const redact = createRedact()
   const openStore = () => createSimulatedStore(simulation)
   const world: World = { hosts, connect, facts, secret, file: text, ask, clock, redact, openStore }

@@ -37,7 +37,7 @@ const clusters = new Map<string, Promise<Built>>()
 const getCluster = (playbook: string): Promise<Built> =>
   getOrCompute(clusters, playbook, async () => {
     const cluster = await built(playbook)
-    const { simulation } = cluster.stage
+    const { simulation } = cluster.setup
     Object.assign(getSimulatedDtr(simulation)?.tags ?? {}, { 'team/app:1': { digest: DIGEST, stores: [] } })
     const store = getSimulatedStore(simulation, EXPORT)
     setSimulatedStore(simulation, EXPORT, { ...store, files: { ...store.files, 'team/app:1': DIGEST } })
@@ -67,7 +67,7 @@ function listData(simulation: Simulation): readonly string[] {
 }
 
 /** Runs a plan, and expects that only marked steps lose data. Returns the ids of the steps that lost some. */
-async function play({ stage }: Built, seen: Survey, from: Simulation) {
+async function play({ setup }: Built, seen: Survey, from: Simulation) {
   expect(errors(seen)).toEqual([])
   let simulation = structuredClone(from)
   const losing: string[] = []
@@ -77,7 +77,7 @@ async function play({ stage }: Built, seen: Survey, from: Simulation) {
       for (const { files } of Object.values(readEngineState(simulation, host).volumes)) files[WITNESS] = ''
     const before = listData(simulation)
     const plan: Plan = { ...seen.plan, quorums: [], steps: [{ ...step, needs: [] }] }
-    const done = await simulateRun(plan, { ...stage, simulation }, {})
+    const done = await simulateRun(plan, { ...setup, simulation }, {})
     expect(done.run.steps.get(step.id)?.failure ?? {}, step.id).toEqual({})
     simulation = done.simulation
     const after = listData(simulation)
@@ -151,7 +151,7 @@ const playCase = (what: string): ReturnType<typeof play> =>
     } = cases.find(one => one.what === what) ?? expect.fail(what)
     const cluster = await getCluster(from)
     const simulation = structuredClone(
-      (after === undefined ? cluster.stage : await playCase(after)).simulation,
+      (after === undefined ? cluster.setup : await playCase(after)).simulation,
     )
     change(simulation, createBareSimulation(cluster.topology))
     const seen = await cluster.look(simulation, findRecipeByName(recipe)?.products(lost) ?? [], lost)
@@ -199,8 +199,8 @@ describe('a step that loses data says so', () => {
   it.each(restores)('in %s', async (recipe, playbook, survivors) => {
     const cluster = await getCluster(playbook)
     const topology = backedUp(cluster.topology)
-    const backup = await cluster.look(cluster.stage.simulation, creating(playbook), [], topology)
-    const made = (await simulateRun(backup.plan, cluster.stage, {})).simulation
+    const backup = await cluster.look(cluster.setup.simulation, creating(playbook), [], topology)
+    const made = (await simulateRun(backup.plan, cluster.setup, {})).simulation
     const rest = wiped(topology, made)
     if (survivors.length > 0) rest.shared = { ...made.shared }
     for (const database of survivors.includes('m1') ? ['dtr'] : ['dtr', 'ucp'])
@@ -219,7 +219,7 @@ describe('a step that loses data says so', () => {
     const { topology, simulation } = site
     const cluster = await getCluster('volumes')
     const backup = await cluster.look(simulation, creating('volumes'), [], topology)
-    const made = (await simulateRun(backup.plan, { ...cluster.stage, simulation }, {})).simulation
+    const made = (await simulateRun(backup.plan, { ...cluster.setup, simulation }, {})).simulation
     for (const host of Object.values(made.hosts)) host.jobs = {}
     getServiceKeys(made, 'kv').push('written after the backup')
     const seen = await cluster.look(made, restoring(made, { volumes: [], service: 'kv' }), [], topology)
@@ -230,7 +230,7 @@ describe('a step that loses data says so', () => {
 
   it.each(['dtr-ha', 'swarm-ha', 'registry-ha'])('in the reset of %s', async playbook => {
     const cluster = await getCluster(playbook)
-    const { simulation } = cluster.stage
+    const { simulation } = cluster.setup
     const { losing } = await play(cluster, await cluster.look(simulation, resetProducts), simulation)
     // The open registry keeps its images.
     expect(losing.length > 0).toBe(playbook !== 'registry-ha')
@@ -245,7 +245,7 @@ describe('a step that loses data says so', () => {
       ucp: { ...ucp, workers: ucp.workers.filter(host => host !== 'w2') },
       dtr: { ...dtr, replicas: dtr.replicas.slice(0, 1) },
     }
-    const { simulation } = cluster.stage
+    const { simulation } = cluster.setup
     const { losing } = await play(cluster, await cluster.look(simulation, products, [], topology), simulation)
     expect(losing.map(id => id.split('@')[0])).toEqual(expect.arrayContaining(['dtr.remove', 'ucp.leave']))
   })
@@ -283,7 +283,7 @@ describe('the summary of a plan', () => {
 
   it('names the layers that collect deletes', async () => {
     const cluster = await getCluster('registry-ha')
-    const lines = summarize(await cluster.look(cluster.stage.simulation, collectProducts))
+    const lines = summarize(await cluster.look(cluster.setup.simulation, collectProducts))
     expect(lines).toContainEqual(expect.stringMatching(/^deletes: .*layers/))
   })
 })

@@ -79,7 +79,7 @@ const mixed = planOf(
 const five = planOf(
   ...['p', 'q', 'r', 's', 't'].map((name, i, all) => step(name, all.slice(Math.max(0, i - 1), i))),
 )
-const stage: SimulationSetup = {
+const setup: SimulationSetup = {
   simulation: toySimulation(['a']),
   models: [model],
   facts: new Map([[fact.name, fact]]),
@@ -94,7 +94,7 @@ const kinds = (events: readonly Event[]): string =>
 async function go(
   plan: Plan,
   {
-    simulation = structuredClone(stage.simulation),
+    simulation = structuredClone(setup.simulation),
     heard = [],
     world: changes = {},
     ...options
@@ -105,7 +105,7 @@ async function go(
     heard: (_, { argv }, how) => heard.push(`${how} ${argv.slice(1).join(' ')}`),
   })
   const world: World = {
-    ...{ hosts: plan.hosts, connect, facts: stage.facts, clock, redact: createRedact() },
+    ...{ hosts: plan.hosts, connect, facts: setup.facts, clock, redact: createRedact() },
     ...{ secret: () => '', file: () => '', ask: () => Promise.reject(new Error('nobody')) },
     ...changes,
   }
@@ -150,7 +150,7 @@ describe('steps in one message', () => {
   })
 
   it('that hold already are not done again, and what follows them is', async () => {
-    const simulation = structuredClone(stage.simulation)
+    const simulation = structuredClone(setup.simulation)
     Object.assign(simulation.hosts['a']?.state ?? {}, { q: 1 })
     const { run } = await go(five, { simulation })
     expect([...run.steps.values()].map(({ how }) => how)).toEqual([
@@ -186,7 +186,7 @@ describe('steps in one message', () => {
   })
 
   it('whose end is lost with the line are in doubt, all of them, and come about once each', async () => {
-    const simulation = structuredClone(stage.simulation)
+    const simulation = structuredClone(setup.simulation)
     const clock = createVirtualClock(0)
     const twin = connectTwin(simulation, [model], clock)
     const cut: World['connect'] = async host => {
@@ -240,11 +240,11 @@ describe('steps in one message', () => {
   })
 
   it('cut off at each call in each way, in the middle of the batch too, come about once each after a resume', async () => {
-    const whole = await simulateRun(five, stage, {})
+    const whole = await simulateRun(five, setup, {})
     // Look, effect, look for each of five steps: the cuts are inside of the one message.
     expect(whole.calls.count).toBeGreaterThanOrEqual(15)
     expect(whole.events.filter(event => event.kind === 'sent-ahead')).toHaveLength(1)
-    const result = await rehearse(five, stage)
+    const result = await rehearse(five, setup)
     expect(result.cases).toBe(whole.calls.count * faultKinds.length)
     expect(result).toMatchObject({
       ...{ diverged: [], stuck: [], inDoubt: 0, unfaithful: [], unplanned: [], leaks: [] },
@@ -254,7 +254,7 @@ describe('steps in one message', () => {
   it('are in doubt when the controller is killed right after their intents, and none begins twice', async () => {
     for (const kind of ['killed-before', 'killed-after'] as const satisfies readonly Fault['kind'][]) {
       for (let at = 0; at < 15; at++) {
-        const { run, simulation } = await simulateRun(five, stage, {}, { at, kind })
+        const { run, simulation } = await simulateRun(five, setup, {}, { at, kind })
         expect(run.outcome).toBe('done')
         expect(simulation.hosts['a']?.state).toEqual({ p: 1, q: 1, r: 1, s: 1, t: 1 })
       }
@@ -278,7 +278,7 @@ describe('after a crash in which nobody heard of them', () => {
 
   it('what went to the host behind one that had failed is waiting again, and not in its way', async () => {
     const plan = instead('r', 'late')
-    const simulation = structuredClone(stage.simulation)
+    const simulation = structuredClone(setup.simulation)
     const past = crashed((await go(plan, { simulation })).events)
     const first = await go(plan, { simulation, past })
     expect(first.run.steps.get('r')).toMatchObject({ state: 'failed', failure: { why: 'exit', code: 4 } })
@@ -291,7 +291,7 @@ describe('after a crash in which nobody heard of them', () => {
 
   it('what needs a step whose goal did not show does not keep it from being begun again', async () => {
     const plan = instead('r', 'idle')
-    const simulation = structuredClone(stage.simulation)
+    const simulation = structuredClone(setup.simulation)
     const past = crashed((await go(plan, { simulation })).events)
     const first = await go(plan, { simulation, past })
     expect(first.run.steps.get('r')).toMatchObject({ state: 'failed', failure: { why: 'goal-not-met' } })
@@ -304,7 +304,7 @@ describe('after a crash in which nobody heard of them', () => {
 
   it('a person is asked about one command at most, where the host cannot say', async () => {
     const each = planOf(...names.map((name, i) => step(name, names.slice(Math.max(0, i - 1), i), opaque)))
-    const simulation = structuredClone(stage.simulation)
+    const simulation = structuredClone(setup.simulation)
     const past = crashed((await go(each)).events)
     // The host had come to the first when it lost all power.
     await go(planOf(...each.steps.slice(0, 1)), { simulation })
@@ -338,7 +338,7 @@ describe('steps that nothing tells to be done', () => {
   })
 
   it('are never done twice, wherever the run is cut off', async () => {
-    const result = await rehearse(mixed, stage)
+    const result = await rehearse(mixed, setup)
     expect(result).toMatchObject({ diverged: [], stuck: [], unfaithful: [], unplanned: [], leaks: [] })
   })
 

@@ -60,11 +60,11 @@ describe('a late value', () => {
 
 describe('a value', () => {
   it('is put together, also as JSON, and the mask knows every secret before anybody else sees it', async () => {
-    const stage = setting({ a: scripted() })
+    const setup = setting({ a: scripted() })
     const value: Value = { join: ['{"p":', { json: { secret: 'say "hi"' } }, ',"t":', { json: token }, '}'] }
-    const bound = await bindValue(value, stage.world, late({ token: 'tok-1' }))
+    const bound = await bindValue(value, setup.world, late({ token: 'tok-1' }))
     expect(JSON.parse(bound)).toEqual({ p: 'the-secret-say "hi"', t: 'tok-1' })
-    expect(stage.world.redact.text(`${bound} tok-1`)).toBe('{"p":"‹masked›","t":"‹masked›"} ‹masked›')
+    expect(setup.world.redact.text(`${bound} tok-1`)).toBe('{"p":"‹masked›","t":"‹masked›"} ‹masked›')
   })
   it.each<Value>([{ secret: 'env:PW' }, { file: 'ca.pem', sha256: 'x' }])(
     'that cannot be resolved says so: %j',

@@ -10,7 +10,7 @@ import { connectTwin } from '../../../src/twin/connect.ts'
 import { ControllerKilled, type Fault, injectFault } from '../../../src/twin/faults.ts'
 import type { CommandModel } from '../../../src/twin/simulation.ts'
 import { describeCleanup } from '../../../src/workflow/runs/describeCleanup.ts'
-import { products, stageOf } from '../steps/toy.ts'
+import { products, createSetup } from '../steps/toy.ts'
 import { writtenPlaybooks } from '../steps/written.ts'
 
 const { check, told } = writtenPlaybooks(`runbook: 1
@@ -41,8 +41,8 @@ async function prepare(steps: string, ...failingCommands: readonly string[]) {
   const { topology, diagnostics } = await check(steps)
   if (topology === undefined) throw new Error(JSON.stringify(diagnostics))
   const simulation = createBareSimulation(topology)
-  const { plan, facts } = await stageOf(topology, simulation).plan()
-  const { world } = stageOf(topology, simulation)
+  const { plan, facts } = await createSetup(topology, simulation).plan()
+  const { world } = createSetup(topology, simulation)
   const [ran, failing, events] = [[] as string[], new Set(failingCommands), [] as Event[]]
   const go = async ({ fault, stopAt, ask = world.ask }: Part = {}) => {
     const stop = new AbortController()

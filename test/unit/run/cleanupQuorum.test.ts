@@ -14,13 +14,13 @@ async function countDownInCleanup(part: CleanupPart, downBefore: readonly string
       async exec({ argv }) {
         if (argv[1] === 'work') return bad(1)
         counts.push(down.add(name).size)
-        await stage.world.clock.sleep(20_000)
+        await setup.world.clock.sleep(20_000)
         restarted.add(name)
         if (!downBefore.includes(name)) down.delete(name)
         return ok()
       },
     })
-  const stage = setting(Object.fromEntries(names.map(name => [name, createHost(name)])))
+  const setup = setting(Object.fromEntries(names.map(name => [name, createHost(name)])))
   const work = names.map((name): Step => ({
     ...upgrade(name, []),
     id: `work@${name}`,
@@ -33,7 +33,7 @@ async function countDownInCleanup(part: CleanupPart, downBefore: readonly string
   const cleanup = names
     .filter(name => !downBefore.includes(name))
     .map((name): Step => ({ ...upgrade(name, [`work@${name}`]), cleanup: { group: 'group', part } }))
-  const { run } = await go({ ...toyPlan(names), steps: [...work, ...cleanup] }, stage)
+  const { run } = await go({ ...toyPlan(names), steps: [...work, ...cleanup] }, setup)
   expect(run.outcome).toBe('failed')
   return counts
 }

@@ -270,8 +270,8 @@ describe('what may run at once', () => {
       goal: [],
       requires: [],
     })
-    const stage = setting({ ...hosts(3), g: obedient(null) })
-    expect(peak((await go(many(3, elsewhere), stage)).events)).toBe(1)
+    const setup = setting({ ...hosts(3), g: obedient(null) })
+    expect(peak((await go(many(3, elsewhere), setup)).events)).toBe(1)
   })
   it('a step in doubt keeps its lane and host from others until it is resolved', async () => {
     const step = (id: string, host: string): Step => ({ ...join(host, []), id, lane: 'bootstrap' })
@@ -373,8 +373,8 @@ describe('the majority of a group', () => {
     'of %i, which nobody can spare, does not hold back for ever: one at a time',
     async count => {
       const hosts = names.slice(0, count)
-      const stage = setting(Object.fromEntries(hosts.map(host => [host, obedient(up)])))
-      const played = await go(upgrades(hosts), stage, { seen: seenUp(hosts) })
+      const setup = setting(Object.fromEntries(hosts.map(host => [host, obedient(up)])))
+      const played = await go(upgrades(hosts), setup, { seen: seenUp(hosts) })
       expect(played.run.outcome).toBe('done')
       expect(peak(played.events)).toBe(1)
     },
@@ -385,8 +385,8 @@ describe('the majority of a group', () => {
     const { quorums, steps, ...rest } = upgrades(['a', 'b', 'c'])
     const accepted = quorums.map(quorum => ({ ...quorum, mayBreak: 'c is gone for good' }))
     const plan = { ...rest, quorums: accepted, steps: steps.slice(0, 2) }
-    const stage = setting({ a: obedient(up), b: obedient(up), c: obedient(down) })
-    const played = await go(plan, stage, { seen: { a: up, b: up, c: down } })
+    const setup = setting({ a: obedient(up), b: obedient(up), c: obedient(down) })
+    const played = await go(plan, setup, { seen: { a: up, b: up, c: down } })
     expect(played.run.outcome).toBe('done')
     expect(peak(played.events)).toBe(1)
   })
@@ -407,8 +407,8 @@ describe('the majority of a group', () => {
     }
     const plan: Plan = { ...toyPlan(['a', 'b', 'c']), steps: [first] }
     const seen = { a: null, b: null, c: null }
-    const stage = setting({ a: obedient(null), b: obedient(null), c: obedient(null) })
-    expect((await go(plan, stage, { seen })).run.outcome).toBe('done')
+    const setup = setting({ a: obedient(null), b: obedient(null), c: obedient(null) })
+    expect((await go(plan, setup, { seen })).run.outcome).toBe('done')
   })
 
   it('is not put at risk by believing an old answer about the goal', async () => {
@@ -441,8 +441,8 @@ describe('the majority of a group', () => {
       { at, kind: 'op-ended', step: 'web.upgrade@c', op: 0, code: 0 },
       { at, kind: 'op-started', step: 'web.upgrade@c', op: 1, host: 'c', shown: '' },
     ]
-    const stage = setting(Object.fromEntries(hosts.map(host => [host, obedient(up)])))
-    const played = await go(plan, stage, { past, seen: seenUp(hosts) })
+    const setup = setting(Object.fromEntries(hosts.map(host => [host, obedient(up)])))
+    const played = await go(plan, setup, { past, seen: seenUp(hosts) })
     const order = played.events
       .slice(past.length)
       .flatMap(event => (event.kind === 'step-started' ? [event.step] : []))
@@ -470,11 +470,11 @@ describe('the majority of a group', () => {
             seen === undefined ? { joined: true, version: '1', up: false } : seen,
           )
           const scripts: { [name: string]: Script } = {}
-          const stage = setting(scripts)
+          const setup = setting(scripts)
           hosts.forEach((host, i) => {
-            scripts[host] = obedient(truth[i] ?? null, ms => stage.world.clock.sleep(ms), members[i]?.[1])
+            scripts[host] = obedient(truth[i] ?? null, ms => setup.world.clock.sleep(ms), members[i]?.[1])
           })
-          const world = { ...stage.world, hosts: toyPlan(hosts).hosts }
+          const world = { ...setup.world, hosts: toyPlan(hosts).hosts }
           const seen = Object.fromEntries(
             hosts.flatMap((host, i) => (members[i]?.[0] === undefined ? [] : [[host, members[i][0]]])),
           )
@@ -534,10 +534,10 @@ describe('the events', () => {
               inDoubt: asks ? ('ask' as const) : ('repeat' as const),
             })),
           )
-          const stage = setting(scripts)
-          const first = await go(plan, stage)
+          const setup = setting(scripts)
+          const first = await go(plan, setup)
           const past = first.events.slice(0, cut)
-          for (const played of [first, await go(plan, stage, { past })]) {
+          for (const played of [first, await go(plan, setup, { past })]) {
             const again = played.events.reduce(applyEvent, createRunState('R', plan, digest(plan)))
             expect([...again.steps]).toEqual([...played.run.steps])
             expect(again.outcome).toBe(played.run.outcome)

@@ -11,10 +11,10 @@ const withMember = (changes: Partial<Fact>) => ({
 })
 
 /** Runs one step, and returns the run with its duration on the virtual clock. */
-async function time(step: Step, stage: ReturnType<typeof setting>, options: Parameters<typeof go>[2] = {}) {
-  const beganMs = stage.world.clock.now()
-  const played = await go(planOf(step), stage, options)
-  return { ...played, seconds: (stage.world.clock.now() - beganMs) / 1000 }
+async function time(step: Step, setup: ReturnType<typeof setting>, options: Parameters<typeof go>[2] = {}) {
+  const beganMs = setup.world.clock.now()
+  const played = await go(planOf(step), setup, options)
+  return { ...played, seconds: (setup.world.clock.now() - beganMs) / 1000 }
 }
 
 /** A host that becomes a member by the command with this number, counted from 1. Earlier ones end with `code`. */
@@ -67,9 +67,9 @@ it('does not wait for a goal while the commands that bring it about are still to
 
 it('does not give a step the time to come true by itself again when it is resumed', async () => {
   const step: Step = { ...joinA, mayFollow: { checks: joinA.goal, hosts: ['a'] } }
-  const stage = setting({ a: joinsAt(2, 1) })
-  const first = await time(step, stage)
-  const { run, seconds } = await time(step, stage, { past: first.events })
+  const setup = setting({ a: joinsAt(2, 1) })
+  const first = await time(step, setup)
+  const { run, seconds } = await time(step, setup, { past: first.events })
   expect(run.outcome).toBe('done')
   expect(seconds).toBeLessThan(5)
 })
@@ -85,32 +85,32 @@ describe('a helper that outlives the command of its step', () => {
   function startHelper(code: number | undefined, busyPolls: number) {
     const a = joinsAt(1, code)
     const b = scripted({ show: () => ({ busy: effects(a).length > 0 && busyPolls-- > 0 }) })
-    return { stage: setting({ a, b }, withMember({ showsWork: true })), isBusy: () => busyPolls >= 0 }
+    return { setup: setting({ a, b }, withMember({ showsWork: true })), isBusy: () => busyPolls >= 0 }
   }
 
   it('is waited for by a resume, although the goal holds', async () => {
-    const { stage, isBusy } = startHelper(1, 20)
-    const first = await time(step, stage)
-    const { run } = await time(step, stage, { past: first.events })
+    const { setup, isBusy } = startHelper(1, 20)
+    const first = await time(step, setup)
+    const { run } = await time(step, setup, { past: first.events })
     expect([first.run.outcome, run.outcome, isBusy()]).toEqual(['failed', 'done', false])
   })
 
   it('is waited for after a command whose end nobody saw', async () => {
-    const { stage, isBusy } = startHelper(undefined, 20)
-    expect([(await time(step, stage)).run.outcome, isBusy()]).toEqual(['done', false])
+    const { setup, isBusy } = startHelper(undefined, 20)
+    expect([(await time(step, setup)).run.outcome, isBusy()]).toEqual(['done', false])
   })
 
   it('is waited for by a resume that learns only now that the command has failed', async () => {
-    const { stage, isBusy } = startHelper(1, 20)
-    const { events } = await time(step, stage)
-    Object.assign(stage.hosts['a'] ?? {}, { exec: () => bad(1) })
+    const { setup, isBusy } = startHelper(1, 20)
+    const { events } = await time(step, setup)
+    Object.assign(setup.hosts['a'] ?? {}, { exec: () => bad(1) })
     const past = events.slice(0, events.findIndex(({ kind }) => kind === 'op-started') + 1)
-    expect([(await time(step, stage, { past })).run.outcome, isBusy()]).toEqual(['done', false])
+    expect([(await time(step, setup, { past })).run.outcome, isBusy()]).toEqual(['done', false])
   })
 
   it('fails the resume if it never ends', async () => {
-    const { stage } = startHelper(1, Infinity)
-    const { run } = await time(step, stage, { past: (await time(step, stage)).events })
+    const { setup } = startHelper(1, Infinity)
+    const { run } = await time(step, setup, { past: (await time(step, setup)).events })
     expect(run.steps.get(step.id)?.failure).toMatchObject({ why: 'diverged', seen: { busy: true } })
   })
 })

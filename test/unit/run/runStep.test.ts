@@ -189,10 +189,10 @@ describe('an op that ends badly', () => {
   it('runs no later op, and starts anew under another name when resumed', async () => {
     const a = scripted({ exec: ({ argv }) => (argv[1] === 'two' ? bad(1) : ok()) })
     const plan = planOf(withOps({}, exec('web', 'one'), exec('web', 'two'), exec('web', 'three')))
-    const stage = setting({ a })
-    const first = await go(plan, stage)
+    const setup = setting({ a })
+    const first = await go(plan, setup)
     expect(effects(a)).toEqual(['exec R.web.join@a.1.0', 'exec R.web.join@a.1.1'])
-    await go(plan, stage, { past: first.events })
+    await go(plan, setup, { past: first.events })
     expect(effects(a).slice(2)).toEqual(['exec R.web.join@a.2.0', 'exec R.web.join@a.2.1'])
   })
 
@@ -335,25 +335,25 @@ describe('an op that ends badly', () => {
 
   it('sees soon what came true, measured by how long that took', async () => {
     const a = scripted()
-    const stage = setting({ a })
-    const { clock } = stage.world
+    const setup = setting({ a })
+    const { clock } = setup.world
     const startedMs = clock.now()
     a.show = () => (clock.now() >= startedMs + 8_000 ? up : null)
-    expect((await go(planOf(joinA), stage)).run.outcome).toBe('done')
+    expect((await go(planOf(joinA), setup)).run.outcome).toBe('done')
     expect(clock.now() - startedMs).toBeLessThanOrEqual(9_500)
   })
 
   it('asks only for what is missing meanwhile, and at the end whether all checks hold together', async () => {
     const [a, b] = [scripted(), scripted({ show: () => up })]
-    const stage = setting({ a, b })
-    const { clock } = stage.world
+    const setup = setting({ a, b })
+    const { clock } = setup.world
     const startedMs = clock.now()
     const after = (ms: number): boolean => clock.now() >= startedMs + ms
     a.show = () => (after(8_000) ? up : null)
     // Away for a moment just when the other one comes.
     b.show = () => (after(7_000) && !after(12_000) ? null : up)
     const goal = ['a', 'b'].map(host => ({ fact: 'web.member', host, is: up }))
-    expect((await go(planOf({ ...joinA, goal }), stage)).run.outcome).toBe('done')
+    expect((await go(planOf({ ...joinA, goal }), setup)).run.outcome).toBe('done')
     expect(after(12_000)).toBe(true)
     const looks = ({ calls }: typeof a): number => calls.filter(call => call === 'probe web show').length
     // Before the command and after it; when the other one was there; until it was back; and then both.
@@ -363,14 +363,14 @@ describe('an op that ends badly', () => {
 
   it('tells what is missing first, also when that changes while it asks for the last', async () => {
     const [a, b] = [scripted(), scripted()]
-    const stage = setting({ a, b })
-    const { clock } = stage.world
+    const setup = setting({ a, b })
+    const { clock } = setup.world
     const startedMs = clock.now()
     const after = (ms: number): boolean => clock.now() >= startedMs + ms
     a.show = () => (after(50_000) ? up : after(5_000) ? { joined: false } : null)
     b.show = () => (after(50_000) ? up : null)
     const goal = ['a', 'b'].map(host => ({ fact: 'web.member', host, is: up }))
-    const { events } = await go(planOf({ ...joinA, goal }), stage)
+    const { events } = await go(planOf({ ...joinA, goal }), setup)
     const told = events.flatMap(event => (event.kind === 'waiting' ? [[event.for.host, event.seen]] : []))
     expect(told).toEqual([
       ['a', null],
@@ -380,7 +380,7 @@ describe('an op that ends badly', () => {
 
   it('does not try again while it waits when a login is refused: that can lock an account', async () => {
     const [a, b] = [scripted(), scripted()]
-    const stage = setting({ a, b })
+    const setup = setting({ a, b })
     a.exec = () => {
       b.show = () => {
         throw new Unreachable('b', 'auth', 'no', 'look')
@@ -388,16 +388,16 @@ describe('an op that ends badly', () => {
       return ok()
     }
     const goal = ['a', 'b'].map(host => ({ fact: 'web.member', host, is: up }))
-    const played = await go(planOf({ ...joinA, goal }), stage)
+    const played = await go(planOf({ ...joinA, goal }), setup)
     expect(only(played).failure).toMatchObject({ why: 'unreachable', host: 'b' })
     expect(b.calls.filter(call => call === 'probe web show').length).toBeLessThanOrEqual(3)
   })
 
   it('gives the goal its time also where the clock is put forward meanwhile', async () => {
-    const stage = setting({ a: scripted() })
-    const { a } = stage.hosts
+    const setup = setting({ a: scripted() })
+    const { a } = setup.hosts
     if (!a) throw new Error('no host')
-    const { clock } = stage.world
+    const { clock } = setup.world
     const startedMs = clock.now()
     const isLater = (): boolean => clock.now() > startedMs + 20_000
     const put: World['clock'] = {
@@ -405,7 +405,7 @@ describe('an op that ends badly', () => {
       sleep: ms => clock.sleep(ms),
     }
     a.show = () => (clock.now() > startedMs + 40_000 ? up : null)
-    const played = await go(planOf(joinA), { ...stage, world: { ...stage.world, clock: put } })
+    const played = await go(planOf(joinA), { ...setup, world: { ...setup.world, clock: put } })
     expect(only(played)).toMatchObject({ state: 'done', how: 'changed' })
   })
 
@@ -453,15 +453,15 @@ describe('an op whose end nobody saw', () => {
 
   it('gives the effect its full time, and takes the goal for the answer', async () => {
     let shownAtMs = Number.POSITIVE_INFINITY
-    const stage = setting({ a: scripted() })
-    const { a } = stage.hosts
+    const setup = setting({ a: scripted() })
+    const { a } = setup.hosts
     if (!a) throw new Error('no host')
-    a.show = () => (stage.world.clock.now() >= shownAtMs ? up : null)
+    a.show = () => (setup.world.clock.now() >= shownAtMs ? up : null)
     a.exec = () => {
-      shownAtMs = stage.world.clock.now() + 50_000
+      shownAtMs = setup.world.clock.now() + 50_000
       return bad(undefined)
     }
-    expect(only(await go(planOf(joinA), stage))).toMatchObject({ state: 'done', how: 'changed', attempt: 1 })
+    expect(only(await go(planOf(joinA), setup))).toMatchObject({ state: 'done', how: 'changed', attempt: 1 })
     expect(effects(a)).toEqual(['exec R.web.join@a.1.0'])
   })
 
@@ -550,34 +550,34 @@ describe('a resume', () => {
       const step: Step = { ...joinA, inDoubt: 'ask' }
       const first = await go(planOf(step), setting({ a: scripted({ exec: () => bad(undefined) }) }))
       const a = scripted({ exec: (_, { attachOnly }) => (attachOnly ? bad(undefined, 'no such job') : ok()) })
-      const stage = setting({ a })
-      const startedMs = stage.world.clock.now()
-      const played = await go(planOf(step), stage, { past: until(first.events, at) })
+      const setup = setting({ a })
+      const startedMs = setup.world.clock.now()
+      const played = await go(planOf(step), setup, { past: until(first.events, at) })
       expect(only(played)).toMatchObject({
         state: 'in-doubt',
         failure: { why: 'in-doubt', detail: 'no such job' },
       })
       expect(effects(a)).toEqual(['attach R.web.join@a.1.0'])
-      expect(stage.world.clock.now() - startedMs).toBeGreaterThanOrEqual(60_000)
+      expect(setup.world.clock.now() - startedMs).toBeGreaterThanOrEqual(60_000)
       // And again: it stays in doubt for as long as nobody has looked.
-      expect(only(await go(planOf(step), stage, { past: played.events })).state).toBe('in-doubt')
+      expect(only(await go(planOf(step), setup, { past: played.events })).state).toBe('in-doubt')
       expect(effects(a)).toEqual(['attach R.web.join@a.1.0', 'attach R.web.join@a.1.0'])
     },
   )
 
   it('of a step that may be repeated gives the goal its full time first', async () => {
-    const stage = setting({ a: scripted() })
-    const { a } = stage.hosts
+    const setup = setting({ a: scripted() })
+    const { a } = setup.hosts
     if (!a) throw new Error('no host')
-    const startedMs = stage.world.clock.now()
+    const startedMs = setup.world.clock.now()
     let ranAtMs = 0
     a.show = () => (ranAtMs > 0 ? up : null)
     a.exec = (_, { attachOnly }) => {
       if (attachOnly) return bad(undefined)
-      ranAtMs = stage.world.clock.now()
+      ranAtMs = setup.world.clock.now()
       return ok()
     }
-    const played = await go(planOf(joinA), stage, { past: await killed(joinA, 'op-started') })
+    const played = await go(planOf(joinA), setup, { past: await killed(joinA, 'op-started') })
     expect(only(played)).toMatchObject({ state: 'done', attempt: 2 })
     expect(effects(a)).toEqual(['attach R.web.join@a.1.0', 'exec R.web.join@a.2.0'])
     expect(ranAtMs - startedMs).toBeGreaterThanOrEqual(60_000)
@@ -586,15 +586,15 @@ describe('a resume', () => {
   it('goes on after the ops that ended, and asks no requirement that they may have ended', async () => {
     const step = upgrade('a', [])
     const first = await go(planOf(step), setting({ a: scripted({ show: () => up }) }))
-    const stage = setting({ a: scripted() })
-    const { a } = stage.hosts
+    const setup = setting({ a: scripted() })
+    const { a } = setup.hosts
     if (!a) throw new Error('no host')
     a.show = () => ({ joined: false })
     a.exec = () => {
       a.show = () => ({ ...up, version: '2' })
       return ok()
     }
-    expect(only(await go(planOf(step), stage, { past: until(first.events, 'op-ended') }))).toMatchObject({
+    expect(only(await go(planOf(step), setup, { past: until(first.events, 'op-ended') }))).toMatchObject({
       state: 'done',
       attempt: 1,
     })
@@ -627,8 +627,8 @@ describe('a resume', () => {
   it('takes a job that its time limit stopped for one nobody saw the end of', async () => {
     const first = await go(planOf(joinA), setting({ a: scripted({ exec: () => stopped }) }))
     const a = scripted({ exec: () => stopped })
-    const stage = setting({ a })
-    const second = await go(planOf(joinA), stage, { past: first.events })
+    const setup = setting({ a })
+    const second = await go(planOf(joinA), setup, { past: first.events })
     expect(effects(a)).toEqual(['attach R.web.join@a.1.0', 'exec R.web.join@a.2.0'])
     expect(only(second)).toMatchObject({ state: 'in-doubt', failure: { why: 'timeout' } })
   })
@@ -647,15 +647,15 @@ describe('a resume', () => {
   })
 
   it('waits for an op that is at work while nobody can tell its goal, as when it restarts what answers', async () => {
-    const stage = setting({ a: scripted({ show: () => undefined }) })
-    const { a } = stage.hosts
+    const setup = setting({ a: scripted({ show: () => undefined }) })
+    const { a } = setup.hosts
     if (!a) throw new Error('no host')
     a.exec = async () => {
-      await stage.world.clock.sleep(600_000)
+      await setup.world.clock.sleep(600_000)
       a.show = () => up
       return ok()
     }
-    const played = await go(planOf(joinA), stage, { past: await killed(joinA, 'op-started') })
+    const played = await go(planOf(joinA), setup, { past: await killed(joinA, 'op-started') })
     expect(effects(a)).toEqual(['attach R.web.join@a.1.0'])
     expect(only(played)).toMatchObject({ state: 'done', how: 'changed', attempt: 1 })
   })
@@ -685,19 +685,19 @@ describe('a resume', () => {
     const past = await killed(step, 'op-started')
     for (const ended of [ok(), bad(1), bad(undefined, 'no such job')]) {
       const isWell = ended.code === 0
-      const stage = setting({ a: scripted({ show: () => up }) })
-      const { a } = stage.hosts
+      const setup = setting({ a: scripted({ show: () => up }) })
+      const { a } = setup.hosts
       if (!a) throw new Error('no host')
       a.exec = async () => {
-        if (ended.code !== undefined) await stage.world.clock.sleep(60_000)
+        if (ended.code !== undefined) await setup.world.clock.sleep(60_000)
         return ended
       }
-      const startedMs = stage.world.clock.now()
+      const startedMs = setup.world.clock.now()
       const seen = { a: up }
-      const played = await go(planOf(step), stage, { past, seen, continued: new Set(['a']) })
+      const played = await go(planOf(step), setup, { past, seen, continued: new Set(['a']) })
       expect(only(played)).toMatchObject({ state: 'done', how: 'changed' })
       expect(effects(a)).toEqual(['attach R.web.join@a.1.0', ...(isWell ? ['exec R.web.join@a.1.1'] : [])])
-      if (isWell) expect(stage.world.clock.now() - startedMs).toBeGreaterThanOrEqual(60_000)
+      if (isWell) expect(setup.world.clock.now() - startedMs).toBeGreaterThanOrEqual(60_000)
     }
   })
 
@@ -720,14 +720,14 @@ describe('a resume on a host that nobody else held meanwhile', () => {
   const resumed = async (isUp: boolean, hosts = continued) => {
     const b = scripted({ show: () => ({ joined: true, up: true }) })
     const a = scripted()
-    const stage = setting({ a, b })
-    const { events } = await go(plan, stage)
+    const setup = setting({ a, b })
+    const { events } = await go(plan, setup)
     const past = events.slice(0, events.findIndex(({ kind }) => kind === 'op-started') + 1)
     a.calls.length = 0
     a.show = () => (a.calls.some(call => call.startsWith('exec')) ? { joined: true, up: true } : null)
     a.exec = (_, { attachOnly }) => (attachOnly ? bad(undefined, 'no such job') : ok())
     b.show = () => ({ joined: true, up: isUp })
-    return { played: await go(plan, stage, { past, continued: hosts }), a }
+    return { played: await go(plan, setup, { past, continued: hosts }), a }
   }
 
   it('begins what the host does not know, under its old name', async () => {
@@ -759,8 +759,8 @@ describe('a resume in the middle of what was waited for before it began', () => 
   /** The controller died while the host was at it; what the op has changed already is not as it was waited for. */
   const resumed = async (known: boolean, seen: object) => {
     const before = await go(planOf(step), setting({ a: scripted({ show: () => apart }) }))
-    const stage = setting({ a: scripted({ show: () => ({ ...seen }) }) })
-    const { a } = stage.hosts
+    const setup = setting({ a: scripted({ show: () => ({ ...seen }) }) })
+    const { a } = setup.hosts
     if (!a) throw new Error('no host')
     a.exec = (_, { attachOnly }) => {
       if (!known && attachOnly) return bad(undefined, 'no such job')
@@ -768,9 +768,9 @@ describe('a resume in the middle of what was waited for before it began', () => 
       return ok()
     }
     const past = until(before.events, 'op-started')
-    const startedMs = stage.world.clock.now()
-    const played = await go(planOf(step), stage, { past, continued: new Set(['a']) })
-    return { played, a, tookMs: stage.world.clock.now() - startedMs }
+    const startedMs = setup.world.clock.now()
+    const played = await go(planOf(step), setup, { past, continued: new Set(['a']) })
+    return { played, a, tookMs: setup.world.clock.now() - startedMs }
   }
 
   it('asks at once what became of the op, and does not wait for the same again', async () => {
@@ -821,7 +821,7 @@ describe('a question to a person', () => {
 
   it('is not asked again when it was answered, but what the step requires is', async () => {
     const asked: string[] = []
-    const stage = setting(
+    const setup = setting(
       { a: scripted({ exec: () => bad(1) }) },
       {
         ask: question => {
@@ -830,13 +830,13 @@ describe('a question to a person', () => {
         },
       },
     )
-    const first = await go(planOf(asking), stage)
+    const first = await go(planOf(asking), setup)
     expect(first.events.find(event => event.kind === 'answered')).toMatchObject({
       op: 0,
       by: 'jo',
       answer: true,
     })
-    await go(planOf(asking), stage, { past: until(first.events, 'answered') })
+    await go(planOf(asking), setup, { past: until(first.events, 'answered') })
     expect(asked).toEqual(['is the site dead?'])
     const a = scripted({ show: () => ({ joined: false }) })
     const moved = await go(planOf(asking), setting({ a }), { past: until(first.events, 'answered') })

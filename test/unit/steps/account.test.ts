@@ -9,7 +9,7 @@ import { showValue } from '../../../src/plan/show.ts'
 import type { Command } from '../../../src/plan/step.ts'
 import type { UserSpec } from '../../../src/playbook/steps.ts'
 import { runReal, seeReal } from './real.ts'
-import { facts, made, stageOf, step, topologyOf, wrong } from './toy.ts'
+import { facts, made, createSetup, step, topologyOf, wrong } from './toy.ts'
 
 const KEY = 'ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIExample'
 const user = (more: Partial<UserSpec> = {}): UserSpec => ({
@@ -129,10 +129,10 @@ esac`
       authorizedKeys: [`${KEY} ann`],
       password: 'env:HASH',
     })
-    const stage = stageOf(topologyOf([step(all)]))
-    expect((await stage.apply()).how).toEqual({ 'step.user@m1:try-it': 'changed' })
-    const before = stage.probes.length
-    expect((await stage.apply()).how).toEqual({ 'step.user@m1:try-it': 'already' })
-    expect(stage.probes.length - before).toBe(1)
+    const setup = createSetup(topologyOf([step(all)]))
+    expect((await setup.apply()).how).toEqual({ 'step.user@m1:try-it': 'changed' })
+    const before = setup.probes.length
+    expect((await setup.apply()).how).toEqual({ 'step.user@m1:try-it': 'already' })
+    expect(setup.probes.length - before).toBe(1)
   })
 })

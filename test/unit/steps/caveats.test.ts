@@ -6,14 +6,14 @@ import type { ActionSpec } from '../../../src/playbook/steps.ts'
 import { mountedFact } from '../../../src/steps/kinds/replacedFiles.ts'
 import { loadStepTools } from '../../../src/steps/language/interpreters.ts'
 import { seeReal } from './real.ts'
-import { products, stageOf, step, topologyOf } from './toy.ts'
+import { products, createSetup, step, topologyOf } from './toy.ts'
 
 beforeAll(loadStepTools)
 
 /** Lists the findings for a simulated host that gives these answers, by the name of the fact. */
 async function foresee(actions: readonly ActionSpec[], answers: Record<string, Json>): Promise<string> {
   const topology = topologyOf(actions.map((action, i) => step(action, { name: `Step ${i}` })))
-  const { facts } = await stageOf(topology).plan()
+  const { facts } = await createSetup(topology).plan()
   const changed: Facts = new Map(
     [...facts].map(([key, value]) => {
       const name = key.slice(0, key.indexOf('@'))

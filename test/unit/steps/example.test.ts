@@ -64,16 +64,16 @@ describe('playbooks/steps.yml', () => {
   })
 
   it('is brought about on the twin, and a second apply is empty', async () => {
-    const first = await simulateRun(one.plan, one.stage, { guardProbes: true })
+    const first = await simulateRun(one.plan, one.setup, { guardProbes: true })
     expect(first.run.outcome).toBe('done')
     expect(first.leaks).toEqual([])
     const clock = createVirtualClock(first.simulation.clockMs)
     const probes: string[] = []
-    const connect = connectTwin(first.simulation, one.stage.models, clock, {
+    const connect = connectTwin(first.simulation, one.setup.models, clock, {
       heard: (host, line, how) => void probes.push(`${how} ${host} ${line.argv[0] ?? ''}`),
     })
     const ask = (): Promise<never> => Promise.reject(new Error('nobody should be asked'))
-    const world = { ...one.stage, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }
+    const world = { ...one.setup, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }
     const { plan, facts } = await surveyHosts(
       topology,
       digest,
@@ -84,7 +84,7 @@ describe('playbooks/steps.yml', () => {
     expect(forecastPlan(plan, facts).filter(({ will }) => will !== 'hold')).toEqual([])
     const second = await simulateRun(
       plan,
-      { ...one.stage, simulation: first.simulation, ask },
+      { ...one.setup, simulation: first.simulation, ask },
       { guardProbes: true },
     )
     expect(second.run.outcome).toBe('done')

@@ -17,7 +17,7 @@ import { buildSavedPlan } from '../../../src/workflow/plans/planFile.ts'
 import { planAgainstSimulatedHosts } from '../../../src/workflow/plans/rehearsal.ts'
 import { requireSamePlan } from '../../../src/workflow/runs/stale.ts'
 import type { Io } from '../../../src/adapters/terminal/io.ts'
-import { facts as questions, products, stageOf } from './toy.ts'
+import { facts as questions, products, createSetup } from './toy.ts'
 
 const head = `runbook: 1
 name: toy
@@ -45,7 +45,7 @@ describe('facts of a playbook', () => {
     (await check(rest, files)).diagnostics
       .filter(({ severity }) => severity === 'error')
       .map(one => `${one.line}:${one.column} ${one.code} ${one.message}; ${one.help ?? ''}`)
-  const stage = async (
+  const setUp = async (
     rest: string,
     files: { readonly [at: string]: string },
     beside?: { readonly [name: string]: string },
@@ -59,7 +59,7 @@ describe('facts of a playbook', () => {
       const on = simulation.hosts[host]
       if (on) on.files[path] = { content, mode: '0644' }
     }
-    return { topology, ...stageOf(topology, simulation) }
+    return { topology, ...createSetup(topology, simulation) }
   }
   const texts = (run: readonly Op[]) => run.flatMap(op => ('write' in op ? [op.content] : []))
   /** What the files of the steps get to say, by host. */
@@ -68,12 +68,12 @@ describe('facts of a playbook', () => {
     files: { readonly [at: string]: string },
     beside?: { readonly [name: string]: string },
   ) => {
-    const { plan } = await (await stage(rest, files, beside)).plan()
+    const { plan } = await (await setUp(rest, files, beside)).plan()
     return plan.steps.flatMap(({ host, run }) => texts(run).map(text => [host, text]))
   }
 
   it('are asked on each host with the first questions, and decide exactly', async () => {
-    const on = await stage(release + onChange, { 'a:/srv/release': 'r3\n', 'b:/srv/release': 'r4\n' })
+    const on = await setUp(release + onChange, { 'a:/srv/release': 'r3\n', 'b:/srv/release': 'r4\n' })
     const { plan } = await on.plan()
     expect(plan.steps.map(({ host, run, given }) => [host, texts(run), given])).toEqual([
       ['a', ['r3'], undefined],
@@ -86,7 +86,7 @@ describe('facts of a playbook', () => {
   })
 
   it('make a plan stale when they change', async () => {
-    const { topology } = await stage(`${release}steps: [{ name: x, file: { path: /x, content: x } }]\n`, {})
+    const { topology } = await setUp(`${release}steps: [{ name: x, file: { path: /x, content: x } }]\n`, {})
     const io = { cwd: folder, env: {}, err: () => undefined } as unknown as Io
     const good = await loadValidPlaybook('toy.yml', io)
     const saved = async (text: string) => {
@@ -154,7 +154,7 @@ describe('facts of a playbook', () => {
   })
 
   it('leave a step open while their host was not seen', async () => {
-    const { topology } = await stage(release + onChange, {})
+    const { topology } = await setUp(release + onChange, {})
     const { selectedEntries: made, undecided } = expandSteps(topology, new Map())
     const [step] = made.flatMap(({ steps }) => steps)
     expect(undecided[0]).toMatchObject({ host: 'a', why: "'facts.release' is told by a" })
@@ -172,7 +172,7 @@ describe('facts of a playbook', () => {
 
   it('refuse the plan where the command fails without a default', async () => {
     const rest = 'facts: { release: { argv: [cat, /srv/release] } }\n' + onChange
-    const on = await stage(rest, { 'b:/srv/release': 'r4\n' })
+    const on = await setUp(rest, { 'b:/srv/release': 'r4\n' })
     const { facts } = await on.plan()
     const [wrong, ...more] = collectFindings(on.topology, products, facts)
     expect(more).toEqual([])
@@ -184,7 +184,7 @@ describe('facts of a playbook', () => {
 
   const failing = 'facts: { release: { argv: [cat, /srv/release] } }\n'
   const findOnBareHosts = async (steps: string, only?: readonly string[]) => {
-    const on = await stage(`${failing}steps: [${steps}]\n`, {})
+    const on = await setUp(`${failing}steps: [${steps}]\n`, {})
     const { facts } = await on.plan()
     const scope = only && { only: { chosen: only, hosts: ['a', 'b'], steps: only } }
     return expandSteps({ ...on.topology, ...scope }, facts).findings
@@ -211,7 +211,7 @@ describe('facts of a playbook', () => {
   it('that nothing uses on a host may fail there', async () => {
     const rest =
       'facts: { release: { argv: [cat, /srv/release] } }\n' + onChange.replace('when:', 'hosts: [b], when:')
-    const on = await stage(rest, { 'b:/srv/release': 'r3\n' })
+    const on = await setUp(rest, { 'b:/srv/release': 'r3\n' })
     const { plan, facts } = await on.plan()
     expect(collectFindings(on.topology, products, facts)).toEqual([])
     expect(plan.steps.map(({ host }) => host)).toEqual(['b'])
@@ -234,7 +234,7 @@ describe('facts of a playbook', () => {
   const token = 'facts: { token: { host: a, argv: [cat, /token], secret: true } }\n'
   const copy = `${token}steps: [{ name: x, hosts: [b], file: { path: /x, content: "t=\${{ facts.token }}\\n" } }]\n`
   it('that are secret are read just before use, and stand in no plan', async () => {
-    const on = await stage(copy, { 'a:/token': 'very-secret-token\n' })
+    const on = await setUp(copy, { 'a:/token': 'very-secret-token\n' })
     const first = await on.apply()
     expect(first.how).toEqual({ 'step.file@b:x': 'changed' })
     expect(on.simulation.hosts['b']?.files['/x']).toEqual({ content: 't=very-secret-token\n', mode: '0600' })
@@ -247,7 +247,7 @@ describe('facts of a playbook', () => {
   it('that are secret may be what an earlier step leaves', async () => {
     const first =
       '{ name: First, hosts: [a], command: { shell: "echo very-secret-token > /token", creates: /token } }'
-    const on = await stage(copy.replace('steps: [', `steps: [${first}, `), {})
+    const on = await setUp(copy.replace('steps: [', `steps: [${first}, `), {})
     const { plan, facts } = await on.plan()
     expect(forecastPlan(plan, facts).map(({ step: id, will }) => [id, will])).toEqual([
       ['step.command@a:first', 'run'],
@@ -259,7 +259,7 @@ describe('facts of a playbook', () => {
   })
 
   it('that are secret and cannot be read change nothing', async () => {
-    const on = await stage(copy, {})
+    const on = await setUp(copy, {})
     const { run, how } = await on.apply()
     expect(how).toEqual({ 'step.file@b:x': 'unobservable' })
     expect(run.outcome).toBe('failed')
@@ -267,7 +267,7 @@ describe('facts of a playbook', () => {
   })
 
   it('that are secret are read by a script for people too', async () => {
-    const { topology } = await stage(copy, {})
+    const { topology } = await setUp(copy, {})
     const plan = compilePlan(topology, 'x', products, new Map())
     const report = {
       plan,
@@ -285,14 +285,14 @@ describe('facts of a playbook', () => {
     const known = (more = ''): string =>
       `facts: { made: { host: a, argv: [cat, /made], after: Install${more} } }\n`
     const using = (keys: string): string => `steps: [${made}, { name: Use, hosts: [b], ${keys} }]\n`
-    const willOf = async (on: Awaited<ReturnType<typeof stage>>) => {
+    const willOf = async (on: Awaited<ReturnType<typeof setUp>>) => {
       const { plan, facts } = await on.plan()
       return forecastPlan(plan, facts).map(({ step: id, will, knownAfter }) => [id, will, knownAfter])
     }
     const [install, use] = ['step.command@a:install', 'step.file@b:use']
 
     it('are read just before use, and the plan says after which step', async () => {
-      const on = await stage(known() + using('file: { path: /x, content: "v=${{ facts.made }}" }'), {})
+      const on = await setUp(known() + using('file: { path: /x, content: "v=${{ facts.made }}" }'), {})
       expect(await willOf(on)).toEqual([
         [install, 'run', undefined],
         [use, 'depend', [install]],
@@ -313,7 +313,7 @@ describe('facts of a playbook', () => {
     })
 
     it('may be there before, and then say nothing until the step has run', async () => {
-      const on = await stage(known() + using('file: { path: /x, content: "${{ facts.made }}" }'), {
+      const on = await setUp(known() + using('file: { path: /x, content: "${{ facts.made }}" }'), {
         'b:/x': 'r4',
       })
       expect(await willOf(on)).toEqual([
@@ -329,7 +329,7 @@ describe('facts of a playbook', () => {
       ['facts.made == vars.release', false],
       ['facts.made.startsWith("r") && host.name in ["b"]', true],
     ])('decide by a condition when the step has run: %s', async (when, holds) => {
-      const on = await stage(conditions(when), {})
+      const on = await setUp(conditions(when), {})
       const [, before] = await willOf(on)
       expect(before).toEqual(['step.command@b:use', 'depend', [install]])
       expect((await on.apply()).how).toEqual({
@@ -346,7 +346,7 @@ describe('facts of a playbook', () => {
       const rest =
         known().replace('/made]', '/other]') +
         using('when: facts.made == "x", file: { path: /x, content: x }')
-      const on = await stage(rest, {})
+      const on = await setUp(rest, {})
       const { how, run } = await on.apply()
       expect(how).toEqual({ [install]: 'changed', [use]: 'unobservable' })
       expect(run.steps.get(use)?.failure).toMatchObject({
@@ -358,7 +358,7 @@ describe('facts of a playbook', () => {
     it('make each host wait for the host that tells them', async () => {
       const everywhere = made.replace('hosts: [a], ', '')
       const rest = `${known()}steps: [${everywhere}, { name: Use, file: { path: /x, content: "\${{ facts.made }}" } }]\n`
-      const on = await stage(rest, {})
+      const on = await setUp(rest, {})
       await on.apply()
       expect(on.simulation.hosts['b']?.files['/x']?.content).toBe('r5')
     })
@@ -368,7 +368,7 @@ describe('facts of a playbook', () => {
         'u.yml': 'vars: { port: }\nsteps: [{ name: x, file: { path: /x, content: "${{ vars.port }}" } }]\n',
       }
       const rest = `${known(', format: json, default: { port: 80 }').replace('/made]', '/other]')}steps: [${made}, { uses: u.yml, hosts: [b], when: facts.made.port == 80, with: { port: "\${{ facts.made.port }}" } }]\n`
-      const on = await stage(rest, {}, file)
+      const on = await setUp(rest, {}, file)
       expect((await on.apply()).how).toEqual({ [install]: 'changed', 'step.file@b:u.x': 'changed' })
       expect(on.simulation.hosts['b']?.files['/x']?.content).toBe('80')
     })

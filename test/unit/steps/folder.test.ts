@@ -19,7 +19,7 @@ import { showValue } from '../../../src/plan/show.ts'
 import { loadPlaybook } from '../../../src/playbook/read.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import { runReal } from './real.ts'
-import { stageOf } from './toy.ts'
+import { createSetup } from './toy.ts'
 
 describe('a folder beside the playbook', () => {
   let root = ''
@@ -90,18 +90,18 @@ describe('a folder beside the playbook', () => {
   })
 
   it('comes once, and takes away only what else is there, by name', async () => {
-    const stage = stageOf(topologyOf('{ path: /srv/site, source: site, prune: true }'))
-    const files = stage.simulation.hosts['w1']?.files ?? {}
+    const setup = createSetup(topologyOf('{ path: /srv/site, source: site, prune: true }'))
+    const files = setup.simulation.hosts['w1']?.files ?? {}
     files['/srv/site/old/x'] = { content: 'x', mode: '0644' }
     files['/srv/site/old/'] = { content: '', mode: '0755' }
     files['/srv/other'] = { content: 'x', mode: '0644' }
-    const first = await stage.apply()
+    const first = await setup.apply()
     expect(first.how['step.file@w1:site-nothing-else']).toBe('changed')
     const gone = first.plan.steps.find(({ id }) => id === 'step.file@w1:site-nothing-else')
     expect(JSON.stringify(gone?.run)).toContain('"/srv/site/old"')
     expect(Object.keys(files).filter(name => name.startsWith('/srv/site/old'))).toEqual([])
     expect(files['/srv/other']).toBeDefined()
-    expect(new Set(Object.values((await stage.apply()).how))).toEqual(new Set(['already']))
+    expect(new Set(Object.values((await setup.apply()).how))).toEqual(new Set(['already']))
   })
 
   it('leaves what other steps put there, and settles', async () => {
@@ -113,16 +113,16 @@ describe('a folder beside the playbook', () => {
       'command: { shell: "make -o /srv/site/made", unless: { argv: ["true"] } }',
     ]
     const steps = more.map((action, i) => `  - { name: More ${i}, ${action} }\n`).join('')
-    const stage = stageOf(topologyOf('{ path: /srv/site, source: site, prune: true }', '', steps))
-    const files = stage.simulation.hosts['w1']?.files ?? {}
+    const setup = createSetup(topologyOf('{ path: /srv/site, source: site, prune: true }', '', steps))
+    const files = setup.simulation.hosts['w1']?.files ?? {}
     for (const name of ['data/of-a-program', 'made', 'extra/deep/old', 'old'])
       files[`/srv/site/${name}`] = { content: 'x', mode: '0644' }
-    await stage.apply()
+    await setup.apply()
     expect(Object.keys(files)).toEqual(
       expect.arrayContaining(['/srv/site/data/of-a-program', '/srv/site/made']),
     )
     expect(Object.keys(files).filter(name => name.endsWith('old'))).toEqual([])
-    expect(new Set(Object.values((await stage.apply()).how))).toEqual(new Set(['already']))
+    expect(new Set(Object.values((await setup.apply()).how))).toEqual(new Set(['already']))
   })
 
   it('is taken care of alone too, beside steps that are not chosen', async () => {
@@ -130,8 +130,8 @@ describe('a folder beside the playbook', () => {
       '  - { name: Other, file: { path: "/srv/site/${{ machine.hostname }}-${{ facts.x }}", content: x } }\n'
     const facts = 'facts: { x: { argv: [hostname] } }\n'
     const topology = topologyOf('{ path: /srv/site, source: site, prune: true }', '', more + facts)
-    const stage = stageOf({ ...topology, only: { chosen: ['Site'], hosts: ['w1'], steps: ['Site'] } })
-    const how = (await stage.apply()).how
+    const setup = createSetup({ ...topology, only: { chosen: ['Site'], hosts: ['w1'], steps: ['Site'] } })
+    const how = (await setup.apply()).how
     expect(how['step.file@w1:site-nothing-else']).toBe('already')
   })
 

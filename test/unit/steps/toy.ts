@@ -88,7 +88,7 @@ export const facts: ReadonlyMap<string, Fact> = new Map(
 export const toySecret = 'hunter2-is-secret'
 
 /** A twin that can be looked at and applied to, again and again. */
-export function stageOf(topology: Topology, simulation: Simulation = createBareSimulation(topology)) {
+export function createSetup(topology: Topology, simulation: Simulation = createBareSimulation(topology)) {
   const clock = createVirtualClock(simulation.clockMs)
   const probes: string[][] = []
   const heard: string[] = []

@@ -36,21 +36,21 @@ const model: CommandModel = (asked, host, simulation) => {
       return undefined
   }
 }
-interface Stage {
+interface Setup {
   readonly simulation: Simulation
   readonly clock: VirtualClock
   readonly session: Session
 }
-async function stage(twin: TwinOptions = {}): Promise<Stage> {
+async function setUp(twin: TwinOptions = {}): Promise<Setup> {
   const simulation = toySimulation(['a'])
   const clock = createVirtualClock(simulation.clockMs)
   return { simulation, clock, session: await connectTwin(simulation, [model], clock, twin)(toyHost('a')) }
 }
-const count = ({ simulation }: Stage): unknown => simulation.hosts['a']?.state['count']
+const count = ({ simulation }: Setup): unknown => simulation.hosts['a']?.state['count']
 
 describe('a command', () => {
   it('that no model knows is refused, so that no play grows one that rehearsals do not cover', async () => {
-    const { session } = await stage()
+    const { session } = await setUp()
     expect(await session.exec(line('reboot', '-f'), options('j'))).toMatchObject({
       code: 127,
       stderr: 'reboot: not modelled: reboot -f',
@@ -58,7 +58,7 @@ describe('a command', () => {
     expect((await session.probe([line('reboot')], probing))[0]?.code).toBe(127)
   })
   it('runs once under its name and answers again with what it said', async () => {
-    const one = await stage()
+    const one = await setUp()
     const lines: string[] = []
     const onLine = (stream: string, text: string): void => void lines.push(`${stream}: ${text}`)
     const first = await one.session.exec(line('count'), options('j', { onLine }))
@@ -76,7 +76,7 @@ describe('a command', () => {
     expect(count(one)).toBe(2)
   })
   it('that runs is attached to', async () => {
-    const one = await stage()
+    const one = await setUp()
     const [a, b] = await Promise.all([
       one.session.exec(line('slow', '5000'), options('j')),
       one.session.exec(line('slow', '5000'), options('j')),
@@ -85,7 +85,7 @@ describe('a command', () => {
     expect(count(one)).toBe(1)
   })
   it('goes on when nobody waits for it', async () => {
-    const one = await stage()
+    const one = await setUp()
     void one.session.exec(line('slow', '5000'), options('j'))
     await one.clock.sleep(6000)
     expect(count(one)).toBe(1)
@@ -95,14 +95,14 @@ describe('a command', () => {
     })
   })
   it.each([{}, { forgetJobs: true }])('that may only be attached to is never begun (%j)', async twin => {
-    const one = await stage(twin)
+    const one = await setUp(twin)
     expect(await one.session.exec(line('count'), options('j', { attachOnly: true }))).toMatchObject({
       code: undefined,
     })
     expect(count(one)).toBeUndefined()
   })
   it('is forgotten by a host without memory', async () => {
-    const one = await stage({ forgetJobs: true })
+    const one = await setUp({ forgetJobs: true })
     await one.session.exec(line('count'), options('j'))
     expect(await one.session.exec(line('count'), options('j', { attachOnly: true }))).toMatchObject({
       code: undefined,
@@ -111,7 +111,7 @@ describe('a command', () => {
     expect(count(one)).toBe(2)
   })
   it('is stopped at its time limit, half done', async () => {
-    const one = await stage()
+    const one = await setUp()
     const startedMs = one.clock.now()
     expect(await one.session.exec(line('slow', '90000'), options('j'))).toMatchObject({
       code: 124,
@@ -125,23 +125,23 @@ describe('a command', () => {
 
 describe('a question', () => {
   it('that changes the simulation is found out', async () => {
-    const { session } = await stage({ guardProbes: true })
+    const { session } = await setUp({ guardProbes: true })
     await expect(session.probe([line('show'), line('peek')], probing)).rejects.toThrow(
       'a probe changed the simulation: show; peek',
     )
   })
   it('is not blamed for a command that ends beside it', async () => {
-    const one = await stage({ guardProbes: true })
+    const one = await setUp({ guardProbes: true })
     const running = one.session.exec(line('slow', '10'), options('j'))
     const [, exit] = await Promise.all([running, one.session.probe([line('show'), line('show')], probing)])
     expect(exit.map(({ stdout }) => stdout)).toEqual(['0', '0'])
   })
   it('that takes too long was not answered', async () => {
-    const { session } = await stage()
+    const { session } = await setUp()
     expect((await session.probe([line('slow', '40000')], probing))[0]).toMatchObject({ code: undefined })
   })
   it('is answered in the order of the questions', async () => {
-    const one = await stage()
+    const one = await setUp()
     await one.session.exec(line('count'), options('j'))
     const exits = await one.session.probe([line('show'), line('nothing'), line('show')], probing)
     expect(exits.map(({ code }) => code)).toEqual([0, 127, 0])
@@ -150,7 +150,7 @@ describe('a question', () => {
 
 describe('a host that is down', () => {
   it('neither answers nor lets anybody in', async () => {
-    const one = await stage()
+    const one = await setUp()
     const host = one.simulation.hosts['a']
     if (host) host.up = false
     const all = [
@@ -169,7 +169,7 @@ describe('a host that is down', () => {
 })
 
 it('a file is put in place with its mode', async () => {
-  const { session, simulation } = await stage()
+  const { session, simulation } = await setUp()
   await session.write('/etc/x', Buffer.from('héllo\n'), '0600')
   expect(simulation.hosts['a']?.files).toEqual({ '/etc/x': { content: 'héllo\n', mode: '0600' } })
 })

@@ -3,13 +3,13 @@ import { forecastPlan } from '../../../src/plan/preview.ts'
 import { simulateRun } from '../../../src/twin/play.ts'
 import { rehearse } from '../../../src/twin/rehearse.ts'
 import type { CommandModel } from '../../../src/twin/simulation.ts'
-import { join, short, toyModel, toyPlan, toyStage } from '../../support/toy.ts'
+import { join, short, toyModel, toyPlan, toySetup } from '../../support/toy.ts'
 
 const three = ['a', 'b', 'c']
 const five = ['a', 'b', 'c', 'd', 'e']
 
 test('every call and every fault: after a resume the simulation is the same', async () => {
-  const result = await rehearse(toyPlan(three), toyStage(three))
+  const result = await rehearse(toyPlan(three), toySetup(three))
   expect(result.stuck).toEqual([])
   expect(result.diverged).toEqual([])
   expect(result.unfaithful).toEqual([])
@@ -28,16 +28,16 @@ test('a goal that a later step undoes is caught', async () => {
         : step,
     ),
   }
-  const result = await rehearse(odd, toyStage(three))
+  const result = await rehearse(odd, toySetup(three))
   expect(result.unfaithful).toHaveLength(3)
 })
 
 test('a probe that changes the simulation is caught', async () => {
-  const stage = toyStage(three)
+  const setup = toySetup(three)
   const sly = {
-    ...stage,
+    ...setup,
     models: [
-      ...stage.models.map((model): typeof model => (line, host, simulation) => {
+      ...setup.models.map((model): typeof model => (line, host, simulation) => {
         if (line.argv[1] === 'show') simulation.shared['looked'] = true
         return model(line, host, simulation)
       }),
@@ -61,17 +61,17 @@ test('a host that forgets its jobs makes a step without a goal run twice, and th
     state.count = (state.count ?? 0) + 1
     return { code: 0, stdout: '', stderr: '' }
   }
-  const stage = { ...toyStage(['a']), models: [count, toyModel] }
-  const memory = await rehearse({ ...plan, steps: [bump] }, stage)
+  const setup = { ...toySetup(['a']), models: [count, toyModel] }
+  const memory = await rehearse({ ...plan, steps: [bump] }, setup)
   expect(memory.diverged).toEqual([])
-  const forgetful = await rehearse({ ...plan, steps: [bump] }, { ...stage, twin: { forgetJobs: true } })
+  const forgetful = await rehearse({ ...plan, steps: [bump] }, { ...setup, twin: { forgetJobs: true } })
   expect(forgetful.diverged.map(({ fault }) => fault.kind)).toEqual(['reply-lost', 'killed-after'])
 })
 
 test('a step that must not be repeated ends in doubt when its host forgot what became of it, and is never begun twice', async () => {
   const plan = toyPlan(['a'])
   const asking = { ...plan, steps: [{ ...join('a', []), inDoubt: 'ask' as const }] }
-  const remembered = await rehearse(asking, toyStage(['a']))
+  const remembered = await rehearse(asking, toySetup(['a']))
   expect(remembered).toMatchObject({ stuck: [], diverged: [] })
   let joins = 0
   const counting: CommandModel = (line, host, simulation) => {
@@ -80,7 +80,7 @@ test('a step that must not be repeated ends in doubt when its host forgot what b
   }
   // Nothing ever shows whether it worked, and the host does not remember: only a person can tell.
   const blind = { ...asking, steps: asking.steps.map(step => ({ ...step, goal: [], requires: [] })) }
-  const forgetful = { ...toyStage(['a']), models: [counting], twin: { forgetJobs: true } }
+  const forgetful = { ...toySetup(['a']), models: [counting], twin: { forgetJobs: true } }
   const result = await rehearse(blind, forgetful)
   expect(result.stuck).toEqual([])
   expect(result.inDoubt).toBeGreaterThan(0)
@@ -108,9 +108,9 @@ test('a goal too weak to tell half done from done is found by the faults', async
         : step,
     ),
   }
-  const result = await rehearse(weak, { ...toyStage(three), models: [early] })
+  const result = await rehearse(weak, { ...toySetup(three), models: [early] })
   expect(result.diverged.map(({ fault }) => fault.kind)).toContain('killed-after')
-  expect((await rehearse(plan, { ...toyStage(three), models: [early] })).diverged).toEqual([])
+  expect((await rehearse(plan, { ...toySetup(three), models: [early] })).diverged).toEqual([])
 })
 
 test('a secret is found in argv and in the plan', async () => {
@@ -119,9 +119,9 @@ test('a secret is found in argv and in the plan', async () => {
     ...open,
     run: [...open.run, { exec: { argv: ['web', 'show', 'tok-12345-secret'] }, timeoutSeconds: 5 }],
   }
-  const result = await rehearse({ ...toyPlan(['a']), steps: [careless] }, toyStage(['a']))
+  const result = await rehearse({ ...toyPlan(['a']), steps: [careless] }, toySetup(['a']))
   expect(result.leaks).toEqual(['argv of web', 'the plan'])
-  expect((await rehearse({ ...toyPlan(['a']), steps: [open] }, toyStage(['a']))).leaks).toEqual([])
+  expect((await rehearse({ ...toyPlan(['a']), steps: [open] }, toySetup(['a']))).leaks).toEqual([])
 })
 
 test('a planned command that did not run is reported', async () => {
@@ -133,7 +133,7 @@ test('a planned command that did not run is reported', async () => {
     requires: [],
     goal: [{ fact: 'web.member', host: 'a', is: { version: '1' } }],
   }
-  const result = await rehearse({ ...toyPlan(['a']), steps: [first, tag] }, toyStage(['a']))
+  const result = await rehearse({ ...toyPlan(['a']), steps: [first, tag] }, toySetup(['a']))
   expect(result.unplanned).toHaveLength(1)
   expect(result.unplanned[0]).toMatch(/^web\.tag@a: planned .*, ran \[\]$/)
 })
@@ -142,7 +142,7 @@ test.each([
   [three, 1],
   [five, 2],
 ])('upgrades of %j without any order among them: %i at a time', async (names, most) => {
-  const { events } = await simulateRun(toyPlan(names), toyStage(names), {})
+  const { events } = await simulateRun(toyPlan(names), toySetup(names), {})
   let running = 0
   let peak = 0
   for (const event of events) {
@@ -154,8 +154,8 @@ test.each([
 })
 
 test('a second run does nothing', async () => {
-  const first = await simulateRun(toyPlan(three), toyStage(three), {})
-  const second = await simulateRun(toyPlan(three), { ...toyStage(three), simulation: first.simulation }, {})
+  const first = await simulateRun(toyPlan(three), toySetup(three), {})
+  const second = await simulateRun(toyPlan(three), { ...toySetup(three), simulation: first.simulation }, {})
   expect([...second.run.steps.values()].every(step => step.how === 'already')).toBe(true)
   expect(second.calls.count).toBe(0)
   expect(second.events.map(event => event.kind)).not.toContain('op-started')

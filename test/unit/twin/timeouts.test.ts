@@ -5,7 +5,7 @@ import { injectTimeout } from '../../../src/twin/timeouts.ts'
 import { simulateRun } from '../../../src/twin/play.ts'
 import { random } from '../../simulation/faults/random.ts'
 import { buildTimeoutCases, generateRandomFaultPairs, playFaultCases } from '../../../src/twin/cases.ts'
-import { toyHost, toyPlan, toyStage } from '../../support/toy.ts'
+import { toyHost, toyPlan, toySetup } from '../../support/toy.ts'
 
 const line = { argv: ['x'], env: {} }
 const fine: Exit = { code: 0, stdout: 'fine', stderr: '' }
@@ -40,7 +40,7 @@ test('the call that is due runs into its time limit, and no other; a file is not
 })
 
 test('every call of a small plan beyond its time, and pairs of faults: whole after the resume', async () => {
-  const found = await playFaultCases(toyPlan(['a', 'b', 'c']), toyStage(['a', 'b', 'c']), calls => [
+  const found = await playFaultCases(toyPlan(['a', 'b', 'c']), toySetup(['a', 'b', 'c']), calls => [
     ...buildTimeoutCases(calls),
     ...generateRandomFaultPairs(calls, 60, random(1)),
   ])
@@ -50,13 +50,13 @@ test('every call of a small plan beyond its time, and pairs of faults: whole aft
 
 test('a command that is stopped half-way is told as a time-out, and the second fault strikes the resume', async () => {
   const plan = toyPlan(['a'])
-  const whole = await simulateRun(plan, toyStage(['a']), {})
+  const whole = await simulateRun(plan, toySetup(['a']), {})
   const kinds: string[] = []
   const parts: number[] = []
   for (let at = 0; at < whole.calls.count; at++) {
     const { events, run } = await simulateRun(
       plan,
-      toyStage(['a']),
+      toySetup(['a']),
       {},
       { at, kind: 'timed-out' },
       { at: 0, kind: 'killed-before' },

@@ -15,17 +15,17 @@ import { simulateRun, simulateFromCheckpoint, type SimulationSetup } from '../..
 import { createTrials } from '../../../src/twin/trials.ts'
 import type { Plan } from '../../../src/plan/step.ts'
 import { example } from '../../simulation/sweep/examples.ts'
-import { join, short, toyModel, toyPlan, toyStage } from '../../support/toy.ts'
+import { join, short, toyModel, toyPlan, toySetup } from '../../support/toy.ts'
 
 const two = ['a', 'b']
 
 /** Every one of these faults the short way, then from beginning to end: cases that have not the same end, and how many have each end. */
 async function compared(
   plan: Plan,
-  stage: SimulationSetup,
+  setup: SimulationSetup,
   isWanted: (fault: Fault) => boolean = () => true,
 ) {
-  const trials = await createTrials(plan, stage, {})
+  const trials = await createTrials(plan, setup, {})
   const final = serializeSimulationWithoutJobsAndTimestamps(trials.whole.simulation)
   const faults = Array.from({ length: trials.whole.calls.count }, (_, at) => at)
     .flatMap(at => faultKinds.map((kind): Fault => ({ at, kind })))
@@ -36,7 +36,7 @@ async function compared(
   const unlike: unknown[] = []
   for (const fault of faults) {
     const short = await trials.play([fault])
-    const long = await simulateRun(plan, stage, {}, fault)
+    const long = await simulateRun(plan, setup, {}, fault)
     const end = classifySimulatedRunOutcome(plan, final, long)
     ends[end.kind] = (ends[end.kind] ?? 0) + 1
     for (const leak of short.leaks) told.add(leak)
@@ -50,7 +50,7 @@ async function compared(
 
 describe('a case that begins and ends where others have been', () => {
   it('ends as it does when it is played from start to end', async () => {
-    const { unlike, ends } = await compared(toyPlan(two), toyStage(two))
+    const { unlike, ends } = await compared(toyPlan(two), toySetup(two))
     expect(unlike).toEqual([])
     expect(Object.keys(ends)).toEqual(['recovered'])
   })
@@ -67,7 +67,7 @@ describe('a case that begins and ends where others have been', () => {
         ? { ...short(step), goal: [{ fact: 'web.member', host: step.host, is: { version: '2' } }] }
         : step,
     )
-    const { unlike, ends } = await compared({ ...plan, steps }, { ...toyStage(two), models: [early] })
+    const { unlike, ends } = await compared({ ...plan, steps }, { ...toySetup(two), models: [early] })
     expect(unlike).toEqual([])
     expect(ends['diverged']).toBeGreaterThan(0)
   })
@@ -81,36 +81,36 @@ describe('a case that begins and ends where others have been', () => {
       requires: [],
       run: [...open.run, { exec: { argv: ['web', 'show', 'tok-12345-secret'] }, timeoutSeconds: 5 }],
     }
-    const stage = { ...toyStage(['a']), twin: { forgetJobs: true } }
-    const { unlike, ends, leaks } = await compared({ ...toyPlan(['a']), steps: [blind] }, stage)
+    const setup = { ...toySetup(['a']), twin: { forgetJobs: true } }
+    const { unlike, ends, leaks } = await compared({ ...toyPlan(['a']), steps: [blind] }, setup)
     expect(unlike).toEqual([])
     expect(ends['needs-operator']).toBeGreaterThan(0)
     expect(leaks).toEqual(['argv of web'])
   })
 
   it('has it too on a whole cluster', async () => {
-    const { plan, stage } = await example('minimal')
-    const { unlike, ends } = await compared(plan, stage, ({ at, kind }) => (at + kind.length) % 9 === 0)
+    const { plan, setup } = await example('minimal')
+    const { unlike, ends } = await compared(plan, setup, ({ at, kind }) => (at + kind.length) % 9 === 0)
     expect(unlike).toEqual([])
     expect(ends['recovered']).toBeGreaterThan(10)
   })
 })
 
 /** All that a plan asks, answered at this moment of the simulation's time. */
-async function answers(plan: Plan, stage: SimulationSetup, simulation: Simulation, nowMs: number) {
+async function answers(plan: Plan, setup: SimulationSetup, simulation: Simulation, nowMs: number) {
   const clock = createVirtualClock(nowMs)
-  const connect = connectTwin(structuredClone(simulation), stage.models, clock)
+  const connect = connectTwin(structuredClone(simulation), setup.models, clock)
   const ask = (): Promise<never> => Promise.reject(new Error('nobody is there'))
-  const world = { ...stage, hosts: plan.hosts, connect, clock, ask, redact: createRedact() }
+  const world = { ...setup, hosts: plan.hosts, connect, clock, ask, redact: createRedact() }
   return (await readFactsFromHosts(listPlanQueries(plan), world, openSessions(plan.hosts, connect))).facts
 }
 
 it.each(['dtr-ha', 'upgrade-dtr'])(
   'what was done to the hosts of %s has settled when it is said to have',
   async name => {
-    const { plan, stage } = await example(name)
+    const { plan, setup } = await example(name)
     const rests: { readonly simulation: Simulation; readonly nowMs: number }[] = []
-    await simulateFromCheckpoint(plan, stage, {}, [], {
+    await simulateFromCheckpoint(plan, setup, {}, [], {
       atRest({ simulation, nowMs }) {
         rests.push({ simulation: structuredClone(simulation), nowMs })
         return false
@@ -119,8 +119,8 @@ it.each(['dtr-ha', 'upgrade-dtr'])(
     expect(rests.length).toBeGreaterThan(8)
     for (const { simulation, nowMs } of rests) {
       const [settled, later] = [nowMs + SETTLED_MS, nowMs + 100 * SETTLED_MS]
-      expect(await answers(plan, stage, simulation, later)).toEqual(
-        await answers(plan, stage, simulation, settled),
+      expect(await answers(plan, setup, simulation, later)).toEqual(
+        await answers(plan, setup, simulation, settled),
       )
     }
   },

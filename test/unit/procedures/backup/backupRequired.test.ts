@@ -35,22 +35,22 @@ const finding: Finding = {
 let topology: Topology
 let plan: Plan
 let seen: Facts
-let shrinking: Example['stage']
+let shrinking: Example['setup']
 
 beforeAll(async () => {
   const change = changes.find(one => one.name === 'shrink-5-to-3')
   if (!change) throw new Error('the change is gone')
   topology = { ...(await playbooksOf(change)).after.topology, backup }
-  ;({ stage: shrinking } = await example(change.name))
+  ;({ setup: shrinking } = await example(change.name))
   ;({ plan, facts: seen } = await survey(shrinking.simulation))
 })
 
 function survey(simulation: Simulation) {
-  const stage = { ...shrinking, simulation }
-  const clock = createVirtualClock(stage.simulation.clockMs)
-  const connect = connectTwin(stage.simulation, stage.models, clock, { guardProbes: true })
+  const setup = { ...shrinking, simulation }
+  const clock = createVirtualClock(setup.simulation.clockMs)
+  const connect = connectTwin(setup.simulation, setup.models, clock, { guardProbes: true })
   const ask = (): Promise<never> => Promise.reject(new Error('planning asks nobody'))
-  const world = { ...stage, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }
+  const world = { ...setup, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }
   return surveyHosts(topology, 'playbook', products, world, openSessions(topology.hosts, connect))
 }
 

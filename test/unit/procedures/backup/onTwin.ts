@@ -40,18 +40,18 @@ export function creating(playbook: string): readonly Product[] {
 /** A plan of these products from what a simulation says. */
 export async function planned(
   topology: Topology,
-  stage: SimulationSetup,
+  setup: SimulationSetup,
   of: readonly Product[],
 ): Promise<Survey> {
-  const simulation = structuredClone(stage.simulation)
+  const simulation = structuredClone(setup.simulation)
   const clock = createVirtualClock(simulation.clockMs)
-  const connect = connectTwin(simulation, stage.models, clock)
+  const connect = connectTwin(simulation, setup.models, clock)
   const world = {
     hosts: topology.hosts,
     connect,
-    facts: stage.facts,
-    secret: stage.secret,
-    file: stage.file,
+    facts: setup.facts,
+    secret: setup.secret,
+    file: setup.file,
     ask: () => Promise.reject(new Error('nobody is there')),
     clock: { now: () => NOW_MS, sleep: (ms: number) => clock.sleep(ms) },
     redact: createRedact(),

@@ -42,10 +42,10 @@ describe('the open registry on pretended hosts', () => {
     const { images: _, ...backup } = backedUp(checked.topology).backup ?? { store: { directory: 'backups' } }
     // A folder is copied without a word about it.
     topology = { ...checked.topology, backup: backup as NonNullable<Topology['backup']> }
-    const { stage } = await example('registry-ha')
+    const { setup } = await example('registry-ha')
     const simulation = await installExample('registry-ha')
     push(simulation, IMAGES)
-    whole = { ...stage, simulation }
+    whole = { ...setup, simulation }
     const create = await planned(topology, whole, creating('registry-ha'))
     expect(errors(create)).toEqual([])
     expect(create.plan.steps.map(({ id }) => id)).toEqual([
@@ -165,10 +165,10 @@ it('is in the backup set of the swarm beside it where the playbook says what bec
     roles: { ...registry.roles, ...swarm.roles, loadBalancer: registry.roles['loadBalancer'] ?? [] },
   }
   const topology = backedUp(both)
-  const stage = twin.stageOf(topology)
-  const { simulation } = await simulateRun(twin.planOf(topology, await twin.look(topology, stage)), stage, {})
+  const setup = twin.createSetup(topology)
+  const { simulation } = await simulateRun(twin.planOf(topology, await twin.look(topology, setup)), setup, {})
   push(simulation, IMAGES)
-  const whole: SimulationSetup = { ...stage, simulation }
+  const whole: SimulationSetup = { ...setup, simulation }
   const { images: __, ...silent } = topology.backup ?? { spool: '' }
   const kinds = async (of: Topology): Promise<readonly string[]> =>
     (await planned(of, whole, creating('registry-ha'))).plan.steps.map(({ kind }) => kind)

@@ -24,12 +24,12 @@ const TAGS = { 'team/app:1': { digest: `sha256:${'a'.repeat(64)}`, stores: ['els
 async function standing(name: string) {
   const { topology } = await checkPlaybook(`playbooks/${name}.yml`)
   if (topology === undefined) throw new Error('no topology')
-  const { stage } = await example(name)
+  const { setup } = await example(name)
   const simulation = await installExample(name)
   const dtr = simulation.shared['dtr'] as { repositories: string[]; tags: unknown }
   dtr.repositories = ['team/app']
   dtr.tags = TAGS
-  return { topology: backedUp(topology), stage: { ...stage, simulation } satisfies SimulationSetup }
+  return { topology: backedUp(topology), setup: { ...setup, simulation } satisfies SimulationSetup }
 }
 
 function loseRegistry(topology: Topology, simulation: Simulation): void {
@@ -43,19 +43,19 @@ function loseRegistry(topology: Topology, simulation: Simulation): void {
 
 describe.each(['minimal', 'dtr-ha', 'msr-2.9-mke-3'])('backup, wipe, restore of %s', name => {
   it('ends with the same tags, and a second apply has nothing to do', async () => {
-    const { topology, stage } = await standing(name)
-    const { plan, findings } = await planned(topology, stage, creating(name))
+    const { topology, setup } = await standing(name)
+    const { plan, findings } = await planned(topology, setup, creating(name))
     expect(findings.filter(one => one.severity === 'error')).toEqual([])
     expect(plan.steps.map(step => step.kind)).toEqual(
       ['papers', 'swarm', 'ucp', 'inventory', 'dtr', 'images', 'verify'].map(part => `backup.${part}`),
     )
-    const made = await simulateRun(plan, stage, {})
+    const made = await simulateRun(plan, setup, {})
     expect(made.events.filter(event => event.kind === 'step-failed')).toEqual([])
     expect(made.run.outcome).toBe('done')
     const kept = made.simulation.shared['store'] as { readonly [name: string]: string }
     expect(kept[`${SET}/SHA256SUMS`]?.split('\n').length).toBe(8)
 
-    const gone: SimulationSetup = { ...stage, simulation: wiped(topology, made.simulation) }
+    const gone: SimulationSetup = { ...setup, simulation: wiped(topology, made.simulation) }
     const back = restoring(made.simulation)
     const restore = await planned(topology, gone, back)
     expect(restore.findings.filter(one => one.severity === 'error')).toEqual([])
@@ -67,7 +67,7 @@ describe.each(['minimal', 'dtr-ha', 'msr-2.9-mke-3'])('backup, wipe, restore of 
     // The acceptance step pushes an image of its own where there are several replicas.
     expect((whole.simulation.shared['dtr'] as { tags: unknown }).tags).toMatchObject(TAGS)
 
-    const after: SimulationSetup = { ...stage, simulation: whole.simulation }
+    const after: SimulationSetup = { ...setup, simulation: whole.simulation }
     const apply = await planned(topology, after, products)
     expect(
       forecastPlan(apply.plan, apply.facts)
@@ -90,29 +90,29 @@ it.each([
     ucp: ucpSpecAtVersion(small.ucp, ucp),
     dtr: withDtrVersion(small.dtr, dtr),
   })
-  const stage = twin.stageOf(topology)
-  const built = await simulateRun(twin.planOf(topology, await twin.look(topology, stage)), stage, {})
+  const setup = twin.createSetup(topology)
+  const built = await simulateRun(twin.planOf(topology, await twin.look(topology, setup)), setup, {})
   const made = await simulateRun(
-    (await planned(topology, { ...stage, simulation: built.simulation }, creating('minimal'))).plan,
-    { ...stage, simulation: built.simulation },
+    (await planned(topology, { ...setup, simulation: built.simulation }, creating('minimal'))).plan,
+    { ...setup, simulation: built.simulation },
     {},
   )
-  const gone: SimulationSetup = { ...stage, simulation: wiped(topology, made.simulation) }
+  const gone: SimulationSetup = { ...setup, simulation: wiped(topology, made.simulation) }
   const back = await simulateRun((await planned(topology, gone, restoring(made.simulation))).plan, gone, {})
   expect([built, made, back].map(({ run }) => run.outcome)).toEqual(['done', 'done', 'done'])
 })
 
 it('brings a registry in an object store back with the web certificate of the playbook', async () => {
-  const { topology: whole, stage } = await standing('dtr-5-s3')
+  const { topology: whole, setup } = await standing('dtr-5-s3')
   const { backup, dtr } = whole
   const topology: Topology = {
     ...whole,
     ...(dtr && { dtr: { ...dtr, extraFlags: ['--replica-rethinkdb-cache-mb=4000'] } }),
     ...(backup && { backup: { ...backup, images: { kind: 'elsewhere', where: 'versions of the bucket' } } }),
   }
-  const { plan } = await planned(topology, stage, creating('dtr-5-s3'))
-  const { simulation } = await simulateRun(plan, stage, {})
-  const gone: SimulationSetup = { ...stage, simulation: wiped(topology, simulation) }
+  const { plan } = await planned(topology, setup, creating('dtr-5-s3'))
+  const { simulation } = await simulateRun(plan, setup, {})
+  const gone: SimulationSetup = { ...setup, simulation: wiped(topology, simulation) }
   const restore = await planned(topology, gone, restoring(simulation))
   expect(restore.findings.filter(one => one.severity === 'error')).toEqual([])
   const back = await simulateRun(restore.plan, gone, {})
@@ -120,17 +120,17 @@ it('brings a registry in an object store back with the web certificate of the pl
   expect(back.argv.filter(line => / restore [\s\S]*--dtr-cert /.test(line))).toHaveLength(1)
   // Each replica has a cache of its own size, the one that is restored as those that join it.
   expect(back.argv.filter(line => line.includes('--replica-rethinkdb-cache-mb=4000'))).toHaveLength(5)
-  const apply = await planned(topology, { ...stage, simulation: back.simulation }, products)
+  const apply = await planned(topology, { ...setup, simulation: back.simulation }, products)
   expect(forecastPlan(apply.plan, apply.facts).filter(one => one.will !== 'hold')).toEqual([])
 })
 
 it('leaves the manager unlocked whose engine it stops, where autolock is on', async () => {
-  const { topology, stage } = await standing('dtr-ha')
-  const swarms = stage.simulation.shared['swarms'] as unknown as { [id: string]: SimulatedSwarm }
+  const { topology, setup } = await standing('dtr-ha')
+  const swarms = setup.simulation.shared['swarms'] as unknown as { [id: string]: SimulatedSwarm }
   for (const swarm of Object.values(swarms)) swarm.unlockKey = `SWMKEY-1-${'k'.repeat(43)}`
-  for (const host of Object.values(stage.simulation.hosts)) host.jobs = {}
-  const { plan } = await planned(topology, stage, creating('dtr-ha'))
-  const made = await simulateRun(plan, stage, {})
+  for (const host of Object.values(setup.simulation.hosts)) host.jobs = {}
+  const { plan } = await planned(topology, setup, creating('dtr-ha'))
+  const made = await simulateRun(plan, setup, {})
   expect(made.events.filter(event => event.kind === 'step-failed')).toEqual([])
   expect(made.run.outcome).toBe('done')
   for (const host of topology.ucp?.managers ?? [])
@@ -140,11 +140,11 @@ it('leaves the manager unlocked whose engine it stops, where autolock is on', as
 
 describe('a backup of a registry that is not as it should be', () => {
   const backup = async (change: (simulation: Simulation) => void) => {
-    const { topology, stage } = await standing('dtr-ha')
-    for (const host of Object.values(stage.simulation.hosts)) host.jobs = {}
-    change(stage.simulation)
-    const { plan } = await planned(topology, stage, creating('dtr-ha'))
-    const { run, simulation, events } = await simulateRun(plan, stage, {})
+    const { topology, setup } = await standing('dtr-ha')
+    for (const host of Object.values(setup.simulation.hosts)) host.jobs = {}
+    change(setup.simulation)
+    const { plan } = await planned(topology, setup, creating('dtr-ha'))
+    const { run, simulation, events } = await simulateRun(plan, setup, {})
     const kept = simulation.shared['store'] as { readonly [name: string]: string } | undefined
     const backupSet = parseStored<BackupSet>('backupSet', kept?.[`${SET}/set.json`] ?? '').content
     const failed = events.flatMap(event => (event.kind === 'step-failed' ? [event.step] : []))
@@ -179,13 +179,13 @@ describe('a backup of a registry that is not as it should be', () => {
 })
 
 it('brings the registry alone back where swarm and UCP stand, and leaves these alone', async () => {
-  const { topology, stage } = await standing('dtr-ha')
-  const { plan } = await planned(topology, stage, creating('dtr-ha'))
-  const { simulation } = await simulateRun(plan, stage, {})
+  const { topology, setup } = await standing('dtr-ha')
+  const { plan } = await planned(topology, setup, creating('dtr-ha'))
+  const { simulation } = await simulateRun(plan, setup, {})
   // Every rehearsal's run has the same name: what hosts remember of jobs is the earlier one's.
   for (const host of Object.values(simulation.hosts)) host.jobs = {}
   loseRegistry(topology, simulation)
-  const gone: SimulationSetup = { ...stage, simulation }
+  const gone: SimulationSetup = { ...setup, simulation }
   const restore = await planned(topology, gone, restoring(simulation))
   expect(restore.findings.filter(one => one.severity === 'error')).toEqual([])
   // What the playbook says of UCP and nothing changes any more is no reason against it.
@@ -204,7 +204,7 @@ it('brings the registry alone back where swarm and UCP stand, and leaves these a
   expect((whole.simulation.shared['dtr'] as { tags: unknown }).tags).toMatchObject(TAGS)
 
   // Lost once more, it gets its images once more.
-  const lost = { ...stage, simulation: structuredClone(whole.simulation) }
+  const lost = { ...setup, simulation: structuredClone(whole.simulation) }
   loseRegistry(topology, lost.simulation)
   for (const host of Object.values(lost.simulation.hosts)) host.jobs = {}
   const again = await planned(topology, lost, restoring(lost.simulation))
@@ -222,15 +222,15 @@ describe('a snapshot of the images', () => {
     restore: ['false', '{set}'],
   } as const
   const made = async () => {
-    const { topology: plain, stage } = await standing('dtr-ha')
+    const { topology: plain, setup } = await standing('dtr-ha')
     const { backup } = plain
     const topology = { ...plain, ...(backup && { backup: { ...backup, images: snapshot } }) }
     const models = [
       (line: { readonly argv: readonly string[] }) =>
         ['true', 'false'].includes(line.argv[0] ?? '') ? { code: 0, stdout: '', stderr: '' } : undefined,
-      ...stage.models,
+      ...setup.models,
     ]
-    const own: SimulationSetup = { ...stage, models }
+    const own: SimulationSetup = { ...setup, models }
     const { plan } = await planned(topology, own, creating('dtr-ha'))
     const { simulation, run } = await simulateRun(plan, own, {})
     expect(run.outcome).toBe('done')
@@ -274,15 +274,15 @@ describe('a snapshot of the images', () => {
 })
 
 it('brings the managers alone back to workers and a registry that outlived them', async () => {
-  const { topology, stage } = await standing('dtr-ha')
-  const { plan } = await planned(topology, stage, creating('dtr-ha'))
-  const { simulation } = await simulateRun(plan, stage, {})
+  const { topology, setup } = await standing('dtr-ha')
+  const { plan } = await planned(topology, setup, creating('dtr-ha'))
+  const { simulation } = await simulateRun(plan, setup, {})
   for (const host of Object.values(simulation.hosts)) host.jobs = {}
   const bare = createBareSimulation(topology)
   for (const host of topology.ucp?.managers ?? [])
     Object.assign(simulation.hosts, { [host]: { ...structuredClone(bare.hosts[host]) } })
   Reflect.deleteProperty(simulation.shared, 'ucp')
-  const gone: SimulationSetup = { ...stage, simulation }
+  const gone: SimulationSetup = { ...setup, simulation }
   const restore = await planned(topology, gone, restoring(simulation))
   expect(restore.findings.filter(one => one.severity === 'error')).toEqual([])
   const whole = await simulateRun(restore.plan, gone, {})
@@ -301,23 +301,23 @@ it('brings the managers alone back to workers and a registry that outlived them'
   const swarms = simulation.shared['swarms'] as unknown as { [id: string]: SimulatedSwarm }
   for (const { nodes } of Object.values(swarms))
     for (const node of Object.values(nodes)) if (node.role === 'manager') node.addr = '203.0.113.9'
-  const { findings } = await planned(topology, { ...stage, simulation }, restoring(simulation))
+  const { findings } = await planned(topology, { ...setup, simulation }, restoring(simulation))
   const errors = findings.filter(one => one.severity === 'error')
   expect(errors.map(({ code, host }) => `${code} ${host ?? ''}`)).toContain('RB0840 w1')
 })
 
 describe('a restore of the managers', () => {
   async function loseManagers(change: (simulation: Simulation) => void) {
-    const { topology, stage } = await standing('dtr-ha')
-    const { plan } = await planned(topology, stage, creating('dtr-ha'))
-    const { simulation } = await simulateRun(plan, stage, {})
+    const { topology, setup } = await standing('dtr-ha')
+    const { plan } = await planned(topology, setup, creating('dtr-ha'))
+    const { simulation } = await simulateRun(plan, setup, {})
     for (const host of Object.values(simulation.hosts)) host.jobs = {}
     const bare = createBareSimulation(topology)
     for (const host of ['m1', 'm2', 'm3', 'd1', 'd2'])
       Object.assign(simulation.hosts, { [host]: structuredClone(bare.hosts[host]) })
     Reflect.deleteProperty(simulation.shared, 'ucp')
     change(simulation)
-    const gone: SimulationSetup = { ...stage, simulation }
+    const gone: SimulationSetup = { ...setup, simulation }
     const restore = await planned(topology, gone, restoring(simulation))
     return { steps: restore.plan.steps, ...(await simulateRun(restore.plan, gone, {})) }
   }
@@ -338,13 +338,13 @@ describe('a restore of the managers', () => {
 it.each(['is a new machine', 'has its engine off'])(
   'restores no second swarm beside the one that lives, where the manager it was taken from %s',
   async how => {
-    const { topology, stage } = await standing('dtr-ha')
-    const { plan } = await planned(topology, stage, creating('dtr-ha'))
-    const { simulation } = await simulateRun(plan, stage, {})
+    const { topology, setup } = await standing('dtr-ha')
+    const { plan } = await planned(topology, setup, creating('dtr-ha'))
+    const { simulation } = await simulateRun(plan, setup, {})
     const { docker } = getOsState(simulation, 'm3').services
     if (how === 'has its engine off' && docker) docker.active = false
     else Object.assign(simulation.hosts, { m3: createBareSimulation(topology).hosts['m3'] })
-    const { findings } = await planned(topology, { ...stage, simulation }, restoring(simulation))
+    const { findings } = await planned(topology, { ...setup, simulation }, restoring(simulation))
     expect(findings.filter(one => one.severity === 'error')).toMatchObject([
       { code: 'RB0534', host: 'm3', message: expect.stringContaining('still runs on m1, m2') as string },
     ])
@@ -352,11 +352,11 @@ it.each(['is a new machine', 'has its engine off'])(
 )
 
 it('is named where apply would install an empty registry: the old one was lost, or its restore broke off', async () => {
-  const { topology, stage } = await standing('minimal')
-  const { plan } = await planned(topology, stage, creating('minimal'))
-  const { simulation } = await simulateRun(plan, stage, {})
+  const { topology, setup } = await standing('minimal')
+  const { plan } = await planned(topology, setup, creating('minimal'))
+  const { simulation } = await simulateRun(plan, setup, {})
   const refused = async (of: readonly Product[], now: Simulation): Promise<readonly string[]> =>
-    (await planned(topology, { ...stage, simulation: now }, of)).findings
+    (await planned(topology, { ...setup, simulation: now }, of)).findings
       .filter(one => one.severity === 'error')
       .map(one => one.code)
   const lost = structuredClone(simulation)
@@ -364,7 +364,7 @@ it('is named where apply would install an empty registry: the old one was lost, 
   expect(await refused(products, lost)).toEqual(['RB0806'])
   expect(await refused(restoring(simulation), lost)).toEqual([])
 
-  const gone: SimulationSetup = { ...stage, simulation: wiped(topology, simulation) }
+  const gone: SimulationSetup = { ...setup, simulation: wiped(topology, simulation) }
   // A new cluster on the hosts of one that is gone is none of which a registry was lost.
   expect(await refused(products, gone.simulation)).toEqual([])
   const restore = await planned(topology, gone, restoring(simulation))
@@ -372,13 +372,13 @@ it('is named where apply would install an empty registry: the old one was lost, 
   const half = await simulateRun({ ...restore.plan, steps: restore.plan.steps.slice(0, behind) }, gone, {})
   expect(half.run.outcome).toBe('done')
   expect(await refused(products, half.simulation)).toEqual(['RB0806'])
-  const facts = (await planned(topology, { ...stage, simulation: half.simulation }, products)).facts
+  const facts = (await planned(topology, { ...setup, simulation: half.simulation }, products)).facts
   expect(rateNewestBackup(topology, facts).is).toBe('none')
 })
 
 it('makes no backup set of a cluster that is not there', async () => {
-  const { topology, stage } = await standing('minimal')
-  const bare: SimulationSetup = { ...stage, simulation: createBareSimulation(topology) }
+  const { topology, setup } = await standing('minimal')
+  const bare: SimulationSetup = { ...setup, simulation: createBareSimulation(topology) }
   const { findings } = await planned(topology, bare, creating('minimal'))
   expect(findings.filter(({ severity }) => severity === 'error')).toMatchObject([
     { code: 'RB0537', message: 'm1 belongs to no swarm' },

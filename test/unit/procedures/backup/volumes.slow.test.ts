@@ -27,13 +27,13 @@ async function openShop(uploads: VolumeDecision = { copy: true, stop: true }) {
   addRows(simulation, 'shop_orders', ['kept'])
   return {
     topology: { ...written, stacks } as Topology,
-    stage: { ...(await example('volumes')).stage, simulation },
+    setup: { ...(await example('volumes')).setup, simulation },
   }
 }
 
 /** Kills the volumes' steps at each call, and lets each effect fail in each way. Then resumes, and returns what clients then get. */
-async function listOutcomes(topology: Topology, stage: SimulationSetup, products: readonly Product[]) {
-  const { plan: whole } = await planned(topology, stage, products)
+async function listOutcomes(topology: Topology, setup: SimulationSetup, products: readonly Product[]) {
+  const { plan: whole } = await planned(topology, setup, products)
   const steps = filterStepsByKind(whole.steps, [
     'backup.data',
     'volume.record',
@@ -42,11 +42,11 @@ async function listOutcomes(topology: Topology, stage: SimulationSetup, products
     'volume.start',
   ])
   const plan = { ...whole, steps }
-  const { calls } = await simulateRun(plan, stage, {})
+  const { calls } = await simulateRun(plan, setup, {})
   const outcomes = new Set<string>()
   for (let at = 0; at < calls.count; at++)
     for (const kind of calls.probes.has(at) ? (['killed-before'] as const) : faultKinds) {
-      const { simulation, run } = await simulateRun(plan, stage, {}, { at, kind })
+      const { simulation, run } = await simulateRun(plan, setup, {}, { at, kind })
       const services = Object.values(
         Object.values(getSwarms(simulation))[0]?.stacks?.['shop']?.services ?? {},
       )
@@ -62,8 +62,8 @@ async function listOutcomes(topology: Topology, stage: SimulationSetup, products
 
 /** Returns the most steps that were under way together, and the most while a service was stopped. */
 async function countConcurrentSteps(uploads: VolumeDecision) {
-  const { topology, stage } = await openShop(uploads)
-  const { events } = await simulateRun((await planned(topology, stage, creating('volumes'))).plan, stage, {})
+  const { topology, setup } = await openShop(uploads)
+  const { events } = await simulateRun((await planned(topology, setup, creating('volumes'))).plan, setup, {})
   const most = { running: 0, duringStop: 0 }
   const running = new Set<string>()
   let isStopped = false
@@ -85,45 +85,45 @@ it('a first backup copies on two nodes while it records on the manager, and does
 
 describe('after a fault at any call and a resume, no service stays stopped and the data is whole', () => {
   it('in a backup that stops a service', async () => {
-    const { topology, stage } = await openShop()
-    expect(await listOutcomes(topology, stage, creating('volumes'))).toEqual(['done false true false kept'])
+    const { topology, setup } = await openShop()
+    expect(await listOutcomes(topology, setup, creating('volumes'))).toEqual(['done false true false kept'])
   })
 
   it('in a backup of two nodes at the same time', async () => {
-    const { topology, stage } = await openShop({ copy: true })
-    expect(await listOutcomes(topology, stage, creating('volumes'))).toEqual(['done false true false kept'])
+    const { topology, setup } = await openShop({ copy: true })
+    expect(await listOutcomes(topology, setup, creating('volumes'))).toEqual(['done false true false kept'])
   })
 
   it('in the restore of a volume that is in use', async () => {
-    const { topology, stage } = await openShop()
-    const { plan } = await planned(topology, stage, creating('volumes'))
-    const { simulation } = await simulateRun(plan, stage, {})
+    const { topology, setup } = await openShop()
+    const { plan } = await planned(topology, setup, creating('volumes'))
+    const { simulation } = await simulateRun(plan, setup, {})
     addRows(simulation, 'shop_orders', ['late'])
     const products = restoring(simulation, { volumes: ['shop_orders'] })
-    expect(await listOutcomes(topology, { ...stage, simulation }, products)).toEqual([
+    expect(await listOutcomes(topology, { ...setup, simulation }, products)).toEqual([
       'done false true false kept',
     ])
   })
 })
 
 it('a fault at any call of a trial leaves the live volumes untouched, and after a resume nothing but its verdicts', async () => {
-  const { topology, stage: installed } = await openShop()
+  const { topology, setup: installed } = await openShop()
   const backup = await planned(topology, installed, creating('volumes'))
   const { simulation } = await simulateRun(backup.plan, installed, {})
   addRows(simulation, 'shop_orders', ['late'])
-  const stage = { ...installed, simulation }
+  const setup = { ...installed, simulation }
   const source = describeStoredBackup(simulation, { volumes: ['shop_orders', 'shop_uploads'] })
-  const { plan } = await planned(topology, stage, productsForTrial(source))
+  const { plan } = await planned(topology, setup, productsForTrial(source))
   const describeNodes = (state: Simulation) => ({
     stacks: Object.values(getSwarms(state)).map(({ stacks }) => stacks),
     volumes: ['w1', 'w2'].map(host => readEngineState(state, host).volumes),
     files: ['w1', 'w2'].map(host => Object.keys(state.hosts[host]?.files ?? {})),
   })
-  const { calls } = await simulateRun(plan, stage, {})
+  const { calls } = await simulateRun(plan, setup, {})
   expect(calls.count).toBeGreaterThan(15)
   for (let at = 0; at < calls.count; at++)
     for (const kind of calls.probes.has(at) ? (['refused', 'killed-before'] as const) : faultKinds) {
-      const { simulation: after, run, events } = await simulateRun(plan, stage, {}, { at, kind })
+      const { simulation: after, run, events } = await simulateRun(plan, setup, {}, { at, kind })
       const counts = events.flatMap(
         event => (event.kind === 'output' && parseVerdict(event.line)?.count) || [],
       )

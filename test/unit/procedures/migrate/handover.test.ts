@@ -17,8 +17,8 @@ let unmanaged: Topology
 let installed: SimulationSetup
 
 beforeAll(async () => {
-  const { plan, stage } = await example('dtr-ha')
-  installed = { ...stage, simulation: (await simulateRun(plan, stage, {})).simulation }
+  const { plan, setup } = await example('dtr-ha')
+  installed = { ...setup, simulation: (await simulateRun(plan, setup, {})).simulation }
   managed = (await checkPlaybook(new URL('../../../../playbooks/dtr-ha.yml', import.meta.url).pathname))
     .topology as Topology
   const { loadBalancer: _, ...rest } = managed
@@ -39,11 +39,11 @@ function planHandover(
 }
 
 async function runHandover(...args: Parameters<typeof planHandover>) {
-  const { plan, stage } = await planHandover(...args)
+  const { plan, setup } = await planHandover(...args)
   return {
     plan,
     kinds: [...new Set(plan.steps.map(({ kind }) => kind))],
-    ...(await simulateRun(plan, stage, {})),
+    ...(await simulateRun(plan, setup, {})),
   }
 }
 
@@ -95,8 +95,8 @@ it('switches a managed balancer to a URL and back, also when calls fail', async 
     [installed.simulation, 'cutover'],
     [there.simulation, 'back'],
   ] as const) {
-    const { plan, stage } = await planHandover(managed, simulation, way, { servers })
-    const { cases, stuck, diverged } = await rehearse(plan, stage, createFaultSampler(10, 1))
+    const { plan, setup } = await planHandover(managed, simulation, way, { servers })
+    const { cases, stuck, diverged } = await rehearse(plan, setup, createFaultSampler(10, 1))
     expect(cases).toBeGreaterThan(5)
     expect([stuck, diverged]).toEqual([[], []])
   }

@@ -19,7 +19,7 @@ const memberRefuses = (simulation: Simulation, host: string): boolean =>
 
 describe('over to the open registry', () => {
   it('copies, closes DTR, copies the last images, leads clients over, and opens DTR again', async () => {
-    const { plan, stage } = await example('cutover dtr-ha')
+    const { plan, setup } = await example('cutover dtr-ha')
     const trusted = plan.steps.filter(({ kind }) => kind === 'registry.trust')
     expect(trusted).toHaveLength(8)
     expect(plan.steps.filter(step => !trusted.includes(step)).map(({ id }) => id)).toEqual([
@@ -32,7 +32,7 @@ describe('over to the open registry', () => {
       'loadBalancer.finish@lb1',
       'dtr.open@d1',
     ])
-    const { run, simulation } = await simulateRun(plan, stage, {})
+    const { run, simulation } = await simulateRun(plan, setup, {})
     expect([...run.steps].filter(([, { failure }]) => failure)).toEqual([])
     expect(haproxy(simulation)).toMatch(/backend moved_https[\s\S]*server r1 198\.51\.100\.21:5000/)
     expect(haproxy(simulation)).not.toContain('backend dtr_https')
@@ -41,7 +41,7 @@ describe('over to the open registry', () => {
   })
 
   it('has a way back to a DTR that takes pushes, until a balancer has led anybody over', async () => {
-    const { plan, stage } = await example('cutover dtr-ha')
+    const { plan, setup } = await example('cutover dtr-ha')
     const copies = plan.steps.filter(({ kind }) => kind === 'registry.copy')
     expect(copies).toHaveLength(2)
     const failing: CommandModel = line =>
@@ -50,7 +50,7 @@ describe('over to the open registry', () => {
         : undefined
     const { run, events, simulation } = await simulateRun(
       plan,
-      { ...stage, models: [failing, ...stage.models] },
+      { ...setup, models: [failing, ...setup.models] },
       {},
     )
     expect(run.steps.get('loadBalancer.configure@lb1')?.failure).toMatchObject({ why: 'exit' })
@@ -64,17 +64,17 @@ describe('over to the open registry', () => {
       ...plan,
       steps: kept.map(step => ({ ...step, needs: step.needs.filter(id => ids.has(id)) })),
     }
-    const closed = await simulateRun(before, stage, {})
+    const closed = await simulateRun(before, setup, {})
     expect(dtrRefuses(closed.simulation)).toBe(true)
     const back = planRollback(before, closed.run, closed.events)
     expect(back.noReturn).toBeUndefined()
-    const undone = await simulateRun(back.plan, { ...stage, simulation: closed.simulation }, {})
+    const undone = await simulateRun(back.plan, { ...setup, simulation: closed.simulation }, {})
     expect(dtrRefuses(undone.simulation)).toBe(false)
   })
 })
 
 it('goes back by closing every member, and opens them at the end', async () => {
-  const { plan, stage } = await example('back dtr-ha')
+  const { plan, setup } = await example('back dtr-ha')
   expect(plan.steps.map(({ id }) => id)).toEqual([
     'registry.copy@d1:first',
     'loadBalancer.try@lb1',
@@ -91,7 +91,7 @@ it('goes back by closing every member, and opens them at the end', async () => {
       seen.push(...members.map(host => memberRefuses(simulation, host)))
     return undefined
   }
-  const { run, simulation } = await simulateRun(plan, { ...stage, models: [watching, ...stage.models] }, {})
+  const { run, simulation } = await simulateRun(plan, { ...setup, models: [watching, ...setup.models] }, {})
   expect([...run.steps].filter(([, { failure }]) => failure)).toEqual([])
   expect(seen).toEqual([true, true, true])
   expect(haproxy(simulation)).toContain('backend dtr_https')
@@ -100,8 +100,8 @@ it('goes back by closing every member, and opens them at the end', async () => {
 })
 
 it.each(['cutover dtr-ha', 'back dtr-ha'])('%s comes through failures of its calls', async name => {
-  const { plan, stage } = await example(name)
-  const { cases, stuck, diverged } = await rehearse(plan, stage, createFaultSampler(20, 1))
+  const { plan, setup } = await example(name)
+  const { cases, stuck, diverged } = await rehearse(plan, setup, createFaultSampler(20, 1))
   expect(cases).toBeGreaterThan(15)
   expect([stuck, diverged]).toEqual([[], []])
 })

@@ -26,9 +26,9 @@ beforeAll(async () => {
   plain = await built('swarm-ha')
   open = await built('registry-ha')
   // Somebody has pushed to it: without any image it looks like one that lost them all.
-  const store = getSimulatedStore(open.stage.simulation, EXPORT)
+  const store = getSimulatedStore(open.setup.simulation, EXPORT)
   const files = { ...store.files, 'team/app:1': `sha256:${'a'.repeat(64)}` }
-  setSimulatedStore(open.stage.simulation, EXPORT, { ...store, files })
+  setSimulatedStore(open.setup.simulation, EXPORT, { ...store, files })
 })
 
 const named = (name: string): Recipe => {
@@ -42,7 +42,7 @@ describe('recipes', () => {
     '$what: $recipe and nothing else',
     async ({ from, recipe, lost = [], change, does }) => {
       const own = from === 'swarm-ha' ? plain : from === 'registry-ha' ? open : cluster
-      const simulation = structuredClone(own.stage.simulation)
+      const simulation = structuredClone(own.setup.simulation)
       change(simulation, createBareSimulation(own.topology))
       const { seen, run, simulation: after } = await recovered(own, simulation, named(recipe), lost)
       expect(errors(seen)).toEqual([])
@@ -85,7 +85,7 @@ describe('recipes', () => {
       ({ dtr: _, ...topology }) => topology,
     ],
   ])('are not held up by %s: %s', async (_, recipe, lost, change) => {
-    const simulation = structuredClone(cluster.stage.simulation)
+    const simulation = structuredClone(cluster.setup.simulation)
     const host = simulation.hosts[lost]
     if (host) host.up = false
     const node = Object.values(findSwarmOfHost(simulation, 'm1')?.swarm.nodes ?? {}).find(
@@ -127,7 +127,7 @@ describe('recipes', () => {
   ])('are not held up by %s, about a setting that %s does not touch', async (code, recipe, change) => {
     const { from, lost = [], change: lose } = losses.find(loss => loss.recipe === recipe) ?? {}
     const own = from === 'swarm-ha' ? plain : cluster
-    const simulation = structuredClone(own.stage.simulation)
+    const simulation = structuredClone(own.setup.simulation)
     lose?.(simulation, createBareSimulation(own.topology))
     const look = (of: typeof products) => own.look(simulation, of, lost, change(own.topology))
     expect(errors(await look(products)).join()).toContain(code)
@@ -135,7 +135,7 @@ describe('recipes', () => {
   })
 
   it('are not held up by another registry that has long been in the same storage', async () => {
-    const simulation = structuredClone(cluster.stage.simulation)
+    const simulation = structuredClone(cluster.setup.simulation)
     losses.find(({ recipe }) => recipe === 'storage-loss')?.change(simulation, simulation)
     const stores = simulation.shared['storage'] as { [url: string]: { files: { [name: string]: string } } }
     for (const { files } of Object.values(stores)) files['.runbook-prod.x1'] = 'runbook prod x1'
@@ -145,7 +145,7 @@ describe('recipes', () => {
   })
 
   it('takes a new machine that cannot mount yet for no loss of the storage', async () => {
-    const simulation = structuredClone(cluster.stage.simulation)
+    const simulation = structuredClone(cluster.setup.simulation)
     losses
       .find(({ what }) => what === 'a registry host on a new machine')
       ?.change(simulation, createBareSimulation(cluster.topology))
@@ -186,7 +186,7 @@ describe('recipes', () => {
         })),
       },
     }
-    const simulation = structuredClone(cluster.stage.simulation)
+    const simulation = structuredClone(cluster.setup.simulation)
     const bare = createBareSimulation(topology)
     for (const host of ['n1', 'n2']) Object.assign(simulation.hosts, { [host]: bare.hosts[host] })
     const { facts } = await cluster.look(simulation, products, [], topology)
@@ -196,7 +196,7 @@ describe('recipes', () => {
   it('refuses every recipe for a healthy cluster', async () => {
     for (const own of [cluster, open])
       for (const recipe of recipes) {
-        const seen = await own.look(own.stage.simulation, recipe.products([]))
+        const seen = await own.look(own.setup.simulation, recipe.products([]))
         expect(errors(seen).length, recipe.name).toBeGreaterThan(0)
         expect(errors(seen).join('\n')).toContain('RB0862')
       }

@@ -37,7 +37,7 @@ function stopEngines(simulation: Simulation, hosts: readonly string[]): void {
 
 /** Returns the cluster after a recovery without the hosts, which are back with their engines off. */
 async function giveUp(recipe: Recipe, hosts: readonly string[]): Promise<Simulation> {
-  const before = structuredClone(cluster.stage.simulation)
+  const before = structuredClone(cluster.setup.simulation)
   for (const host of hosts) powerOff(before, host)
   before.clockMs += 120_000
   const { simulation, run } = await recovered(cluster, before, recipe, hosts)
@@ -50,7 +50,7 @@ async function giveUp(recipe: Recipe, hosts: readonly string[]): Promise<Simulat
 async function run(simulation: Simulation, of: readonly Product[], topology?: Topology) {
   const seen = await cluster.look(simulation, of, [], topology)
   expect(errors(seen)).toEqual([])
-  const done = await simulateRun(seen.plan, { ...cluster.stage, simulation }, {})
+  const done = await simulateRun(seen.plan, { ...cluster.setup, simulation }, {})
   expect([...done.run.steps].filter(([, { failure }]) => failure)).toEqual([])
   for (const host of Object.values(done.simulation.hosts)) host.jobs = {}
   return done
@@ -148,7 +148,7 @@ it('takes back a host that was removed with its replica, and repairs another rep
 })
 
 it('starts all members that stopped one after another, and that nobody has given up', async () => {
-  const simulation = structuredClone(cluster.stage.simulation)
+  const simulation = structuredClone(cluster.setup.simulation)
   for (const host of cluster.topology.docker.hosts) stopEngines(simulation, [host])
   expect(await listWork((await run(simulation, powerCut.products([]))).simulation)).toEqual([])
 })

@@ -21,11 +21,11 @@ let cluster: Built
 beforeAll(async () => {
   cluster = await built('dtr-ha')
   // A `reconfigure` by hand leaves DTR with one manager.
-  Object.assign(getSimulatedDtr(cluster.stage.simulation)?.asks ?? {}, { url: 'https://198.51.100.11' })
+  Object.assign(getSimulatedDtr(cluster.setup.simulation)?.asks ?? {}, { url: 'https://198.51.100.11' })
 })
 
 function powerOff(...hosts: readonly string[]): Simulation {
-  const simulation = structuredClone(cluster.stage.simulation)
+  const simulation = structuredClone(cluster.setup.simulation)
   for (const host of hosts) Object.assign(simulation.hosts[host] ?? {}, { up: false })
   simulation.clockMs += 300_000
   return simulation
@@ -56,7 +56,7 @@ describe('the manager that checks the logins of DTR is away', () => {
     const simulation = powerOff('m1')
     const refused = await cluster.look(simulation, majorityLoss.products(['m1']), ['m1'])
     expect(errors(refused).join()).toMatch(/RB0862.*the database has its quorum/)
-    const { run, simulation: after } = await simulateRun(refused.plan, { ...cluster.stage, simulation }, {})
+    const { run, simulation: after } = await simulateRun(refused.plan, { ...cluster.setup, simulation }, {})
     expect(run.steps.get('dtr.repair@d1')?.failure).toMatchObject({ why: 'diverged' })
     expect(memberHosts(after)).toEqual(['d1', 'd2', 'd3'])
   })
@@ -100,7 +100,7 @@ describe('the manager that checks the logins of DTR is away', () => {
     Object.assign(getOsState(simulation, 'm1').services['docker'] ?? {}, { active: false })
     const seen = await cluster.look(simulation, products)
     expect(errors(seen)).toEqual([])
-    const { run, simulation: after } = await simulateRun(seen.plan, { ...cluster.stage, simulation }, {})
+    const { run, simulation: after } = await simulateRun(seen.plan, { ...cluster.setup, simulation }, {})
     expect(run.outcome).toBe('done')
     expect(run.steps.get('dtr.login@d1')?.how).toBe('already')
     expect(getSimulatedDtr(after)?.asks?.url).toBe('https://ucp.example.com:8443')

@@ -40,7 +40,7 @@ const destroy = (simulation: Simulation, host: string, volumesToo: boolean): voi
     for (const name of Object.keys(kind)) if (name.endsWith(`-${id}`)) Reflect.deleteProperty(kind, name)
 }
 const damaged = (change: (simulation: Simulation) => void): Simulation => {
-  const simulation = structuredClone(cluster.stage.simulation)
+  const simulation = structuredClone(cluster.setup.simulation)
   change(simulation)
   return simulation
 }
@@ -75,10 +75,10 @@ describe('the registry has lost its majority', () => {
   })
 
   it('is not repaired where it is well, and asked at ports that it has not got yet', async () => {
-    const { topology, stage } = cluster
+    const { topology, setup } = cluster
     const replicas = topology.dtr?.replicas.map(one => ({ ...one, httpsPort: 4443 })) ?? []
     const moved = { ...topology, ...(topology.dtr && { dtr: { ...topology.dtr, replicas } }) }
-    const seen = await cluster.look(stage.simulation, majorityLoss.products([]), [], moved)
+    const seen = await cluster.look(setup.simulation, majorityLoss.products([]), [], moved)
     expect(errors(seen)).toEqual([
       expect.stringMatching(/^RB0817 /),
       expect.stringMatching(/^RB0862 .* its port /),
@@ -91,7 +91,7 @@ describe('the registry has lost its majority', () => {
   ])(
     'counts a replica last written at second 40 as $verdict than a backup begun at second $seconds',
     async row => {
-      const minuteMs = (Math.floor(cluster.stage.simulation.clockMs / 60_000) - 5) * 60_000
+      const minuteMs = (Math.floor(cluster.setup.simulation.clockMs / 60_000) - 5) * 60_000
       const simulation = damaged(e => {
         for (const host of ['d1', 'd2']) destroy(e, host, true)
         const survivor = dtrOf(e).members[idOn(e, 'd3')]
@@ -208,7 +208,7 @@ describe('the registry has lost its majority', () => {
       severity: 'note',
       message: expect.stringContaining('their disks are broken') as string,
     })
-    const { run, simulation: after } = await simulateRun(seen.plan, { ...cluster.stage, simulation }, {})
+    const { run, simulation: after } = await simulateRun(seen.plan, { ...cluster.setup, simulation }, {})
     expect(run.outcome).toBe('done')
     expect(Object.keys(dtrOf(after).members)).toHaveLength(3)
   })
@@ -219,8 +219,8 @@ describe('the registry has lost its majority', () => {
       destroy(e, 'd3', true)
     })
     const { plan } = await cluster.look(simulation, majorityLoss.products([]))
-    const whole = structuredClone(cluster.stage.simulation)
-    const { run, argv } = await simulateRun(plan, { ...cluster.stage, simulation: whole }, {})
+    const whole = structuredClone(cluster.setup.simulation)
+    const { run, argv } = await simulateRun(plan, { ...cluster.setup, simulation: whole }, {})
     expect(run.outcome).toBe('done')
     expect(argv.filter(line => line.includes('emergency-repair'))).toEqual([])
   })

@@ -17,7 +17,7 @@ import { example, installExample } from '../../../simulation/sweep/examples.ts'
 /** A cluster that stands as its playbook says, and what planning for it sees. */
 export interface Built {
   readonly topology: Topology
-  readonly stage: SimulationSetup
+  readonly setup: SimulationSetup
   /** What these products see of a simulation, and their plan for it. */
   readonly look: (
     simulation: Simulation,
@@ -28,18 +28,18 @@ export interface Built {
 }
 
 export async function built(name: string): Promise<Built> {
-  const { stage } = await example(name)
+  const { setup } = await example(name)
   const { topology: whole, digest } = await checkPlaybook(`${findPackageRoot()}/playbooks/${name}.yml`)
   if (!whole || digest === undefined) throw new Error(`${name} is no good playbook`)
   const simulation = await installExample(name)
   return {
     topology: whole,
-    stage: { ...stage, simulation },
+    setup: { ...setup, simulation },
     async look(seen, of, lost = [], topology = whole) {
       const clock = createVirtualClock(seen.clockMs)
-      const connect = connectTwin(structuredClone(seen), stage.models, clock, { guardProbes: true })
+      const connect = connectTwin(structuredClone(seen), setup.models, clock, { guardProbes: true })
       const ask = (): Promise<never> => Promise.reject(new Error('planning asks nobody'))
-      const world = { ...stage, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }
+      const world = { ...setup, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }
       const sessions = openSessions(topology.hosts, connect)
       return excludeHosts(await surveyHosts(topology, digest, of, world, sessions, { without: lost }), lost)
     },
@@ -48,16 +48,16 @@ export async function built(name: string): Promise<Built> {
 
 /** What a recipe makes of a simulation: its plan, its findings, and what the simulation is afterwards. */
 export async function recovered(
-  { look, stage }: Built,
+  { look, setup }: Built,
   simulation: Simulation,
   recipe: Recipe,
   lost: readonly HostName[] = [],
-): Promise<SimulatedRun & { readonly seen: Survey; readonly stage: SimulationSetup }> {
+): Promise<SimulatedRun & { readonly seen: Survey; readonly setup: SimulationSetup }> {
   const seen = await look(simulation, recipe.products(lost), lost)
-  const own = { ...stage, simulation }
+  const own = { ...setup, simulation }
   const done = await simulateRun(seen.plan, own, { guardProbes: true })
   for (const host of Object.values(done.simulation.hosts)) host.jobs = {}
-  return { ...done, seen, stage: own }
+  return { ...done, seen, setup: own }
 }
 
 export const errors = (seen: Survey): readonly string[] =>

@@ -33,7 +33,7 @@ it('offers a playbook its own recipes', async () => {
 })
 
 it('stops at the storage with what hosts were told while it is away, and takes no member for lost', async () => {
-  const simulation = structuredClone(open.stage.simulation)
+  const simulation = structuredClone(open.setup.simulation)
   setSimulatedStore(simulation, EXPORT, { ...getSimulatedStore(simulation, EXPORT), down: true })
   const { seen, run } = await recovered(open, simulation, openRegistryStorageLoss)
   expect(errors(seen)).toEqual([])
@@ -50,8 +50,8 @@ it('stops at the storage with what hosts were told while it is away, and takes n
 
 it('restores a backup where no image is left, and only there', async () => {
   const of = openRegistryTotalLoss.products([])
-  expect(errors(await open.look(open.stage.simulation, of))).toEqual([])
-  const simulation = structuredClone(open.stage.simulation)
+  expect(errors(await open.look(open.setup.simulation, of))).toEqual([])
+  const simulation = structuredClone(open.setup.simulation)
   const store = getSimulatedStore(simulation, EXPORT)
   setSimulatedStore(simulation, EXPORT, {
     ...store,
@@ -63,7 +63,7 @@ it('restores a backup where no image is left, and only there', async () => {
 })
 
 it('has nothing to do for a host that is gone for good, and says so', async () => {
-  const simulation = structuredClone(open.stage.simulation)
+  const simulation = structuredClone(open.setup.simulation)
   Object.assign(simulation.hosts['r3'] ?? {}, { up: false })
   const seen = await open.look(simulation, memberLoss.products(['r3']), ['r3'])
   expect(errors(seen).join('\n')).toContain('r1, r2 serve, which is enough')
@@ -78,7 +78,7 @@ it('does not take a newly declared member for a lost one', async () => {
     hosts: { ...hosts, r4: { ...hosts['r1'], name: 'r4' } },
     registry: { ...registry, hosts: [...registry.hosts, 'r4'] },
   }
-  const simulation = structuredClone(open.stage.simulation)
+  const simulation = structuredClone(open.setup.simulation)
   Object.assign(simulation.hosts, { r4: createBareSimulation(more).hosts['r4'] })
   const { facts } = await open.look(simulation, products, [], more)
   expect(findRecipes({ topology: more, facts, lost: [] })).toEqual([])
@@ -97,7 +97,7 @@ it('changes no member but the lost one', async () => {
   const { topology } = open
   const { registry } = topology
   if (!registry) throw new Error('registry-ha has a registry')
-  const simulation = structuredClone(open.stage.simulation)
+  const simulation = structuredClone(open.setup.simulation)
   const unit = getOsState(simulation, 'r2').services['docker-registry']
   if (unit) unit.active = false
   const other = { ...topology, registry: { ...registry, users: { bob: { secret: 'env:BOB' } } } }
@@ -109,8 +109,8 @@ it('changes no member but the lost one', async () => {
 it.each(losses.filter(({ from }) => from === 'registry-ha'))(
   'is whole after any single failure while it recovers, and a resume: $what',
   async ({ what, recipe }) => {
-    const { plan, stage } = await example(`${recipe}: ${what}`)
-    const seen = await rehearse(plan, stage, createFaultSampler(30, 1))
+    const { plan, setup } = await example(`${recipe}: ${what}`)
+    const seen = await rehearse(plan, setup, createFaultSampler(30, 1))
     expect(seen.cases).toBeGreaterThan(20)
     expect(seen).toMatchObject({ stuck: [], diverged: [], unfaithful: [], unplanned: [], leaks: [] })
   },
@@ -118,7 +118,7 @@ it.each(losses.filter(({ from }) => from === 'registry-ha'))(
 )
 
 it('leaves no member drained when the secret has changed in the playbook of a repair', async () => {
-  const simulation = structuredClone(open.stage.simulation)
+  const simulation = structuredClone(open.setup.simulation)
   getOsState(simulation, 'r2').services['docker-registry'] = { active: false, enabled: true }
   const { registry } = open.topology
   if (!registry) throw new Error('registry-ha has a registry')
@@ -135,6 +135,6 @@ it('takes no member for lost that is to listen on another port', async () => {
   const { registry } = open.topology
   if (!registry) throw new Error('registry-ha has a registry')
   const topology = { ...open.topology, registry: { ...registry, port: 5001 } }
-  const { facts } = await open.look(open.stage.simulation, products, [], topology)
+  const { facts } = await open.look(open.setup.simulation, products, [], topology)
   expect(findRecipes({ topology, facts, lost: [] })).toEqual([])
 })

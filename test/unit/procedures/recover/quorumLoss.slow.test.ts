@@ -32,7 +32,7 @@ describe.each(losses.filter(one => one.does.some(step => step.startsWith('docker
       const own = from === 'swarm-ha' ? plain : cluster
       const recipe = findRecipeByName(name)
       if (!recipe) throw new Error(`there is no recipe ${name}`)
-      const simulation = structuredClone(own.stage.simulation)
+      const simulation = structuredClone(own.setup.simulation)
       change(simulation, createBareSimulation(own.topology))
       const { plan } = await own.look(simulation, recipe.products(lost), lost)
       const founded = plan.steps.findIndex(step => step.kind === 'docker.refound')
@@ -40,7 +40,7 @@ describe.each(losses.filter(one => one.does.some(step => step.startsWith('docker
       const last = plan.steps.findLastIndex(step => step.kind !== 'dtr.login')
       for (let ended = founded + 1; ended <= last; ended += 1) {
         const part = { ...plan, steps: plan.steps.slice(0, ended) }
-        const cut = await simulateRun(part, { ...own.stage, simulation }, {})
+        const cut = await simulateRun(part, { ...own.setup, simulation }, {})
         expect(cut.run.outcome).toBe('done')
         for (const host of Object.values(cut.simulation.hosts)) host.jobs = {}
         const behind = `behind ${part.steps.at(-1)?.id ?? ''}`
@@ -72,7 +72,7 @@ describe.each(losses.filter(one => one.does.some(step => step.startsWith('docker
 )
 
 it('keeps the manager that leads already, also while its databases are off: another one would lead a second swarm', async () => {
-  const { facts } = await cluster.look(cluster.stage.simulation, quorumLoss.products([]))
+  const { facts } = await cluster.look(cluster.setup.simulation, quorumLoss.products([]))
   const swarm = (host: string, quorum: boolean) =>
     [factKey({ fact: 'docker.swarm', host }), { state: 'active', manager: true, quorum }] as const
   const off = [factKey({ fact: 'docker.containers', host: 'm3', args: { prefix: 'ucp-' } }), {}] as const
@@ -82,7 +82,7 @@ it('keeps the manager that leads already, also while its databases are off: anot
 })
 
 it('moves a running manager to the new swarm before it starts a stopped one', async () => {
-  const simulation: Simulation = structuredClone(cluster.stage.simulation)
+  const simulation: Simulation = structuredClone(cluster.setup.simulation)
   stopService(simulation, 'm1', 'docker')
   const { facts } = await cluster.look(simulation, quorumLoss.products([]))
   const steps = planNewManagerCluster([])({ topology: cluster.topology, facts, after: [] })
@@ -91,7 +91,7 @@ it('moves a running manager to the new swarm before it starts a stopped one', as
 })
 
 it('waits for a manager that has joined and is not well yet, when it is resumed', async () => {
-  const simulation: Simulation = structuredClone(cluster.stage.simulation)
+  const simulation: Simulation = structuredClone(cluster.setup.simulation)
   const bare = createBareSimulation(cluster.topology)
   for (const host of ['m1', 'm2'])
     Object.assign(simulation.hosts, { [host]: structuredClone(bare.hosts[host]) })
@@ -102,14 +102,14 @@ it('waits for a manager that has joined and is not well yet, when it is resumed'
   const steps = seen.plan.steps.filter(({ id }) => id === 'ucp.rejoin@m1').map(one => ({ ...one, needs: [] }))
   const again = await simulateRun(
     { ...seen.plan, steps },
-    { ...cluster.stage, simulation: after },
+    { ...cluster.setup, simulation: after },
     { guardProbes: true },
   )
   expect(again.run.steps.get('ucp.rejoin@m1')).toMatchObject({ state: 'done' })
 })
 
 it('wipes no manager that is only locked, whatever recipe is named: only who is given up by name', async () => {
-  const simulation: Simulation = structuredClone(cluster.stage.simulation)
+  const simulation: Simulation = structuredClone(cluster.setup.simulation)
   for (const host of ['m2', 'm3'])
     ensureEngineState(simulation, host).halted = { state: 'locked', said: LOCKED }
   simulation.clockMs += 60_000
@@ -126,7 +126,7 @@ it('wipes no manager that is only locked, whatever recipe is named: only who is 
 })
 
 it('brings a registry replica back while a manager is locked', async () => {
-  const simulation: Simulation = structuredClone(cluster.stage.simulation)
+  const simulation: Simulation = structuredClone(cluster.setup.simulation)
   ensureEngineState(simulation, 'm2').halted = { state: 'locked', said: LOCKED }
   const member = Object.entries(getSimulatedDtr(simulation)?.members ?? {}).find(
     ([, one]) => one.host === 'd2',
@@ -142,7 +142,7 @@ it('brings a registry replica back while a manager is locked', async () => {
 })
 
 it('leaves a locked manager that the others do not list to a person, who knows whose swarm it holds', async () => {
-  const simulation: Simulation = structuredClone(cluster.stage.simulation)
+  const simulation: Simulation = structuredClone(cluster.setup.simulation)
   const [own, swarm] = [findNodeOfHost(simulation, 'm2')?.id ?? '', findSwarmOfHost(simulation, 'm2')?.swarm]
   ensureEngineState(simulation, 'm2').halted = { state: 'locked', said: LOCKED }
   Reflect.deleteProperty(swarm?.nodes ?? {}, own)
@@ -158,7 +158,7 @@ it('leaves a locked manager that the others do not list to a person, who knows w
 
 describe('the last of three managers', () => {
   const alone = (change: (simulation: Simulation) => void): Simulation => {
-    const simulation: Simulation = structuredClone(cluster.stage.simulation)
+    const simulation: Simulation = structuredClone(cluster.setup.simulation)
     for (const host of ['m2', 'm3']) Object.assign(simulation.hosts[host] ?? {}, { up: false })
     change(simulation)
     simulation.clockMs += 60_000
@@ -195,7 +195,7 @@ describe('the last of three managers', () => {
 })
 
 it('counts each manager that is unlocked as one that votes again', async () => {
-  const simulation: Simulation = structuredClone(cluster.stage.simulation)
+  const simulation: Simulation = structuredClone(cluster.setup.simulation)
   for (const host of ['m1', 'm2', 'm3'])
     ensureEngineState(simulation, host).halted = { state: 'locked', said: LOCKED }
   simulation.clockMs += 60_000

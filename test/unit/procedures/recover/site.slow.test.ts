@@ -23,7 +23,7 @@ let cluster: Built
 let halved: Simulation
 beforeAll(async () => {
   cluster = await built('dtr-ha')
-  const simulation = structuredClone(cluster.stage.simulation)
+  const simulation = structuredClone(cluster.setup.simulation)
   for (const host of site) Object.assign(simulation.hosts[host] ?? {}, { up: false })
   const { run, seen, simulation: after } = await recovered(cluster, simulation, siteLoss, site)
   expect(errors(seen)).toEqual([])
@@ -84,7 +84,7 @@ describe('a site that comes back', () => {
     let first = false
     await simulateRun(
       plan,
-      { ...cluster.stage, simulation: live },
+      { ...cluster.setup, simulation: live },
       {
         heard: (host, line) => {
           if (line.argv.includes('runbook-docker-halt') && host === 'm2') first = true
@@ -110,7 +110,7 @@ describe('a site that comes back', () => {
   })
 
   it('may be a single worker that was struck off, as the refusal of apply advises', async () => {
-    const simulation = structuredClone(cluster.stage.simulation)
+    const simulation = structuredClone(cluster.setup.simulation)
     const own = findNodeOfHost(simulation, 'w2')
     Reflect.deleteProperty(findSwarmOfHost(simulation, 'w2')?.swarm.nodes ?? {}, own?.id ?? '')
     const { findings } = await cluster.look(simulation, products)

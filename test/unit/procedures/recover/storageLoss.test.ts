@@ -16,7 +16,7 @@ const URL = 'nfs://198.51.100.40/export/dtr'
 
 it('stops at the storage with what hosts were told while it is away, and removes nobody for it', async () => {
   const cluster = await built('dtr-ha')
-  const simulation = structuredClone(cluster.stage.simulation)
+  const simulation = structuredClone(cluster.setup.simulation)
   setSimulatedStore(simulation, URL, { ...getSimulatedStore(simulation, URL), down: true })
   const { seen, run, argv } = await recovered(cluster, simulation, storageLoss)
   expect(errors(seen)).toEqual([])

@@ -14,7 +14,7 @@ beforeAll(async () => {
 })
 
 const wiped = (hosts: readonly string[], volumesToo: boolean): Simulation => {
-  const simulation = structuredClone(cluster.stage.simulation)
+  const simulation = structuredClone(cluster.setup.simulation)
   for (const host of hosts) {
     const { containers, volumes } = ensureEngineState(simulation, host)
     for (const kind of volumesToo ? [containers, volumes] : [containers])
@@ -36,7 +36,7 @@ it('of the registry: not while a disk still holds one', async () => {
 })
 
 it('of the managers: when none is left, not while one stands', async () => {
-  const simulation = structuredClone(cluster.stage.simulation)
+  const simulation = structuredClone(cluster.setup.simulation)
   const bare = createBareSimulation(cluster.topology)
   const machines = (...hosts: readonly string[]): void => {
     for (const host of hosts) Object.assign(simulation.hosts, { [host]: structuredClone(bare.hosts[host]) })

@@ -22,24 +22,24 @@ import { example, installExample } from '../../../simulation/sweep/examples.ts'
 
 interface Built {
   readonly topology: Topology
-  readonly stage: SimulationSetup
+  readonly setup: SimulationSetup
   readonly look: (simulation: Simulation, of?: typeof products) => Promise<Survey>
 }
 
 /** The cluster of an example, as its installation leaves it. */
 async function built(name: string): Promise<Built> {
-  const { stage } = await example(name)
+  const { setup } = await example(name)
   const { topology, digest } = await checkPlaybook(`${findPackageRoot()}/playbooks/${name}.yml`)
   if (!topology || digest === undefined) throw new Error(`${name} is no good playbook`)
   const whole = await installExample(name)
   const look: Built['look'] = async (simulation, of = resetProducts) => {
     const clock = createVirtualClock(simulation.clockMs)
-    const connect = connectTwin(structuredClone(simulation), stage.models, clock, { guardProbes: true })
+    const connect = connectTwin(structuredClone(simulation), setup.models, clock, { guardProbes: true })
     const ask = (): Promise<never> => Promise.reject(new Error('planning asks nobody'))
-    const world = { ...stage, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }
+    const world = { ...setup, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }
     return await surveyHosts(topology, digest, of, world, openSessions(topology.hosts, connect))
   }
-  return { topology, stage: { ...stage, simulation: whole }, look }
+  return { topology, setup: { ...setup, simulation: whole }, look }
 }
 
 const remains = (simulation: Simulation): readonly string[] =>
@@ -56,14 +56,14 @@ describe('reset', () => {
   it.each(['minimal', 'dtr-ha', 'dtr-5-s3', 'msr-2.9-mke-3'])(
     'takes all of %s away, in order, irreversibly; a second one is empty; then it can be built again',
     async name => {
-      const { stage, look } = await built(name)
-      const { plan, facts, findings } = await look(stage.simulation)
+      const { setup, look } = await built(name)
+      const { plan, facts, findings } = await look(setup.simulation)
       expect(findings.filter(one => one.severity === 'error')).toEqual([])
       const kinds = plan.steps.map(step => step.kind)
       expect([...new Set(kinds)]).toEqual(['dtr.sweep', 'ucp.uninstall', 'docker.leave', 'ucp.sweep'])
       expect(plan.steps.every(step => step.risk === 'irreversible' && step.undo === undefined)).toBe(true)
       expect(forecastPlan(plan, facts).some(one => one.will === 'run')).toBe(true)
-      const done = await simulateRun(plan, stage, { guardProbes: true })
+      const done = await simulateRun(plan, setup, { guardProbes: true })
       expect(done.run.outcome).toBe('done')
       expect(remains(done.simulation)).toEqual([])
       for (const host of Object.values(done.simulation.hosts)) host.jobs = {}
@@ -71,21 +71,21 @@ describe('reset', () => {
       expect(forecastPlan(again.plan, again.facts).filter(one => one.will !== 'hold')).toEqual([])
       const anew = await look(done.simulation, products)
       expect(anew.findings.filter(one => one.severity === 'error')).toEqual([])
-      const rebuilt = await simulateRun(anew.plan, { ...stage, simulation: done.simulation }, {})
+      const rebuilt = await simulateRun(anew.plan, { ...setup, simulation: done.simulation }, {})
       expect(rebuilt.run.outcome).toBe('done')
     },
   )
 
   it('stops the members of an open registry, whose images stay; then it can be built again', async () => {
-    const { stage, look } = await built('registry-ha')
-    const images = structuredClone(stage.simulation.shared)
-    const { plan, findings } = await look(stage.simulation)
+    const { setup, look } = await built('registry-ha')
+    const images = structuredClone(setup.simulation.shared)
+    const { plan, findings } = await look(setup.simulation)
     expect(findings).toEqual([])
     expect([...new Set(plan.steps.map(step => step.kind))]).toEqual([
       'registry.remove',
       'loadBalancer.addressGone',
     ])
-    const done = await simulateRun(plan, stage, { guardProbes: true })
+    const done = await simulateRun(plan, setup, { guardProbes: true })
     expect(done.run.outcome).toBe('done')
     expect(done.simulation.shared).toEqual(images)
     for (const host of Object.values(done.simulation.hosts)) host.jobs = {}
@@ -96,44 +96,44 @@ describe('reset', () => {
     const again = await look(done.simulation)
     expect(forecastPlan(again.plan, again.facts).filter(one => one.will !== 'hold')).toEqual([])
     const anew = await look(done.simulation, products)
-    const rebuilt = await simulateRun(anew.plan, { ...stage, simulation: done.simulation }, {})
+    const rebuilt = await simulateRun(anew.plan, { ...setup, simulation: done.simulation }, {})
     expect(rebuilt.run.outcome).toBe('done')
   })
 
   it('leaves a registry alone that another playbook has made, and says so', async () => {
-    const { stage, look } = await built('registry-ha')
-    const simulation = structuredClone(stage.simulation)
+    const { setup, look } = await built('registry-ha')
+    const simulation = structuredClone(setup.simulation)
     const unit = simulation.hosts['r1']?.files['/etc/systemd/system/docker-registry.service']
     if (!unit) throw new Error('r1 has no registry')
     unit.content = unit.content.replace('for registry-ha.', 'for other.')
     const { plan } = await look(simulation)
-    const done = await simulateRun(plan, { ...stage, simulation }, {})
+    const done = await simulateRun(plan, { ...setup, simulation }, {})
     expect(done.run.outcome).toBe('failed')
     expect(done.simulation.hosts['r1']?.files).toEqual(simulation.hosts['r1']?.files)
   })
 
   it('survives every single fault of the smallest cluster', async () => {
-    const { stage, look } = await built('minimal')
-    const { plan } = await look(stage.simulation)
-    const { stuck, diverged, leaks, cases } = await rehearse(plan, stage)
+    const { setup, look } = await built('minimal')
+    const { plan } = await look(setup.simulation)
+    const { stuck, diverged, leaks, cases } = await rehearse(plan, setup)
     expect(cases).toBeGreaterThan(50)
     expect({ stuck, diverged, leaks }).toEqual({ stuck: [], diverged: [], leaks: [] })
   })
 
   it('clears hosts one by one where no manager can run the uninstaller', async () => {
-    const { stage, look } = await built('dtr-ha')
-    const simulation = structuredClone(stage.simulation)
+    const { setup, look } = await built('dtr-ha')
+    const simulation = structuredClone(setup.simulation)
     for (const host of ['m2', 'm3']) ensureEngineState(simulation, host).swarm = null
     const { plan } = await look(simulation)
     expect(plan.steps.map(step => step.kind)).not.toContain('ucp.uninstall')
-    const done = await simulateRun(plan, { ...stage, simulation }, {})
+    const done = await simulateRun(plan, { ...setup, simulation }, {})
     expect(done.run.outcome).toBe('done')
     expect(remains(done.simulation)).toEqual([])
   })
 
   it('refuses where nobody can tell whether a manager can run the uninstaller, until a person says that none can', async () => {
-    const { topology, stage, look } = await built('minimal')
-    const simulation = structuredClone(stage.simulation)
+    const { topology, setup, look } = await built('minimal')
+    const simulation = structuredClone(setup.simulation)
     for (const host of topology.ucp?.managers ?? [])
       getOsState(simulation, host).services['docker'] = { active: false, enabled: true }
     const { plan, findings } = await look(simulation)
@@ -146,14 +146,14 @@ describe('reset', () => {
     expect(waived.map(one => one.severity)).toEqual(errors.map(() => 'note'))
     // One of three that answers is enough.
     const three = await built('dtr-ha')
-    const partly = structuredClone(three.stage.simulation)
+    const partly = structuredClone(three.setup.simulation)
     getOsState(partly, 'm1').services['docker'] = { active: false, enabled: true }
     expect((await three.look(partly)).findings.filter(one => one.code === 'RB0836')).toEqual([])
   })
 
   it('refuses to take nodes along that the playbook does not name', async () => {
-    const { stage, look } = await built('dtr-ha')
-    const simulation = structuredClone(stage.simulation)
+    const { setup, look } = await built('dtr-ha')
+    const simulation = structuredClone(setup.simulation)
     const swarms = simulation.shared['swarms'] as unknown as {
       [id: string]: { nodes: { [id: string]: object } }
     }
@@ -171,8 +171,8 @@ describe('reset', () => {
     expect(found.filter(one => one.severity === 'error').map(one => one.code)).toEqual(['RB0835'])
   })
   it('refuses the cluster that a copied playbook still has one address of: its uninstaller would clear every node there', async () => {
-    const { topology, stage, look } = await built('dtr-ha')
-    const seen = new Map((await look(stage.simulation)).facts)
+    const { topology, setup, look } = await built('dtr-ha')
+    const seen = new Map((await look(setup.simulation)).facts)
     for (const host of ['m2', 'm3', 'w1', 'w2', 'd1', 'd2', 'd3'])
       seen.set(factKey({ fact: 'docker.swarm', host }), { state: 'inactive', nodeId: null })
     const errors = checkReset(topology, seen).filter(one => one.severity === 'error')

@@ -34,7 +34,7 @@ import { buildVirtualIpSpec } from '../../../../src/playbook/virtualAddress.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../../src/twin/play.ts'
 import { bench } from '../../procedures/sh.ts'
-import { example, look, planOf, stageOf } from '../dtr/onTwin.ts'
+import { example, look, planOf, createSetup } from '../dtr/onTwin.ts'
 
 const IP = '198.51.100.8'
 
@@ -62,10 +62,10 @@ const due = (plan: Plan, facts: Facts) =>
 const ofBalancers = (ids: readonly string[]) => ids.filter(id => id.startsWith('loadBalancer.'))
 
 async function applied(topology: Topology, simulation?: Simulation) {
-  const stage = stageOf(topology, simulation)
-  const facts = await look(topology, stage)
+  const setup = createSetup(topology, simulation)
+  const facts = await look(topology, setup)
   const plan = planOf(topology, facts)
-  const done = await simulateRun(plan, stage, {})
+  const done = await simulateRun(plan, setup, {})
   expect([...done.run.steps].filter(([, step]) => step.failure)).toEqual([])
   for (const host of Object.values(done.simulation.hosts)) host.jobs = {}
   return { plan, facts, simulation: done.simulation }
@@ -80,7 +80,7 @@ describe('an address that balancers share', () => {
 
   it('is held by the first, and then nothing is left to do', async () => {
     expect(listAddressHolders(whole, IP)).toEqual(['lb1'])
-    const facts = await look(topology, stageOf(topology, whole))
+    const facts = await look(topology, createSetup(topology, whole))
     expect(due(planOf(topology, facts), facts)).toEqual([])
     expect(collectFindings(topology, [loadBalancer], facts).map(({ code }) => code)).toEqual([])
     expect(loadBalancer.status(topology, facts)[0]).toEqual({
@@ -106,7 +106,7 @@ describe('an address that balancers share', () => {
     const { dtr } = topology
     if (!dtr) throw new Error('the example has no registry')
     const changed = { ...topology, dtr: { ...dtr, replicas: dtr.replicas.slice(1) } }
-    const facts = await look(changed, stageOf(changed, simulation))
+    const facts = await look(changed, createSetup(changed, simulation))
     const steps = buildProductSteps(changed, [loadBalancer], facts).flatMap(one => one.steps)
     const needs = (id: string) => steps.find(step => step.id === id)?.needs
     expect(needs('loadBalancer.configure@lb2')).toContain('loadBalancer.address@lb1')
@@ -118,7 +118,7 @@ describe('an address that balancers share', () => {
     const at = simulation.hosts['lb2']
     if (at) at.state['cutOff'] = true
     const seen = async () =>
-      loadBalancer.status(topology, await look(topology, stageOf(topology, simulation)))[0]
+      loadBalancer.status(topology, await look(topology, createSetup(topology, simulation)))[0]
     expect(await seen()).toMatchObject({
       state: 'degraded',
       detail: 'lb1 and lb2 have it at once: they do not hear each other (VRRP, IP protocol 112)',
@@ -141,13 +141,13 @@ describe('an address that balancers share', () => {
   })
 
   it('is tried from the other balancer, by the first apply and by every later plan', async () => {
-    const stage = stageOf(topology)
-    stage.simulation.shared['dropsSharedAddress'] = true
-    const { run, simulation } = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
+    const setup = createSetup(topology)
+    setup.simulation.shared['dropsSharedAddress'] = true
+    const { run, simulation } = await simulateRun(planOf(topology, await look(topology, setup)), setup, {})
     expect([...run.steps].flatMap(([id, { failure }]) => (failure ? [id] : []))).toEqual([
       'loadBalancer.address@lb2',
     ])
-    const facts = await look(topology, stageOf(topology, simulation))
+    const facts = await look(topology, createSetup(topology, simulation))
     expect(loadBalancer.findings(topology, facts)).toMatchObject([
       { code: 'RB0638', severity: 'error', host: 'lb2' },
     ])
@@ -167,7 +167,7 @@ describe('an address that balancers share', () => {
     const grown = sharing(IP, ['lb3', 'lb1', 'lb2'])
     const { plan, facts } = await applied(
       grown,
-      structuredClone({ ...whole, hosts: { ...stageOf(grown).simulation.hosts, ...whole.hosts } }),
+      structuredClone({ ...whole, hosts: { ...createSetup(grown).simulation.hosts, ...whole.hosts } }),
     )
     const order = ofBalancers(due(plan, facts)).filter(id => id.startsWith('loadBalancer.address'))
     expect(order).toEqual([
@@ -189,7 +189,7 @@ describe('an address that balancers share', () => {
 
   it('is not left with a host that is no balancer any more', async () => {
     const shrunk = sharing(IP, ['lb2'])
-    const facts = await look(shrunk, stageOf(shrunk, whole))
+    const facts = await look(shrunk, createSetup(shrunk, whole))
     expect(collectFindings(shrunk, [loadBalancer], facts).map(({ code }) => code)).toEqual([
       'RB0632',
       'RB0615',
@@ -203,7 +203,7 @@ describe('an address that balancers share', () => {
 
   it('warns of a former balancer once it has left the playbook, and refuses before', async () => {
     const severities = async (shrunk: Topology) =>
-      collectFindings(shrunk, [loadBalancer], await look(shrunk, stageOf(shrunk, whole)))
+      collectFindings(shrunk, [loadBalancer], await look(shrunk, createSetup(shrunk, whole)))
         .filter(({ code }) => code === 'RB0639')
         .map(({ severity }) => severity)
     expect(await severities(sharing(undefined, ['lb1']))).toEqual(['warning'])
@@ -212,7 +212,7 @@ describe('an address that balancers share', () => {
 
   it('stays when it has left the playbook, and goes with --prune', async () => {
     const without = sharing(undefined)
-    const kept = await look(without, stageOf(without, whole))
+    const kept = await look(without, createSetup(without, whole))
     expect(planOf(without, kept).steps.map(({ kind }) => kind)).not.toContain('loadBalancer.addressGone')
     const { simulation, plan, facts } = await applied({ ...without, prune: true }, structuredClone(whole))
     expect(listAddressHolders(simulation, IP)).toEqual([])
@@ -224,8 +224,8 @@ describe('an address that balancers share', () => {
   })
 
   it('goes with a reset', async () => {
-    const stage = stageOf(topology, structuredClone(whole))
-    const known = await look(topology, stage)
+    const setup = createSetup(topology, structuredClone(whole))
+    const known = await look(topology, setup)
     const steps = buildProductSteps(topology, resetProducts, known).flatMap(one => one.steps)
     expect(ofBalancers(steps.map(({ id }) => id))).toEqual([
       'loadBalancer.addressGone@lb2',

@@ -14,14 +14,14 @@ import type { Op, Plan, Step } from '../../../../src/plan/step.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../../src/twin/play.ts'
-import { example, look, planOf, stageOf } from '../dtr/onTwin.ts'
+import { example, look, planOf, createSetup } from '../dtr/onTwin.ts'
 
 /** A plan of one step with these ops, run on the simulation. */
 async function doing(topology: Topology, simulation: Simulation, run: readonly Op[]) {
-  const stage = stageOf(topology, structuredClone(simulation))
+  const setup = createSetup(topology, structuredClone(simulation))
   // Another run has another name, and so other jobs.
-  for (const host of Object.values(stage.simulation.hosts)) host.jobs = {}
-  const plan = planOf(topology, await look(topology, stage))
+  for (const host of Object.values(setup.simulation.hosts)) host.jobs = {}
+  const plan = planOf(topology, await look(topology, setup))
   const step: Step = {
     ...stepDefaults,
     id: 'x',
@@ -35,12 +35,12 @@ async function doing(topology: Topology, simulation: Simulation, run: readonly O
     withinSeconds: 1,
     takes: { p50Seconds: 1, p90Seconds: 1 },
   }
-  const done = await simulateRun({ ...plan, steps: [step] } satisfies Plan, stage, {})
+  const done = await simulateRun({ ...plan, steps: [step] } satisfies Plan, setup, {})
   return { simulation: done.simulation, failure: done.run.steps.get('x')?.failure }
 }
 const built = async (topology: Topology) => {
-  const stage = stageOf(topology)
-  const done = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
+  const setup = createSetup(topology)
+  const done = await simulateRun(planOf(topology, await look(topology, setup)), setup, {})
   expect([...done.run.steps].filter(([, step]) => step.failure)).toEqual([])
   return done.simulation
 }
@@ -59,7 +59,7 @@ describe('a balancer of ours', () => {
     const out = await doing(topology, whole, drainHostOps(topology, 'd2'))
     expect(out.failure).toBeUndefined()
     expect(['d1', 'd2', 'd3'].map(host => stateOf(out.simulation, host))).toEqual(['UP', 'DRAIN', 'UP'])
-    const seen = await look(topology, stageOf(topology, out.simulation))
+    const seen = await look(topology, createSetup(topology, out.simulation))
     expect(collectFindings(topology, products, seen).map(one => one.code)).toContain('RB0875')
     const back = await doing(topology, out.simulation, enableHostOps(topology, 'd2'))
     expect(back.failure).toBeUndefined()
@@ -69,7 +69,7 @@ describe('a balancer of ours', () => {
   it('cuts no client off from a registry that only left the playbook', async () => {
     const { dtr: _, ...without } = topology
     const refused = async (one: Topology) =>
-      collectFindings(one, products, await look(one, stageOf(one, whole)))
+      collectFindings(one, products, await look(one, createSetup(one, whole)))
         .filter(({ severity }) => severity === 'error')
         .map(({ code }) => code)
     expect(await refused(without)).toEqual(['RB0876'])
@@ -78,7 +78,7 @@ describe('a balancer of ours', () => {
 
   it('says beforehand which lines of others go with its configuration', async () => {
     const listFindings = async (simulation: Simulation) => {
-      const seen = await look(topology, stageOf(topology, simulation))
+      const seen = await look(topology, createSetup(topology, simulation))
       return collectFindings(topology, products, seen).filter(one => one.code === 'RB0873')
     }
     expect(await listFindings(whole)).toEqual([])
@@ -111,13 +111,13 @@ describe('a balancer of ours', () => {
   })
 
   it('keeps what stood there before beside it, and never installs what fails its own test', async () => {
-    const simulation = stageOf(topology).simulation
+    const simulation = createSetup(topology).simulation
     const old = { content: 'global\n  # by hand\n', mode: '0644' }
     const files = simulation.hosts['lb1']?.files ?? {}
     files[haproxyPaths.config] = old
-    const stage = stageOf(topology, simulation)
-    const plan = planOf(topology, await look(topology, stage))
-    const good = await simulateRun(plan, stage, {})
+    const setup = createSetup(topology, simulation)
+    const plan = planOf(topology, await look(topology, setup))
+    const good = await simulateRun(plan, setup, {})
     expect(good.simulation.hosts['lb1']?.files[`${haproxyPaths.config}.before-runbook`]).toEqual(old)
     const broken = {
       ...plan,
@@ -130,7 +130,7 @@ describe('a balancer of ours', () => {
         ),
       })),
     }
-    const bad = await simulateRun(broken, stage, {})
+    const bad = await simulateRun(broken, setup, {})
     expect(bad.run.steps.get('loadBalancer.configure@lb1')?.failure).toMatchObject({ why: 'exit', op: 1 })
     expect(bad.simulation.hosts['lb1']?.files[haproxyPaths.config]).toEqual(old)
   })
@@ -140,8 +140,8 @@ describe('a balancer of ours', () => {
       const bare = createBareSimulation(topology, {
         lb1: { archive: { haproxy: { version, unit: 'haproxy' } } },
       })
-      const stage = stageOf(topology, bare)
-      const { run } = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
+      const setup = createSetup(topology, bare)
+      const { run } = await simulateRun(planOf(topology, await look(topology, setup)), setup, {})
       expect([...run.steps].filter(([, step]) => step.failure)).toEqual([])
     }
     const older = structuredClone(whole)
@@ -159,10 +159,10 @@ describe('a balancer of ours', () => {
     if (!file || !running) throw new Error('lb1 has a balancer')
     file.content = earlier(file.content)
     running.config = file.content
-    const stage = stageOf(topology, older)
-    const facts = await look(topology, stage)
+    const setup = createSetup(topology, older)
+    const facts = await look(topology, setup)
     expect(collectFindings(topology, products, facts).map(one => one.code)).not.toContain('RB0873')
-    const { run, simulation } = await simulateRun(planOf(topology, facts), stage, {})
+    const { run, simulation } = await simulateRun(planOf(topology, facts), setup, {})
     expect([...run.steps].filter(([, { touched }]) => touched).map(([id]) => id)).toEqual([
       'loadBalancer.configure@lb1',
     ])
@@ -171,7 +171,7 @@ describe('a balancer of ours', () => {
 
   it('is refused beforehand where HAProxy is too old for the configuration, installed or to be installed', async () => {
     const listFindings = async (lb1: BareHostOptions, one: Topology = topology) => {
-      const seen = await look(one, stageOf(one, createBareSimulation(one, { lb1 })))
+      const seen = await look(one, createSetup(one, createBareSimulation(one, { lb1 })))
       return collectFindings(one, products, seen).filter(({ code }) => code === 'RB0816')
     }
     expect(await listFindings({ packages: { haproxy: '1.5.18-9.el7_9.1' } })).toMatchObject([
@@ -190,8 +190,8 @@ describe('a balancer of ours', () => {
   it('puts a drained member back on the next apply', async () => {
     const out = await doing(topology, whole, drainHostOps(topology, 'd3'))
     for (const host of Object.values(out.simulation.hosts)) host.jobs = {}
-    const stage = stageOf(topology, out.simulation)
-    const again = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
+    const setup = createSetup(topology, out.simulation)
+    const again = await simulateRun(planOf(topology, await look(topology, setup)), setup, {})
     expect(again.run.outcome).toBe('done')
     expect(stateOf(again.simulation, 'd3')).toBe('UP')
   })

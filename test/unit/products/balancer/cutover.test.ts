@@ -4,7 +4,7 @@ import { products } from '../../../../src/procedures/catalog/products.ts'
 import { withDtrFrontendServers } from '../../../../src/procedures/migrate/activeBackend.ts'
 import { planCutover } from '../../../../src/products/balancer/cutover.ts'
 import { simulateRun } from '../../../../src/twin/play.ts'
-import { planOf, stageOf } from '../ucp/onTwin.ts'
+import { planOf, createSetup } from '../ucp/onTwin.ts'
 import { platform } from '../ucp/topology.ts'
 
 const topology = platform({
@@ -28,15 +28,15 @@ async function switchServers(hostname: string) {
       requires: [{ ...machineQuery('w2'), is: { hostname } }],
     },
   )
-  const stage = {
-    ...stageOf(topology),
+  const setup = {
+    ...createSetup(topology),
     models: products.map(({ model }) => model),
     facts: new Map(products.flatMap(({ facts }) => facts).map(fact => [fact.name, fact])),
   }
-  stage.simulation.shared['balancer'] = { dtr: ['w1'] }
+  setup.simulation.shared['balancer'] = { dtr: ['w1'] }
   const { run, simulation } = await simulateRun(
     { ...planOf(topology, new Map()), steps: then([]) },
-    stage,
+    setup,
     {},
   )
   return { outcome: run.outcome, pools: simulation.shared['balancer'] }

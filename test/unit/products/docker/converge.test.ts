@@ -7,7 +7,7 @@ import { os } from '../../../../src/procedures/catalog/os.ts'
 import { showOp } from '../../../../src/plan/show.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import { rehearse } from '../../../../src/twin/rehearse.ts'
-import { stageOf } from '../ucp/onTwin.ts'
+import { createSetup } from '../ucp/onTwin.ts'
 import { platform } from '../ucp/topology.ts'
 
 const key = { file: 'files/docker.asc', sha256: 'c'.repeat(64) }
@@ -68,7 +68,7 @@ describe('Docker Engine', () => {
       const ucp = whole.ucp && { ...whole.ucp, managers: ['m1'], workers: [] }
       if (!m1 || !ucp) throw new Error('no m1')
       const topology = { ...whole, ucp, hosts: { m1 }, docker: { ...whole.docker, hosts: ['m1'] } }
-      const report = await rehearse(planned(topology), stageOf(topology, createBareSimulation(topology)))
+      const report = await rehearse(planned(topology), createSetup(topology, createBareSimulation(topology)))
       expect(report).toMatchObject({ stuck: [], diverged: [], unfaithful: [], unplanned: [], inDoubt: 0 })
       expect(report.cases).toBeGreaterThan(10)
     },

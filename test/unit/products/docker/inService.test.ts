@@ -20,7 +20,7 @@ const refusesReturns: CommandModel = ({ argv }) =>
 async function run(steps: Plan, from: Simulation, more: readonly CommandModel[] = []) {
   const simulation = structuredClone(from)
   for (const host of Object.values(simulation.hosts)) host.jobs = {}
-  return simulateRun(steps, { ...cluster.stage, simulation, models: [...more, ...cluster.stage.models] }, {})
+  return simulateRun(steps, { ...cluster.setup, simulation, models: [...more, ...cluster.setup.models] }, {})
 }
 
 function listDrained(simulation: Simulation): readonly string[] {
@@ -31,7 +31,7 @@ function listDrained(simulation: Simulation): readonly string[] {
 
 beforeAll(async () => {
   cluster = await built('dtr-ha')
-  const simulation = structuredClone(cluster.stage.simulation)
+  const simulation = structuredClone(cluster.setup.simulation)
   for (const host of ['m1', 'm2', 'm3'])
     getOsState(simulation, host).packages['docker-ee'] = '5:18.09.9~3-0~ubuntu-bionic'
   ;({ plan } = await cluster.look(simulation, products))

@@ -8,7 +8,7 @@ import type { Topology } from '../../../../src/playbook/topology.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../../src/twin/play.ts'
 import { bench } from '../../procedures/sh.ts'
-import { look, planOf, stageOf, standing } from '../ucp/onTwin.ts'
+import { look, planOf, createSetup, standing } from '../ucp/onTwin.ts'
 import { platform } from '../ucp/topology.ts'
 
 const KEY = 'SWMKEY-1-7c37Cc8654o6p38HnroywCi19pllOnGtbdZEgtKxZu8'
@@ -23,10 +23,10 @@ async function autolocked(): Promise<Simulation> {
 }
 
 async function applied(wanted: Topology, simulation: Simulation) {
-  const stage = stageOf(wanted, simulation)
+  const setup = createSetup(wanted, simulation)
   const heard: CommandLine[] = []
-  const plan = planOf(wanted, await look(wanted, stage))
-  const done = await simulateRun(plan, stage, { heard: (_, line) => heard.push(line) })
+  const plan = planOf(wanted, await look(wanted, setup))
+  const done = await simulateRun(plan, setup, { heard: (_, line) => heard.push(line) })
   const failed = [...done.run.steps].flatMap(([id, { failure }]) => (failure ? [[id, failure]] : []))
   return { plan, heard, failed, simulation: done.simulation }
 }
@@ -46,8 +46,8 @@ describe('a swarm with autolock', () => {
       )
     expect(say('docker swarm unlock', KEY)).toMatchObject({ code: 1, stderr: 'Error: swarm is not locked\n' })
     expect(say('docker swarm unlock-key --quiet')).toMatchObject({ code: 0, stdout: `${KEY}\n` })
-    const stage = stageOf(topology, simulation)
-    for (const one of stage.models)
+    const setup = createSetup(topology, simulation)
+    for (const one of setup.models)
       one({ argv: ['systemctl', 'restart', 'docker'], env: {} }, 'm2', simulation)
     expect(locked(simulation)).toEqual(['m2'])
     expect(say('docker swarm unlock', 'x')).toMatchObject({ code: 1 })

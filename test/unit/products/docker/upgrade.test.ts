@@ -11,18 +11,18 @@ import { showOp } from '../../../../src/plan/show.ts'
 import { forecastPlan } from '../../../../src/plan/preview.ts'
 import { simulateRun } from '../../../../src/twin/play.ts'
 import { rehearse } from '../../../../src/twin/rehearse.ts'
-import { look, planOf, stageOf, standing } from '../ucp/onTwin.ts'
+import { look, planOf, createSetup, standing } from '../ucp/onTwin.ts'
 import { platform } from '../ucp/topology.ts'
 
 async function old(hosts: readonly string[]) {
   const simulation = await standing(platform())
   for (const host of hosts) getOsState(simulation, host).packages['docker-ee'] = '5:18.09.9~3-0~ubuntu-bionic'
   const topology = platform()
-  const stage = stageOf(topology, simulation)
-  const facts = await look(topology, stage)
+  const setup = createSetup(topology, simulation)
+  const facts = await look(topology, setup)
   const plan = planOf(topology, facts)
   const run = forecastPlan(plan, facts).filter(({ will }) => will !== 'hold')
-  return { simulation, topology, stage, facts, plan, run }
+  return { simulation, topology, setup, facts, plan, run }
 }
 
 describe('an upgrade of engines', () => {
@@ -38,7 +38,7 @@ describe('an upgrade of engines', () => {
   })
 
   it('goes one host at a time, managers first, the registry last, each drained first', async () => {
-    const { run, plan, stage, topology } = await old(['m1', 'm2', 'm3', 'w1', 'w2'])
+    const { run, plan, setup, topology } = await old(['m1', 'm2', 'm3', 'w1', 'w2'])
     expect(run.map(({ step }) => step)).toEqual([
       'docker.upgrade@m1',
       'docker.upgrade@m2',
@@ -52,7 +52,7 @@ describe('an upgrade of engines', () => {
     expect(new Set(lowest)).toEqual(
       new Set(['swarm raft', 'UCP etcd', 'UCP auth store'].flatMap(name => [`${name} 0`, `${name} 1`])),
     )
-    const done = await simulateRun(plan, stage, { guardProbes: true })
+    const done = await simulateRun(plan, setup, { guardProbes: true })
     expect([...done.run.steps].flatMap(([id, { failure }]) => (failure ? [[id, failure]] : []))).toEqual([])
     const m1 = plan.steps.find(({ id }) => id === 'docker.upgrade@m1')
     const words = m1?.run.map(op => `${showOp(op)} ${'exec' in op ? (op.on ?? '') : ''}`)
@@ -66,7 +66,7 @@ describe('an upgrade of engines', () => {
     ].map(part => words?.findIndex(line => part.test(line)))
     expect(order).toEqual([2, expect.any(Number), expect.any(Number)])
     expect(order).toEqual([...order].sort((a = 0, b = 0) => a - b))
-    const after = await look(topology, stageOf(topology, done.simulation))
+    const after = await look(topology, createSetup(topology, done.simulation))
     expect(forecastPlan(planOf(topology, after), after).filter(({ will }) => will !== 'hold')).toEqual([])
   })
 
@@ -75,7 +75,7 @@ describe('an upgrade of engines', () => {
     const nodes = Object.values(findSwarmOfHost(simulation, 'm1')?.swarm.nodes ?? {})
     Object.assign(nodes.find(({ hostname }) => hostname === 'w2') ?? {}, { role: 'manager' })
     stopService(simulation, 'm3', 'docker')
-    const facts = await look(topology, stageOf(topology, simulation))
+    const facts = await look(topology, createSetup(topology, simulation))
     expect(checkUpgradeKeepsQuorum(topology, facts)).toMatchObject([
       { code: 'RB0824', message: expect.stringContaining('only 3 of 4 members of the swarm') as string },
     ])
@@ -88,8 +88,8 @@ describe('an upgrade of engines', () => {
     if (swarm && w1) swarm.nodes['0ldw1'] = { ...w1 }
     getOsState(simulation, 'w1').packages['docker-ee'] = '5:18.09.9~3-0~ubuntu-bionic'
     const topology = platform()
-    const stage = stageOf(topology, simulation)
-    const done = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
+    const setup = createSetup(topology, simulation)
+    const done = await simulateRun(planOf(topology, await look(topology, setup)), setup, {})
     expect([...done.run.steps].flatMap(([id, { failure }]) => (failure ? [[id, failure]] : []))).toEqual([])
     expect(getOsState(done.simulation, 'w1').packages['docker-ee']).toContain('19.03')
   })
@@ -100,17 +100,17 @@ describe('an upgrade of engines', () => {
   ])(
     "with a manager that the swarm lists under another node's name for %d readings ends %s",
     async (readings, outcome, version) => {
-      const { plan, stage } = await old(['m2', 'm3'])
+      const { plan, setup } = await old(['m2', 'm3'])
       let wrongReadings = 0
       const parse: typeof swarmNodeFact.parse = (exit, args) => {
         const isWrong = JSON.stringify(args) === '{"name":"m1"}' && wrongReadings-- > 0
         const stdout = isWrong ? exit.stdout.replace('"Hostname":"m1"', '"Hostname":"w1"') : exit.stdout
         return swarmNodeFact.parse({ ...exit, stdout }, args)
       }
-      const facts = new Map([...stage.facts, [swarmNodeFact.name, { ...swarmNodeFact, parse }]])
+      const facts = new Map([...setup.facts, [swarmNodeFact.name, { ...swarmNodeFact, parse }]])
       const done = await simulateRun(
         plan,
-        { ...stage, facts },
+        { ...setup, facts },
         {
           heard(host, { argv }) {
             if (host === 'm2' && argv.includes(RESTART_SCRIPT_NAME)) wrongReadings = readings
@@ -128,7 +128,7 @@ describe('an upgrade of engines', () => {
       const simulation = await standing(platform())
       getOsState(simulation, 'w1').packages['docker-ee'] = version
       const topology = platform()
-      return checkEngines(topology, await look(topology, stageOf(topology, simulation))).map(
+      return checkEngines(topology, await look(topology, createSetup(topology, simulation))).map(
         ({ code }) => code,
       )
     }
@@ -137,17 +137,17 @@ describe('an upgrade of engines', () => {
   })
 
   it('waits for a dead manager before it takes a live one down', async () => {
-    const { stage, topology, simulation } = await old(['m1'])
+    const { setup, topology, simulation } = await old(['m1'])
     const host = simulation.hosts['m3']
     if (host) host.up = false
-    const done = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
+    const done = await simulateRun(planOf(topology, await look(topology, setup)), setup, {})
     expect(done.run.outcome).not.toBe('done')
     expect(getOsState(done.simulation, 'm1').packages['docker-ee']).toContain('18.09')
   })
 
   it('survives single faults', { timeout: 30_000 }, async () => {
-    const { plan, stage } = await old(['m2', 'w1'])
-    const swept = await rehearse(plan, stage, ({ at }) => at % 4 === 0)
+    const { plan, setup } = await old(['m2', 'w1'])
+    const swept = await rehearse(plan, setup, ({ at }) => at % 4 === 0)
     expect([swept.stuck, swept.diverged, swept.unplanned, swept.unfaithful]).toEqual([[], [], [], []])
     expect(swept.cases).toBeGreaterThan(20)
   })

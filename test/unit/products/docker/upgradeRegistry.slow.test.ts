@@ -6,7 +6,7 @@ import { showOp } from '../../../../src/plan/show.ts'
 import type { Plan } from '../../../../src/plan/step.ts'
 import type { Simulation, CommandModel } from '../../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../../src/twin/play.ts'
-import { built, look, playbook, stageOf, watched } from '../../../simulation/matrix/pairs.ts'
+import { built, look, playbook, createSetup, watched } from '../../../simulation/matrix/pairs.ts'
 
 const topology = playbook(['d1', 'd2', 'd3'])
 let whole: Simulation
@@ -60,10 +60,10 @@ describe('an engine upgrade of a host that clients are sent to', () => {
         simulateReplicaCrash(now, memberOn(now, 'd2'))
       return undefined
     }
-    const stage = stageOf(simulation)
+    const setup = createSetup(simulation)
     const { run } = await simulateRun(
       plan,
-      { ...stage, models: [leaves, ...stage.models] },
+      { ...setup, models: [leaves, ...setup.models] },
       { guardProbes: true },
     )
     expect(run.outcome).toBe('done')
@@ -91,10 +91,10 @@ describe('an engine upgrade of a host that clients are sent to', () => {
         simulateReplicaCrash(now, memberOn(now, 'd4'))
       return undefined
     }
-    const stage = stageOf(simulation)
+    const setup = createSetup(simulation)
     const done = await simulateRun(
       plan,
-      { ...stage, models: [stops, ...stage.models] },
+      { ...setup, models: [stops, ...setup.models] },
       { guardProbes: true },
     )
     expect(done.run.steps.get('docker.upgrade@d3')).toMatchObject({ failure: { why: 'diverged' } })
@@ -105,7 +105,7 @@ describe('an engine upgrade of a host that clients are sent to', () => {
   it('is held back where a group would lose its majority', async () => {
     const { plan, simulation } = await behind(['d2'])
     simulateReplicaCrash(simulation, memberOn(simulation, 'd3'))
-    const done = await simulateRun(plan, stageOf(simulation), { guardProbes: true })
+    const done = await simulateRun(plan, createSetup(simulation), { guardProbes: true })
     expect(done.events.at(-1)).toMatchObject({
       kind: 'run-ended',
       held: [{ step: 'docker.upgrade@d2', quorum: 'DTR database' }],

@@ -20,7 +20,7 @@ import type { StorageSpec, Topology } from '../../../../src/playbook/topology.ts
 import { publicStorageSettings } from '../../../../src/products/dtr/storageLocation.ts'
 import { rehearse } from '../../../../src/twin/rehearse.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
-import { built, look, pair, playbook, stageOf, watched } from '../../../simulation/matrix/pairs.ts'
+import { built, look, pair, playbook, createSetup, watched } from '../../../simulation/matrix/pairs.ts'
 import { CANARY } from './onTwin.ts'
 
 const BUCKET = {
@@ -661,7 +661,7 @@ describe('settings that differ', () => {
     expect(await pair({ name: 'certificate', simulation: found }, 'three', topology)).toMatchObject({
       end: 'reached',
     })
-    const swept = await rehearse(seen.plan, stageOf(found), ({ at }) => at % 5 === 0)
+    const swept = await rehearse(seen.plan, createSetup(found), ({ at }) => at % 5 === 0)
     expect(swept).toMatchObject({ stuck: [], diverged: [], unfaithful: [], leaks: [] })
   })
 
@@ -681,7 +681,7 @@ it('survives a sample of single faults on the way from five to three with a ghos
     wipe(simulation, 'd2')
   })
   const { seen } = await will(playbook(['d1', 'd2', 'd3'], { prune: true }), found)
-  const result = await rehearse(seen.plan, stageOf(found), ({ at }) => at % 17 === 0)
+  const result = await rehearse(seen.plan, createSetup(found), ({ at }) => at % 17 === 0)
   expect(result).toMatchObject({ stuck: [], diverged: [], unfaithful: [], leaks: [] })
   // Whether the proof image is there cannot be told while a ghost is; everything else is as planned.
   expect(result.unplanned.filter(one => !one.startsWith('acceptance.'))).toEqual([])

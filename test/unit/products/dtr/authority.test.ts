@@ -18,7 +18,7 @@ const moves = (steps: readonly Step[]) =>
 
 describe('a UCP certificate of another authority beside a registry', () => {
   it('comes into force manager by manager, and the registry never asks one that it does not trust', async () => {
-    const { plan, stage } = await renewing
+    const { plan, setup } = await renewing
     expect(moves(plan.steps).map(({ id }) => id)).toEqual([
       'dtr.reconfigure@d1:one-manager',
       'ucp.recertify@m1',
@@ -33,24 +33,24 @@ describe('a UCP certificate of another authority beside a registry', () => {
       expect(dtrTrustsUcpCertificate(simulation)).toBe(true)
       return undefined
     }
-    const { run, simulation } = await simulateRun(plan, { ...stage, models: [watch, ...stage.models] }, {})
+    const { run, simulation } = await simulateRun(plan, { ...setup, models: [watch, ...setup.models] }, {})
     expect(run.outcome).toBe('done')
     expect(calls).toBeGreaterThan(50)
     expect(dtrTrustsUcpCertificate(simulation)).toBe(true)
-    expect(getSimulatedDtr(simulation)?.asks?.ca).not.toBe(getSimulatedDtr(stage.simulation)?.asks?.ca)
+    expect(getSimulatedDtr(simulation)?.asks?.ca).not.toBe(getSimulatedDtr(setup.simulation)?.asks?.ca)
   })
 
   it('would leave the registry alone if the manager that it asks came first', async () => {
-    const { plan, stage } = await renewing
+    const { plan, setup } = await renewing
     const [last] = plan.steps.filter(({ id }) => id === 'ucp.recertify@m1')
     const steps = [{ ...(last ?? expect.fail()), needs: [], requires: [] }]
-    const { simulation } = await simulateRun({ ...plan, steps }, stage, {})
+    const { simulation } = await simulateRun({ ...plan, steps }, setup, {})
     expect(dtrTrustsUcpCertificate(simulation)).toBe(false)
   })
 
   it('goes back the same way, and the registry is never left alone there either', async () => {
-    const { plan, stage } = await renewing
-    const done = await simulateRun(plan, stage, {})
+    const { plan, setup } = await renewing
+    const done = await simulateRun(plan, setup, {})
     for (const host of Object.values(done.simulation.hosts)) host.jobs = {}
     const back = moves(plan.steps)
       .map(({ undo, ...step }) => ({ ...step, requires: [], ...(undo ?? expect.fail(step.id)) }))
@@ -60,14 +60,14 @@ describe('a UCP certificate of another authority beside a registry', () => {
       expect(dtrTrustsUcpCertificate(simulation)).toBe(true)
       return undefined
     }
-    const models = [watch, ...stage.models]
+    const models = [watch, ...setup.models]
     const { run, simulation } = await simulateRun(
       { ...plan, steps },
-      { ...stage, models, simulation: done.simulation },
+      { ...setup, models, simulation: done.simulation },
       {},
     )
     expect(run.outcome).toBe('done')
-    expect(getSimulatedDtr(simulation)?.asks).toEqual(getSimulatedDtr(stage.simulation)?.asks)
+    expect(getSimulatedDtr(simulation)?.asks).toEqual(getSimulatedDtr(setup.simulation)?.asks)
   })
 })
 

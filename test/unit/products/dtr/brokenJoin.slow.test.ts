@@ -6,7 +6,7 @@ import type { Plan } from '../../../../src/plan/step.ts'
 import { computeQuorumMargins } from '../../../../src/plan/quorum.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
 import { type SimulatedRun, simulateRun } from '../../../../src/twin/play.ts'
-import { example, look, planOf, stageOf } from './onTwin.ts'
+import { example, look, planOf, createSetup } from './onTwin.ts'
 
 const topology = example('dtr-ha')
 const ids = (topology.dtr?.replicas ?? []).map(one => one.id).sort()
@@ -18,7 +18,7 @@ const again = (simulation: Simulation): Simulation => {
   return copy
 }
 const carry = (plan: Plan, simulation: Simulation) =>
-  simulateRun(plan, stageOf(topology, simulation), { guardProbes: true })
+  simulateRun(plan, createSetup(topology, simulation), { guardProbes: true })
 /** Nine containers each, every table on every member, nothing left of a bootstrapper. */
 const isWhole = (simulation: Simulation): boolean =>
   (topology.dtr?.replicas ?? []).every(({ host, id }) => {
@@ -38,10 +38,10 @@ describe.each([
   let plan: Plan
   let broken: SimulatedRun
   beforeAll(async () => {
-    const stage = stageOf(topology)
-    plan = planOf(topology, await look(topology, stage))
-    stage.simulation.shared['dtrTrouble'] = { d3: trouble }
-    broken = await simulateRun(plan, stage, { guardProbes: true })
+    const setup = createSetup(topology)
+    plan = planOf(topology, await look(topology, setup))
+    setup.simulation.shared['dtrTrouble'] = { d3: trouble }
+    broken = await simulateRun(plan, setup, { guardProbes: true })
   })
 
   it('fails, and is cleared and done anew when the same plan goes on', async () => {
@@ -52,8 +52,8 @@ describe.each([
   })
 
   it('is cleared and done anew by a new plan, and told as what it is', async () => {
-    const stage = stageOf(topology, again(broken.simulation))
-    const facts = await look(topology, stage)
+    const setup = createSetup(topology, again(broken.simulation))
+    const facts = await look(topology, setup)
     const next = planOf(topology, facts)
     if (trouble === 'half' || trouble === 'bare') {
       expect(computeQuorumMargins(next.quorums, facts)['DTR database']).toMatchObject({
@@ -65,7 +65,7 @@ describe.each([
         trouble === 'half' ? /5 of 9 containers up/ : /tables without a copy on/,
       )
     }
-    const done = await carry(next, stage.simulation)
+    const done = await carry(next, setup.simulation)
     expect(failed(done)).toEqual([])
     expect(isWhole(done.simulation)).toBe(true)
   })

@@ -13,7 +13,7 @@ import type { Plan, Step } from '../../../../src/plan/step.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
 import { type SimulatedRun, simulateRun } from '../../../../src/twin/play.ts'
-import { CANARY, example, look, planOf, stageOf } from './onTwin.ts'
+import { CANARY, example, look, planOf, createSetup } from './onTwin.ts'
 
 const topology = example('dtr-ha')
 const [r1, r2, r3] = topology.dtr?.replicas ?? []
@@ -23,12 +23,12 @@ const ids = [r1.id, r2.id, r3.id]
 const failuresOf = (done: SimulatedRun) =>
   [...done.run.steps].flatMap(([id, step]) => (step.failure ? [[id, step.failure] as const] : []))
 async function apply(simulation: Simulation): Promise<{ done: SimulatedRun; plan: Plan; facts: Facts }> {
-  const stage = stageOf(topology, structuredClone(simulation))
+  const setup = createSetup(topology, structuredClone(simulation))
   // Another run has another name, and so other jobs.
-  for (const host of Object.values(stage.simulation.hosts)) host.jobs = {}
-  const facts = await look(topology, stage)
+  for (const host of Object.values(setup.simulation.hosts)) host.jobs = {}
+  const facts = await look(topology, setup)
   const plan = planOf(topology, facts)
-  return { plan, facts, done: await simulateRun(plan, stage, { guardProbes: true }) }
+  return { plan, facts, done: await simulateRun(plan, setup, { guardProbes: true }) }
 }
 const codes = (facts: Facts) =>
   collectFindings(topology, products, facts)
@@ -39,7 +39,7 @@ describe('a registry on the twin', () => {
   let bare: Awaited<ReturnType<typeof apply>>
   let whole: Simulation
   beforeAll(async () => {
-    bare = await apply(stageOf(topology).simulation)
+    bare = await apply(createSetup(topology).simulation)
     whole = bare.done.simulation
   })
   const changed = (change: (simulation: Simulation) => void): Simulation => {
@@ -68,18 +68,18 @@ describe('a registry on the twin', () => {
   ])(
     'waits for %s that was well when the plan was made and is not for a moment',
     async (_, host, name, step) => {
-      const stage = stageOf(
+      const setup = createSetup(
         topology,
         changed(() => undefined),
       )
-      for (const one of Object.values(stage.simulation.hosts)) one.jobs = {}
-      const plan = planOf(topology, await look(topology, stage))
-      const { clockMs } = stage.simulation
-      const container = findContainerOnHost(stage.simulation, host, name)
+      for (const one of Object.values(setup.simulation.hosts)) one.jobs = {}
+      const plan = planOf(topology, await look(topology, setup))
+      const { clockMs } = setup.simulation
+      const container = findContainerOnHost(setup.simulation, host, name)
       if (!container) throw new Error(`${host} has no ${name}`)
       const restarted = container.healthyMs === null ? { startsMs: clockMs } : { healthyMs: clockMs + 20_000 }
-      ensureEngineState(stage.simulation, host).containers[name] = { ...container, ...restarted }
-      const done = await simulateRun(plan, stage, { guardProbes: true })
+      ensureEngineState(setup.simulation, host).containers[name] = { ...container, ...restarted }
+      const done = await simulateRun(plan, setup, { guardProbes: true })
       expect(failuresOf(done)).toEqual([])
       expect(done.events.filter(event => event.kind === 'op-started')).toEqual([])
       expect(done.run.steps.get(step)).toMatchObject({ state: 'done' })
@@ -122,8 +122,8 @@ describe('a registry on the twin', () => {
       `port 443 of '${host}' is reserved by UCP (its controller)`,
     ])
     expect(errors(4443)).toEqual([])
-    const stage = stageOf(on(4443))
-    const done = await simulateRun(planOf(on(4443), await look(on(4443), stage)), stage, {})
+    const setup = createSetup(on(4443))
+    const done = await simulateRun(planOf(on(4443), await look(on(4443), setup)), setup, {})
     expect(failuresOf(done)).toEqual([])
   })
 
@@ -137,8 +137,8 @@ describe('a registry on the twin', () => {
       ucp: { ...ucp, repository, image: `${repository}/ucp:${ucp.version}` },
       dtr: { ...dtr, repository, image: `${repository}/dtr:${dtr.version}` },
     }
-    const stage = stageOf(own)
-    expect(failuresOf(await simulateRun(planOf(own, await look(own, stage)), stage, {}))).toEqual([])
+    const setup = createSetup(own)
+    expect(failuresOf(await simulateRun(planOf(own, await look(own, setup)), setup, {}))).toEqual([])
   })
 
   it('finds everything in place a second time', async () => {
@@ -258,7 +258,7 @@ describe('a registry on the twin', () => {
 
 describe('what can go wrong on the way', () => {
   const from = async (change: (simulation: Simulation) => void) => {
-    const { simulation } = stageOf(topology)
+    const { simulation } = createSetup(topology)
     change(simulation)
     return apply(simulation)
   }

@@ -31,7 +31,7 @@ async function after(change: (simulation: Simulation) => void): Promise<{
   readonly codes: readonly string[]
   readonly database: Margin | undefined
 }> {
-  const simulation = structuredClone(cluster.stage.simulation)
+  const simulation = structuredClone(cluster.setup.simulation)
   change(simulation)
   const { topology } = cluster
   const { facts, findings, plan } = await cluster.look(simulation, products)

@@ -32,7 +32,7 @@ const getLoginUrl = (simulation: Simulation) => getSimulatedDtr(simulation)?.ask
 
 /** The running cluster, with its logins at `url` and without the power of `off`. */
 function copyCluster(url = BALANCED, off: readonly string[] = []): Simulation {
-  const simulation = structuredClone(cluster.stage.simulation)
+  const simulation = structuredClone(cluster.setup.simulation)
   Object.assign(getSimulatedDtr(simulation)?.asks ?? {}, { url })
   for (const host of off) Object.assign(simulation.hosts[host] ?? {}, { up: false })
   simulation.clockMs += 300_000
@@ -84,10 +84,10 @@ async function apply(before: Simulation, topology = cluster.topology) {
     if (!dtrCanReachUcp(simulation) || !dtrTrustsUcpCertificate(simulation)) failedLogins++
     return undefined
   }
-  const models = [watch, ...cluster.stage.models]
+  const models = [watch, ...cluster.setup.models]
   const { run, simulation } = await simulateRun(
     seen.plan,
-    { ...cluster.stage, models, simulation: before },
+    { ...cluster.setup, models, simulation: before },
     {},
   )
   expect([...run.steps].flatMap(([id, { failure }]) => (failure ? [{ id, failure }] : []))).toEqual([])
@@ -108,7 +108,7 @@ describe("DTR checks logins at UCP's balanced name", () => {
   })
 
   it.each(['m1', 'm2', 'm3'])('so that %s may fail', host => {
-    const simulation = structuredClone(cluster.stage.simulation)
+    const simulation = structuredClone(cluster.setup.simulation)
     Object.assign(simulation.hosts[host] ?? {}, { up: false })
     expect(dtrCanReachUcp(simulation)).toBe(true)
   })
@@ -133,8 +133,8 @@ describe("DTR checks logins at UCP's balanced name", () => {
     'another-balancer',
     'restore dtr-ha',
   ])('after %s', async name => {
-    const { plan: planned, stage } = await example(name)
-    const { run, simulation } = await simulateRun(planned, stage, {})
+    const { plan: planned, setup } = await example(name)
+    const { run, simulation } = await simulateRun(planned, setup, {})
     expect([run.outcome, getLoginUrl(simulation)]).toEqual(['done', BALANCED])
   })
 

@@ -10,7 +10,7 @@ import { simulateRun } from '../../../../src/twin/play.ts'
 import { rehearse } from '../../../../src/twin/rehearse.ts'
 import type { CommandModel, Simulation } from '../../../../src/twin/simulation.ts'
 import { createFaultSampler } from '../../../../src/workflow/plans/rehearsal.ts'
-import { built, look, playbook, stageOf } from '../../../simulation/matrix/pairs.ts'
+import { built, look, playbook, createSetup } from '../../../simulation/matrix/pairs.ts'
 
 const keys = { accessKey: { secret: 'env:KEY' }, secretKey: { secret: 'env:SECRET' } }
 const bucket: StorageSpec = {
@@ -54,7 +54,7 @@ async function planWhilePushing(
 ) {
   expect(await listRefusals(topology, from)).toEqual([])
   const { plan } = await look(topology, copySimulation(from))
-  const quiet = stageOf(copySimulation(from))
+  const quiet = createSetup(copySimulation(from))
   const pushed = Object.keys(getDtr(from).tags)
   const push: CommandModel = (_line, _host, simulation) => {
     const dtr = getDtr(simulation)
@@ -64,12 +64,12 @@ async function planWhilePushing(
     pushed.push(tag)
     return undefined
   }
-  return { plan, pushed, quiet, stage: { ...quiet, models: [push, breakCommand, ...quiet.models] } }
+  return { plan, pushed, quiet, setup: { ...quiet, models: [push, breakCommand, ...quiet.models] } }
 }
 
 async function move(topology: Topology, from: Simulation): Promise<Simulation> {
-  const { plan, stage, pushed } = await planWhilePushing(topology, from)
-  const { simulation, run, leaks } = await simulateRun(plan, stage, {})
+  const { plan, setup, pushed } = await planWhilePushing(topology, from)
+  const { simulation, run, leaks } = await simulateRun(plan, setup, {})
   expect([run.outcome, leaks, getDtr(simulation).readOnly]).toEqual(['done', [], false])
   expect(getDtr(simulation).storage.kind).toBe(topology.storage.kind)
   expect(listWholeTags(simulation).toSorted()).toEqual(pushed.toSorted())
@@ -124,18 +124,18 @@ describe("a move of DTR's images", () => {
     ['a replica goes on taking pushes', 'runbook-dtr-refusing', exit(1)],
   ])('takes pushes into the old storage again if %s, and loses none on resume', async (_, script, result) => {
     let failuresLeft = Infinity
-    const { plan, stage, pushed } = await planWhilePushing(moveTo(bucket), three, ({ argv }, host) =>
+    const { plan, setup, pushed } = await planWhilePushing(moveTo(bucket), three, ({ argv }, host) =>
       argv[3] === script && (argv.at(-1) === 'all' || host === 'd3') && failuresLeft-- > 0
         ? result
         : undefined,
     )
     const before = pushed.length
-    const failed = await simulateRun(plan, stage, {})
+    const failed = await simulateRun(plan, setup, {})
     const { readOnly, storage } = getDtr(failed.simulation)
     expect([failed.run.outcome, readOnly, storage.kind]).toEqual(['failed', false, 'nfs'])
     pushed.length = before
     failuresLeft = script === 'runbook-dtr-copy' ? 2 : 1
-    const { run, events, simulation } = await simulateRun(plan, stage, {}, { kind: 'exit-1', at: Infinity })
+    const { run, events, simulation } = await simulateRun(plan, setup, {}, { kind: 'exit-1', at: Infinity })
     expect([run.outcome, events.some(({ kind }) => kind === 'steps-reopened')]).toEqual(['done', true])
     expect(listWholeTags(simulation).toSorted()).toEqual(pushed.toSorted())
   })

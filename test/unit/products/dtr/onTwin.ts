@@ -27,7 +27,7 @@ export function example(name: string): Topology {
   return topology
 }
 
-export function stageOf(
+export function createSetup(
   topology: Topology,
   simulation: Simulation = createBareSimulation(topology),
 ): SimulationSetup {
@@ -47,17 +47,17 @@ export function stageOf(
   }
 }
 
-/** What planning would see of the stage's simulation. */
+/** What planning would see of the setup's simulation. */
 export async function look(
   topology: Topology,
-  stage: SimulationSetup,
+  setup: SimulationSetup,
   also: (facts: Facts) => readonly FactRef[] = () => [],
 ): Promise<Facts> {
-  const simulation = structuredClone(stage.simulation)
+  const simulation = structuredClone(setup.simulation)
   const clock = createVirtualClock(simulation.clockMs)
-  const connect = connectTwin(simulation, stage.models, clock, { guardProbes: true })
+  const connect = connectTwin(simulation, setup.models, clock, { guardProbes: true })
   const world = {
-    ...stage,
+    ...setup,
     hosts: topology.hosts,
     connect,
     clock,

@@ -6,7 +6,7 @@ import type { Plan } from '../../../../src/plan/step.ts'
 import { registrationFact } from '../../../../src/products/dtr/registration.ts'
 import { simulateRun } from '../../../../src/twin/play.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
-import { example, look, planOf, stageOf } from './onTwin.ts'
+import { example, look, planOf, createSetup } from './onTwin.ts'
 
 const topology = example('minimal')
 const { host = '', id = '' } = topology.dtr?.replicas[0] ?? {}
@@ -15,12 +15,12 @@ const dtrOf = (simulation: Simulation) => getSimulatedDtr(simulation) as Simulat
 async function run(plan: Plan, before: Simulation) {
   const copy = structuredClone(before)
   for (const state of Object.values(copy.hosts)) state.jobs = {}
-  const { run, simulation } = await simulateRun(plan, stageOf(topology, copy), { guardProbes: true })
+  const { run, simulation } = await simulateRun(plan, createSetup(topology, copy), { guardProbes: true })
   return { simulation, failed: [...run.steps].flatMap(([step, { failure }]) => (failure ? step : [])) }
 }
 
 async function planAnew(simulation: Simulation) {
-  const facts = await look(topology, stageOf(topology, simulation))
+  const facts = await look(topology, createSetup(topology, simulation))
   const plan = planOf(topology, facts)
   return { plan, work: forecastPlan(plan, facts).flatMap(({ step, will }) => (will === 'hold' ? [] : step)) }
 }
@@ -29,7 +29,7 @@ describe('an installer that fails at its registration with UCP', () => {
   let firstPlan: Plan
   let broken: Simulation
   beforeAll(async () => {
-    const { simulation } = stageOf(topology)
+    const { simulation } = createSetup(topology)
     firstPlan = (await planAnew(simulation)).plan
     simulation.shared['dtrTrouble'] = { [host]: 'unregistered' }
     const first = await run(firstPlan, simulation)

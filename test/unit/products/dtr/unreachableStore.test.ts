@@ -10,7 +10,7 @@ import type { Plan } from '../../../../src/plan/step.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import { type SimulatedRun, simulateRun } from '../../../../src/twin/play.ts'
 import { bench } from '../../procedures/sh.ts'
-import { example, look, planOf, stageOf } from './onTwin.ts'
+import { example, look, planOf, createSetup } from './onTwin.ts'
 
 const right = example('dtr-5-s3')
 const TYPO = 'https://s4.example.com:9000'
@@ -23,10 +23,10 @@ describe('an object store that the registry cannot reach', () => {
   let plan: Plan
   let broken: SimulatedRun
   beforeAll(async () => {
-    const stage = stageOf(wrong)
-    stage.simulation.shared['unreachable'] = [TYPO]
-    plan = planOf(wrong, await look(wrong, stage))
-    broken = await simulateRun(plan, stage, { guardProbes: true })
+    const setup = createSetup(wrong)
+    setup.simulation.shared['unreachable'] = [TYPO]
+    plan = planOf(wrong, await look(wrong, setup))
+    broken = await simulateRun(plan, setup, { guardProbes: true })
   })
 
   it('fails the step that sets it, with the reason, before anybody joins', () => {
@@ -39,8 +39,8 @@ describe('an object store that the registry cannot reach', () => {
   it('is set anew when the playbook is right, first of all, with no copy of nothing', async () => {
     const simulation = structuredClone(broken.simulation)
     for (const host of Object.values(simulation.hosts)) host.jobs = {}
-    const stage = stageOf(right, simulation)
-    const facts = await look(right, stage)
+    const setup = createSetup(right, simulation)
+    const facts = await look(right, setup)
     const codes = collectFindings(right, products, facts)
       .filter(one => one.severity === 'error')
       .map(one => one.code)
@@ -48,7 +48,7 @@ describe('an object store that the registry cannot reach', () => {
     const next = planOf(right, facts)
     // Its database is well, and is not told as lost.
     expect(computeQuorumMargins(next.quorums, facts)['DTR database']).toMatchObject({ members: 1, up: 1 })
-    const done = await simulateRun(next, stage, { guardProbes: true })
+    const done = await simulateRun(next, setup, { guardProbes: true })
     expect(failures(done)).toEqual([])
     expect(Object.keys(getSimulatedDtr(done.simulation)?.members ?? {})).toHaveLength(5)
     expect(done.events.some(one => one.kind === 'op-started' && one.step === 'dtr.install@d1')).toBe(false)

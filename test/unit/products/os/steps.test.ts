@@ -8,7 +8,7 @@ import { simulateRun } from '../../../../src/twin/play.ts'
 const host = { name: 'h1', address: '10.0.0.1', port: 22, user: 'root', roles: [], sudo: 'no' } as const
 const place = { kind: 'web.setUp', host: 'h1', section: 'Files', needs: [] } as const
 
-function stage() {
+function setUp() {
   const services = { web: { active: false, enabled: false } }
   return {
     simulation: { clockMs: 0, hosts: { h1: createBareHost('h1', '10.0.0.1', { services }) }, shared: {} },
@@ -28,14 +28,14 @@ function planOf(steps: readonly Step[]): Plan {
 describe('steps of the operating system', () => {
   it('start a unit, also at boot', async () => {
     const plan = planOf([startServiceStep(place, { name: 'web', title: 'Serve' })])
-    const done = await simulateRun(plan, stage(), { guardProbes: true })
+    const done = await simulateRun(plan, setUp(), { guardProbes: true })
     expect(getOsState(done.simulation, 'h1').services['web']).toEqual({ active: true, enabled: true })
   })
 
   it('say what a unit that is not there answers', async () => {
     const done = await simulateRun(
       planOf([startServiceStep(place, { name: 'nginx', title: 'Serve' })]),
-      stage(),
+      setUp(),
       {},
     )
     expect(done.run.steps.get('os.service@h1:nginx')).toMatchObject({

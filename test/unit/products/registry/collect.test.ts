@@ -16,7 +16,7 @@ import { example as playbook } from '../dtr/onTwin.ts'
 const members = ['r1', 'r2', 'r3']
 
 it('closes every member, collects once, and opens every member again', async () => {
-  const { plan, stage } = await example('collect registry-ha')
+  const { plan, setup } = await example('collect registry-ha')
   expect(plan.steps.filter(({ kind }) => kind.startsWith('registry')).map(({ id }) => id)).toEqual([
     ...members.map(host => `registry.close@${host}`),
     'registry.collect@r1',
@@ -34,7 +34,7 @@ it('closes every member, collects once, and opens every member again', async () 
       )
     return undefined
   }
-  const { run, simulation } = await simulateRun(plan, { ...stage, models: [watching, ...stage.models] }, {})
+  const { run, simulation } = await simulateRun(plan, { ...setup, models: [watching, ...setup.models] }, {})
   expect([...run.steps].filter(([, { failure }]) => failure)).toEqual([])
   expect(open).toEqual([[]])
   for (const host of members)
@@ -44,13 +44,13 @@ it('closes every member, collects once, and opens every member again', async () 
 })
 
 it('does not collect if another member takes pushes again', async () => {
-  const { plan, stage } = await example('collect registry-ha')
+  const { plan, setup } = await example('collect registry-ha')
   const at = plan.steps.findIndex(({ kind }) => kind === 'registry.collect')
-  const open = structuredClone(stage.simulation.hosts['r2'])
-  const { simulation } = await simulateRun({ ...plan, steps: plan.steps.slice(0, at) }, stage, {})
+  const open = structuredClone(setup.simulation.hosts['r2'])
+  const { simulation } = await simulateRun({ ...plan, steps: plan.steps.slice(0, at) }, setup, {})
   Object.assign(simulation.hosts, { r2: open })
   const steps = plan.steps.slice(at, at + 1).map(step => ({ ...step, needs: [] }))
-  const { run } = await simulateRun({ ...plan, steps }, { ...stage, simulation }, {})
+  const { run } = await simulateRun({ ...plan, steps }, { ...setup, simulation }, {})
   expect(run.steps.get('registry.collect@r1')?.failure).toMatchObject({ why: 'diverged' })
 })
 
@@ -81,18 +81,18 @@ it('refuses while the markers of former members cannot be read', () => {
 })
 
 it('has a way back to members that take pushes, wherever it fails', async () => {
-  const { plan, stage } = await example('collect registry-ha')
+  const { plan, setup } = await example('collect registry-ha')
   const failing: CommandModel = line =>
     line.argv[3] === 'runbook-registry-collect' ? exit(1, '', 'no space left on device\n') : undefined
   const { run, events, simulation } = await simulateRun(
     plan,
-    { ...stage, models: [failing, ...stage.models] },
+    { ...setup, models: [failing, ...setup.models] },
     {},
   )
   expect(run.steps.get('registry.collect@r1')?.failure).toMatchObject({ why: 'exit' })
   const back = planRollback(plan, run, events)
   expect(back.noReturn).toBeUndefined()
-  const undone = await simulateRun(back.plan, { ...stage, simulation }, {})
+  const undone = await simulateRun(back.plan, { ...setup, simulation }, {})
   for (const host of members)
     expect(undone.simulation.hosts[host]?.files[registryPaths.config]?.content).toContain(
       'readonly: { enabled: false }',

@@ -13,7 +13,7 @@ import { renderUnit } from '../../../../src/products/registry/unit.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
 import { rehearse } from '../../../../src/twin/rehearse.ts'
 import { createFaultSampler } from '../../../../src/workflow/plans/rehearsal.ts'
-import { look, planOf, stageOf } from '../dtr/onTwin.ts'
+import { look, planOf, createSetup } from '../dtr/onTwin.ts'
 import { bench } from '../../procedures/sh.ts'
 import { apply, contained, statusOf } from './applied.ts'
 import { Members, missing } from './real.ts'
@@ -40,7 +40,7 @@ describe('a registry in containers, on pretended hosts', () => {
   it('warns that version 3 cannot read schema 1', async () => {
     const listCodes = async (version: string) => {
       const topology = { ...inContainer, registry: { ...registry, version, image: `registry:${version}` } }
-      const facts = await look(topology, stageOf(topology, whole))
+      const facts = await look(topology, createSetup(topology, whole))
       return listRegistryFindings(topology, facts).map(({ code }) => code)
     }
     expect(await listCodes('3')).toContain('RB1403')
@@ -73,17 +73,17 @@ describe('a registry in containers, on pretended hosts', () => {
   })
 
   it('comes through failures of its calls', async () => {
-    const stage = stageOf(inContainer, createBareSimulation(inContainer))
-    const plan = planOf(inContainer, await look(inContainer, stage))
-    const { cases, stuck, diverged } = await rehearse(plan, stage, createFaultSampler(15, 1))
+    const setup = createSetup(inContainer, createBareSimulation(inContainer))
+    const plan = planOf(inContainer, await look(inContainer, setup))
+    const { cases, stuck, diverged } = await rehearse(plan, setup, createFaultSampler(15, 1))
     expect(cases).toBeGreaterThan(10)
     expect([stuck, diverged]).toEqual([[], []])
   })
 
   it('needs an engine, and says where there is none', async () => {
     const alone = { ...inContainer, docker: asPackage.docker }
-    const stage = stageOf(alone, createBareSimulation(alone))
-    const facts = await look(alone, stage)
+    const setup = createSetup(alone, createBareSimulation(alone))
+    const facts = await look(alone, setup)
     expect(listRequiredFacts(alone, products, planOf(alone, facts)).length).toBeGreaterThan(0)
     expect(collectFindings(alone, products, facts).filter(({ code }) => code === 'RB1053')).toMatchObject(
       registry.hosts.map(host => ({ severity: 'error', host })),

@@ -22,7 +22,7 @@ import type { RegistrySpec, Topology } from '../../../../src/playbook/topology.t
 import type { Simulation } from '../../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../../src/twin/play.ts'
 import { findRecipes, sayRemedies } from '../../../support/remedies.ts'
-import { example, look, planOf, stageOf } from '../dtr/onTwin.ts'
+import { example, look, planOf, createSetup } from '../dtr/onTwin.ts'
 import { apply, statusOf } from './applied.ts'
 
 const topology = example('registry-ha')
@@ -52,10 +52,10 @@ async function applyEdited(
   before: Simulation,
   edit: (steps: readonly Step[]) => readonly Step[],
 ) {
-  const stage = stageOf(wanted, structuredClone(before))
-  for (const host of Object.values(stage.simulation.hosts)) host.jobs = {}
-  const plan = planOf(wanted, await look(wanted, stage))
-  return (await simulateRun({ ...plan, steps: edit(plan.steps) }, stage, {})).simulation
+  const setup = createSetup(wanted, structuredClone(before))
+  for (const host of Object.values(setup.simulation.hosts)) host.jobs = {}
+  const plan = planOf(wanted, await look(wanted, setup))
+  return (await simulateRun({ ...plan, steps: edit(plan.steps) }, setup, {})).simulation
 }
 
 function withFullStorage(): Simulation {
@@ -71,7 +71,7 @@ const until = (id: string) => (steps: readonly Step[]) =>
   steps.slice(0, steps.findIndex(step => step.id === id) + 1)
 
 async function findingsOf(wanted: Topology, simulation: Simulation, code: string) {
-  const facts = await look(wanted, stageOf(wanted, structuredClone(simulation)))
+  const facts = await look(wanted, createSetup(wanted, structuredClone(simulation)))
   return collectFindings(wanted, products, facts).filter(finding => finding.code === code)
 }
 
@@ -140,25 +140,25 @@ describe('a rolling change of the registry', () => {
 
   it('stops no member when the other member that was to serve has died since the plan', async () => {
     const wanted = changed({ port: 5001 })
-    const stage = stageOf(wanted, structuredClone(whole))
-    for (const host of Object.values(stage.simulation.hosts)) host.jobs = {}
-    const plan = planOf(wanted, await look(wanted, stage))
+    const setup = createSetup(wanted, structuredClone(whole))
+    for (const host of Object.values(setup.simulation.hosts)) host.jobs = {}
+    const plan = planOf(wanted, await look(wanted, setup))
     for (const host of ['r2', 'r3'])
-      getOsState(stage.simulation, host).services[REGISTRY_UNIT] = { active: false, enabled: true }
-    const { run, simulation } = await simulateRun(plan, stage, {})
+      getOsState(setup.simulation, host).services[REGISTRY_UNIT] = { active: false, enabled: true }
+    const { run, simulation } = await simulateRun(plan, setup, {})
     expect(run.steps.get('registry.member@r1')?.failure?.why).toBe('diverged')
     expect(getFilesLoadedByRegistry(simulation, 'r1')).toEqual(getFilesLoadedByRegistry(whole, 'r1'))
   })
 
   it('sends no clients to a member that was switched off during a change', async () => {
-    const stage = stageOf(newSecret, structuredClone(whole))
-    const { r3 } = stage.simulation.hosts
-    for (const host of Object.values(stage.simulation.hosts)) host.jobs = {}
+    const setup = createSetup(newSecret, structuredClone(whole))
+    const { r3 } = setup.simulation.hosts
+    for (const host of Object.values(setup.simulation.hosts)) host.jobs = {}
     if (r3) r3.up = false
-    const facts = await look(newSecret, stage)
+    const facts = await look(newSecret, setup)
     const { simulation } = await simulateRun(
       planWithoutHosts(planOf(newSecret, facts), ['r3'], facts).plan,
-      stage,
+      setup,
       {},
     )
     if (simulation.hosts['r3']) simulation.hosts['r3'].up = true
@@ -179,7 +179,7 @@ describe('a rolling change of the registry', () => {
 
   it('says that a new mount can interrupt clients', async () => {
     const wanted = { ...topology, storage: { ...topology.storage, options: 'nfsvers=4.2,hard' } }
-    const { steps } = planOf(wanted, await look(wanted, stageOf(wanted, structuredClone(whole))))
+    const { steps } = planOf(wanted, await look(wanted, createSetup(wanted, structuredClone(whole))))
     expect(steps.filter(({ risk }) => risk === 'interrupts').map(({ id }) => id)).toEqual(members)
     const [warning] = await findingsOf(wanted, whole, 'RB1058')
     expect(warning?.message).toContain('unmounted and mounted again on r1, r2, r3')
@@ -199,7 +199,7 @@ describe('a rolling change of the registry', () => {
     expect(
       findRecipes({
         topology,
-        facts: await look(topology, stageOf(topology, simulation)),
+        facts: await look(topology, createSetup(topology, simulation)),
         lost: [],
       }),
     ).toEqual([])
@@ -263,7 +263,7 @@ describe('the status of the registry', () => {
 
   it('advises no recipe that would put outdated members back into the balancers', async () => {
     const begun = await applyEdited(newSecret, whole, until('registry.member@r1'))
-    const facts = await look(newSecret, stageOf(newSecret, begun))
+    const facts = await look(newSecret, createSetup(newSecret, begun))
     expect(findRecipes({ topology: newSecret, facts, lost: [] })).toEqual([])
   })
 

@@ -15,7 +15,7 @@ import { simulateRun } from '../../../../src/twin/play.ts'
 import { rehearse } from '../../../../src/twin/rehearse.ts'
 import type { CommandModel, Simulation } from '../../../../src/twin/simulation.ts'
 import { createFaultSampler } from '../../../../src/workflow/plans/rehearsal.ts'
-import { example, look, planOf, stageOf } from '../dtr/onTwin.ts'
+import { example, look, planOf, createSetup } from '../dtr/onTwin.ts'
 import { apply } from './applied.ts'
 
 const topology = example('registry-ha')
@@ -45,7 +45,7 @@ function copyByHand(change: Record<string, string> = {}, without = ''): Simulati
 }
 
 async function listRefusals(wanted: Topology, simulation: Simulation) {
-  const findings = collectFindings(wanted, products, await look(wanted, stageOf(wanted, simulation)))
+  const findings = collectFindings(wanted, products, await look(wanted, createSetup(wanted, simulation)))
   return findings.filter(({ severity }) => severity === 'error').map(one => `${one.code} ${one.message}`)
 }
 
@@ -84,10 +84,10 @@ describe('a storage that was copied by hand', () => {
   })
 
   it('is not switched to if a client has pushed since the plan', async () => {
-    const stage = stageOf(onNewExport, copyByHand())
-    const plan = planOf(onNewExport, await look(onNewExport, stage))
-    addFiles(stage.simulation, old, { 'team/app:3': 'sha256:3' })
-    const { simulation } = await simulateRun(plan, stage, {})
+    const setup = createSetup(onNewExport, copyByHand())
+    const plan = planOf(onNewExport, await look(onNewExport, setup))
+    addFiles(setup.simulation, old, { 'team/app:3': 'sha256:3' })
+    const { simulation } = await simulateRun(plan, setup, {})
     expect(resolveFolderStore(simulation, 'r1', registryPaths.shared)).toBe(old)
   })
 })
@@ -113,8 +113,8 @@ describe('a move of the images', () => {
 
   /** Plans the move. Before every command, a client pushes to each member that takes pushes. */
   async function planWhilePushing(breakCommand: CommandModel = () => undefined) {
-    const stage = stageOf(onBucket, structuredClone(filled))
-    const plan = planOf(onBucket, await look(onBucket, stage))
+    const setup = createSetup(onBucket, structuredClone(filled))
+    const plan = planOf(onBucket, await look(onBucket, setup))
     const pushed: Record<string, string> = { ...images }
     const push: CommandModel = (_line, _host, simulation) => {
       for (const store of listWritableStores(simulation)) {
@@ -124,19 +124,19 @@ describe('a move of the images', () => {
       }
       return undefined
     }
-    return { plan, pushed, quiet: stage, stage: { ...stage, models: [push, breakCommand, ...stage.models] } }
+    return { plan, pushed, quiet: setup, setup: { ...setup, models: [push, breakCommand, ...setup.models] } }
   }
 
   it('is named by the refusal', async () => {
     const unasked = { ...onBucket, registry: topology.registry as RegistrySpec }
-    const findings = collectFindings(unasked, products, await look(unasked, stageOf(unasked, filled)))
+    const findings = collectFindings(unasked, products, await look(unasked, createSetup(unasked, filled)))
     expect(findings.find(({ code }) => code === 'RB1057')?.help).toContain("write 'moveImages: true'")
     expect(await listRefusals(onBucket, filled)).toEqual([])
   })
 
   it('takes every push to a bucket and back', async () => {
-    const { plan, stage, pushed } = await planWhilePushing()
-    const { simulation, run, leaks } = await simulateRun(plan, stage, {})
+    const { plan, setup, pushed } = await planWhilePushing()
+    const { simulation, run, leaks } = await simulateRun(plan, setup, {})
     expect([run.outcome, leaks, listWritableStores(simulation)]).toEqual([
       'done',
       [],
@@ -156,18 +156,18 @@ describe('a move of the images', () => {
     'takes pushes into the old storage again if the last copy %s, and loses none on resume',
     async (_, result) => {
       let failuresLeft = 0
-      const { plan, stage, pushed } = await planWhilePushing(({ argv }) =>
+      const { plan, setup, pushed } = await planWhilePushing(({ argv }) =>
         argv[3] === 'runbook-registry-copy' && argv.at(-1) === 'all' && failuresLeft-- > 0
           ? result
           : undefined,
       )
       failuresLeft = Infinity
-      const failed = await simulateRun(plan, stage, {})
+      const failed = await simulateRun(plan, setup, {})
       expect([failed.run.outcome, listWritableStores(failed.simulation)]).toEqual(['failed', [old, old, old]])
       for (const tag of Object.keys(pushed).filter(name => !(name in images)))
         Reflect.deleteProperty(pushed, tag)
       failuresLeft = 2
-      const resumed = await simulateRun(plan, stage, {}, { kind: 'exit-1', at: Infinity })
+      const resumed = await simulateRun(plan, setup, {}, { kind: 'exit-1', at: Infinity })
       expect([resumed.run.outcome, resumed.events.some(({ kind }) => kind === 'steps-reopened')]).toEqual([
         'done',
         true,

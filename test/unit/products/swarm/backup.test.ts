@@ -13,9 +13,9 @@ it('keeps a swarm without UCP in a backup set of two parts, and brings it back o
   const { topology: whole } = await checkPlaybook('playbooks/swarm-ha.yml')
   if (!whole) throw new Error('swarm-ha is no good playbook')
   const topology = backedUp(whole)
-  const { plan, stage } = await example('swarm-ha')
-  const built = await simulateRun(plan, stage, {})
-  const standing: SimulationSetup = { ...stage, simulation: built.simulation }
+  const { plan, setup } = await example('swarm-ha')
+  const built = await simulateRun(plan, setup, {})
+  const standing: SimulationSetup = { ...setup, simulation: built.simulation }
   const create = await planned(topology, standing, creating('swarm-ha'))
   expect(create.findings.filter(({ severity }) => severity === 'error')).toEqual([])
   expect(create.plan.steps.map(({ id }) => id)).toEqual([
@@ -27,7 +27,7 @@ it('keeps a swarm without UCP in a backup set of two parts, and brings it back o
   const made = await simulateRun(create.plan, standing, {})
   expect(made.run.outcome).toBe('done')
 
-  const gone: SimulationSetup = { ...stage, simulation: wiped(topology, made.simulation) }
+  const gone: SimulationSetup = { ...setup, simulation: wiped(topology, made.simulation) }
   const restore = await planned(topology, gone, restoring(made.simulation))
   expect(restore.findings.filter(({ severity }) => severity === 'error')).toEqual([])
   expect(
@@ -36,7 +36,7 @@ it('keeps a swarm without UCP in a backup set of two parts, and brings it back o
   const back = await simulateRun(restore.plan, gone, {})
   expect(back.events.filter(({ kind }) => kind === 'step-failed')).toEqual([])
   expect(findSwarmOfHost(back.simulation, 'm1')?.id).toBe(findSwarmOfHost(made.simulation, 'm1')?.id)
-  const apply = await planned(topology, { ...stage, simulation: back.simulation }, products)
+  const apply = await planned(topology, { ...setup, simulation: back.simulation }, products)
   expect(forecastPlan(apply.plan, apply.facts).filter(({ will }) => will !== 'hold')).toEqual([])
 
   // A restore that failed after the election has left a marker. It is finished, and the swarm keeps its managers.
@@ -49,7 +49,7 @@ it('keeps a swarm without UCP in a backup set of two parts, and brings it back o
     Object.assign(simulation.hosts['m3']?.files ?? {}, {
       [`/var/lib/runbook/backup/restore-${SET}/${marker}`]: { content: '', mode: '0600' },
     })
-    const again = await simulateRun(onlySwarm, { ...stage, simulation }, {})
+    const again = await simulateRun(onlySwarm, { ...setup, simulation }, {})
     expect(again.events).toContainEqual(expect.objectContaining({ kind: 'step-started' }))
     expect(again.run.outcome).toBe('done')
     const nodes = Object.values(findSwarmOfHost(again.simulation, 'm3')?.swarm.nodes ?? {})
@@ -61,13 +61,13 @@ it.each(['reconnects', 'is lost'])('a backup on the only manager is done once a 
   const { topology: whole } = await checkPlaybook('playbooks/swarm-ha.yml')
   if (!whole?.swarm) throw new Error('swarm-ha is no good playbook')
   const topology = backedUp({ ...whole, swarm: { ...whole.swarm, managers: ['m1'] } })
-  const { stage } = await example('swarm-ha')
-  const { simulation } = await simulateRun((await planned(topology, stage, products)).plan, stage, {})
-  const { plan } = await planned(topology, { ...stage, simulation }, creating('swarm-ha'))
+  const { setup } = await example('swarm-ha')
+  const { simulation } = await simulateRun((await planned(topology, setup, products)).plan, setup, {})
+  const { plan } = await planned(topology, { ...setup, simulation }, creating('swarm-ha'))
   const readyMs = simulation.clockMs + 90_000
   Object.assign(findNodeOfHost(simulation, 'w1')?.node ?? {}, { readyMs })
   Object.assign(simulation.hosts['w1']?.state ?? {}, { cutOff: fate === 'is lost' })
-  const made = await simulateRun(plan, { ...stage, simulation }, {})
+  const made = await simulateRun(plan, { ...setup, simulation }, {})
   expect(made.run.outcome).toBe('done')
   expect(made.simulation.clockMs >= readyMs).toBe(fate === 'reconnects')
 })

@@ -23,7 +23,7 @@ const members = (simulation: Simulation): string =>
 describe('a swarm of plain engines', () => {
   it('begins on the first manager, takes managers one by one and workers together, and is whole then', async () => {
     const topology = plainSwarm({ nodes: { w1: { labels: { disk: 'ssd', zone: 'a' } } } })
-    const { plan, stage, simulation, failures, second } = await applied(
+    const { plan, setup, simulation, failures, second } = await applied(
       topology,
       createBareSimulation(topology),
     )
@@ -39,7 +39,7 @@ describe('a swarm of plain engines', () => {
     ])
     expect(members(simulation)).toBe('m1 manager, m2 manager, m3 manager, w1 worker, w2 worker')
     expect(second).toEqual([])
-    const swept = await rehearse(plan, stage, ({ at }) => at % 5 === 0)
+    const swept = await rehearse(plan, setup, ({ at }) => at % 5 === 0)
     expect([swept.stuck, swept.diverged, swept.unplanned, swept.unfaithful]).toEqual([[], [], [], []])
     expect(swept.cases).toBeGreaterThan(10)
   })

@@ -7,7 +7,7 @@ import { compilePlan } from '../../../../src/compile/compile.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../../src/twin/play.ts'
 import { sayRemedies } from '../../../support/remedies.ts'
-import { look, stageOf, standing } from '../ucp/onTwin.ts'
+import { look, createSetup, standing } from '../ucp/onTwin.ts'
 import { applied } from './onTwin.ts'
 import { plainSwarm } from './topology.ts'
 
@@ -18,7 +18,7 @@ const off = (simulation: Simulation, ...hosts: readonly string[]): Simulation =>
 }
 
 async function seen(simulation: Simulation, topology = plainSwarm()) {
-  const facts = await look(topology, stageOf(topology, simulation))
+  const facts = await look(topology, createSetup(topology, simulation))
   const remedies = sayRemedies({ topology, facts, lost: [] })
   return { remedies, health: swarm.health?.(topology, facts), rows: swarm.status(topology, facts) }
 }
@@ -88,12 +88,12 @@ describe('an upgrade of engines', () => {
 describe('reset', () => {
   it('makes every node leave, managers last, and looks for nothing of UCP', async () => {
     const topology = plainSwarm()
-    const stage = stageOf(topology, await standing(topology))
-    const plan = compilePlan(topology, 'f'.repeat(64), resetProducts, await look(topology, stage))
+    const setup = createSetup(topology, await standing(topology))
+    const plan = compilePlan(topology, 'f'.repeat(64), resetProducts, await look(topology, setup))
     expect(plan.steps.map(({ id }) => id)).toEqual(
       ['w1', 'w2', 'm2', 'm3', 'm1'].map(host => `docker.leave@${host}`),
     )
-    const done = await simulateRun(plan, stage, { guardProbes: true })
+    const done = await simulateRun(plan, setup, { guardProbes: true })
     expect(done.run.outcome).toBe('done')
     expect(findSwarmOfHost(done.simulation, 'm1')).toBeUndefined()
   })

@@ -4,14 +4,14 @@ import { factKey } from '../../../../src/plan/fact.ts'
 import { getOsState } from '../../../../src/os/bareHost.ts'
 import { simulateRun } from '../../../../src/twin/play.ts'
 import type { Plan, Step } from '../../../../src/plan/step.ts'
-import { LICENSE, look, planOf, products, stageOf } from './onTwin.ts'
+import { LICENSE, look, planOf, products, createSetup } from './onTwin.ts'
 import { platform } from './topology.ts'
 
 async function built() {
   const topology = platform()
-  const stage = stageOf(topology)
-  const plan = planOf(topology, await look(topology, stage))
-  const { simulation } = await simulateRun(plan, stage, {})
+  const setup = createSetup(topology)
+  const plan = planOf(topology, await look(topology, setup))
+  const { simulation } = await simulateRun(plan, setup, {})
   // Names of jobs belong to that run: the next one is another.
   for (const host of Object.values(simulation.hosts)) host.jobs = {}
   return { topology, plan, simulation }
@@ -66,8 +66,8 @@ describe('converge', () => {
 
   it('works through another manager when the first has lost its place', async () => {
     const { topology, simulation } = await built()
-    const stage = stageOf(topology, simulation)
-    const facts = new Map(await look(topology, stage))
+    const setup = createSetup(topology, simulation)
+    const facts = new Map(await look(topology, setup))
     facts.delete(factKey({ fact: 'docker.swarm', host: 'm1' }))
     expect(planOf(topology, facts).steps.map(({ id }) => id)).toContain('ucp.install@m2')
   })
@@ -82,17 +82,17 @@ describe('converge', () => {
     }
     const certificates = { ca: file, cert: file, key: { secret: 'file:key.pem' } }
     const given = { ...topology, ucp: { ...ucp, certificates } }
-    const stage = stageOf(given)
-    const plan = planOf(given, await look(given, stage))
+    const setup = createSetup(given)
+    const plan = planOf(given, await look(given, setup))
     expect(plan.steps.find(({ id }) => id === 'ucp.install@m1')?.needs).toEqual(['ucp.certificates@m1'])
-    expect((await simulateRun(plan, stage, { guardProbes: true })).run.outcome).toBe('done')
+    expect((await simulateRun(plan, setup, { guardProbes: true })).run.outcome).toBe('done')
   })
 
   it('starts an engine that stands still, and nothing else', async () => {
     const { topology, simulation } = await built()
     getOsState(simulation, 'w1').services['docker'] = { active: false, enabled: false }
-    const stage = stageOf(topology, simulation)
-    const again = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
+    const setup = createSetup(topology, simulation)
+    const again = await simulateRun(planOf(topology, await look(topology, setup)), setup, {})
     expect(again.events.flatMap(event => (event.kind === 'op-started' ? [event.shown] : []))).toEqual([
       'systemctl enable docker',
       expect.stringMatching(/ runbook-os-start docker$/),
@@ -106,9 +106,9 @@ describe('converge', () => {
     if (!step?.undo) throw new Error('nothing undoes the join')
     const back: Step = { ...step, ...step.undo, id: `undo@${host}`, needs: [], requires: [] }
     const undo: Plan = { ...plan, steps: [back] }
-    const done = await simulateRun(undo, stageOf(topology, simulation), { guardProbes: true })
+    const done = await simulateRun(undo, createSetup(topology, simulation), { guardProbes: true })
     expect(done.run.outcome).toBe('done')
-    const facts = await look(topology, stageOf(topology, done.simulation))
+    const facts = await look(topology, createSetup(topology, done.simulation))
     expect(facts.get(factKey({ fact: 'docker.swarm', host }))).toMatchObject({ state: 'inactive' })
     expect(facts.get(factKey({ fact: 'docker.nodes', host: 'm1' }))).toHaveLength(4)
   })
@@ -116,7 +116,7 @@ describe('converge', () => {
   it('shows in the status what is there', async () => {
     const { topology, simulation } = await built()
     const rows = async () => {
-      const facts = await look(topology, stageOf(topology, simulation))
+      const facts = await look(topology, createSetup(topology, simulation))
       return products
         .flatMap(product => product.status(topology, facts))
         .filter(({ state }) => state !== 'ok')

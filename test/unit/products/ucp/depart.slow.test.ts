@@ -11,7 +11,7 @@ import type { Topology } from '../../../../src/playbook/topology.ts'
 import type { Simulation, SimulatedHost } from '../../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../../src/twin/play.ts'
 import { rehearse } from '../../../../src/twin/rehearse.ts'
-import { look, planOf, products, stageOf, standing } from './onTwin.ts'
+import { look, planOf, products, createSetup, standing } from './onTwin.ts'
 import { platform } from './topology.ts'
 
 function swarm(simulation: Simulation): SimulatedSwarm {
@@ -65,13 +65,13 @@ function withHosts(simulation: Simulation, topology: Topology): Simulation {
 
 /** Plan, run, and look again: what a second apply would do. */
 async function applied(topology: Topology, simulation: Simulation) {
-  const stage = stageOf(topology, withHosts(simulation, topology))
-  const facts = await look(topology, stage)
+  const setup = createSetup(topology, withHosts(simulation, topology))
+  const facts = await look(topology, setup)
   const plan = planOf(topology, facts)
   const outlooks = forecastPlan(plan, facts)
-  const done = await simulateRun(plan, stage, { guardProbes: true })
+  const done = await simulateRun(plan, setup, { guardProbes: true })
   const failures = [...done.run.steps].flatMap(([id, { failure }]) => (failure ? [[id, failure]] : []))
-  const again = stageOf(topology, done.simulation)
+  const again = createSetup(topology, done.simulation)
   const after = await look(topology, again)
   const second = forecastPlan(planOf(topology, after), after).filter(({ will }) => will !== 'hold')
   const willRun = plan.steps.filter(step => outlooks.some(one => one.step === step.id && one.will !== 'hold'))
@@ -80,7 +80,7 @@ async function applied(topology: Topology, simulation: Simulation) {
       .flatMap(one => Object.values(one.lowest).filter(({ members }) => members > 0))
       .map(m => m.spare),
   )
-  return { stage, plan, facts, done, failures, second, willRun, lowest, after }
+  return { setup, plan, facts, done, failures, second, willRun, lowest, after }
 }
 
 describe('a standing cluster', () => {
@@ -135,7 +135,7 @@ describe('a standing cluster', () => {
   it('refuses to make a worker of a manager by joining it again, and names the way', async () => {
     const simulation = await standing(platform())
     const topology = changed(['m1', 'm2', 'w1'], ['m3', 'w2'])
-    const facts = await look(topology, stageOf(topology, simulation))
+    const facts = await look(topology, createSetup(topology, simulation))
     const output = collectFindings(topology, products, facts).filter(({ severity }) => severity === 'error')
     const id = (host: string): string => findNodeOfHost(simulation, host)?.id ?? ''
     expect(output.map(({ code, help }) => `${code} ${help?.split(';')[0] ?? ''}`)).toEqual([
@@ -154,7 +154,7 @@ describe('a standing cluster', () => {
       labels: {},
     }
     const { dtr: _, ...topology } = changed(['m1', 'm2', 'm3'], ['w1'], { prune: true })
-    const facts = await look(topology, stageOf(topology, simulation))
+    const facts = await look(topology, createSetup(topology, simulation))
     const refused = (one: Topology) =>
       collectFindings(one, products, facts)
         .filter(({ severity }) => severity === 'error')
@@ -169,7 +169,7 @@ describe('a standing cluster', () => {
     const { w2: __, ...hosts } = without.hosts
     const topology = { ...without, hosts }
     const refused = async () =>
-      collectFindings(topology, products, await look(topology, stageOf(topology, simulation)))
+      collectFindings(topology, products, await look(topology, createSetup(topology, simulation)))
         .filter(({ severity }) => severity === 'error')
         .map(({ code, message }) => `${code} ${message.split(',')[0] ?? ''}`)
     expect(await refused()).toEqual([])
@@ -182,7 +182,7 @@ describe('a standing cluster', () => {
     const w2 = Object.values(swarm(simulation).nodes).find(({ hostname }) => hostname === 'w2')
     if (w2) w2.tasks = ['web.1', 'ucp-worker-agent-x.1']
     const topology = changed(['m1', 'm2', 'm3'], ['w1'], { absent: { replicas: [], nodes: ['w2'] } })
-    const { done, failures, second, willRun, stage, plan } = await applied(topology, simulation)
+    const { done, failures, second, willRun, setup, plan } = await applied(topology, simulation)
     expect(failures).toEqual([])
     expect(willRun.map(({ title, risk }) => `${risk}: ${title}`)).toEqual([
       'interrupts: Drain w2 and wait until no task runs on it',
@@ -193,7 +193,7 @@ describe('a standing cluster', () => {
     expect(names(done.simulation)).not.toContain('w2 worker')
     expect((done.simulation.hosts['w2']?.state['docker'] as { containers: object }).containers).toEqual({})
     expect(second).toEqual([])
-    const swept = await rehearse(plan, stage, ({ at }) => at % 3 === 0)
+    const swept = await rehearse(plan, setup, ({ at }) => at % 3 === 0)
     expect([swept.stuck, swept.diverged, swept.unplanned, swept.unfaithful]).toEqual([[], [], [], []])
     expect(swept.cases).toBeGreaterThan(10)
   })
@@ -210,7 +210,7 @@ describe('a standing cluster', () => {
   it('swaps a live manager for a new one: the new one first, then demote, reconcile, drain, leave', async () => {
     const simulation = await standing(platform())
     const topology = changed(['m1', 'm2', 'm4'], ['w1', 'w2'], { absent: { replicas: [], nodes: ['m3'] } })
-    const { done, failures, second, willRun, lowest, stage, plan } = await applied(topology, simulation)
+    const { done, failures, second, willRun, lowest, setup, plan } = await applied(topology, simulation)
     expect(failures).toEqual([])
     expect(willRun.map(({ kind }) => kind).filter(kind => kind.startsWith('ucp.'))).toEqual([
       'ucp.joinManager',
@@ -229,7 +229,7 @@ describe('a standing cluster', () => {
     ])
     expect(lowest).toBe(1)
     expect(second).toEqual([])
-    const swept = await rehearse(plan, stage, ({ at }) => at % 7 === 0)
+    const swept = await rehearse(plan, setup, ({ at }) => at % 7 === 0)
     expect([swept.stuck, swept.diverged, swept.unplanned, swept.unfaithful]).toEqual([[], [], [], []])
   })
 
@@ -289,9 +289,9 @@ describe('a standing cluster', () => {
     const down = simulation.hosts['m2']
     const topology = changed(['m1', 'm2'], ['w1', 'w2'], { absent: { replicas: [], nodes: ['m3'] } })
     if (down) down.up = false
-    const stage = stageOf(topology, simulation)
-    const plan = planOf(topology, await look(topology, stage))
-    const done = await simulateRun(plan, stage, {})
+    const setup = createSetup(topology, simulation)
+    const plan = planOf(topology, await look(topology, setup))
+    const done = await simulateRun(plan, setup, {})
     expect(done.run.outcome).not.toBe('done')
     expect(names(done.simulation)).toContain('m3 manager')
   })
@@ -301,7 +301,7 @@ describe('a standing cluster', () => {
     const topology = changed(['m4', 'm5', 'm6'], ['w1', 'w2'], {
       absent: { replicas: [], nodes: ['m1', 'm2', 'm3'] },
     })
-    const facts = await look(topology, stageOf(topology, withHosts(simulation, topology)))
+    const facts = await look(topology, createSetup(topology, withHosts(simulation, topology)))
     expect(collectFindings(topology, products, facts).map(({ code }) => code)).toContain('RB0848')
   })
 })

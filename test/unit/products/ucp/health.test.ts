@@ -14,7 +14,7 @@ beforeAll(async () => {
 
 /** What `status` says of UCP after containers of it have ended on managers whose engines run. */
 async function afterStop(hosts: readonly string[], names: readonly string[]) {
-  const simulation = structuredClone(cluster.stage.simulation)
+  const simulation = structuredClone(cluster.setup.simulation)
   for (const host of hosts)
     for (const name of names) {
       const found = listContainersOnHost(simulation, host)[name]
@@ -42,7 +42,7 @@ it('names what stands still on a manager that is not well, but for what always e
 })
 
 it('does not say that a worker lacks UCP if its engine could not be asked', async () => {
-  const { facts } = await cluster.look(structuredClone(cluster.stage.simulation), products)
+  const { facts } = await cluster.look(structuredClone(cluster.setup.simulation), products)
   const rowWith = (changed: Facts) =>
     buildUcpStatusRows(cluster.topology, changed).find(({ host }) => host === 'w1')
   const unknown = new Map([...facts].filter(([key]) => key !== 'ucp.node@w1'))

@@ -27,7 +27,7 @@ export const LOCKED =
 export const LICENSE = '{"key_id":"canary","private_key":"canary","authorization":"canary"}'
 
 /** A twin of the platform's hosts; bare unless given. */
-export function stageOf(
+export function createSetup(
   topology: Topology,
   simulation: Simulation = createBareSimulation(topology),
 ): SimulationSetup {
@@ -42,14 +42,14 @@ export function stageOf(
 }
 
 /** Everything planning asks, asked of the twin. */
-export async function look(topology: Topology, stage: SimulationSetup): Promise<Facts> {
-  const clock = createVirtualClock(stage.simulation.clockMs)
+export async function look(topology: Topology, setup: SimulationSetup): Promise<Facts> {
+  const clock = createVirtualClock(setup.simulation.clockMs)
   const world: World = {
     hosts: topology.hosts,
-    connect: connectTwin(stage.simulation, stage.models, clock, { guardProbes: true }),
-    facts: stage.facts,
-    secret: stage.secret,
-    file: stage.file,
+    connect: connectTwin(setup.simulation, setup.models, clock, { guardProbes: true }),
+    facts: setup.facts,
+    secret: setup.secret,
+    file: setup.file,
     ask: () => Promise.reject(new Error('nobody is there')),
     clock,
     redact: createRedact(),
@@ -64,7 +64,7 @@ export async function look(topology: Topology, stage: SimulationSetup): Promise<
     if (open.length === 0) return facts
     for (const ref of open) asked.add(factKey(ref))
     const seen = await readFactsFromHosts(open, world, openSessions(world.hosts, world.connect))
-    for (const lost of seen.unreachable.values()) if (stage.simulation.hosts[lost.host]?.up) throw lost
+    for (const lost of seen.unreachable.values()) if (setup.simulation.hosts[lost.host]?.up) throw lost
     facts = new Map([...facts, ...seen.facts])
   }
   throw new Error('the plan asks ever new questions')
@@ -76,8 +76,8 @@ export function standing(topology: Topology): Promise<Simulation> {
 }
 
 async function install(topology: Topology): Promise<Simulation> {
-  const stage = stageOf(topology)
-  const done = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
+  const setup = createSetup(topology)
+  const done = await simulateRun(planOf(topology, await look(topology, setup)), setup, {})
   if (done.run.outcome !== 'done') throw new Error(`the platform ended ${done.run.outcome ?? 'nowhere'}`)
   // Names of jobs belong to that run: the next one is another.
   for (const host of Object.values(done.simulation.hosts)) host.jobs = {}

@@ -13,19 +13,19 @@ import { simulateRun } from '../../../../src/twin/play.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
 import { findRecipes } from '../../../support/remedies.ts'
 import { bench } from '../../procedures/sh.ts'
-import { look, planOf, products, stageOf, standing } from './onTwin.ts'
+import { look, planOf, products, createSetup, standing } from './onTwin.ts'
 import { platform } from './topology.ts'
 
 const topology = platform()
 
 async function seen(simulation: Simulation) {
-  const stage = stageOf(topology, simulation)
-  const facts = await look(topology, stage)
+  const setup = createSetup(topology, simulation)
+  const facts = await look(topology, setup)
   const plan = planOf(topology, facts)
   const running = forecastPlan(plan, facts).flatMap(({ step, will }) => (will === 'hold' ? [] : [step]))
   const refused = collectFindings(topology, products, facts).filter(({ severity }) => severity === 'error')
   const recipes = findRecipes({ topology, facts, lost: [] }).map(({ name }) => name)
-  return { stage, facts, plan, running, recipes, refused: refused.map(({ code, host }) => [code, host]) }
+  return { setup, facts, plan, running, recipes, refused: refused.map(({ code, host }) => [code, host]) }
 }
 
 it('asks in vain by turns pending and in error, which is one answer', () => {
@@ -77,7 +77,7 @@ describe('a host whose engine is pending', () => {
     if (bare) simulation.hosts[host] = bare
     const first = await seen(simulation)
     expect(first.running).toContain(`ucp.join@${host}`)
-    const built = (await simulateRun(first.plan, first.stage, {})).simulation
+    const built = (await simulateRun(first.plan, first.setup, {})).simulation
     // The same once more, with an engine that is there and still asks.
     const again = structuredClone(built)
     for (const one of Object.values(again.shared['swarms'] as unknown as Record<string, { nodes: object }>))
@@ -92,12 +92,12 @@ describe('a host whose engine is pending', () => {
     delete engine.node
     const rebuilt = again.hosts[host]
     if (rebuilt) rebuilt.jobs = {}
-    const { plan, stage, refused, running, recipes } = await seen(again)
+    const { plan, setup, refused, running, recipes } = await seen(again)
     expect([refused, recipes]).toEqual([[], []])
     expect(running).toEqual([`ucp.join@${host}`])
     const join = plan.steps.find(({ id }) => id === `ucp.join@${host}`)
     expect(join?.title).toContain('after ending its last attempt')
-    const done = await simulateRun(plan, stage, {})
+    const done = await simulateRun(plan, setup, {})
     expect(done.run.outcome).toBe('done')
     expect(findNodeOfHost(done.simulation, host)?.node.role).toBe(role)
   })

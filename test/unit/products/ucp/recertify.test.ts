@@ -21,7 +21,7 @@ import { simulateRun } from '../../../../src/twin/play.ts'
 import { rehearse } from '../../../../src/twin/rehearse.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
 import { bench } from '../../procedures/sh.ts'
-import { look, planOf, stageOf } from './onTwin.ts'
+import { look, planOf, createSetup } from './onTwin.ts'
 import { platform } from './topology.ts'
 
 const digest = (text: string): string => createHash('sha256').update(text).digest('hex')
@@ -36,13 +36,13 @@ function wearing(cert: string, ca = 'ca'): Topology {
   const certificates = { ca: pinned(ca), cert: pinned(cert), key: { secret: 'file:key.pem' } }
   return { ...topology, ucp: { ...topology.ucp, certificates } }
 }
-const stage = (topology: Topology, simulation: Simulation) => ({
-  ...stageOf(topology, simulation),
+const setUp = (topology: Topology, simulation: Simulation) => ({
+  ...createSetup(topology, simulation),
   file: fileOf,
 })
 
 async function standing(topology: Topology): Promise<Simulation> {
-  const bare = stage(topology, createBareSimulation(topology))
+  const bare = setUp(topology, createBareSimulation(topology))
   const { run, simulation } = await simulateRun(planOf(topology, await look(topology, bare)), bare, {})
   expect(run.outcome).toBe('done')
   for (const host of Object.values(simulation.hosts)) host.jobs = {}
@@ -53,7 +53,7 @@ describe('a new certificate of the same authority', () => {
   it('comes into force on one manager after another, and a second plan does nothing', async () => {
     const simulation = await standing(wearing('old'))
     const after = wearing('new')
-    const facts = await look(after, stage(after, structuredClone(simulation)))
+    const facts = await look(after, setUp(after, structuredClone(simulation)))
     const plan = planOf(after, facts)
     const steps = plan.steps.filter(step => step.kind === 'ucp.recertify')
     const managers = after.ucp?.managers ?? []
@@ -64,10 +64,10 @@ describe('a new certificate of the same authority', () => {
         expect(step.requires).toContainEqual(expect.objectContaining({ fact: 'ucp.ping', host }))
     expect(forecastPlan(plan, facts).filter(one => one.will !== 'hold')).toHaveLength(managers.length)
     expect(checkUcp(after, facts).filter(one => one.severity === 'error')).toEqual([])
-    const done = await simulateRun(plan, stage(after, simulation), { guardProbes: true })
+    const done = await simulateRun(plan, setUp(after, simulation), { guardProbes: true })
     expect(done.run.outcome).toBe('done')
     expect(JSON.stringify(done.simulation.hosts['m1'])).not.toContain('"OLD"}')
-    const again = await look(after, stage(after, structuredClone(done.simulation)))
+    const again = await look(after, setUp(after, structuredClone(done.simulation)))
     expect(forecastPlan(planOf(after, again), again).filter(one => one.will !== 'hold')).toEqual([])
   })
 
@@ -75,25 +75,25 @@ describe('a new certificate of the same authority', () => {
     const before = wearing('old')
     const after = wearing('new')
     const simulation = await standing(before)
-    const plan = planOf(after, await look(after, stage(after, structuredClone(simulation))))
-    const done = await simulateRun(plan, stage(after, simulation), {})
+    const plan = planOf(after, await look(after, setUp(after, structuredClone(simulation))))
+    const done = await simulateRun(plan, setUp(after, simulation), {})
     for (const host of Object.values(done.simulation.hosts)) host.jobs = {}
     const steps = plan.steps
       .filter(step => step.kind === 'ucp.recertify')
       .map(({ undo, ...step }) => ({ ...step, ...undo, needs: [] }))
-    const back = await simulateRun({ ...plan, steps }, stage(before, done.simulation), {})
+    const back = await simulateRun({ ...plan, steps }, setUp(before, done.simulation), {})
     expect(back.run.outcome).toBe('done')
-    const facts = await look(before, stage(before, structuredClone(back.simulation)))
+    const facts = await look(before, setUp(before, structuredClone(back.simulation)))
     expect(forecastPlan(planOf(before, facts), facts).filter(one => one.will !== 'hold')).toEqual([])
   })
 
   it('survives a failure at any point', async () => {
     const simulation = await standing(wearing('old'))
     const after = wearing('new')
-    const plan = planOf(after, await look(after, stage(after, structuredClone(simulation))))
+    const plan = planOf(after, await look(after, setUp(after, structuredClone(simulation))))
     const { stuck, diverged, cases } = await rehearse(
       plan,
-      stage(after, simulation),
+      setUp(after, simulation),
       fault => fault.at % 3 === 0,
     )
     expect(cases).toBeGreaterThan(20)
@@ -103,7 +103,7 @@ describe('a new certificate of the same authority', () => {
   it('of another authority is left to the registry that trusts the old one, and made at once where there is none', async () => {
     const simulation = await standing(wearing('old'))
     const made = async (topology: Topology): Promise<readonly (string | undefined)[]> => {
-      const facts = await look(topology, stage(topology, structuredClone(simulation)))
+      const facts = await look(topology, setUp(topology, structuredClone(simulation)))
       expect(findManagersAwaitingNewCa(topology.ucp ?? expect.fail(), facts)).toEqual(['m1', 'm2', 'm3'])
       return planOf(topology, facts)
         .steps.filter(step => step.kind === 'ucp.recertify')

@@ -6,7 +6,7 @@ import { forecastPlan } from '../../../../src/plan/preview.ts'
 import type { Topology, UcpSpec } from '../../../../src/playbook/topology.ts'
 import { simulateRun, type SimulationSetup } from '../../../../src/twin/play.ts'
 import { rehearse } from '../../../../src/twin/rehearse.ts'
-import { look, planOf, stageOf, standing } from './onTwin.ts'
+import { look, planOf, createSetup, standing } from './onTwin.ts'
 import { platform } from './topology.ts'
 
 function having(more: Partial<UcpSpec>): Topology {
@@ -25,8 +25,8 @@ describe('settings of a UCP that runs', () => {
       .find(({ hostname }) => hostname === 'm2')
     if (m2) m2.labels['com.docker.ucp.SANs'] = 'byhand.example.com'
     const wanted = having({ sans: ['ucp.example.com', 'm1', 'm2', 'm3', 'new.example.com'] })
-    const stage = stageOf(wanted, simulation)
-    const facts = await look(wanted, stage)
+    const setup = createSetup(wanted, simulation)
+    const facts = await look(wanted, setup)
     const plan = planOf(wanted, facts)
     expect(
       forecastPlan(plan, facts)
@@ -37,26 +37,26 @@ describe('settings of a UCP that runs', () => {
       state: 'degraded',
       detail: 'ends 2031-01-01, lacks new.example.com',
     })
-    const done = await simulateRun(plan, stage, { guardProbes: true })
+    const done = await simulateRun(plan, setup, { guardProbes: true })
     expect(done.run.outcome).toBe('done')
     expect(done.argv.find(line => line.includes('SANs=byhand.example.com,ucp.example.com'))).toBeDefined()
-    const after = await look(wanted, stageOf(wanted, done.simulation))
+    const after = await look(wanted, createSetup(wanted, done.simulation))
     expect(forecastPlan(planOf(wanted, after), after).filter(({ will }) => will !== 'hold')).toEqual([])
-    const swept = await rehearse(plan, stage, () => true)
+    const swept = await rehearse(plan, setup, () => true)
     expect([swept.stuck, swept.diverged, swept.unplanned, swept.unfaithful]).toEqual([[], [], [], []])
   })
 
   it('gives a manager that is built anew the names that others have by their label', async () => {
     const wanted = having({ sans: ['ucp.example.com', 'm1', 'm2', 'm3', 'new.example.com'] })
-    const first = stageOf(wanted, await standing(platform()))
+    const first = createSetup(wanted, await standing(platform()))
     const { simulation } = await simulateRun(planOf(wanted, await look(wanted, first)), first, {})
     const anew = createBareSimulation(wanted).hosts['m3']
     if (anew) simulation.hosts['m3'] = anew
     for (const host of Object.values(simulation.hosts)) host.jobs = {}
-    const stage = stageOf(wanted, simulation)
-    const done = await simulateRun(planOf(wanted, await look(wanted, stage)), stage, {})
+    const setup = createSetup(wanted, simulation)
+    const done = await simulateRun(planOf(wanted, await look(wanted, setup)), setup, {})
     expect(done.run.outcome).toBe('done')
-    const after = await look(wanted, stageOf(wanted, done.simulation))
+    const after = await look(wanted, createSetup(wanted, done.simulation))
     expect(forecastPlan(planOf(wanted, after), after).filter(({ will }) => will !== 'hold')).toEqual([])
   })
 
@@ -70,8 +70,8 @@ describe('settings of a UCP that runs', () => {
       return having({ license: { file: 'files/new.lic', sha256: 'b'.repeat(64), signed } })
     }
     const [old, renewed] = [licence('2026-01-31T00:00:00Z'), licence('2027-01-31T00:00:00Z')]
-    const moves = async (wanted: Topology, stage: SimulationSetup) => {
-      const facts = await look(wanted, stage)
+    const moves = async (wanted: Topology, setup: SimulationSetup) => {
+      const facts = await look(wanted, setup)
       const plan = planOf(wanted, facts)
       const titles = new Map(plan.steps.map(({ id, title }) => [id, title]))
       const moving = forecastPlan(plan, facts).filter(({ will }) => will !== 'hold')
@@ -80,12 +80,12 @@ describe('settings of a UCP that runs', () => {
     const simulation = await standing(platform())
     const [swarm] = Object.values(simulation.shared['swarms'] as { [id: string]: { configs: object } })
     Object.assign(swarm?.configs ?? {}, { 'com.docker.license-0': old })
-    const stage = { ...stageOf(read(renewed), simulation), file: () => renewed }
-    const { plan, moving } = await moves(read(renewed), stage)
+    const setup = { ...createSetup(read(renewed), simulation), file: () => renewed }
+    const { plan, moving } = await moves(read(renewed), setup)
     expect(moving).toEqual(['Give UCP the renewed licence, which ends 2027-01-31'])
-    const done = await simulateRun(plan, stage, { guardProbes: true })
+    const done = await simulateRun(plan, setup, { guardProbes: true })
     expect(done.run.outcome).toBe('done')
-    const after = { ...stage, simulation: done.simulation }
+    const after = { ...setup, simulation: done.simulation }
     expect((await moves(read(renewed), after)).moving).toEqual([])
     expect((await moves(read(old), after)).moving).toEqual([])
   })
@@ -96,15 +96,15 @@ describe('settings of a UCP that runs', () => {
     const wanted = having({
       config: { 'auth.sessions': { lifetime_minutes: 60 }, auth: { default_new_user_role: 'none' } },
     })
-    const stage = stageOf(wanted, simulation)
-    const facts = await look(wanted, stage)
+    const setup = createSetup(wanted, simulation)
+    const facts = await look(wanted, setup)
     const plan = planOf(wanted, facts)
-    const done = await simulateRun(plan, stage, { guardProbes: true })
+    const done = await simulateRun(plan, setup, { guardProbes: true })
     expect(done.run.outcome).toBe('done')
     expect(getSimulatedUcp(done.simulation)?.toml).toBe(
       `${before.replace('"restrictedcontrol"', '"none"')}[auth.sessions]\n  lifetime_minutes = 60\n`,
     )
-    const after = await look(wanted, stageOf(wanted, done.simulation))
+    const after = await look(wanted, createSetup(wanted, done.simulation))
     expect(forecastPlan(planOf(wanted, after), after).filter(({ will }) => will !== 'hold')).toEqual([])
   })
 })

@@ -10,7 +10,7 @@ import type { Topology, UcpSpec } from '../../../../src/playbook/topology.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../../src/twin/play.ts'
 import { rehearse } from '../../../../src/twin/rehearse.ts'
-import { look, PASSWORD, planOf, products, stageOf, standing } from './onTwin.ts'
+import { look, PASSWORD, planOf, products, createSetup, standing } from './onTwin.ts'
 import { platform } from './topology.ts'
 
 function at(version: string, repository = 'docker', more: Partial<UcpSpec> = {}): Topology {
@@ -22,7 +22,7 @@ function at(version: string, repository = 'docker', more: Partial<UcpSpec> = {})
 
 const believed = { upgrade: { forceRecentBackup: true } }
 const codes = async (topology: Topology, simulation: Simulation): Promise<readonly string[]> =>
-  collectFindings(topology, products, await look(topology, stageOf(topology, simulation)))
+  collectFindings(topology, products, await look(topology, createSetup(topology, simulation)))
     .filter(({ severity }) => severity === 'error')
     .map(({ code }) => code)
 const versionsOn = (simulation: Simulation): { readonly [host: string]: string } =>
@@ -47,14 +47,14 @@ describe('an upgrade of UCP', () => {
       ucp: { ...ucp, managers: ['m1', 'm2'] },
     }
     const command = async (topology: Topology): Promise<string> => {
-      const { steps } = planOf(topology, await look(topology, stageOf(topology, simulation)))
+      const { steps } = planOf(topology, await look(topology, createSetup(topology, simulation)))
       return JSON.stringify(steps.find(({ kind }) => kind === 'ucp.upgrade')?.run)
     }
     // No step fetches the images of a node that is not named.
     expect(await command(at('3.2.8'))).toContain('"--pull","never"')
     expect(await command(wanted)).not.toContain('"--pull"')
     const would = async (): Promise<readonly string[]> => {
-      const facts = await look(wanted, stageOf(wanted, simulation))
+      const facts = await look(wanted, createSetup(wanted, simulation))
       return findQuorumBreakingSteps(planOf(wanted, facts), facts).map(({ step }) => step)
     }
     expect(await would()).toEqual([])
@@ -66,8 +66,8 @@ describe('an upgrade of UCP', () => {
   it('hops from minor to minor with the images of each, and a second apply does nothing', async () => {
     const simulation = await standing(at('3.1.7'))
     const wanted = at('3.3.4', 'mirantis', believed)
-    const stage = stageOf(wanted, simulation)
-    const facts = await look(wanted, stage)
+    const setup = createSetup(wanted, simulation)
+    const facts = await look(wanted, setup)
     const plan = planOf(wanted, facts)
     const run = forecastPlan(plan, facts).filter(({ will }) => will !== 'hold')
     const titles = plan.steps
@@ -78,13 +78,13 @@ describe('an upgrade of UCP', () => {
       'Upgrade UCP from 3.2.8 to 3.3.4 with mirantis/ucp:3.3.4 (hop 2 of 2)',
     ])
     expect(Math.min(...run.flatMap(({ lowest }) => Object.values(lowest).map(({ spare }) => spare)))).toBe(0)
-    const done = await simulateRun(plan, stage, { guardProbes: true })
+    const done = await simulateRun(plan, setup, { guardProbes: true })
     expect(done.run.outcome).toBe('done')
     expect(getSimulatedUcp(done.simulation)?.version).toBe('3.3.4')
     expect(JSON.stringify([plan, done.events, done.argv])).not.toContain(PASSWORD)
-    const after = await look(wanted, stageOf(wanted, done.simulation))
+    const after = await look(wanted, createSetup(wanted, done.simulation))
     expect(forecastPlan(planOf(wanted, after), after).filter(({ will }) => will !== 'hold')).toEqual([])
-    const swept = await rehearse(plan, stage, () => true)
+    const swept = await rehearse(plan, setup, () => true)
     expect([swept.stuck, swept.diverged, swept.unplanned, swept.unfaithful, swept.leaks]).toEqual([
       [],
       [],
@@ -97,7 +97,7 @@ describe('an upgrade of UCP', () => {
   it('wants a backup acknowledged, and says so in one finding', async () => {
     const simulation = await standing(at('3.2.5'))
     const seen = async (topology: Topology) => {
-      const facts = await look(topology, stageOf(topology, simulation))
+      const facts = await look(topology, createSetup(topology, simulation))
       return collectFindings(topology, products, facts)
         .filter(({ code }) => /^RB08[34]/.test(code))
         .map(({ code, severity }) => `${code} ${severity}`)
@@ -132,8 +132,8 @@ describe('an upgrade of UCP', () => {
     const host = simulation.hosts['m2']
     if (host) host.up = false
     const wanted = at('3.2.6')
-    const stage = stageOf(wanted, simulation)
-    const done = await simulateRun(planOf(wanted, await look(wanted, stage)), stage, {})
+    const setup = createSetup(wanted, simulation)
+    const done = await simulateRun(planOf(wanted, await look(wanted, setup)), setup, {})
     expect(done.run.outcome).not.toBe('done')
     expect(getSimulatedUcp(done.simulation)?.version).toBe('3.2.5')
   })
@@ -143,8 +143,8 @@ describe('an upgrade of UCP', () => {
     const unit = getOsState(simulation, 'm3').services['docker']
     if (unit) unit.active = false
     const wanted = at('3.2.6')
-    const stage = stageOf(wanted, simulation)
-    const done = await simulateRun(planOf(wanted, await look(wanted, stage)), stage, { guardProbes: true })
+    const setup = createSetup(wanted, simulation)
+    const done = await simulateRun(planOf(wanted, await look(wanted, setup)), setup, { guardProbes: true })
     expect(done.run.outcome).toBe('done')
     const order = done.events.flatMap(event => (event.kind === 'step-done' ? [event.step] : []))
     const awaited = ['docker.engine@m3', 'ucp.nodesBack@m1', 'ucp.upgrade@m1:3.2.6']
@@ -154,23 +154,23 @@ describe('an upgrade of UCP', () => {
 
   it('holds workers back only from 3.2 on, which brought the flag for it', async () => {
     const wanted = at('3.2.8', 'mirantis', { upgrade: { workersAtOnce: 2 } })
-    const stage = stageOf(wanted, await standing(at('3.0.7')))
-    const plan = planOf(wanted, await look(wanted, stage))
+    const setup = createSetup(wanted, await standing(at('3.0.7')))
+    const plan = planOf(wanted, await look(wanted, setup))
     expect(plan.steps.filter(({ section }) => section === 'UCP upgrade').map(({ id }) => id)).toEqual([
       'ucp.upgrade@m1:3.1.15',
       'ucp.upgrade@m1:3.2.8',
       'ucp.upgradeWorker@w2:3.2.8',
       'ucp.upgradeWorker@w1:3.2.8',
     ])
-    const done = await simulateRun(plan, stage, { guardProbes: true })
+    const done = await simulateRun(plan, setup, { guardProbes: true })
     expect(done.run.outcome).toBe('done')
   })
 
   it('holds workers back and lets them come in waves, hosts of replicas last', async () => {
     const simulation = await standing(at('3.1.7'))
     const wanted = at('3.2.8', 'mirantis', { upgrade: { workersAtOnce: 1 } })
-    const stage = stageOf(wanted, simulation)
-    const facts = await look(wanted, stage)
+    const setup = createSetup(wanted, simulation)
+    const facts = await look(wanted, setup)
     const plan = planOf(wanted, facts)
     expect(
       forecastPlan(plan, facts)
@@ -192,7 +192,7 @@ describe('an upgrade of UCP', () => {
             .map(one => ({ ...one, needs: images.map(({ id }) => id) })),
         ],
       },
-      stage,
+      setup,
       {},
     )
     expect(versionsOn(managers.simulation)).toEqual({
@@ -202,20 +202,20 @@ describe('an upgrade of UCP', () => {
       w1: '3.1.7',
       w2: '3.1.7',
     })
-    const done = await simulateRun(plan, stage, { guardProbes: true })
+    const done = await simulateRun(plan, setup, { guardProbes: true })
     expect(done.run.outcome).toBe('done')
     expect(new Set(Object.values(versionsOn(done.simulation)))).toEqual(new Set(['3.2.8']))
-    const after = await look(wanted, stageOf(wanted, done.simulation))
+    const after = await look(wanted, createSetup(wanted, done.simulation))
     expect(forecastPlan(planOf(wanted, after), after).filter(({ will }) => will !== 'hold')).toEqual([])
-    const swept = await rehearse(plan, stage, ({ at: call }) => call % 7 === 0)
+    const swept = await rehearse(plan, setup, ({ at: call }) => call % 7 === 0)
     expect([swept.stuck, swept.diverged, swept.unplanned, swept.unfaithful]).toEqual([[], [], [], []])
   })
 
   it('from 3.3 on finds a backup of its own, is told of another, or refuses', async () => {
     const simulation = await standing(at('3.2.8', 'mirantis'))
     const ends = async (topology: Topology, from: Simulation): Promise<string> => {
-      const stage = stageOf(topology, from)
-      return (await simulateRun(planOf(topology, await look(topology, stage)), stage, {})).run.outcome ?? ''
+      const setup = createSetup(topology, from)
+      return (await simulateRun(planOf(topology, await look(topology, setup)), setup, {})).run.outcome ?? ''
     }
     expect(await ends(at('3.3.4', 'mirantis'), simulation)).toBe('failed')
     expect(await ends(at('3.3.4', 'mirantis', believed), simulation)).toBe('done')
@@ -231,8 +231,8 @@ describe('an upgrade of UCP', () => {
     expect(await codes(at('3.2.6'), simulation)).toEqual(['RB0832', 'RB0830'])
     const off = at('3.2.6', 'docker', { config: { trust_configuration: { require_content_trust: false } } })
     expect(await codes(off, simulation)).toEqual(['RB0830'])
-    const stage = stageOf(off, simulation)
-    const facts = await look(off, stage)
+    const setup = createSetup(off, simulation)
+    const facts = await look(off, setup)
     const plan = planOf(off, facts)
     expect(
       forecastPlan(plan, facts)
@@ -240,7 +240,7 @@ describe('an upgrade of UCP', () => {
         .map(({ step }) => step)
         .filter(step => !step.startsWith('images.')),
     ).toEqual(['ucp.config@m1:trust_configuration.require_content_trust', 'ucp.upgrade@m1:3.2.6'])
-    const done = await simulateRun(plan, stage, { guardProbes: true })
+    const done = await simulateRun(plan, setup, { guardProbes: true })
     expect(done.run.outcome).toBe('done')
     expect(
       readTomlSetting(
@@ -249,17 +249,17 @@ describe('an upgrade of UCP', () => {
         'require_content_trust',
       ),
     ).toBe('false')
-    const after = await look(off, stageOf(off, done.simulation))
+    const after = await look(off, createSetup(off, done.simulation))
     expect(forecastPlan(planOf(off, after), after).filter(({ will }) => will !== 'hold')).toEqual([])
   })
 
   it('does not begin when content trust is switched on after the plan was made', async () => {
     const simulation = await standing(at('3.2.5'))
     const wanted = at('3.2.6')
-    const plan = planOf(wanted, await look(wanted, stageOf(wanted, simulation)))
+    const plan = planOf(wanted, await look(wanted, createSetup(wanted, simulation)))
     const ucp = getSimulatedUcp(simulation)
     if (ucp) ucp.toml = withTomlSetting(ucp.toml, 'trust_configuration', 'require_content_trust', 'true')
-    const done = await simulateRun(plan, stageOf(wanted, simulation), {})
+    const done = await simulateRun(plan, createSetup(wanted, simulation), {})
     expect(done.run.outcome).not.toBe('done')
     expect(versionsOn(done.simulation)['m1']).toBe('3.2.5')
   })
@@ -271,8 +271,8 @@ describe('an upgrade of UCP', () => {
       ...(all.ucp && { ucp: { ...all.ucp, version: '3.2.5', image: 'docker/ucp:3.2.5', workers: ['w1'] } }),
     })
     const simulation = await standing(small)
-    const stage = stageOf(all, simulation)
-    const done = await simulateRun(planOf(all, await look(all, stage)), stage, {})
+    const setup = createSetup(all, simulation)
+    const done = await simulateRun(planOf(all, await look(all, setup)), setup, {})
     const order = done.events.flatMap(event => (event.kind === 'step-started' ? [event.step] : []))
     expect(order.indexOf('ucp.upgrade@m1:3.2.6')).toBeLessThan(order.indexOf('ucp.join@w2'))
     expect(done.run.outcome).toBe('done')

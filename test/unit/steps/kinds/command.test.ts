@@ -4,7 +4,7 @@ import { loadStepTools } from '../../../../src/steps/language/interpreters.ts'
 import { forecastPlan } from '../../../../src/plan/preview.ts'
 import type { CommandSpec } from '../../../../src/playbook/steps.ts'
 import { runReal, seeReal } from '../real.ts'
-import { made, stageOf, step, topologyOf, wrong } from '../toy.ts'
+import { made, createSetup, step, topologyOf, wrong } from '../toy.ts'
 
 const command = (more: Partial<CommandSpec>): CommandSpec => ({
   kind: 'command',
@@ -47,10 +47,10 @@ describe('a command', () => {
   it('without one is opaque: never repeated in doubt, always to be run', async () => {
     const opaque = made(command({ argv: ['touch', '/x'] }))
     expect(opaque).toMatchObject({ opaque: true, goal: [], inDoubt: 'ask' })
-    const stage = stageOf(topologyOf([step(command({ argv: ['touch', '/x'] }))]))
-    expect((await stage.apply()).how).toEqual({ 'step.command@m1:try-it': 'changed' })
-    expect((await stage.apply()).how).toEqual({ 'step.command@m1:try-it': 'changed' })
-    const { plan, facts } = await stage.plan()
+    const setup = createSetup(topologyOf([step(command({ argv: ['touch', '/x'] }))]))
+    expect((await setup.apply()).how).toEqual({ 'step.command@m1:try-it': 'changed' })
+    expect((await setup.apply()).how).toEqual({ 'step.command@m1:try-it': 'changed' })
+    const { plan, facts } = await setup.plan()
     expect(forecastPlan(plan, facts).map(({ will }) => will)).toEqual(['run'])
   })
 
@@ -99,16 +99,16 @@ describe('a command', () => {
       shell: 'mkdir /opt/x && echo ready > /opt/x/state',
       goal: { argv: ['cat', '/opt/x/state'], output: 'ready' },
     })
-    const stage = stageOf(topologyOf([step(spec)]))
-    expect((await stage.apply()).how).toEqual({ 'step.command@m1:try-it': 'changed' })
-    expect((await stage.apply()).how).toEqual({ 'step.command@m1:try-it': 'already' })
+    const setup = createSetup(topologyOf([step(spec)]))
+    expect((await setup.apply()).how).toEqual({ 'step.command@m1:try-it': 'changed' })
+    expect((await setup.apply()).how).toEqual({ 'step.command@m1:try-it': 'already' })
   })
 
   it('fails when it ends well and its goal does not come true', async () => {
-    const stage = stageOf(
+    const setup = createSetup(
       topologyOf([step(command({ argv: ['true'], goal: { argv: ['cat', '/none'], output: 'x' } }))]),
     )
-    expect((await stage.apply()).how).toEqual({ 'step.command@m1:try-it': 'goal-not-met' })
+    expect((await setup.apply()).how).toEqual({ 'step.command@m1:try-it': 'goal-not-met' })
   })
 
   it('is looked at on a real system', () => {
@@ -132,9 +132,9 @@ describe('a command', () => {
     const by = ['runuser', '-u', 'daemon', '--']
     expect(run).toMatchObject([{ exec: { argv: [...by, 'touch', '/srv/a'] } }])
     expect(goal).toMatchObject([{ args: { argv: [...by, 'test', '-e', '/srv/a'] } }])
-    const stage = stageOf(topologyOf([step(spec)]))
-    expect((await stage.apply()).how).toEqual({ 'step.command@m1:try-it': 'changed' })
-    expect((await stage.apply()).how).toEqual({ 'step.command@m1:try-it': 'already' })
+    const setup = createSetup(topologyOf([step(spec)]))
+    expect((await setup.apply()).how).toEqual({ 'step.command@m1:try-it': 'changed' })
+    expect((await setup.apply()).how).toEqual({ 'step.command@m1:try-it': 'already' })
     expect(wrong({ ...spec, user: 'a b' })).toMatchObject([expect.stringContaining('steps.0.command.user')])
   })
 

@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect, it } from 'vitest'
 import { loadStepTools } from '../../../../src/steps/language/interpreters.ts'
 import type { CronSpec } from '../../../../src/playbook/steps.ts'
-import { made, stageOf, step, topologyOf, wrong } from '../toy.ts'
+import { made, createSetup, step, topologyOf, wrong } from '../toy.ts'
 
 const cron = (more: Partial<CronSpec> = {}): CronSpec => ({
   kind: 'cron',
@@ -68,12 +68,12 @@ describe('a command at set times', () => {
   })
 
   it('comes and goes once', async () => {
-    const stage = stageOf(topologyOf([step(cron())]))
-    expect((await stage.apply()).how).toEqual({ 'step.cron@m1:try-it': 'changed' })
-    expect((await stage.apply()).how).toEqual({ 'step.cron@m1:try-it': 'already' })
-    const gone = stageOf(
+    const setup = createSetup(topologyOf([step(cron())]))
+    expect((await setup.apply()).how).toEqual({ 'step.cron@m1:try-it': 'changed' })
+    expect((await setup.apply()).how).toEqual({ 'step.cron@m1:try-it': 'already' })
+    const gone = createSetup(
       topologyOf([step({ kind: 'cron', name: 'backup', state: 'absent', user: 'root' })]),
-      stage.simulation,
+      setup.simulation,
     )
     expect((await gone.apply()).how).toEqual({ 'step.cron@m1:try-it': 'changed' })
     expect((await gone.apply()).how).toEqual({ 'step.cron@m1:try-it': 'already' })

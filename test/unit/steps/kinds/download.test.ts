@@ -26,7 +26,7 @@ import { matchesSubset } from '../../../../src/plan/check.ts'
 import { showValue } from '../../../../src/plan/show.ts'
 import type { Command, Json } from '../../../../src/plan/step.ts'
 import type { ActionSpec, DownloadSpec } from '../../../../src/playbook/steps.ts'
-import { facts, made, stageOf, step, topologyOf, wrong } from '../toy.ts'
+import { facts, made, createSetup, step, topologyOf, wrong } from '../toy.ts'
 
 describe('what comes from the web', () => {
   let root = ''
@@ -204,9 +204,9 @@ describe('what comes from the web', () => {
         ...download('a', { path: '/srv/a', sha256: 'ab'.repeat(32) }),
         ...(extract && { extract }),
       }
-      const stage = stageOf(topologyOf([step(spec)]))
-      expect((await stage.apply()).how).toEqual({ 'step.download@m1:try-it': 'changed' })
-      expect((await stage.apply()).how).toEqual({ 'step.download@m1:try-it': 'already' })
+      const setup = createSetup(topologyOf([step(spec)]))
+      expect((await setup.apply()).how).toEqual({ 'step.download@m1:try-it': 'changed' })
+      expect((await setup.apply()).how).toEqual({ 'step.download@m1:try-it': 'already' })
     }
   })
 
@@ -222,8 +222,8 @@ describe('what comes from the web', () => {
     expect(await apply({ ...link('a'), path: `${root}/srv/folder` } as ActionSpec)).toContain('is a folder')
     expect(existsSync(`${root}/srv/folder/a`)).toBe(false)
     expect(wrong({ kind: 'file', path, state: 'link' })).toMatchObject([expect.stringContaining('RB0903')])
-    const stage = stageOf(topologyOf([step(link('app'))]))
-    expect((await stage.apply()).how).toEqual({ 'step.file@m1:try-it': 'changed' })
-    expect((await stage.apply()).how).toEqual({ 'step.file@m1:try-it': 'already' })
+    const setup = createSetup(topologyOf([step(link('app'))]))
+    expect((await setup.apply()).how).toEqual({ 'step.file@m1:try-it': 'changed' })
+    expect((await setup.apply()).how).toEqual({ 'step.file@m1:try-it': 'already' })
   })
 })

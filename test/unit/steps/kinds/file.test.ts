@@ -2,7 +2,7 @@ import { beforeAll, describe, expect, it } from 'vitest'
 import { loadStepTools } from '../../../../src/steps/language/interpreters.ts'
 import { canonicalJson } from '../../../../src/plan/canonical.ts'
 import type { ActionSpec, FileSpec } from '../../../../src/playbook/steps.ts'
-import { made, stageOf, step, topologyOf, toySecret, wrong } from '../toy.ts'
+import { made, createSetup, step, topologyOf, toySecret, wrong } from '../toy.ts'
 
 const file = (more: Partial<FileSpec>): FileSpec => ({
   kind: 'file',
@@ -33,7 +33,7 @@ describe('a file', () => {
       { exec: { argv: ['chown', ':root', '/etc/motd'] } },
       { exec: { argv: ['chmod', '4755', '/etc/motd'] } },
     ])
-    expect((await stageOf(topologyOf([step(tool)])).apply()).how).toEqual({
+    expect((await createSetup(topologyOf([step(tool)])).apply()).how).toEqual({
       'step.file@m1:try-it': 'changed',
     })
     expect(made(file({ state: 'directory' })).run).toMatchObject([
@@ -113,24 +113,24 @@ describe('a file', () => {
       step(file({ path: '/etc/token', content: '${{ secret("env:TOKEN") }}' }), { name: 'token' }),
       step(file({ path: '/etc/old/x', state: 'absent' }), { name: 'gone' }),
     ])
-    const stage = stageOf(topology)
-    const files = stage.simulation.hosts['m1']?.files ?? {}
+    const setup = createSetup(topology)
+    const files = setup.simulation.hosts['m1']?.files ?? {}
     files['/etc/old/x/'] = { content: '', mode: '0755' }
     files['/etc/old/x/y'] = { content: 'z', mode: '0644' }
-    const first = await stage.apply()
+    const first = await setup.apply()
     expect(new Set(Object.values(first.how))).toEqual(new Set(['changed']))
     expect(files['/etc/token']).toEqual({ content: toySecret, mode: '0600' })
     expect(files['/srv/x/']?.mode).toBe('0750')
     expect(Object.keys(files).filter(path => path.startsWith('/etc/old'))).toEqual([])
-    const second = await stage.apply()
+    const second = await setup.apply()
     expect(new Set(Object.values(second.how))).toEqual(new Set(['already']))
     files['/etc/token'] = { content: 'another', mode: '0600' }
-    expect((await stage.apply()).how).toMatchObject({
+    expect((await setup.apply()).how).toMatchObject({
       'step.file@m1:token': 'changed',
       'step.file@m1:text': 'already',
     })
     expect(files['/etc/token'].content).toBe(toySecret)
-    expect(canonicalJson(first.plan) + canonicalJson(first.events) + stage.heard.join()).not.toContain(
+    expect(canonicalJson(first.plan) + canonicalJson(first.events) + setup.heard.join()).not.toContain(
       toySecret,
     )
   })
@@ -148,14 +148,14 @@ describe('a file', () => {
               { name: `command ${i}` },
             ),
     )
-    const stage = stageOf(topologyOf(specs))
-    await stage.apply()
-    stage.probes.length = 0
-    stage.heard.length = 0
-    const { how } = await stage.apply()
+    const setup = createSetup(topologyOf(specs))
+    await setup.apply()
+    setup.probes.length = 0
+    setup.heard.length = 0
+    const { how } = await setup.apply()
     expect(new Set(Object.values(how))).toEqual(new Set(['already']))
-    expect(stage.heard.filter(line => line.startsWith('exec'))).toEqual([])
+    expect(setup.heard.filter(line => line.startsWith('exec'))).toEqual([])
     // The machine, what is owed and mounted there, whether a step is undecided, and one question a step. One host without an engine is asked neither time nor room.
-    expect(stage.probes.map(batch => batch.length)).toEqual([4 + 30])
+    expect(setup.probes.map(batch => batch.length)).toEqual([4 + 30])
   })
 })

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import type { FirewallSpec } from '../../../../src/playbook/steps.ts'
 import { firewallFact } from '../../../../src/steps/kinds/firewall.ts'
 import { checkStepsAgainstFacts } from '../../../../src/procedures/customSteps/rules.ts'
-import { made, stageOf, step, topologyOf, wrong } from '../toy.ts'
+import { made, createSetup, step, topologyOf, wrong } from '../toy.ts'
 
 // The real ufw, firewalld and nftables are in test/lab/library.lab.test.ts.
 const firewall = (keys: Partial<FirewallSpec>): FirewallSpec => ({
@@ -41,8 +41,8 @@ it.each([
   [true, []],
 ])('says that the firewall is off unless a step enables it (%s)', async (enable, codes) => {
   const topology = topologyOf([step(firewall({ ports: [22], enable }))])
-  const stage = stageOf(topology)
-  expect(checkStepsAgainstFacts(topology, (await stage.plan()).facts).map(({ code }) => code)).toEqual(codes)
-  expect(Object.values((await stage.apply()).how)).toEqual(['changed'])
-  expect(Object.values((await stage.apply()).how)).toEqual(['already'])
+  const setup = createSetup(topology)
+  expect(checkStepsAgainstFacts(topology, (await setup.plan()).facts).map(({ code }) => code)).toEqual(codes)
+  expect(Object.values((await setup.apply()).how)).toEqual(['changed'])
+  expect(Object.values((await setup.apply()).how)).toEqual(['already'])
 })

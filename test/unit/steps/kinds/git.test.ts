@@ -14,7 +14,7 @@ import { factKey } from '../../../../src/plan/fact.ts'
 import type { GitSpec } from '../../../../src/playbook/steps.ts'
 import { runReal, seeReal } from '../real.ts'
 import { runWithStubs } from '../stubs.ts'
-import { made, stageOf, step, topologyOf, wrong } from '../toy.ts'
+import { made, createSetup, step, topologyOf, wrong } from '../toy.ts'
 
 describe('a checkout', () => {
   let root = ''
@@ -184,12 +184,12 @@ describe('a checkout', () => {
   })
 
   it('comes once on a pretended host', async () => {
-    const stage = stageOf(
+    const setup = createSetup(
       topologyOf([step(checkout('v1', { url: 'https://x.example/a', path: '/srv/app' }))]),
     )
-    expect((await stage.apply()).how).toEqual({ 'step.git@m1:try-it': 'changed' })
-    expect((await stage.apply()).how).toEqual({ 'step.git@m1:try-it': 'already' })
-    const followed = stageOf(
+    expect((await setup.apply()).how).toEqual({ 'step.git@m1:try-it': 'changed' })
+    expect((await setup.apply()).how).toEqual({ 'step.git@m1:try-it': 'already' })
+    const followed = createSetup(
       topologyOf([step(follow('main', { url: 'https://x.example/a', path: '/srv/app' }))]),
     )
     expect((await followed.apply()).how).toEqual({ 'step.git@m1:try-it': 'changed' })

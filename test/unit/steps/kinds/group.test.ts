@@ -8,7 +8,7 @@ import { loadStepTools } from '../../../../src/steps/language/interpreters.ts'
 import { showValue } from '../../../../src/plan/show.ts'
 import type { GroupSpec } from '../../../../src/playbook/steps.ts'
 import { runReal, seeReal } from '../real.ts'
-import { made, stageOf, step, topologyOf, wrong } from '../toy.ts'
+import { made, createSetup, step, topologyOf, wrong } from '../toy.ts'
 
 const group = (more: Partial<GroupSpec> = {}): GroupSpec => ({
   kind: 'group',
@@ -32,13 +32,13 @@ describe('a group', () => {
   })
 
   it('comes, gets another id and goes, each once', async () => {
-    const stage = stageOf(topologyOf([step(group())]))
-    expect((await stage.apply()).how).toEqual({ 'step.group@m1:try-it': 'changed' })
-    expect((await stage.apply()).how).toEqual({ 'step.group@m1:try-it': 'already' })
-    const changed = stageOf(topologyOf([step(group({ gid: 1700 }))]), stage.simulation)
+    const setup = createSetup(topologyOf([step(group())]))
+    expect((await setup.apply()).how).toEqual({ 'step.group@m1:try-it': 'changed' })
+    expect((await setup.apply()).how).toEqual({ 'step.group@m1:try-it': 'already' })
+    const changed = createSetup(topologyOf([step(group({ gid: 1700 }))]), setup.simulation)
     expect((await changed.apply()).how).toEqual({ 'step.group@m1:try-it': 'changed' })
     expect((await changed.apply()).how).toEqual({ 'step.group@m1:try-it': 'already' })
-    const gone = stageOf(topologyOf([step(group({ state: 'absent' }))]), stage.simulation)
+    const gone = createSetup(topologyOf([step(group({ state: 'absent' }))]), setup.simulation)
     expect((await gone.apply()).how).toEqual({ 'step.group@m1:try-it': 'changed' })
     expect((await gone.apply()).how).toEqual({ 'step.group@m1:try-it': 'already' })
   })

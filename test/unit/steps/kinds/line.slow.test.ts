@@ -21,7 +21,7 @@ import { loadStepTools } from '../../../../src/steps/language/interpreters.ts'
 import { showValue } from '../../../../src/plan/show.ts'
 import type { LineSpec } from '../../../../src/playbook/steps.ts'
 import { runReal } from '../real.ts'
-import { made, stageOf, step, topologyOf, wrong } from '../toy.ts'
+import { made, createSetup, step, topologyOf, wrong } from '../toy.ts'
 
 const shells = [['dash'], ['busybox', 'sh'], ['bash', '--norc']].filter(
   ([program = '']) => spawnSync(program, ['-c', 'true']).error === undefined,
@@ -257,9 +257,9 @@ describe('lines of a file', () => {
   })
 
   it('come once on a pretended host', async () => {
-    const stage = stageOf(topologyOf([step(line('a', { path: '/etc/a', create: true }))]))
-    expect((await stage.apply()).how).toEqual({ 'step.line@m1:try-it': 'changed' })
-    expect((await stage.apply()).how).toEqual({ 'step.line@m1:try-it': 'already' })
-    expect(stage.simulation.hosts['m1']?.files['/etc/a']?.content).toBe('a\n')
+    const setup = createSetup(topologyOf([step(line('a', { path: '/etc/a', create: true }))]))
+    expect((await setup.apply()).how).toEqual({ 'step.line@m1:try-it': 'changed' })
+    expect((await setup.apply()).how).toEqual({ 'step.line@m1:try-it': 'already' })
+    expect(setup.simulation.hosts['m1']?.files['/etc/a']?.content).toBe('a\n')
   })
 })

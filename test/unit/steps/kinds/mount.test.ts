@@ -6,7 +6,7 @@ import { matchesSubset } from '../../../../src/plan/check.ts'
 import type { MountSpec } from '../../../../src/playbook/steps.ts'
 import { runReal } from '../real.ts'
 import { factKey } from '../../../../src/plan/fact.ts'
-import { made, seen, stageOf, step, topologyOf, wrong } from '../toy.ts'
+import { made, seen, createSetup, step, topologyOf, wrong } from '../toy.ts'
 
 const mount = (more: Partial<MountSpec> = {}): MountSpec => ({
   kind: 'mount',
@@ -82,25 +82,25 @@ describe('a mount', () => {
   })
 
   it('comes and goes once, and other lines of the table stay', async () => {
-    const stage = stageOf(topologyOf([step(mount())]))
-    const files = stage.simulation.hosts['m1']?.files ?? {}
+    const setup = createSetup(topologyOf([step(mount())]))
+    const files = setup.simulation.hosts['m1']?.files ?? {}
     files['/etc/fstab'] = { content: '/dev/sda1 / ext4 defaults 0 1\n', mode: '0644' }
-    expect((await stage.apply()).how).toEqual({ 'step.mount@m1:try-it': 'changed' })
-    expect((await stage.apply()).how).toEqual({ 'step.mount@m1:try-it': 'already' })
+    expect((await setup.apply()).how).toEqual({ 'step.mount@m1:try-it': 'changed' })
+    expect((await setup.apply()).how).toEqual({ 'step.mount@m1:try-it': 'already' })
     expect(files['/etc/fstab'].content).toBe(
       '/dev/sda1 / ext4 defaults 0 1\nnas:/export/data /mnt/data nfs rw,nfsvers=4 0 0\n',
     )
-    const gone = stageOf(topologyOf([step(mount({ state: 'absent' }))]), stage.simulation)
+    const gone = createSetup(topologyOf([step(mount({ state: 'absent' }))]), setup.simulation)
     expect((await gone.apply()).how).toEqual({ 'step.mount@m1:try-it': 'changed' })
     expect((await gone.apply()).how).toEqual({ 'step.mount@m1:try-it': 'already' })
   })
 
   it('is not absent while /etc/fstab would mount it at the next start', async () => {
-    const stage = stageOf(topologyOf([step(mount({ state: 'absent' }))]))
-    const files = stage.simulation.hosts['m1']?.files ?? {}
+    const setup = createSetup(topologyOf([step(mount({ state: 'absent' }))]))
+    const files = setup.simulation.hosts['m1']?.files ?? {}
     const root = '/dev/sda1 / ext4 defaults 0 1\n'
     files['/etc/fstab'] = { content: `${root}nas:/export/data /mnt/data nfs rw 0 0\n`, mode: '0644' }
-    expect((await stage.apply()).how).toEqual({ 'step.mount@m1:try-it': 'changed' })
+    expect((await setup.apply()).how).toEqual({ 'step.mount@m1:try-it': 'changed' })
     expect(files['/etc/fstab'].content).toBe(root)
   })
 
@@ -131,9 +131,9 @@ describe('a mount', () => {
   )
 
   it('with other options is remounted, and does not hold before', async () => {
-    const stage = stageOf(topologyOf([step(mount())]))
-    await stage.apply()
-    const after = stageOf(topologyOf([step(mount({ options: 'ro,noexec' }))]), stage.simulation)
+    const setup = createSetup(topologyOf([step(mount())]))
+    await setup.apply()
+    const after = createSetup(topologyOf([step(mount({ options: 'ro,noexec' }))]), setup.simulation)
     expect((await after.apply()).how).toEqual({ 'step.mount@m1:try-it': 'changed' })
     const [check] = made(mount({ options: 'ro,noexec' })).goal
     const see = (options: string) =>
@@ -161,9 +161,9 @@ describe('a mount', () => {
   })
 
   it('fails, naming the other source, when the path is mounted already', async () => {
-    const stage = stageOf(topologyOf([step(mount({ source: 'old:/x' }))]))
-    await stage.apply()
-    const { run } = await stageOf(topologyOf([step(mount())]), stage.simulation).apply()
+    const setup = createSetup(topologyOf([step(mount({ source: 'old:/x' }))]))
+    await setup.apply()
+    const { run } = await createSetup(topologyOf([step(mount())]), setup.simulation).apply()
     expect([...run.steps.values()][0]?.failure).toMatchObject({
       why: 'exit',
       lastLines: ['/mnt/data is the mount of old:/x already; unmount that first'],

@@ -8,7 +8,7 @@ import { showValue } from '../../../../src/plan/show.ts'
 import type { PackageSpec } from '../../../../src/playbook/steps.ts'
 import { runReal } from '../real.ts'
 import { runWithStubs } from '../stubs.ts'
-import { made, stageOf, step, topologyOf, wrong } from '../toy.ts'
+import { made, createSetup, step, topologyOf, wrong } from '../toy.ts'
 
 const packages = (names: readonly string[], state: PackageSpec['state'] = 'present'): PackageSpec => ({
   kind: 'package',
@@ -53,19 +53,19 @@ describe('packages', () => {
   })
 
   it('come and go once', async () => {
-    const stage = stageOf(
+    const setup = createSetup(
       topologyOf([
         step(packages(['haproxy', 'nginx=1.14.0-0ubuntu1.11'])),
         step(packages(['curl'], 'absent'), { name: 'gone' }),
       ]),
     )
-    getOsState(stage.simulation, 'm1').packages['curl'] = '7'
-    expect(new Set(Object.values((await stage.apply()).how))).toEqual(new Set(['changed']))
-    expect(getOsState(stage.simulation, 'm1').packages).toEqual({
+    getOsState(setup.simulation, 'm1').packages['curl'] = '7'
+    expect(new Set(Object.values((await setup.apply()).how))).toEqual(new Set(['changed']))
+    expect(getOsState(setup.simulation, 'm1').packages).toEqual({
       haproxy: '1.8.8-1ubuntu0.13',
       nginx: '1.14.0-0ubuntu1.11',
     })
-    expect(new Set(Object.values((await stage.apply()).how))).toEqual(new Set(['already']))
+    expect(new Set(Object.values((await setup.apply()).how))).toEqual(new Set(['already']))
   })
 
   it('are not upgraded because another one is missing', () => {
@@ -115,9 +115,9 @@ describe('packages', () => {
   })
 
   it('that no source has are a failure with the reason', async () => {
-    const stage = stageOf(topologyOf([step(packages(['no-such']))]))
-    getOsState(stage.simulation, 'm1').lacks = ['no-such']
-    const { run } = await stage.apply()
+    const setup = createSetup(topologyOf([step(packages(['no-such']))]))
+    getOsState(setup.simulation, 'm1').lacks = ['no-such']
+    const { run } = await setup.apply()
     expect([...run.steps.values()][0]?.failure).toMatchObject({
       why: 'exit',
       lastLines: ['E: Unable to locate package no-such'],

@@ -7,7 +7,7 @@ import { factKey } from '../../../../src/plan/fact.ts'
 import { showValue } from '../../../../src/plan/show.ts'
 import type { PackageSourceSpec } from '../../../../src/playbook/steps.ts'
 import { runReal } from '../real.ts'
-import { machine, made, stageOf, step, topologyOf, wrong } from '../toy.ts'
+import { machine, made, createSetup, step, topologyOf, wrong } from '../toy.ts'
 
 const source = (more: Partial<PackageSourceSpec> = {}): PackageSourceSpec => ({
   kind: 'packageSource',
@@ -71,10 +71,10 @@ describe('a package source', () => {
   it('comes and goes once', async () => {
     const { name, url = '' } = source()
     const keyless = { kind: 'packageSource', name, url, suites: ['./'], state: 'present' } as const
-    const open = stageOf(topologyOf([step(keyless)]))
+    const open = createSetup(topologyOf([step(keyless)]))
     expect((await open.apply()).how).toEqual({ 'step.packageSource@m1:try-it': 'changed' })
     expect((await open.apply()).how).toEqual({ 'step.packageSource@m1:try-it': 'already' })
-    const gone = stageOf(topologyOf([step({ ...keyless, state: 'absent' })]), open.simulation)
+    const gone = createSetup(topologyOf([step({ ...keyless, state: 'absent' })]), open.simulation)
     expect((await gone.apply()).how).toEqual({ 'step.packageSource@m1:try-it': 'changed' })
     expect((await gone.apply()).how).toEqual({ 'step.packageSource@m1:try-it': 'already' })
   })

@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect, it } from 'vitest'
 import { loadStepTools } from '../../../../src/steps/language/interpreters.ts'
 import type { PauseSpec } from '../../../../src/playbook/steps.ts'
-import { made, stageOf, step, topologyOf } from '../toy.ts'
+import { made, createSetup, step, topologyOf } from '../toy.ts'
 
 const pause = (more: Partial<PauseSpec> = {}): PauseSpec => ({
   kind: 'pause',
@@ -27,13 +27,13 @@ describe('a pause', () => {
 
   it('asks once, however many hosts, and again when the question is another', async () => {
     const names = ['m1', 'm2']
-    const stage = stageOf(topologyOf([step(pause(), { hosts: names })], {}, names))
-    expect((await stage.apply()).how).toEqual({ 'step.pause@m1:try-it': 'changed' })
-    expect((await stage.apply()).how).toEqual({ 'step.pause@m1:try-it': 'already' })
-    expect(stage.asked).toEqual(['Is m1 in the rack?'])
-    const other = stageOf(
+    const setup = createSetup(topologyOf([step(pause(), { hosts: names })], {}, names))
+    expect((await setup.apply()).how).toEqual({ 'step.pause@m1:try-it': 'changed' })
+    expect((await setup.apply()).how).toEqual({ 'step.pause@m1:try-it': 'already' })
+    expect(setup.asked).toEqual(['Is m1 in the rack?'])
+    const other = createSetup(
       topologyOf([step(pause({ message: 'Still?' }), { hosts: names })], {}, names),
-      stage.simulation,
+      setup.simulation,
     )
     expect((await other.apply()).how).toEqual({ 'step.pause@m1:try-it': 'changed' })
   })

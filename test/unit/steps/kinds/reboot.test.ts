@@ -8,7 +8,7 @@ import { factsAfterChecksPass } from '../../../../src/plan/assumeChecks.ts'
 import { forecastPlan } from '../../../../src/plan/preview.ts'
 import type { RebootSpec, StepSpec } from '../../../../src/playbook/steps.ts'
 import { seeReal } from '../real.ts'
-import { stageOf, step, topologyOf } from '../toy.ts'
+import { createSetup, step, topologyOf } from '../toy.ts'
 
 const reboot: RebootSpec = { kind: 'reboot', withinSeconds: 600 }
 const settings = (content: string): StepSpec =>
@@ -16,45 +16,45 @@ const settings = (content: string): StepSpec =>
 
 describe('a reboot', () => {
   beforeAll(loadStepTools)
-  const boots = (stage: ReturnType<typeof stageOf>, host = 'm1'): number =>
-    readSimulatedHostState(stage.simulation, host).boots ?? 0
+  const boots = (setup: ReturnType<typeof createSetup>, host = 'm1'): number =>
+    readSimulatedHostState(setup.simulation, host).boots ?? 0
 
   it('comes when the system asks for it, and once', async () => {
-    const stage = stageOf(topologyOf([step(reboot)]))
-    const files = stage.simulation.hosts['m1']?.files ?? {}
-    getOsState(stage.simulation, 'm1').services['chrony'] = { active: false, enabled: true }
-    expect((await stage.apply()).how).toEqual({ 'step.reboot@m1:try-it': 'already' })
+    const setup = createSetup(topologyOf([step(reboot)]))
+    const files = setup.simulation.hosts['m1']?.files ?? {}
+    getOsState(setup.simulation, 'm1').services['chrony'] = { active: false, enabled: true }
+    expect((await setup.apply()).how).toEqual({ 'step.reboot@m1:try-it': 'already' })
     files['/run/reboot-required'] = { content: '', mode: '0644' }
-    expect((await stage.apply()).how).toEqual({ 'step.reboot@m1:try-it': 'changed' })
-    expect((await stage.apply()).how).toEqual({ 'step.reboot@m1:try-it': 'already' })
-    expect([boots(stage), Object.keys(files)]).toEqual([1, []])
-    expect(getOsState(stage.simulation, 'm1').services['chrony']).toEqual({ active: true, enabled: true })
+    expect((await setup.apply()).how).toEqual({ 'step.reboot@m1:try-it': 'changed' })
+    expect((await setup.apply()).how).toEqual({ 'step.reboot@m1:try-it': 'already' })
+    expect([boots(setup), Object.keys(files)]).toEqual([1, []])
+    expect(getOsState(setup.simulation, 'm1').services['chrony']).toEqual({ active: true, enabled: true })
   })
 
   it('is not due while a host is still booting', async () => {
-    const { plan, facts } = await stageOf(topologyOf([step(reboot)])).plan()
+    const { plan, facts } = await createSetup(topologyOf([step(reboot)])).plan()
     const booting = factsAfterChecksPass(facts, [{ fact: systemUpFact.name, host: 'm1', is: { up: false } }])
     expect(forecastPlan(plan, booting)).toMatchObject([{ will: 'hold' }])
   })
 
   it('follows a change, and any other reboot settles it', async () => {
     const topology = topologyOf([settings('one'), step(reboot, { name: 'Restart', onChange: ['Settings'] })])
-    const stage = stageOf(topology)
-    const { plan, facts } = await stage.plan()
+    const setup = createSetup(topology)
+    const { plan, facts } = await setup.plan()
     expect(forecastPlan(plan, facts)[1]).toMatchObject({ will: 'run', because: ['step.file@m1:settings'] })
     expect(plan.steps[1]).toMatchObject({ risk: 'interrupts', inDoubt: 'ask' })
-    expect((await stage.apply()).how).toEqual({
+    expect((await setup.apply()).how).toEqual({
       'step.file@m1:settings': 'changed',
       'step.reboot@m1:restart': 'changed',
     })
-    expect([boots(stage), Object.keys(stage.simulation.hosts['m1']?.files ?? {})]).toEqual([
+    expect([boots(setup), Object.keys(setup.simulation.hosts['m1']?.files ?? {})]).toEqual([
       1,
       ['/etc/default/grub'],
     ])
     const note = '/run/runbook/owed/toy/restart@m1+boot/settings'
-    Object.assign(stage.simulation.hosts['m1']?.files ?? {}, { [note]: { content: 'R2\n', mode: '0600' } })
-    expect((await stage.apply()).how['step.reboot@m1:restart']).toBe('changed')
-    expect(boots(stage)).toBe(2)
+    Object.assign(setup.simulation.hosts['m1']?.files ?? {}, { [note]: { content: 'R2\n', mode: '0600' } })
+    expect((await setup.apply()).how['step.reboot@m1:restart']).toBe('changed')
+    expect(boots(setup)).toBe(2)
   })
 
   it('is not for what was changed on other hosts', () => {

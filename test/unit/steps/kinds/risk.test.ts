@@ -3,7 +3,7 @@ import { expandSteps } from '../../../../src/procedures/customSteps/expand.ts'
 import { validatePlaybookSteps } from '../../../../src/procedures/customSteps/rules.ts'
 import { loadStepTools } from '../../../../src/steps/language/interpreters.ts'
 import type { ActionSpec, StepSpec } from '../../../../src/playbook/steps.ts'
-import { made, seen, stageOf, step, topologyOf } from '../toy.ts'
+import { made, seen, createSetup, step, topologyOf } from '../toy.ts'
 
 beforeAll(loadStepTools)
 
@@ -40,12 +40,12 @@ describe('steps that delete data', () => {
   })
 
   it('include prune only when the folder holds other files', async () => {
-    const stage = stageOf(
+    const setup = createSetup(
       topologyOf([step({ kind: 'file', path: '/srv/site', state: 'directory', keep: [] })]),
     )
-    const pruneRisk = async () => (await stage.plan()).plan.steps.find(one => one.kind === 'step.file')?.risk
+    const pruneRisk = async () => (await setup.plan()).plan.steps.find(one => one.kind === 'step.file')?.risk
     expect(await pruneRisk()).toBe('none')
-    Object.assign(stage.simulation.hosts['m1']?.files ?? {}, {
+    Object.assign(setup.simulation.hosts['m1']?.files ?? {}, {
       '/srv/site/old': { content: '', mode: '0644' },
     })
     expect(await pruneRisk()).toBe('irreversible')

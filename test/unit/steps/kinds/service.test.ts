@@ -4,7 +4,7 @@ import { checkStepsAgainstFacts } from '../../../../src/procedures/customSteps/r
 import { loadStepTools } from '../../../../src/steps/language/interpreters.ts'
 import type { ServiceSpec } from '../../../../src/playbook/steps.ts'
 import { runWithStubs } from '../stubs.ts'
-import { made, stageOf, step, topologyOf, wrong } from '../toy.ts'
+import { made, createSetup, step, topologyOf, wrong } from '../toy.ts'
 
 const service = (state: ServiceSpec['state'], enabled: boolean, name = 'chrony'): ServiceSpec => ({
   kind: 'service',
@@ -54,18 +54,18 @@ describe('a service', () => {
 
   it('is refused where it cannot be enabled, and runs where that is not wanted', async () => {
     const topology = topologyOf([step(service('running', true))])
-    const stage = stageOf(topology)
-    getOsState(stage.simulation, 'm1').services['chrony'] = { active: false, enabled: false, fixed: 'static' }
-    const output = checkStepsAgainstFacts(topology, (await stage.plan()).facts)
+    const setup = createSetup(topology)
+    getOsState(setup.simulation, 'm1').services['chrony'] = { active: false, enabled: false, fixed: 'static' }
+    const output = checkStepsAgainstFacts(topology, (await setup.plan()).facts)
     expect(output.map(({ code, path, host }) => [code, path.join('.'), host])).toEqual([
       ['RB0915', 'steps.0.service', 'm1'],
     ])
-    getOsState(stage.simulation, 'm1').services['chrony'] = {
+    getOsState(setup.simulation, 'm1').services['chrony'] = {
       active: false,
       enabled: false,
       fixed: 'generated',
     }
-    expect(checkStepsAgainstFacts(topology, (await stage.plan()).facts)[0]?.help).toMatch(
+    expect(checkStepsAgainstFacts(topology, (await setup.plan()).facts)[0]?.help).toMatch(
       /^write one for it; /,
     )
     const unit = {
@@ -76,20 +76,20 @@ describe('a service', () => {
     } as const
     const withUnit = topologyOf([step(unit, { name: 'Unit' }), step(service('running', true))])
     expect(
-      checkStepsAgainstFacts(withUnit, (await stageOf(withUnit, stage.simulation).plan()).facts),
+      checkStepsAgainstFacts(withUnit, (await createSetup(withUnit, setup.simulation).plan()).facts),
     ).toEqual([])
-    getOsState(stage.simulation, 'm1').services['chrony'] = { active: false, enabled: false, fixed: 'static' }
+    getOsState(setup.simulation, 'm1').services['chrony'] = { active: false, enabled: false, fixed: 'static' }
     // A package may have brought the unit in the same run.
-    expect((await stage.apply()).how).toEqual({ 'step.service@m1:try-it': 'fatal-line' })
-    const without = stageOf(topologyOf([step(service('running', false))]), stage.simulation)
+    expect((await setup.apply()).how).toEqual({ 'step.service@m1:try-it': 'fatal-line' })
+    const without = createSetup(topologyOf([step(service('running', false))]), setup.simulation)
     expect((await without.apply()).how).toEqual({ 'step.service@m1:try-it': 'changed' })
   })
 
   it('is started once', async () => {
-    const stage = stageOf(topologyOf([step(service('running', true))]))
-    getOsState(stage.simulation, 'm1').services['chrony'] = { active: false, enabled: false }
-    expect((await stage.apply()).how).toEqual({ 'step.service@m1:try-it': 'changed' })
-    expect((await stage.apply()).how).toEqual({ 'step.service@m1:try-it': 'already' })
-    expect(getOsState(stage.simulation, 'm1').services['chrony']).toEqual({ active: true, enabled: true })
+    const setup = createSetup(topologyOf([step(service('running', true))]))
+    getOsState(setup.simulation, 'm1').services['chrony'] = { active: false, enabled: false }
+    expect((await setup.apply()).how).toEqual({ 'step.service@m1:try-it': 'changed' })
+    expect((await setup.apply()).how).toEqual({ 'step.service@m1:try-it': 'already' })
+    expect(getOsState(setup.simulation, 'm1').services['chrony']).toEqual({ active: true, enabled: true })
   })
 })

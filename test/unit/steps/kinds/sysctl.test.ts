@@ -3,7 +3,7 @@ import { sysctlFact } from '../../../../src/steps/kinds/sysctl.ts'
 import { loadStepTools } from '../../../../src/steps/language/interpreters.ts'
 import type { SysctlSpec } from '../../../../src/playbook/steps.ts'
 import { seeReal } from '../real.ts'
-import { made, stageOf, step, topologyOf, wrong } from '../toy.ts'
+import { made, createSetup, step, topologyOf, wrong } from '../toy.ts'
 
 const sysctl = (name: string, value: string | number): SysctlSpec => ({ kind: 'sysctl', name, value })
 
@@ -40,10 +40,10 @@ describe('a parameter of the kernel', () => {
   })
 
   it('is set once; one that the kernel does not have is a failure', async () => {
-    const stage = stageOf(topologyOf([step(sysctl('vm.max_map_count', 262_144))]))
-    expect((await stage.apply()).how).toEqual({ 'step.sysctl@m1:try-it': 'changed' })
-    expect((await stage.apply()).how).toEqual({ 'step.sysctl@m1:try-it': 'already' })
-    const { how } = await stageOf(topologyOf([step(sysctl('vm.none', 1))])).apply()
+    const setup = createSetup(topologyOf([step(sysctl('vm.max_map_count', 262_144))]))
+    expect((await setup.apply()).how).toEqual({ 'step.sysctl@m1:try-it': 'changed' })
+    expect((await setup.apply()).how).toEqual({ 'step.sysctl@m1:try-it': 'already' })
+    const { how } = await createSetup(topologyOf([step(sysctl('vm.none', 1))])).apply()
     expect(how).toEqual({ 'step.sysctl@m1:try-it': 'exit' })
   })
 })

@@ -9,7 +9,7 @@ import { showValue } from '../../../../src/plan/show.ts'
 import type { Command } from '../../../../src/plan/step.ts'
 import type { SystemSpec } from '../../../../src/playbook/steps.ts'
 import { runReal } from '../real.ts'
-import { made, stageOf, step, topologyOf, wrong } from '../toy.ts'
+import { made, createSetup, step, topologyOf, wrong } from '../toy.ts'
 
 const system = (more: Partial<SystemSpec>): SystemSpec => ({ kind: 'system', ...more })
 
@@ -80,10 +80,10 @@ describe('the system', () => {
 
   it('is set up once on a pretended host', async () => {
     const all = system({ hostname: 'x', timezone: 'UTC', locale: 'C.UTF-8', modules: ['br-netfilter'] })
-    const stage = stageOf(topologyOf([step(all)]))
-    expect((await stage.apply()).how).toEqual({ 'step.system@m1:try-it': 'changed' })
-    const before = stage.probes.length
-    expect((await stage.apply()).how).toEqual({ 'step.system@m1:try-it': 'already' })
-    expect(stage.probes.length - before).toBe(1)
+    const setup = createSetup(topologyOf([step(all)]))
+    expect((await setup.apply()).how).toEqual({ 'step.system@m1:try-it': 'changed' })
+    const before = setup.probes.length
+    expect((await setup.apply()).how).toEqual({ 'step.system@m1:try-it': 'already' })
+    expect(setup.probes.length - before).toBe(1)
   })
 })

@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect, it } from 'vitest'
 import { loadStepTools } from '../../../../src/steps/language/interpreters.ts'
 import type { TemplateSpec } from '../../../../src/playbook/steps.ts'
-import { made, stageOf, step, topologyOf, wrong } from '../toy.ts'
+import { made, createSetup, step, topologyOf, wrong } from '../toy.ts'
 
 const template = (text: string, more: Partial<TemplateSpec> = {}): TemplateSpec => ({
   kind: 'template',
@@ -44,12 +44,12 @@ describe('a template', () => {
   })
 
   it('is put in place once, and again when the host drifted', async () => {
-    const stage = stageOf(topologyOf([step(template('cpus {{ machine.cpus }}\n'))]))
-    expect((await stage.apply()).how).toEqual({ 'step.template@m1:try-it': 'changed' })
-    const files = stage.simulation.hosts['m1']?.files ?? {}
+    const setup = createSetup(topologyOf([step(template('cpus {{ machine.cpus }}\n'))]))
+    expect((await setup.apply()).how).toEqual({ 'step.template@m1:try-it': 'changed' })
+    const files = setup.simulation.hosts['m1']?.files ?? {}
     expect(files['/etc/x']?.content).toBe('cpus 4\n')
-    expect((await stage.apply()).how).toEqual({ 'step.template@m1:try-it': 'already' })
+    expect((await setup.apply()).how).toEqual({ 'step.template@m1:try-it': 'already' })
     files['/etc/x'] = { content: 'edited', mode: '0644' }
-    expect((await stage.apply()).how).toEqual({ 'step.template@m1:try-it': 'changed' })
+    expect((await setup.apply()).how).toEqual({ 'step.template@m1:try-it': 'changed' })
   })
 })

@@ -13,7 +13,7 @@ import { listUpgradeQueries, versionsFact } from '../../../../src/steps/kinds/up
 import { loadStepTools } from '../../../../src/steps/language/interpreters.ts'
 import { runReal } from '../real.ts'
 import { runWithStubs } from '../stubs.ts'
-import { made, seen, stageOf, step, topologyOf, wrong } from '../toy.ts'
+import { made, seen, createSetup, step, topologyOf, wrong } from '../toy.ts'
 
 const packages = (more: Partial<PackageSpec>): PackageSpec => ({
   kind: 'package',
@@ -153,12 +153,12 @@ exit 100`
   })
 
   it('come once on a pretended host, which is asked once after that', async () => {
-    const stage = stageOf(topologyOf([step(packages({ upgrade: 'all' }))]))
-    getOsState(stage.simulation, 'm1').packages['chrony'] = '1.0'
-    expect((await stage.apply()).how).toEqual({ 'step.package@m1:try-it': 'changed' })
-    const before = stage.probes.length
-    expect((await stage.apply()).how).toEqual({ 'step.package@m1:try-it': 'already' })
-    expect(stage.probes.length - before).toBe(1)
+    const setup = createSetup(topologyOf([step(packages({ upgrade: 'all' }))]))
+    getOsState(setup.simulation, 'm1').packages['chrony'] = '1.0'
+    expect((await setup.apply()).how).toEqual({ 'step.package@m1:try-it': 'changed' })
+    const before = setup.probes.length
+    expect((await setup.apply()).how).toEqual({ 'step.package@m1:try-it': 'already' })
+    expect(setup.probes.length - before).toBe(1)
   })
 
   it('are found for packages whose keys come from an item', async () => {
@@ -166,11 +166,11 @@ exit 100`
     const whole = [{ kind: 'package' as const, keys: '${{ item }}' }]
     const spec = { name: 'Tools ${{ item.names[0] }}', hosts: ['m1'], forEach: items, actions: [], whole }
     const topology = topologyOf([spec])
-    const stage = stageOf(topology)
-    const os = getOsState(stage.simulation, 'm1')
+    const setup = createSetup(topology)
+    const os = getOsState(setup.simulation, 'm1')
     os.packages['bash'] = '5.1'
     os.archive['bash'] = { version: '5.2' }
-    const { plan, facts } = await stage.plan()
+    const { plan, facts } = await setup.plan()
     expect(checkStepsAgainstFacts(topology, facts).map(({ code, message }) => `${code} ${message}`)).toEqual(
       [],
     )
@@ -178,7 +178,7 @@ exit 100`
       ['os.package', 'step.versions'],
       ['os.package'],
     ])
-    await stage.apply()
+    await setup.apply()
     expect(os.packages['bash']).toBe('5.2')
   })
 })

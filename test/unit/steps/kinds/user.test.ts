@@ -6,7 +6,7 @@ import { showValue } from '../../../../src/plan/show.ts'
 import type { UserSpec } from '../../../../src/playbook/steps.ts'
 import { runReal, seeReal } from '../real.ts'
 import { runWithStubs } from '../stubs.ts'
-import { made, stageOf, step, topologyOf, wrong } from '../toy.ts'
+import { made, createSetup, step, topologyOf, wrong } from '../toy.ts'
 
 const user = (more: Partial<UserSpec> = {}): UserSpec => ({
   kind: 'user',
@@ -61,18 +61,18 @@ describe('a user', () => {
 
   it('comes, changes and goes, each once', async () => {
     const topology = topologyOf([step(user({ groups: ['docker'] }))])
-    const stage = stageOf(topology)
-    expect((await stage.apply()).how).toEqual({ 'step.user@m1:try-it': 'changed' })
-    expect((await stage.apply()).how).toEqual({ 'step.user@m1:try-it': 'already' })
-    const changed = stageOf(
+    const setup = createSetup(topology)
+    expect((await setup.apply()).how).toEqual({ 'step.user@m1:try-it': 'changed' })
+    expect((await setup.apply()).how).toEqual({ 'step.user@m1:try-it': 'already' })
+    const changed = createSetup(
       topologyOf([step(user({ groups: ['adm'], shell: '/bin/bash' }))]),
-      stage.simulation,
+      setup.simulation,
     )
     expect((await changed.apply()).how).toEqual({ 'step.user@m1:try-it': 'changed' })
-    expect(stage.simulation.hosts['m1']?.state['steps']).toMatchObject({
+    expect(setup.simulation.hosts['m1']?.state['steps']).toMatchObject({
       users: { deploy: { groups: ['deploy', 'docker', 'adm'], shell: '/bin/bash' } },
     })
-    const gone = stageOf(topologyOf([step(user({ state: 'absent' }))]), stage.simulation)
+    const gone = createSetup(topologyOf([step(user({ state: 'absent' }))]), setup.simulation)
     expect((await gone.apply()).how).toEqual({ 'step.user@m1:try-it': 'changed' })
     expect((await gone.apply()).how).toEqual({ 'step.user@m1:try-it': 'already' })
   })

@@ -7,7 +7,7 @@ import { loadStepTools } from '../../../../src/steps/language/interpreters.ts'
 import { showValue } from '../../../../src/plan/show.ts'
 import type { FileSpec } from '../../../../src/playbook/steps.ts'
 import { runReal } from '../real.ts'
-import { made, stageOf, step, topologyOf, wrong } from '../toy.ts'
+import { made, createSetup, step, topologyOf, wrong } from '../toy.ts'
 
 describe('a file that is tested before it counts', () => {
   let folder = ''
@@ -59,8 +59,8 @@ describe('a file that is tested before it counts', () => {
   })
 
   it('comes once on a pretended host', async () => {
-    const stage = stageOf(topologyOf([step(file('good', { path: '/etc/a' }))]))
-    expect((await stage.apply()).how).toEqual({ 'step.file@m1:try-it': 'changed' })
-    expect((await stage.apply()).how).toEqual({ 'step.file@m1:try-it': 'already' })
+    const setup = createSetup(topologyOf([step(file('good', { path: '/etc/a' }))]))
+    expect((await setup.apply()).how).toEqual({ 'step.file@m1:try-it': 'changed' })
+    expect((await setup.apply()).how).toEqual({ 'step.file@m1:try-it': 'already' })
   })
 })

@@ -7,7 +7,7 @@ import { httpFact, portFact } from '../../../../src/steps/kinds/waitFor.ts'
 import type { Fact } from '../../../../src/plan/fact.ts'
 import type { Json } from '../../../../src/plan/step.ts'
 import type { WaitForSpec } from '../../../../src/playbook/steps.ts'
-import { made, stageOf, step, topologyOf, wrong } from '../toy.ts'
+import { made, createSetup, step, topologyOf, wrong } from '../toy.ts'
 
 const wait = (more: Partial<WaitForSpec>): WaitForSpec => ({ kind: 'waitFor', withinSeconds: 30, ...more })
 
@@ -82,10 +82,10 @@ describe('waiting', () => {
   })
 
   it('ends when its condition holds, and fails when it never does', async () => {
-    const stage = stageOf(topologyOf([step(wait({ command: { argv: ['cat', '/up'], output: 'yes' } }))]))
-    const files = stage.simulation.hosts['m1']?.files ?? {}
-    expect((await stage.apply()).how).toEqual({ 'step.waitFor@m1:try-it': 'goal-not-met' })
+    const setup = createSetup(topologyOf([step(wait({ command: { argv: ['cat', '/up'], output: 'yes' } }))]))
+    const files = setup.simulation.hosts['m1']?.files ?? {}
+    expect((await setup.apply()).how).toEqual({ 'step.waitFor@m1:try-it': 'goal-not-met' })
     files['/up'] = { content: 'yes\n', mode: '0644' }
-    expect((await stage.apply()).how).toEqual({ 'step.waitFor@m1:try-it': 'already' })
+    expect((await setup.apply()).how).toEqual({ 'step.waitFor@m1:try-it': 'already' })
   })
 })

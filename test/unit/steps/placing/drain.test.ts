@@ -8,7 +8,7 @@ import { loadStepTools } from '../../../../src/steps/language/interpreters.ts'
 import { forecastPlan } from '../../../../src/plan/preview.ts'
 import type { DrainSpec, StepSpec } from '../../../../src/playbook/steps.ts'
 import { listUserDrainCommands } from '../../../../src/procedures/customSteps/drain.ts'
-import { stageOf, step, topologyOf } from '../toy.ts'
+import { createSetup, step, topologyOf } from '../toy.ts'
 import { writtenPlaybooks } from '../written.ts'
 
 const hosts = ['w1', 'w2', 'lb']
@@ -42,12 +42,12 @@ hosts:
 
   it('takes out one host after another, and only those to which something is done', async () => {
     const drain = { on: ['lb'], haproxy: 'app' }
-    const stage = stageOf(topologyOf([release('r1', drain)], {}, hosts))
+    const setup = createSetup(topologyOf([release('r1', drain)], {}, hosts))
     for (const host of hosts)
-      getOsState(stage.simulation, host).services['chrony'] = { active: true, enabled: true }
-    const files = stage.simulation.hosts['w2']?.files ?? {}
+      getOsState(setup.simulation, host).services['chrony'] = { active: true, enabled: true }
+    const files = setup.simulation.hosts['w2']?.files ?? {}
     files['/srv/release'] = { content: 'r1', mode: '0644' }
-    const { plan, facts } = await stage.plan()
+    const { plan, facts } = await setup.plan()
     expect(plan.steps.map(({ title }, i) => [title, forecastPlan(plan, facts)[i]?.will])).toEqual([
       ['Take w1 out of app on lb', 'run'],
       ['Release on w1', 'run'],
@@ -60,7 +60,7 @@ hosts:
       ['Answers on w2', 'hold'],
       ['Put w2 back into app on lb', 'hold'],
     ])
-    const { run, how } = await stage.apply()
+    const { run, how } = await setup.apply()
     expect(run.outcome).toBe('done')
     expect(
       Object.entries(how)
@@ -72,60 +72,60 @@ hosts:
       'step.service@w1:application',
       'steps.drain@w1:new-release-back',
     ])
-    expect(readSimulatedHostState(stage.simulation, 'lb').drained).toEqual([])
-    expect(JSON.stringify(stage.simulation.hosts)).not.toContain('/owed/')
-    expect(new Set(Object.values((await stage.apply()).how))).toEqual(new Set(['already']))
+    expect(readSimulatedHostState(setup.simulation, 'lb').drained).toEqual([])
+    expect(JSON.stringify(setup.simulation.hosts)).not.toContain('/owed/')
+    expect(new Set(Object.values((await setup.apply()).how))).toEqual(new Set(['already']))
   })
 
   it('leaves a host out that failed, and brings it back when the rest was done', async () => {
-    const stage = stageOf(topologyOf([release('r1', { on: ['lb'], haproxy: 'app' })], {}, hosts))
-    getOsState(stage.simulation, 'w2').services['chrony'] = { active: true, enabled: true }
-    getOsState(stage.simulation, 'w1').services['chrony'] = { active: true, enabled: true, fixed: 'static' }
-    expect((await stage.apply()).run.outcome).toBe('failed')
-    expect(readSimulatedHostState(stage.simulation, 'lb').drained).toEqual(['app/w1'])
-    expect(stage.simulation.hosts['w2']?.files).toEqual({})
-    getOsState(stage.simulation, 'w1').services['chrony'] = { active: true, enabled: true }
-    expect((await stage.apply()).run.outcome).toBe('done')
-    expect(readSimulatedHostState(stage.simulation, 'lb').drained).toEqual([])
+    const setup = createSetup(topologyOf([release('r1', { on: ['lb'], haproxy: 'app' })], {}, hosts))
+    getOsState(setup.simulation, 'w2').services['chrony'] = { active: true, enabled: true }
+    getOsState(setup.simulation, 'w1').services['chrony'] = { active: true, enabled: true, fixed: 'static' }
+    expect((await setup.apply()).run.outcome).toBe('failed')
+    expect(readSimulatedHostState(setup.simulation, 'lb').drained).toEqual(['app/w1'])
+    expect(setup.simulation.hosts['w2']?.files).toEqual({})
+    getOsState(setup.simulation, 'w1').services['chrony'] = { active: true, enabled: true }
+    expect((await setup.apply()).run.outcome).toBe('done')
+    expect(readSimulatedHostState(setup.simulation, 'lb').drained).toEqual([])
   })
 
   it('leaves a host out that somebody had taken out before', async () => {
-    const stage = stageOf(topologyOf([release('r1', { on: ['lb'], haproxy: 'app' })], {}, hosts))
+    const setup = createSetup(topologyOf([release('r1', { on: ['lb'], haproxy: 'app' })], {}, hosts))
     for (const host of hosts)
-      getOsState(stage.simulation, host).services['chrony'] = { active: true, enabled: true }
-    getMutableSimulatedHostState(stage.simulation, 'lb').drained = ['app/w1']
-    expect((await stage.apply()).run.outcome).toBe('done')
-    expect(readSimulatedHostState(stage.simulation, 'lb').drained).toEqual(['app/w1'])
+      getOsState(setup.simulation, host).services['chrony'] = { active: true, enabled: true }
+    getMutableSimulatedHostState(setup.simulation, 'lb').drained = ['app/w1']
+    expect((await setup.apply()).run.outcome).toBe('done')
+    expect(readSimulatedHostState(setup.simulation, 'lb').drained).toEqual(['app/w1'])
   })
 
   it('brings a host back that a run had left out, though nothing else is to be done', async () => {
-    const stage = stageOf(topologyOf([release('r1', { on: ['lb'], haproxy: 'app' })], {}, hosts))
+    const setup = createSetup(topologyOf([release('r1', { on: ['lb'], haproxy: 'app' })], {}, hosts))
     for (const host of hosts)
-      getOsState(stage.simulation, host).services['chrony'] = { active: true, enabled: true }
-    await stage.apply()
+      getOsState(setup.simulation, host).services['chrony'] = { active: true, enabled: true }
+    await setup.apply()
     const note = '/var/lib/runbook/owed/toy/new-release-back@w1/out'
-    Object.assign(stage.simulation.hosts['w1']?.files ?? {}, { [note]: { content: 'R1\n', mode: '0600' } })
-    getMutableSimulatedHostState(stage.simulation, 'lb').drained = ['app/w1']
-    const { how } = await stage.apply()
+    Object.assign(setup.simulation.hosts['w1']?.files ?? {}, { [note]: { content: 'R1\n', mode: '0600' } })
+    getMutableSimulatedHostState(setup.simulation, 'lb').drained = ['app/w1']
+    const { how } = await setup.apply()
     expect(Object.entries(how).filter(([, one]) => one !== 'already')).toEqual([
       ['steps.drain@w1:new-release-back', 'changed'],
     ])
-    expect(readSimulatedHostState(stage.simulation, 'lb').drained).toEqual([])
+    expect(readSimulatedHostState(setup.simulation, 'lb').drained).toEqual([])
   })
 
   it('runs commands of the playbook on the balancer', async () => {
     const line = (word: string) => ({ shell: `echo ${word} \${{ host.name }} >> /srv/log` })
-    const stage = stageOf(
+    const setup = createSetup(
       topologyOf([release('r1', { on: ['lb'], out: line('out'), back: line('back') })], {}, hosts),
     )
     for (const host of hosts)
-      getOsState(stage.simulation, host).services['chrony'] = { active: true, enabled: true }
-    expect((await stage.apply()).run.outcome).toBe('done')
-    expect(new Set(Object.values((await stage.apply()).how))).toEqual(new Set(['already']))
-    expect(stage.simulation.hosts['lb']?.files['/srv/log']?.content).toBe(
+      getOsState(setup.simulation, host).services['chrony'] = { active: true, enabled: true }
+    expect((await setup.apply()).run.outcome).toBe('done')
+    expect(new Set(Object.values((await setup.apply()).how))).toEqual(new Set(['already']))
+    expect(setup.simulation.hosts['lb']?.files['/srv/log']?.content).toBe(
       'out w1\nback w1\nout w2\nback w2\n',
     )
-    expect(JSON.stringify(stage.simulation.hosts)).not.toContain('/owed/')
+    expect(JSON.stringify(setup.simulation.hosts)).not.toContain('/owed/')
   })
 
   it('has a name of its own among those that drain', async () => {

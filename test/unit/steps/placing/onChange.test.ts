@@ -13,7 +13,7 @@ import type { ActionSpec, ServiceSpec, StepSpec } from '../../../../src/playbook
 import { executePlan } from '../../../../src/run/execute.ts'
 import { planRollback } from '../../../../src/run/undo.ts'
 import { getPlanOutline } from '../../../../src/views/outline.ts'
-import { stageOf, step, topologyOf } from '../toy.ts'
+import { createSetup, step, topologyOf } from '../toy.ts'
 
 const service = (state: ServiceSpec['state'] = 'restarted'): ServiceSpec => ({
   kind: 'service',
@@ -44,31 +44,31 @@ describe('onChange', () => {
     )
 
   it('restarts once when a cause has changed something, and says why', async () => {
-    const stage = stageOf(topologyOf([servers(), restart()]))
-    getOsState(stage.simulation, 'm1').services['chrony'] = { active: true, enabled: true }
-    const first = await stage.plan()
+    const setup = createSetup(topologyOf([servers(), restart()]))
+    getOsState(setup.simulation, 'm1').services['chrony'] = { active: true, enabled: true }
+    const first = await setup.plan()
     expect(lines(first.plan, first.facts)).toEqual([
       '+ Its servers',
       '~ Time service, because of step 1, "Its servers", interrupts',
     ])
-    expect((await stage.apply()).how).toEqual({
+    expect((await setup.apply()).how).toEqual({
       'step.file@m1:its-servers': 'changed',
       'step.service@m1:time-service': 'changed',
     })
-    const second = await stage.apply()
+    const second = await setup.apply()
     expect(new Set(Object.values(second.how))).toEqual(new Set(['already']))
-    expect(Object.keys(stage.simulation.hosts['m1']?.files ?? {})).toEqual(['/etc/chrony.conf'])
+    expect(Object.keys(setup.simulation.hosts['m1']?.files ?? {})).toEqual(['/etc/chrony.conf'])
   })
 
   it('is owed until it is done, whoever comes next, and says since when', async () => {
-    const stage = stageOf(topologyOf([servers(), restart()]))
-    getOsState(stage.simulation, 'm1').services['chrony'] = { active: true, enabled: true }
-    const files = stage.simulation.hosts['m1']?.files ?? {}
+    const setup = createSetup(topologyOf([servers(), restart()]))
+    getOsState(setup.simulation, 'm1').services['chrony'] = { active: true, enabled: true }
+    const files = setup.simulation.hosts['m1']?.files ?? {}
     files['/etc/chrony.conf'] = { content: 'one\n', mode: '0644' }
     files[`${OWED}/its-servers`] = { content: 'R7\n', mode: '0600' }
-    const { plan, facts } = await stage.plan()
+    const { plan, facts } = await setup.plan()
     expect(lines(plan, facts)).toEqual(['~ Time service, pending since run R7, interrupts'])
-    expect((await stage.apply()).how['step.service@m1:time-service']).toBe('changed')
+    expect((await setup.apply()).how['step.service@m1:time-service']).toBe('changed')
     expect(files[`${OWED}/its-servers`]).toBeUndefined()
   })
 
@@ -79,8 +79,8 @@ describe('onChange', () => {
       { name: 'Its servers' },
     )
     const source = step({ kind: 'file', state: 'file', path: '/srv/a', content: 'x' }, { name: 'Source' })
-    const stage = stageOf(topologyOf([source, cause, restart()]))
-    const { plan, facts } = await stage.plan()
+    const setup = createSetup(topologyOf([source, cause, restart()]))
+    const { plan, facts } = await setup.plan()
     const known = new Map(facts)
     for (const check of plan.steps[1]?.goal ?? [])
       known.set(`${check.fact}@m1 ${JSON.stringify(check.args)}`, { exit: 0 })
@@ -96,21 +96,21 @@ describe('onChange', () => {
   it('counts a change on this host alone where the cause runs here too, else one on any', async () => {
     const hosts = ['m1', 'm2', 'm3']
     const here = servers('one\n', { hosts: ['m1', 'm2'] })
-    const stage = stageOf(topologyOf([here, restart({ hosts })], {}, hosts))
+    const setup = createSetup(topologyOf([here, restart({ hosts })], {}, hosts))
     for (const host of hosts)
-      getOsState(stage.simulation, host).services['chrony'] = { active: true, enabled: true }
-    Object.assign(stage.simulation.hosts['m2']?.files ?? {}, {
+      getOsState(setup.simulation, host).services['chrony'] = { active: true, enabled: true }
+    Object.assign(setup.simulation.hosts['m2']?.files ?? {}, {
       '/etc/chrony.conf': { content: 'one\n', mode: '0644' },
     })
-    expect((await stage.apply()).how).toEqual({
+    expect((await setup.apply()).how).toEqual({
       'step.file@m1:its-servers': 'changed',
       'step.file@m2:its-servers': 'already',
       'step.service@m1:time-service': 'changed',
       'step.service@m2:time-service': 'already',
       'step.service@m3:time-service': 'changed',
     })
-    expect(JSON.stringify(stage.simulation.hosts)).not.toContain('/owed/')
-    expect(new Set(Object.values((await stage.apply()).how))).toEqual(new Set(['already']))
+    expect(JSON.stringify(setup.simulation.hosts)).not.toContain('/owed/')
+    expect(new Set(Object.values((await setup.apply()).how))).toEqual(new Set(['already']))
   })
 
   it.each<[string, ActionSpec]>([
@@ -119,26 +119,26 @@ describe('onChange', () => {
   ])('is owed only after a new text was tested: %s', async (_, cause) => {
     const validate = { argv: ['true', '${{ file }}'] }
     const tested = step({ ...cause, validate } as ActionSpec, { name: 'Its servers' })
-    const { plan } = await stageOf(topologyOf([tested, restart()])).plan()
+    const { plan } = await createSetup(topologyOf([tested, restart()])).plan()
     const names = plan.steps[0]?.run.map(op => ('exec' in op ? op.exec.argv[3] : 'write'))
     expect(names?.slice(-3, -1)).toEqual(['runbook-step-try', 'runbook-owed-note'])
   })
 
   it('goes with a command, which needs no goal then', async () => {
     const act = restart({}, { kind: 'command', shell: 'echo x >> /srv/log', timeoutSeconds: 600 })
-    const stage = stageOf(topologyOf([servers(), act]))
+    const setup = createSetup(topologyOf([servers(), act]))
     expect(validatePlaybookSteps(topologyOf([servers(), act]))).toEqual([])
-    const log = (): string | undefined => stage.simulation.hosts['m1']?.files['/srv/log']?.content
-    await stage.apply()
-    await stage.apply()
+    const log = (): string | undefined => setup.simulation.hosts['m1']?.files['/srv/log']?.content
+    await setup.apply()
+    await setup.apply()
     expect(log()).toBe('x\n')
   })
 
   it('costs nothing where no step has it, and no message more where one has', async () => {
-    const plain = stageOf(topologyOf([servers()]))
+    const plain = createSetup(topologyOf([servers()]))
     const { plan } = await plain.apply()
     expect(JSON.stringify(plan)).not.toMatch(/owed|leaves/)
-    const due = stageOf(topologyOf([servers(), restart()]))
+    const due = createSetup(topologyOf([servers(), restart()]))
     getOsState(due.simulation, 'm1').services['chrony'] = { active: true, enabled: true }
     const cause = (await due.apply()).plan.steps[0]
     expect(cause?.run.length).toBe((plan.steps[0]?.run.length ?? 0) + 1)
@@ -155,8 +155,8 @@ describe('onChange', () => {
       { name: 'Other' },
     )
     const follows = restart({}, { ...line, shell: 'echo x >> /srv/log' })
-    const stage = stageOf(topologyOf([cause, follows, other]))
-    const { plan, run, events } = await stage.apply()
+    const setup = createSetup(topologyOf([cause, follows, other]))
+    const { plan, run, events } = await setup.apply()
     const back = planRollback(plan, run, events)
     expect(back.noReturn).toBeUndefined()
     expect(back.plan.steps.map(({ title }) => title)).toEqual([
@@ -168,7 +168,7 @@ describe('onChange', () => {
       will: 'run',
       because: ['undo:step.command@m1:its-servers'],
     })
-    const undone = await executePlan(back.plan, stage.world, {
+    const undone = await executePlan(back.plan, setup.world, {
       runId: 'back',
       observed: { facts: new Map(), refs: [] },
       width: 1,
@@ -176,19 +176,19 @@ describe('onChange', () => {
       emit: () => undefined,
     })
     expect(undone.outcome).toBe('done')
-    expect(Object.entries(stage.simulation.hosts['m1']?.files ?? {})).toEqual([
+    expect(Object.entries(setup.simulation.hosts['m1']?.files ?? {})).toEqual([
       ['/srv/log', { content: 'x\nx\n', mode: '0644' }],
     ])
   })
 
   it('is forgotten with a warning when it was renamed or deleted while it was owed', async () => {
     const topology = topologyOf([servers(), restart({ name: 'Clock' })])
-    const stage = stageOf(topology)
-    getOsState(stage.simulation, 'm1').services['chrony'] = { active: true, enabled: true }
-    const files = stage.simulation.hosts['m1']?.files ?? {}
+    const setup = createSetup(topology)
+    getOsState(setup.simulation, 'm1').services['chrony'] = { active: true, enabled: true }
+    const files = setup.simulation.hosts['m1']?.files ?? {}
     files['/etc/chrony.conf'] = { content: 'one\n', mode: '0644' }
     files[`${OWED}/its-servers`] = { content: 'R7\n', mode: '0600' }
-    const { plan, facts } = await stage.plan()
+    const { plan, facts } = await setup.plan()
     expect(reportOrphanedMarkers(topology, facts)).toMatchObject([
       {
         code: 'RB0918',
@@ -198,23 +198,23 @@ describe('onChange', () => {
       },
     ])
     expect(lines(plan, facts)).toEqual(["+ Forget that 'time-service@m1' was owed"])
-    await stage.apply()
+    await setup.apply()
     expect(Object.keys(files)).toEqual(['/etc/chrony.conf'])
-    expect((await stage.plan()).plan.steps).toHaveLength(2)
+    expect((await setup.plan()).plan.steps).toHaveLength(2)
   })
 
   it('is forgotten also where no step follows a change any more, and changes no other plan', async () => {
     const topology = topologyOf([servers()])
-    const stage = stageOf(topology)
-    const files = stage.simulation.hosts['m1']?.files ?? {}
+    const setup = createSetup(topology)
+    const files = setup.simulation.hosts['m1']?.files ?? {}
     files['/etc/chrony.conf'] = { content: 'one\n', mode: '0644' }
-    const before = await stage.plan()
+    const before = await setup.plan()
     files[`${OWED}/its-servers`] = { content: 'R7\n', mode: '0600' }
-    const { plan, facts } = await stage.plan()
+    const { plan, facts } = await setup.plan()
     expect(reportOrphanedMarkers(topology, facts)).toMatchObject([{ code: 'RB0918', host: 'm1' }])
     expect(lines(plan, facts)).toEqual(["+ Forget that 'time-service@m1' was owed"])
-    await stage.apply()
-    expect((await stage.plan()).plan).toEqual(before.plan)
+    await setup.apply()
+    expect((await setup.plan()).plan).toEqual(before.plan)
   })
 
   it('is not owed for a text that is refused before it is in its place', async () => {
@@ -222,7 +222,7 @@ describe('onChange', () => {
     const tried = servers('one\n', {
       actions: [{ kind: 'file', state: 'file', path: '/etc/chrony.conf', content: 'one\n', validate }],
     })
-    const { plan } = await stageOf(topologyOf([tried, restart()])).plan()
+    const { plan } = await createSetup(topologyOf([tried, restart()])).plan()
     const names = plan.steps[0]?.run.map(op => ('exec' in op ? op.exec.argv[3] : 'write'))
     expect(names).toEqual(['write', VALIDATE_SCRIPT_NAME, WRITE_MARKERS_SCRIPT_NAME, 'runbook-step-tested'])
   })

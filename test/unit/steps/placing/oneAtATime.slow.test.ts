@@ -46,7 +46,7 @@ async function planSteps(name: string, steps: readonly object[], options: Option
   writeFileSync(file, `${edit(text)}\n${more}\nsteps: ${JSON.stringify(steps)}\n`)
   const { topology, diagnostics } = await checkPlaybook(file)
   if (!topology || hasErrors(diagnostics)) throw new Error(JSON.stringify(diagnostics))
-  const { stage: base } = await example(name)
+  const { setup: base } = await example(name)
   const simulation = isBare ? base.simulation : await installExample(name)
   meanwhile?.(simulation)
   const clock = createVirtualClock(simulation.clockMs)
@@ -58,7 +58,7 @@ async function planSteps(name: string, steps: readonly object[], options: Option
   })
   const { plan, facts, findings } = addSafetyFindings(seen, without, topology, false)
   const { model } = simulateCustomCommands(plan, base.models, simulation)
-  const stage = { ...base, simulation, models: [model, ...base.models] }
+  const setup = { ...base, simulation, models: [model, ...base.models] }
   const outlooks = forecastPlan(plan, facts)
   const report = {
     plan,
@@ -72,7 +72,7 @@ async function planSteps(name: string, steps: readonly object[], options: Option
   return {
     topology,
     plan,
-    stage,
+    setup,
     codes: findings
       .map(({ code, severity }) => `${severity} ${code}`)
       .filter(code => /RB0868|RB1251|^error/.test(code)),
@@ -130,11 +130,11 @@ describe('custom steps that restart what a group lives on', () => {
     ['registry-ha', BALANCERS, restart('keepalived'), 'os.service'],
     ['registry-ha', BALANCERS, { reboot: {} }, 'loadBalancer.haproxy'],
   ])('go one member at a time in %s on %j: %j', async (name, hosts, action, backFact) => {
-    const { plan, stage, codes, impacts } = await planSteps(name, handler(hosts, action))
+    const { plan, setup, codes, impacts } = await planSteps(name, handler(hosts, action))
     expect(codes).toEqual([])
     expect(impacts).toMatch(/^interrupts: It.*: the [\w' ]+, one at a time$/m)
     expect(listAwaitedFacts(plan, hosts[0] ?? '')).toContain(backFact)
-    const played = await simulateRun(plan, stage, {})
+    const played = await simulateRun(plan, setup, {})
     expect([played.run.outcome, traceSteps(played)]).toEqual(['done', inTurn(hosts)])
   })
 
@@ -155,21 +155,21 @@ describe('custom steps that restart what a group lives on', () => {
     ['swarm-ha', MANAGERS, { names: ['docker.io=20.10.99'] }],
     ['registry-ha', BALANCERS, { upgrade: 'all' }],
   ])('include the packages of %s', async (name, hosts, keys) => {
-    const { plan, stage, impacts } = await planSteps(name, [{ name: 'It', hosts, package: keys }], {
+    const { plan, setup, impacts } = await planSteps(name, [{ name: 'It', hosts, package: keys }], {
       meanwhile(simulation) {
         for (const host of hosts) getOsState(simulation, host).archive['haproxy'] = { version: '99' }
       },
     })
     expect(impacts).toMatch(/^interrupts: It/m)
-    expect(traceSteps(await simulateRun(plan, stage, {}))).toBe(inTurn(hosts))
+    expect(traceSteps(await simulateRun(plan, setup, {}))).toBe(inTurn(hosts))
   })
 
   it('wait for members that the same run installs', async () => {
     const hosts = [...MANAGERS, ...REPLICAS]
-    const { plan, stage } = await planSteps('dtr-ha', handler(hosts, restart('docker')), { isBare: true })
+    const { plan, setup } = await planSteps('dtr-ha', handler(hosts, restart('docker')), { isBare: true })
     expect(listAwaitedFacts(plan, 'm1')).toContain('docker.swarm')
     expect(listAwaitedFacts(plan, 'd1')).toContain('dtr.ping')
-    const played = await simulateRun(plan, stage, {})
+    const played = await simulateRun(plan, setup, {})
     expect([played.run.outcome, traceSteps(played)]).toEqual(['done', inTurn(hosts)])
   })
 
@@ -183,8 +183,8 @@ describe('custom steps that restart what a group lives on', () => {
         steps: handler(MEMBERS, restart('docker-registry')),
       },
     ]
-    const { plan, stage } = await planSteps('registry-ha', steps)
-    expect((await simulateRun(plan, stage, {})).run.outcome).toBe('done')
+    const { plan, setup } = await planSteps('registry-ha', steps)
+    expect((await simulateRun(plan, setup, {})).run.outcome).toBe('done')
   })
 
   it('are refused while another member is down', async () => {
@@ -206,12 +206,12 @@ describe('custom steps that restart what a group lives on', () => {
       { name: 'Settings', hosts: MANAGERS, command },
       ...handler(MANAGERS, restart('docker')).slice(1),
     ]
-    const { plan, stage } = await planSteps('swarm-ha', steps)
-    const { run, events, simulation } = await simulateRun(plan, stage, {})
+    const { plan, setup } = await planSteps('swarm-ha', steps)
+    const { run, events, simulation } = await simulateRun(plan, setup, {})
     const back = planRollback(plan, run, events).plan
     expect(listAwaitedFacts(back, 'm1')).toContain('docker.swarm')
     for (const host of Object.values(simulation.hosts)) host.jobs = {}
-    expect((await simulateRun(back, { ...stage, simulation }, {})).run.outcome).toBe('done')
+    expect((await simulateRun(back, { ...setup, simulation }, {})).run.outcome).toBe('done')
   })
 })
 
@@ -238,9 +238,9 @@ describe('custom steps that stop what a group lives on', () => {
   })
 
   it('start each member again before the next one stops', async () => {
-    const { plan, stage, codes, impacts } = await planSteps('swarm-ha', [stop(MANAGERS), start(MANAGERS)])
+    const { plan, setup, codes, impacts } = await planSteps('swarm-ha', [stop(MANAGERS), start(MANAGERS)])
     expect([codes, impacts]).toEqual([[], expect.stringContaining('can lose 1, before and after; during')])
-    const played = await simulateRun(plan, stage, {})
+    const played = await simulateRun(plan, setup, {})
     expect(traceSteps(played, /:(stop|start)$/)).toBe(inTurn(MANAGERS.flatMap(host => [host, host])))
   })
 
@@ -252,9 +252,9 @@ describe('custom steps that stop what a group lives on', () => {
     ]
     expect((await planSteps('swarm-ha', steps)).codes).toContain('error RB0868')
     const more = 'accept: [{ code: RB0868, reason: a cold copy of all managers }]'
-    const { plan, stage, codes } = await planSteps('swarm-ha', steps, { more })
+    const { plan, setup, codes } = await planSteps('swarm-ha', steps, { more })
     expect(new Set(codes)).toEqual(new Set(['note RB0868']))
-    expect((await simulateRun(plan, stage, {})).run.outcome).toBe('done')
+    expect((await simulateRun(plan, setup, {})).run.outcome).toBe('done')
   })
 
   it('warn if no balancer is left', async () => {
@@ -341,7 +341,7 @@ describe('custom steps on a swarm with autolock that has no leader without the h
   it('read the key before a restart, and unlock the manager with it', async () => {
     const planned = await plan(handler(['m1'], restart('docker')))
     expect(planned.codes).toEqual([])
-    const { run, simulation } = await simulateRun(planned.plan, planned.stage, {})
+    const { run, simulation } = await simulateRun(planned.plan, planned.setup, {})
     expect(run.outcome).toBe('done')
     const { swarm } = findSwarmOfHost(simulation, 'm1') ?? {}
     expect(swarm && hasQuorum(simulation, swarm)).toBe(true)

@@ -28,16 +28,16 @@ import { example, installExample } from '../../../simulation/sweep/examples.ts'
 const io = { env: { UCP_ADMIN_PASSWORD: 'x', MKE_ADMIN_PASSWORD: 'x' } } as unknown as Io
 
 /** The twin as hosts that can only be looked at. A host that is named by its address is the one that has it. */
-function looking(simulation: Simulation, stage: SimulationSetup): WorldFactory {
+function looking(simulation: Simulation, setup: SimulationSetup): WorldFactory {
   const clock = createVirtualClock(simulation.clockMs)
-  const twin = connectTwin(simulation, stage.models, clock, { guardProbes: true })
+  const twin = connectTwin(simulation, setup.models, clock, { guardProbes: true })
   const addresses = new Map<string, string>()
   for (const [name, host] of Object.entries(simulation.hosts)) {
     const { address } = host.state['os'] as { readonly address?: string }
     addresses.set(address ?? name, name)
   }
   return topology => ({
-    ...stage,
+    ...setup,
     hosts: topology.hosts,
     connect: connectReadOnly(host =>
       twin(simulation.hosts[host.name] ? host : { ...host, name: addresses.get(host.address) ?? host.name }),
@@ -64,13 +64,13 @@ async function adopted(
   run: readonly string[]
   output: string
 }> {
-  const { plan, stage } = await example(name)
+  const { plan, setup } = await example(name)
   const simulation = await installExample(name)
   change(simulation)
   // Asked for its audit log, a pretend host makes an empty one.
   for (const host of Object.values(simulation.hosts)) host.custody ??= { leases: [], audit: [], kept: {} }
   const before = serializeSimulationWithoutJobsAndTimestamps(simulation)
-  const make = looking(simulation, stage)
+  const make = looking(simulation, setup)
   const manager =
     plan.hosts[
       plan.steps.find(step => ['ucp.install', 'swarm.init', 'registry.install'].includes(step.kind))?.host ??
@@ -95,7 +95,7 @@ async function adopted(
   const output = diagnostics.map(({ severity, code, message }) => `${severity} ${code} ${message}`).join('\n')
   const todo = draft.remarks.filter(one => one.todo).map(one => `${one.path.join('.')}: ${one.text}`)
   if (!topology || digest === undefined) return { draft, text, topology, todo, run: [], output }
-  const world = make(topology, stage.secret)
+  const world = make(topology, setup.secret)
   const seen = await surveyHosts(
     topology,
     digest,
@@ -243,11 +243,11 @@ describe('adopt', () => {
   })
 
   it('of a host that is no manager says so', async () => {
-    const { plan, stage } = await example('minimal')
+    const { plan, setup } = await example('minimal')
     const seed = { address: '198.51.100.21', ssh: {}, folder: '/', head: [] }
     const admin = { username: 'admin', password: { secret: 'env:UCP_ADMIN_PASSWORD' } }
     await expect(
-      adoptCluster({ ...seed, admin }, looking(stage.simulation, stage), io),
+      adoptCluster({ ...seed, admin }, looking(setup.simulation, setup), io),
     ).rejects.toMatchObject({
       exit: 'usage',
       message: expect.stringMatching(/no manager of a swarm/) as string,

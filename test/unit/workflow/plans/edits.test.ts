@@ -4,7 +4,7 @@ import { openSessions } from '../../../../src/run/world.ts'
 import { listFileChanges } from '../../../../src/views/fileChange.ts'
 import { listChangeDetails } from '../../../../src/views/stepDetails.ts'
 import { readCurrentFiles } from '../../../../src/workflow/plans/currentFiles.ts'
-import { stageOf, step, topologyOf } from '../../steps/toy.ts'
+import { createSetup, step, topologyOf } from '../../steps/toy.ts'
 
 beforeAll(loadStepTools)
 
@@ -15,12 +15,12 @@ it.each<[string, string, string]>([
   const topology = topologyOf([
     step({ kind: 'line', path: '/etc/a', line: 'new', match: '^old', state: 'present', create: false }),
   ])
-  const stage = stageOf(topology)
-  const host = stage.simulation.hosts['m1']
+  const setup = createSetup(topology)
+  const host = setup.simulation.hosts['m1']
   if (host) host.files['/etc/a'] = { content: 'a\npassword hunter3\nold\nb\n', mode }
-  const { plan, facts } = await stage.plan()
-  const sessions = openSessions(topology.hosts, stage.world.connect)
-  const present = await readCurrentFiles({ plan, facts, findings: [] } as never, stage.world, sessions)
+  const { plan, facts } = await setup.plan()
+  const sessions = openSessions(topology.hosts, setup.world.connect)
+  const present = await readCurrentFiles({ plan, facts, findings: [] } as never, setup.world, sessions)
   const [change] = plan.steps.flatMap(one => listFileChanges(one, new Map(Object.entries(present))))
   expect(change).toMatchObject({ path: '/etc/a', added: 1, removed: 1 })
   expect(change?.diff.split('\n').slice(3).join('\n')).toBe(expected)
@@ -29,12 +29,12 @@ it.each<[string, string, string]>([
 
 it('a plan shows the commit that a checkout leaves', async () => {
   const topology = topologyOf([step({ kind: 'git', url: '/srv/origin', path: '/srv/a', version: 'v2' })])
-  const stage = stageOf(topology)
-  const host = stage.simulation.hosts['m1']
+  const setup = createSetup(topology)
+  const host = setup.simulation.hosts['m1']
   if (host) host.files['/srv/a/.git/HEAD'] = { content: `/srv/origin ${'ab'.repeat(20)}\n`, mode: '0644' }
-  const { plan, facts } = await stage.plan()
-  const sessions = openSessions(topology.hosts, stage.world.connect)
-  const present = await readCurrentFiles({ plan, facts, findings: [] } as never, stage.world, sessions)
+  const { plan, facts } = await setup.plan()
+  const sessions = openSessions(topology.hosts, setup.world.connect)
+  const present = await readCurrentFiles({ plan, facts, findings: [] } as never, setup.world, sessions)
   const report = { plan, facts, present: new Map(Object.entries(present)) }
   expect(plan.steps.flatMap(planned => listChangeDetails(report as never, planned, false))).toEqual([
     { type: 'note', text: 'from commit abababababab to v2' },

@@ -5,22 +5,22 @@ import { listRequiredFacts } from '../../../../src/compile/compile.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../../src/twin/play.ts'
 import { areAllFactsHostLocalOrEmpty } from '../../../../src/workflow/runs/stableFacts.ts'
-import { example, look, planOf, stageOf } from '../../products/dtr/onTwin.ts'
+import { example, look, planOf, createSetup } from '../../products/dtr/onTwin.ts'
 
 const topology = example('minimal')
 const known = new Map(products.flatMap(({ facts }) => facts.map(fact => [fact.name, fact])))
 
 async function seen(simulation?: Simulation) {
-  const stage = stageOf(topology, simulation)
-  const facts = await look(topology, stage)
+  const setup = createSetup(topology, simulation)
+  const facts = await look(topology, setup)
   const plan = planOf(topology, facts)
-  return { stage, facts, plan, refs: listRequiredFacts(topology, products, plan) }
+  return { setup, facts, plan, refs: listRequiredFacts(topology, products, plan) }
 }
 
 it('a host without a cluster does not change by itself, and a cluster does', async () => {
-  const { stage, facts, plan, refs } = await seen()
+  const { setup, facts, plan, refs } = await seen()
   expect(areAllFactsHostLocalOrEmpty(refs, facts, known)).toBe(true)
-  const whole = await seen((await simulateRun(plan, stage, {})).simulation)
+  const whole = await seen((await simulateRun(plan, setup, {})).simulation)
   expect(areAllFactsHostLocalOrEmpty(whole.refs, whole.facts, known)).toBe(false)
 })
 

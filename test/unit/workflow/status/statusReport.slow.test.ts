@@ -18,7 +18,7 @@ import { listExpectedStatusQueries, lookAtCluster } from '../../../../src/workfl
 import { statusExitCode, reportStatus } from '../../../../src/workflow/status/statusReport.ts'
 import { surveyHosts } from '../../../../src/workflow/survey/survey.ts'
 import { captureIo } from '../../../e2e/cli/captureIo.ts'
-import { built, playbook, stageOf } from '../../../simulation/matrix/pairs.ts'
+import { built, playbook, createSetup } from '../../../simulation/matrix/pairs.ts'
 import { starts } from '../../../simulation/matrix/starts.ts'
 import { showStatus } from '../../../support/statusReport.ts'
 import { LOCKED } from '../../products/ucp/onTwin.ts'
@@ -37,10 +37,10 @@ async function reported(
   askedHosts: string[] = [],
   overdue: readonly OverdueDrill[] = [],
 ): Promise<StatusReport> {
-  const stage = stageOf(simulation)
+  const setup = createSetup(simulation)
   const clock = createVirtualClock(simulation.clockMs)
   const connect: Connect = async host => {
-    const session = await connectTwin(simulation, stage.models, clock, { guardProbes: true })(host)
+    const session = await connectTwin(simulation, setup.models, clock, { guardProbes: true })(host)
     return {
       ...session,
       probe(...args) {
@@ -50,7 +50,7 @@ async function reported(
     }
   }
   const ask = (): Promise<never> => Promise.reject(new Error('status asks nobody'))
-  const world = { ...stage, hosts: of.hosts, connect, clock, ask, redact: createRedact() }
+  const world = { ...setup, hosts: of.hosts, connect, clock, ask, redact: createRedact() }
   const sessions = openSessions(of.hosts, connect)
   const survey = await surveyHosts(of, 'x', products, world, sessions, { prefetch })
   const loaded = { file: 'site.yml', path: '/site.yml', folder: '/', digest: 'x', set: [], without: [] }

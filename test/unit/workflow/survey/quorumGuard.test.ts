@@ -19,23 +19,23 @@ import { example } from '../../../simulation/sweep/examples.ts'
 /** Engines are to be upgraded, and one of three managers is dead: with each of the two others the swarm would stand still. */
 const change = changes.find(one => one.name === 'upgrade-engines')
 let topology: Topology
-let stage: SimulationSetup
+let setup: SimulationSetup
 
 beforeAll(async () => {
   if (!change) throw new Error('the change is gone')
   topology = (await playbooksOf(change)).after.topology
   const made = await example(change.name)
-  const simulation: Simulation = structuredClone(made.stage.simulation)
+  const simulation: Simulation = structuredClone(made.setup.simulation)
   const dead = simulation.hosts['m3']
   if (dead) dead.up = false
-  stage = { ...made.stage, simulation }
+  setup = { ...made.setup, simulation }
 })
 
 async function planned(of: Topology) {
-  const clock = createVirtualClock(stage.simulation.clockMs)
-  const connect = connectTwin(structuredClone(stage.simulation), stage.models, clock, { guardProbes: true })
+  const clock = createVirtualClock(setup.simulation.clockMs)
+  const connect = connectTwin(structuredClone(setup.simulation), setup.models, clock, { guardProbes: true })
   const ask = (): Promise<never> => Promise.reject(new Error('planning asks nobody'))
-  const world = { ...stage, hosts: of.hosts, connect, clock, ask, redact: createRedact() }
+  const world = { ...setup, hosts: of.hosts, connect, clock, ask, redact: createRedact() }
   const seen = await surveyHosts(of, 'playbook', products, world, openSessions(of.hosts, connect), {
     without: ['m3'],
   })
@@ -52,7 +52,7 @@ describe('a step that would cost a group its majority', () => {
     )
     expect(found[0]?.help).toContain('accept RB0868')
     // And nothing does it: the run ends with the step held back.
-    const { run } = await simulateRun(plan, stage, {})
+    const { run } = await simulateRun(plan, setup, {})
     expect(run.held?.map(one => one.step)).toContain('docker.upgrade@m1')
     expect(plan.quorums.every(quorum => quorum.mayBreak === undefined)).toBe(true)
   })
@@ -68,7 +68,7 @@ describe('a step that would cost a group its majority', () => {
     }
     expect(canonicalJson(plan)).toContain(`"mayBreak":"${reason}"`)
     expect(forecastPlan(plan, facts).some(one => (one.lowest['swarm raft']?.spare ?? 0) < 0)).toBe(true)
-    const { run, events } = await simulateRun(plan, stage, {})
+    const { run, events } = await simulateRun(plan, setup, {})
     expect(run.held).toBeUndefined()
     expect(run.steps.get('docker.upgrade@m1')?.state).toBe('done')
     const began = events.find(event => event.kind === 'run-started') as Event & { overrides?: object[] }

@@ -11,14 +11,14 @@ import { example, installExample } from '../../../simulation/sweep/examples.ts'
 test.each(['dtr-ha', 'minimal', 'dtr-5-s3', 'multi-site'])(
   'a second apply of %s asks every host once, runs nothing and asks no more',
   async name => {
-    const { stage } = await example(name)
+    const { setup } = await example(name)
     const simulation = await installExample(name)
     const { topology, digest } = await checkPlaybook(`${findPackageRoot()}/playbooks/${name}.yml`)
     if (!topology || digest === undefined) throw new Error(`${name} is no good playbook`)
     const clock = createVirtualClock(simulation.clockMs)
-    const connect = connectTwin(simulation, stage.models, clock)
+    const connect = connectTwin(simulation, setup.models, clock)
     const ask = () => Promise.reject(new Error('nobody is there'))
-    const world = { ...stage, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }
+    const world = { ...setup, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }
     const { done, asked } = await secondRun(topology, digest, world)
     expect(done).toEqual([])
     expect(asked).toEqual(Object.fromEntries(usedHosts(topology).map(host => [host, 1])))

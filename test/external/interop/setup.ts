@@ -14,7 +14,7 @@ import { userMaker } from '../../unit/hosts/users.ts'
 export type Transport = 'ssh2' | 'openssh'
 
 /** What the cases need: servers, users, keys; all gone after `end`. */
-export interface Stage {
+export interface Setup {
   readonly sshd: Sshd
   readonly isRoot: boolean
   /** A key pair in the first server's folder. */
@@ -48,7 +48,7 @@ export const sh = (script: string, ...args: string[]) => ({
   env: {},
 })
 
-export async function stage(): Promise<Stage> {
+export async function setUp(): Promise<Setup> {
   if (noSshd !== undefined) throw new Error(noSshd)
   const run = `interop-${randomBytes(5).toString('hex')}`
   const isRoot = userInfo().uid === 0
@@ -63,7 +63,7 @@ export async function stage(): Promise<Stage> {
   const sshd = await server()
   const none = join(sshd.folder, 'no_config')
   writeFileSync(none, '')
-  const within: Stage['within'] = async (transport, at, more, host, work) => {
+  const within: Setup['within'] = async (transport, at, more, host, work) => {
     const options = { ...at.options, transport, openssh: { file: none }, ...more }
     const session = await connectSsh(options)({ ...at.host, ...host })
     try {
