@@ -1,7 +1,7 @@
 import { StdioServerTransport } from '@modelcontextprotocol/sdk/server/stdio.js'
 import { exits } from '../adapters/terminal/exit.ts'
 import type { Io } from '../adapters/terminal/io.ts'
-import { loadValidPlaybook } from '../workflow/survey/load.ts'
+import { loadValidPlaybook } from '../workflow/observe/load.ts'
 import { type ServedPlaybook, serveMcp } from './mcpServer.ts'
 
 /** Runs a read-only Model Context Protocol (MCP) server for the given playbooks on stdin and stdout. */

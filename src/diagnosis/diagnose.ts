@@ -54,9 +54,12 @@ interface Surroundings extends Pick<Diagnosis, 'data' | 'hasDrift' | 'loginHelp'
   readonly record?: ClusterRecord | undefined
 }
 
-/** Says what the facts of one look at the hosts mean. */
-export function diagnose(look: RecoveryContext, { record, ...surroundings }: Surroundings): Diagnosis {
-  const context = withoutNewcomers(look)
+/** Says what the facts of one observation of the hosts mean. */
+export function diagnose(
+  givenContext: RecoveryContext,
+  { record, ...surroundings }: Surroundings,
+): Diagnosis {
+  const context = withoutNewcomers(givenContext)
   const { topology, facts, lost } = context
   const { nodes } = diagnoseSwarm(topology, facts)
   const { managers = [], workers = [] } = getClusterSpec(topology) ?? {}
@@ -70,17 +73,21 @@ export function diagnose(look: RecoveryContext, { record, ...surroundings }: Sur
     membership?.database === 'listed'
       ? listHostsWithoutMember(context)
       : recorded.filter(host => topology.roles['dtr']?.includes(host))
-  const volumes = locateVolumes(look.topology, facts)
+  const volumes = locateVolumes(givenContext.topology, facts)
   const isVolumeMissing = volumes.some(({ is }) => is === 'lost' || is === 'none')
-  const [formerCopy] = isAccepted(topology, FORMER_COPY) ? [] : warnOfFormerCopies(look.topology, facts)
-  const silentHomes = listHomesOfBackedUpVolumes(look.topology, facts).filter(host => lost.includes(host))
+  const [formerCopy] = isAccepted(topology, FORMER_COPY)
+    ? []
+    : warnOfFormerCopies(givenContext.topology, facts)
+  const silentHomes = listHomesOfBackedUpVolumes(givenContext.topology, facts).filter(host =>
+    lost.includes(host),
+  )
   return {
     ...surroundings,
     silent: lost,
     unlisted: [...managers, ...workers].filter(host => lost.includes(host) && isUnlisted(host)),
     areSilentHomesUnlisted: silentHomes.length > 0 && silentHomes.every(isUnlisted),
     givenUp: hostsWithoutReplica.filter(host => lost.includes(host)),
-    areAllSilent: lost.length > 0 && usedHosts(look.topology).every(host => lost.includes(host)),
+    areAllSilent: lost.length > 0 && usedHosts(givenContext.topology).every(host => lost.includes(host)),
     fullDisks: topology.docker.hosts.filter(host => describeFullDataRoot(host, facts) !== undefined),
     section: getClusterSectionName(topology),
     isAsleep: isClusterAsleep(context),
@@ -100,7 +107,7 @@ export function diagnose(look: RecoveryContext, { record, ...surroundings }: Sur
     isDtrCutOff: areDtrBalancersLost(context),
     strandedVolume: findStrandedVolume(volumes),
     hasHiddenData: listHiddenDataBesideBackups(topology, facts).length > 0,
-    isVolumeUncounted: listUncountedVolumes(look.topology, facts).length > 0,
+    isVolumeUncounted: listUncountedVolumes(givenContext.topology, facts).length > 0,
     formerCopyAdvice: formerCopy && `${formerCopy.message}: ${formerCopy.help}`,
     isVolumeLost: volumes.some(({ is }) => is === 'lost'),
     servicesWithoutQuorum: listServicesWithoutQuorum(context),
@@ -112,8 +119,11 @@ export function diagnose(look: RecoveryContext, { record, ...surroundings }: Sur
 }
 
 /** Leaves out the members that have never joined, so that they do not count as lost. */
-export function withoutNewcomers(look: RecoveryContext): RecoveryContext {
-  return { ...look, topology: withoutUninstalledRegistryHosts(withoutUnjoinedMembers(look), look.facts) }
+export function withoutNewcomers(context: RecoveryContext): RecoveryContext {
+  return {
+    ...context,
+    topology: withoutUninstalledRegistryHosts(withoutUnjoinedMembers(context), context.facts),
+  }
 }
 
 function diagnoseSwarmQuorum(context: RecoveryContext): Diagnosis['swarm'] {

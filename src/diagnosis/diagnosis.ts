@@ -27,7 +27,7 @@ export type DataState =
         | { readonly explain: string; readonly help: string }
     }
 
-/** The state of a cluster, derived from one survey of its hosts. A member that has never joined is not lost. */
+/** The state of a cluster, derived from one observation of its hosts. A member that has never joined is not lost. */
 export interface Diagnosis {
   /** Hosts that do not answer or were declared lost. */
   readonly silent: readonly HostName[]

@@ -64,12 +64,12 @@ export function compareClusters(service: CustomService, facts: Facts): Agreement
     return { ...ids, is: 'split', isSplitByLists: true, sides: sidesByList, trustedHosts }
   }
   const sides = [...hostsById.values()]
-  const seen = { ...ids, sides, trustedHosts: notedHosts }
-  if (sides.length > 1) return { ...seen, is: 'split' }
-  if (notedId === undefined || notedHosts.length > 0) return { ...seen, is: 'agreed' }
+  const observed = { ...ids, sides, trustedHosts: notedHosts }
+  if (sides.length > 1) return { ...observed, is: 'split' }
+  if (notedId === undefined || notedHosts.length > 0) return { ...observed, is: 'agreed' }
   const haveAllAnswered = !membersById.has(UNKNOWN_ID)
-  if (haveAllAnswered) return { ...seen, is: 'gone' }
-  return { ...seen, is: sides.length === 0 ? 'agreed' : 'other' }
+  if (haveAllAnswered) return { ...observed, is: 'gone' }
+  return { ...observed, is: sides.length === 0 ? 'agreed' : 'other' }
 }
 
 /** Says how the members disagree, to follow the name of their service. */

@@ -10,9 +10,9 @@ import { recipes } from '../procedures/recover/recipes.ts'
 import type { DrillOutcome } from '../run/drillEvent.ts'
 import { wrapSessionsWithLockCheck } from '../run/lease.ts'
 import { lockHosts, unlockHosts } from '../workflow/runs/lock.ts'
-import { indexFactDefinitions } from '../workflow/survey/connect.ts'
-import { noteLossBeforeRun } from '../workflow/survey/knownLoss.ts'
-import { readHosts, requireNoErrorFindings } from '../workflow/survey/readHosts.ts'
+import { indexFactDefinitions } from '../workflow/observe/connect.ts'
+import { noteLossBeforeRun } from '../workflow/observe/knownLoss.ts'
+import { readHosts, requireNoErrorFindings } from '../workflow/observe/readHosts.ts'
 import { doesDrillUseBackups } from './load.ts'
 import { type DrillSegment, runDrillSegment } from './runSegment.ts'
 
@@ -36,7 +36,7 @@ export async function runDrillWithLocks(
   const {
     world: base,
     sessions,
-    seen,
+    observation,
   } = await readHosts(playbook, products, 'change', io, { alsoNeeded: backupSpec })
   // A drill may run any recovery procedure, so add the queries with which those procedures inspect hosts.
   const world = {
@@ -44,7 +44,7 @@ export async function runDrillWithLocks(
     facts: indexFactDefinitions([...recipes.flatMap(recipe => recipe.products([])), ...products]),
   }
   try {
-    const unreachable = [...seen.unreachable.keys()]
+    const unreachable = [...observation.unreachable.keys()]
     if (unreachable.length > 0 && job.past.length === 0)
       throw new Quit(
         'unreachable',
@@ -54,14 +54,15 @@ export async function runDrillWithLocks(
     // Refuse to start a drill if the registry has lost its images. The drill pushes test images, so the registry would no
     // longer look empty and `runbook status` would stop reporting the loss.
     // While the playbook names another storage, a loss may go unseen. Then the lack of test images has to do as a sign.
-    const mayBeWiped = findPossiblyWipedRegistry(playbook.topology, seen.facts) !== undefined
-    const losses = seen.findings.filter(finding => mayBeWiped && means(finding, 'dataElsewhere'))
+    const mayBeWiped = findPossiblyWipedRegistry(playbook.topology, observation.facts) !== undefined
+    const losses = observation.findings.filter(finding => mayBeWiped && means(finding, 'dataElsewhere'))
     if (job.past.length === 0)
       requireNoErrorFindings({
-        findings: seen.losses?.length ? seen.losses.map(loss => loss.finding) : losses,
+        findings: observation.losses?.length ? observation.losses.map(loss => loss.finding) : losses,
       })
-    if (seen.knownLoss) await noteLossBeforeRun(playbook.topology, seen.knownLoss, { world, sessions }, io)
-    const plan = compilePlan(playbook.topology, playbook.digest, products, seen.facts)
+    if (observation.knownLoss)
+      await noteLossBeforeRun(playbook.topology, observation.knownLoss, { world, sessions }, io)
+    const plan = compilePlan(playbook.topology, playbook.digest, products, observation.facts)
     const scope = usedHosts(playbook.topology).filter(host => !unreachable.includes(host))
     const lock = await lockHosts(scope, plan, sessions, {
       run: job.id,

@@ -15,9 +15,9 @@ import {
   requireBackupSpec,
   verifyBackupForRestore,
 } from '../workflow/backups/backups.ts'
-import { excludeHosts } from '../workflow/survey/excludeHosts.ts'
-import type { ValidPlaybook } from '../workflow/survey/load.ts'
-import { type Survey, surveyHosts } from '../workflow/survey/survey.ts'
+import { excludeHosts } from '../workflow/observe/excludeHosts.ts'
+import type { ValidPlaybook } from '../workflow/observe/load.ts'
+import { type Observation, observeHosts } from '../workflow/observe/observation.ts'
 import type { PhasePlan } from './engine/context.ts'
 import type { ActiveFault } from './engine/state.ts'
 import { listActiveFaults, readHostFaults } from './engine/watch.ts'
@@ -67,7 +67,7 @@ export async function buildPhasePlan(
     return { plan, observed: { facts: new Map(), refs: listPlanQueries(plan) }, faults }
   }
   const planWith = (subject: string, involved: readonly Product[]) =>
-    surveyAndPlan(playbook, phase, subject, involved, world, sessions)
+    observeAndPlan(playbook, phase, subject, involved, world, sessions)
   if (phase.kind === 'backup') return planWith('the backup', createBackupProducts(playbook, drillId))
   if (phase.kind !== 'recover' && phase.kind !== 'failback')
     throw new Error(`the phase ${phase.id} has no plan`)
@@ -99,7 +99,7 @@ const STALE_STATE_TIMEOUT_MS = 120_000
 const RETRY_INTERVAL_MS = 5_000
 
 /** Reads the hosts and plans a drill phase. @throws Error if a host is unreachable or a safety rule refuses the plan */
-async function surveyAndPlan(
+async function observeAndPlan(
   { topology, digest }: ValidPlaybook,
   phase: Phase,
   subject: string,
@@ -108,26 +108,27 @@ async function surveyAndPlan(
   sessions: Sessions,
 ): Promise<PhasePlan> {
   const lost = phase.kind === 'recover' || phase.kind === 'failback' ? phase.hosts : []
-  const runSurvey = async (): Promise<Survey> =>
-    excludeHosts(await surveyHosts(topology, digest, involved, world, sessions, { without: lost }), lost)
-  const isSettled = ({ findings }: Survey): boolean => !findings.some(finding => means(finding, 'mayBeStale'))
-  let surveyed = await runSurvey()
+  const observe = async (): Promise<Observation> =>
+    excludeHosts(await observeHosts(topology, digest, involved, world, sessions, { without: lost }), lost)
+  const isSettled = ({ findings }: Observation): boolean =>
+    !findings.some(finding => means(finding, 'mayBeStale'))
+  let observed = await observe()
   const untilMs = monotonicMs(world.clock) + STALE_STATE_TIMEOUT_MS
-  while (!isSettled(surveyed) && monotonicMs(world.clock) < untilMs) {
+  while (!isSettled(observed) && monotonicMs(world.clock) < untilMs) {
     await world.clock.sleep(RETRY_INTERVAL_MS)
-    surveyed = await runSurvey()
+    observed = await observe()
   }
-  const unreachable = [...surveyed.unreachable.keys()].filter(host => !lost.includes(host))
+  const unreachable = [...observed.unreachable.keys()].filter(host => !lost.includes(host))
   if (unreachable.length > 0)
     throw new Error(
       `${unreachable.join(', ')} cannot be reached; list lost hosts under 'on' of the phase ${phase.id}`,
     )
-  const errors = surveyed.findings.filter(({ severity }) => severity === 'error')
+  const errors = observed.findings.filter(({ severity }) => severity === 'error')
   if (errors.length > 0)
     throw new Error(
       `${subject} is refused: ${errors.map(finding => `${finding.code} ${finding.message}`).join('; ')}`,
     )
-  return { plan: surveyed.plan, observed: { facts: surveyed.facts, refs: surveyed.refs }, faults: [] }
+  return { plan: observed.plan, observed: { facts: observed.facts, refs: observed.refs }, faults: [] }
 }
 
 function getFaultIdFromGoal(expected: unknown): string {

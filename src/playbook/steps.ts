@@ -107,7 +107,7 @@ export interface FactSpec extends CommandLine {
 }
 
 /** A read-only command that tests a condition. It must print `output` or, if that is absent, exit with code 0. */
-export interface LookSpec extends CommandLine {
+export interface CheckCommandSpec extends CommandLine {
   readonly output?: Interpolated
 }
 
@@ -115,7 +115,7 @@ export interface CommandSpec extends CommandLine {
   readonly kind: 'command'
   readonly env?: { readonly [name: string]: Interpolated }
   readonly stdin?: Interpolated
-  readonly goal?: LookSpec
+  readonly goal?: CheckCommandSpec
   readonly creates?: Interpolated
   readonly unless?: CommandLine
   readonly undo?: CommandLine
@@ -353,7 +353,7 @@ export interface WaitForSpec {
   /** Address to probe the port on. Defaults to the host itself. */
   readonly address?: Interpolated
   readonly http?: { readonly url: Interpolated; readonly status: number; readonly insecure: boolean }
-  readonly command?: LookSpec
+  readonly command?: CheckCommandSpec
   readonly withinSeconds: number
 }
 

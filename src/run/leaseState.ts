@@ -110,7 +110,7 @@ function markLeaseFrozenUnlessExpired(
 export async function readLeases(
   hosts: readonly HostName[],
   sessions: Sessions,
-): Promise<{ readonly seen: readonly HostLease[]; readonly unreachable: readonly Unreachable[] }> {
+): Promise<{ readonly leases: readonly HostLease[]; readonly unreachable: readonly Unreachable[] }> {
   const answers = await Promise.all(
     hosts.map(async host => {
       try {
@@ -122,7 +122,7 @@ export async function readLeases(
     }),
   )
   return {
-    seen: answers.filter((answer): answer is HostLease => !(answer instanceof Unreachable)),
+    leases: answers.filter((answer): answer is HostLease => !(answer instanceof Unreachable)),
     unreachable: answers.filter(answer => answer instanceof Unreachable),
   }
 }

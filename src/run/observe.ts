@@ -36,7 +36,7 @@ export async function readFactsFromHosts(
   refs: readonly FactRef[],
   world: World,
   sessions: Sessions,
-  onLease?: (host: HostName, seen: LeaseStatus) => void,
+  onLease?: (host: HostName, status: LeaseStatus) => void,
   isNested = false,
 ): Promise<Observed> {
   const facts = new Map<string, Json>()

@@ -156,9 +156,9 @@ async function awaitLeftoverWork(step: Step, context: StepContext): Promise<void
 async function awaitIdleHosts(step: Step, context: StepContext): Promise<void> {
   const blockingFailure = await waitForPreconditionsWithTimeout(step, context)
   if (blockingFailure !== undefined) {
-    const { check, seen, afterSeconds, reason } = blockingFailure
+    const { check, seen: actual, afterSeconds, reason } = blockingFailure
     const detail = `another operation is still running after ${afterSeconds} s, so this step was not started`
-    throw new StepFailed({ why: 'diverged', check, seen, detail: appendReason(detail, reason) })
+    throw new StepFailed({ why: 'diverged', check, seen: actual, detail: appendReason(detail, reason) })
   }
   await readPreconditions(step, context, step.goal)
 }
@@ -274,9 +274,9 @@ function isRetryableFailure(error: unknown): boolean {
 
 function addStillRunningNote(
   failure: InDoubtFailure,
-  { check, seen, reason }: Extract<Failure, { why: 'goal-not-met' }>,
+  { check, seen: actual, reason }: Extract<Failure, { why: 'goal-not-met' }>,
 ): Failure {
-  const activity = reason ?? `${showCheck(check)} does not hold, found ${JSON.stringify(seen)}`
+  const activity = reason ?? `${showCheck(check)} does not hold, found ${JSON.stringify(actual)}`
   return { ...failure, detail: `${failure.detail}; still running on ${check.host}: ${activity}` }
 }
 
@@ -309,10 +309,10 @@ function assertPreconditions(step: Step, context: StepContext): void {
   const facts = context.cache.latest()
   for (const check of step.requires) {
     if (checkHolds(check, facts)) continue
-    const seen = facts.get(factKey(check)) ?? null
-    const reason = explainFactValue(check, seen, context)
+    const actual = facts.get(factKey(check)) ?? null
+    const reason = explainFactValue(check, actual, context)
     const detail = 'a precondition of this step is not met, so the step was not started'
-    throw new StepFailed({ why: 'diverged', check, seen, detail: appendReason(detail, reason) })
+    throw new StepFailed({ why: 'diverged', check, seen: actual, detail: appendReason(detail, reason) })
   }
 }
 

@@ -93,7 +93,7 @@ export async function takeLease(
 }
 
 async function readLeasesOrThrow(hosts: readonly HostName[], sessions: Sessions) {
-  const { seen: leases, unreachable: connectionErrors } = await readLeases(hosts, sessions)
+  const { leases, unreachable: connectionErrors } = await readLeases(hosts, sessions)
   if (connectionErrors[0]) throw connectionErrors[0]
   return leases
 }

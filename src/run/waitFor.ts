@@ -203,8 +203,8 @@ export function listIdleChecks({ requires }: Step, { world }: StepContext): read
   return requires.filter(({ fact }) => world.facts.get(fact)?.showsWork)
 }
 
-export function explainFactValue(check: Check, seen: Json, { world }: StepContext): string | undefined {
-  return world.facts.get(check.fact)?.reason?.(seen, check.host)
+export function explainFactValue(check: Check, actual: Json, { world }: StepContext): string | undefined {
+  return world.facts.get(check.fact)?.reason?.(actual, check.host)
 }
 
 /**

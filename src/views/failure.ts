@@ -33,14 +33,14 @@ export function describeFailure(failure: Failure): string {
 }
 
 /** Describes an answer that differs from the expected one, as in 'not listening' or 'status 503, expected 200'. */
-function describeMismatch(expected: Json, seen: Json, path: readonly string[] = []): string {
-  if (isObject(expected) && isObject(seen))
+function describeMismatch(expected: Json, actual: Json, path: readonly string[] = []): string {
+  if (isObject(expected) && isObject(actual))
     return Object.entries(expected)
-      .filter(([name, value]) => !matchesSubset(value, seen[name]))
-      .map(([name, value]) => describeMismatch(value, seen[name] ?? null, [...path, name]))
+      .filter(([name, value]) => !matchesSubset(value, actual[name]))
+      .map(([name, value]) => describeMismatch(value, actual[name] ?? null, [...path, name]))
       .join('; ')
-  const values = `${JSON.stringify(seen)}, expected ${JSON.stringify(expected)}`
-  if (path.length === 0) return seen === null ? 'nothing there' : values
+  const values = `${JSON.stringify(actual)}, expected ${JSON.stringify(expected)}`
+  if (path.length === 0) return actual === null ? 'nothing there' : values
   return expected === true ? `not ${path.join('.')}` : `${path.join('.')} ${values}`
 }
 

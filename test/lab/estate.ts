@@ -6,11 +6,11 @@ const lists = [
   ...['nodes', 'services', 'configs', 'secrets'],
 ]
 
-/** Where the lists begin in what the survey prints. */
+/** Where the lists begin in what the observation prints. */
 const ENGINE = 'engine'
 
 /** Files outside what the system itself keeps writing: Debian's sudo notes by itself that a password was right once. */
-const survey = `set -eu -o pipefail
+const observation = `set -eu -o pipefail
 find /etc /root /usr/local /srv /home -xdev ! -name .sudo_as_admin_successful -printf '%p %y %m %u %l\\n' | sort
 find /etc /root /usr/local /srv /home -xdev ! -name .sudo_as_admin_successful -type f -exec sha256sum {} + | sort
 echo units; find /lib/systemd/system /run/systemd/system -printf '%p %y %l\\n' | sort
@@ -53,9 +53,9 @@ function linesOf(list: string, text: string): readonly string[] {
  * networks, images, and on managers what the swarm holds. Two equal answers: nothing was changed in between; different ones show what was.
  */
 export async function estateOf(lab: Lab): Promise<Readonly<Record<string, readonly string[]>>> {
-  const seen = await Promise.all(
+  const observed = await Promise.all(
     lab.hosts.map(async host => {
-      const found = await host.exec(`bash -c '${survey.replaceAll("'", `'\\''`)}'`)
+      const found = await host.exec(`bash -c '${observation.replaceAll("'", `'\\''`)}'`)
       if (found.code !== 0) throw new Error(`could not look at ${host.name}: ${found.err}`)
       const lines = found.out.trim().split('\n')
       const engine = lines.lastIndexOf(ENGINE)
@@ -68,5 +68,5 @@ export async function estateOf(lab: Lab): Promise<Readonly<Record<string, readon
       ] as const
     }),
   )
-  return Object.fromEntries(seen)
+  return Object.fromEntries(observed)
 }

@@ -21,11 +21,11 @@ describe.skipIf(reason !== undefined)('hosts of the lab', () => {
 
   test('each is a machine of its own with systemd, sshd and Docker Engine', async () => {
     for (const host of lab.hosts) {
-      const seen = await host.exec(
+      const observed = await host.exec(
         'hostname; systemctl is-system-running --wait; docker version --format "{{.Server.Version}}"',
       )
       const engine = lab.layout.hosts[0]?.release === 'trixie' ? '26.1.5' : '20.10.24'
-      expect(seen.out).toBe(`${host.name}\nrunning\n${engine}+dfsg1\n`)
+      expect(observed.out).toBe(`${host.name}\nrunning\n${engine}+dfsg1\n`)
     }
     const ids = await Promise.all(
       lab.hosts.map(host => host.exec('docker info --format "{{.ID}}"; cat /etc/machine-id')),

@@ -165,7 +165,7 @@ describe.skipIf(reason !== undefined)('from DTR to the open registry on real hos
   /** Every image that was ever pushed comes through the balancer, by tag and by digest. */
   const nothingIsLost = async (where: string): Promise<void> => {
     const list = pushed.map(({ tag, digest }) => `${tag} ${digest}`).join('\n')
-    const seen = await lab.host('w1').exec(
+    const observed = await lab.host('w1').exec(
       `export DOCKER_CONFIG=/tmp/client
 while read -r tag digest; do
   said=$(docker manifest inspect --verbose "${registryName}/admin/app:$tag" 2>&1) || { echo "lost $tag: $said"; continue; }
@@ -179,11 +179,11 @@ for digest in ${pushed
         )}; do docker pull -q "${registryName}/admin/app@$digest" >/dev/null || echo "cannot be pulled: $digest"; done`,
       { input: Buffer.from(`${list}\n`), timeoutMs: 600_000 },
     )
-    expect(seen.code, seen.err).toBe(0)
+    expect(observed.code, observed.err).toBe(0)
     console.info(
-      `${where}: digests compared ${String(pushed.length)}, lost images ${String(seen.out.trim() === '' ? 0 : seen.out.trim().split('\n').length)}`,
+      `${where}: digests compared ${String(pushed.length)}, lost images ${String(observed.out.trim() === '' ? 0 : observed.out.trim().split('\n').length)}`,
     )
-    expect(seen.out.trim()).toBe('')
+    expect(observed.out.trim()).toBe('')
   }
 
   test('DTR and the open registry stand side by side', async () => {

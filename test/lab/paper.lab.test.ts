@@ -44,7 +44,7 @@ describe.skipIf(reason !== undefined)('the plan on paper', () => {
   })
 
   /** Everything that only looks, in every form. */
-  const lookAtAll = async (): Promise<void> => {
+  const observeAll = async (): Promise<void> => {
     for (const words of [
       ...formats.map(format => ['plan', 'lab.yml', '--format', format]),
       ['plan', 'lab.yml', '--out', 'looked.json', '--detailed-exitcode'],
@@ -61,7 +61,7 @@ describe.skipIf(reason !== undefined)('the plan on paper', () => {
   }
   const looksOnly = async (): Promise<void> => {
     const before = await estateOf(lab)
-    await lookAtAll()
+    await observeAll()
     expect(await estateOf(lab)).toEqual(before)
   }
 

@@ -7,8 +7,8 @@ import { showCheck } from '../../src/plan/show.ts'
 import type { Check, FactRef, Json, Plan } from '../../src/plan/step.ts'
 import { readFactsFromHosts } from '../../src/run/observe.ts'
 import { openSessions } from '../../src/run/world.ts'
-import { connectWorld } from '../../src/workflow/survey/connect.ts'
-import { loadValidPlaybook } from '../../src/workflow/survey/load.ts'
+import { connectWorld } from '../../src/workflow/observe/connect.ts'
+import { loadValidPlaybook } from '../../src/workflow/observe/load.ts'
 import type { Io } from '../../src/adapters/terminal/io.ts'
 import { adminPassword, passwordVariable } from './playbook.ts'
 
@@ -59,10 +59,15 @@ export async function byHand(
   const valueOf = async (fact: string, pick: string, host: string): Promise<string> => {
     const ref = lates.find(one => one.pick === pick && one.fact.fact === fact && one.fact.host === host)?.fact
     if (ref === undefined) throw new Error(`the script wants a value that the plan does not: ${fact} ${pick}`)
-    const seen: Json | undefined = (await readFactsFromHosts([ref], world, sessions)).facts.get(factKey(ref))
+    const observed: Json | undefined = (await readFactsFromHosts([ref], world, sessions)).facts.get(
+      factKey(ref),
+    )
     const value = pick
       .split('.')
-      .reduce<unknown>((inside, name) => (inside as { [name: string]: unknown } | undefined)?.[name], seen)
+      .reduce<unknown>(
+        (inside, name) => (inside as { [name: string]: unknown } | undefined)?.[name],
+        observed,
+      )
     if (typeof value !== 'string') throw new Error(`${fact} ${pick} could not be told on ${host}`)
     return value
   }
@@ -88,7 +93,7 @@ export async function byHand(
     return isFirst ? 'n' : ''
   }
   let busy = Promise.resolve()
-  const look = async (): Promise<void> => {
+  const observe = async (): Promise<void> => {
     for (const title of unanswered.matchAll(TITLE)) [step, hasBegun] = [Number(title[1]), false]
     const found = QUESTION.exec(unanswered)
     if (found === null) return
@@ -99,7 +104,7 @@ export async function byHand(
     const text = chunk.toString().replaceAll('\r', '')
     screen += text
     unanswered += text
-    busy = busy.then(look).catch((error: unknown) => {
+    busy = busy.then(observe).catch((error: unknown) => {
       screen += `\nthe person gave up: ${String(error)}\n`
       child.kill()
     })

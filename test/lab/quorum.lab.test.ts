@@ -51,12 +51,12 @@ describe.skipIf(reason !== undefined)('a cluster without its majorities, on real
     return end.out
   }
   const replicasAre = async (hosts: readonly string[]): Promise<void> => {
-    const seen = await until('members that are well', 120_000, async () => {
+    const observed = await until('members that are well', 120_000, async () => {
       const status = await clusterStatus(lab, hosts[0] ?? '')
       const words = Object.values(status?.replica_health ?? {})
       return words.length === hosts.length && words.every(word => word === 'OK') ? status : undefined
     })
-    expect(Object.keys(seen.replica_health)).toHaveLength(hosts.length)
+    expect(Object.keys(observed.replica_health)).toHaveLength(hosts.length)
   }
   /** What the databases themselves say, asked with the product's own tools. */
   const managersAre = async (hosts: readonly string[]): Promise<void> => {

@@ -5,7 +5,7 @@ import { products } from '../../src/procedures/catalog/products.ts'
 import { combineHttpQueries } from '../../src/hosts/protocol/httpAnswers.ts'
 import { quote } from '../../src/plan/quote.ts'
 import type { Json } from '../../src/plan/step.ts'
-import { indexFactDefinitions } from '../../src/workflow/survey/connect.ts'
+import { indexFactDefinitions } from '../../src/workflow/observe/connect.ts'
 import {
   type EngineRecording,
   recordingsFolder,

@@ -75,12 +75,12 @@ describe.skipIf(reason !== undefined)('day two on real hosts', () => {
   const membersAreOn = async (replicas: readonly string[]): Promise<void> => {
     const ids = (await Promise.all(replicas.map(carried))).flat().sort()
     expect(ids).toHaveLength(replicas.length)
-    const seen = await until('members that are well', 120_000, async () => {
+    const observed = await until('members that are well', 120_000, async () => {
       const status = await clusterStatus(lab, replicas[0] ?? '')
       const well = Object.values(status?.replica_health ?? { none: '' }).every(word => word === 'OK')
       return well && status?.rethink_system_tables.current_issues.length === 0 ? status : undefined
     })
-    expect(Object.keys(seen.replica_health).sort()).toEqual(ids)
+    expect(Object.keys(observed.replica_health).sort()).toEqual(ids)
   }
   const nodes = async (): Promise<readonly string[]> => {
     const listed = await lab

@@ -88,11 +88,11 @@ describe.skipIf(reason !== undefined)("an application's data on a real swarm", (
   /** Restores, while a client sees to it that the database never answers without its rows. */
   async function restore(...words: string[]): Promise<string> {
     const early: string[] = []
-    const look = async (): Promise<void> => {
+    const observe = async (): Promise<void> => {
       const rows = await ask("select coalesce(to_regclass('orders')::text, 'no table')")
       if (rows === 'no table') early.push(rows)
     }
-    const output = await beside(look, type(...words, '--yes-name', 'volumes'))
+    const output = await beside(observe, type(...words, '--yes-name', 'volumes'))
     expect([early, await sumUpTo(backedUp.last)]).toEqual([[], backedUp.sum])
     expect(await type('plan', site.file)).toContain('no changes')
     return output

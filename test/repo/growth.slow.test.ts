@@ -8,8 +8,8 @@ import { products } from '../../src/procedures/catalog/products.ts'
 import { parseComposeYaml } from '../../src/products/stacks/compose/parseYaml.ts'
 import { loadStepTools } from '../../src/steps/language/interpreters.ts'
 import type { PlanReport } from '../../src/views/planReport.ts'
-import type { ValidPlaybook } from '../../src/workflow/survey/load.ts'
-import { compilePlanOffline, surveyHosts } from '../../src/workflow/survey/survey.ts'
+import type { ValidPlaybook } from '../../src/workflow/observe/load.ts'
+import { compilePlanOffline, observeHosts } from '../../src/workflow/observe/observation.ts'
 import {
   createSimulatedHosts,
   createSimulatedPlanningEnvironment,
@@ -231,7 +231,7 @@ it('more stacks with volumes are planned with work that grows as they do, in as 
     const session = await openSessions(world.hosts, world.connect).to('m')
     const probe = vi.spyOn(session, 'probe')
     const sessions = { to: () => Promise.resolve(session), closeAll: () => Promise.resolve() }
-    const work = await operations(() => surveyHosts(playbook.topology, 'd', products, world, sessions))
+    const work = await operations(() => observeHosts(playbook.topology, 'd', products, world, sessions))
     return { work, rounds: probe.mock.calls.length }
   }
   const [, few, many] = [await measure(1), await measure(8), await measure(32)]
@@ -257,12 +257,12 @@ it('a forecast is worked out once for the same plan and facts, and an outline on
 })
 
 it('after a crash with more steps in doubt, what stands in the way of each is found with work that grows as they do', async () => {
-  const look = (size: number): void => {
+  const observe = (size: number): void => {
     const { steps } = planOf(size, 8)
     const open = trackStepsInDoubt(steps, new Map(steps.map(step => [step.id, step])))
     expect(steps.filter(one => open.listPossibleConflicts(one).length === 0)).toHaveLength(Math.min(8, size))
   }
-  expect(await growth(look, 100)).toBeLessThan(LINEAR)
+  expect(await growth(observe, 100)).toBeLessThan(LINEAR)
 })
 
 it('more questions to one host are asked with work that grows as they do', async () => {
@@ -351,8 +351,13 @@ it('a journal waits for the disk before and after each effect, and not for what 
     }
     const effects = eventsOf(1)
     expect(effects.map(event => cost([event]))).toEqual([0, 1, 0, 1, 1])
-    const seen = numbers(100).map((i): Event => ({ at, kind: 'step-done', step: `s${i}`, how: 'already' }))
-    expect(cost(seen)).toBe(0)
+    const observed = numbers(100).map((i): Event => ({
+      at,
+      kind: 'step-done',
+      step: `s${i}`,
+      how: 'already',
+    }))
+    expect(cost(observed)).toBe(0)
     expect(cost([{ at, kind: 'run-ended', outcome: 'done' }])).toBe(1)
     journal.close()
   } finally {

@@ -77,8 +77,8 @@ const alsoMay: { readonly [path: string]: readonly string[] } = {
   'src/twin/checkpoints.ts': ['run'],
 }
 
-function wrongDirections(seen: readonly Module[]): string[] {
-  return seen.flatMap(module =>
+function wrongDirections(observed: readonly Module[]): string[] {
+  return observed.flatMap(module =>
     module.imports.flatMap(({ target, typeOnly }) => {
       if (!target.startsWith('src/') && !target.startsWith('..')) return []
       const from = folder(module.path)
@@ -97,11 +97,11 @@ function wrongDirections(seen: readonly Module[]): string[] {
  * Returns the imports that lie on a circle of folders. Each import counts twice: between the folders of its two files, and
  * between the two subtrees at which their paths part. So a folder and its own subfolder may not import each other either.
  */
-function listCircles(seen: readonly Module[]): string[] {
+function listCircles(observed: readonly Module[]): string[] {
   const edges = new Map<string, Map<string, string>>()
   const add = (from: string, to: string, example: string) =>
     edges.set(from, (edges.get(from) ?? new Map<string, string>()).set(to, example))
-  for (const { path, imports } of seen)
+  for (const { path, imports } of observed)
     for (const { target } of imports) {
       if (!target.startsWith('src/') || dirname(target) === dirname(path)) continue
       const [from, to] = [dirname(path).split('/'), dirname(target).split('/')]

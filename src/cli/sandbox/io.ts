@@ -11,7 +11,7 @@ import { bypassSeal, sealProcess } from '../../adapters/terminal/sandbox.ts'
 import { createSteadyClock } from '../../adapters/terminal/steadyClock.ts'
 import { type Connect, Unreachable } from '../../hosts/session.ts'
 import type { Step } from '../../plan/step.ts'
-import type { ValidPlaybook } from '../../workflow/survey/load.ts'
+import type { ValidPlaybook } from '../../workflow/observe/load.ts'
 import { createSkippingClock } from '../../workflow/sandbox/clock.ts'
 import {
   type Call,
@@ -76,7 +76,7 @@ export function enterSandbox(folder: string, io: Io): SandboxIo {
   const addPlaybook = async ({ topology, digest, path }: Playbook): Promise<void> => {
     await callServer('addMachines', { topology, playbook: relative(folder, path) })
     if (topology.steps === undefined) return
-    const { compilePlanOffline } = await import('../../workflow/survey/survey.ts')
+    const { compilePlanOffline } = await import('../../workflow/observe/observation.ts')
     const { products } = await import('../../procedures/catalog/products.ts')
     await addCommands(compilePlanOffline(topology, digest, products).plan.steps)
   }

@@ -9,7 +9,7 @@ import { releaseRun } from '../../workflow/runs/lock.ts'
 import { replayJournal } from '../../workflow/runs/openCommands.ts'
 import { getRunAddress } from '../../workflow/runs/outdated.ts'
 import { discardRun, markAbandoned } from '../../workflow/runs/runFolder.ts'
-import { getWithoutAndOnlyFlagValues } from '../../workflow/survey/onlyFlag.ts'
+import { getWithoutAndOnlyFlagValues } from '../../workflow/observe/onlyFlag.ts'
 import { requireConfirmation } from './confirm.ts'
 
 interface AbandonArgs {

@@ -32,7 +32,7 @@ import {
 } from '../../workflow/backups/backups.ts'
 import { noteFailedBackup } from '../../workflow/backups/hostRecords.ts'
 import { findDeadBackup } from '../../workflow/runs/deadBackup.ts'
-import { loadValidPlaybook, type ValidPlaybook } from '../../workflow/survey/load.ts'
+import { loadValidPlaybook, type ValidPlaybook } from '../../workflow/observe/load.ts'
 import { tryBackupSet, tryNewBackupSet } from './backupTrial.ts'
 
 export interface BackupArgs extends RunArgs {

@@ -15,7 +15,7 @@ import {
   openBackups,
   quitOnStoreError,
 } from '../../workflow/backups/backups.ts'
-import { loadValidPlaybook, type ValidPlaybook } from '../../workflow/survey/load.ts'
+import { loadValidPlaybook, type ValidPlaybook } from '../../workflow/observe/load.ts'
 import { parseVolumeFlags } from './restore.ts'
 
 interface TrialArgs extends RunArgs {

@@ -14,8 +14,8 @@ import { makeBundle } from '../../workflow/bundle/make.ts'
 import { createSimulatedHosts, planAgainstSimulatedHosts } from '../../workflow/plans/rehearsal.ts'
 import { readSnapshot, compilePlanFromSnapshot } from '../../workflow/plans/snapshot.ts'
 import { copyGitCheckoutsIntoBundle, restorePinnedCheckouts } from '../../workflow/sharedSteps/pins.ts'
-import { loadValidPlaybook, type ValidPlaybook } from '../../workflow/survey/load.ts'
-import { compilePlanOffline } from '../../workflow/survey/survey.ts'
+import { loadValidPlaybook, type ValidPlaybook } from '../../workflow/observe/load.ts'
+import { compilePlanOffline } from '../../workflow/observe/observation.ts'
 
 export interface BundleArgs {
   readonly file: string

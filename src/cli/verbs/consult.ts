@@ -4,8 +4,8 @@ import type { Io } from '../../adapters/terminal/io.ts'
 import { explainWhyRestIsOutdated } from '../../diagnosis/restOfRun.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import { type ConsultRemedies, getRunAddress } from '../../workflow/runs/outdated.ts'
-import { loadValidPlaybook } from '../../workflow/survey/load.ts'
-import { readHosts } from '../../workflow/survey/readHosts.ts'
+import { loadValidPlaybook } from '../../workflow/observe/load.ts'
+import { readHosts } from '../../workflow/observe/readHosts.ts'
 import { createNewPlanTrial } from './replan.ts'
 
 /** Looks at the cluster as `status` does, and words the end of a failed run with its remedies. */
@@ -15,18 +15,18 @@ export function createRemedyConsultant(io: Io): ConsultRemedies {
     const { file } = getRunAddress(run, io.cwd)
     const consult = async () => {
       // Only a failed run needs these.
-      const { lookAtCluster } = await import('../../workflow/status/look.ts')
+      const { observeCluster } = await import('../../workflow/status/observeCluster.ts')
       const { reportStatus } = await import('../../workflow/status/statusReport.ts')
       const { renderShortStatus } = await import('../../views/statusScreen.ts')
       const playbook = await loadValidPlaybook(file, quiet)
       const hosts = await readHosts(playbook, products, 'look', quiet, { isUrgent: true })
       try {
-        const look = await lookAtCluster(playbook, hosts.seen, hosts, quiet)
+        const context = await observeCluster(playbook, hosts.observation, hosts, quiet)
         if (rest) {
           const { newPlan } = await createNewPlanTrial(io)(run)
-          if (explainWhyRestIsOutdated(rest, newPlan, look.diagnosis) === undefined) return undefined
+          if (explainWhyRestIsOutdated(rest, newPlan, context.diagnosis) === undefined) return undefined
         }
-        const report = await reportStatus(look, { ownRun: run.at.id })
+        const report = await reportStatus(context, { ownRun: run.at.id })
         // The same plan would only fail again.
         if (report.next.length === 0 || report.next.some(line => line.startsWith('runbook plan ')))
           return undefined

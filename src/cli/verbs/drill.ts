@@ -36,7 +36,7 @@ import type { Event } from '../../run/event.ts'
 import { openJournal, type JournalContents, JournalWriteError } from '../../run/journal.ts'
 import { connectToPlaybookHosts } from '../../workflow/runs/fetchRun.ts'
 import { releaseLocks } from '../../workflow/runs/lock.ts'
-import { compilePlanOffline } from '../../workflow/survey/survey.ts'
+import { compilePlanOffline } from '../../workflow/observe/observation.ts'
 
 interface DrillArgs {
   readonly answers?: string

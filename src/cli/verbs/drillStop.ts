@@ -13,8 +13,8 @@ import { products } from '../../procedures/catalog/products.ts'
 import { executePlan } from '../../run/execute.ts'
 import { openSessions } from '../../run/world.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
-import { connectWorld } from '../../workflow/survey/connect.ts'
-import { loadValidPlaybook } from '../../workflow/survey/load.ts'
+import { connectWorld } from '../../workflow/observe/connect.ts'
+import { loadValidPlaybook } from '../../workflow/observe/load.ts'
 
 /**
  * Emergency stop for a drill: undoes the injected faults on all hosts, even while the drill is running. An unreachable

@@ -18,9 +18,9 @@ import { wrapSessionsWithLockCheck } from '../../run/lease.ts'
 import { openSessions, type Sessions, type World } from '../../run/world.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { lockHosts, identifyLocalUserAndProcess, unlockHosts } from '../../workflow/runs/lock.ts'
-import { connectWorld } from '../../workflow/survey/connect.ts'
-import { maskPlaybookSecrets } from '../../workflow/survey/hostSessions.ts'
-import { loadValidPlaybook } from '../../workflow/survey/load.ts'
+import { connectWorld } from '../../workflow/observe/connect.ts'
+import { maskPlaybookSecrets } from '../../workflow/observe/hostSessions.ts'
+import { loadValidPlaybook } from '../../workflow/observe/load.ts'
 import { requireConfirmation } from './confirm.ts'
 
 export interface ExecArgs {

@@ -14,7 +14,7 @@ import type { Step } from '../../plan/step.ts'
 import { loadPlaybook } from '../../playbook/read.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import { pluralize, wrapText, wrapCommand } from '../../views/layout.ts'
-import { compilePlanOffline } from '../../workflow/survey/survey.ts'
+import { compilePlanOffline } from '../../workflow/observe/observation.ts'
 import { listKeyPaths, renderKeyPages } from './explainKeys.ts'
 import { codePages, factPages, kindPages } from './explainPages.ts'
 

@@ -7,7 +7,7 @@ import { buildPicture, buildPlanPicture, type Picture } from '../../views/pictur
 import { renderPictureSvg, WIDTHS } from '../../views/pictureSvg.ts'
 import { escapeStringsDeep } from '../../plan/visible.ts'
 import { getPlanReport, loadSavedPlan, readFileTextIfSavedPlan } from '../../workflow/plans/planFile.ts'
-import { loadValidPlaybook } from '../../workflow/survey/load.ts'
+import { loadValidPlaybook } from '../../workflow/observe/load.ts'
 
 /** Prints the picture of a playbook's cluster, or of a saved plan with its changes. Contacts no host. */
 export async function graph(

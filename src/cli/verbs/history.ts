@@ -12,8 +12,8 @@ import type { Sessions } from '../../run/world.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { alignColumns } from '../../views/layout.ts'
 import { listRunIds } from '../../workflow/runs/runFolder.ts'
-import { openHostSessions } from '../../workflow/survey/hostSessions.ts'
-import { loadValidPlaybook } from '../../workflow/survey/load.ts'
+import { openHostSessions } from '../../workflow/observe/hostSessions.ts'
+import { loadValidPlaybook } from '../../workflow/observe/load.ts'
 import { printReleases } from './historyReleases.ts'
 
 interface HistoryArgs {

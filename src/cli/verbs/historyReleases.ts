@@ -7,7 +7,7 @@ import { escapeToOneLine } from '../../plan/visible.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { type Release, releasesQuery } from '../../products/stacks/releases.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
-import type { Connection } from '../../workflow/survey/hostSessions.ts'
+import type { Connection } from '../../workflow/observe/hostSessions.ts'
 
 /** Prints the releases that the swarm keeps of a stack, the oldest first. */
 export async function printReleases(

@@ -18,7 +18,7 @@ import { renderDiagnostics } from '../../playbook/renderDiagnostics.ts'
 import { loadStepTools } from '../../steps/language/interpreters.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { writeOutputFile } from '../../workflow/plans/planFile.ts'
-import { checkPlaybook } from '../../workflow/survey/load.ts'
+import { checkPlaybook } from '../../workflow/observe/load.ts'
 import { importAnsibleInventoryFile, isInventory, readTextOrQuit } from './importInventory.ts'
 import {
   isAnsiblePlaybook,

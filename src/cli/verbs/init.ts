@@ -12,8 +12,8 @@ import { products } from '../../procedures/catalog/products.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { pluralize } from '../../views/layout.ts'
 import { adoptCluster, createReadOnlyWorldFactory } from '../../workflow/adopt/adopt.ts'
-import { loadValidPlaybook } from '../../workflow/survey/load.ts'
-import { readHosts } from '../../workflow/survey/readHosts.ts'
+import { loadValidPlaybook } from '../../workflow/observe/load.ts'
+import { readHosts } from '../../workflow/observe/readHosts.ts'
 
 export interface InitArgs {
   /** SSH URL of the swarm manager from which to read the cluster's setup: ssh://[user@]host[:port]. */
@@ -104,11 +104,13 @@ export function writeGeneratedPlaybook(draft: Draft, out: string, io: Io): void 
 /** Checks that the generated playbook matches the cluster, by printing any steps that `apply` would run. */
 async function checkGeneratedPlaybook(out: string, io: Io): Promise<number> {
   const playbook = await loadValidPlaybook(out, io)
-  const { seen: survey, sessions } = await readHosts(playbook, products, 'look', io)
+  const { observation, sessions } = await readHosts(playbook, products, 'look', io)
   await sessions.closeAll()
-  const titles = new Map(survey.plan.steps.map(step => [step.id, step.title]))
-  const pending = forecastPlan(survey.plan, survey.facts).filter(forecast => forecast.will !== 'hold')
-  const errors = survey.findings.filter(finding => finding.severity === 'error')
+  const titles = new Map(observation.plan.steps.map(step => [step.id, step.title]))
+  const pending = forecastPlan(observation.plan, observation.facts).filter(
+    forecast => forecast.will !== 'hold',
+  )
+  const errors = observation.findings.filter(finding => finding.severity === 'error')
   if (pending.length === 0) io.out('its plan is empty: what it declares is what is there\n')
   else {
     io.out(`its plan is not empty (${pending.length}): look at these before you apply it\n`)
@@ -116,10 +118,10 @@ async function checkGeneratedPlaybook(out: string, io: Io): Promise<number> {
       io.out(`  ${will === 'run' ? '+' : '?'} ${titles.get(step) ?? ''}  [${step}]\n`)
   }
   for (const { code, message } of errors) io.out(`  error ${code}: ${message}\n`)
-  for (const [host, error] of survey.unreachable)
+  for (const [host, error] of observation.unreachable)
     io.err(`host ${host} could not be reached: ${sanitizeOutput(error.message)}\n`)
   io.err(`next: ${formatCommand({ verb: pending.length === 0 ? 'status' : 'plan', file: out })}\n`)
-  if (survey.unreachable.size > 0) return exits.unreachable
+  if (observation.unreachable.size > 0) return exits.unreachable
   if (errors.length > 0) return exits.refused
   return pending.length === 0 ? exits.ok : exits.changes
 }

@@ -4,8 +4,8 @@ import type { Io } from '../../adapters/terminal/io.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import { savePlanOrSnapshot } from '../../workflow/plans/planFile.ts'
 import { serializeSnapshot } from '../../workflow/plans/snapshot.ts'
-import { loadValidPlaybook } from '../../workflow/survey/load.ts'
-import { readHosts, requireReachable } from '../../workflow/survey/readHosts.ts'
+import { loadValidPlaybook } from '../../workflow/observe/load.ts'
+import { readHosts, requireReachable } from '../../workflow/observe/readHosts.ts'
 
 /** Saves the hosts' current state as a snapshot for `plan --offline --from`. The snapshot contains no secrets. */
 export async function inspect(
@@ -13,12 +13,12 @@ export async function inspect(
   io: Io,
 ): Promise<number> {
   const playbook = await loadValidPlaybook(args.file, io)
-  const { seen: survey, sessions } = await readHosts(playbook, products, 'look', io)
+  const { observation, sessions } = await readHosts(playbook, products, 'look', io)
   await sessions.closeAll()
-  const snapshotJson = serializeSnapshot(survey, new Date(io.clock.now()).toISOString())
+  const snapshotJson = serializeSnapshot(observation, new Date(io.clock.now()).toISOString())
   if (args.out === undefined) io.out(snapshotJson)
   else savePlanOrSnapshot(args.out, snapshotJson, io)
-  requireReachable(survey, playbook.topology.absent?.nodes)
+  requireReachable(observation, playbook.topology.absent?.nodes)
   if (args.out !== undefined)
     io.err(
       `next: ${formatCommand({ verb: 'plan', file: args.file, flags: { offline: true, from: args.out } })}\n`,

@@ -15,8 +15,8 @@ import {
   renderScriptAnswer,
   renderSshConfig,
 } from '../../views/inventory.ts'
-import { loadValidPlaybook } from '../../workflow/survey/load.ts'
-import { buildSshOptions } from '../../workflow/survey/sshOptions.ts'
+import { loadValidPlaybook } from '../../workflow/observe/load.ts'
+import { buildSshOptions } from '../../workflow/observe/sshOptions.ts'
 
 interface InventoryArgs {
   readonly file: string

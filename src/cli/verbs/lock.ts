@@ -38,11 +38,11 @@ export async function lock(args: LockArgs, io: Io): Promise<number> {
   const hosts = lockableHosts(playbook.topology)
   try {
     if (what === 'freeze') return await freezeHosts(args, playbook.topology.name, hosts, sessions, io)
-    const { seen, unreachable } = await readLeases(hosts, sessions)
+    const { leases, unreachable } = await readLeases(hosts, sessions)
     if (what === 'status') {
-      if (args.json) io.out(`${JSON.stringify({ format: 'runbook.lock/1', hosts: seen })}\n`)
-      else for (const lease of mergeHostsWithSameLease(seen)) io.out(`${formatLease(lease)}\n`)
-    } else await endLocks(what, seen, reason, sessions, io)
+      if (args.json) io.out(`${JSON.stringify({ format: 'runbook.lock/1', hosts: leases })}\n`)
+      else for (const lease of mergeHostsWithSameLease(leases)) io.out(`${formatLease(lease)}\n`)
+    } else await endLocks(what, leases, reason, sessions, io)
     for (const failure of unreachable)
       io.err(`host ${failure.host} could not be reached: ${sanitizeOutput(failure.message)}\n`)
     return unreachable.length > 0 ? exits.unreachable : exits.ok

@@ -18,9 +18,9 @@ import {
   type LogTarget,
   MAX_LOG_LINES,
 } from '../../workflow/logs/readLogs.ts'
-import { maskPlaybookSecrets, openHostSessions } from '../../workflow/survey/hostSessions.ts'
-import { resolveHostPattern } from '../../workflow/survey/limitFlag.ts'
-import { loadValidPlaybook } from '../../workflow/survey/load.ts'
+import { maskPlaybookSecrets, openHostSessions } from '../../workflow/observe/hostSessions.ts'
+import { resolveHostPattern } from '../../workflow/observe/limitFlag.ts'
+import { loadValidPlaybook } from '../../workflow/observe/load.ts'
 
 interface LogsArgs {
   /** A service, stack or product. */

@@ -27,7 +27,7 @@ import { exportSettings, importSettings } from '../../workflow/migrate/settings.
 import { loadSettingsFile } from '../../workflow/migrate/settingsFile.ts'
 import { switchClients } from '../../workflow/migrate/switchClients.ts'
 import type { MigrationOptions } from '../../workflow/runs/migrationOptions.ts'
-import { loadValidPlaybook, type ValidPlaybook } from '../../workflow/survey/load.ts'
+import { loadValidPlaybook, type ValidPlaybook } from '../../workflow/observe/load.ts'
 
 export interface MigrateArgs extends RunArgs, MigrationOptions, ClientsArgs {
   /** Playbook of the DTR to migrate from. With `--from`, it is the playbook of the destination registry instead. */

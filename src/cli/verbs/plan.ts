@@ -25,14 +25,14 @@ import {
 import { formatAge, readSnapshot, compilePlanFromSnapshot } from '../../workflow/plans/snapshot.ts'
 import { readRecentDurations } from '../../workflow/runs/durations.ts'
 import { describeDeclaredSupportEnds } from '../../workflow/status/support.ts'
-import { excludeHosts } from '../../workflow/survey/excludeHosts.ts'
-import { loadValidPlaybook, type ValidPlaybook } from '../../workflow/survey/load.ts'
-import { applyMayFailFlag } from '../../workflow/survey/mayFail.ts'
-import { addPlaybookFindings } from '../../workflow/survey/playbookFindings.ts'
-import { addSafetyFindings } from '../../workflow/survey/quorumGuard.ts'
-import { readHosts, requireNoErrorFindings, requireReachable } from '../../workflow/survey/readHosts.ts'
-import { compilePlanOffline, type Survey } from '../../workflow/survey/survey.ts'
-import { warnOfUnseenCluster } from '../../workflow/survey/unseen.ts'
+import { excludeHosts } from '../../workflow/observe/excludeHosts.ts'
+import { loadValidPlaybook, type ValidPlaybook } from '../../workflow/observe/load.ts'
+import { applyMayFailFlag } from '../../workflow/observe/mayFail.ts'
+import { addPlaybookFindings } from '../../workflow/observe/playbookFindings.ts'
+import { addSafetyFindings } from '../../workflow/observe/quorumGuard.ts'
+import { readHosts, requireNoErrorFindings, requireReachable } from '../../workflow/observe/readHosts.ts'
+import { compilePlanOffline, type Observation } from '../../workflow/observe/observation.ts'
+import { warnOfUnseenCluster } from '../../workflow/observe/unseen.ts'
 import { type PlanScopeFlags, mergeSelectionFlags, pickScopeFlags } from './nextFlags.ts'
 
 export interface PlanArgs extends PlanDetailFlags, PlanScopeFlags {
@@ -63,7 +63,7 @@ export async function plan(typed: PlanArgs, io: Io): Promise<number> {
   validatePlanFlags(args)
   const after = args.after === undefined ? undefined : await loadValidPlaybook(args.after, io)
   const planned = await buildPlan(playbook, after, args, io)
-  const { seen } = planned
+  const { observation } = planned
   const saved =
     args.rehearse === true ? await addRehearsalResults(playbook, after, planned, args, io) : planned.saved
   if (args.out !== undefined) savePlanOrSnapshot(args.out, serializeSavedPlan(saved), io)
@@ -81,7 +81,7 @@ export async function plan(typed: PlanArgs, io: Io): Promise<number> {
     )
   if (args.format === 'text' && !report.unseen)
     io.err(describeDeclaredSupportEnds(playbook.topology, io.clock.now()))
-  requireNoErrorFindings(seen)
+  requireNoErrorFindings(observation)
   if (saved.rehearsed !== undefined && !isRehearsalClean(saved.rehearsed))
     throw new Quit(
       'refused',
@@ -114,7 +114,7 @@ async function buildPlan(
   after: ValidPlaybook | undefined,
   args: PlanArgs,
   io: Io,
-): Promise<{ readonly saved: SavedPlan; readonly seen: Survey }> {
+): Promise<{ readonly saved: SavedPlan; readonly observation: Observation }> {
   if (args.from !== undefined) {
     if (!args.offline)
       throw new Quit(
@@ -123,28 +123,45 @@ async function buildPlan(
         'add --offline, or leave it out',
       )
     const snapshot = readSnapshot(args.from, io)
-    const survey = compilePlanFromSnapshot(playbook.topology, playbook.digest, snapshot)
-    const seen = addPlaybookFindings(addSafetyFindings(survey, playbook.without, playbook.topology), playbook)
-    return { seen, saved: buildSavedPlan(playbook, seen, 'snapshot', { at: snapshot.seen.at }) }
+    const observation = compilePlanFromSnapshot(playbook.topology, playbook.digest, snapshot)
+    const observed = addPlaybookFindings(
+      addSafetyFindings(observation, playbook.without, playbook.topology),
+      playbook,
+    )
+    return {
+      observation: observed,
+      saved: buildSavedPlan(playbook, observed, 'snapshot', { at: snapshot.seen.at }),
+    }
   }
   if (args.offline && after !== undefined) {
-    const { seen: simulated, ...extras } = await planAfter(playbook, after)
-    const seen = addPlaybookFindings(simulated, playbook)
-    return { seen, saved: buildSavedPlan(playbook, seen, 'offline', { after: after.file, ...extras }) }
+    const { observation: simulated, ...extras } = await planAfter(playbook, after)
+    const observation = addPlaybookFindings(simulated, playbook)
+    return {
+      observation,
+      saved: buildSavedPlan(playbook, observation, 'offline', { after: after.file, ...extras }),
+    }
   }
   if (args.offline) {
-    const survey = compilePlanOffline(playbook.topology, playbook.digest, products)
-    const seen = addPlaybookFindings(excludeHosts(survey, playbook.without), playbook)
-    return { seen, saved: buildSavedPlan(playbook, seen, 'offline') }
+    const observation = compilePlanOffline(playbook.topology, playbook.digest, products)
+    const observed = addPlaybookFindings(excludeHosts(observation, playbook.without), playbook)
+    return { observation: observed, saved: buildSavedPlan(playbook, observed, 'offline') }
   }
-  const { seen: survey, world, sessions, hostKeys } = await readHosts(playbook, products, 'look', io)
+  const {
+    observation: firstObservation,
+    world,
+    sessions,
+    hostKeys,
+  } = await readHosts(playbook, products, 'look', io)
   try {
-    const seen = warnOfUnseenCluster(survey, playbook)
-    requireReachable(seen, [...(playbook.topology.absent?.nodes ?? []), ...playbook.without], playbook)
-    const present = await readCurrentFiles(seen, world, sessions)
+    const observation = warnOfUnseenCluster(firstObservation, playbook)
+    requireReachable(observation, [...(playbook.topology.absent?.nodes ?? []), ...playbook.without], playbook)
+    const present = await readCurrentFiles(observation, world, sessions)
     const at = new Date(io.clock.now()).toISOString()
     const paces = readRecentDurations(resolve(io.cwd, args.runsDir ?? '.runbook/runs'))
-    return { seen, saved: buildSavedPlan(playbook, seen, 'live', { present, at, hostKeys, paces }) }
+    return {
+      observation,
+      saved: buildSavedPlan(playbook, observation, 'live', { present, at, hostKeys, paces }),
+    }
   } finally {
     await sessions.closeAll()
   }
@@ -156,11 +173,11 @@ const DEFAULT_SEED = 1
 async function addRehearsalResults(
   playbook: ValidPlaybook,
   appliedPlaybook: ValidPlaybook | undefined,
-  { saved, seen: survey }: { readonly saved: SavedPlan; readonly seen: Survey },
+  { saved, observation }: { readonly saved: SavedPlan; readonly observation: Observation },
   args: PlanArgs,
   io: Io,
 ): Promise<SavedPlan> {
-  requireNoErrorFindings(survey)
+  requireNoErrorFindings(observation)
   const hosts = await createSimulatedHosts(playbook, appliedPlaybook)
   const faultSampling = {
     most: args.faults ?? DEFAULT_MAX_FAULTS,
@@ -170,7 +187,7 @@ async function addRehearsalResults(
   }
   return {
     ...saved,
-    rehearsed: await rehearsePlan(playbook, { ...survey, level: saved.level }, hosts, faultSampling),
+    rehearsed: await rehearsePlan(playbook, { ...observation, level: saved.level }, hosts, faultSampling),
   }
 }
 

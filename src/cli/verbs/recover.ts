@@ -22,11 +22,11 @@ import type { RunArgs, PlanRequest } from '../../workflow/apply/planRequest.ts'
 import { requireApprovals } from '../../workflow/approvals/approvals.ts'
 import { loadSavedPlan } from '../../workflow/plans/planFile.ts'
 import { requireSamePlan } from '../../workflow/runs/stale.ts'
-import { lookAtCluster } from '../../workflow/status/look.ts'
+import { observeCluster } from '../../workflow/status/observeCluster.ts'
 import { reportStatus } from '../../workflow/status/statusReport.ts'
-import { readAppliedPlaybook } from '../../workflow/survey/appliedPlaybook.ts'
-import { loadValidPlaybook, type ValidPlaybook } from '../../workflow/survey/load.ts'
-import { readHosts, requireNoErrorFindings, requireReachable } from '../../workflow/survey/readHosts.ts'
+import { readAppliedPlaybook } from '../../workflow/observe/appliedPlaybook.ts'
+import { loadValidPlaybook, type ValidPlaybook } from '../../workflow/observe/load.ts'
+import { readHosts, requireNoErrorFindings, requireReachable } from '../../workflow/observe/readHosts.ts'
 import { createRemedyConsultant } from './consult.ts'
 import { pickScopeFlags } from './nextFlags.ts'
 import { createNewPlanTrial } from './replan.ts'
@@ -90,12 +90,12 @@ async function recoverFromBackup(recipe: Recipe, file: string, args: RecoverArgs
         formatCommand({ verb: 'recover', subject: recipe.name, file }),
       )
   const playbook = await loadValidPlaybook(file, io)
-  const { seen, sessions } = await readHosts(playbook, recipe.products([]), 'look', io, {
+  const { observation, sessions } = await readHosts(playbook, recipe.products([]), 'look', io, {
     purpose: 'restore',
   })
   await sessions.closeAll()
-  requireReachable(seen)
-  requireNoErrorFindings(seen)
+  requireReachable(observation)
+  requireNoErrorFindings(observation)
   return await restore(
     { ...args, file, ...(args.yes && args.yesName === undefined && { yesName: playbook.topology.name }) },
     io,
@@ -106,16 +106,16 @@ async function recoverFromBackup(recipe: Recipe, file: string, args: RecoverArgs
 async function listRecipes({ scenario: file, without, output }: RecoverArgs, io: Io): Promise<number> {
   const playbook = await loadValidPlaybook(file, io, false, without)
   const hosts = await readHosts(playbook, products, 'look', io)
-  const { seen: survey } = hosts
+  const { observation } = hosts
   const readOnly = { ...playbook, topology: { ...playbook.topology, withoutPush: true as const } }
-  const report = await lookAtCluster(readOnly, survey, hosts, io)
-    .then(look => reportStatus(look, { tryNewPlan: createNewPlanTrial(io) }))
+  const report = await observeCluster(readOnly, observation, hosts, io)
+    .then(context => reportStatus(context, { tryNewPlan: createNewPlanTrial(io) }))
     .finally(() => hosts.sessions.closeAll())
   const recipeList = {
     name: playbook.topology.name,
     recipes: listRecoveryRecipesForTopology(playbook.topology),
     fits: report.recipes ?? [],
-    silent: [...survey.unreachable.values()].map(({ host, message }) => ({ host, message })),
+    silent: [...observation.unreachable.values()].map(({ host, message }) => ({ host, message })),
   }
   const { name, fits, silent: unreachable } = recipeList
   const names = recipeList.recipes.map(recipe => recipe.name)

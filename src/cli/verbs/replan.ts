@@ -8,7 +8,7 @@ import type { PlanReport } from '../../views/planReport.ts'
 import type { RunArgs } from '../../workflow/apply/planRequest.ts'
 import { getRunAddress, type TryNewPlan } from '../../workflow/runs/outdated.ts'
 import { formatRunArgument, type StoredRun } from '../../workflow/runs/runFolder.ts'
-import { getWithoutAndOnlyFlagValues } from '../../workflow/survey/onlyFlag.ts'
+import { getWithoutAndOnlyFlagValues } from '../../workflow/observe/onlyFlag.ts'
 
 type ReplanArgs = Omit<RunArgs, 'dryRun'> & { readonly yes?: boolean; readonly replan?: boolean }
 

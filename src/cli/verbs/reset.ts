@@ -4,7 +4,7 @@ import type { Io } from '../../adapters/terminal/io.ts'
 import { canReset, resetProducts } from '../../procedures/reset/index.ts'
 import { planAndRun, requireRunnable } from '../../workflow/apply/planAndRun.ts'
 import type { RunArgs, PlanRequest } from '../../workflow/apply/planRequest.ts'
-import { loadValidPlaybook } from '../../workflow/survey/load.ts'
+import { loadValidPlaybook } from '../../workflow/observe/load.ts'
 
 export interface ResetArgs extends RunArgs {
   readonly file: string

@@ -24,8 +24,8 @@ import {
   verifyBackupForRestore,
 } from '../../workflow/backups/backups.ts'
 import { withDataOfLaterBackups } from '../../workflow/backups/laterBackups.ts'
-import type { ValidPlaybook } from '../../workflow/survey/load.ts'
-import { readHosts } from '../../workflow/survey/readHosts.ts'
+import type { ValidPlaybook } from '../../workflow/observe/load.ts'
+import { readHosts } from '../../workflow/observe/readHosts.ts'
 
 export interface RestoreArgs extends RunArgs {
   readonly file: string
@@ -123,9 +123,9 @@ async function openVerifiedBackupSet(args: RestoreArgs, io: Io) {
 }
 
 async function readRunningSwarmIds(playbook: ValidPlaybook, io: Io): Promise<readonly string[]> {
-  const { seen, sessions } = await readHosts(playbook, products, 'look', io)
+  const { observation, sessions } = await readHosts(playbook, products, 'look', io)
   await sessions.closeAll()
-  return listSwarmIds(playbook.topology, seen.facts)
+  return listSwarmIds(playbook.topology, observation.facts)
 }
 
 function parseServiceFlag(

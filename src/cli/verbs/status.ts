@@ -12,13 +12,13 @@ import {
   renderStatusMetrics,
 } from '../../views/statusMonitoring.ts'
 import { renderStatusScreen } from '../../views/statusScreen.ts'
-import { listExpectedStatusQueries, lookAtCluster } from '../../workflow/status/look.ts'
+import { listExpectedStatusQueries, observeCluster } from '../../workflow/status/observeCluster.ts'
 import { readForStatus } from '../../workflow/status/readForStatus.ts'
 import { reportStatus, statusExitCode } from '../../workflow/status/statusReport.ts'
 import { watchStatus } from '../../workflow/status/watch.ts'
-import { loadValidPlaybook } from '../../workflow/survey/load.ts'
-import { readHosts, guardPlan } from '../../workflow/survey/readHosts.ts'
-import { type Survey, surveyHosts } from '../../workflow/survey/survey.ts'
+import { loadValidPlaybook } from '../../workflow/observe/load.ts'
+import { readHosts, guardPlan } from '../../workflow/observe/readHosts.ts'
+import { type Observation, observeHosts } from '../../workflow/observe/observation.ts'
 import { createNewPlanTrial } from './replan.ts'
 
 export interface StatusArgs {
@@ -102,24 +102,24 @@ async function withCluster<T>(
   )
   const topology = { ...loaded.topology, ...options }
   const playbook = { ...loaded, topology }
-  const { world, sessions, seen } = firstRead
-  let unusedFirstSurvey: Survey | undefined = seen
+  const { world, sessions, observation } = firstRead
+  let unusedFirstObservation: Observation | undefined = observation
   const collectReport = async (): Promise<StatusReport> => {
-    const survey =
-      unusedFirstSurvey ??
+    const observed =
+      unusedFirstObservation ??
       (await guardPlan(
-        await surveyHosts(topology, playbook.digest, products, world, sessions, { prefetch }),
+        await observeHosts(topology, playbook.digest, products, world, sessions, { prefetch }),
         loaded,
         'apply',
         firstRead,
         io,
       ))
-    unusedFirstSurvey = undefined
-    return reportStatus(await lookAtCluster(playbook, survey, firstRead, io), {
+    unusedFirstObservation = undefined
+    return reportStatus(await observeCluster(playbook, observed, firstRead, io), {
       overdue,
       tryNewPlan: createNewPlanTrial(io),
     })
   }
-  const hosts = [...new Set(seen.refs.map(({ host }) => host))].sort()
+  const hosts = [...new Set(observation.refs.map(({ host }) => host))].sort()
   return use(collectReport, hosts).finally(() => sessions.closeAll())
 }

@@ -9,7 +9,7 @@ import { toRelativePathInsideFolder } from '../../team/stages.ts'
 import { describeChangeStage, listSigners } from '../../team/statusTexts.ts'
 import { alignColumns } from '../../views/layout.ts'
 import { type PlanDetailFlags, renderPlan, savePlanOrSnapshot } from '../../workflow/plans/planFile.ts'
-import { loadValidPlaybook } from '../../workflow/survey/load.ts'
+import { loadValidPlaybook } from '../../workflow/observe/load.ts'
 import type { PlanScopeFlags } from './nextFlags.ts'
 
 interface DatabaseArgs {

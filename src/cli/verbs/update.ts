@@ -23,7 +23,7 @@ import {
   restorePinnedCheckouts,
   savePinnedCommitsToLockFile,
 } from '../../workflow/sharedSteps/pins.ts'
-import { loadValidPlaybook } from '../../workflow/survey/load.ts'
+import { loadValidPlaybook } from '../../workflow/observe/load.ts'
 
 export interface UpdateArgs {
   /** A playbook, or a folder of playbooks. */

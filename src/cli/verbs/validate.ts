@@ -11,7 +11,7 @@ import { formatDiagnosticCounts, renderDiagnostics } from '../../playbook/render
 import type { Topology } from '../../playbook/topology.ts'
 import { pluralize } from '../../views/layout.ts'
 import { describeDeclaredSupportEnds } from '../../workflow/status/support.ts'
-import { checkPlaybook } from '../../workflow/survey/load.ts'
+import { checkPlaybook } from '../../workflow/observe/load.ts'
 
 interface CheckedFile {
   readonly file: string

@@ -195,8 +195,8 @@ export function openShell(
         },
       }
       pendingMessages.push(message)
-      const isFirstLook = !greeted && calls.some(({ call }) => call === 'probe')
-      sendWithBackpressure(channel, parts, isFirstLook ? FIRST_WRITE_CHARS : MAX_WRITE_CHARS)
+      const isFirstProbe = !greeted && calls.some(({ call }) => call === 'probe')
+      sendWithBackpressure(channel, parts, isFirstProbe ? FIRST_WRITE_CHARS : MAX_WRITE_CHARS)
     })
   }
 

@@ -15,7 +15,7 @@ import { tasksFact, readyFact, releaseFact, buildReadyCheck } from '../../produc
 import { convergeStacks } from '../apply/stacks/converge.ts'
 import { listStackFindings, warnOfUnselectedSteps } from '../apply/stacks/findings.ts'
 import { listStackQueries } from '../apply/stacks/queries.ts'
-import { surveyStacks } from '../apply/stacks/survey.ts'
+import { observeStacks } from '../apply/stacks/observation.ts'
 import { withPinsFirst, withRecordOfVolumes } from '../apply/volumes/converge.ts'
 import { withPins } from '../apply/volumes/pins.ts'
 import { buildStackStatusRows, listStackOffers, listStackProblems } from '../status/stacks.ts'
@@ -44,7 +44,8 @@ export const stacks: Product = {
   plays: { converge: withPinsFirst(withRecordOfVolumes(convergeStacks)) },
   serves: listStackOffers,
   listProblems: listStackProblems,
-  healthy: topology => surveyStacks(topology, new Map()).map(({ queries }) => buildReadyCheck(queries.tasks)),
+  healthy: topology =>
+    observeStacks(topology, new Map()).map(({ queries }) => buildReadyCheck(queries.tasks)),
   status: buildStackStatusRows,
   rules: topology => [...checkStacks(topology), ...warnOfUnselectedSteps(topology)],
   findings: (topology, facts) => listStackFindings(withPins(topology, facts), facts),

@@ -45,8 +45,8 @@ export const answeredByFact: Fact<{ readonly by: AnsweredBy }> = {
   about:
     "The registry that a host reaches under DTR's name, args {url}: {by: 'DTR', 'another registry', 'both' or 'nobody'}.",
   subject: (args, host) => `${requireStringArg(args, 'url')} as ${host} reaches it`,
-  reason: (seen, host) =>
-    `${host} gets its answer from ${seen?.by ?? 'nobody'}; change DNS or the balancer, and allow for the TTL of the record`,
+  reason: (observed, host) =>
+    `${host} gets its answer from ${observed?.by ?? 'nobody'}; change DNS or the balancer, and allow for the TTL of the record`,
   scope: 'cluster',
   probe: args => ({
     argv: ['sh', '-c', answeredByScript, 'runbook-migrate-answered-by', requireStringArg(args, 'url')],

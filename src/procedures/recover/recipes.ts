@@ -79,10 +79,10 @@ export function lacksManager(recipe: Recipe, { topology, lost }: Omit<RecoveryCo
 }
 
 /** True if the recipe's own guards let it run on these hosts. */
-export function doesRecipeFit(recipe: Recipe, look: RecoveryContext): boolean {
+export function doesRecipeFit(recipe: Recipe, context: RecoveryContext): boolean {
   return (
-    !lacksManager(recipe, look) &&
-    recipe.applies(withoutNewcomers(look)).every(({ severity }) => severity !== 'error')
+    !lacksManager(recipe, context) &&
+    recipe.applies(withoutNewcomers(context)).every(({ severity }) => severity !== 'error')
   )
 }
 

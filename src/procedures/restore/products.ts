@@ -17,7 +17,7 @@ import { buildHostSeesMarkerFilesCheck } from '../../products/storage/facts.ts'
 import { toDirectlyAccessibleStorage } from '../../products/storage/target.ts'
 import { ucpNodeQuery } from '../../products/ucp/facts.ts'
 import { buildPushTestImageOp } from '../apply/registry/member.ts'
-import { surveyStacks } from '../apply/stacks/survey.ts'
+import { observeStacks } from '../apply/stacks/observation.ts'
 import { withoutMove } from '../apply/storage/move.ts'
 import { acceptance } from '../catalog/acceptance.ts'
 import { backup } from '../catalog/backup.ts'
@@ -330,7 +330,7 @@ function adaptStacksToRestore(product: Product, source: RestoreSource): Product 
     const { topology, facts } = context
     if (mustPostponeDtr(topology, facts, backupSet) || mustPostponeBalancers(context)) return []
     const isSwarmLost =
-      backupSet.parts.includes('swarm') && surveyStacks(topology, facts).some(({ live }) => !live)
+      backupSet.parts.includes('swarm') && observeStacks(topology, facts).some(({ live }) => !live)
     return planStacksOfRestore(context, source).deployments.map((step): Step => {
       if (!isSwarmLost) return step
       const mayFollow = { checks: step.goal, hosts: [backupSet.swarm.host] }

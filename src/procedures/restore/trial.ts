@@ -26,7 +26,7 @@ import {
   removeLoaderScript,
   verdictScript,
 } from '../../products/volumes/trialScripts.ts'
-import { pickStackManager } from '../apply/stacks/survey.ts'
+import { pickStackManager } from '../apply/stacks/observation.ts'
 import { listVolumeQueries } from '../apply/volumes/converge.ts'
 import { chooseTrialNode } from '../apply/volumes/otherNode.ts'
 import { customServices } from '../catalog/customServices.ts'

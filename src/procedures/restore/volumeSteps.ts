@@ -27,7 +27,7 @@ import {
   volumeScriptOp,
 } from '../../products/volumes/ops.ts'
 import { prepareScript, roomScript, setAsideScript, swapScript } from '../../products/volumes/scripts.ts'
-import { pickStackManager } from '../apply/stacks/survey.ts'
+import { pickStackManager } from '../apply/stacks/observation.ts'
 import { buildFillOps, type Filling, findLoading, listSizeArgs } from './fillVolume.ts'
 import { LEFT_BEHIND, restoreFolderOf, type RestoreSource, SET_ASIDE } from './steps.ts'
 import { chooseVolumeTargets, type VolumeTarget } from './volumeTargets.ts'

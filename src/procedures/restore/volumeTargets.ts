@@ -20,7 +20,7 @@ import { findDumpingUser, getVolumePath, nameVolumeData } from '../../products/v
 import { nameMount } from '../../products/volumes/folders.ts'
 import { listServicesToHold } from '../../products/volumes/ops.ts'
 import { listPlannedNodes } from '../apply/stacks/placement.ts'
-import { pickStackManager } from '../apply/stacks/survey.ts'
+import { pickStackManager } from '../apply/stacks/observation.ts'
 import { checkServicesCanStop } from '../backup/anonymousVolumes.ts'
 import { adviseOtherNode } from '../apply/volumes/otherNode.ts'
 import { fitsNode } from '../apply/volumes/placement.ts'

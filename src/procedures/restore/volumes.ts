@@ -21,7 +21,7 @@ import { barScript } from '../../products/volumes/scripts.ts'
 import { convergeStacks } from '../apply/stacks/converge.ts'
 import { listKeptVariables } from '../apply/stacks/keptValues.ts'
 import { listPlannedNodes } from '../apply/stacks/placement.ts'
-import { pickStackManager, surveyStacks } from '../apply/stacks/survey.ts'
+import { pickStackManager, observeStacks } from '../apply/stacks/observation.ts'
 import { listAnonymousQueries } from '../backup/anonymousVolumes.ts'
 import { listVolumeQueries, withRecordOfVolumes } from '../apply/volumes/converge.ts'
 import { fitsNode } from '../apply/volumes/placement.ts'
@@ -207,7 +207,7 @@ function warnOfOtherRelease(topology: Topology, facts: Facts, source: RestoreSou
   const keeping = listStacksUnsafeToRedeploy(topology, facts, source).map(({ name }) => name)
   const isSwarmLost = running === null || readVolumeUses(topology, facts) === null
   const withoutDigest = (image: string | undefined) => image?.split('@')[0]
-  return surveyStacks(topology, facts).flatMap(({ spec, services }) => {
+  return observeStacks(topology, facts).flatMap(({ spec, services }) => {
     const stack = spec.name
     const isKept = keeping.includes(stack)
     const differences = services.flatMap(({ name, image: declared }) => {

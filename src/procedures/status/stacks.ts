@@ -7,11 +7,11 @@ import type { Facts } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { mayFinish } from '../../products/stacks/judge.ts'
 import { countServingTasks, describeProgress } from '../../products/stacks/tasks.ts'
-import { type ServiceSurvey, surveyStack, surveyStacks } from '../apply/stacks/survey.ts'
+import { type ServiceObservation, observeStack, observeStacks } from '../apply/stacks/observation.ts'
 
 /** Returns a row for each service. One whose tasks run is healthy, even if it differs from the playbook. */
 export function buildStackStatusRows(topology: Topology, facts: Facts): readonly StatusRow[] {
-  return surveyStacks(topology, facts).flatMap(({ spec, live, services }) =>
+  return observeStacks(topology, facts).flatMap(({ spec, live, services }) =>
     services.map(({ name, difference, progress }): StatusRow => {
       const item = `service ${spec.name}_${name}`
       if (live !== undefined && difference === undefined)
@@ -25,7 +25,7 @@ export function buildStackStatusRows(topology: Topology, facts: Facts): readonly
 }
 
 /** True if a service should answer clients, and has no healthy task. */
-function isDown({ wanted, progress, difference }: ServiceSurvey): boolean {
+function isDown({ wanted, progress, difference }: ServiceObservation): boolean {
   if (mayFinish(wanted.spec)) return false
   // A service that was scaled to 0 differs from the playbook, unless an autoscaler may do that.
   const isWanted =
@@ -38,7 +38,7 @@ export function listStackOffers(topology: Topology): readonly Offer[] {
     name: `stack ${spec.name}`,
     use: `use stack ${spec.name}`,
     judge(facts): Service {
-      const { live, tasks, services } = surveyStack(topology, facts, spec)
+      const { live, tasks, services } = observeStack(topology, facts, spec)
       if (!live || !tasks) {
         const mayRun = (host: string): boolean => {
           const { is, engine } = diagnoseHost(facts, host)
@@ -54,9 +54,9 @@ export function listStackOffers(topology: Topology): readonly Offer[] {
         return image === undefined ? [] : `${name} ${/:([^:/@]+)(@.*)?$/.exec(image)?.[1] ?? 'latest'}`
       })
       const up = services.filter(one => (mayFinish(one.wanted.spec) ? one.progress?.ready : !isDown(one)))
-      const seen = { detail: `${up.length} of ${services.length} services run`, runs: tags.join(', ') }
-      if (down.length === 0) return { ...seen, state: 'served' }
-      return { ...seen, state: 'down', refused: `use ${down.join(', ')} of stack ${spec.name}` }
+      const observed = { detail: `${up.length} of ${services.length} services run`, runs: tags.join(', ') }
+      if (down.length === 0) return { ...observed, state: 'served' }
+      return { ...observed, state: 'down', refused: `use ${down.join(', ')} of stack ${spec.name}` }
     },
   }))
 }

@@ -3,7 +3,7 @@ import type { Finding } from '../../findings/finding.ts'
 import { requireStringArg } from '../../os/text.ts'
 import { lookUpAnswer, factQuery, type Fact, type Facts } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
-import { holdsAddressQuery, networkSurveyQuery } from './addressFacts.ts'
+import { holdsAddressQuery, networkScanQuery } from './addressFacts.ts'
 import { keepalivedPaths } from './keepalivedConfig.ts'
 import type { SharedAddressSpec } from './pools.ts'
 
@@ -68,7 +68,7 @@ export function findUndeliveredAddress(spec: SharedAddressSpec, facts: Facts): r
     ]
     if (cutOff.includes(host))
       return report('error', `${host} reaches the other balancers, but not ${ip}, which one of them has`)
-    const { machine = '', isRouted } = lookUpAnswer(networkSurveyQuery(spec.address, host), facts) ?? {}
+    const { machine = '', isRouted } = lookUpAnswer(networkScanQuery(spec.address, host), facts) ?? {}
     const cloud = CLOUDS_WITHOUT_VRRP.find(([pattern]) => pattern.test(machine))?.[1]
     if (cloud)
       return report('error', `${host} is a machine of ${cloud}, where an address does not move by itself`)

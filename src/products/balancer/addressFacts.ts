@@ -7,7 +7,7 @@ import type { AddressSpec } from '../../playbook/topology.ts'
 import {
   listAddressesScript,
   readKeepalivedScript,
-  surveyNetworkScript,
+  scanNetworkScript,
   resolveNameScript,
 } from './addressScripts.ts'
 import { keepalivedPaths, type NetworkAttachment, parseVirtualIp } from './keepalivedConfig.ts'
@@ -125,14 +125,14 @@ const checkScriptFact: Fact = {
  * The other machines and virtual routers on the network of the shared IP address.
  * A property is absent if it could not be determined.
  */
-type NetworkSurvey = {
+type NetworkScan = {
   readonly machine?: string
   readonly isRouted?: true
   readonly used?: boolean
   readonly routers?: readonly { readonly id: number; readonly ips: readonly string[] }[]
 }
 
-export const networkSurveyFact: Fact<NetworkSurvey> = {
+export const networkScanFact: Fact<NetworkScan> = {
   name: 'loadBalancer.others',
   about:
     'Who else is in the network of the virtual address args {ip, interface}, before keepalived runs there: {machine, isRouted, used, routers: [{id, ips}]}. isRouted: the way to the address leads through a gateway. used: somebody has the address. routers: virtual routers heard within 3 seconds, addresses as bytes. What could not be told is missing.',
@@ -142,7 +142,7 @@ export const networkSurveyFact: Fact<NetworkSurvey> = {
     argv: [
       'sh',
       '-c',
-      surveyNetworkScript,
+      scanNetworkScript,
       'runbook-address-look',
       requireStringArg(args, 'ip'),
       interfaceArg(args),
@@ -192,7 +192,7 @@ export const sharedAddressFacts: readonly Fact[] = [
   holdsAddressFact,
   keepalivedFact,
   checkScriptFact,
-  networkSurveyFact,
+  networkScanFact,
   resolvedNameFact,
 ]
 
@@ -212,8 +212,8 @@ export function checkScriptQuery(host: HostName) {
   return factQuery(checkScriptFact, host)
 }
 
-export function networkSurveyQuery({ ip, interface: name }: AddressSpec, host: HostName) {
-  return factQuery(networkSurveyFact, host, { ip, ...(name !== undefined && { interface: name }) })
+export function networkScanQuery({ ip, interface: name }: AddressSpec, host: HostName) {
+  return factQuery(networkScanFact, host, { ip, ...(name !== undefined && { interface: name }) })
 }
 
 export function resolvedNameQuery({ ip }: AddressSpec, host: HostName, name: string) {

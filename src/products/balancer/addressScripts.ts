@@ -11,7 +11,7 @@ export const resolveNameScript = 'exec getent ahosts "$1"'
 export const readKeepalivedScript = `[ -e ${keepalivedPaths.config} ] || exit 3
 cat ${keepalivedPaths.config} && echo && ip -o address show`
 
-export const surveyNetworkScript = embedScript('products/balancer/surveyNetwork.sh', { keepalivedPaths })
+export const scanNetworkScript = embedScript('products/balancer/surveyNetwork.sh', { keepalivedPaths })
 
 /**
  * Script that validates a keepalived configuration file. Does nothing before keepalived 2.0, which has no such test.

@@ -15,7 +15,7 @@ import {
   holdsAddressQuery,
   resolvedNameQuery,
   networkQuery,
-  networkSurveyQuery,
+  networkScanQuery,
 } from './addressFacts.ts'
 import { activateKeepalivedScript, removeKeepalivedScript, testKeepalivedScript } from './addressScripts.ts'
 import { listFormerBalancers } from './formerBalancers.ts'
@@ -45,7 +45,7 @@ export function listSharedAddressQueries(spec: SharedAddressSpec): readonly Fact
     ...hosts.flatMap(host => [
       networkQuery(address, host),
       holdsAddressQuery(address, host),
-      networkSurveyQuery(address, host),
+      networkScanQuery(address, host),
       addressDeliveryQuery(spec, host),
     ]),
     ...hosts

@@ -2,7 +2,7 @@ import { lockableHosts } from '../../compile/usedHosts.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { FactRef, HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { checkScriptQuery, holdsAddressQuery, keepalivedQuery, networkSurveyQuery } from './addressFacts.ts'
+import { checkScriptQuery, holdsAddressQuery, keepalivedQuery, networkScanQuery } from './addressFacts.ts'
 import type { ManagedSpec } from './pools.ts'
 
 /** A host that has left the balancers, but whose keepalived is still set up for the shared address `ip`. */
@@ -25,7 +25,7 @@ export function listAddressHolderQueries(topology: Topology, facts: Facts): read
   const spec = topology.loadBalancer
   if (spec?.kind === 'external' || !spec?.address) return []
   const { address, hosts } = spec
-  const isUsed = hosts.some(host => lookUpAnswer(networkSurveyQuery(address, host), facts)?.used)
+  const isUsed = hosts.some(host => lookUpAnswer(networkScanQuery(address, host), facts)?.used)
   const isHeld = hosts.some(host => lookUpAnswer(holdsAddressQuery(address, host), facts)?.holds)
   return isUsed && !isHeld ? listQueriesForAllHosts(topology) : []
 }

@@ -12,7 +12,7 @@ import {
 } from '../../plan/markers.ts'
 import type { Check, Command, Json, Op, Touches, Value } from '../../plan/step.ts'
 import { acceptExitCodes } from '../../plan/wrapped.ts'
-import type { CommandSpec, LookSpec } from '../../playbook/steps.ts'
+import type { CommandSpec, CheckCommandSpec } from '../../playbook/steps.ts'
 import { invalidValue, type KeyPath } from '../errors.ts'
 import { buildCommand } from '../language/commandLine.ts'
 import { upgradesFact } from './availableUpgrades.ts'
@@ -134,7 +134,7 @@ function inferSideEffectsOfCommands(draft: StepDraft): Touches | undefined {
 
 /** Returns a check that the command exits with 0 and, if `output` is given, prints that output. */
 export function buildCommandCheck(
-  check: LookSpec,
+  check: CheckCommandSpec,
   env: { readonly [name: string]: Value },
   context: HostContext,
   keyPath: KeyPath,

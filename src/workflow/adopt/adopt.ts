@@ -31,7 +31,7 @@ import { loadSettingsReader } from '../../products/registry/settings.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
 import { openSessions, type Sessions, type World } from '../../run/world.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
-import { connectWorld } from '../survey/connect.ts'
+import { connectWorld } from '../observe/connect.ts'
 
 export interface AdoptOptions {
   readonly address: string

@@ -12,13 +12,13 @@ import { renderPlanBeforeRun } from '../runs/display.ts'
 import { readRecentDurations } from '../runs/durations.ts'
 import { loadRun } from '../runs/runFolder.ts'
 import { requireNoRunningCommands } from '../runs/runningCommands.ts'
-import type { Planned } from '../survey/appliedPlaybook.ts'
-import { excludeUnneededUnreachable } from '../survey/excludeHosts.ts'
-import type { ValidPlaybook } from '../survey/load.ts'
-import { excludeTolerableUnreachable, listSkippedUnreachable } from '../survey/mayFail.ts'
-import { formatOnlyFlagValueForHosts } from '../survey/onlyFlag.ts'
-import { type HostsRead, readHosts, requireReachable } from '../survey/readHosts.ts'
-import { warnOfUnseenCluster } from '../survey/unseen.ts'
+import type { Planned } from '../observe/appliedPlaybook.ts'
+import { excludeUnneededUnreachable } from '../observe/excludeHosts.ts'
+import type { ValidPlaybook } from '../observe/load.ts'
+import { excludeTolerableUnreachable, listSkippedUnreachable } from '../observe/mayFail.ts'
+import { formatOnlyFlagValueForHosts } from '../observe/onlyFlag.ts'
+import { type HostsRead, readHosts, requireReachable } from '../observe/readHosts.ts'
+import { warnOfUnseenCluster } from '../observe/unseen.ts'
 import { planTowardRecord } from './towardRecord.ts'
 
 import { requireReadyToRun, requireValidPlan } from './planGuards.ts'
@@ -52,7 +52,7 @@ export async function planAndRun(
   const { playbook, hosts } = await readRequiredHosts(typed, args, io)
   const request = { ...typed, playbook }
   try {
-    if (request.defer?.(hosts.seen) === true) return { code: exits.ok, steps: 0 }
+    if (request.defer?.(hosts.observation) === true) return { code: exits.ok, steps: 0 }
     const planned = await buildPlan(request, hosts, args, io)
     const steps = countPendingSteps(planned.report)
     await showPlan(planned)
@@ -80,18 +80,22 @@ async function readRequiredHosts(request: PlanRequest, args: RunArgs, io: Io): P
   })
   const { playbook, hosts } = await planTowardRecord(await read(request.playbook), purpose, read)
   try {
-    const seen =
+    const observation =
       request.skipsUnneededHosts === true
-        ? excludeUnneededUnreachable(hosts.seen)
-        : excludeTolerableUnreachable(hosts.seen)
+        ? excludeUnneededUnreachable(hosts.observation)
+        : excludeTolerableUnreachable(hosts.observation)
     const [replacedId] = args.continues ?? []
     if (replacedId !== undefined)
       await requireNoRunningCommands(loadRun(resolve(io.cwd, args.runsDir), replacedId), hosts.sessions)
-    if (optionalHosts) requireReachable(seen, [...optionalHosts, ...listSkippedUnreachable(seen)], playbook)
-    else requireReachable(seen, seen.plan.without?.hosts, undefined, GONE_HOST_HELP)
+    if (optionalHosts)
+      requireReachable(observation, [...optionalHosts, ...listSkippedUnreachable(observation)], playbook)
+    else requireReachable(observation, observation.plan.without?.hosts, undefined, GONE_HOST_HELP)
     return {
       playbook,
-      hosts: { ...hosts, seen: purpose === 'apply' ? warnOfUnseenCluster(seen, playbook) : seen },
+      hosts: {
+        ...hosts,
+        observation: purpose === 'apply' ? warnOfUnseenCluster(observation, playbook) : observation,
+      },
     }
   } catch (error) {
     await hosts.sessions.closeAll()
@@ -101,11 +105,11 @@ async function readRequiredHosts(request: PlanRequest, args: RunArgs, io: Io): P
 
 async function buildPlan(request: PlanRequest, hosts: HostsRead, args: RunArgs, io: Io): Promise<PlannedRun> {
   const { runsDir, dryRun, yes } = args
-  const { seen: survey, world, sessions, hostKeys } = hosts
-  const currentFiles = await readCurrentFiles(survey, world, sessions)
+  const { observation, world, sessions, hostKeys } = hosts
+  const currentFiles = await readCurrentFiles(observation, world, sessions)
   const now = new Date(io.clock.now()).toISOString()
   const durations = readRecentDurations(resolve(io.cwd, runsDir))
-  const saved = buildSavedPlan(request.playbook, survey, 'live', {
+  const saved = buildSavedPlan(request.playbook, observation, 'live', {
     present: currentFiles,
     at: now,
     hostKeys,
@@ -130,7 +134,7 @@ async function showPlan({ request, args, saved, report, io }: PlannedRun): Promi
 }
 
 function reportSkippedHosts({ request, hosts, io }: PlannedRun, exitCode: number): number {
-  const skippedHosts = request.skipsUnneededHosts === true ? [] : listSkippedUnreachable(hosts.seen)
+  const skippedHosts = request.skipsUnneededHosts === true ? [] : listSkippedUnreachable(hosts.observation)
   if (exitCode !== exits.ok || skippedHosts.length === 0) return exitCode
   const isApply = request.by === undefined
   const onlyFlag = quote(formatOnlyFlagValueForHosts(skippedHosts, request.playbook.topology))

@@ -17,9 +17,9 @@ import {
   requireUnlockedInLeaseSnapshot,
 } from '../runs/lock.ts'
 import { listHostsToLock } from '../runs/runLocked.ts'
-import type { ValidPlaybook } from '../survey/load.ts'
-import { requireNoErrorFindings } from '../survey/readHosts.ts'
-import type { Survey } from '../survey/survey.ts'
+import type { ValidPlaybook } from '../observe/load.ts'
+import { requireNoErrorFindings } from '../observe/readHosts.ts'
+import type { Observation } from '../observe/observation.ts'
 
 import { choosePlanStream, type PlannedRun, type RunArgs } from './planRequest.ts'
 
@@ -39,7 +39,7 @@ export async function requireReadyToRun(planned: PlannedRun): Promise<void> {
   requireUnlockedBeforePrompt(planned)
   if (playbook.topology.bundle)
     await (await import('../bundle/verify.ts')).verifyBundleFiles(playbook, report, io)
-  await requireBackupThatPlanReliesOn(playbook, hosts.seen, io)
+  await requireBackupThatPlanReliesOn(playbook, hosts.observation, io)
   requireClusterSeen(report, playbook.file)
 }
 
@@ -48,13 +48,13 @@ export async function requireReadyToRun(planned: PlannedRun): Promise<void> {
  * run's unfinished changes are the likely cause.
  */
 async function requirePlanWithoutErrors(planned: PlannedRun): Promise<void> {
-  const { seen: survey, sessions } = planned.hosts
+  const { observation, sessions } = planned.hosts
   try {
-    requireNoErrorFindings(survey)
+    requireNoErrorFindings(observation)
   } catch (error) {
     if (!planned.args.dryRun)
       await requireUnlocked(
-        listHostsToLock(survey.plan),
+        listHostsToLock(observation.plan),
         sessions,
         listRunsToTakeOver(planned),
         exemptFromFreeze(planned),
@@ -106,7 +106,7 @@ function requireNoPlaceholders(report: PlanReport): void {
 /** Fails before a person is asked to approve a plan whose hosts are locked. */
 function requireUnlockedBeforePrompt(planned: PlannedRun): void {
   const { hosts, report, args, io } = planned
-  const { plan, before: leases } = hosts.seen
+  const { plan, before: leases } = hosts.observation
   const willPrompt = io.interactive && countPendingSteps(report) > 0
   if (!willPrompt || leases === undefined || hasLockTimeout(args)) return
   requireUnlockedInLeaseSnapshot(
@@ -118,7 +118,7 @@ function requireUnlockedBeforePrompt(planned: PlannedRun): void {
 }
 
 function listRunsToTakeOver({ request, hosts, args: { continues = [] } }: PlannedRun): readonly string[] {
-  return [...continues, ...listRunsLeftOnFormerHosts(request.playbook.topology, hosts.seen.before)]
+  return [...continues, ...listRunsLeftOnFormerHosts(request.playbook.topology, hosts.observation.before)]
 }
 
 function exemptFromFreeze({ request, args }: PlannedRun) {
@@ -127,7 +127,7 @@ function exemptFromFreeze({ request, args }: PlannedRun) {
 
 async function requireBackupThatPlanReliesOn(
   playbook: ValidPlaybook,
-  { findings }: Survey,
+  { findings }: Observation,
   io: Io,
 ): Promise<void> {
   const backupName = findBackupThatPlanReliesOn(playbook.topology, findings)

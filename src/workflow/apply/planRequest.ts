@@ -7,9 +7,9 @@ import type { PlanReport } from '../../views/planReport.ts'
 import type { DisplayFlags } from '../runs/display.ts'
 import type { ConsultRemedies } from '../runs/outdated.ts'
 import type { PlanCommand } from '../runs/runFolder.ts'
-import type { ValidPlaybook } from '../survey/load.ts'
-import type { HostsRead, Purpose } from '../survey/readHosts.ts'
-import type { Survey } from '../survey/survey.ts'
+import type { ValidPlaybook } from '../observe/load.ts'
+import type { HostsRead, Purpose } from '../observe/readHosts.ts'
+import type { Observation } from '../observe/observation.ts'
 
 /** Options shared by all commands that show a plan and run it. */
 export interface RunArgs extends DisplayFlags {
@@ -43,7 +43,7 @@ export interface PlanRequest {
   readonly optionalHosts?: readonly string[]
   /** If true, unreachable hosts are skipped, provided that no step needs them. */
   readonly skipsUnneededHosts?: true
-  readonly excludedHostsHelp?: Survey['excludedHostsHelp']
+  readonly excludedHostsHelp?: Observation['excludedHostsHelp']
   /** Returns text to print before the plan. */
   readonly introduce?: (report: PlanReport) => string
   readonly brief?: boolean
@@ -53,7 +53,7 @@ export interface PlanRequest {
    * Called before the plan is shown. If it returns true, the plan is neither shown nor run, so that the caller can run
    * another plan first.
    */
-  readonly defer?: (seen: Survey) => boolean
+  readonly defer?: (observation: Observation) => boolean
   readonly out?: string
   /** Compares the new plan with a previously saved plan, and throws if they differ. Also called in a dry run. */
   readonly compare?: (current: SavedPlan, show: (text: string) => void) => void

@@ -20,7 +20,7 @@ import {
 import { lockAndRun, type NewJob } from '../runs/lockAndRun.ts'
 import { listHostsToLock } from '../runs/runLocked.ts'
 import { planRecording } from '../runs/updateRecord.ts'
-import { isLossNoted, noteLossUnlessOutdated } from '../survey/knownLoss.ts'
+import { isLossNoted, noteLossUnlessOutdated } from '../observe/knownLoss.ts'
 import { warnOfNewAnonymousVolumes } from './afterDeployment.ts'
 
 import { getPurpose, type PlannedRun } from './planRequest.ts'
@@ -42,7 +42,7 @@ export async function runPlan(planned: PlannedRun): Promise<number> {
 
 function createRun({ request, hosts, report: { plan }, args, io }: PlannedRun): NewRun {
   const { playbook, products, by: command } = request
-  const { seen, world, hostKeys } = hosts
+  const { observation, world, hostKeys } = hosts
   const origin: RunOrigin = {
     format: 'runbook.run/1',
     playbook: playbook.path,
@@ -59,8 +59,8 @@ function createRun({ request, hosts, report: { plan }, args, io }: PlannedRun): 
   const inputs =
     command?.verb === 'migrate'
       ? undefined
-      : { playbook: playbook.digest, branches: listPinnedBranches(seen.refs, seen.facts) }
-  const facts = command === undefined ? withoutSecretFacts(products, seen.facts) : undefined
+      : { playbook: playbook.digest, branches: listPinnedBranches(observation.refs, observation.facts) }
+  const facts = command === undefined ? withoutSecretFacts(products, observation.facts) : undefined
   const runFolder = createRunFolder(
     resolve(io.cwd, args.runsDir),
     plan,
@@ -88,12 +88,16 @@ async function releaseHostsLeftBehind({ report: { plan }, args, io }: PlannedRun
 
 function buildJob(planned: PlannedRun, run: NewRun): NewJob {
   const { request, hosts, report, args, io } = planned
-  const { seen, world, sessions } = hosts
+  const { observation, world, sessions } = hosts
   const { at, plan, origin } = run
   return {
     plan,
     at,
-    observed: { facts: seen.facts, refs: seen.refs, ...(seen.before && { before: seen.before }) },
+    observed: {
+      facts: observation.facts,
+      refs: observation.refs,
+      ...(observation.before && { before: observation.before }),
+    },
     world,
     sessions,
     output: args.output,
@@ -107,7 +111,7 @@ function buildJob(planned: PlannedRun, run: NewRun): NewJob {
       failed: createNextCommandSuggesterForFailedRun(run, io.cwd),
       remedy: createClusterAdviser(run, request.consultRemedies),
     },
-    recording: planRecording(request.playbook, getPurpose(request), seen, at.id, io),
+    recording: planRecording(request.playbook, getPurpose(request), observation, at.id, io),
     beforeSteps: () => noteKnownLoss(planned),
     io,
   }
@@ -115,7 +119,7 @@ function buildJob(planned: PlannedRun, run: NewRun): NewJob {
 
 async function noteKnownLoss({ request, hosts, report, io }: PlannedRun): Promise<void> {
   const { topology } = request.playbook
-  const { knownLoss } = hosts.seen
+  const { knownLoss } = hosts.observation
   if (!knownLoss) return
   // A run without changes holds no lock, so it leaves missing copies of the note to the next one.
   if (countPendingSteps(report) === 0 && isLossNoted(topology, knownLoss)) return

@@ -13,7 +13,7 @@ import { loginLoss } from '../../procedures/recover/loginLoss.ts'
 import { powerCut } from '../../procedures/recover/powerCut.ts'
 import type { Recipe } from '../../procedures/recover/recipe.ts'
 import { listStepEntries } from '../../steps/entries.ts'
-import type { Survey } from '../survey/survey.ts'
+import type { Observation } from '../observe/observation.ts'
 import { planAndRun } from './planAndRun.ts'
 import type { PlanRequest, RunArgs } from './planRequest.ts'
 
@@ -53,15 +53,15 @@ function addStepsBeforeEngines(product: Product): Product {
 }
 
 /** Returns the recipe that must start the cluster before the plan of `apply` can be trusted, if any. */
-export function chooseStarter(look: RecoveryContext): Recipe | undefined {
+export function chooseStarter(context: RecoveryContext): Recipe | undefined {
   // DTR lists its replicas only after a login, which needs the balancer.
   const starters = [
     powerCut,
-    ...(findBalancersToStart(look.topology, look.facts).length > 0 ? [loginLoss] : []),
+    ...(findBalancersToStart(context.topology, context.facts).length > 0 ? [loginLoss] : []),
   ]
-  const starter = starters.find(recipe => recipe.applies(look).length === 0)
+  const starter = starters.find(recipe => recipe.applies(context).length === 0)
   // The next plan starts these hosts, unless DTR turns out to have dropped their replicas.
-  const postponed = findLaggingReplicaHosts(look.topology, look.facts)
+  const postponed = findLaggingReplicaHosts(context.topology, context.facts)
   return (
     starter && {
       ...starter,
@@ -79,10 +79,10 @@ export async function startClusterThenRun(
 ): Promise<number> {
   const { topology, without: lost } = request.playbook
   const chosen: { starter?: Recipe | undefined } = {}
-  const defer = (survey: Survey): boolean => {
+  const defer = (observation: Observation): boolean => {
     const mayStart =
-      starts === 0 || (starts < MOST_STARTS && findEnginesToStart(topology, survey.facts).length > 0)
-    chosen.starter = mayStart ? chooseStarter({ topology, facts: survey.facts, lost }) : undefined
+      starts === 0 || (starts < MOST_STARTS && findEnginesToStart(topology, observation.facts).length > 0)
+    chosen.starter = mayStart ? chooseStarter({ topology, facts: observation.facts, lost }) : undefined
     return chosen.starter !== undefined
   }
   const { code } = await planAndRun({ ...request, defer }, args, io)
@@ -91,7 +91,7 @@ export async function startClusterThenRun(
   io.err(
     `the cluster ${topology.name} is stopped, or a part of it. This plan only starts that; a second plan will then make the remaining changes.\n`,
   )
-  const hasStartedMeanwhile = ({ facts }: Survey): boolean =>
+  const hasStartedMeanwhile = ({ facts }: Observation): boolean =>
     starter.applies({ topology, facts, lost }).length > 0
   const startup = await planAndRun(
     { ...request, purpose: 'start', products: starter.products(lost), defer: hasStartedMeanwhile },

@@ -3,7 +3,7 @@ import { dirname, join, resolve } from 'node:path'
 import { listSecretReferences } from '../../adapters/secrets/secrets.ts'
 import type { SavedPlan } from '../../plan/saved.ts'
 import { escapeForDisplay } from '../../plan/visible.ts'
-import { listPlaybookFiles } from '../survey/playbookFiles.ts'
+import { listPlaybookFiles } from '../observe/playbookFiles.ts'
 import { requireGitOutput } from './git.ts'
 
 const MAX_NAMED_FILES = 5

@@ -33,8 +33,8 @@ import { ignoreStoreError, readRecord, type Store, StoreError, streamText } from
 import { describeVerifiedArchive, verifyArchive } from '../../run/verifyArchive.ts'
 import { openSessions, type Sessions } from '../../run/world.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
-import { connectWorld } from '../survey/connect.ts'
-import { loadValidPlaybook, hashPlaybookFile, type ValidPlaybook } from '../survey/load.ts'
+import { connectWorld } from '../observe/connect.ts'
+import { loadValidPlaybook, hashPlaybookFile, type ValidPlaybook } from '../observe/load.ts'
 import { listAssessedBackups } from './assessedBackups.ts'
 import { noteDamage } from './hostRecords.ts'
 

@@ -8,9 +8,9 @@ import type { Topology } from '../../playbook/topology.ts'
 import type { Caveat, Mark } from '../../products/backupSets/assessment.ts'
 import { BACKUP_RECORDS_DIR, type BackupRecord } from '../../products/backupSets/facts.ts'
 import type { Trials } from '../../products/backupSets/trials.ts'
-import type { Connection } from '../survey/hostSessions.ts'
-import { readMissingFacts, writeNote } from '../survey/knownLoss.ts'
-import type { ValidPlaybook } from '../survey/load.ts'
+import type { Connection } from '../observe/hostSessions.ts'
+import { readMissingFacts, writeNote } from '../observe/knownLoss.ts'
+import type { ValidPlaybook } from '../observe/load.ts'
 import { withHostsAfterRun } from './registryHosts.ts'
 
 /** Takes all records of one host, and returns those to write. */

@@ -3,8 +3,8 @@ import { lookUpAnswer } from '../../plan/fact.ts'
 import { inventoryPageQuery, type RegistryAccess } from '../../products/inventory/facts.ts'
 import type { Inventory, Unlisted } from '../../products/inventory/inventory.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
-import { type Connection, openHostSessions } from '../survey/hostSessions.ts'
-import type { ValidPlaybook } from '../survey/load.ts'
+import { type Connection, openHostSessions } from '../observe/hostSessions.ts'
+import type { ValidPlaybook } from '../observe/load.ts'
 
 /**
  * Connects to the hosts again after a run, to look at its result and to note a loss.

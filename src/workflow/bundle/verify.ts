@@ -5,7 +5,7 @@ import type { Io } from '../../adapters/terminal/io.ts'
 import { formatBytes } from '../../plan/size.ts'
 import { listPendingSteps } from '../../views/overview.ts'
 import type { PlanReport } from '../../views/planReport.ts'
-import type { ValidPlaybook } from '../survey/load.ts'
+import type { ValidPlaybook } from '../observe/load.ts'
 import { hashFile } from './archive.ts'
 
 /** Verifies the checksum of every bundle file that the plan will upload, before any host is changed. */

@@ -5,7 +5,7 @@ import { buildLogsCommand, type LogLine, type LogSource, parseLogs } from '../..
 import { REGISTRY_UNIT } from '../../products/registry/paths.ts'
 import { STACK_LABEL } from '../../products/stacks/compose/spec.ts'
 import type { Sessions } from '../../run/world.ts'
-import { listStackTerms } from '../survey/onlyStacks.ts'
+import { listStackTerms } from '../observe/onlyStacks.ts'
 
 export interface LogTarget {
   readonly source: LogSource

@@ -11,9 +11,9 @@ import { UnboundValueError } from '../../run/bind.ts'
 import { resolveRegistryCredentials } from '../../run/copyOp.ts'
 import { EmptySelectionError, type OpenImageRegistry, RegistryError } from '../../run/images.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
-import { connectWorld } from '../survey/connect.ts'
-import type { ValidPlaybook } from '../survey/load.ts'
-import { readHosts, requireNoErrorFindings, requireReachable } from '../survey/readHosts.ts'
+import { connectWorld } from '../observe/connect.ts'
+import type { ValidPlaybook } from '../observe/load.ts'
+import { readHosts, requireNoErrorFindings, requireReachable } from '../observe/readHosts.ts'
 
 export function requireDtr({ file, topology }: ValidPlaybook): DtrTopology {
   const dtrTopology = asDtrTopology(topology)
@@ -36,20 +36,22 @@ export async function loadDtrAccess(
   io: Io,
 ): Promise<{ readonly dtr: OpenImageRegistry; readonly used: readonly string[] | undefined }> {
   const dtrTopology = requireDtr(playbook)
-  const { world, sessions, seen } = await readHosts(playbook, products, 'look', io, {
+  const { world, sessions, observation } = await readHosts(playbook, products, 'look', io, {
     alsoNeeded: dtrTopology.ucp.adminPassword,
   })
   await sessions.closeAll()
   // Unreachable replicas are acceptable, since any running replica can serve the images.
   requireReachable(
-    seen,
+    observation,
     dtrTopology.dtr.replicas.map(({ host }) => host),
   )
-  requireNoErrorFindings(seen)
-  const endpoint = buildDtrEndpoint(dtrTopology, chooseContactReplica(dtrTopology, seen.facts))
+  requireNoErrorFindings(observation)
+  const endpoint = buildDtrEndpoint(dtrTopology, chooseContactReplica(dtrTopology, observation.facts))
   return {
-    dtr: await quitOnRegistryError(resolveRegistryCredentials(endpoint, world, createFactReader(seen.facts))),
-    used: lookUpAnswer(queryImagesUsedBySwarmServices(dtrTopology), seen.facts) ?? undefined,
+    dtr: await quitOnRegistryError(
+      resolveRegistryCredentials(endpoint, world, createFactReader(observation.facts)),
+    ),
+    used: lookUpAnswer(queryImagesUsedBySwarmServices(dtrTopology), observation.facts) ?? undefined,
   }
 }
 

@@ -17,8 +17,8 @@ import {
 import type { DtrTopology } from '../../products/dtr/queries.ts'
 import { alignColumns, pluralize } from '../../views/layout.ts'
 import { writeOutputFile } from '../plans/planFile.ts'
-import type { ValidPlaybook } from '../survey/load.ts'
-import { readHosts, requireReachable } from '../survey/readHosts.ts'
+import type { ValidPlaybook } from '../observe/load.ts'
+import { readHosts, requireReachable } from '../observe/readHosts.ts'
 import { requireDtr } from './access.ts'
 import { formatLines } from './copyText.ts'
 import type { Destination } from './destination.ts'
@@ -63,15 +63,24 @@ export async function reportClients(
     requireNewFile(out, args.force === true && resolve(io.cwd, out) !== playbook.path, io)
   }
   const search = { sinceSeconds: parseDurationFlag(since, '--since'), kubectlHost: kubectlOn }
-  const { sessions, seen } = await readHosts(playbook, buildProductsThatOnlyQueryDtr(search), 'look', io, {
-    purpose: 'migrate',
-  })
+  const { sessions, observation } = await readHosts(
+    playbook,
+    buildProductsThatOnlyQueryDtr(search),
+    'look',
+    io,
+    {
+      purpose: 'migrate',
+    },
+  )
   await sessions.closeAll()
-  if (seen.facts.size === 0) requireReachable(seen)
-  const found = buildClientReport(dtrTopology, search, seen.facts)
+  if (observation.facts.size === 0) requireReachable(observation)
+  const found = buildClientReport(dtrTopology, search, observation.facts)
   const report = {
     ...found,
-    unread: [...[...seen.unreachable].map(([host, { message }]) => `${host}: ${message}`), ...found.unread],
+    unread: [
+      ...[...observation.unreachable].map(([host, { message }]) => `${host}: ${message}`),
+      ...found.unread,
+    ],
   }
   io.out(
     args.json

@@ -9,7 +9,7 @@ import type { Handover } from '../../procedures/migrate/handover.ts'
 import { buildRegistryEndpoint, mapRegistryHostsToEndpoints } from '../../procedures/migrate/registries.ts'
 import type { Selection } from '../../products/repositoryNames.ts'
 import type { MigrationOptions } from '../runs/migrationOptions.ts'
-import { loadValidPlaybook, type ValidPlaybook } from '../survey/load.ts'
+import { loadValidPlaybook, type ValidPlaybook } from '../observe/load.ts'
 import {
   isUrl,
   LOGIN_OPTIONS,

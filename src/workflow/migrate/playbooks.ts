@@ -2,7 +2,7 @@ import { isAbsolute, join, relative } from 'node:path'
 import { Quit } from '../../adapters/terminal/exit.ts'
 import type { Host } from '../../plan/step.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
-import type { ValidPlaybook } from '../survey/load.ts'
+import type { ValidPlaybook } from '../observe/load.ts'
 
 /** The DTR playbook and the registry playbook of a migration, merged for one run. */
 export interface MigrationPlaybooks {

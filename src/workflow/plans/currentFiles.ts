@@ -17,7 +17,7 @@ import {
 } from '../../views/fileChange.ts'
 import { maskOldText } from '../../views/masked.ts'
 import { listPendingSteps } from '../../views/overview.ts'
-import type { Survey } from '../survey/survey.ts'
+import type { Observation } from '../observe/observation.ts'
 
 interface PlannedFile {
   readonly ref: FactRef
@@ -34,13 +34,13 @@ interface PlannedFile {
  * copy may hold an old secret, which runbook does not know and so cannot mask.
  */
 export async function readCurrentFiles(
-  survey: Survey,
+  observation: Observation,
   world: World,
   sessions: Sessions,
 ): Promise<SavedPlan['present']> {
-  const { plan } = survey
-  const pendingSteps = listPendingSteps({ plan, outlooks: forecastPlan(plan, survey.facts) })
-  const files = pendingSteps.flatMap(step => listPlannedFiles(step, survey, world))
+  const { plan } = observation
+  const pendingSteps = listPendingSteps({ plan, outlooks: forecastPlan(plan, observation.facts) })
+  const files = pendingSteps.flatMap(step => listPlannedFiles(step, observation, world))
   const edits = pendingSteps.flatMap(step => {
     const check = findLineEditCheck(step)
     if (check === undefined) return []
@@ -88,7 +88,7 @@ export async function readCurrentFiles(
   return contents
 }
 
-function listPlannedFiles(step: Step, { facts }: Survey, world: World): readonly PlannedFile[] {
+function listPlannedFiles(step: Step, { facts }: Observation, world: World): readonly PlannedFile[] {
   return step.run.flatMap(op => {
     if (!('write' in op) || hasSecret(op.content)) return []
     const host = op.on ?? step.host

@@ -10,10 +10,10 @@ import type { Check, Plan } from '../../plan/step.ts'
 import { deferBackupError } from '../../procedures/backup/backupRequired.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import { openSessions } from '../../run/world.ts'
-import { excludeHosts } from '../survey/excludeHosts.ts'
-import type { ValidPlaybook } from '../survey/load.ts'
-import { addPlaybookFindings } from '../survey/playbookFindings.ts'
-import { type Survey, surveyHosts, compilePlanOffline } from '../survey/survey.ts'
+import { excludeHosts } from '../observe/excludeHosts.ts'
+import type { ValidPlaybook } from '../observe/load.ts'
+import { addPlaybookFindings } from '../observe/playbookFindings.ts'
+import { type Observation, observeHosts, compilePlanOffline } from '../observe/observation.ts'
 import { readCurrentFiles } from './currentFiles.ts'
 import { createSimulatedHosts, createSimulatedPlanningEnvironment } from './rehearsal.ts'
 
@@ -25,7 +25,7 @@ export async function planAfter(
   playbook: ValidPlaybook,
   earlier: ValidPlaybook,
 ): Promise<{
-  readonly seen: Survey
+  readonly observation: Observation
   readonly present: SavedPlan['present']
   readonly earlierFindings: readonly Finding[]
 }> {
@@ -33,7 +33,7 @@ export async function planAfter(
   const { simulation, assumed = [] } = await createSimulatedHosts(playbook, earlier)
   const world = createSimulatedPlanningEnvironment(playbook, simulation)
   const sessions = openSessions(topology.hosts, world.connect)
-  const observed = await surveyHosts(topology, digest, products, world, sessions, { without })
+  const observed = await observeHosts(topology, digest, products, world, sessions, { without })
   const queriedKeys = new Set(observed.refs.map(factKey))
   const corrections = assumed.filter(check => queriedKeys.has(factKey(check)))
   const facts = new Map(observed.facts)
@@ -46,8 +46,12 @@ export async function planAfter(
   const isCorrected = corrections.length + unverifiable.length > 0
   const plan = isCorrected ? compilePlan(topology, digest, products, facts) : observed.plan
   const findings = observed.findings.map(finding => deferBackupError(finding, topology, facts))
-  const seen = excludeHosts({ ...observed, facts, plan, findings }, without)
-  return { seen, present: await readCurrentFiles(seen, world, sessions), earlierFindings: before.findings }
+  const observation = excludeHosts({ ...observed, facts, plan, findings }, without)
+  return {
+    observation,
+    present: await readCurrentFiles(observation, world, sessions),
+    earlierFindings: before.findings,
+  }
 }
 
 /**

@@ -28,14 +28,14 @@ import type { PlanFormat } from '../../views/planFormats.ts'
 import type { PlanReport } from '../../views/planReport.ts'
 import { renderPlanText, type TextOptions } from '../../views/text.ts'
 import { renderStepText } from '../../views/textEntries.ts'
-import { indexFactDefinitions } from '../survey/connect.ts'
-import type { ValidPlaybook } from '../survey/load.ts'
-import type { Survey } from '../survey/survey.ts'
+import { indexFactDefinitions } from '../observe/connect.ts'
+import type { ValidPlaybook } from '../observe/load.ts'
+import type { Observation } from '../observe/observation.ts'
 
 /** Builds the saved form of a plan, from which every output format is rendered. */
 export function buildSavedPlan(
   playbook: ValidPlaybook,
-  survey: Survey,
+  observation: Observation,
   level: FactSource,
   extras: {
     readonly present?: SavedPlan['present']
@@ -57,14 +57,14 @@ export function buildSavedPlan(
   return createSavedPlan({
     tool: packageVersion(),
     build: describeVersion(),
-    plan: survey.plan,
+    plan: observation.plan,
     playbook: playbook.file,
     level,
     ...(playbook.topology.prune === true && { prune: true as const }),
     ...(playbook.topology.mayFail !== undefined && { mayFail: playbook.topology.mayFail }),
     ...(playbook.set.length > 0 && { set: playbook.set }),
-    facts: withoutVolatileOrSecretFacts(products, survey.facts),
-    findings: markPreexistingFindings(playbook.place(survey.findings), extras.earlierFindings ?? []),
+    facts: withoutVolatileOrSecretFacts(products, observation.facts),
+    findings: markPreexistingFindings(playbook.place(observation.findings), extras.earlierFindings ?? []),
     places: Object.fromEntries(places),
     present: extras.present ?? {},
     overview: buildClusterOverview(playbook.topology),

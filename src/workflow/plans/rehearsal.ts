@@ -23,10 +23,10 @@ import { rehearse } from '../../twin/rehearse.ts'
 import type { Simulation } from '../../twin/simulation.ts'
 import { UndisturbedRunError } from '../../twin/trials.ts'
 import { describeFailure, getFailureOutputTail } from '../../views/failure.ts'
-import { indexFactDefinitions } from '../survey/connect.ts'
-import { excludeHosts } from '../survey/excludeHosts.ts'
-import type { ValidPlaybook } from '../survey/load.ts'
-import { type Survey, surveyHosts } from '../survey/survey.ts'
+import { indexFactDefinitions } from '../observe/connect.ts'
+import { excludeHosts } from '../observe/excludeHosts.ts'
+import type { ValidPlaybook } from '../observe/load.ts'
+import { type Observation, observeHosts } from '../observe/observation.ts'
 import { simulateCustomCommands } from './customCommands.ts'
 
 /** The date on simulated hosts. It is fixed so that plans and rehearsals are reproducible. */
@@ -140,13 +140,13 @@ export function createSimulatedPlanningEnvironment(playbook: ValidPlaybook, simu
 export async function planAgainstSimulatedHosts(
   playbook: ValidPlaybook,
   simulation: Simulation,
-): Promise<Survey> {
+): Promise<Observation> {
   const { topology, without } = playbook
   const world = createSimulatedPlanningEnvironment(playbook, simulation)
   const sessions = openSessions(topology.hosts, world.connect)
-  const survey = await surveyHosts(topology, playbook.digest, products, world, sessions, { without })
-  const findings = survey.findings.filter(finding => !means(finding, 'realHostsOnly'))
-  return excludeHosts({ ...survey, findings }, without)
+  const observation = await observeHosts(topology, playbook.digest, products, world, sessions, { without })
+  const findings = observation.findings.filter(finding => !means(finding, 'realHostsOnly'))
+  return excludeHosts({ ...observation, findings }, without)
 }
 
 /**
@@ -155,7 +155,7 @@ export async function planAgainstSimulatedHosts(
  */
 export async function rehearsePlan(
   playbook: ValidPlaybook,
-  planned: Survey & { readonly level: FactSource },
+  planned: Observation & { readonly level: FactSource },
   { from, simulation }: SimulatedHosts,
   sampling: FaultSampling,
 ): Promise<RehearsalResult> {
@@ -221,7 +221,7 @@ export async function rehearsePlan(
   }
 }
 
-function listPendingStepIds({ plan, facts }: Survey): readonly string[] {
+function listPendingStepIds({ plan, facts }: Observation): readonly string[] {
   return forecastPlan(plan, facts).flatMap(({ step, will }) => (will === 'hold' ? [] : step))
 }
 

@@ -15,7 +15,7 @@ import { digestFactsPerHost } from '../../plan/saved.ts'
 import type { Digest, HostName, Json } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { products } from '../../procedures/catalog/products.ts'
-import type { Survey } from '../survey/survey.ts'
+import type { Observation } from '../observe/observation.ts'
 
 /** Facts gathered from the hosts, saved for planning offline. Contains no secrets. */
 export interface Snapshot {
@@ -34,17 +34,19 @@ export interface Snapshot {
   }
 }
 
-export function serializeSnapshot(survey: Survey, at: string): string {
-  const facts = withoutVolatileOrSecretFacts(products, survey.facts)
+export function serializeSnapshot(observation: Observation, at: string): string {
+  const facts = withoutVolatileOrSecretFacts(products, observation.facts)
   const factsByKey = Object.fromEntries(facts)
-  const volatileFacts = [...withoutSecretFacts(products, survey.facts)].filter(([key]) => !facts.has(key))
+  const volatileFacts = [...withoutSecretFacts(products, observation.facts)].filter(
+    ([key]) => !facts.has(key),
+  )
   const snapshot: Snapshot = {
     format: 'runbook.facts/1',
     digest: digest(factsByKey),
-    name: survey.plan.name,
+    name: observation.plan.name,
     facts: factsByKey,
     perHost: digestFactsPerHost(facts),
-    unreachable: [...survey.unreachable.keys()].sort(),
+    unreachable: [...observation.unreachable.keys()].sort(),
     seen: { at, volatile: Object.fromEntries(volatileFacts) },
   }
   return `${canonicalJson(snapshot)}\n`
@@ -70,7 +72,11 @@ export function readSnapshot(file: string, io: Io): Snapshot {
 }
 
 /** Compiles a plan from a saved snapshot of the hosts' state. Anything that the snapshot lacks stays unknown. */
-export function compilePlanFromSnapshot(topology: Topology, playbook: Digest, snapshot: Snapshot): Survey {
+export function compilePlanFromSnapshot(
+  topology: Topology,
+  playbook: Digest,
+  snapshot: Snapshot,
+): Observation {
   const facts = new Map(Object.entries(snapshot.facts))
   // Volatile facts choose the same steps as in a live plan. Findings ignore them, since they may be long outdated.
   const volatileFacts = Object.entries(snapshot.seen.volatile ?? {})

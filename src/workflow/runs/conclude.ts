@@ -7,8 +7,8 @@ import { Unreachable } from '../../hosts/session.ts'
 import { isUndo } from '../../plan/reversible.ts'
 import type { Plan } from '../../plan/step.ts'
 import { listRegistryAccesses } from '../../products/inventory/facts.ts'
-import { loadValidPlaybook } from '../survey/load.ts'
-import { getWithoutAndOnlyFlagValues } from '../survey/onlyFlag.ts'
+import { loadValidPlaybook } from '../observe/load.ts'
+import { getWithoutAndOnlyFlagValues } from '../observe/onlyFlag.ts'
 import {
   readRunJournal,
   type RunOrigin,

@@ -13,8 +13,8 @@ import { readLeases } from '../../run/leaseState.ts'
 import { downloadRunFile, listRunsStoredOnHost } from '../../run/replicate.ts'
 import type { Sessions } from '../../run/world.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
-import { openHostSessions } from '../survey/hostSessions.ts'
-import { loadValidPlaybook, type ValidPlaybook } from '../survey/load.ts'
+import { openHostSessions } from '../observe/hostSessions.ts'
+import { loadValidPlaybook, type ValidPlaybook } from '../observe/load.ts'
 import { listWork } from './fetchedWork.ts'
 import { isExecId } from './lock.ts'
 import { storeFetchedRun, type RunOrigin, type StoredRun, loadRun } from './runFolder.ts'
@@ -35,13 +35,13 @@ async function* listJournalCopies(
   { topology }: ValidPlaybook,
   sessions: Sessions,
 ): AsyncIterable<readonly [host: string, id: string]> {
-  const [lease] = (await readLeases([host], sessions)).seen
+  const [lease] = (await readLeases([host], sessions)).leases
   const { run = '', name, drill } = lease?.holder ?? {}
   const isUnfinished = lease?.state === 'interrupted' || lease?.state === 'held'
   if (isUnfinished && name === topology.name && !drill && !isExecId(run)) {
     yield [host, run]
     const others = lockableHosts(topology).filter(other => other !== host)
-    for (const { host: reachable } of (await readLeases(others, sessions)).seen) yield [reachable, run]
+    for (const { host: reachable } of (await readLeases(others, sessions)).leases) yield [reachable, run]
     return
   }
   // Try the run that last locked this host first, since it is the newest. The timestamps in run ids are less reliable,

@@ -144,7 +144,7 @@ export async function requireUnlocked(
   replacedRunIds: readonly string[] = [],
   mayIgnoreFreeze?: TakeLeaseOptions['mayBypassFreeze'],
 ): Promise<void> {
-  const { seen: leases } = await readLeases(hosts, sessions)
+  const { leases } = await readLeases(hosts, sessions)
   requireNoBlockingLease(leases, replacedRunIds, mayIgnoreFreeze)
 }
 
@@ -282,7 +282,7 @@ export async function releaseLocks(
     host => !plan.without?.hosts.includes(host),
   ),
 ): Promise<{ readonly freed: number; readonly untold: readonly Unreachable[] }> {
-  const { seen: leases, unreachable } = await readLeases(hosts, sessions)
+  const { leases, unreachable } = await readLeases(hosts, sessions)
   const runLeases = leases.filter(lease => lease.holder?.run === run && lease.state !== 'free')
   const alive = runLeases.find(
     lease => lease.state === 'held' && lease.holder !== undefined && !hasHolderExited(lease.holder),

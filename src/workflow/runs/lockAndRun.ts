@@ -13,7 +13,7 @@ import { deriveLeaseStateFromStatus } from '../../run/leaseState.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
 import { limitLines } from '../../views/lists.ts'
 import type { PlanReport } from '../../views/planReport.ts'
-import type { ValidPlaybook } from '../survey/load.ts'
+import type { ValidPlaybook } from '../observe/load.ts'
 import type { JournaledRun } from './job.ts'
 import { listRunsLeftOnFormerHosts } from './lock.ts'
 import { runPlanWithJournal } from './runJournaled.ts'
@@ -105,8 +105,8 @@ function createStalePlanError(changes: readonly WorkChange[], before: Facts, cur
 /** Records an `apply` that had nothing to do, and so took no lock. The record is left to any run that has one. */
 async function recordRunWithoutChanges(job: NewJob): Promise<void> {
   const { plan, at, observed, recording, sessions, io } = job
-  const leases = [...(observed.before?.leases ?? [])].map(([host, seen]) =>
-    deriveLeaseStateFromStatus(host, seen),
+  const leases = [...(observed.before?.leases ?? [])].map(([host, status]) =>
+    deriveLeaseStateFromStatus(host, status),
   )
   const playbookVersion = recording?.edition
   const coversWholePlaybook = playbookVersion?.isWhole === true

@@ -3,19 +3,19 @@ import type { Io } from '../../adapters/terminal/io.ts'
 import { means } from '../../findings/finding.ts'
 import { listInvolvedHosts } from '../../plan/namedHosts.ts'
 import { products } from '../../procedures/catalog/products.ts'
-import type { Connection } from '../survey/hostSessions.ts'
-import { noteLossBeforeRun, readKnownLoss } from '../survey/knownLoss.ts'
-import { loadValidPlaybook, type ValidPlaybook } from '../survey/load.ts'
-import { getWithoutAndOnlyFlagValues } from '../survey/onlyFlag.ts'
-import { readHosts } from '../survey/readHosts.ts'
-import type { Survey } from '../survey/survey.ts'
+import type { Connection } from '../observe/hostSessions.ts'
+import { noteLossBeforeRun, readKnownLoss } from '../observe/knownLoss.ts'
+import { loadValidPlaybook, type ValidPlaybook } from '../observe/load.ts'
+import { getWithoutAndOnlyFlagValues } from '../observe/onlyFlag.ts'
+import { readHosts } from '../observe/readHosts.ts'
+import type { Observation } from '../observe/observation.ts'
 import { listUnfinishedSteps } from './openCommands.ts'
 import type { StoredRun } from './runFolder.ts'
 
-/** A playbook with the survey of its hosts. */
-export interface SurveyedPlaybook {
+/** A playbook with the observation of its hosts. */
+export interface ObservedPlaybook {
   readonly playbook: ValidPlaybook
-  readonly survey: Survey
+  readonly observation: Observation
 }
 
 /** True if the rest of the run works on the open-source registry, and neither restores nor removes its images. */
@@ -35,24 +35,24 @@ function reliesOnImages(run: StoredRun, { topology: { registry, backup } }: Vali
 /**
  * Describes a loss of the open-source registry's images that a backup can make good. A resumed run could push test images or
  * back up the empty storage, and the loss would go unnoticed.
- * @param surveyed the caller's survey; without it, the hosts are read if the run relies on the images
+ * @param observed the caller's observation; without it, the hosts are read if the run relies on the images
  */
 export async function explainLostData(
   run: StoredRun,
   io: Io,
-  surveyed?: SurveyedPlaybook,
+  observed?: ObservedPlaybook,
 ): Promise<string | undefined> {
   const { at, origin } = run
-  const playbook = surveyed?.playbook ?? (await loadPlaybookOfRun(run, io))
+  const playbook = observed?.playbook ?? (await loadPlaybookOfRun(run, io))
   if (!playbook || !reliesOnImages(run, playbook)) return undefined
-  const survey = surveyed?.survey ?? (await surveyOnce(playbook, io))
-  const isStorageMoved = survey.findings.some(
+  const observation = observed?.observation ?? (await observeOnce(playbook, io))
+  const isStorageMoved = observation.findings.some(
     finding =>
       means(finding, 'dataElsewhere') && finding.path[0] === 'storage' && finding.severity === 'error',
   )
   if (playbook.digest !== origin.inputs?.playbook && isStorageMoved)
     return `the storage in ${origin.named} was changed after run ${at.id} began, so runbook cannot tell whether the storage of that run still has its images. With the previous 'storage' setting it can`
-  const { data, finding } = survey.losses?.[0] ?? {}
+  const { data, finding } = observation.losses?.[0] ?? {}
   if (data?.is !== 'lost' || data.part !== 'openRegistry' || finding?.severity !== 'error') return undefined
   return `${finding.code}: ${finding.message}`
 }
@@ -81,8 +81,8 @@ async function loadPlaybookOfRun({ plan, origin }: StoredRun, io: Io): Promise<V
   }
 }
 
-async function surveyOnce(playbook: ValidPlaybook, io: Io): Promise<Survey> {
-  const { seen, sessions } = await readHosts(playbook, products, 'look', io)
+async function observeOnce(playbook: ValidPlaybook, io: Io): Promise<Observation> {
+  const { observation, sessions } = await readHosts(playbook, products, 'look', io)
   await sessions.closeAll()
-  return seen
+  return observation
 }

@@ -6,8 +6,8 @@ import { listPlanQueries } from '../../plan/refs.ts'
 import type { FactRef, Plan, HostName } from '../../plan/step.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import type { Sessions, World } from '../../run/world.ts'
-import { indexFactDefinitions } from '../survey/connect.ts'
-import { openHostSessions } from '../survey/hostSessions.ts'
+import { indexFactDefinitions } from '../observe/connect.ts'
+import { openHostSessions } from '../observe/hostSessions.ts'
 import type { RunOrigin } from './runFolder.ts'
 
 export interface RunConnection {

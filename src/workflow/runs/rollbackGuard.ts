@@ -11,10 +11,10 @@ import type { Plan } from '../../plan/step.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import { readLeases } from '../../run/leaseState.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
-import { loadValidPlaybook, type ValidPlaybook } from '../survey/load.ts'
-import { getWithoutAndOnlyFlagValues } from '../survey/onlyFlag.ts'
-import { guardPlan, readHosts } from '../survey/readHosts.ts'
-import type { Survey } from '../survey/survey.ts'
+import { loadValidPlaybook, type ValidPlaybook } from '../observe/load.ts'
+import { getWithoutAndOnlyFlagValues } from '../observe/onlyFlag.ts'
+import { guardPlan, readHosts } from '../observe/readHosts.ts'
+import type { Observation } from '../observe/observation.ts'
 import type { RunConnection } from './reconnect.ts'
 import type { RunOrigin, StoredRun } from './runFolder.ts'
 import { listStepsLostWithDisk } from './runSigns.ts'
@@ -30,7 +30,7 @@ export async function requireNoWaitForRebuiltHost(
     ({ run, goal }) => run.some(op => 'await' in op) && !goal.every(check => checkHolds(check, facts)),
   )
   const steps = plan.steps.filter(step => waiting.some(({ id }) => id === getUndoId(step)))
-  const { seen: leases } = await readLeases([...new Set(steps.map(({ host }) => host))], connection.sessions)
+  const { leases } = await readLeases([...new Set(steps.map(({ host }) => host))], connection.sessions)
   const [lost] = await listStepsLostWithDisk(steps, leases, connection)
   if (lost)
     throw new Quit(
@@ -62,7 +62,7 @@ export async function guardRollback(plan: Plan, facts: Facts, origin: RunOrigin,
     )
   if (!playbook) return
   const findings = await checkRollback(plan, facts, playbook, quiet).catch((error: unknown) => {
-    // A look that could only have warned must not stop the rollback.
+    // An observation that could only have warned must not stop the rollback.
     if (stopsVoter || !(error instanceof Quit)) throw error
     return []
   })
@@ -83,13 +83,13 @@ async function checkRollback(
   io: Io,
 ): Promise<readonly Finding[]> {
   const hosts = await readHosts(playbook, products, 'look', io)
-  const { seen } = hosts
-  const rollback: Survey = {
+  const { observation } = hosts
+  const rollback: Observation = {
     // The run's own quorums know nothing of a member that has died since and still votes.
-    plan: { ...plan, quorums: seen.plan.quorums },
-    facts: new Map([...seen.facts, ...facts]),
+    plan: { ...plan, quorums: observation.plan.quorums },
+    facts: new Map([...observation.facts, ...facts]),
     refs: [],
-    unreachable: seen.unreachable,
+    unreachable: observation.unreachable,
     findings: [],
   }
   try {

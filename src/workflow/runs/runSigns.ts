@@ -98,7 +98,7 @@ export async function readHostSigns(run: StoredRun, connection: RunConnection): 
   const { sessions } = connection
   const fromJournalCopies = await readCopySigns(run, sessions)
   const hosts = listHostsToLock(run.plan)
-  const { seen: leases } = await readLeases(hosts, sessions)
+  const { leases } = await readLeases(hosts, sessions)
   return {
     ...fromJournalCopies,
     silentHosts: hosts.filter(host => !leases.some(lease => lease.host === host)),

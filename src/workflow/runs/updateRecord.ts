@@ -17,12 +17,12 @@ import { forecastPlan } from '../../plan/preview.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { ClusterSections } from '../../diagnosis/clusterSections.ts'
 import type { Sessions } from '../../run/world.ts'
-import { getRecordCopies } from '../survey/checkRecord.ts'
-import { readHeadCommit } from '../survey/headCommit.ts'
-import { writeNote } from '../survey/knownLoss.ts'
-import type { ValidPlaybook } from '../survey/load.ts'
-import type { Purpose } from '../survey/readHosts.ts'
-import type { Survey } from '../survey/survey.ts'
+import { getRecordCopies } from '../observe/checkRecord.ts'
+import { readHeadCommit } from '../observe/headCommit.ts'
+import { writeNote } from '../observe/knownLoss.ts'
+import type { ValidPlaybook } from '../observe/load.ts'
+import type { Purpose } from '../observe/readHosts.ts'
+import type { Observation } from '../observe/observation.ts'
 
 /** The hosts' copies when a plan was made, and the edition that its run leads to, unless the record has that already. */
 export interface Recording {
@@ -36,20 +36,22 @@ const WITHOUT_NEW_SETTINGS: readonly Purpose[] = ['backup', 'start', 'migrate']
 export function planRecording(
   playbook: ValidPlaybook,
   purpose: Purpose,
-  survey: Survey,
+  observation: Observation,
   run: string,
   io: Io,
 ): Recording {
   const { cluster, topology, folder } = playbook
-  const copies = getRecordCopies(playbook, survey)
-  const givenUp = purpose === 'recover' ? listHostsGivenUpBy(survey.plan, topology) : []
+  const copies = getRecordCopies(playbook, observation)
+  const givenUp = purpose === 'recover' ? listHostsGivenUpBy(observation.plan, topology) : []
   const changesNoSetting = WITHOUT_NEW_SETTINGS.includes(purpose) || topology.only?.products !== undefined
   if (!cluster || changesNoSetting || copies.size === 0) return { copies, givenUp }
-  const { plan } = survey
+  const { plan } = observation
   const hasSkippedSteps = (plan.without?.left.length ?? 0) > 0
   const isWhole = purpose === 'apply' && topology.only === undefined && !hasSkippedSteps
   const record = findAgreedRecord(copies)
-  const sections = hasSkippedSteps ? getSectionsAfter(cluster.sections, record, survey) : cluster.sections
+  const sections = hasSkippedSteps
+    ? getSectionsAfter(cluster.sections, record, observation)
+    : cluster.sections
   const areCopiesAlike = [...copies.values()].every(
     copy => canonicalJson(copy) === canonicalJson(record ?? null),
   )
@@ -70,7 +72,7 @@ export function planRecording(
 function getSectionsAfter(
   written: ClusterSections,
   record: ClusterRecord | undefined,
-  { plan, facts }: Survey,
+  { plan, facts }: Observation,
 ) {
   const dueSteps = forecastPlan(plan, facts).filter(({ will }) => will !== 'hold')
   const isTouched = ([name]: readonly [string, unknown]): boolean =>

@@ -8,7 +8,7 @@ import { renderPlanDiffText } from '../../views/difference.ts'
 import { diffFileWithSecretsMasked } from '../../views/fileChange.ts'
 import type { Paint } from '../../views/layout.ts'
 import { createSimulatedHosts, planAgainstSimulatedHosts } from '../plans/rehearsal.ts'
-import { loadWithAllRules } from '../survey/load.ts'
+import { loadWithAllRules } from '../observe/load.ts'
 import { createFileReaderWithVirtualLockFile } from './pins.ts'
 
 const UNDECLARED_VARIABLE = 'RB0223'

@@ -11,7 +11,7 @@ import { groupBy } from '../../views/lists.ts'
 import type { Advice, ReportedFinding } from '../../views/status.ts'
 import { adviseRollbackOfRelease } from './brokenRelease.ts'
 import { foreseeRepair, type Prospect } from './foresee.ts'
-import type { Look } from './look.ts'
+import type { StatusContext } from './observeCluster.ts'
 import { listSetFlagsThatKeepReleases, mayApplyUndoRelease } from './releasedValues.ts'
 import { adviseOnStoppedRun } from './unfinishedRun.ts'
 
@@ -28,17 +28,23 @@ export interface ClusterAdvice {
 
 /**
  * Advises the remedies whose commands would be accepted and have something to do.
- * @param knownErrors errors about the look's facts, which speak against `apply` too
+ * @param knownErrors errors about the observation's facts, which speak against `apply` too
  */
 export async function adviseOnCluster(
-  look: Look,
+  statusContext: StatusContext,
   knownErrors: readonly ReportedFinding[],
 ): Promise<ClusterAdvice> {
-  const { playbook, facts } = look
-  const applyProspect = look.diagnosis.hasDrift ? await foreseeRepair({ verb: 'apply' }, look) : undefined
+  const { playbook, facts } = statusContext
+  const applyProspect = statusContext.diagnosis.hasDrift
+    ? await foreseeRepair({ verb: 'apply' }, statusContext)
+    : undefined
   const isBackupRequired = playbook.topology.backup !== undefined && lacksOnlyBackup(applyProspect)
-  const diagnosis: Diagnosis = { ...look.diagnosis, ...(isBackupRequired && { backup: 'required' }) }
-  const { remedies, usefulRepairs, idleRepairs, refusals } = await tryRemedies(diagnosis, applyProspect, look)
+  const diagnosis: Diagnosis = { ...statusContext.diagnosis, ...(isBackupRequired && { backup: 'required' }) }
+  const { remedies, usefulRepairs, idleRepairs, refusals } = await tryRemedies(
+    diagnosis,
+    applyProspect,
+    statusContext,
+  )
   const idleRestores = idleRepairs.filter(repair => repair.verb === 'restore')
   const postponed = idleRestores.flatMap(restore => awaitHostsForRestore(restore.set))
   const waits = postponed.filter(remedy => usefulRepairs.length === 0 && remedy.when(diagnosis))
@@ -48,12 +54,12 @@ export async function adviseOnCluster(
   const errors = isCauseKnown ? [] : [...refusals, ...knownErrors]
   const resumeAdvice =
     usefulRepairs[0]?.verb === 'apply'
-      ? await adviseOnStoppedRun({ ...look, ...look.connection }, look.io)
+      ? await adviseOnStoppedRun({ ...statusContext, ...statusContext.connection }, statusContext.io)
       : undefined
   const toAdvice = (remedy: Remedy): Advice =>
     resumeAdvice && remedy.repair?.(diagnosis).verb === 'apply'
       ? resumeAdvice
-      : describeRemedy(remedy, diagnosis, look)
+      : describeRemedy(remedy, diagnosis, statusContext)
   const context = { topology: playbook.topology, facts, lost: diagnosis.silent }
   const fittingRecipes = findApplicableRecoveryRecipes(context, diagnosis).map(({ name }) => name)
   const isKnown = (error: ReportedFinding): boolean =>
@@ -82,7 +88,11 @@ function lacksOnlyBackup(prospect: Prospect | undefined): boolean {
 }
 
 /** Plans the repair of each remedy, and drops the remedies whose repair would be refused or has nothing to do. */
-async function tryRemedies(diagnosis: Diagnosis, applyProspect: Prospect | undefined, look: Look) {
+async function tryRemedies(
+  diagnosis: Diagnosis,
+  applyProspect: Prospect | undefined,
+  context: StatusContext,
+) {
   const remedies: Remedy[] = []
   const usefulRepairs: Repair[] = []
   const idleRepairs: Repair[] = []
@@ -95,9 +105,9 @@ async function tryRemedies(diagnosis: Diagnosis, applyProspect: Prospect | undef
       if (triedKeys.has(key) || usefulRepairs.some(earlier => includesRepair(earlier, repair))) continue
       triedKeys.add(key)
       // The next remedy starts the cluster too, and deploys nothing.
-      if (repair.verb === 'apply' && diagnosis.isAsleep && mayApplyUndoRelease(look)) continue
+      if (repair.verb === 'apply' && diagnosis.isAsleep && mayApplyUndoRelease(context)) continue
       const { errors, hasWork } =
-        (repair.verb === 'apply' && !repair.prune && applyProspect) || (await foreseeRepair(repair, look))
+        (repair.verb === 'apply' && !repair.prune && applyProspect) || (await foreseeRepair(repair, context))
       if (errors.length > 0 && usefulRepairs.length === 0) refusedRepairs.push({ repair, errors })
       if (errors.length === 0) (hasWork ? usefulRepairs : idleRepairs).push(repair)
       if (errors.length > 0 || !hasWork) continue
@@ -111,12 +121,12 @@ async function tryRemedies(diagnosis: Diagnosis, applyProspect: Prospect | undef
   return { remedies, usefulRepairs, idleRepairs, refusals }
 }
 
-function describeRemedy(remedy: Remedy, diagnosis: Diagnosis, look: Look): Advice {
-  const { file, without } = look.playbook
+function describeRemedy(remedy: Remedy, diagnosis: Diagnosis, context: StatusContext): Advice {
+  const { file, without } = context.playbook
   const repair = remedy.repair?.(diagnosis)
-  const rollback = repair?.verb === 'apply' ? adviseRollbackOfRelease(look) : undefined
+  const rollback = repair?.verb === 'apply' ? adviseRollbackOfRelease(context) : undefined
   if (rollback) return rollback
-  const assignments = listSetFlagsThatKeepReleases(look)
+  const assignments = listSetFlagsThatKeepReleases(context)
   if (repair?.verb === 'apply' && !assignments)
     return {
       say: 'see what differs, and how to keep the released values, which a plain apply would take back',
@@ -125,7 +135,7 @@ function describeRemedy(remedy: Remedy, diagnosis: Diagnosis, look: Look): Advic
   // Hosts that were named with `--without` have been given up already.
   const hostsToGiveUp = diagnosis.silent.filter(host => !without.includes(host))
   const ofVolumes =
-    remedy.givesUp && repair?.verb !== 'restore' ? adviseOnFirstVolumeOfLostHosts(hostsToGiveUp, look) : []
+    remedy.givesUp && repair?.verb !== 'restore' ? adviseOnFirstVolumeOfLostHosts(hostsToGiveUp, context) : []
   return {
     say: insertPlaybookPath([remedy.say(diagnosis), ...ofVolumes].join('. '), file),
     next: repair ? toCommands(repair, diagnosis, file, assignments).map(formatCommand) : [],
@@ -134,8 +144,11 @@ function describeRemedy(remedy: Remedy, diagnosis: Diagnosis, look: Look): Advic
 }
 
 /** Returns sentences on the volumes that go with these hosts, and on the way back to the data of the first. */
-function adviseOnFirstVolumeOfLostHosts(hosts: readonly HostName[], look: Look): readonly string[] {
-  const { playbook, facts, diagnosis } = look
+function adviseOnFirstVolumeOfLostHosts(
+  hosts: readonly HostName[],
+  context: StatusContext,
+): readonly string[] {
+  const { playbook, facts, diagnosis } = context
   const [first, ...others] = listVolumesOnHosts(playbook.topology, facts, hosts)
   if (!first) return []
   const andOthers = others.length > 0 ? ` (and ${others.length} more)` : ''

@@ -1,15 +1,15 @@
 import { products } from '../../procedures/catalog/products.ts'
-import { type Baseline, readHostsAsApplied } from '../survey/appliedPlaybook.ts'
-import type { ValidPlaybook } from '../survey/load.ts'
-import { readHosts } from '../survey/readHosts.ts'
-import { type Look, lookAtCluster } from './look.ts'
+import { type Baseline, readHostsAsApplied } from '../observe/appliedPlaybook.ts'
+import type { ValidPlaybook } from '../observe/load.ts'
+import { readHosts } from '../observe/readHosts.ts'
+import { type StatusContext, observeCluster } from './observeCluster.ts'
 import { readForStatus } from './readForStatus.ts'
 
 /** Looks at the cluster again, without the playbook's unapplied edits. Returns undefined if no repair would leave them out. */
 export async function inspectClusterWithoutUnappliedEdits<T>(
-  { playbook: edited, io }: Look,
+  { playbook: edited, io }: StatusContext,
   baseline: Baseline,
-  use: (look: Look) => Promise<T>,
+  use: (context: StatusContext) => Promise<T>,
 ): Promise<T | undefined> {
   const { withoutPush } = edited.topology
   const readUrgently = (playbook: ValidPlaybook) =>
@@ -20,7 +20,7 @@ export async function inspectClusterWithoutUnappliedEdits<T>(
   })
   if (!applied) return undefined
   const { playbook, hosts } = applied
-  return lookAtCluster(playbook, hosts.seen, hosts, io)
+  return observeCluster(playbook, hosts.observation, hosts, io)
     .then(use)
     .finally(() => hosts.sessions.closeAll())
 }

@@ -3,30 +3,30 @@ import { Quit } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import { RUNS_DIR } from '../../adapters/terminal/options.ts'
 import { lookUpAnswer } from '../../plan/fact.ts'
-import { type StackSurvey, surveyStacks } from '../../procedures/apply/stacks/survey.ts'
+import { type StackObservation, observeStacks } from '../../procedures/apply/stacks/observation.ts'
 import { stacks } from '../../procedures/catalog/stacks.ts'
 import { findPreviousRelease } from '../../products/stacks/releases.ts'
 import type { Advice } from '../../views/status.ts'
 import { replayJournal } from '../runs/openCommands.ts'
 import { isRollbackAdvised } from '../runs/rollbackAdvice.ts'
 import { loadRun } from '../runs/runFolder.ts'
-import type { Look } from './look.ts'
+import type { StatusContext } from './observeCluster.ts'
 
 /** Time after a release during which a crash is blamed on the release. */
 const RECENT_RELEASE_MS = 3_600_000
 
 /** Advises to go back from a broken release, if `apply` would only try the same release again. */
-export function adviseRollbackOfRelease(look: Look): Advice | undefined {
-  const { playbook, survey, io } = look
+export function adviseRollbackOfRelease(context: StatusContext): Advice | undefined {
+  const { playbook, observation, io } = context
   const { topology, file } = playbook
   const isAnyStackUnhealthy = stacks
     .healthy(topology)
-    .some(check => lookUpAnswer(check, survey.facts) === false)
+    .some(check => lookUpAnswer(check, observation.facts) === false)
   if (!isAnyStackUnhealthy) return undefined
   const say = 'go back to the release before'
-  const failedRun = findRunWithFailedRelease(look)
+  const failedRun = findRunWithFailedRelease(context)
   if (failedRun) return { say, next: [formatCommand({ verb: 'rollback', subject: failedRun })] }
-  for (const stack of surveyStacks(topology, survey.facts)) {
+  for (const stack of observeStacks(topology, observation.facts)) {
     const crashed = findServiceCrashingSinceRelease(stack, io.clock.now())
     if (!crashed) continue
     const logs = formatCommand({ verb: 'logs', subject: `${stack.spec.name}_${crashed.name}`, file })
@@ -37,7 +37,7 @@ export function adviseRollbackOfRelease(look: Look): Advice | undefined {
 }
 
 /** Returns the id of the last run, if its release has failed, and the playbook is unchanged or lacks the run's `--set`. */
-function findRunWithFailedRelease({ playbook, io }: Look): string | undefined {
+function findRunWithFailedRelease({ playbook, io }: StatusContext): string | undefined {
   try {
     const lastRun = loadRun(resolve(io.cwd, RUNS_DIR), undefined)
     if (lastRun.plan.name !== playbook.topology.name) return undefined
@@ -52,7 +52,7 @@ function findRunWithFailedRelease({ playbook, io }: Look): string | undefined {
 }
 
 /** Finds a service that has crashed after its release was done, and for which the playbook has no mend. */
-function findServiceCrashingSinceRelease({ releases, services }: StackSurvey, nowMs: number) {
+function findServiceCrashingSinceRelease({ releases, services }: StackObservation, nowMs: number) {
   const [newest, ...earlier] = releases ?? []
   const canRollBack = newest?.outcome === 'done' && !newest.returnsTo && findPreviousRelease(releases ?? [])
   if (!canRollBack) return undefined

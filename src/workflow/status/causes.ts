@@ -13,21 +13,21 @@ import {
   type MachineReport,
   type ReportedFinding,
 } from '../../views/status.ts'
-import { readMissingFacts } from '../survey/knownLoss.ts'
-import { isLoginRefused, type Look } from './look.ts'
+import { readMissingFacts } from '../observe/knownLoss.ts'
+import { isLoginRefused, type StatusContext } from './observeCluster.ts'
 
 /** Lists why the cluster is not well. Products come in the order of their dependencies, so a host's first problem is its cause. */
 export async function findCauses(
-  look: Look,
+  context: StatusContext,
   machines: MachineReport,
   advice: readonly Advice[],
 ): Promise<readonly Cause[]> {
-  const { playbook, facts, connection, unreachable } = look
+  const { playbook, facts, connection, unreachable } = context
   const { topology } = playbook
   const wantedProducts = products.filter(product => product.wanted(topology))
   const productProblems = wantedProducts.flatMap(product => product.listProblems?.(topology, facts) ?? [])
   const problems = groupBy(
-    chooseProblems(look, productProblems, machines, advice),
+    chooseProblems(context, productProblems, machines, advice),
     ({ host, text }) => host ?? text,
   ).map(([first]) => first)
 
@@ -50,25 +50,25 @@ export async function findCauses(
 
 /** Chooses the problems to show. Most errors repeat a problem, so one counts only if it is about lost data, or the advice names it. */
 function chooseProblems(
-  look: Look,
+  context: StatusContext,
   productProblems: readonly Problem[],
   { findings, rows }: MachineReport,
   advice: readonly Advice[],
 ): readonly Problem[] {
   const errors = findings.filter(({ severity }) => severity === 'error')
-  const losses = look.losses.map(({ finding }) => finding)
+  const losses = context.losses.map(({ finding }) => finding)
   const lossCodes: readonly string[] = [IMAGES_LOST, ...losses.map(({ code }) => code)]
   const advisedCommands = chooseAdvice(advice).flatMap(({ next }) => next)
   const isAdvised = ({ code }: ReportedFinding) => advisedCommands.some(command => command.endsWith(code))
   const repeatsLoss = ({ text }: Problem) => losses.some(({ message }) => message.startsWith(text))
   const causes = [
     ...errors.filter(({ code }) => lossCodes.includes(code)).map(errorToProblem),
-    ...listUnreachableHostProblems(look),
+    ...listUnreachableHostProblems(context),
     ...errors.filter(isAdvised).map(errorToProblem),
     ...productProblems.filter(problem => !problem.isSymptom && !repeatsLoss(problem)),
   ]
   const symptoms = productProblems.filter(problem => problem.isSymptom)
-  const isExplained = causes.some(({ host }) => host !== undefined) || look.diagnosis.data.is === 'lost'
+  const isExplained = causes.some(({ host }) => host !== undefined) || context.diagnosis.data.is === 'lost'
   const problems = isExplained ? causes : [...symptoms, ...causes, ...errors.map(errorToProblem)]
   if (problems.length > 0) return problems
   return rows.filter(row => row.state !== 'ok').map(rowToProblem)
@@ -83,7 +83,7 @@ function rowToProblem({ item, host, detail }: MachineReport['rows'][number]): Pr
   return host === undefined ? { text } : { host, text }
 }
 
-function listUnreachableHostProblems({ unreachable, diagnosis }: Look): readonly Problem[] {
+function listUnreachableHostProblems({ unreachable, diagnosis }: StatusContext): readonly Problem[] {
   const [firstError] = unreachable.values()
   const presumedCommonCause = diagnosis.areAllSilent ? firstError : undefined
   return [...unreachable].map(([host, error]) => {

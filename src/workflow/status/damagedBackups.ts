@@ -3,14 +3,14 @@ import { readDamage } from '../../adapters/stores/backupSets.ts'
 import { listVerifiedBackups, withDamagedBackup } from '../../diagnosis/backupFreshness.ts'
 import { Unreachable } from '../../hosts/session.ts'
 import type { Facts } from '../../plan/fact.ts'
-import type { Connection } from '../survey/hostSessions.ts'
-import type { ValidPlaybook } from '../survey/load.ts'
-import type { Survey } from '../survey/survey.ts'
+import type { Connection } from '../observe/hostSessions.ts'
+import type { ValidPlaybook } from '../observe/load.ts'
+import type { Observation } from '../observe/observation.ts'
 
 /** Asks a folder of backup sets whether the newest have failed a check. A bucket is not asked: the hosts' records have its damage. */
 export async function addDamageOfBackups(
   { topology, folder }: ValidPlaybook,
-  { facts, unreachable }: Pick<Survey, 'facts' | 'unreachable'>,
+  { facts, unreachable }: Pick<Observation, 'facts' | 'unreachable'>,
   { world, sessions }: Connection,
 ): Promise<Facts> {
   const address = topology.backup?.store

@@ -11,12 +11,12 @@ import { isSetName } from '../../products/backupSets/backupSet.ts'
 import { isWaitOnlyStep } from '../../run/waitFor.ts'
 import { chooseStarter } from '../apply/startClusterThenRun.ts'
 import { describeRestoreSource } from '../backups/backups.ts'
-import { indexFactDefinitions } from '../survey/connect.ts'
-import { excludeUnneededUnreachable } from '../survey/excludeHosts.ts'
-import { type Purpose, guardPlan } from '../survey/readHosts.ts'
-import { findFirstLoss } from '../survey/restorable.ts'
-import { type Survey, surveyHosts } from '../survey/survey.ts'
-import { listDrift, type Look } from './look.ts'
+import { indexFactDefinitions } from '../observe/connect.ts'
+import { excludeUnneededUnreachable } from '../observe/excludeHosts.ts'
+import { type Purpose, guardPlan } from '../observe/readHosts.ts'
+import { findFirstLoss } from '../observe/restorable.ts'
+import { type Observation, observeHosts } from '../observe/observation.ts'
+import { listDrift, type StatusContext } from './observeCluster.ts'
 
 /** The outcome of planning a command. It is worth typing if it has work and no errors. */
 export interface Prospect {
@@ -27,20 +27,23 @@ export interface Prospect {
 const NOTHING_TO_DO: Prospect = { errors: [], hasWork: false }
 
 /** Plans a repair as its command would, so that none is advised that is then refused or has nothing to do. Changes nothing. */
-export async function foreseeRepair(repair: Repair, look: Look): Promise<Prospect> {
-  const { playbook, survey, losses } = look
+export async function foreseeRepair(repair: Repair, context: StatusContext): Promise<Prospect> {
+  const { playbook, observation, losses } = context
   const { topology } = playbook
-  const { silent } = look.diagnosis
-  if (look.mayAdvise?.(repair) === false) return NOTHING_TO_DO
+  const { silent } = context.diagnosis
+  if (context.mayAdvise?.(repair) === false) return NOTHING_TO_DO
   switch (repair.verb) {
     case 'apply': {
       if (repair.prune) {
-        const pruning = { ...look, playbook: { ...playbook, topology: { ...topology, prune: repair.prune } } }
+        const pruning = {
+          ...context,
+          playbook: { ...playbook, topology: { ...topology, prune: repair.prune } },
+        }
         return judgePlan(await planAgain(pruning, products, 'apply', silent))
       }
-      const starter = chooseStarter({ topology, facts: survey.facts, lost: silent })
-      if (starter) return judgePlan(await planAgain(look, starter.products(silent), 'start', silent))
-      const planned = silent.length === 0 ? survey : await planAgain(look, products, 'apply', silent)
+      const starter = chooseStarter({ topology, facts: observation.facts, lost: silent })
+      if (starter) return judgePlan(await planAgain(context, starter.products(silent), 'start', silent))
+      const planned = silent.length === 0 ? observation : await planAgain(context, products, 'apply', silent)
       // A step whose goal could not be read may be due, unless a silent host is the reason.
       const dueSteps = listDrift(planned).filter(({ will }) => will === 'run' || silent.length === 0)
       // Waiting does not bring back the tasks of a silent host, so it does not count as work.
@@ -54,9 +57,9 @@ export async function foreseeRepair(repair: Repair, look: Look): Promise<Prospec
     }
     case 'recover': {
       const recipe = findRecipeByName(repair.recipe)
-      if (!recipe || !doesRecipeFit(recipe, { topology, facts: survey.facts, lost: silent }))
+      if (!recipe || !doesRecipeFit(recipe, { topology, facts: observation.facts, lost: silent }))
         return NOTHING_TO_DO
-      return judgePlan(await planAgain(look, recipe.products(silent), 'recover', silent))
+      return judgePlan(await planAgain(context, recipe.products(silent), 'recover', silent))
     }
     case 'restore': {
       const { source } = findFirstLoss(losses) ?? {}
@@ -68,7 +71,7 @@ export async function foreseeRepair(repair: Repair, look: Look): Promise<Prospec
         ...describeRestoreSource(topology.backup, source, source.set),
         ...(only && { only }),
       })
-      const planned = await planAgain(look, restoreProducts, 'restore')
+      const planned = await planAgain(context, restoreProducts, 'restore')
       return judgePlan(only ? excludeUnneededUnreachable(planned) : planned)
     }
     case 'backup create': {
@@ -77,7 +80,7 @@ export async function foreseeRepair(repair: Repair, look: Look): Promise<Prospec
         { playbook: { file: playbook.file, sha256: playbook.digest } },
         false,
       )
-      return judgePlan(excludeUnneededUnreachable(await planAgain(look, backupProducts, 'backup')))
+      return judgePlan(excludeUnneededUnreachable(await planAgain(context, backupProducts, 'backup')))
     }
     case 'backup list':
     case 'explain':
@@ -85,23 +88,23 @@ export async function foreseeRepair(repair: Repair, look: Look): Promise<Prospec
   }
 }
 
-/** Makes another plan from the same look. Only the queries that the look lacks are sent. */
+/** Makes another plan from the same observation. Only the queries that the observation lacks are sent. */
 async function planAgain(
-  { playbook, survey, connection, io }: Look,
+  { playbook, observation, connection, io }: StatusContext,
   involvedProducts: readonly Product[],
   purpose: Purpose,
   excludedHosts: readonly HostName[] = [],
-): Promise<Survey> {
+): Promise<Observation> {
   const { topology, digest } = playbook
   const world = { ...connection.world, facts: indexFactDefinitions(involvedProducts) }
-  const planned = await surveyHosts(topology, digest, involvedProducts, world, connection.sessions, {
+  const planned = await observeHosts(topology, digest, involvedProducts, world, connection.sessions, {
     without: excludedHosts,
-    earlier: survey,
+    earlier: observation,
   })
   return guardPlan(planned, { ...playbook, without: excludedHosts }, purpose, connection, io)
 }
 
-function judgePlan({ plan, facts, findings, refs, unreachable }: Survey): Prospect {
+function judgePlan({ plan, facts, findings, refs, unreachable }: Observation): Prospect {
   const excluded = plan.without?.hosts ?? []
   const needsUnreachableHost = refs.some(({ host }) => unreachable.has(host) && !excluded.includes(host))
   if (needsUnreachableHost) return NOTHING_TO_DO

@@ -8,9 +8,9 @@ import { SAMPLE_ITEM } from '../../products/inventory/status.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { degradeStatusRowIfExpiringSoon } from '../../views/expiry.ts'
 import type { MachineReport, ReportedFinding } from '../../views/status.ts'
-import { withLossFindings } from '../survey/restorable.ts'
-import type { Restorable } from '../survey/survey.ts'
-import { listDrift, type Look } from './look.ts'
+import { withLossFindings } from '../observe/restorable.ts'
+import type { Restorable } from '../observe/observation.ts'
+import { listDrift, type StatusContext } from './observeCluster.ts'
 import { reportSupportDates } from './support.ts'
 
 export function toReportedFinding({ code, severity, message, help, host }: Finding): ReportedFinding {
@@ -18,10 +18,10 @@ export function toReportedFinding({ code, severity, message, help, host }: Findi
 }
 
 /** Describes the products host by host, as `status --verbose` shows them. */
-export function describeMachines(look: Look): MachineReport {
-  const { playbook, survey, facts, unreachable } = look
+export function describeMachines(context: StatusContext): MachineReport {
+  const { playbook, observation, facts, unreachable } = context
   const { topology, file } = playbook
-  const nowMs = look.connection.world.clock.now()
+  const nowMs = context.connection.world.clock.now()
   const wantedProducts = products.filter(product => product.wanted(topology))
   const health = wantedProducts.flatMap(product => product.health?.(topology, facts) ?? [])
   const support = reportSupportDates(topology, health, nowMs)
@@ -35,8 +35,8 @@ export function describeMachines(look: Look): MachineReport {
         .map(row => degradeStatusRowIfExpiringSoon(row, nowMs)),
       ...support.rows,
     ],
-    quorums: computeQuorumMargins(survey.plan.quorums, facts),
-    drift: listDrift(survey),
+    quorums: computeQuorumMargins(observation.plan.quorums, facts),
+    drift: listDrift(observation),
     findings: downgradeAcceptedFindings(topology, [
       ...wantedProducts.flatMap(product => product.findings(topology, facts)),
       ...support.findings,
@@ -50,7 +50,7 @@ export function describeMachines(look: Look): MachineReport {
       [...unreachable].map(([host, error]) => [host, sanitizeOutput(error.message)]),
     ),
   }
-  return addLossesToReport(report, look.losses)
+  return addLossesToReport(report, context.losses)
 }
 
 /** Adds the findings about missing data. Lost images also degrade the registry, which the products alone would call healthy. */

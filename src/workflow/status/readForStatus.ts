@@ -2,8 +2,8 @@ import { listSecretReferences } from '../../adapters/secrets/secrets.ts'
 import { Quit } from '../../adapters/terminal/exit.ts'
 import type { StackSpec } from '../../playbook/stacks.ts'
 import { readDeclaredStack } from '../../products/stacks/declared.ts'
-import type { ValidPlaybook } from '../survey/load.ts'
-import type { HostsRead } from '../survey/readHosts.ts'
+import type { ValidPlaybook } from '../observe/load.ts'
+import type { HostsRead } from '../observe/readHosts.ts'
 
 /**
  * Reads the hosts with the stacks as `status` sees them: a pipeline's values are no drift, and a stack whose secrets are

@@ -2,13 +2,16 @@
 import { getOwn } from '../../plan/collections.ts'
 import { listReleasedVariables } from '../../procedures/apply/stacks/keptValues.ts'
 import { fingerprintSpecs } from '../../procedures/apply/stacks/rollout.ts'
-import { surveyStacks } from '../../procedures/apply/stacks/survey.ts'
-import type { Look } from './look.ts'
+import { observeStacks } from '../../procedures/apply/stacks/observation.ts'
+import type { StatusContext } from './observeCluster.ts'
 
 /** Lists the `--set` values that keep the present releases. Returns undefined if no `--set` can. */
-export function listSetFlagsThatKeepReleases({ playbook, survey }: Look): readonly string[] | undefined {
+export function listSetFlagsThatKeepReleases({
+  playbook,
+  observation,
+}: StatusContext): readonly string[] | undefined {
   const assignments = new Set<string>()
-  const stacks = surveyStacks(playbook.topology, survey.facts)
+  const stacks = observeStacks(playbook.topology, observation.facts)
   for (const { written, present: deployed } of stacks)
     for (const variable of listReleasedVariables(written, deployed)) {
       const setFlags = getOwn(deployed?.given ?? {}, variable)
@@ -23,8 +26,8 @@ export function listSetFlagsThatKeepReleases({ playbook, survey }: Look): readon
 }
 
 /** Lists the stacks that `apply` would release anew because their files or variables were edited, as 'stacks.NAME'. */
-export function listEditedStacks({ playbook, survey }: Look): readonly string[] {
-  const edited = surveyStacks(playbook.topology, survey.facts).filter(({ present, services }) => {
+export function listEditedStacks({ playbook, observation }: StatusContext): readonly string[] {
+  const edited = observeStacks(playbook.topology, observation.facts).filter(({ present, services }) => {
     if (!present || present.fingerprint === fingerprintSpecs(services)) return false
     return services.some(service => service.difference?.changes.length)
   })
@@ -32,8 +35,8 @@ export function listEditedStacks({ playbook, survey }: Look): readonly string[] 
 }
 
 /** True if a release has other values than the playbook, or if no manager tells. */
-export function mayApplyUndoRelease({ playbook, survey }: Look): boolean {
-  return surveyStacks(playbook.topology, survey.facts).some(({ written, releases, present }) => {
+export function mayApplyUndoRelease({ playbook, observation }: StatusContext): boolean {
+  return observeStacks(playbook.topology, observation.facts).some(({ written, releases, present }) => {
     const areReleasesUnknown = !releases
     if (areReleasesUnknown) return Object.keys(written.variables).length > 0
     const differingVariables = listReleasedVariables(written, present)

@@ -25,12 +25,12 @@ import {
   type StatusReport,
 } from '../../views/status.ts'
 import type { TryNewPlan } from '../runs/outdated.ts'
-import { chooseBaseline } from '../survey/appliedPlaybook.ts'
-import { getRecordCopies } from '../survey/checkRecord.ts'
+import { chooseBaseline } from '../observe/appliedPlaybook.ts'
+import { getRecordCopies } from '../observe/checkRecord.ts'
 import { adviseOnCluster } from './advice.ts'
 import { inspectClusterWithoutUnappliedEdits } from './asApplied.ts'
 import { findCauses } from './causes.ts'
-import type { Look } from './look.ts'
+import type { StatusContext } from './observeCluster.ts'
 import { describeMachines, toReportedFinding } from './machines.ts'
 import { listEditedStacks } from './releasedValues.ts'
 import { readRunState } from './unfinishedRun.ts'
@@ -50,19 +50,22 @@ interface ReportOptions {
 }
 
 /** Reports whether clients are served and their data is there, why not, and what to do. An outage comes before an unapplied edit. */
-export async function reportStatus(look: Look, options: ReportOptions = {}): Promise<StatusReport> {
-  const written = await reportLook(look, options)
+export async function reportStatus(
+  context: StatusContext,
+  options: ReportOptions = {},
+): Promise<StatusReport> {
+  const written = await reportObservation(context, options)
   if (written.run || (written.verdict === 'ok' && written.drift.length === 0)) return written
-  const { playbook, survey, connection } = look
-  const baseline = await chooseBaseline(playbook, getRecordCopies(playbook, survey), connection)
-  const unapplied = [...baseline.editedKeys, ...listEditedStacks(look)]
+  const { playbook, observation, connection } = context
+  const baseline = await chooseBaseline(playbook, getRecordCopies(playbook, observation), connection)
+  const unapplied = [...baseline.editedKeys, ...listEditedStacks(context)]
   if (unapplied.length === 0) return written
   if (written.verdict === 'ok') return { ...written, unapplied }
-  const reportRecoveries = (one: Look) =>
-    reportLook({ ...one, mayAdvise: ({ verb }) => verb !== 'apply' }, options)
+  const reportRecoveries = (one: StatusContext) =>
+    reportObservation({ ...one, mayAdvise: ({ verb }) => verb !== 'apply' }, options)
   const applied = await (baseline.playbooks.length > 0
-    ? inspectClusterWithoutUnappliedEdits(look, baseline, reportRecoveries)
-    : reportRecoveries(look))
+    ? inspectClusterWithoutUnappliedEdits(context, baseline, reportRecoveries)
+    : reportRecoveries(context))
   if (applied?.next[0]?.startsWith('runbook recover ')) return { ...applied, drift: written.drift, unapplied }
   // Clients use what was applied, so an edit of a port or a name is no outage.
   const isServed = ['ok', 'at risk'].includes((applied ?? written).verdict) && written.verdict !== 'data lost'
@@ -74,25 +77,27 @@ export async function reportStatus(look: Look, options: ReportOptions = {}): Pro
     repair.verb === 'recover'
       ? repair.recipe === 'power-cut' || recipes.includes(repair.recipe)
       : repair.verb !== 'apply' || unapplied.some(isMemberKey)
-  const isHostAway = usedHosts(look.playbook.topology).some(host => look.diagnosis.silent.includes(host))
-  const report = isHostAway ? await reportLook({ ...look, mayAdvise }, options) : written
+  const isHostAway = usedHosts(context.playbook.topology).some(host =>
+    context.diagnosis.silent.includes(host),
+  )
+  const report = isHostAway ? await reportObservation({ ...context, mayAdvise }, options) : written
   return { ...report, verdict: 'at risk', services, unapplied }
 }
 
-async function reportLook(look: Look, options: ReportOptions): Promise<StatusReport> {
+async function reportObservation(context: StatusContext, options: ReportOptions): Promise<StatusReport> {
   const { overdue = [] } = options
-  const { playbook, facts, diagnosis } = look
+  const { playbook, facts, diagnosis } = context
   const { topology } = playbook
-  const machines = describeMachines(look)
+  const machines = describeMachines(context)
   const machineState = getMachineState(machines)
   const services = listOffers(topology).map(offer => judgeOffer(offer, facts))
   const backedUpNames = listDataOfNewestBackup(topology, facts)
-  const losses = look.losses.map(loss => loss.data)
+  const losses = context.losses.map(loss => loss.data)
   const data = listHoldings(topology).map(holding => {
     const isMissingFromBackup = holding.isDataPart && backedUpNames?.includes(holding.name) === false
     return judgeHolding(isMissingFromBackup ? { ...holding, inBackup: 'no' } : holding, facts, losses)
   })
-  const runOrClusterAdvice = await adviseOnRunOrCluster(look, machines, options)
+  const runOrClusterAdvice = await adviseOnRunOrCluster(context, machines, options)
   const isWell = machineState === 'ok' && runOrClusterAdvice.run?.interrupted !== true
   const hostsState = diagnosis.areAllSilent ? 'silent' : isWell ? 'well' : 'unwell'
   const verdict = reachVerdict(services, data, hostsState)
@@ -111,16 +116,16 @@ async function reportLook(look: Look, options: ReportOptions): Promise<StatusRep
     verdict,
     services,
     data,
-    causes: verdict === 'ok' ? [] : await findCauses(look, machines, advice),
-    ...reportBackups(look, Date.parse(machines.at)),
-    ...describeFreeze(look),
+    causes: verdict === 'ok' ? [] : await findCauses(context, machines, advice),
+    ...reportBackups(context, Date.parse(machines.at)),
+    ...describeFreeze(context),
     ...(overdue.length > 0 && { overdue }),
     advice,
     next: advice.flatMap(({ next }) => next),
   }
 }
 
-function reportBackups({ playbook: { topology }, facts }: Look, nowMs: number) {
+function reportBackups({ playbook: { topology }, facts }: StatusContext, nowMs: number) {
   if (!topology.backup) return {}
   const backupFlaws = listBackupFlaws(topology, facts)
   const backupCaveats = listBackupCaveats(topology, facts).map(one => ({ ...one, text: describeCaveat(one) }))
@@ -135,21 +140,23 @@ function reportBackups({ playbook: { topology }, facts }: Look, nowMs: number) {
 
 /** Advises on the run that holds the hosts, or else on the cluster. While a run holds them, no other change is accepted. */
 async function adviseOnRunOrCluster(
-  look: Look,
+  context: StatusContext,
   machines: MachineReport,
   { tryNewPlan, ownRun }: ReportOptions,
 ): Promise<Pick<StatusReport, 'advice' | 'run' | 'recipes' | 'refusals'>> {
   const errors = machines.findings.filter(({ severity }) => severity === 'error')
   const isRecoveryDue = async ({ isDispensable }: RunSigns): Promise<boolean> => {
-    const isDown = listOffers(look.playbook.topology).some(offer => judgeOffer(offer, look.facts).refused)
-    if (isDispensable && isDown) return (await adviseOnCluster(look, errors)).repairs.length > 0
+    const isDown = listOffers(context.playbook.topology).some(
+      offer => judgeOffer(offer, context.facts).refused,
+    )
+    if (isDispensable && isDown) return (await adviseOnCluster(context, errors)).repairs.length > 0
     if (getMachineState(machines) !== 'lost') return false
-    return (await adviseOnCluster(look, errors)).repairs.some(({ verb }) => verb === 'recover')
+    return (await adviseOnCluster(context, errors)).repairs.some(({ verb }) => verb === 'recover')
   }
-  const run = await readRunState({ ...look, ...look.connection, tryNewPlan, isRecoveryDue }, look.io)
+  const run = await readRunState({ ...context, ...context.connection, tryNewPlan, isRecoveryDue }, context.io)
   if (run && run.report.id !== ownRun)
     return { run: run.report, advice: [{ say: run.say, next: run.next ? [formatCommand(run.next)] : [] }] }
-  const { advice, recipes, refusals } = await adviseOnCluster({ ...look, tryNewPlan }, errors)
+  const { advice, recipes, refusals } = await adviseOnCluster({ ...context, tryNewPlan }, errors)
   const furtherRefusals = refusals.filter(({ code }) => !errors.some(error => error.code === code))
   return {
     advice,
@@ -173,9 +180,9 @@ function quoteAdvice({ say, next, givesUp }: Advice): string {
   return `${condition}${say}: \`${command}\``
 }
 
-function describeFreeze({ survey }: Look): Pick<StatusReport, 'freeze'> {
-  const leases = [...(survey.before?.leases ?? [])].map(([host, seen]) =>
-    deriveLeaseStateFromStatus(host, seen),
+function describeFreeze({ observation }: StatusContext): Pick<StatusReport, 'freeze'> {
+  const leases = [...(observation.before?.leases ?? [])].map(([host, status]) =>
+    deriveLeaseStateFromStatus(host, status),
   )
   const { holder } = leases.find(({ state }) => state === 'frozen') ?? {}
   if (!holder) return {}

@@ -23,7 +23,7 @@ import { sanitizeOutput } from '../../views/clean.ts'
 import type { Advice, StatusReport } from '../../views/status.ts'
 import { fetchRun } from '../runs/fetchRun.ts'
 import { hasHolderExited, isExecId } from '../runs/lock.ts'
-import { explainLostData, type SurveyedPlaybook } from '../runs/lostData.ts'
+import { explainLostData, type ObservedPlaybook } from '../runs/lostData.ts'
 import { getRestOfRun, replayJournal, listUnfinishedSteps } from '../runs/openCommands.ts'
 import {
   findRepeatedEnding,
@@ -42,12 +42,12 @@ import {
   explainChangedFile,
 } from '../runs/runSigns.ts'
 
-interface StoppedRunLook extends SurveyedPlaybook, RunConnection {
+interface StoppedRunContext extends ObservedPlaybook, RunConnection {
   readonly diagnosis: Diagnosis
   readonly tryNewPlan?: TryNewPlan | undefined
 }
 
-interface RunLook extends StoppedRunLook {
+interface RunContext extends StoppedRunContext {
   /** Tells whether the cluster does not work until a recovery has run. A run that waits for a host is then given up. */
   readonly isRecoveryDue: (signs: RunSigns) => Promise<boolean>
 }
@@ -59,13 +59,15 @@ interface UnfinishedRun {
   readonly report: NonNullable<StatusReport['run']>
 }
 
-function listLeases({ survey }: SurveyedPlaybook): readonly HostLease[] {
-  return [...(survey.before?.leases ?? [])].map(([host, seen]) => deriveLeaseStateFromStatus(host, seen))
+function listLeases({ observation }: ObservedPlaybook): readonly HostLease[] {
+  return [...(observation.before?.leases ?? [])].map(([host, status]) =>
+    deriveLeaseStateFromStatus(host, status),
+  )
 }
 
 /** Judges the run that locks the hosts, if there is one. Asks the hosts nothing unless that run was interrupted. */
-export async function readRunState(look: RunLook, io: Io): Promise<UnfinishedRun | undefined> {
-  const leases = listLeases(look).filter(
+export async function readRunState(context: RunContext, io: Io): Promise<UnfinishedRun | undefined> {
+  const leases = listLeases(context).filter(
     ({ state, holder }) => (state === 'held' || state === 'interrupted') && !isExecId(holder?.run ?? ''),
   )
   const isAlive = ({ state, holder }: HostLease): boolean =>
@@ -78,19 +80,19 @@ export async function readRunState(look: RunLook, io: Io): Promise<UnfinishedRun
   const id = sanitizeOutput(holder.run)
   const runsDir = resolve(io.cwd, RUNS_DIR)
   const fromHost = existsSync(join(runsDir, id)) ? undefined : lease.host
-  const address = { id, file: look.playbook.file, fromHost }
+  const address = { id, file: context.playbook.file, fromHost }
   const readSigns = async (): Promise<RunSigns> => {
     if (isAlive(lease)) return { running: 'it is in progress' }
-    if (holder.drill) return readStateOfUnfinishedDrill(join(runsDir, '../drills', id), look)
+    if (holder.drill) return readStateOfUnfinishedDrill(join(runsDir, '../drills', id), context)
     return fromHost === undefined
-      ? readSignsOfRun(loadRun(runsDir, id), look, io)
-      : fetchAndInspectRunFromHost(fromHost, look, io)
+      ? readSignsOfRun(loadRun(runsDir, id), context, io)
+      : fetchAndInspectRunFromHost(fromHost, context, io)
   }
   const signs = await readSigns().catch((error: unknown): RunSigns => {
     if (!(error instanceof Quit || error instanceof Unreachable)) throw error
     return { unreadable: `${error.message}${error.help === undefined ? '' : `; ${error.help}`}` }
   })
-  const isRecoveryDue = judgeRun(signs).is === 'waiting' && (await look.isRecoveryDue(signs))
+  const isRecoveryDue = judgeRun(signs).is === 'waiting' && (await context.isRecoveryDue(signs))
   const state = judgeRun({ ...signs, isRecoveryDue })
   const report = {
     id,
@@ -105,19 +107,20 @@ export async function readRunState(look: RunLook, io: Io): Promise<UnfinishedRun
 }
 
 /** Advises to resume the playbook's last `apply` if it was stopped on request with work left. Such a run has released its hosts, so only its folder shows it. */
-export async function adviseOnStoppedRun(look: StoppedRunLook, io: Io): Promise<Advice | undefined> {
+export async function adviseOnStoppedRun(context: StoppedRunContext, io: Io): Promise<Advice | undefined> {
   try {
     const run = loadRun(resolve(io.cwd, RUNS_DIR), undefined)
     const { playbook, by, inputs } = run.origin
-    const isApply = playbook === look.playbook.path && by === undefined && inputs !== undefined
+    const isApply = playbook === context.playbook.path && by === undefined && inputs !== undefined
     if (!isApply || replayJournal(run).outcome !== 'stopped') return undefined
     const hasWork = (step: Step): boolean =>
       !isWaitOnlyStep(step) &&
-      (step.goal.length === 0 || !step.goal.every(check => checkHolds(check, look.survey.facts)))
+      (step.goal.length === 0 || !step.goal.every(check => checkHolds(check, context.observation.facts)))
     if (!listUnfinishedSteps(run).some(hasWork)) return undefined
     if (await hasPlaybookChanged(run, { ...io, err: () => undefined })) return undefined
-    const state = judgeRun(await readSignsOfRun(run, look, io))
-    const next = state.is === 'resumable' && adviseOnRun(state, { id: run.at.id, file: look.playbook.file })
+    const state = judgeRun(await readSignsOfRun(run, context, io))
+    const next =
+      state.is === 'resumable' && adviseOnRun(state, { id: run.at.id, file: context.playbook.file })
     return next
       ? { say: `resume run ${run.at.id}, which was stopped`, next: [formatCommand(next)] }
       : undefined
@@ -155,11 +158,11 @@ function describeChoices(state: RunState, address: RunAddress): string {
 
 async function readStateOfUnfinishedDrill(
   folder: string,
-  { survey, world, sessions }: RunLook,
+  { observation, world, sessions }: RunContext,
 ): Promise<RunSigns> {
   const hasJournal = existsSync(folder)
   if (hasJournal) return { drill: { hasJournal, hasActiveFaults: false } }
-  const hosts = [...(survey.before?.leases.keys() ?? [])]
+  const hosts = [...(observation.before?.leases.keys() ?? [])]
   const queries = hosts.map(host => ({ fact: drillFaultsFact.name, host }))
   const definitions = new Map([[drillFaultsFact.name, drillFaultsFact]])
   const { facts: answers } = await readFactsFromHosts(queries, { ...world, facts: definitions }, sessions)
@@ -171,38 +174,40 @@ async function readStateOfUnfinishedDrill(
 }
 
 /** Reads the signs of a run that began elsewhere, from a copy that is kept only for that long. */
-async function fetchAndInspectRunFromHost(host: string, look: RunLook, io: Io): Promise<RunSigns> {
+async function fetchAndInspectRunFromHost(host: string, context: RunContext, io: Io): Promise<RunSigns> {
   const tempDir = mkdtempSync(join(tmpdir(), 'runbook-run-'))
   try {
-    const runOrError = await fetchRun(host, look.playbook, look.sessions, tempDir).catch((error: unknown) => {
-      if (!(error instanceof Quit) || !['usage', 'invalid', 'refused'].includes(error.exit)) throw error
-      return error
-    })
+    const runOrError = await fetchRun(host, context.playbook, context.sessions, tempDir).catch(
+      (error: unknown) => {
+        if (!(error instanceof Quit) || !['usage', 'invalid', 'refused'].includes(error.exit)) throw error
+        return error
+      },
+    )
     if (runOrError instanceof Quit)
-      return { withoutCopy: runOrError.message, silentHosts: [...look.survey.unreachable.keys()] }
-    return await readSignsOfRun(loadRun(tempDir, runOrError.id), look, io)
+      return { withoutCopy: runOrError.message, silentHosts: [...context.observation.unreachable.keys()] }
+    return await readSignsOfRun(loadRun(tempDir, runOrError.id), context, io)
   } finally {
     rmSync(tempDir, { recursive: true, force: true })
   }
 }
 
 /** Reads the signs that `resume` reads, and those for which it does not refuse: the run was given up, or would not get further. */
-async function readSignsOfRun(run: StoredRun, look: StoppedRunLook, io: Io): Promise<RunSigns> {
+async function readSignsOfRun(run: StoredRun, context: StoppedRunContext, io: Io): Promise<RunSigns> {
   const quiet = { ...io, err: () => undefined }
   const isEdited = await hasPlaybookChanged(run, quiet)
   const wasResumed = run.past.events.filter(({ kind }) => kind === 'run-started').length > 1
-  const silentHosts = [...look.survey.unreachable.keys()]
+  const silentHosts = [...context.observation.unreachable.keys()]
   const connection = await connectToContinueRun(run.origin, run.plan, quiet, { silentHosts })
-  const knownFacts = run.origin.fetched && { knownFacts: look.survey.facts }
+  const knownFacts = run.origin.fetched && { knownFacts: context.observation.facts }
   const hostSigns = await readHostSigns(run, { ...connection, ...knownFacts }).finally(() =>
     connection.sessions.closeAll(),
   )
-  const gone = hostSigns.silentHosts?.find(host => !lockableHosts(look.playbook.topology).includes(host))
+  const gone = hostSigns.silentHosts?.find(host => !lockableHosts(context.playbook.topology).includes(host))
   const journal = replayJournal(run)
   // A file can change without changing the playbook's meaning, which a step has then found.
   const wasInterrupted = [...journal.steps.values()].some(({ failure }) => failure?.why === 'interrupted')
   const signs: RunSigns = {
-    blocked: explainNewDisk(run, listLeases(look)),
+    blocked: explainNewDisk(run, listLeases(context)),
     ...hostSigns,
     ...readFolderSigns(run),
     givenUp: isAbandoned(run.at)
@@ -214,13 +219,17 @@ async function readSignsOfRun(run: StoredRun, look: StoppedRunLook, io: Io): Pro
       (wasResumed ? explainRepeatedFailure(journal) : undefined) ??
       (isEdited || wasInterrupted ? explainChangedFile(run, connection.world) : undefined),
     edited: isEdited ? await explainEditedSteps(run, quiet) : undefined,
-    lostData: await explainLostData(run, quiet, look),
+    lostData: await explainLostData(run, quiet, context),
   }
-  return addVerdictOfNewPlan(signs, run, look)
+  return addVerdictOfNewPlan(signs, run, context)
 }
 
 /** Plans the run's command again, and adds whether that plan is accepted and agrees with the rest of the run. */
-async function addVerdictOfNewPlan(signs: RunSigns, run: StoredRun, look: StoppedRunLook): Promise<RunSigns> {
+async function addVerdictOfNewPlan(
+  signs: RunSigns,
+  run: StoredRun,
+  context: StoppedRunContext,
+): Promise<RunSigns> {
   const state = judgeRun(signs)
   const isOutdated = state.is === 'outdated'
   // A new plan for a rollback would repeat the run that it undoes.
@@ -234,15 +243,15 @@ async function addVerdictOfNewPlan(signs: RunSigns, run: StoredRun, look: Stoppe
   // A migration's flags name another playbook, a login and a program.
   if (run.origin.fetched && run.origin.by?.verb === 'migrate') return signs
   // With other `--set` values than the run's, a new plan would differ for no fault of the run.
-  const hasSameValues = isDeepStrictEqual(run.origin.set ?? [], look.playbook.set)
+  const hasSameValues = isDeepStrictEqual(run.origin.set ?? [], context.playbook.set)
   const wouldStartOver = run.origin.by?.verb === 'migrate' || signs.namedRestore?.isDataBack === true
   const canCompare = hasSameValues && !wouldStartOver
   if (!isOutdated && !(state.is === 'resumable' && canCompare)) return signs
-  const trial = await look.tryNewPlan?.(run)
+  const trial = await context.tryNewPlan?.(run)
   const rest = getRestOfRun(run, replayJournal(run))
   return {
     ...signs,
-    blocked: signs.blocked ?? explainWhyRestIsOutdated(rest, trial?.newPlan, look.diagnosis),
+    blocked: signs.blocked ?? explainWhyRestIsOutdated(rest, trial?.newPlan, context.diagnosis),
     isNewPlanAccepted: trial?.isAccepted,
   }
 }

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type Document, parseDocument } from 'yaml'
 import type { Io } from '../../../src/adapters/terminal/io.ts'
-import { loadValidPlaybook, type ValidPlaybook } from '../../../src/workflow/survey/load.ts'
+import { loadValidPlaybook, type ValidPlaybook } from '../../../src/workflow/observe/load.ts'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import {
   rehearsePlan,
@@ -253,20 +253,24 @@ export const changes: readonly Change[] = [
 /** What `plan after.yml --offline --after before.yml` saves. `turned`: hosts stand in the file the other way round. */
 export async function planOf(change: Change, turned = false): Promise<SavedPlan> {
   return staged(change, turned, async (after, before, simulation) => {
-    const seen = await planAgainstSimulatedHosts(after, simulation)
+    const observation = await planAgainstSimulatedHosts(after, simulation)
     const world = createSimulatedPlanningEnvironment(after, simulation)
-    const present = await readCurrentFiles(seen, world, openSessions(after.topology.hosts, world.connect))
-    return buildSavedPlan(after, seen, 'offline', { after: before.file, present })
+    const present = await readCurrentFiles(
+      observation,
+      world,
+      openSessions(after.topology.hosts, world.connect),
+    )
+    return buildSavedPlan(after, observation, 'offline', { after: before.file, present })
   })
 }
 
 /** The change on pretended hosts, with so many failures. */
 export async function rehearsed(change: Change, most: number): Promise<RehearsalResult> {
   return staged(change, false, async (after, before, simulation) => {
-    const seen = await planAgainstSimulatedHosts(after, simulation)
+    const observation = await planAgainstSimulatedHosts(after, simulation)
     return rehearsePlan(
       after,
-      { ...seen, level: 'offline' },
+      { ...observation, level: 'offline' },
       { from: before.file, simulation },
       { most, seed: 1 },
     )

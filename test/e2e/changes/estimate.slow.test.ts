@@ -10,7 +10,7 @@ import {
   createSimulationSetup,
   planAgainstSimulatedHosts,
 } from '../../../src/workflow/plans/rehearsal.ts'
-import { loadValidPlaybook, type ValidPlaybook } from '../../../src/workflow/survey/load.ts'
+import { loadValidPlaybook, type ValidPlaybook } from '../../../src/workflow/observe/load.ts'
 import { all, changes, ioIn, set, staged } from './changes.ts'
 
 /**
@@ -25,10 +25,10 @@ const OTHER_STEP_TIMES =
 const countSeconds = (from = '', to = ''): number => (Date.parse(to) - Date.parse(from)) / 1000 || 0
 
 async function compare(name: string, playbook: ValidPlaybook, simulation: Simulation): Promise<void> {
-  const seen = await planAgainstSimulatedHosts(playbook, simulation)
-  const report = getPlanReport(buildSavedPlan(playbook, seen, 'offline'))
-  const { setup } = addCustomCommandModel(seen.plan, createSimulationSetup(playbook, simulation))
-  const { events, run } = await simulateRun(seen.plan, setup, {})
+  const observation = await planAgainstSimulatedHosts(playbook, simulation)
+  const report = getPlanReport(buildSavedPlan(playbook, observation, 'offline'))
+  const { setup } = addCustomCommandModel(observation.plan, createSimulationSetup(playbook, simulation))
+  const { events, run } = await simulateRun(observation.plan, setup, {})
   expect(run.outcome).toBe('done')
   const took = countSeconds(events[0]?.at, events.at(-1)?.at)
   const steps = report.plan.steps.map(step => {

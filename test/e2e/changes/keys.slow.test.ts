@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { Quit } from '../../../src/adapters/terminal/exit.ts'
-import { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
+import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
 import { createSimulatedHosts, planAgainstSimulatedHosts } from '../../../src/workflow/plans/rehearsal.ts'
 import { forecastPlan } from '../../../src/plan/preview.ts'
 import type { Simulation } from '../../../src/twin/simulation.ts'
@@ -21,7 +21,7 @@ describe.each(Object.entries(clusters))('on a cluster that stands, %s', (_, { as
   let before: readonly string[]
 
   /** Kinds of steps that have something to do, and codes of all findings. */
-  async function seen(edit: Edit): Promise<readonly string[]> {
+  async function observe(edit: Edit): Promise<readonly string[]> {
     let output = ''
     const io = ioIn(folder, text => {
       output += text
@@ -71,13 +71,13 @@ describe.each(Object.entries(clusters))('on a cluster that stands, %s', (_, { as
         await loadValidPlaybook('before.yml', io),
       )
     ).simulation
-    before = await seen(() => undefined)
+    before = await observe(() => undefined)
     expect(before.filter(one => !one.startsWith('RB'))).toEqual([])
   })
   afterAll(remove)
 
   it.each(Object.entries(keys))('%s', async (key, [at, to, fate]) => {
-    const more = (await seen(set(at, to))).filter(one => !before.includes(one))
+    const more = (await observe(set(at, to))).filter(one => !before.includes(one))
     if (typeof fate === 'string') {
       expect(more).toContain(fate)
       return

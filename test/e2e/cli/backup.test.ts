@@ -89,10 +89,10 @@ it('shows the plan and changes nothing where nobody agrees', async () => {
   expect(serializeSimulationWithoutJobsAndTimestamps(cluster.simulation) === before).toBe(true)
   const none = await cluster.run(io => backup(list, io))
   expect(none.out).toContain('no set in backups')
-  const seen = await cluster.run(io => status({ file: 'minimal.yml', json: false, verbose: true }, io))
-  expect(seen.out).toMatch(/^degraded +backup +the managers have no record of a\s+backup$/m)
-  expect(seen.err).toContain('next: runbook backup create minimal.yml\n')
-  expect(seen.code).toBe(18)
+  const observed = await cluster.run(io => status({ file: 'minimal.yml', json: false, verbose: true }, io))
+  expect(observed.out).toMatch(/^degraded +backup +the managers have no record of a\s+backup$/m)
+  expect(observed.err).toContain('next: runbook backup create minimal.yml\n')
+  expect(observed.code).toBe(18)
 })
 
 it.each([
@@ -162,9 +162,9 @@ it('makes a backup set that is complete, its files its owner’s alone, and leav
 })
 
 it('lists it, and proves it', async () => {
-  const seen = await cluster.run(io => status({ file: 'minimal.yml', json: false, verbose: true }, io))
-  expect(seen.out).toMatch(/^ok +backup +backup first is complete and verified,$/m)
-  expect(seen.code).toBe(0)
+  const observed = await cluster.run(io => status({ file: 'minimal.yml', json: false, verbose: true }, io))
+  expect(observed.out).toMatch(/^ok +backup +backup first is complete and verified,$/m)
+  expect(observed.code).toBe(0)
   const listed = await cluster.run(io => backup(list, io))
   expect(listed.out).toMatch(/^first .* playbook\+keys swarm ucp dtr images\n {2}complete/m)
   const json = await cluster.run(io => backup({ ...list, json: true }, io))

@@ -7,11 +7,11 @@ import { Ajv2020 } from 'ajv/dist/2020.js'
 import { describe, expect, it } from 'vitest'
 import { products } from '../../../src/procedures/catalog/products.ts'
 import type { Io } from '../../../src/adapters/terminal/io.ts'
-import { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
+import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import { renderPlan, buildSavedPlan } from '../../../src/workflow/plans/planFile.ts'
 import { serializeSnapshot } from '../../../src/workflow/plans/snapshot.ts'
-import { compilePlanOffline } from '../../../src/workflow/survey/survey.ts'
+import { compilePlanOffline } from '../../../src/workflow/observe/observation.ts'
 import { canonicalJson } from '../../../src/plan/canonical.ts'
 import { serializeSavedPlan, type SavedPlan } from '../../../src/plan/saved.ts'
 import { diagnosticsToJson } from '../../../src/playbook/diagnostic.ts'
@@ -55,10 +55,10 @@ describe.each(examples)('playbooks/%s', name => {
 
   it('makes a plan, facts and findings as their schemas say', async () => {
     const playbook = await loadValidPlaybook(join('playbooks', name), io)
-    const seen = compilePlanOffline(playbook.topology, playbook.digest, products)
-    const plan = JSON.parse(serializeSavedPlan(buildSavedPlan(playbook, seen, 'offline'))) as SavedPlan
+    const observed = compilePlanOffline(playbook.topology, playbook.digest, products)
+    const plan = JSON.parse(serializeSavedPlan(buildSavedPlan(playbook, observed, 'offline'))) as SavedPlan
     expect(problems('plan', plan)).toEqual([])
-    expect(problems('facts', JSON.parse(serializeSnapshot(seen, '2026-01-01T00:00:00.000Z')))).toEqual([])
+    expect(problems('facts', JSON.parse(serializeSnapshot(observed, '2026-01-01T00:00:00.000Z')))).toEqual([])
     const { diagnostics } = loadPlaybook(join('playbooks', name), checkPlaybookRules)
     expect(problems('findings', JSON.parse(JSON.stringify(diagnosticsToJson(diagnostics))))).toEqual([])
     expect(problems('plan', { ...plan, digest: 7 })).not.toEqual([])

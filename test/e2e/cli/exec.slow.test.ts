@@ -151,7 +151,7 @@ describe('exec', () => {
     expect(cluster.simulation.hosts['m1']?.custody?.leases.at(-1)?.ended).toBeDefined()
   })
 
-  it('with --write keeps off hosts that somebody else holds; a look does not mind', async () => {
+  it('with --write keeps off hosts that somebody else holds; an observation does not mind', async () => {
     await cluster.run(io => lock({ what: 'freeze', file: 'minimal.yml', reason: 'a test', json: false }, io))
     const change = { ...args, where: 'm1', write: true, yes: true }
     await expect(cluster.run(io => exec(change, io))).rejects.toMatchObject({ exit: 'locked' })

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest'
 import { checkStepsAgainstFacts } from '../../../src/procedures/customSteps/rules.ts'
 import { apply } from '../../../src/cli/verbs/apply.ts'
 import { plan } from '../../../src/cli/verbs/plan.ts'
-import { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
+import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
 import { simulateCluster, type DirectCluster } from '../../support/simulatedCluster.ts'
 import { captureIo } from './captureIo.ts'
 

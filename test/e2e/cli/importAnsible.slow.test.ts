@@ -74,7 +74,7 @@ it('makes the same files as Ansible', async () => {
   expect(findings).toEqual([])
   for (const { steps } of made)
     for (const step of steps) for (const op of step.run) perform(op, join(folder, 'files'))
-  const seen = readdirSync(to).map(name => {
+  const observed = readdirSync(to).map(name => {
     const path = join(to, name)
     const stat = lstatSync(path)
     if (stat.isSymbolicLink()) return [name, { link: readlinkSync(path) }]
@@ -82,7 +82,7 @@ it('makes the same files as Ansible', async () => {
     return [name, { mode, ...(stat.isFile() && { text: readFileSync(path, 'utf8') }) }]
   })
   const theirs = JSON.parse(readFileSync(join(folder, 'files/made.json'), 'utf8')) as object
-  expect(Object.fromEntries(seen)).toEqual(theirs)
+  expect(Object.fromEntries(observed)).toEqual(theirs)
 })
 
 it('translates a playbook with its roles, templates and inventory, and says what is left to do', async () => {

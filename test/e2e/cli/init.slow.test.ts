@@ -45,9 +45,9 @@ it('writes a playbook whose plan is empty, and changes nothing', async () => {
     plan({ file: 'found.yml', format: 'text', offline: false, detailedExitcode: true }, io),
   )
   expect(planned.code).toBe(0)
-  const seen = await cluster.run(io => status({ file: 'found.yml', json: false }, io))
-  expect(seen.out).toMatch(/^minimal: ok\n[^]*Drift: none/)
-  expect(seen.code).toBe(0)
+  const observed = await cluster.run(io => status({ file: 'found.yml', json: false }, io))
+  expect(observed.out).toMatch(/^minimal: ok\n[^]*Drift: none/)
+  expect(observed.code).toBe(0)
 })
 
 it('logs in with a password of an age file as well', async () => {

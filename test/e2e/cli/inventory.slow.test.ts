@@ -16,8 +16,8 @@ import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import { resolveRoute } from '../../../src/hosts/login/route.ts'
 import { parseSshConfig } from '../../../src/hosts/login/sshConfig.ts'
 import { loadPlaybook, readFileKind } from '../../../src/playbook/read.ts'
-import { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
-import { buildSshOptions } from '../../../src/workflow/survey/sshOptions.ts'
+import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
+import { buildSshOptions } from '../../../src/workflow/observe/sshOptions.ts'
 import { writePageExample } from '../../support/pageExample.ts'
 import { findProgram, whyMissing } from '../../support/programs.ts'
 import { captureIo } from './captureIo.ts'
@@ -133,10 +133,10 @@ describe.skipIf(whyMissing('ssh', 'ansible-inventory'))('runbook inventory', () 
     const message =
       'msg={{ [inventory_hostname, ansible_host, ansible_user, runbook_site] | to_json | b64encode }}'
     const result = run('ansible', '-i', source, 'all', '-m', 'debug', '-a', message)
-    const seen = [...result.matchAll(/"msg": "(.*)"/g)].map(([, text = '']): unknown =>
+    const observed = [...result.matchAll(/"msg": "(.*)"/g)].map(([, text = '']): unknown =>
       JSON.parse(atob(text)),
     )
-    expect(seen).toEqual(
+    expect(observed).toEqual(
       expect.arrayContaining([
         ['no', '198.51.100.1', TEXT, site],
         ['12', 'x', expect.any(String), 'no'],

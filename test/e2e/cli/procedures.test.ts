@@ -11,7 +11,7 @@ import { plan } from '../../../src/cli/verbs/plan.ts'
 import { resume } from '../../../src/cli/verbs/resume.ts'
 import type { SavedPlan } from '../../../src/plan/saved.ts'
 import { simulateCluster, type DirectCluster } from '../../support/simulatedCluster.ts'
-import { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
+import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
 import { captureIo } from './captureIo.ts'
 
 const file = 'site.yml'

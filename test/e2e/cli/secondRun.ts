@@ -1,6 +1,6 @@
 import { products } from '../../../src/procedures/catalog/products.ts'
 import { readCurrentFiles } from '../../../src/workflow/plans/currentFiles.ts'
-import { surveyHosts } from '../../../src/workflow/survey/survey.ts'
+import { observeHosts } from '../../../src/workflow/observe/observation.ts'
 import type { Connect } from '../../../src/hosts/session.ts'
 import type { Digest, HostName, StepId } from '../../../src/plan/step.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
@@ -30,11 +30,11 @@ export async function secondRun(topology: Topology, playbook: Digest, world: Wor
   const counting = { ...world, connect }
   const sessions = openSessions(topology.hosts, connect)
   try {
-    const seen = await surveyHosts(topology, playbook, products, counting, sessions)
-    await readCurrentFiles(seen, counting, sessions)
-    const run = await executePlan(seen.plan, counting, {
+    const observation = await observeHosts(topology, playbook, products, counting, sessions)
+    await readCurrentFiles(observation, counting, sessions)
+    const run = await executePlan(observation.plan, counting, {
       runId: 'again',
-      observed: { facts: seen.facts, refs: seen.refs },
+      observed: { facts: observation.facts, refs: observation.refs },
       width: 10,
       emit: () => undefined,
       signal: new AbortController().signal,

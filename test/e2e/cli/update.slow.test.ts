@@ -17,7 +17,7 @@ import { afterAll, expect, it } from 'vitest'
 import { bundle } from '../../../src/cli/verbs/bundle.ts'
 import { update, type UpdateArgs } from '../../../src/cli/verbs/update.ts'
 import { noPaint } from '../../../src/views/layout.ts'
-import { checkPlaybook } from '../../../src/workflow/survey/load.ts'
+import { checkPlaybook } from '../../../src/workflow/observe/load.ts'
 import type { Io } from '../../../src/adapters/terminal/io.ts'
 import { ioIn } from '../changes/changes.ts'
 

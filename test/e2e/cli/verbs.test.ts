@@ -16,7 +16,7 @@ import { status } from '../../../src/cli/verbs/status.ts'
 import type { Connect } from '../../../src/hosts/session.ts'
 import { serializeSimulationWithoutJobsAndTimestamps } from '../../../src/twin/outcomes.ts'
 import { serveSimulatedClusterOverSsh, type SimulatedCluster } from '../../support/simulatedCluster.ts'
-import { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
+import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
 import { hideEarlierSigintListeners } from '../../support/ownSignals.ts'
 import { captureIo, SUPPORT_ENDS } from './captureIo.ts'
 
@@ -116,22 +116,22 @@ describe('on bare hosts', () => {
 
   it('apply --dry-run lists commands, asks nothing, changes nothing', async () => {
     const before = serializeSimulationWithoutJobsAndTimestamps(cluster.simulation)
-    const seen = await run(io => apply({ ...applyArgs, dryRun: true, commands: true }, io))
-    expect(seen.code).toBe(0)
-    expect(seen.out).toMatch(/7 changes[^]*docker\/ucp:3\.2\.6[^]*docker\/dtr:2\.7\.6/)
+    const observed = await run(io => apply({ ...applyArgs, dryRun: true, commands: true }, io))
+    expect(observed.code).toBe(0)
+    expect(observed.out).toMatch(/7 changes[^]*docker\/ucp:3\.2\.6[^]*docker\/dtr:2\.7\.6/)
     expect(serializeSimulationWithoutJobsAndTimestamps(cluster.simulation)).toBe(before)
     expect(readdirSync(folder)).not.toContain('runs')
   })
 
   it('apply --dry-run --output json prints the document of plan', async () => {
-    const seen = await run(io => apply({ ...applyArgs, dryRun: true, output: 'json' }, io))
-    expect(seen.out).toBe((await run(io => plan({ ...planArgs, format: 'json' }, io))).out)
+    const observed = await run(io => apply({ ...applyArgs, dryRun: true, output: 'json' }, io))
+    expect(observed.out).toBe((await run(io => plan({ ...planArgs, format: 'json' }, io))).out)
   })
 
   it('recover --output json lists the recipes as JSON', async () => {
     const { file: scenario, ...others } = applyArgs
-    const seen = await run(io => recover({ ...others, scenario, output: 'json' }, io))
-    expect(JSON.parse(seen.out)).toMatchObject({ format: 'runbook.recipes/1', unreachable: [] })
+    const observed = await run(io => recover({ ...others, scenario, output: 'json' }, io))
+    expect(JSON.parse(observed.out)).toMatchObject({ format: 'runbook.recipes/1', unreachable: [] })
   })
 
   it('apply does nothing without a yes', async () => {
@@ -153,10 +153,10 @@ describe('on bare hosts', () => {
 describe('on the way', () => {
   it('apply stops at a failure, says why and whether the cluster is safe', async () => {
     onExec = words => (/dtr:\S+ install/.test(words) ? 1 : undefined)
-    const seen = await run(io => apply({ ...applyArgs, yes: true, plan: 'saved.json' }, io))
+    const observed = await run(io => apply({ ...applyArgs, yes: true, plan: 'saved.json' }, io))
     onExec = () => undefined
-    expect(seen.code).toBe(15)
-    expect(seen.out).toMatch(
+    expect(observed.code).toBe(15)
+    expect(observed.out).toMatch(
       /Is the cluster safe\? yes[^]*exit code 1 on [^]*\| FATA\[0001\] spoilt\nnext: runbook resume \S+-minimal-1\w{4} --runs-dir \S+\n$/,
     )
   })
@@ -171,23 +171,23 @@ describe('on the way', () => {
       return undefined
     }
     const listeners = process.listenerCount('SIGINT')
-    const seen = await run(io => resume(runArgs, io))
+    const observed = await run(io => resume(runArgs, io))
     onExec = () => undefined
-    expect(seen.code).toBe(130)
-    expect(seen.err).toContain('Ctrl-C: stops once the running steps end')
-    expect(seen.out).toMatch(/stopped, [^]*next: runbook resume/)
+    expect(observed.code).toBe(130)
+    expect(observed.err).toContain('Ctrl-C: stops once the running steps end')
+    expect(observed.out).toMatch(/stopped, [^]*next: runbook resume/)
     expect(process.listenerCount('SIGINT')).toBe(listeners)
   })
 
   it('resume goes on with the newest run to its end', async () => {
-    const seen = await run(io => resume({ ...runArgs, output: 'json' }, io))
-    expect(seen.code).toBe(0)
-    const kinds = seen.out
+    const observed = await run(io => resume({ ...runArgs, output: 'json' }, io))
+    expect(observed.code).toBe(0)
+    const kinds = observed.out
       .trimEnd()
       .split('\n')
       .map(line => (JSON.parse(line) as { kind: string }).kind)
     expect([kinds[0], kinds.at(-1)]).toEqual(['run-started', 'run-ended'])
-    expect(seen.err).toMatch(/: done, /)
+    expect(observed.err).toMatch(/: done, /)
     expect((await run(io => resume(runArgs, io))).out).toMatch(/is done already/)
   })
 
@@ -205,9 +205,9 @@ describe('on the way', () => {
 describe('on what was built', () => {
   it('a second apply asks nothing and changes nothing', async () => {
     const before = serializeSimulationWithoutJobsAndTimestamps(cluster.simulation)
-    const seen = await run(io => apply(applyArgs, io))
-    expect(seen.code).toBe(0)
-    expect(seen.out).toMatch(/no changes, all \d+ steps are already done[^]*done, 0 changes/)
+    const observed = await run(io => apply(applyArgs, io))
+    expect(observed.code).toBe(0)
+    expect(observed.out).toMatch(/no changes, all \d+ steps are already done[^]*done, 0 changes/)
     expect(serializeSimulationWithoutJobsAndTimestamps(cluster.simulation)).toBe(before)
   })
 
@@ -258,9 +258,9 @@ describe('on what was built', () => {
     expect(text).not.toContain('SWMTKN')
     const away: Partial<Io> = { env: {} }
     const args = { ...planArgs, offline: true, from: 'snapshot.json', out: 'from.json' }
-    const seen = await run(io => plan(args, { ...io, ...away }))
-    expect(seen.out).toMatch(/no changes, all \d+ steps are already done\n[^]*as seen /)
-    expect(seen.code).toBe(0)
+    const observed = await run(io => plan(args, { ...io, ...away }))
+    expect(observed.out).toMatch(/no changes, all \d+ steps are already done\n[^]*as seen /)
+    expect(observed.code).toBe(0)
     await run(io => plan({ ...planArgs, out: 'now.json' }, io))
     await run(io =>
       planDiff({ before: 'from.json', after: 'now.json', format: 'text', detailedExitcode: true }, io),
@@ -275,9 +275,9 @@ describe('on what was built', () => {
 
   it('apply of a saved plan does exactly it', async () => {
     await run(io => plan({ ...planArgs, out: 'now.json' }, io))
-    const seen = await run(io => apply({ ...applyArgs, file: 'now.json', yes: true }, io))
-    expect(seen).toMatchObject({ code: 0 })
-    expect(seen.out).toMatch(/Commands run as planned: 0 of 0\n/)
+    const observed = await run(io => apply({ ...applyArgs, file: 'now.json', yes: true }, io))
+    expect(observed).toMatchObject({ code: 0 })
+    expect(observed.out).toMatch(/Commands run as planned: 0 of 0\n/)
   })
 
   it('status says that all is well', async () => {
@@ -297,10 +297,10 @@ describe('on what was built', () => {
       exit: 'unreachable',
       message: expect.stringContaining(name ?? '') as string,
     })
-    const seen = await run(io => status({ file, json: false }, io))
+    const observed = await run(io => status({ file, json: false }, io))
     host.up = true
-    expect(seen.code).toBe(11)
-    expect(seen.out).toMatch(/^minimal: DOWN\..*\n\nd1 \(.*\): no answer/)
+    expect(observed.code).toBe(11)
+    expect(observed.out).toMatch(/^minimal: DOWN\..*\n\nd1 \(.*\): no answer/)
   }, 60_000)
 })
 

@@ -7,7 +7,7 @@ import { apply } from '../../../src/cli/verbs/apply.ts'
 import { history } from '../../../src/cli/verbs/history.ts'
 import { plan } from '../../../src/cli/verbs/plan.ts'
 import { simulateCluster, type DirectCluster } from '../../support/simulatedCluster.ts'
-import { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
+import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
 import { captureIo, SUPPORT_ENDS } from './captureIo.ts'
 
 /** One story on one pretend cluster with a worker that is dead at first. Each test goes on where the one before ended. */

@@ -11,7 +11,7 @@ import { products as allProducts } from '../../../src/procedures/catalog/product
 import { createBareSimulation } from '../../../src/os/bareHost.ts'
 import { checkPlaybookRules } from '../../../src/procedures/catalog/rules.ts'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
-import { compilePlanOffline } from '../../../src/workflow/survey/survey.ts'
+import { compilePlanOffline } from '../../../src/workflow/observe/observation.ts'
 import { canonicalJson } from '../../../src/plan/canonical.ts'
 import { forecastPlan } from '../../../src/plan/preview.ts'
 import { getVendorImageRepository } from '../../../src/playbook/images.ts'
@@ -19,7 +19,7 @@ import { loadPlaybook } from '../../../src/playbook/read.ts'
 import { playbookSchema } from '../../../src/playbook/schemaAt.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import { simulateRun } from '../../../src/twin/play.ts'
-import { look, PASSWORD, planOf, products, createSetup, standing } from '../../unit/products/ucp/onTwin.ts'
+import { observe, PASSWORD, planOf, products, createSetup, standing } from '../../unit/products/ucp/onTwin.ts'
 import { platform } from '../../unit/products/ucp/topology.ts'
 
 /**
@@ -53,7 +53,7 @@ describe('defects of another installer', () => {
   it('4: a failed install is not a success', async () => {
     const topology = platform()
     const setup = { ...createSetup(topology), secret: () => 'short' }
-    const done = await simulateRun(planOf(topology, await look(topology, setup)), setup, {})
+    const done = await simulateRun(planOf(topology, await observe(topology, setup)), setup, {})
     expect(done.run.steps.get('ucp.install@m1')?.state).toBe('failed')
     expect(done.run.steps.get('ucp.join@m2')?.state).toBe('waiting')
   })
@@ -72,7 +72,7 @@ describe('defects of another installer', () => {
     const host = simulation.hosts['m3']
     if (host) host.up = false
     const setup = createSetup(platform(), simulation)
-    const done = await simulateRun(planOf(platform(), await look(platform(), setup)), setup, {})
+    const done = await simulateRun(planOf(platform(), await observe(platform(), setup)), setup, {})
     expect(done.run.outcome).not.toBe('done')
   })
 
@@ -110,7 +110,7 @@ describe('defects of another installer', () => {
 
   it('11: engines are not touched when they are as wanted', async () => {
     const simulation = await standing(platform())
-    const facts = await look(platform(), createSetup(platform(), simulation))
+    const facts = await observe(platform(), createSetup(platform(), simulation))
     expect(forecastPlan(planOf(platform(), facts), facts).filter(({ will }) => will !== 'hold')).toEqual([])
   })
 
@@ -124,7 +124,7 @@ describe('defects of another installer', () => {
 
   it('13: the password is in no argument list, event or plan', async () => {
     const setup = createSetup(platform())
-    const plan = planOf(platform(), await look(platform(), setup))
+    const plan = planOf(platform(), await observe(platform(), setup))
     const done = await simulateRun(plan, setup, {})
     expect(canonicalJson([plan as never, done.events as never, done.argv as never])).not.toContain(PASSWORD)
   })
@@ -136,7 +136,7 @@ describe('defects of another installer', () => {
     simulation.hosts['w2'] = other
     const foreign = startSwarm(simulation, 'w2', '10.9.9.9')
     expect(foreign).not.toBe('')
-    const facts = await look(platform(), createSetup(platform(), simulation))
+    const facts = await observe(platform(), createSetup(platform(), simulation))
     expect(
       collectFindings(platform(), products, facts).map(({ code, host }) => `${code} ${host ?? ''}`),
     ).toContain('RB0840 w2')
@@ -146,7 +146,7 @@ describe('defects of another installer', () => {
     const simulation = await standing(withAbsent([]))
     const host = simulation.hosts['m1']
     if (host) host.up = false
-    const facts = await look(platform(), createSetup(platform(), simulation))
+    const facts = await observe(platform(), createSetup(platform(), simulation))
     const join = planOf(platform(), facts).steps.find(({ id }) => id === 'ucp.join@w1')
     expect(join?.requires.find(({ host: asked }) => asked !== 'w1')?.host).toBe('m2')
   })
@@ -154,7 +154,7 @@ describe('defects of another installer', () => {
   it('16: without --prune nothing is removed, and nothing fails for it', async () => {
     const simulation = await standing(platform())
     const { absent: _, ...topology } = withAbsent(['w2'])
-    const facts = await look(topology, createSetup(topology, simulation))
+    const facts = await observe(topology, createSetup(topology, simulation))
     const plan = planOf(topology, facts)
     expect(plan.steps.filter(({ kind }) => /demote|drain|strike|leave|sweep/.test(kind))).toEqual([])
   })
@@ -200,8 +200,8 @@ describe('defects of another installer', () => {
     const simulation = await standing(platform())
     const topology = withAbsent(['w2'])
     const setup = createSetup(topology, simulation)
-    const done = await simulateRun(planOf(topology, await look(topology, setup)), setup, {})
-    const facts = await look(platform(), createSetup(platform(), done.simulation))
+    const done = await simulateRun(planOf(topology, await observe(topology, setup)), setup, {})
+    const facts = await observe(platform(), createSetup(platform(), done.simulation))
     expect(
       collectFindings(platform(), products, facts).filter(({ severity }) => severity === 'error'),
     ).toEqual([])

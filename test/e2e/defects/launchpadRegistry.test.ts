@@ -14,7 +14,7 @@ import { forecastPlan } from '../../../src/plan/preview.ts'
 import type { Json } from '../../../src/plan/step.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import type { Simulation } from '../../../src/twin/simulation.ts'
-import { built, look, playbook, watched } from '../../simulation/matrix/pairs.ts'
+import { built, observe, playbook, watched } from '../../simulation/matrix/pairs.ts'
 
 let five: Simulation
 let three: Simulation
@@ -37,9 +37,12 @@ function without(...gone: readonly string[]): Topology {
 }
 
 async function due(topology: Topology, simulation: Simulation) {
-  const seen = await look(topology, simulation)
-  const moving = forecastPlan(seen.plan, seen.facts).filter(({ will }) => will !== 'hold')
-  return { ...seen, steps: seen.plan.steps.filter(step => moving.some(one => one.step === step.id)) }
+  const observation = await observe(topology, simulation)
+  const moving = forecastPlan(observation.plan, observation.facts).filter(({ will }) => will !== 'hold')
+  return {
+    ...observation,
+    steps: observation.plan.steps.filter(step => moving.some(one => one.step === step.id)),
+  }
 }
 
 const partsOf = (simulation: Simulation, host: string): readonly string[] => {

@@ -14,7 +14,7 @@ import { identityFact, NOTES_DIR } from '../../../src/products/customServices/id
 import type { OpenImageCopy } from '../../../src/run/images.ts'
 import { readInventory } from '../../../src/workflow/backups/assessedBackups.ts'
 import { loadSettingsFile } from '../../../src/workflow/migrate/settingsFile.ts'
-import { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
+import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
 import { getPlanReport, loadSavedPlan } from '../../../src/workflow/plans/planFile.ts'
 import { serveSimulatedClusterOverSsh } from '../../support/simulatedCluster.ts'
 import { readSnapshot } from '../../../src/workflow/plans/snapshot.ts'

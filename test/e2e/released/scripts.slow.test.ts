@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished, vi } from 'vitest'
 import * as processIo from '../../../src/cli/processIo.ts'
 import { start } from '../../../src/cli/start.ts'
-import { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
+import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
 import { shipped } from '../../support/shipped.ts'
 import { serveSimulatedClusterOverSsh } from '../../support/simulatedCluster.ts'
 import { missing } from '../../unit/adapters/imageCopy/real.ts'

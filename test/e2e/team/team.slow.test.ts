@@ -127,14 +127,14 @@ describe.skipIf(noServer !== undefined)('a team', () => {
 
   it('runs no time of a schedule twice with two workers, follows the branch, and tells once what stays wrong', async () => {
     const [most, awayMs] = isLong ? [100, 30_000] : [3, 0]
-    const seen = await ticks(server, most, awayMs)
+    const observed = await ticks(server, most, awayMs)
     process.stdout.write(
-      `schedule: longest gap ${String(seen.longestGap)} s, ran ${String(seen.ran)} times in ${String(seen.started)} processes, database away for ${String(awayMs / 1000)} s, told ${String(seen.told)} time\n`,
+      `schedule: longest gap ${String(observed.longestGap)} s, ran ${String(observed.ran)} times in ${String(observed.started)} processes, database away for ${String(awayMs / 1000)} s, told ${String(observed.told)} time\n`,
     )
-    expect(seen.ran).toBeGreaterThanOrEqual(most)
-    expect(seen).toMatchObject({ started: seen.ran, told: 1 })
+    expect(observed.ran).toBeGreaterThanOrEqual(most)
+    expect(observed).toMatchObject({ started: observed.ran, told: 1 })
     // Of the times that passed while the database was away, only the last one ran.
-    expect(seen.longestGap).toBeGreaterThanOrEqual(awayMs / 1000 - 1)
+    expect(observed.longestGap).toBeGreaterThanOrEqual(awayMs / 1000 - 1)
   }, 1_800_000)
 })
 

@@ -12,8 +12,8 @@ import { loadPlaybook } from '../../../src/playbook/read.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import { executePlan } from '../../../src/run/execute.ts'
 import { openSessions } from '../../../src/run/world.ts'
-import { connectWorld } from '../../../src/workflow/survey/connect.ts'
-import { surveyHosts } from '../../../src/workflow/survey/survey.ts'
+import { connectWorld } from '../../../src/workflow/observe/connect.ts'
+import { observeHosts } from '../../../src/workflow/observe/observation.ts'
 import type { Io } from '../../../src/adapters/terminal/io.ts'
 import { createDirectSession } from './directSession.ts'
 import { disguiseCase } from './disguise.ts'
@@ -165,7 +165,7 @@ export class Comparison {
     const secret = (reference: string): string => vars[reference.replace('env:', '').toLowerCase()] as string
     const world = connectWorld({ hosts, ssh, folder: this.#folder, products, secret, may: 'change', io })
     const sessions = openSessions(hosts, world.connect)
-    const { plan, findings, ...observed } = await surveyHosts(topology, '', products, world, sessions)
+    const { plan, findings, ...observed } = await observeHosts(topology, '', products, world, sessions)
     const error = findings.find(({ severity }) => severity === 'error')
     if (error !== undefined) return error.message
     const { signal } = new AbortController()

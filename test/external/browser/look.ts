@@ -43,13 +43,13 @@ export interface Looked {
 }
 
 /** Opens one HTML file in every manner and writes `NAME-MANNER.png` of the whole page into a folder. */
-export async function look(chromium: Browser, file: string, folder: string): Promise<readonly Looked[]> {
+export async function observe(chromium: Browser, file: string, folder: string): Promise<readonly Looked[]> {
   const seen: Looked[] = []
-  for (const manner of manners) seen.push(await lookOnce(chromium, file, folder, manner))
+  for (const manner of manners) seen.push(await observeOnce(chromium, file, folder, manner))
   return seen
 }
 
-async function lookOnce(chromium: Browser, file: string, folder: string, manner: Manner): Promise<Looked> {
+async function observeOnce(chromium: Browser, file: string, folder: string, manner: Manner): Promise<Looked> {
   const url = pathToFileURL(resolve(file)).href
   const { targetId } = await chromium.send('Target.createTarget', { url: 'about:blank' })
   const { sessionId } = await chromium.send('Target.attachToTarget', { targetId, flatten: true })
@@ -157,8 +157,8 @@ const measure = String.raw`() => {
 }`
 
 /** What is wrong with a page as it was seen; empty when nothing is. */
-export function faults(seen: readonly Looked[], expected: readonly string[] = []): readonly string[] {
-  return seen.flatMap(one => {
+export function faults(observed: readonly Looked[], expected: readonly string[] = []): readonly string[] {
+  return observed.flatMap(one => {
     const of = one.manner.name
     return [
       ...one.requests.map(url => `${of}: wants ${url}`),

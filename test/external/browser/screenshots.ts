@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { reportMissing } from '../../support/programs.ts'
 import { browser, open } from './chromium.ts'
-import { faults, look } from './look.ts'
+import { faults, observe } from './look.ts'
 import { pages } from './pages.ts'
 
 /**
@@ -34,14 +34,15 @@ else {
       return { file, expected }
     })
     for (const { file, expected } of [...files, ...given]) {
-      const seen = await look(chromium, file, folder)
-      const bad = faults(seen, expected)
+      const observation = await observe(chromium, file, folder)
+      const bad = faults(observation, expected)
       wrong += bad.length
-      for (const one of seen)
+      for (const one of observation)
         console.log(
           `${one.picture}: ${one.requests.length} requests, ${one.overflowPixels} pixels too wide, contrast at least ${one.contrast.toFixed(1)}, ${one.deadLinks.length} dead links, axe-core: ${one.violations.join(', ') || 'no violation'}`,
         )
-      if (positionals.length > 0) console.log(`a screen reader meets: ${seen[0]?.outline.join(' > ') ?? ''}`)
+      if (positionals.length > 0)
+        console.log(`a screen reader meets: ${observation[0]?.outline.join(' > ') ?? ''}`)
       for (const line of bad) console.log(`WRONG ${file}: ${line}`)
     }
   } finally {

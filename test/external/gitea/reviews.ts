@@ -54,8 +54,8 @@ function inActions(commit: string, ref = 'refs/heads/main'): NodeJS.ProcessEnv {
   return { ...job, GITHUB_REF: ref, GITHUB_ACTIONS: 'true', GITEA_ACTIONS: 'true', GITEA_TOKEN: token }
 }
 
-function check(title: string, seen: string, expected: RegExp): void {
-  assert.match(seen, expected)
+function check(title: string, observed: string, expected: RegExp): void {
+  assert.match(observed, expected)
   console.log(`ok: ${title}`)
 }
 

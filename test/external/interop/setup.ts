@@ -122,8 +122,8 @@ export async function setUp(): Promise<Setup> {
 }
 
 /** @throws Error with both */
-export function expect(seen: unknown, wanted: unknown): void {
-  const [a, b] = [JSON.stringify(seen), JSON.stringify(wanted)]
+export function expect(observed: unknown, wanted: unknown): void {
+  const [a, b] = [JSON.stringify(observed), JSON.stringify(wanted)]
   if (a !== b) throw new Error(`saw ${a.slice(0, 300)}, expected ${b.slice(0, 300)}`)
 }
 

@@ -160,8 +160,8 @@ const trials: readonly Trial[] = [
         ])
       const [, ...words] = etcdHealthFact.probe(undefined).argv.map(String)
       const ended = inRoot(root, ['env', 'PATH=/usr/local/bin:/usr/bin:/bin', 'sh', ...words])
-      const seen = etcdHealthFact.parse(ended, undefined)
-      return JSON.stringify(seen) === '{"healthy":false}' ? undefined : JSON.stringify(ended)
+      const observed = etcdHealthFact.parse(ended, undefined)
+      return JSON.stringify(observed) === '{"healthy":false}' ? undefined : JSON.stringify(ended)
     },
   },
   {

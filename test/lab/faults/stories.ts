@@ -96,12 +96,12 @@ export function stepsStory(lab: Lab, names: readonly [string, string]): Story {
     async wrong() {
       const found: string[] = []
       for (const host of hosts) {
-        const seen = await effects(host)
+        const observed = await effects(host)
         for (let i = 1; i <= EFFECTS; i++) {
-          const times = seen.filter(line => line === `effect-${String(i)}`).length
+          const times = observed.filter(line => line === `effect-${String(i)}`).length
           if (times !== 1) found.push(`effect ${String(i)} on ${host.name}: ${String(times)} times`)
         }
-        if (seen.length !== EFFECTS) found.push(`${host.name} has ${String(seen.length)} lines`)
+        if (observed.length !== EFFECTS) found.push(`${host.name} has ${String(observed.length)} lines`)
       }
       return found
     },

@@ -31,7 +31,7 @@ export function watchProcesses(lab: Lab, forms: readonly string[], everyMs = 25)
       clearInterval(timer)
     },
   }
-  const look = (host: string, pid: number): void => {
+  const observe = (host: string, pid: number): void => {
     const at = `/proc/${String(pid)}`
     try {
       const line = readFileSync(`${at}/cmdline`, 'latin1')
@@ -51,7 +51,7 @@ export function watchProcesses(lab: Lab, forms: readonly string[], everyMs = 25)
   }
   const timer = setInterval(() => {
     for (const { name } of lab.hosts)
-      for (const pid of membersOf(`${lab.layout.prefix}/${name}`)) look(name, pid)
+      for (const pid of membersOf(`${lab.layout.prefix}/${name}`)) observe(name, pid)
   }, everyMs)
   return watch
 }

@@ -252,14 +252,14 @@ export async function fetched(
 /** What is wrong with the cluster after a run that is done; nothing when it is whole. */
 export function wrong(where: Cluster): readonly string[] {
   const { simulation, begun } = where
-  const seen = Object.entries(simulation.hosts).flatMap(([name, host]) => [
+  const observed = Object.entries(simulation.hosts).flatMap(([name, host]) => [
     ...(host.state['version'] === '2' && host.state['up'] === true ? [] : [`${name} is not whole`]),
     ...(host.files['/etc/web.conf']?.content === 'version = 2\n' ? [] : [`${name} has no file`]),
     ...(host.custody?.leases.at(-1)?.ended === undefined ? [`${name} is still held`] : []),
   ])
   const effects = Object.keys(simulation.hosts).flatMap(name => [`${name} web join`, `${name} web upgrade 2`])
   return [
-    ...seen,
+    ...observed,
     ...effects.flatMap(effect =>
       begun.get(effect) === 1 ? [] : [`${effect}: begun ${String(begun.get(effect) ?? 0)} times`],
     ),

@@ -6,7 +6,7 @@ import { products } from '../../../src/procedures/catalog/products.ts'
 import { listRequiredFacts } from '../../../src/compile/compile.ts'
 import { checkPlaybookRules } from '../../../src/procedures/catalog/rules.ts'
 import { loadStepTools } from '../../../src/steps/language/interpreters.ts'
-import { compilePlanOffline } from '../../../src/workflow/survey/survey.ts'
+import { compilePlanOffline } from '../../../src/workflow/observe/observation.ts'
 import { parseLease } from '../../../src/hosts/agent/lease.ts'
 import {
   listKnownHostKeyAlgorithms,

@@ -26,8 +26,8 @@ const cachedFunctions = {
   'src/procedures/customSteps/expand.ts': { expandSteps: ['byArguments', 'value', 'facts'] },
   'src/procedures/customSteps/rules.ts': { validatePlaybookSteps: ['byArguments', 'value'] },
   'src/views/fileChange.ts': { buildPatchWithSecretsMasked: ['byArguments', 'value', 'value', 'value'] },
-  'src/workflow/survey/connect.ts': { indexFactDefinitions: ['byArguments', 'identity'] },
-  'src/workflow/survey/survey.ts': {
+  'src/workflow/observe/connect.ts': { indexFactDefinitions: ['byArguments', 'identity'] },
+  'src/workflow/observe/observation.ts': {
     planForEmptyHosts: ['byArguments', 'value', 'value', 'identity', 'facts'],
   },
   'src/workflow/runs/durations.ts': { measureRun: ['byArguments', 'value', 'value', 'value'] },

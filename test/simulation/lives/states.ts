@@ -1,8 +1,8 @@
 import { parseArgs } from 'node:util'
 import { products } from '../../../src/procedures/catalog/products.ts'
-import { lookAtCluster } from '../../../src/workflow/status/look.ts'
-import { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
-import { readHosts } from '../../../src/workflow/survey/readHosts.ts'
+import { observeCluster } from '../../../src/workflow/status/observeCluster.ts'
+import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
+import { readHosts } from '../../../src/workflow/observe/readHosts.ts'
 import { captureIo } from '../../e2e/cli/captureIo.ts'
 import { hostDamage, listOutages, siteDamage } from './damage.ts'
 import { Hosts, type CallHooks } from './hosts.ts'
@@ -71,11 +71,11 @@ async function diagnoseAfter(whole: Site, events: readonly string[]): Promise<st
     simulation: { connect: new Hosts(site, new Witness(site)).connect(undisturbed), onPlan: () => undefined },
   })
   const playbook = await loadValidPlaybook(fileOf(site), io)
-  const look = async () => {
+  const observe = async () => {
     const hosts = await readHosts(playbook, products, 'look', io)
-    return lookAtCluster(playbook, hosts.seen, hosts, io)
+    return observeCluster(playbook, hosts.observation, hosts, io)
   }
-  const { silent, ...state } = (await time.advanceUntil(look())).diagnosis
+  const { silent, ...state } = (await time.advanceUntil(observe())).diagnosis
   return JSON.stringify({ ...state, hasSilentHost: silent.length > 0 })
 }
 

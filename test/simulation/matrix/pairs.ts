@@ -2,8 +2,8 @@ import { dtr } from '../../../src/procedures/catalog/dtr.ts'
 import { isReplicaRunning, getSimulatedDtr } from '../../../src/models/state/dtr.ts'
 import { products } from '../../../src/procedures/catalog/products.ts'
 import { createBareSimulation } from '../../../src/os/bareHost.ts'
-import { type Survey, surveyHosts } from '../../../src/workflow/survey/survey.ts'
-import { indexFactDefinitions } from '../../../src/workflow/survey/connect.ts'
+import { type Observation, observeHosts } from '../../../src/workflow/observe/observation.ts'
+import { indexFactDefinitions } from '../../../src/workflow/observe/connect.ts'
 import { checkHolds } from '../../../src/plan/check.ts'
 import { canonicalJson } from '../../../src/plan/canonical.ts'
 import { forecastPlan } from '../../../src/plan/preview.ts'
@@ -94,17 +94,23 @@ export interface Ending {
 }
 
 /** Read-only: what is there, and what would be done about it. @throws when looking has changed anything */
-export async function look(topology: Topology, simulation: Simulation): Promise<Survey> {
+export async function observe(topology: Topology, simulation: Simulation): Promise<Observation> {
   const setup = createSetup(simulation)
   const clock = createVirtualClock(simulation.clockMs)
   const looked = structuredClone(simulation)
   const connect = connectTwin(looked, setup.models, clock, { guardProbes: true })
   const ask = (): Promise<never> => Promise.reject(new Error('planning asks nobody'))
   const world = { ...setup, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }
-  const seen = await surveyHosts(topology, 'matrix', products, world, openSessions(topology.hosts, connect))
+  const observation = await observeHosts(
+    topology,
+    'matrix',
+    products,
+    world,
+    openSessions(topology.hosts, connect),
+  )
   const state = (of: Simulation): string => canonicalJson({ ...of, clockMs: 0 })
   if (state(looked) !== state(simulation)) throw new Error('looking has changed the simulation')
-  return seen
+  return observation
 }
 
 /** Applies one playbook to one simulation, then looks at the result as a second apply would. */
@@ -116,12 +122,18 @@ export async function pair(
   const output = { start: start.name, playbook: name }
   const simulation = structuredClone(start.simulation)
   for (const host of Object.values(simulation.hosts)) host.jobs = {}
-  const seen = await look(topology, simulation)
-  if (seen.unreachable.size > 0)
-    return { ...output, end: 'refused', why: `unreachable: ${[...seen.unreachable.keys()].join(', ')}` }
-  const errors = [...new Set(seen.findings.filter(one => one.severity === 'error').map(one => one.code))]
+  const observation = await observe(topology, simulation)
+  if (observation.unreachable.size > 0)
+    return {
+      ...output,
+      end: 'refused',
+      why: `unreachable: ${[...observation.unreachable.keys()].join(', ')}`,
+    }
+  const errors = [
+    ...new Set(observation.findings.filter(one => one.severity === 'error').map(one => one.code)),
+  ]
   if (errors.length > 0) return { ...output, end: 'refused', why: errors.sort().join(', ') }
-  const { performance, lowest } = await watched(seen.plan, simulation)
+  const { performance, lowest } = await watched(observation.plan, simulation)
   const { run, events } = performance
   if (run.outcome !== 'done') {
     const failed = [...run.steps].find(([, step]) => step.failure)
@@ -133,9 +145,9 @@ export async function pair(
       why: `ended ${run.outcome ?? 'nowhere'} at ${failed?.[0] ?? held?.step ?? '?'}: ${canonicalJson(failed?.[1].failure ?? held ?? {}).slice(0, 400)}`,
     }
   }
-  const printed = printedMargin(seen)
-  const outlooks = forecastPlan(seen.plan, seen.facts)
-  const kept = compareRunWithPlan(seen.plan, events, outlooks)
+  const printed = printedMargin(observation)
+  const outlooks = forecastPlan(observation.plan, observation.facts)
+  const kept = compareRunWithPlan(observation.plan, events, outlooks)
   const { planned, asPlanned, ifNeeded } = kept
   const unseen = outlooks.filter(one => one.will === 'depend' && one.after === undefined).length
   const strays = [
@@ -150,7 +162,7 @@ export async function pair(
     return { ...output, ...margins, end: 'wrong', why: `margin ${lowest}, the plan printed ${printed}` }
   const after = structuredClone(performance.simulation)
   for (const host of Object.values(after.hosts)) host.jobs = {}
-  const again = await look(topology, after)
+  const again = await observe(topology, after)
   const errorsAfter = again.findings.filter(one => one.severity === 'error').map(one => one.code)
   if (errorsAfter.length > 0)
     return { ...output, end: 'wrong', why: `then refused: ${errorsAfter.join(', ')}` }
@@ -171,7 +183,7 @@ export async function pair(
 }
 
 /** The lowest margin of the registry's database that the plan prints. */
-export function printedMargin({ plan, facts }: Survey): number {
+export function printedMargin({ plan, facts }: Observation): number {
   const name = dtr.quorums(playbooks['three'] ?? example('dtr-ha'), new Map())[0]?.name ?? ''
   return Math.min(
     ...forecastPlan(plan, facts).flatMap(one => [
@@ -230,7 +242,7 @@ async function install(from: Start['from'], cutAfter?: number, before?: string):
   const topology = playbook(own.length === 0 ? ['d1', 'd2', 'd3'] : own)
   const bare = { ...createBareSimulation(topology), clockMs: NOW_MS }
   if (from === 'bare' && cutAfter === undefined) return bare
-  const { plan } = await look(topology, bare)
+  const { plan } = await observe(topology, bare)
   const at = before === undefined ? -1 : plan.steps.findIndex(step => step.kind === before)
   const end = at >= 0 ? at : cutAfter
   const part = end === undefined ? plan : { ...plan, steps: plan.steps.slice(0, end) }
@@ -242,7 +254,7 @@ async function install(from: Start['from'], cutAfter?: number, before?: string):
 /** The installation of three replicas, cut after each of its steps. */
 export async function cuts(): Promise<readonly Start[]> {
   const topology = playbook(['d1', 'd2', 'd3'])
-  const { plan } = await look(topology, { ...createBareSimulation(topology), clockMs: NOW_MS })
+  const { plan } = await observe(topology, { ...createBareSimulation(topology), clockMs: NOW_MS })
   return plan.steps.slice(0, -1).map((step, i) => ({
     name: `cut after ${step.id}`,
     from: 'three',

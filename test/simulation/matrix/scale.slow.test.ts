@@ -3,7 +3,7 @@ import { getSimulatedDtr } from '../../../src/models/state/dtr.ts'
 import { createBareSimulation } from '../../../src/os/bareHost.ts'
 import { forecastPlan } from '../../../src/plan/preview.ts'
 import type { Simulation } from '../../../src/twin/simulation.ts'
-import { look, playbook, printedMargin, watched } from './pairs.ts'
+import { observe, playbook, printedMargin, watched } from './pairs.ts'
 
 /** The registry of seven hosts with its first so many as replicas; what is too much goes. */
 const of = (count: number) =>
@@ -21,14 +21,14 @@ it(
     let simulation: Simulation = { ...createBareSimulation(of(1)), clockMs: Date.UTC(2026, 0, 1) }
     const done: string[] = []
     for (const count of [1, 3, 5, 7, 5]) {
-      const seen = await look(of(count), simulation)
-      expect(seen.findings.filter(one => one.severity === 'error')).toEqual([])
-      const outlooks = forecastPlan(seen.plan, seen.facts).filter(one => one.will !== 'hold')
-      const steps = seen.plan.steps.filter(step => outlooks.some(one => one.step === step.id))
-      const { performance, lowest } = await watched(seen.plan, simulation)
+      const observation = await observe(of(count), simulation)
+      expect(observation.findings.filter(one => one.severity === 'error')).toEqual([])
+      const outlooks = forecastPlan(observation.plan, observation.facts).filter(one => one.will !== 'hold')
+      const steps = observation.plan.steps.filter(step => outlooks.some(one => one.step === step.id))
+      const { performance, lowest } = await watched(observation.plan, simulation)
       expect(performance.run.outcome).toBe('done')
       // What a first replica costs itself on its way is no majority anybody had.
-      if (count > 1) expect(lowest).toBeGreaterThanOrEqual(printedMargin(seen))
+      if (count > 1) expect(lowest).toBeGreaterThanOrEqual(printedMargin(observation))
       simulation = structuredClone(performance.simulation)
       for (const host of Object.values(simulation.hosts)) host.jobs = {}
       const kinds = steps.map(step => step.kind)
@@ -39,7 +39,7 @@ it(
           .map(one => one.host)
           .sort(),
       ).toEqual(of(count).roles['dtr'])
-      const again = await look(of(count), simulation)
+      const again = await observe(of(count), simulation)
       expect(forecastPlan(again.plan, again.facts).filter(one => one.will !== 'hold')).toEqual([])
     }
     expect(done).toEqual(['1: +1 -0', '3: +2 -0', '5: +2 -0', '7: +2 -0', '5: +0 -2'])

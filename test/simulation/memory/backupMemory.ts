@@ -42,7 +42,7 @@ try {
         encoding: 'utf8',
       })
       rmSync(kept, { recursive: true, force: true })
-      const seen = JSON.parse(out) as {
+      const observed = JSON.parse(out) as {
         readonly bytes: number
         readonly keptMs: number
         readonly provenMs: number
@@ -50,15 +50,15 @@ try {
         readonly peakKb: number
         readonly lines: readonly string[]
       }
-      const added = (seen.peakKb - seen.beforeKb) / 1024
-      const rate = (ms: number): string => `${(seen.bytes / 1e3 / ms).toFixed(0)} MB/s`
+      const added = (observed.peakKb - observed.beforeKb) / 1024
+      const rate = (ms: number): string => `${(observed.bytes / 1e3 / ms).toFixed(0)} MB/s`
       const good = added < LIMIT_MB
       failed ||= !good
       console.log(
-        `${good ? 'PASS' : 'FAIL'}  ${(seen.bytes / 1e9).toFixed(2)} GB ${how}: kept at ${rate(seen.keptMs)}, proven at ${rate(seen.provenMs)}, at most ${added.toFixed(0)} MB on top of the ${(seen.beforeKb / 1024).toFixed(0)} MB that the process had before (limit ${String(LIMIT_MB)} MB)`,
+        `${good ? 'PASS' : 'FAIL'}  ${(observed.bytes / 1e9).toFixed(2)} GB ${how}: kept at ${rate(observed.keptMs)}, proven at ${rate(observed.provenMs)}, at most ${added.toFixed(0)} MB on top of the ${(observed.beforeKb / 1024).toFixed(0)} MB that the process had before (limit ${String(LIMIT_MB)} MB)`,
       )
       console.log(
-        `      ${seen.lines.find(line => line.includes(' of ')) ?? 'it was over before there was anything to say'}`,
+        `      ${observed.lines.find(line => line.includes(' of ')) ?? 'it was over before there was anything to say'}`,
       )
     }
   }

@@ -18,10 +18,10 @@ import { createVirtualClock } from '../../../src/twin/clock.ts'
 import { connectTwin } from '../../../src/twin/connect.ts'
 import type { Simulation } from '../../../src/twin/simulation.ts'
 import { simulateRun, type SimulationSetup } from '../../../src/twin/play.ts'
-import { indexFactDefinitions } from '../../../src/workflow/survey/connect.ts'
-import { excludeHosts } from '../../../src/workflow/survey/excludeHosts.ts'
-import { checkPlaybook } from '../../../src/workflow/survey/load.ts'
-import { surveyHosts } from '../../../src/workflow/survey/survey.ts'
+import { indexFactDefinitions } from '../../../src/workflow/observe/connect.ts'
+import { excludeHosts } from '../../../src/workflow/observe/excludeHosts.ts'
+import { checkPlaybook } from '../../../src/workflow/observe/load.ts'
+import { observeHosts } from '../../../src/workflow/observe/observation.ts'
 import { simulateCustomCommands } from '../../../src/workflow/plans/customCommands.ts'
 import { backedUp, creating, restoring, wiped } from '../../unit/procedures/backup/onTwin.ts'
 import { type Loss, losses } from '../../unit/procedures/recover/losses.ts'
@@ -262,8 +262,8 @@ export async function planned(
   const ask = (): Promise<never> => Promise.reject(new Error('planning asks nobody'))
   const world = { ...setup, hosts, connect, clock, ask, redact: createRedact() }
   const sessions = openSessions(topology.hosts, connect)
-  const seen = await surveyHosts(topology, digest, of, world, sessions, { without })
-  const { plan, unreachable, findings } = excludeHosts(seen, without)
+  const observation = await observeHosts(topology, digest, of, world, sessions, { without })
+  const { plan, unreachable, findings } = excludeHosts(observation, without)
   if (unreachable.size > 0) throw new Error(`${name}: pretend hosts could not be asked`)
   const errors = findings.filter(({ severity }) => severity === 'error').map(({ code }) => code)
   if (errors.length > 0) throw new Error(`${name}: refused: ${errors.join(', ')}`)

@@ -90,8 +90,8 @@ it.each([
   ['stopped silent silent', 'unknown', 'awaitsAnswers'],
   ['uninstalled uninstalled silent', 'absent', 'awaitsAnswers'],
 ])('with the members %s, the service is %s; cold start: %s', (states, state, coldStart) => {
-  const seen = observe(states, { bootstrap: 'found' })
-  expect([diagnoseCustomService(...seen).is, diagnoseColdStart(...seen)]).toEqual([state, coldStart])
+  const observed = observe(states, { bootstrap: 'found' })
+  expect([diagnoseCustomService(...observed).is, diagnoseColdStart(...observed)]).toEqual([state, coldStart])
 })
 
 it.each([
@@ -178,8 +178,12 @@ it.each([
   ['up up stopped', 'n1 n2 n3 gone', 'remove'],
   ['up stopped stopped', 'n1 n2 n3 gone', 'remove last'],
 ])('for the members %s, listed as %s, --prune plans "%s"', (states, roster, changes) => {
-  const seen = observe(states, { 'members.list': 'ls', 'members.add': 'add', 'members.remove': 'rm' }, roster)
-  const { first, last, findings } = planMemberChanges({ prune: true } as Topology, ...seen)
+  const observed = observe(
+    states,
+    { 'members.list': 'ls', 'members.add': 'add', 'members.remove': 'rm' },
+    roster,
+  )
+  const { first, last, findings } = planMemberChanges({ prune: true } as Topology, ...observed)
   const kinds = [...first.map(({ kind }) => kind), ...last.map(({ kind }) => `${kind} last`)]
   expect([...kinds, ...findings.map(({ code }) => code)].join(' ').replaceAll('service.', '')).toBe(changes)
 })

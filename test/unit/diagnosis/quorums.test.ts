@@ -11,7 +11,7 @@ import { siteRejoin } from '../../../src/procedures/recover/siteRejoin.ts'
 import { simulateRun } from '../../../src/twin/play.ts'
 import type { Simulation } from '../../../src/twin/simulation.ts'
 import { formatQuorumRow } from '../../../src/views/quorumText.ts'
-import type { Survey } from '../../../src/workflow/survey/survey.ts'
+import type { Observation } from '../../../src/workflow/observe/observation.ts'
 import { type Built, built, recovered } from '../procedures/recover/onTwin.ts'
 
 let cluster: Built
@@ -28,9 +28,9 @@ function switchPower(simulation: Simulation, up: boolean, ...hosts: readonly str
 
 const toLines = (margins: ReturnType<typeof computeQuorumMargins> = {}) =>
   Object.entries(margins).map(entry => formatQuorumRow(entry).join(' ').trim())
-const countNow = ({ plan, facts }: Pick<Survey, 'plan' | 'facts'>) =>
+const countNow = ({ plan, facts }: Pick<Observation, 'plan' | 'facts'>) =>
   toLines(computeQuorumMargins(plan.quorums, facts))
-const countAtEnd = ({ plan, facts }: Survey) => toLines(forecastPlan(plan, facts).at(-1)?.margins)
+const countAtEnd = ({ plan, facts }: Observation) => toLines(forecastPlan(plan, facts).at(-1)?.margins)
 const forManagers = (count: string) =>
   expect.arrayContaining(
     ['swarm raft', 'UCP etcd', 'UCP auth store'].map(group => `${group} ${count}`),
@@ -41,30 +41,30 @@ describe('two of three managers are lost', () => {
   const damage = () => switchPower(cluster.setup.simulation, false, ...lost)
 
   it('counts them as members that are down until each group is repaired', async () => {
-    const seen = await cluster.look(damage(), quorumLoss.products(lost), lost)
-    expect(countNow(seen)).toEqual([
+    const observation = await cluster.observe(damage(), quorumLoss.products(lost), lost)
+    expect(countNow(observation)).toEqual([
       'swarm raft 0/3 up majority is lost',
       'UCP etcd 1/3 up majority is lost',
       'UCP auth store 1/3 up majority is lost',
     ])
-    expect(countAtEnd(seen)).toEqual(forManagers('1/1 up can lose 0'))
+    expect(countAtEnd(observation)).toEqual(forManagers('1/1 up can lose 0'))
   })
 
   it('counts them too if they were rebuilt', async () => {
     const simulation = structuredClone(cluster.setup.simulation)
     const bare = createBareSimulation(cluster.topology)
     for (const host of lost) Object.assign(simulation.hosts, { [host]: bare.hosts[host] })
-    const seen = await cluster.look(simulation, quorumLoss.products([]))
-    expect(countNow(seen)).toContain('UCP etcd 1/3 up majority is lost')
-    expect(countAtEnd(seen)).toEqual(forManagers('3/3 up can lose 1'))
+    const observation = await cluster.observe(simulation, quorumLoss.products([]))
+    expect(countNow(observation)).toContain('UCP etcd 1/3 up majority is lost')
+    expect(countAtEnd(observation)).toEqual(forManagers('3/3 up can lose 1'))
   })
 
   it('does not give its majority to an etcd that could not be read', async () => {
     const simulation = damage()
-    const { plan } = await cluster.look(simulation, quorumLoss.products(lost), lost)
+    const { plan } = await cluster.observe(simulation, quorumLoss.products(lost), lost)
     const steps = plan.steps.slice(0, plan.steps.findIndex(({ kind }) => kind === 'docker.refound') + 1)
     const cut = await simulateRun({ ...plan, steps }, { ...cluster.setup, simulation }, {})
-    const { facts } = await cluster.look(cut.simulation, quorumLoss.products(lost), lost)
+    const { facts } = await cluster.observe(cut.simulation, quorumLoss.products(lost), lost)
     const unread = new Map([...facts].filter(([key]) => !key.startsWith('ucp.etcd@')))
     expect(countNow({ plan, facts: unread }).slice(0, 2)).toEqual([
       'swarm raft 1/1 up can lose 0',
@@ -78,8 +78,8 @@ describe('two of three managers are lost', () => {
       const { simulation } = await recovered(cluster, damage(), quorumLoss, lost)
       const back = switchPower(simulation, true, 'm1')
       Object.assign(getOsState(back, 'm1').services['docker'] ?? {}, { active: engine === 'running' })
-      expect(countNow(await cluster.look(back, products))).toEqual(forManagers('1/1 up can lose 0'))
-      const rejoin = await cluster.look(back, siteRejoin.products(['m2']), ['m2'])
+      expect(countNow(await cluster.observe(back, products))).toEqual(forManagers('1/1 up can lose 0'))
+      const rejoin = await cluster.observe(back, siteRejoin.products(['m2']), ['m2'])
       expect(countNow(rejoin)).toEqual(forManagers('1/1 up can lose 0'))
       expect(countAtEnd(rejoin)).toEqual(forManagers('2/2 up can lose 0'))
     },
@@ -90,14 +90,14 @@ it('does not count replicas that an emergency repair has dropped', async () => {
   const lost = ['d1', 'd2']
   const damaged = switchPower(cluster.setup.simulation, false, ...lost)
   const { simulation } = await recovered(cluster, damaged, majorityLoss, lost)
-  expect(countNow(await cluster.look(simulation, products))).toContain('DTR database 1/1 up can lose 0')
-  const rejoin = await cluster.look(switchPower(simulation, true, ...lost), siteRejoin.products([]))
+  expect(countNow(await cluster.observe(simulation, products))).toContain('DTR database 1/1 up can lose 0')
+  const rejoin = await cluster.observe(switchPower(simulation, true, ...lost), siteRejoin.products([]))
   expect(countNow(rejoin)).toContain('DTR database 1/1 up can lose 0')
   expect(countAtEnd(rejoin)).toContain('DTR database 3/3 up can lose 1')
 })
 
 it("does not call the majority of DTR's database lost while it accepts writes", async () => {
-  const { facts } = await cluster.look(cluster.setup.simulation, products)
+  const { facts } = await cluster.observe(cluster.setup.simulation, products)
   const withoutWebServers = new Map(
     [...facts].map(([key, answer]): [string, Json] => {
       if (/^dtr\.ping@d[12]/.test(key)) return [key, null]

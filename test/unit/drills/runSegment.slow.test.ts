@@ -33,8 +33,8 @@ describe('a drill that was killed and is resumed', () => {
       let simulation: Simulation | undefined
       const first = rehearse(
         'dtr-majority-loss.yml',
-        (event, seen) => {
-          simulation = seen
+        (event, observed) => {
+          simulation = observed
           past.push(event)
           if (repair(event)) throw new Killed()
         },
@@ -61,8 +61,8 @@ it('goes on though the controller was killed while the fault struck: what is wro
   let simulation: Simulation | undefined
   const first = rehearse(
     'dtr-node-loss.yml',
-    (event, seen) => {
-      simulation = seen
+    (event, observed) => {
+      simulation = observed
       if (event.kind === 'op-ended') throw new Killed()
       past.push(event)
     },
@@ -116,8 +116,8 @@ it('knows of a fault that struck just before the controller was killed, and undo
   let simulation: Simulation | undefined
   const first = rehearse(
     'dtr-node-loss.yml',
-    (event, seen) => {
-      simulation = seen
+    (event, observed) => {
+      simulation = observed
       past.push(event)
       if (event.kind === 'step-done') throw new Killed()
     },

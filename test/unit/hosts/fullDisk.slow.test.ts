@@ -67,13 +67,13 @@ describe.skipIf(cannot).each(SHELLS)('under %s', (_, command) => {
     const options = { timeoutMs: 10_000, onLine: () => undefined }
     expect(await session.exec({ argv, env: {} }, { ...options, job: 'strike' })).toMatchObject({ code: 0 })
     execFileSync('nsenter', [...inside.slice(1), 'sh', '-c', `${noRoom}; true`])
-    const look = async () =>
+    const observe = async () =>
       (await session.probe([{ argv: ['sh', '-c', listFaultsScript], env: {} }], { timeoutMs: 10_000 }))[0]
         ?.stdout
-    expect(await look()).toBe('f1 on\nend\n')
+    expect(await observe()).toBe('f1 on\nend\n')
     const undo = { argv: ['sh', '-c', undoScript, 'runbook-drill-undo', 'f1', 'stop'], env: {} }
     expect(await session.exec(undo, { ...options, job: 'undo' })).toMatchObject({ code: 0 })
-    expect(await look()).toBe('f1 undone stop\nend\n')
+    expect(await observe()).toBe('f1 undone stop\nend\n')
   }, 40_000)
 
   test('what undoes a fault begins on a full disk, and once', async () => {

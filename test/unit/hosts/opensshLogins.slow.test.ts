@@ -126,9 +126,9 @@ describe.skipIf(noSshd !== undefined)(
       const lines = [two.knownHosts, `[127.0.0.1]:${String(two.port)} ${type ?? ''} ${key ?? ''}\n`]
       for (const knownHosts of [lines.join(''), lines.toReversed().join('')])
         expect(await (await open({ knownHosts }, {}, two)).hostKey?.()).toMatch(/^ssh-ed25519 /)
-      const seen = (await session.hostKey?.()) ?? ''
-      const pins = { [two.host.name]: seen }
-      expect(await (await open({ knownHosts: lines.join(''), pins }, {}, two)).hostKey?.()).toBe(seen)
+      const observed = (await session.hostKey?.()) ?? ''
+      const pins = { [two.host.name]: observed }
+      expect(await (await open({ knownHosts: lines.join(''), pins }, {}, two)).hostKey?.()).toBe(observed)
       const other = await why(open({ pins }, {}, two))
       expect(other.message).toContain('a key of another kind, ssh-rsa')
     })

@@ -236,13 +236,16 @@ it("shows the variables of a role that an included role imports to the latter's 
 it.each([
   ['a', 'late'],
   ['b', 'none'],
-])('shows the variables of a role that a file imports only once a host has included it: %s', (host, seen) => {
-  const files = { 'a.yml': '- import_role: { name: late }', 'roles/late/vars/main.yml': 'v: late' }
-  const include = `{ include_tasks: a.yml, when: "inventory_hostname == '${host}'" }`
-  expect(listCommands(`${include}, command: "echo {{ v | default('none') }}"`, files)).toEqual([
-    `a: echo ${seen}`,
-  ])
-})
+])(
+  'shows the variables of a role that a file imports only once a host has included it: %s',
+  (host, observed) => {
+    const files = { 'a.yml': '- import_role: { name: late }', 'roles/late/vars/main.yml': 'v: late' }
+    const include = `{ include_tasks: a.yml, when: "inventory_hostname == '${host}'" }`
+    expect(listCommands(`${include}, command: "echo {{ v | default('none') }}"`, files)).toEqual([
+      `a: echo ${observed}`,
+    ])
+  },
+)
 
 it.each([
   ['before', (use: string, role: string) => `${use}, ${role}`],

@@ -7,15 +7,15 @@ import type { Check, Json } from '../../../src/plan/step.ts'
 import { json } from '../../support/json.ts'
 
 const check = (is: Json): Check => ({ fact: 'f', host: 'h', is })
-const after = (seen: Json, ...wanted: Json[]): Json | undefined =>
-  factsAfterChecksPass(new Map([['f@h', seen]]), wanted.map(check)).get('f@h')
+const after = (observed: Json, ...wanted: Json[]): Json | undefined =>
+  factsAfterChecksPass(new Map([['f@h', observed]]), wanted.map(check)).get('f@h')
 
 describe('project', () => {
   it('makes every check come true, whatever was seen before', () => {
     fc.assert(
-      fc.property(json, json, (seen, wanted) => {
+      fc.property(json, json, (observed, wanted) => {
         expect(
-          checkHolds(check(wanted), factsAfterChecksPass(new Map([['f@h', seen]]), [check(wanted)])),
+          checkHolds(check(wanted), factsAfterChecksPass(new Map([['f@h', observed]]), [check(wanted)])),
         ).toBe(true)
         expect(checkHolds(check(wanted), factsAfterChecksPass(new Map(), [check(wanted)]))).toBe(true)
       }),
@@ -23,8 +23,8 @@ describe('project', () => {
   })
   it('leaves the facts it was given alone', () => {
     fc.assert(
-      fc.property(json, json, (seen, wanted) => {
-        const facts = new Map([['f@h', seen]])
+      fc.property(json, json, (observed, wanted) => {
+        const facts = new Map([['f@h', observed]])
         const before = canonicalJson([...facts])
         factsAfterChecksPass(facts, [check(wanted)])
         expect(canonicalJson([...facts])).toBe(before)
@@ -45,8 +45,8 @@ describe('project', () => {
     [{ a: 1 }, [1]],
     [null, { a: 1 }],
     [[1, 2], [3]],
-  ])('replaces %j by %j as a whole', (seen, wanted) => {
-    expect(after(seen, wanted)).toEqual(wanted)
+  ])('replaces %j by %j as a whole', (observed, wanted) => {
+    expect(after(observed, wanted)).toEqual(wanted)
   })
   it('leaves what nothing speaks of unknown', () => {
     expect([...factsAfterChecksPass(new Map(), [check(1)]).keys()]).toEqual(['f@h'])

@@ -20,8 +20,8 @@ describe('matches', () => {
     ['a member deep down', { a: { b: 1 } }, { a: { b: 2 } }],
     ['what every object inherits', { constructor: {} }, {}],
     ['the prototype', JSON.parse('{"__proto__":{}}') as Json, {}],
-  ])('is false: %s', (_, wanted, seen) => {
-    expect(matchesSubset(wanted, seen)).toBe(false)
+  ])('is false: %s', (_, wanted, observed) => {
+    expect(matchesSubset(wanted, observed)).toBe(false)
   })
 
   it.each<[string, Json, Json]>([
@@ -29,8 +29,8 @@ describe('matches', () => {
     ['members not asked for do not matter', { a: 1 }, { a: 1, b: 2 }],
     ['nothing asked of an object', {}, { a: 1 }],
     ['items that are objects match in part', [{ a: 1 }], [{ a: 1, b: 2 }]],
-  ])('is true: %s', (_, wanted, seen) => {
-    expect(matchesSubset(wanted, seen)).toBe(true)
+  ])('is true: %s', (_, wanted, observed) => {
+    expect(matchesSubset(wanted, observed)).toBe(true)
   })
 
   it('holds between every value and itself', () => {
@@ -49,8 +49,8 @@ describe('contradicts', () => {
     [{ a: { b: 1 } }, { a: { c: 1 } }, false],
     [{ a: { b: 1 } }, { a: 1 }, true],
     [[1], [1, 2], true],
-  ])('%j against %j: %j', (wanted, seen, expected) => {
-    expect(contradictsExpectedJson(wanted, seen)).toBe(expected)
+  ])('%j against %j: %j', (wanted, observed, expected) => {
+    expect(contradictsExpectedJson(wanted, observed)).toBe(expected)
   })
 
   it('never finds a contradiction in an answer that matches', () => {

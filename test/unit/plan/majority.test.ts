@@ -12,7 +12,7 @@ const group = (...hosts: readonly string[]): Quorum => ({
     up: up(host, true),
   })),
 })
-const seen = (states: { readonly [host: string]: boolean }) =>
+const observe = (states: { readonly [host: string]: boolean }) =>
   new Map(Object.entries(states).map(([host, is]) => [factKey(up(host, is)), { joined: true, up: is }]))
 
 describe('a step that takes a member down', () => {
@@ -25,12 +25,12 @@ describe('a step that takes a member down', () => {
     ['one of two that are up', ['a', 'b'], { a: true, b: true }, []],
     ['one of two, of which the other is down', ['a', 'b'], { a: true, b: false }, ['0 of 2']],
   ] as const)('%s', (_, hosts, states, expected) => {
-    const found = findBrokenQuorums({ during: [up('a', false)] }, [], [group(...hosts)], seen(states))
+    const found = findBrokenQuorums({ during: [up('a', false)] }, [], [group(...hosts)], observe(states))
     expect(found.map(one => `${String(one.up)} of ${String(one.members)}`)).toEqual(expected)
   })
 
   it('breaks the quorum of three when another member is taken down at the same time', () => {
-    const all = seen({ a: true, b: true, c: true })
+    const all = observe({ a: true, b: true, c: true })
     expect(
       findBrokenQuorums({ during: [up('a', false)] }, [up('b', false)], [group('a', 'b', 'c')], all),
     ).toHaveLength(1)

@@ -6,11 +6,11 @@ import { join, toyPlan, upgrade } from '../../support/toy.ts'
 
 const three = ['a', 'b', 'c']
 const up = { joined: true, version: '1', up: true }
-const facts = (seen: { readonly [host: string]: Json }): Map<string, Json> =>
-  new Map(Object.entries(seen).map(([host, value]) => [`web.member@${host}`, value]))
+const facts = (observed: { readonly [host: string]: Json }): Map<string, Json> =>
+  new Map(Object.entries(observed).map(([host, value]) => [`web.member@${host}`, value]))
 const only = (...steps: readonly Step[]): Plan => ({ ...toyPlan(three), steps })
-const wills = (plan: Plan, seen: Map<string, Json>): string[] =>
-  forecastPlan(plan, seen).map(({ will }) => will)
+const wills = (plan: Plan, observed: Map<string, Json>): string[] =>
+  forecastPlan(plan, observed).map(({ will }) => will)
 const goal = (...goals: readonly Check[]): Step => ({ ...join('a', []), goal: goals })
 const check = (fact: string, is: Json): Check => ({ fact, host: 'a', is })
 
@@ -53,7 +53,7 @@ describe('preview: what could not be told is not absent', () => {
     const some = fc.array(fc.tuple(fc.constantFrom(...three), fc.boolean()), { minLength: 1, maxLength: 8 })
     fc.assert(
       fc.property(fc.tuple(value, value, value), some, ([a, b, c], picks) => {
-        const seen = facts(
+        const observed = facts(
           Object.fromEntries(Object.entries({ a, b, c }).filter(([, one]) => one !== undefined)) as {
             [key: string]: Json
           },
@@ -62,9 +62,9 @@ describe('preview: what could not be told is not absent', () => {
           ...(joins ? join(host, []) : upgrade(host, [])),
           id: String(i),
         }))
-        for (const [i, outlook] of forecastPlan(only(...steps), seen).entries()) {
+        for (const [i, outlook] of forecastPlan(only(...steps), observed).entries()) {
           const [host, joins] = picks[i] ?? ['a', true]
-          const known = seen.get(`web.member@${host}`)
+          const known = observed.get(`web.member@${host}`)
           const earlier = picks.slice(0, i).filter(([other]) => other === host)
           // Every join and upgrade leaves the host up; only an upgrade says which version.
           const done = earlier.some(([, joined]) => joined === joins)
@@ -100,25 +100,28 @@ describe('preview: what may come true by itself', () => {
     goal: [part, check('seen', true)],
     mayFollow: { checks: [part], hosts: ['a'] },
   }
-  const outlook = (steps: readonly Step[], seen: { readonly [key: string]: Json }) =>
-    forecastPlan(only(...steps), new Map(Object.entries(seen))).map(({ will, after }) => ({ will, after }))
+  const outlook = (steps: readonly Step[], observed: { readonly [key: string]: Json }) =>
+    forecastPlan(only(...steps), new Map(Object.entries(observed))).map(({ will, after }) => ({
+      will,
+      after,
+    }))
 
   it('is needed only if it has not, when an earlier step has to do with such a host', () => {
-    const seen = { 'web.member@a': null, 'web.member@b': null, 'seen@a': true }
-    expect(outlook([join('a', []), second], seen)).toEqual([
+    const observed = { 'web.member@a': null, 'web.member@b': null, 'seen@a': true }
+    expect(outlook([join('a', []), second], observed)).toEqual([
       { will: 'run', after: undefined },
       { will: 'depend', after: ['web.join@a'] },
     ])
-    expect(outlook([second], seen)).toEqual([{ will: 'run', after: undefined }])
-    expect(outlook([join('c', []), second], { ...seen, 'web.member@c': null })[1]?.will).toBe('run')
+    expect(outlook([second], observed)).toEqual([{ will: 'run', after: undefined }])
+    expect(outlook([join('c', []), second], { ...observed, 'web.member@c': null })[1]?.will).toBe('run')
   })
   it('is needed for certain when anything else is missing too', () => {
-    const seen = { 'web.member@a': null, 'web.member@b': null, 'seen@a': false }
-    expect(outlook([join('a', []), second], seen)[1]).toEqual({ will: 'run', after: undefined })
+    const observed = { 'web.member@a': null, 'web.member@b': null, 'seen@a': false }
+    expect(outlook([join('a', []), second], observed)[1]).toEqual({ will: 'run', after: undefined })
   })
   it('is not needed because of a step that holds', () => {
-    const seen = { 'web.member@a': up, 'web.member@b': null, 'seen@a': true }
-    expect(outlook([join('a', []), second], seen).map(({ will }) => will)).toEqual(['hold', 'run'])
+    const observed = { 'web.member@a': up, 'web.member@b': null, 'seen@a': true }
+    expect(outlook([join('a', []), second], observed).map(({ will }) => will)).toEqual(['hold', 'run'])
   })
   it('counts a step that only touches such a host from elsewhere', () => {
     const from: Step = {
@@ -126,21 +129,21 @@ describe('preview: what may come true by itself', () => {
       goal: [check('seen', true)],
       run: [{ exec: { argv: ['x'] }, on: 'a', timeoutSeconds: 1 }],
     }
-    const seen = { 'web.member@b': null, 'seen@a': false }
-    expect(outlook([from, second], seen)[1]).toEqual({ will: 'depend', after: ['web.join@c'] })
+    const observed = { 'web.member@b': null, 'seen@a': false }
+    expect(outlook([from, second], observed)[1]).toEqual({ will: 'depend', after: ['web.join@c'] })
   })
 })
 
 describe('preview: what is needed only for others', () => {
   const out = goal(check('out', true))
   const wanted = (...onlyFor: readonly Check[]): Plan => only({ ...out, onlyFor })
-  const seen = (given: { readonly [fact: string]: Json }): Map<string, Json> =>
+  const observe = (given: { readonly [fact: string]: Json }): Map<string, Json> =>
     new Map(Object.entries({ out: false, ...given }).map(([fact, is]) => [`${fact}@a`, is]))
   it('runs while one of these is missing, and may where that cannot be told', () => {
     const plan = wanted(check('one', 1), check('two', 2))
-    expect(wills(plan, seen({ one: 1, two: 2 }))).toEqual(['hold'])
-    expect(wills(plan, seen({ one: 1, two: 3 }))).toEqual(['run'])
-    expect(wills(plan, seen({ one: 1 }))).toEqual(['depend'])
-    expect(wills(plan, seen({ out: true, one: 0, two: 0 }))).toEqual(['hold'])
+    expect(wills(plan, observe({ one: 1, two: 2 }))).toEqual(['hold'])
+    expect(wills(plan, observe({ one: 1, two: 3 }))).toEqual(['run'])
+    expect(wills(plan, observe({ one: 1 }))).toEqual(['depend'])
+    expect(wills(plan, observe({ out: true, one: 0, two: 0 }))).toEqual(['hold'])
   })
 })

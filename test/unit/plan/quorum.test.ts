@@ -12,8 +12,8 @@ const quorum = (count: number): Quorum => ({
     up: { fact: 'm', host, is: { up: true } },
   })),
 })
-const facts = (...seen: (Json | undefined)[]): Map<string, Json> =>
-  new Map(seen.flatMap((value, i) => (value === undefined ? [] : [[`m@${names[i] ?? ''}`, value]])))
+const facts = (...observed: (Json | undefined)[]): Map<string, Json> =>
+  new Map(observed.flatMap((value, i) => (value === undefined ? [] : [[`m@${names[i] ?? ''}`, value]])))
 const up = { joined: true, up: true }
 const down = { joined: true, up: false }
 
@@ -34,8 +34,8 @@ describe('tally', () => {
       [up, up, { joined: false, up: true }],
       { up: 2, members: 2, spare: 0 },
     ],
-  ])('%s', (_, seen, expected) => {
-    expect(countQuorum(quorum(seen.length), facts(...seen))).toEqual(expected)
+  ])('%s', (_, observed, expected) => {
+    expect(countQuorum(quorum(observed.length), facts(...observed))).toEqual(expected)
   })
 
   it('a guess that does not mention membership leaves it unknown; one that denies it does not', () => {
@@ -61,8 +61,8 @@ describe('tally', () => {
     ['two are down', [undefined, down, down], true],
     ['all are up', [up, up, up], false],
     ['there is no such group', [null, null, null], false],
-  ])('a majority is lost only by what was seen: %s', (_, seen, expected) => {
-    expect(isMajorityLost(countQuorum(quorum(3), facts(...seen)))).toBe(expected)
+  ])('a majority is lost only by what was seen: %s', (_, observed, expected) => {
+    expect(isMajorityLost(countQuorum(quorum(3), facts(...observed)))).toBe(expected)
   })
 
   it('never gains by knowing less', () => {

@@ -13,9 +13,9 @@ const step = (id: string, goals: readonly Check[], ...run: readonly Op[]): Step 
   goal: goals,
   run,
 })
-const of = (steps: readonly Step[], seen: { readonly [key: string]: Json } = {}) => {
+const of = (steps: readonly Step[], observed: { readonly [key: string]: Json } = {}) => {
   const plan: Plan = { ...toyPlan(['a', 'b']), quorums: [], steps }
-  return findRuntimeValues(plan, forecastPlan(plan, new Map(Object.entries(seen))))
+  return findRuntimeValues(plan, forecastPlan(plan, new Map(Object.entries(observed))))
 }
 const makes = step('makes', [goal('web.up')], exec('x'))
 const uses = step(

@@ -5,7 +5,7 @@ import { planWithoutHosts } from '../../../src/plan/without.ts'
 import { toyPlan } from '../../support/toy.ts'
 
 const joined: Json = { joined: true, up: true, version: '2' }
-const seen = (...names: readonly string[]) =>
+const observe = (...names: readonly string[]) =>
   new Map(names.map((name): [string, Json] => [`web.member@${name}`, joined]))
 
 function left(plan: Plan): readonly string[] {
@@ -36,7 +36,7 @@ describe('a plan without a host', () => {
       { quorum: 'web', up: 1, voters: 3, step: 'web.join@a' },
     ])
     // What holds already changes nothing.
-    expect(planWithoutHosts(plan, ['b', 'c'], seen('a')).endangered).toEqual([])
+    expect(planWithoutHosts(plan, ['b', 'c'], observe('a')).endangered).toEqual([])
   })
 
   it('leaves out the same with a barrier between, whatever host that names', () => {
@@ -153,7 +153,7 @@ describe('a plan without a host', () => {
       needs: [],
       goal: [{ fact: 'web.member', host: 'a', is: { up: true } }],
     }
-    const { plan: part } = planWithoutHosts({ ...made, steps: [first, ...made.steps] }, ['b'], seen('a'))
+    const { plan: part } = planWithoutHosts({ ...made, steps: [first, ...made.steps] }, ['b'], observe('a'))
     expect(part.steps.map(one => one.id)).toContain('web.settle@a')
     expect(part.steps.map(one => one.id)).not.toContain('web.first@b')
   })
@@ -164,7 +164,11 @@ describe('a plan without a host', () => {
     const undone: Step = { ...step, id: 'web.first@b', kind: 'web.first', host: 'b', needs: [], goal }
     const holding: Step = { ...step, needs: [undone.id] }
     const made = extra({ needs: [step.id] }).steps.filter(one => one.id === 'web.settle@a')
-    const { plan: part } = planWithoutHosts({ ...plan, steps: [undone, holding, ...made] }, ['b'], seen('a'))
+    const { plan: part } = planWithoutHosts(
+      { ...plan, steps: [undone, holding, ...made] },
+      ['b'],
+      observe('a'),
+    )
     expect(left(part)).toEqual(['web.first@b: runs on b', 'web.settle@a: needs web.first@b'])
   })
 

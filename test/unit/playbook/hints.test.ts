@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { checkPlaybookText } from '../../../src/workflow/survey/load.ts'
+import { checkPlaybookText } from '../../../src/workflow/observe/load.ts'
 
 const PLAYBOOK = `runbook: 1
 name: t

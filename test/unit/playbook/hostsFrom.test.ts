@@ -5,7 +5,7 @@ import { describe, expect, it, onTestFinished } from 'vitest'
 import { mapValues } from '../../../src/plan/collections.ts'
 import { loadPlaybook, readPlaybook } from '../../../src/playbook/read.ts'
 import { copyPlaybook } from '../../../src/workflow/sandbox/create.ts'
-import { listPlaybookFiles } from '../../../src/workflow/survey/playbookFiles.ts'
+import { listPlaybookFiles } from '../../../src/workflow/observe/playbookFiles.ts'
 
 const readRecorded = (name: string): string =>
   readFileSync(join(import.meta.dirname, '../../support/fixtures/hostsFrom', name), 'utf8')

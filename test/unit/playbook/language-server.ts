@@ -82,14 +82,14 @@ export async function startLanguageServer(): Promise<LanguageServer> {
     notify: (method, params) => send({ method, params }),
     notified: (method, accept) =>
       new Promise(resolve => {
-        const look = () => {
+        const observe = () => {
           const found = notifications.find(message => message.method === method && accept(message.params))
           if (found === undefined) return
-          watchers.delete(look)
+          watchers.delete(observe)
           resolve(found.params)
         }
-        watchers.add(look)
-        look()
+        watchers.add(observe)
+        observe()
       }),
     stop: async () => {
       child.kill()

@@ -5,7 +5,7 @@ import { parse } from 'yaml'
 import { formatInlineYaml } from '../../../src/playbook/inlineYaml.ts'
 import { readPlaybook } from '../../../src/playbook/read.ts'
 import { playbookSchema } from '../../../src/playbook/schemaAt.ts'
-import { checkPlaybookText } from '../../../src/workflow/survey/load.ts'
+import { checkPlaybookText } from '../../../src/workflow/observe/load.ts'
 
 const HEAD = 'runbook: 1\nname: t\n'
 const withSteps = (steps: string) =>

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { products } from '../../../src/procedures/catalog/products.ts'
 import { checkPlaybookRules } from '../../../src/procedures/catalog/rules.ts'
 import { loadStepTools } from '../../../src/steps/language/interpreters.ts'
-import { compilePlanOffline } from '../../../src/workflow/survey/survey.ts'
+import { compilePlanOffline } from '../../../src/workflow/observe/observation.ts'
 import { readPlaybook } from '../../../src/playbook/read.ts'
 
 const hosts = `runbook: 1

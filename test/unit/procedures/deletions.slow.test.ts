@@ -22,7 +22,7 @@ import { resetProducts } from '../../../src/procedures/reset/index.ts'
 import { simulateRun } from '../../../src/twin/play.ts'
 import type { Simulation } from '../../../src/twin/simulation.ts'
 import { listPlanImpacts } from '../../../src/views/impact.ts'
-import type { Survey } from '../../../src/workflow/survey/survey.ts'
+import type { Observation } from '../../../src/workflow/observe/observation.ts'
 import { operateInstalled } from '../../e2e/cli/operated.ts'
 import { backedUp, creating, restoring, wiped } from './backup/onTwin.ts'
 import { type Loss, losses } from './recover/losses.ts'
@@ -67,16 +67,18 @@ function listData(simulation: Simulation): readonly string[] {
 }
 
 /** Runs a plan, and expects that only marked steps lose data. Returns the ids of the steps that lost some. */
-async function play({ setup }: Built, seen: Survey, from: Simulation) {
-  expect(errors(seen)).toEqual([])
+async function play({ setup }: Built, observation: Observation, from: Simulation) {
+  expect(errors(observation)).toEqual([])
   let simulation = structuredClone(from)
   const losing: string[] = []
-  const idle = forecastPlan(seen.plan, seen.facts).flatMap(({ step, will }) => (will === 'hold' ? step : []))
-  for (const step of seen.plan.steps.filter(({ run }) => run.length > 0)) {
+  const idle = forecastPlan(observation.plan, observation.facts).flatMap(({ step, will }) =>
+    will === 'hold' ? step : [],
+  )
+  for (const step of observation.plan.steps.filter(({ run }) => run.length > 0)) {
     for (const host of Object.keys(simulation.hosts))
       for (const { files } of Object.values(readEngineState(simulation, host).volumes)) files[WITNESS] = ''
     const before = listData(simulation)
-    const plan: Plan = { ...seen.plan, quorums: [], steps: [{ ...step, needs: [] }] }
+    const plan: Plan = { ...observation.plan, quorums: [], steps: [{ ...step, needs: [] }] }
     const done = await simulateRun(plan, { ...setup, simulation }, {})
     expect(done.run.steps.get(step.id)?.failure ?? {}, step.id).toEqual({})
     simulation = done.simulation
@@ -87,7 +89,7 @@ async function play({ setup }: Built, seen: Survey, from: Simulation) {
     if (lost.length > 0) losing.push(step.id)
   }
   for (const host of Object.values(simulation.hosts)) host.jobs = {}
-  return { simulation, losing, seen }
+  return { simulation, losing, observation }
 }
 
 function setPower(simulation: Simulation, hosts: readonly string[], up: boolean): void {
@@ -154,9 +156,13 @@ const playCase = (what: string): ReturnType<typeof play> =>
       (after === undefined ? cluster.setup : await playCase(after)).simulation,
     )
     change(simulation, createBareSimulation(cluster.topology))
-    const seen = await cluster.look(simulation, findRecipeByName(recipe)?.products(lost) ?? [], lost)
+    const observation = await cluster.observe(
+      simulation,
+      findRecipeByName(recipe)?.products(lost) ?? [],
+      lost,
+    )
     setSimulatedStore(simulation, EXPORT, { ...getSimulatedStore(simulation, EXPORT), down: false })
-    return play(cluster, seen, simulation)
+    return play(cluster, observation, simulation)
   })
 
 /** The recipes that run `restore`: the playbook, and the hosts that keep their disks. */
@@ -193,13 +199,13 @@ describe('a step that loses data says so', () => {
   })
 
   it.each(cases)('in $recipe: $what', async ({ what }) => {
-    expect((await playCase(what)).seen.plan.steps).not.toEqual([])
+    expect((await playCase(what)).observation.plan.steps).not.toEqual([])
   })
 
   it.each(restores)('in %s', async (recipe, playbook, survivors) => {
     const cluster = await getCluster(playbook)
     const topology = backedUp(cluster.topology)
-    const backup = await cluster.look(cluster.setup.simulation, creating(playbook), [], topology)
+    const backup = await cluster.observe(cluster.setup.simulation, creating(playbook), [], topology)
     const made = (await simulateRun(backup.plan, cluster.setup, {})).simulation
     const rest = wiped(topology, made)
     if (survivors.length > 0) rest.shared = { ...made.shared }
@@ -207,8 +213,12 @@ describe('a step that loses data says so', () => {
       Reflect.deleteProperty(rest.shared, database)
     for (const host of survivors) rest.hosts[host] = made.hosts[host] ?? expect.fail(host)
     rest.clockMs += 300_000
-    const { seen } = await play(cluster, await cluster.look(rest, restoring(made), [], topology), rest)
-    expect(seen.plan.steps.map(({ kind }) => kind).join(), recipe).toContain(
+    const { observation } = await play(
+      cluster,
+      await cluster.observe(rest, restoring(made), [], topology),
+      rest,
+    )
+    expect(observation.plan.steps.map(({ kind }) => kind).join(), recipe).toContain(
       recipe === 'volume-loss' ? 'volume.restore' : 'restore.',
     )
   })
@@ -218,12 +228,17 @@ describe('a step that loses data says so', () => {
     onTestFinished(site.close)
     const { topology, simulation } = site
     const cluster = await getCluster('volumes')
-    const backup = await cluster.look(simulation, creating('volumes'), [], topology)
+    const backup = await cluster.observe(simulation, creating('volumes'), [], topology)
     const made = (await simulateRun(backup.plan, { ...cluster.setup, simulation }, {})).simulation
     for (const host of Object.values(made.hosts)) host.jobs = {}
     getServiceKeys(made, 'kv').push('written after the backup')
-    const seen = await cluster.look(made, restoring(made, { volumes: [], service: 'kv' }), [], topology)
-    const { losing, simulation: restored } = await play(cluster, seen, made)
+    const observation = await cluster.observe(
+      made,
+      restoring(made, { volumes: [], service: 'kv' }),
+      [],
+      topology,
+    )
+    const { losing, simulation: restored } = await play(cluster, observation, made)
     expect(getServiceKeys(restored, 'kv')).toEqual([])
     expect(losing).toEqual(overwriting)
   })
@@ -231,7 +246,7 @@ describe('a step that loses data says so', () => {
   it.each(['dtr-ha', 'swarm-ha', 'registry-ha'])('in the reset of %s', async playbook => {
     const cluster = await getCluster(playbook)
     const { simulation } = cluster.setup
-    const { losing } = await play(cluster, await cluster.look(simulation, resetProducts), simulation)
+    const { losing } = await play(cluster, await cluster.observe(simulation, resetProducts), simulation)
     // The open registry keeps its images.
     expect(losing.length > 0).toBe(playbook !== 'registry-ha')
   })
@@ -246,13 +261,17 @@ describe('a step that loses data says so', () => {
       dtr: { ...dtr, replicas: dtr.replicas.slice(0, 1) },
     }
     const { simulation } = cluster.setup
-    const { losing } = await play(cluster, await cluster.look(simulation, products, [], topology), simulation)
+    const { losing } = await play(
+      cluster,
+      await cluster.observe(simulation, products, [], topology),
+      simulation,
+    )
     expect(losing.map(id => id.split('@')[0])).toEqual(expect.arrayContaining(['dtr.remove', 'ucp.leave']))
   })
 })
 
 describe('the summary of a plan', () => {
-  const summarize = ({ plan, facts }: Survey): readonly string[] => {
+  const summarize = ({ plan, facts }: Observation): readonly string[] => {
     const outlooks = forecastPlan(plan, facts)
     return listPlanImpacts({ plan, facts, outlooks, digest: '', level: 'live', findings: [] }).map(
       ({ label, text }) => `${label}: ${text}`,
@@ -260,14 +279,14 @@ describe('the summary of a plan', () => {
   }
 
   it('names the replicas’ data that site-rejoin deletes', async () => {
-    const { seen, losing } = await playCase('two dropped replicas that come back')
+    const { observation, losing } = await playCase('two dropped replicas that come back')
     expect(losing).toEqual(['dtr.join@d1', 'dtr.join@d3'])
-    expect(summarize(seen)).toContainEqual(expect.stringMatching(/^deletes: .*volumes.*\(steps /))
-    expect(summarize(seen).join()).not.toMatch(/nothing is irreversible|with an undo/)
+    expect(summarize(observation)).toContainEqual(expect.stringMatching(/^deletes: .*volumes.*\(steps /))
+    expect(summarize(observation).join()).not.toMatch(/nothing is irreversible|with an undo/)
   })
 
   it('still names the interruption of a step that also deletes', async () => {
-    const lines = summarize((await playCase('a removed replica host that comes back')).seen)
+    const lines = summarize((await playCase('a removed replica host that comes back')).observation)
     expect(lines).toContainEqual(expect.stringMatching(/^interrupts: Remove the old swarm from d3/))
   })
 
@@ -277,13 +296,13 @@ describe('the summary of a plan', () => {
     setPower(simulation, ['d1', 'd3'], true)
     for (const host of ['d1', 'd3'])
       Object.assign(ensureEngineState(simulation, host), { containers: {}, volumes: {} })
-    const seen = await cluster.look(simulation, findRecipeByName('site-rejoin')?.products([]) ?? [])
-    expect(summarize(seen).join()).toContain('nothing is irreversible')
+    const observation = await cluster.observe(simulation, findRecipeByName('site-rejoin')?.products([]) ?? [])
+    expect(summarize(observation).join()).toContain('nothing is irreversible')
   })
 
   it('names the layers that collect deletes', async () => {
     const cluster = await getCluster('registry-ha')
-    const lines = summarize(await cluster.look(cluster.setup.simulation, collectProducts))
+    const lines = summarize(await cluster.observe(cluster.setup.simulation, collectProducts))
     expect(lines).toContainEqual(expect.stringMatching(/^deletes: .*layers/))
   })
 })

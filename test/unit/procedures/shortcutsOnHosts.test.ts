@@ -35,11 +35,13 @@ function openSession(shell: readonly string[] = ['/bin/sh']) {
 
 /** Starts the server and returns its log of requests and its number of connections. */
 async function listen(server: Server, at: { path: string } | { host: string; port: 0 }) {
-  const seen = { requests: [] as string[], connections: 0 }
-  server.on('request', ({ url = '' }) => seen.requests.push(url)).on('connection', () => seen.connections++)
+  const observed = { requests: [] as string[], connections: 0 }
+  server
+    .on('request', ({ url = '' }) => observed.requests.push(url))
+    .on('connection', () => observed.connections++)
   await new Promise<void>(resolve => server.listen(at, resolve))
   cleanups.push(() => server.close().closeAllConnections())
-  return seen
+  return observed
 }
 
 const replayManager: RequestListener = ({ url }, response) => {

@@ -6,7 +6,7 @@ import { checkOperatingSystems } from '../../../src/procedures/apply/os/findings
 import { checkPlaybookRules } from '../../../src/procedures/catalog/rules.ts'
 import { loadPlaybook, readPlaybook } from '../../../src/playbook/read.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
-import { compilePlanOffline } from '../../../src/workflow/survey/survey.ts'
+import { compilePlanOffline } from '../../../src/workflow/observe/observation.ts'
 import { listHostsToLock } from '../../../src/workflow/runs/runLocked.ts'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 

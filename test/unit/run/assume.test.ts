@@ -27,14 +27,14 @@ const after = (...events: Event[]) =>
 
 describe('what a person says about a step in doubt', () => {
   it('done: it is done, and the report says on whose word', () => {
-    const seen = after(...doubt, { at, kind: 'assumed', step, done: true, by: 'me' })
-    expect(seen).toMatchObject({ state: 'done', how: 'assumed', touched: true })
-    expect(seen).not.toHaveProperty('open')
+    const observed = after(...doubt, { at, kind: 'assumed', step, done: true, by: 'me' })
+    expect(observed).toMatchObject({ state: 'done', how: 'assumed', touched: true })
+    expect(observed).not.toHaveProperty('open')
   })
   it('not done: it is begun anew, under a new name', () => {
-    const seen = after(...doubt, { at, kind: 'assumed', step, done: false, by: 'me' })
-    expect(seen).toMatchObject({ state: 'waiting', attempt: 1, touched: true })
-    expect(seen).not.toHaveProperty('open')
+    const observed = after(...doubt, { at, kind: 'assumed', step, done: false, by: 'me' })
+    expect(observed).toMatchObject({ state: 'waiting', attempt: 1, touched: true })
+    expect(observed).not.toHaveProperty('open')
   })
   it('is refused about a step that is in no doubt', () => {
     expect(() => after(started, { at, kind: 'assumed', step, done: true, by: 'me' })).toThrow()
@@ -46,8 +46,8 @@ describe('what a person says about a step in doubt', () => {
       step,
       failure: { why: 'fenced', host: 'a', detail: '', help: '' },
     }
-    const seen = after(...doubt.slice(0, 3), fenced)
-    expect(seen?.state).toBe('failed')
-    expect(seen).not.toHaveProperty('open')
+    const observed = after(...doubt.slice(0, 3), fenced)
+    expect(observed?.state).toBe('failed')
+    expect(observed).not.toHaveProperty('open')
   })
 })

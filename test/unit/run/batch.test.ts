@@ -202,7 +202,7 @@ describe('steps in one message', () => {
               begun: at => at < 3 && batch.listener.begun(at),
               line: () => undefined,
               ended: (at, effect, exit) => at < 2 && batch.listener.ended(at, effect, exit),
-              done: (at, seen) => at < 2 && batch.listener.done(at, seen),
+              done: (at, observed) => at < 2 && batch.listener.done(at, observed),
             },
           })
           throw new Unreachable('a', 'lost', 'gone', 'wait')

@@ -28,8 +28,10 @@ describe('argv', () => {
     ).rejects.toThrow('must not be passed in argv')
   })
   it('may carry a late value that is not secret', async () => {
-    const seen = { fact: { fact: 'web.member', host: 'a' }, pick: 'version' }
-    expect(await resolveCommandPlaceholders({ argv: ['web', seen] }, world, late({ version: 2 }))).toEqual({
+    const observed = { fact: { fact: 'web.member', host: 'a' }, pick: 'version' }
+    expect(
+      await resolveCommandPlaceholders({ argv: ['web', observed] }, world, late({ version: 2 })),
+    ).toEqual({
       argv: ['web', '2'],
       env: {},
     })

@@ -9,11 +9,11 @@ const may: Step = { ...join('a', []), mayFollow: { checks: join('a', []).goal, h
 /** A host that becomes a member by itself when it has been asked so often, or by its command. */
 function host(askedUntil: number) {
   let asked = 0
-  let seen: Json = null
+  let observed: Json = null
   const script = scripted({
-    show: () => (++asked > askedUntil ? up : seen),
+    show: () => (++asked > askedUntil ? up : observed),
     exec: () => {
-      seen = up
+      observed = up
       return { code: 0, stdout: '', stderr: '' }
     },
   })

@@ -466,8 +466,8 @@ describe('the majority of a group', () => {
         async (members, width) => {
           const hosts = names.slice(0, members.length)
           // Whoever could not be asked at the start is a member that is down, for all we know.
-          const truth = members.map(([seen]) =>
-            seen === undefined ? { joined: true, version: '1', up: false } : seen,
+          const truth = members.map(([observed]) =>
+            observed === undefined ? { joined: true, version: '1', up: false } : observed,
           )
           const scripts: { [name: string]: Script } = {}
           const setup = setting(scripts)
@@ -475,7 +475,7 @@ describe('the majority of a group', () => {
             scripts[host] = obedient(truth[i] ?? null, ms => setup.world.clock.sleep(ms), members[i]?.[1])
           })
           const world = { ...setup.world, hosts: toyPlan(hosts).hosts }
-          const seen = Object.fromEntries(
+          const observed = Object.fromEntries(
             hosts.flatMap((host, i) => (members[i]?.[0] === undefined ? [] : [[host, members[i][0]]])),
           )
           const group = truth.filter(one => one !== null)
@@ -488,7 +488,7 @@ describe('the majority of a group', () => {
             { ...plan, steps: plan.steps.filter((_, i) => truth[i] !== null) },
             { world, hosts: scripts },
             {
-              seen: seen,
+              seen: observed,
               width,
               emit: () => {
                 lowest = Math.min(lowest, isUp())

@@ -13,11 +13,16 @@ const facts = new Map([...toyFacts, [cluster.name, cluster]])
 
 function knowing(
   hosts: { [name: string]: Script },
-  seen: { [key: string]: Json } = {},
+  observed: { [key: string]: Json } = {},
   refs = [member('a'), member('b'), group('a')],
 ): FactCache {
   const { world } = setting(hosts, { facts })
-  return createFactCache(new Map(Object.entries(seen)), refs, world, openSessions(world.hosts, world.connect))
+  return createFactCache(
+    new Map(Object.entries(observed)),
+    refs,
+    world,
+    openSessions(world.hosts, world.connect),
+  )
 }
 const all = { 'web.member@a': null, 'web.member@b': null, 'web.group@a': null }
 
@@ -64,11 +69,11 @@ describe('what is sure', () => {
 
 describe('what is believed', () => {
   it('is the newest word, and none where a host can no longer tell', async () => {
-    let seen: Json | undefined = { up: true }
-    const cache = knowing({ a: scripted({ show: () => seen }) }, all)
+    let observed: Json | undefined = { up: true }
+    const cache = knowing({ a: scripted({ show: () => observed }) }, all)
     await cache.ask([member('a')])
     expect(cache.latest().get('web.member@a')).toEqual({ up: true })
-    seen = undefined
+    observed = undefined
     await cache.ask([member('a')])
     expect(cache.latest().has('web.member@a')).toBe(false)
     expect(cache.isFresh([member('a')])).toBe(false)

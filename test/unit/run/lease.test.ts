@@ -37,9 +37,9 @@ function hosts(clock: Clock): {
               await clock.sleep(delay())
               const own = custody.get(name)
               if (own === undefined) throw new Error(name)
-              const seen = applyLeaseAction(own, act, Math.floor(clock.now() / 1000))
+              const observed = applyLeaseAction(own, act, Math.floor(clock.now() / 1000))
               await clock.sleep(delay())
-              return seen
+              return observed
             },
           } as never),
         closeAll: () => Promise.resolve(),
@@ -158,7 +158,7 @@ it('a run that is not over keeps others off also when it could not be resumed, s
     await expect(takeLease(['h1', 'h2'], isLost, holder(run), { ...options, nonce: run })).rejects.toThrow(
       'h2 is gone',
     )
-    expect((await readLeases(['h1'], sessions)).seen).toMatchObject([
+    expect((await readLeases(['h1'], sessions)).leases).toMatchObject([
       { state: 'interrupted', holder: { run: 'r1' } },
     ])
   }
@@ -172,7 +172,7 @@ it('who saw free hosts, and reads a plan for long, is kept off by a run that cam
   const sessions = from([1])
   const atMs = clock.now()
   const session = await sessions.to('h1')
-  const seen = await session.lease?.({ verb: 'look' })
+  const observed = await session.lease?.({ verb: 'look' })
   custody.get('h1')?.leases.push(leftBy('r1'))
   const taken = await takeLease(['h1'], sessions, holder('r2'), {
     nonce: 'r2',
@@ -181,7 +181,7 @@ it('who saw free hosts, and reads a plan for long, is kept off by a run that cam
     waitSeconds: 0,
     onWait: () => undefined,
     clock,
-    ...(seen && { before: { atMs, leases: new Map([['h1', seen]]) } }),
+    ...(observed && { before: { atMs, leases: new Map([['h1', observed]]) } }),
   })
   expect(taken).toMatchObject({ blocked: { host: 'h1', state: 'interrupted', holder: { run: 'r1' } } })
 })
@@ -209,8 +209,8 @@ it('a change freeze comes back after a run that it allowed was interrupted and r
   await lock(freeze, sessions, clock)
   await (await lock(holder('r1'), sessions, clock)).end({ how: 'left', at: '', who: 'r1' }, {})
   await (await lock(holder('r1'), sessions, clock)).end({ how: 'released', at: '', who: 'r1' }, {})
-  const { seen } = await readLeases(['h1'], sessions)
-  expect(seen).toMatchObject([{ state: 'frozen', holder: { reason: 'audit' } }])
+  const { leases } = await readLeases(['h1'], sessions)
+  expect(leases).toMatchObject([{ state: 'frozen', holder: { reason: 'audit' } }])
 })
 
 it('a resume trusts the records of its jobs only if no later lock could hide a reboot', async () => {

@@ -12,17 +12,17 @@ import { member, token, toyFacts } from '../../support/toy.ts'
 import { bad, type Script, scripted, setting } from './scripted.ts'
 
 const ref = (host: string, fact = 'web.member'): FactRef => ({ fact, host })
-const look = (hosts: { [name: string]: Script }, refs: readonly FactRef[], facts = toyFacts) => {
+const observe = (hosts: { [name: string]: Script }, refs: readonly FactRef[], facts = toyFacts) => {
   const { world } = setting(hosts, { facts })
-  return readFactsFromHosts(refs, world, openSessions(world.hosts, world.connect)).then(seen => ({
-    ...seen,
+  return readFactsFromHosts(refs, world, openSessions(world.hosts, world.connect)).then(observed => ({
+    ...observed,
     world,
   }))
 }
 
 describe('observe', () => {
   it('takes what could not be told for unknown, and says why', async () => {
-    const { facts, failureReasons: untold } = await look({ a: scripted({ show: () => undefined }) }, [
+    const { facts, failureReasons: untold } = await observe({ a: scripted({ show: () => undefined }) }, [
       ref('a'),
     ])
     expect(facts.size).toBe(0)
@@ -42,7 +42,7 @@ describe('observe', () => {
       'exited with code 0 (502)',
     ],
   ] as const)('takes %s for unknown', async (_, fact: Fact, exit, why) => {
-    const { facts, failureReasons: untold } = await look(
+    const { facts, failureReasons: untold } = await observe(
       { a: scripted({ token: () => exit }) },
       [ref('a')],
       new Map([[fact.name, fact]]),
@@ -51,9 +51,10 @@ describe('observe', () => {
     expect(untold.get('web.member@a')).toContain(why)
   })
   it('does not repeat what a question about a secret printed', async () => {
-    const { failureReasons: untold } = await look({ a: scripted({ token: () => bad(1, 'SWMTKN-1-half') }) }, [
-      ref('a', 'web.token'),
-    ])
+    const { failureReasons: untold } = await observe(
+      { a: scripted({ token: () => bad(1, 'SWMTKN-1-half') }) },
+      [ref('a', 'web.token')],
+    )
     expect(JSON.stringify([...untold])).not.toContain('SWMTKN')
   })
   it('keeps a host that is gone apart from one that said nothing, and asks the others all the same', async () => {
@@ -66,7 +67,7 @@ describe('observe', () => {
       facts,
       failureReasons: untold,
       unreachable,
-    } = await look({ a: scripted(), b: gone }, [ref('a'), ref('b')])
+    } = await observe({ a: scripted(), b: gone }, [ref('a'), ref('b')])
     expect([...facts]).toEqual([['web.member@a', null]])
     expect(untold.size).toBe(0)
     expect([...unreachable.keys()]).toEqual(['b'])
@@ -87,13 +88,21 @@ describe('observe', () => {
     const a = scripted()
     const twin: Fact = { ...member, name: 'web.twin' }
     const facts = new Map([...toyFacts, [twin.name, twin]])
-    const seen = await look({ a }, [ref('a'), ref('a'), ref('a', 'web.twin'), ref('a', 'web.token')], facts)
+    const observation = await observe(
+      { a },
+      [ref('a'), ref('a'), ref('a', 'web.twin'), ref('a', 'web.token')],
+      facts,
+    )
     expect(a.calls).toEqual(['connect', 'probe web show', 'probe web token'])
-    expect(seen.facts.size).toBe(3)
+    expect(observation.facts.size).toBe(3)
   })
   it('makes every text of a secret answer known to the mask', async () => {
     const nested: Fact = { ...token, parse: () => ({ manager: 'SWMTKN-m', deep: [{ worker: 'SWMTKN-w' }] }) }
-    const { world } = await look({ a: scripted() }, [ref('a', 'web.token')], new Map([[nested.name, nested]]))
+    const { world } = await observe(
+      { a: scripted() },
+      [ref('a', 'web.token')],
+      new Map([[nested.name, nested]]),
+    )
     expect(world.redact.text('SWMTKN-m SWMTKN-w')).toBe('‹masked› ‹masked›')
   })
   it('shows no beginning of a secret where the words of a host are cut short', async () => {
@@ -122,14 +131,14 @@ describe('observe', () => {
   })
   it('calls no host when there are no questions', async () => {
     const a = scripted()
-    await look({ a }, [])
+    await observe({ a }, [])
     expect(a.calls).toEqual([])
   })
   it.each([
     ['a fact nobody knows', [ref('a', 'web.nothing')], 'no fact is called web.nothing'],
     ['a host nobody knows', [ref('z')], 'no host is called z'],
   ])('throws for %s, which is a mistake in the catalog', async (_, refs, message) => {
-    await expect(look({ a: scripted() }, refs)).rejects.toThrow(message)
+    await expect(observe({ a: scripted() }, refs)).rejects.toThrow(message)
   })
   it("asks for a question's prerequisite first, and stops where that has no answer", async () => {
     const needing: Fact = {
@@ -139,13 +148,13 @@ describe('observe', () => {
     }
     const facts = new Map([member, needing].map(fact => [fact.name, fact]))
     const a = scripted()
-    const { failureReasons: untold } = await look({ a }, [{ fact: 'web.needing', host: 'a' }], facts)
+    const { failureReasons: untold } = await observe({ a }, [{ fact: 'web.needing', host: 'a' }], facts)
     expect([...untold.values()]).toEqual([expect.stringContaining("gave no value for 'no'")])
     expect(a.calls).toEqual(['connect', 'probe web show'])
   })
   it('throws for a question that hangs on another fact, which hangs on one itself', async () => {
     const hanging: Fact = { ...member, probe: () => ({ argv: ['web', { fact: ref('a'), pick: 'x' }] }) }
-    await expect(look({ a: scripted() }, [ref('a')], new Map([[hanging.name, hanging]]))).rejects.toThrow(
+    await expect(observe({ a: scripted() }, [ref('a')], new Map([[hanging.name, hanging]]))).rejects.toThrow(
       'may not depend on another fact',
     )
   })

@@ -25,11 +25,11 @@ const only = (events: readonly Event[]) => events.findLast(event => event.kind =
 
 describe('what others are about', () => {
   it('is waited for before a step is begun', async () => {
-    let seen: Json = null
+    let observed: Json = null
     const a = scripted({
-      show: () => seen,
+      show: () => observed,
       exec: () => {
-        seen = up
+        observed = up
         return ok()
       },
     })
@@ -40,10 +40,10 @@ describe('what others are about', () => {
   })
 
   it('may do the step: then nothing is begun', async () => {
-    let seen: Json = null
-    const a = scripted({ show: () => seen })
+    let observed: Json = null
+    const a = scripted({ show: () => observed })
     const b = busyUntil(5, () => {
-      seen = up
+      observed = up
     })
     const { run } = await go(planOf(step), setting({ a, b }))
     expect(run.outcome).toBe('done')
@@ -86,12 +86,12 @@ describe('a command that a person ended', () => {
   })
 
   it('is begun anew by the next resume, which has little to wait for where nothing else is at work', async () => {
-    let seen: Json = null
+    let observed: Json = null
     const a = scripted({
-      show: () => seen,
+      show: () => observed,
       exec: (_, { attachOnly }) => {
         if (attachOnly) return { ...aborted, atOnce: true }
-        seen = up
+        observed = up
         return ok()
       },
     })

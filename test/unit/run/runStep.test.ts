@@ -757,9 +757,9 @@ describe('a resume in the middle of what was waited for before it began', () => 
     exec('join'),
   )
   /** The controller died while the host was at it; what the op has changed already is not as it was waited for. */
-  const resumed = async (known: boolean, seen: object) => {
+  const resumed = async (known: boolean, observed: object) => {
     const before = await go(planOf(step), setting({ a: scripted({ show: () => apart }) }))
-    const setup = setting({ a: scripted({ show: () => ({ ...seen }) }) })
+    const setup = setting({ a: scripted({ show: () => ({ ...observed }) }) })
     const { a } = setup.hosts
     if (!a) throw new Error('no host')
     a.exec = (_, { attachOnly }) => {

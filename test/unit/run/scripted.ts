@@ -54,9 +54,9 @@ export function setting(hosts: { readonly [name: string]: Script }, changes: Par
     const probe = (line: CommandLine): Exit => {
       script.calls.push(`probe ${line.argv.join(' ')}`)
       if (line.argv[1] === 'token') return script.token()
-      const seen = script.show()
-      if (seen === undefined) return bad(7, 'curl: (7) refused')
-      return ok(seen === null ? '' : JSON.stringify(seen))
+      const observed = script.show()
+      if (observed === undefined) return bad(7, 'curl: (7) refused')
+      return ok(observed === null ? '' : JSON.stringify(observed))
     }
     const session: Session = {
       probe: async lines => {

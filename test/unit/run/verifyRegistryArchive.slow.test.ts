@@ -34,7 +34,7 @@ const manifest = (repository: string, of: object, tag?: string): string => {
   blob(text)
   return text
 }
-async function seen(): ReturnType<typeof verifyRegistryArchive> {
+async function observe(): ReturnType<typeof verifyRegistryArchive> {
   const bytes = execFileSync('tar', ['-C', folder, '-cf', '-', 'v2/repositories', 'v2/blobs'])
   return verifyRegistryArchive(
     (async function* () {
@@ -51,7 +51,7 @@ it('finds nothing wrong with images that are whole: plain, lists, the first sche
   manifest('team/app', { manifests: [named(one)] }, 'all')
   manifest('old', { schemaVersion: 1, fsLayers: [{ blobSum: named('old layer').digest }] }, 'v1')
   manifest('windows', { config: named('config'), layers: [{ ...named('theirs'), urls: ['https://x'] }] }, '1')
-  expect(await seen()).toMatchObject({ wrong: [] })
+  expect(await observe()).toMatchObject({ wrong: [] })
 })
 
 it('names the tags that nobody could pull, and what they lack', async () => {
@@ -59,7 +59,7 @@ it('names the tags that nobody could pull, and what they lack', async () => {
   const short = manifest('team/app', { config: named('config'), layers: [named('gone')] }, '1')
   manifest('team/app', { manifests: [named(short)] }, 'all')
   write('v2/repositories/b/_manifests/tags/2/current/link', named('nothing').digest)
-  const { wrong } = await seen()
+  const { wrong } = await observe()
   expect(wrong).toHaveLength(1)
   for (const words of [
     `team/app:1 lacks sha256:${hex('gone')}`,
@@ -73,14 +73,14 @@ it('takes tags as they were of which the registry itself lacked a part', async (
   manifest('team/app', { layers: [named('gone')] }, '1')
   manifest('team/app', { layers: [named('lost')] }, '2')
   write('v2/repositories/incomplete', 'v2/repositories/team/app/_manifests/tags/1\n')
-  expect((await seen()).wrong[0]).toMatch(/^nobody could pull team\/app:2 lacks sha256:\w+:/)
+  expect((await observe()).wrong[0]).toMatch(/^nobody could pull team\/app:2 lacks sha256:\w+:/)
 })
 
 it('does not take a manifest of another repository for its own', async () => {
   blob('config')
   const text = manifest('a', { config: named('config') }, '1')
   write('v2/repositories/b/_manifests/tags/1/current/link', named(text).digest)
-  expect((await seen()).wrong[0]).toMatch(/pull b:1 lacks sha256:\w+:/)
+  expect((await observe()).wrong[0]).toMatch(/pull b:1 lacks sha256:\w+:/)
 })
 
 it.each(['', '{"layers": [', 'null', '{"layers": [null]}'])(
@@ -89,7 +89,7 @@ it.each(['', '{"layers": [', 'null', '{"layers": [null]}'])(
     write(`v2/repositories/a/_manifests/revisions/sha256/${hex(text)}/link`, named(text).digest)
     write('v2/repositories/a/_manifests/tags/1/current/link', named(text).digest)
     blob(text)
-    expect(await seen()).toMatchObject({
+    expect(await observe()).toMatchObject({
       wrong: [],
       warnings: [expect.stringMatching(/damaged manifest: a:1;/)],
     })

@@ -41,7 +41,7 @@ function playbook(seed: number, root: string): readonly StepSpec[] {
     timeoutSeconds: 20,
     ...more,
   })
-  const look = (line: string) => ({ shell: line })
+  const observe = (line: string) => ({ shell: line })
 
   const chains: ((n: number) => readonly ActionSpec[])[] = [
     // Settings, the service that reads them, and its restart when they are newer.
@@ -58,10 +58,10 @@ function playbook(seed: number, root: string): readonly StepSpec[] {
           kind: 'command',
           argv: ['systemctl', 'restart', name],
           timeoutSeconds: 20,
-          ...(often() ? { unless: look(isSame) } : { goal: { argv: isSame.split(' ') } }),
+          ...(often() ? { unless: observe(isSame) } : { goal: { argv: isSame.split(' ') } }),
         },
         shell(`cp ${root}/run/${name} ${root}/srv/seen${n}`, {
-          goal: look(`cmp -s ${root}/run/${name} ${root}/srv/seen${n} && true`),
+          goal: observe(`cmp -s ${root}/run/${name} ${root}/srv/seen${n} && true`),
         }),
       ]
     },
@@ -77,7 +77,7 @@ function playbook(seed: number, root: string): readonly StepSpec[] {
         file(wanted, '2\n'),
         shell(line, { goal: { argv: ['cmp', `${root}/${wanted}`, `${root}/${converted}`] } }),
         shell(`touch ${root}/srv/told${n}`, {
-          unless: look(`grep -q 2 ${root}/${converted} && test -e ${root}/srv/told${n}`),
+          unless: observe(`grep -q 2 ${root}/${converted} && test -e ${root}/srv/told${n}`),
         }),
       ]
     },
@@ -102,7 +102,7 @@ function playbook(seed: number, root: string): readonly StepSpec[] {
       return [
         file(`etc/cache${n}`, 'a\n'),
         shell(how[below(how.length)] ?? '', {
-          goal: look(`cmp ${root}/etc/cache${n} ${root}/srv/cached${n}`),
+          goal: observe(`cmp ${root}/etc/cache${n} ${root}/srv/cached${n}`),
         }),
         { kind: 'file', path: `${root}/${cache}`, state: 'directory', mode: '0755' },
         file(`${cache}/index`, 'index\n'),
@@ -121,7 +121,7 @@ function playbook(seed: number, root: string): readonly StepSpec[] {
         { kind: 'file', path: `${root}/etc/${name}.default`, state: 'absent' },
         { kind: 'service', name, state: 'stopped', enabled: false },
         shell(`echo none > ${root}/srv/page${n}`, {
-          unless: look(`test ! -e ${root}/etc/${name}.default && test -e ${root}/srv/page${n}`),
+          unless: observe(`test ! -e ${root}/etc/${name}.default && test -e ${root}/srv/page${n}`),
         }),
       ]
     },
@@ -130,7 +130,7 @@ function playbook(seed: number, root: string): readonly StepSpec[] {
       const [marker, patched] = [`${root}/run/reboot${n}`, `${root}/srv/patched${n}`]
       if (often()) put(`srv/patched${n}`, '')
       return [
-        shell(`touch ${marker}`, { goal: look(`test -e ${patched} || test -e ${marker}`) }),
+        shell(`touch ${marker}`, { goal: observe(`test -e ${patched} || test -e ${marker}`) }),
         shell(`touch ${patched}; rm ${marker}`, { unless: { argv: ['test', '!', '-e', marker] } }),
         { kind: 'file', path: marker, state: 'absent' },
       ]

@@ -10,8 +10,8 @@ import { openSessions } from '../../../src/run/world.ts'
 import { createVirtualClock } from '../../../src/twin/clock.ts'
 import { connectTwin } from '../../../src/twin/connect.ts'
 import { simulateRun } from '../../../src/twin/play.ts'
-import { checkPlaybook } from '../../../src/workflow/survey/load.ts'
-import { surveyHosts } from '../../../src/workflow/survey/survey.ts'
+import { checkPlaybook } from '../../../src/workflow/observe/load.ts'
+import { observeHosts } from '../../../src/workflow/observe/observation.ts'
 import { type Example, example } from '../../simulation/sweep/examples.ts'
 
 describe('playbooks/steps.yml', () => {
@@ -74,7 +74,7 @@ describe('playbooks/steps.yml', () => {
     })
     const ask = (): Promise<never> => Promise.reject(new Error('nobody should be asked'))
     const world = { ...one.setup, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }
-    const { plan, facts } = await surveyHosts(
+    const { plan, facts } = await observeHosts(
       topology,
       digest,
       products,

@@ -15,13 +15,13 @@ it('makes the steps once for what is known of the machines, and anew when they s
   ].join('\n')
   const { topology } = readPlaybook(text, 'x.yml', () => 'missing')
   if (topology === undefined) throw new Error('not a good playbook')
-  const seen = (hostname: string) => new Map([['os.machine@a', { hostname }]])
-  const first = expandSteps(topology, seen('one'))
-  expect(expandSteps(topology, new Map([...seen('one'), ['os.path@a', null]]))).toBe(first)
+  const observe = (hostname: string) => new Map([['os.machine@a', { hostname }]])
+  const first = expandSteps(topology, observe('one'))
+  expect(expandSteps(topology, new Map([...observe('one'), ['os.path@a', null]]))).toBe(first)
   expect(first.selectedEntries[0]?.steps[0]?.run).toMatchObject([{ content: 'one' }])
   expect(expandSteps(topology, new Map()).undecided).toHaveLength(1)
-  expect(expandSteps(topology, seen('two')).selectedEntries[0]?.steps[0]?.run).toMatchObject([
+  expect(expandSteps(topology, observe('two')).selectedEntries[0]?.steps[0]?.run).toMatchObject([
     { content: 'two' },
   ])
-  expect(expandSteps(topology, seen('one'))).toEqual(first)
+  expect(expandSteps(topology, observe('one'))).toEqual(first)
 })

@@ -12,7 +12,7 @@ import { showOp } from '../../../src/plan/show.ts'
 import type { Json, Op } from '../../../src/plan/step.ts'
 import { renderPlanBash } from '../../../src/views/bash.ts'
 import { hasSecret } from '../../../src/views/fileChange.ts'
-import { checkPlaybook, loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
+import { checkPlaybook, loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
 import { buildSavedPlan } from '../../../src/workflow/plans/planFile.ts'
 import { planAgainstSimulatedHosts } from '../../../src/workflow/plans/rehearsal.ts'
 import { requireSamePlan } from '../../../src/workflow/runs/stale.ts'
@@ -166,8 +166,8 @@ describe('facts of a playbook', () => {
     ).toContain('facts.release')
     const plan = compilePlan(topology, 'x', products, new Map())
     expect(forecastPlan(plan, new Map()).map(({ will }) => will)).toEqual(['depend', 'depend'])
-    const seen = collectFindings(topology, products, new Map()).filter(({ code }) => code === 'RB0909')
-    expect(seen[0]).toMatchObject({ message: "'facts.release' is told by a, and it did not say" })
+    const observed = collectFindings(topology, products, new Map()).filter(({ code }) => code === 'RB0909')
+    expect(observed[0]).toMatchObject({ message: "'facts.release' is told by a, and it did not say" })
   })
 
   it('refuse the plan where the command fails without a default', async () => {
@@ -400,9 +400,9 @@ describe('facts of a playbook', () => {
         "RB0903 'made' is known only after 'Install', and is no list",
       ],
     ])('%s is refused', async (rest, words) => {
-      const seen = await listErrors(rest)
-      expect(seen).toHaveLength(1)
-      expect(seen[0]).toContain(words)
+      const observed = await listErrors(rest)
+      expect(observed).toHaveLength(1)
+      expect(observed[0]).toContain(words)
     })
   })
 
@@ -451,8 +451,8 @@ describe('facts of a playbook', () => {
       'RB0906 a secret is not allowed here',
     ],
   ])('%s is refused', async (rest, words) => {
-    const seen = await listErrors(rest)
-    expect(seen).toHaveLength(1)
-    expect(seen[0]).toContain(words)
+    const observed = await listErrors(rest)
+    expect(observed).toHaveLength(1)
+    expect(observed[0]).toContain(words)
   })
 })

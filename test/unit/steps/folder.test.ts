@@ -166,13 +166,13 @@ describe('a folder beside the playbook', () => {
     mkdirSync(`${root}/there/data/deep`, { recursive: true })
     for (const name of ['css/a.css', 'css/b.css', 'it s', 'old/deep/x'])
       writeFileSync(`${root}/there/${name}`, '')
-    const look = (path: string) => {
+    const observe = (path: string) => {
       const args = { path: `${root}/${path}`, keep }
       return extraFilesFact.parse(runReal(extraFilesFact.probe(args)), args)
     }
-    expect(look('there')).toEqual({ others: ['css/b.css', 'old'] })
-    expect(look('nowhere')).toEqual({ others: [] })
-    expect(look('site.yml')).toBeUndefined()
+    expect(observe('there')).toEqual({ others: ['css/b.css', 'old'] })
+    expect(observe('nowhere')).toEqual({ others: [] })
+    expect(observe('site.yml')).toBeUndefined()
   })
 
   it('can be an archive, which is unpacked', () => {

@@ -121,9 +121,9 @@ steps:
       ["RB0905 '${{ item[0] }}' is a text, and a map is wanted; as in { name: ann }"],
     ],
   ])('%s is refused', async (steps, words) => {
-    const seen = await told(steps)
-    expect(seen).toHaveLength(words.length)
-    for (const [i, word] of words.entries()) expect(seen[i]).toContain(word)
+    const observed = await told(steps)
+    expect(observed).toHaveLength(words.length)
+    for (const [i, word] of words.entries()) expect(observed[i]).toContain(word)
   })
 
   it('shows a mistake in an item where that stands', async () => {
@@ -137,9 +137,9 @@ steps:
   })
 
   it.each(['loop', 'with_items', 'foreach'])('called %s, is one mistake and not two', async key => {
-    const seen = await told(
+    const observed = await told(
       `steps: [{ name: x, ${key}: [a], file: { path: "/\${{ item }}", content: x } }]\n`,
     )
-    expect(seen).toEqual([expect.stringMatching(/ RB0122 unknown key .*'forEach'/)])
+    expect(observed).toEqual([expect.stringMatching(/ RB0122 unknown key .*'forEach'/)])
   })
 })

@@ -42,18 +42,20 @@ describe('groups', () => {
     ['9', [['a', 'b', 'c']]],
   ])('with atOnce %s go through all steps before the next hosts begin', async (atOnce, waves) => {
     const steps = `steps: [{ name: All, hosts: [web], atOnce: ${atOnce}, steps: [${file('one')}, ${file('two')}] }]\n`
-    const seen = waits(await planned(steps))
+    const observation = waits(await planned(steps))
     for (const [i, wave] of waves.entries())
       for (const host of wave) {
-        expect(seen[`${host}:one`]).toEqual((waves[i - 1] ?? []).map(before => `${before}:two`))
-        expect(seen[`${host}:two`]).toEqual([`${host}:one`])
+        expect(observation[`${host}:one`]).toEqual((waves[i - 1] ?? []).map(before => `${before}:two`))
+        expect(observation[`${host}:two`]).toEqual([`${host}:one`])
       }
   })
 
   it('take turns also if their only step is a loop', async () => {
     const loop = '{ name: f, forEach: [x, y], file: { path: "/${{ item }}", content: x } }'
-    const seen = waits(await planned(`steps: [{ name: All, hosts: [a, b], atOnce: 1, steps: [${loop}] }]\n`))
-    expect(seen).toEqual({ 'a:f-x': [], 'a:f-y': ['a:f-x'], 'b:f-x': ['a:f-y'], 'b:f-y': ['b:f-x'] })
+    const observation = waits(
+      await planned(`steps: [{ name: All, hosts: [a, b], atOnce: 1, steps: [${loop}] }]\n`),
+    )
+    expect(observation).toEqual({ 'a:f-x': [], 'a:f-y': ['a:f-x'], 'b:f-x': ['a:f-y'], 'b:f-y': ['b:f-x'] })
   })
 
   it('ask once in each turn, and say in their heading how they go', async () => {
@@ -126,8 +128,8 @@ describe('groups', () => {
       "RB0902 a step before it is called 'one' already",
     ],
   ])('%s is refused', async (steps, words) => {
-    const seen = await told(`steps: [${steps}]\n`)
-    expect(seen).toHaveLength(1)
-    expect(seen[0]).toContain(words)
+    const observed = await told(`steps: [${steps}]\n`)
+    expect(observed).toHaveLength(1)
+    expect(observed[0]).toContain(words)
   })
 })

@@ -6,7 +6,7 @@ import { collectFindings } from '../../../src/compile/compile.ts'
 import { products } from '../../../src/procedures/catalog/products.ts'
 import { expandSteps } from '../../../src/procedures/customSteps/expand.ts'
 import { customStepsPages } from '../../../src/findings/customSteps.ts'
-import { checkPlaybook } from '../../../src/workflow/survey/load.ts'
+import { checkPlaybook } from '../../../src/workflow/observe/load.ts'
 import { machine } from './toy.ts'
 
 const head = `runbook: 1
@@ -186,10 +186,10 @@ describe('custom steps that are wrong', () => {
     ],
     ['  - { name: a, hosts: [dtr], pause: { message: x } }\n', "RB0914:10 no host is meant by step 'a'"],
   ])('%s', async (steps, expected) => {
-    const seen = await listDiagnostics(steps)
-    expect(seen).toHaveLength(1)
-    expect(seen[0]).toContain(expected)
-    expect(seen[0]).not.toContain('hunter2')
+    const observed = await listDiagnostics(steps)
+    expect(observed).toHaveLength(1)
+    expect(observed[0]).toContain(expected)
+    expect(observed[0]).not.toContain('hunter2')
   })
 
   it('are none for texts that another program reads', async () => {
@@ -232,10 +232,10 @@ describe('custom steps that are wrong', () => {
   })
 
   it('are all told in one go, with everything else that is wrong', async () => {
-    const seen = await listDiagnostics(
+    const observed = await listDiagnostics(
       '  - { name: a, before: dtr, when: nope, command: { argv: ["${{ 1 + }}"] } }\n  - { name: b, hosts: [nobody], pause: { message: x } }\n',
     )
-    expect(seen.map(one => one.slice(0, 6)).sort()).toEqual([
+    expect(observed.map(one => one.slice(0, 6)).sort()).toEqual([
       'RB0201',
       'RB0904',
       'RB0904',
@@ -277,8 +277,8 @@ describe('custom steps that are wrong', () => {
   it('are told from what was seen, and an unseen host is not guessed at', async () => {
     const { topology } = await check('  - { name: a, when: machine.cpus > 2, pause: { message: x } }\n')
     if (topology === undefined) throw new Error('the playbook has errors')
-    const seen = collectFindings(topology, products, new Map([['os.machine@m1', machine]]))
-    expect(seen.filter(({ code }) => code === 'RB0909')).toMatchObject([
+    const observed = collectFindings(topology, products, new Map([['os.machine@m1', machine]]))
+    expect(observed.filter(({ code }) => code === 'RB0909')).toMatchObject([
       { severity: 'error', path: ['steps', 0], host: 'd1' },
     ])
   })

@@ -60,8 +60,8 @@ steps: [{ name: x, file: { path: /x, content: "\${{ vars.key }}" } }, { name: y,
   it('has all keys of a group, and hands an item on', async () => {
     const more =
       'name: "Exporter ${{ item }}", forEach: [x, y], atOnce: 1, when: host.name == "a" || item == "y", with: { version: "${{ item }}" }'
-    const seen = waits(await planned(use(more), files))
-    expect(Object.keys(seen).sort()).toEqual(
+    const observation = waits(await planned(use(more), files))
+    expect(Object.keys(observation).sort()).toEqual(
       [
         'a:exporter-x.unit',
         'a:exporter-x.answers',
@@ -142,9 +142,9 @@ steps: [{ name: x, file: { path: /x, content: "\${{ vars.key }}" } }, { name: y,
       ["toy.yml:7:11 RB0123 'steps[0]' has no 'name'"],
     ],
   ])('%s is refused where the mistake stands', async (steps, more, words) => {
-    const seen = await told(steps, { ...files, ...more })
-    for (const [i, word] of words.entries()) expect(seen[i] ?? 'nothing').toContain(word)
-    expect(seen).toHaveLength(words.length)
+    const observed = await told(steps, { ...files, ...more })
+    for (const [i, word] of words.entries()) expect(observed[i] ?? 'nothing').toContain(word)
+    expect(observed).toHaveLength(words.length)
   })
 
   it('has names of its own for what follows a change, and is one to those around it', async () => {

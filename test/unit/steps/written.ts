@@ -7,7 +7,7 @@ import { products } from '../../../src/procedures/catalog/products.ts'
 import type { Facts } from '../../../src/plan/fact.ts'
 import type { Step } from '../../../src/plan/step.ts'
 import type { LoadedPlaybook } from '../../../src/playbook/read.ts'
-import { checkPlaybook } from '../../../src/workflow/survey/load.ts'
+import { checkPlaybook } from '../../../src/workflow/observe/load.ts'
 
 interface Written {
   readonly check: (rest: string, files?: Files) => Promise<LoadedPlaybook>

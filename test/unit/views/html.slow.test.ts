@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { renderPlanHtml } from '../../../src/views/html.ts'
 import { installed, open } from '../../external/browser/chromium.ts'
-import { faults, look } from '../../external/browser/look.ts'
+import { faults, observe } from '../../external/browser/look.ts'
 import { reportMissing } from '../../support/programs.ts'
 import { half, report } from './sample.ts'
 
@@ -21,19 +21,19 @@ describe.skipIf(name === undefined)('the page of a plan in a real browser', () =
         return join(folder, file)
       }
       const html = renderPlanHtml(report(half), 'site.yml')
-      const seen = await look(chromium, page('plan.html', html), folder)
+      const observation = await observe(chromium, page('plan.html', html), folder)
       const words = ['site: 2 changes', 'interrupts', 'Quorum timeline', 'Join node-2 to the group', 'node-3']
-      expect(faults(seen, words)).toEqual([])
-      expect(seen.map(one => one.manner.name)).toEqual(['light', 'dark', 'phone', 'print'])
-      expect(new Set(seen.map(one => one.background)).size).toBe(2)
-      for (const { picture } of seen) expect(statSync(picture).size).toBeGreaterThan(10_000)
+      expect(faults(observation, words)).toEqual([])
+      expect(observation.map(one => one.manner.name)).toEqual(['light', 'dark', 'phone', 'print'])
+      expect(new Set(observation.map(one => one.background)).size).toBe(2)
+      for (const { picture } of observation) expect(statSync(picture).size).toBeGreaterThan(10_000)
       // What is folded on a screen has to be on paper.
       const command = 'groupctl join --advertise 10.0.0.2:2377'
-      expect(seen.map(one => one.text.includes(command))).toEqual([false, false, false, true])
+      expect(observation.map(one => one.text.includes(command))).toEqual([false, false, false, true])
 
       const bad =
         '<body style="color:#999;background:#fff"><img src="http://192.0.2.1/x.png"><a href="#nowhere">link</a><pre style="width:3000px">wide</pre></body>'
-      const found = faults(await look(chromium, page('bad.html', bad), folder), ['not there']).join('\n')
+      const found = faults(await observe(chromium, page('bad.html', bad), folder), ['not there']).join('\n')
       expect(found).toMatch(/light: wants http:\/\/192\.0\.2\.1\/x\.png/)
       expect(found).toMatch(/pixels wider than the window/)
       expect(found).toMatch(/contrast 2\.85 of "wide"/)

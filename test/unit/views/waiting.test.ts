@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { products } from '../../../src/procedures/catalog/products.ts'
-import { indexFactDefinitions } from '../../../src/workflow/survey/connect.ts'
+import { indexFactDefinitions } from '../../../src/workflow/observe/connect.ts'
 import type { Json } from '../../../src/plan/step.ts'
 import { describeWhatStepWaitsFor } from '../../../src/views/waiting.ts'
 
@@ -68,7 +68,7 @@ it.each<readonly [string, string, Json | undefined, Json, Json, string]>([
     'tasks to leave the node: running 3, not yet 0',
   ],
   ['some.thing', 'a', undefined, true, false, 'some.thing on a: no, not yet yes'],
-])('%s at %s is put in words', (fact, host, args, is, seen, words) => {
+])('%s at %s is put in words', (fact, host, args, is, observed, words) => {
   const check = { fact, host, is, ...(args !== undefined && { args }) }
-  expect(describeWhatStepWaitsFor(check, seen, facts)).toBe(`waits for ${words}`)
+  expect(describeWhatStepWaitsFor(check, observed, facts)).toBe(`waits for ${words}`)
 })

@@ -11,7 +11,7 @@ import {
   holdsAddressQuery,
   resolvedNameQuery,
   networkQuery,
-  networkSurveyQuery,
+  networkScanQuery,
 } from '../../../products/balancer/addressFacts.ts'
 import {
   listFrontends,
@@ -49,8 +49,8 @@ function reportAddressConflictsOnHost(
     member => lookUpAnswer(holdsAddressQuery(address, member.host), facts)?.holds !== false,
   )
   const ownBytes = (parseIpBytes(address.ip) ?? []).join('.')
-  const survey = lookUpAnswer(networkSurveyQuery(address, host), facts)
-  const rival = survey?.routers?.find(({ id, ips }) => id === address.routerId && !ips.includes(ownBytes))
+  const scan = lookUpAnswer(networkScanQuery(address, host), facts)
+  const rival = scan?.routers?.find(({ id, ips }) => id === address.routerId && !ips.includes(ownBytes))
   const config = lookUpAnswer(keepalivedQuery(host), facts)
   const findings: Finding[] = []
   if (lookUpAnswer(networkQuery(address, host), facts) === null) {
@@ -58,7 +58,7 @@ function reportAddressConflictsOnHost(
     const help = "choose a free address in the balancers' network, or set 'interface'"
     findings.push(createFinding('RB0634', path, message, help))
   }
-  if (survey?.used && !mayBeHeldByBalancer && !mayBeHeldByFormer) {
+  if (scan?.used && !mayBeHeldByBalancer && !mayBeHeldByFormer) {
     const message = `another machine in the network of ${host} already has ${address.ip}`
     const help =
       'if a former balancer has it, run `runbook apply FILE --prune`. Otherwise take a free address, or wait a minute if it was released just now'

@@ -164,9 +164,10 @@ export function checkForbiddenSteps(
     .map(({ step, operation, verdict: predicted }) => {
       // If DTR is out of service right now, report that state, not the state predicted for later in the plan.
       const { verdict: current } = changes.diagnosis
-      const seen = ['lost', 'unknown', 'unwell', 'no-login'].includes(current) ? current : predicted
+      const observed = ['lost', 'unknown', 'unwell', 'no-login'].includes(current) ? current : predicted
       // The registry may be installed on the hosts that were not read.
-      const verdict = seen === 'none' && changes.membership.unreadableHosts.length > 0 ? 'unknown' : seen
+      const verdict =
+        observed === 'none' && changes.membership.unreadableHosts.length > 0 ? 'unknown' : observed
       const finding = createFinding(
         'RB0885',
         ['dtr'],

@@ -48,8 +48,8 @@ export function findImagesLeftBehind(
       (!isOldEmpty || checkHolds(buildHostSeesMarkerFilesCheck(topology, target, host, [host]), facts))
     if (isCopied) return []
     const newStorage = planNfsMount(topology, host)?.source ?? getDesiredStorageLocation(topology, spec)
-    const seen = isOldEmpty ? 'the old storage shows no files to compare' : describeComparison(answer)
-    const message = `${host} serves images from ${oldStorage}, and the playbook names ${newStorage}: ${seen}`
+    const observed = isOldEmpty ? 'the old storage shows no files to compare' : describeComparison(answer)
+    const message = `${host} serves images from ${oldStorage}, and the playbook names ${newStorage}: ${observed}`
     const obstacle = findMoveObstacle(topology, spec, facts, order)
     const advice =
       obstacle === undefined

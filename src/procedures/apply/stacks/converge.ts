@@ -14,7 +14,7 @@ import { listKeptVariables, mergeValues } from './keptValues.ts'
 import { describeDeployment, describeService } from './notes.ts'
 import { planReturn } from './returning.ts'
 import { buildRolloutSteps, identifySpecs, type Rollout } from './rollout.ts'
-import { listSelectedStacks, pickStackManager, type StackSurvey, surveyStack } from './survey.ts'
+import { listSelectedStacks, pickStackManager, type StackObservation, observeStack } from './observation.ts'
 
 /** Plans the stacks in the playbook's order, since one may use the network of another. Those that leave free their ports first. */
 export const convergeStacks: StepPlanner = ({ topology, facts, after }) =>
@@ -25,7 +25,7 @@ export const convergeStacks: StepPlanner = ({ topology, facts, after }) =>
         const rollout = planReturn(topology, facts, spec, release)
         return rollout ? buildRolloutSteps(rollout) : []
       }
-      const stack = surveyStack(topology, facts, spec)
+      const stack = observeStack(topology, facts, spec)
       return [
         ...buildRolloutSteps(planDeployment(topology, stack)),
         ...(topology.prune ? buildPruneStep(stack) : []),
@@ -34,7 +34,7 @@ export const convergeStacks: StepPlanner = ({ topology, facts, after }) =>
   ])
 
 /** Plans the deployment of the playbook's Compose files. */
-function planDeployment(topology: Topology, stack: StackSurvey): Rollout {
+function planDeployment(topology: Topology, stack: StackObservation): Rollout {
   const { spec, manager, declared, queries, live, tasks, images, releases, present, services } = stack
   const isPruning = topology.prune === true
   const specs = { ...identifySpecs(services), ...mapValues(spec.stopped ?? {}, () => ({})) }
@@ -80,7 +80,7 @@ function planDeployment(topology: Topology, stack: StackSurvey): Rollout {
 }
 
 /** A plan that could not read the releases, as before a restore, must not deploy the playbook's value over a kept one. */
-function requireKeptValues({ spec, manager, releases }: StackSurvey): readonly Check[] {
+function requireKeptValues({ spec, manager, releases }: StackObservation): readonly Check[] {
   const kept = Object.entries(spec.variables).filter(([name]) => listKeptVariables(spec).includes(name))
   if (releases || kept.length === 0) return []
   return [
@@ -92,13 +92,13 @@ function requireKeptValues({ spec, manager, releases }: StackSurvey): readonly C
 }
 
 /** Lists the old secrets and configs that no kept release has. Until a release has come up, the one before it needs its own. */
-function listRemovable({ spec, live, tasks, releases }: StackSurvey): readonly string[] {
+function listRemovable({ spec, live, tasks, releases }: StackObservation): readonly string[] {
   if (!live || !releases || !tasks?.ready || spec.selected) return []
   const needed = releases.slice(0, KEPT_RELEASES - 1).flatMap(({ objects = [] }) => objects)
   return live.unused.filter(object => !needed.includes(object))
 }
 
-function buildPruneStep({ spec, manager, queries, live }: StackSurvey): readonly Step[] {
+function buildPruneStep({ spec, manager, queries, live }: StackObservation): readonly Step[] {
   if (!live || live.old.length === 0) return []
   return [
     {

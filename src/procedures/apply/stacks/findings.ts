@@ -17,7 +17,7 @@ import {
 import { checkPlacement } from './placement.ts'
 import { checkReturns } from './returning.ts'
 import { fingerprintSpecs } from './rollout.ts'
-import { pickStackManager, type StackSurvey, surveyStacks } from './survey.ts'
+import { pickStackManager, type StackObservation, observeStacks } from './observation.ts'
 
 /** Names the playbook's steps that stand before or after the deployment, which `--only` with a stack does not run. */
 export function warnOfUnselectedSteps({ only, steps = [] }: Topology): readonly Finding[] {
@@ -42,7 +42,7 @@ export function listStackFindings(topology: Topology, facts: Facts): readonly Fi
   const absent = (query && lookUpAnswer(query, facts)) ?? []
   const reportLeftover = (path: Finding['path'], message: string): readonly Finding[] =>
     topology.prune ? [] : [createFinding('RB1311', path, message, '`runbook apply FILE --prune` removes it')]
-  const stacks = surveyStacks(topology, facts)
+  const stacks = observeStacks(topology, facts)
   const removedStacks = topology.prune ? former : []
   const removedServices = stacks.flatMap(({ spec, live }) =>
     topology.prune ? (live?.extra ?? []).map(name => `${spec.name}_${name}`) : [],
@@ -106,7 +106,7 @@ function checkAgainstReleases({
   releases,
   present,
   services,
-}: StackSurvey): readonly Finding[] {
+}: StackObservation): readonly Finding[] {
   const changed = services.filter(({ difference }) => difference && difference.changes.length > 0)
   if (changed.length === 0) return []
   const stepsBack = checkRevertedOverrides(spec, declared, present)
@@ -126,7 +126,7 @@ function checkAgainstReleases({
   ]
 }
 
-function noteUnreadSecrets({ spec: { name, lacksSecrets } }: StackSurvey): readonly Finding[] {
+function noteUnreadSecrets({ spec: { name, lacksSecrets } }: StackObservation): readonly Finding[] {
   const message = `the secrets of stack ${name} could not be read, so a change of them is not seen`
   return lacksSecrets ? [createFinding('RB1335', ['stacks', name], message)] : []
 }

@@ -2,10 +2,10 @@ import { withDigest } from '../../../products/stacks/comparable.ts'
 import { describeRestart } from '../../../products/stacks/compose/compareServices.ts'
 import { hasHealthCheck, isJob, mayRunOutOfPlaces, startsFirst } from '../../../products/stacks/judge.ts'
 import type { Release } from '../../../products/stacks/releases.ts'
-import type { ServiceSurvey, StackSurvey } from './survey.ts'
+import type { ServiceObservation, StackObservation } from './observation.ts'
 
 /** Returns the lines in which a plan says what a deployment changes. */
-export function describeDeployment(stack: StackSurvey, isPruning: boolean): readonly string[] {
+export function describeDeployment(stack: StackObservation, isPruning: boolean): readonly string[] {
   const { live, services, declared, spec } = stack
   if (live === undefined) return ['its services could not be read, so any of them may change']
   const receipt = `secret ${declared.receipt?.name ?? ''}`
@@ -25,7 +25,7 @@ export function describeDeployment(stack: StackSurvey, isPruning: boolean): read
   return lines.length === 0 ? [] : [...lines, ...jobs.map(({ name }) => `${name}: the job runs again`)]
 }
 
-export function describeServices(services: readonly ServiceSurvey[]): readonly string[] {
+export function describeServices(services: readonly ServiceObservation[]): readonly string[] {
   const toRevert = services.filter(({ progress }) => progress?.needsRevert)
   return [
     ...toRevert.map(({ name }) => `${name}: first returns to the release that last ran`),
@@ -36,7 +36,7 @@ export function describeServices(services: readonly ServiceSurvey[]): readonly s
 
 const MAY_DIP = '  healthy tasks: may be fewer meanwhile'
 
-function describeMotion({ name, progress }: ServiceSurvey): readonly string[] {
+function describeMotion({ name, progress }: ServiceObservation): readonly string[] {
   return progress?.isMoving ? [`${name}: the swarm has not finished its last update`, MAY_DIP] : []
 }
 
@@ -48,7 +48,7 @@ function describeDip({
   difference,
   progress,
   isEvicting,
-}: ServiceSurvey): readonly string[] {
+}: ServiceObservation): readonly string[] {
   if (!difference || difference.restarts === false || difference.away || isJob(spec)) return []
   if (isEvicting) return ['  healthy tasks: those on nodes that no longer fit may all stop at once']
   const { atOnce } = difference
@@ -63,7 +63,7 @@ function describeDip({
     : []
 }
 
-export function describeService(service: ServiceSurvey): readonly string[] {
+export function describeService(service: ServiceObservation): readonly string[] {
   const { name, wanted, difference, progress, isUntold } = service
   const { Mode: mode, TaskTemplate: task, EndpointSpec: endpoint } = withDigest(wanted)
   if (difference === undefined) {
@@ -88,7 +88,7 @@ export function describeService(service: ServiceSurvey): readonly string[] {
 }
 
 /** Returns the lines in which a plan says why it only waits for a release that was deployed before. */
-export function describeUnfinishedRelease(services: readonly ServiceSurvey[]): readonly string[] {
+export function describeUnfinishedRelease(services: readonly ServiceObservation[]): readonly string[] {
   const stalled = services.filter(({ progress }) => progress?.isStalled)
   return [
     ...stalled.map(
@@ -100,12 +100,15 @@ export function describeUnfinishedRelease(services: readonly ServiceSurvey[]): r
 }
 
 /** Returns the lines in which a rollback's plan says what a service gets back. */
-export function describeUndo({ name, undoDifference }: ServiceSurvey): readonly string[] {
+export function describeUndo({ name, undoDifference }: ServiceObservation): readonly string[] {
   if (!undoDifference) return [describeRemoval(name)]
   return undoDifference.changes.map(change => `${name}: ${change.name}: ${shortenOldDigest(change.text)}`)
 }
 
-export function describeLastGoodImages(services: readonly ServiceSurvey[], releases: readonly Release[]) {
+export function describeLastGoodImages(
+  services: readonly ServiceObservation[],
+  releases: readonly Release[],
+) {
   return services.flatMap(({ name }) => {
     const release = releases.find(({ outcome, images }) => outcome === 'done' && name in images)
     return release ? `${name}: returns to ${release.images[name] ?? ''} of release ${release.number}` : []

@@ -4,12 +4,12 @@ import { getOwn, groupByKey } from '../../../plan/collections.ts'
 import { listPublishedPorts, type SwarmService } from '../../../products/stacks/allServices.ts'
 import { listNetworkDifferences, readNetworkSettings } from '../../../products/stacks/compose/network.ts'
 import { lacksSparePlace, listFittingNodes } from '../../../products/stacks/compose/placement.ts'
-import type { StackSurvey } from './survey.ts'
+import type { StackObservation } from './observation.ts'
 
-const listOpenNodes = ({ nodes }: StackSurvey) => nodes.filter(({ closed }) => closed === undefined)
+const listOpenNodes = ({ nodes }: StackObservation) => nodes.filter(({ closed }) => closed === undefined)
 
 /** Reports the changes of networks and volumes, which a deployment passes over. */
-export function checkIgnoredChanges({ spec, declared, live }: StackSurvey): readonly Finding[] {
+export function checkIgnoredChanges({ spec, declared, live }: StackObservation): readonly Finding[] {
   const path = ['stacks', spec.name]
   return [
     ...declared.networks.flatMap(({ key, name, wanted }) => {
@@ -29,7 +29,7 @@ export function checkIgnoredChanges({ spec, declared, live }: StackSurvey): read
   ]
 }
 
-export function checkRoomForStartFirstUpdates(stack: StackSurvey): readonly Finding[] {
+export function checkRoomForStartFirstUpdates(stack: StackObservation): readonly Finding[] {
   const schedulableNodes = listOpenNodes(stack)
   return stack.services.flatMap(({ name, declaredSpec, difference }) => {
     const changesWithoutRestart = difference?.restarts === false
@@ -50,7 +50,7 @@ export function checkRoomForStartFirstUpdates(stack: StackSurvey): readonly Find
  * @param running the swarm's services that are not removed before the stacks are deployed
  */
 export function checkPorts(
-  stacks: readonly StackSurvey[],
+  stacks: readonly StackObservation[],
   running: readonly SwarmService[],
 ): readonly Finding[] {
   const portsByService = new Map(running.map(({ name, ports }) => [name, ports]))
@@ -77,7 +77,7 @@ export function checkPorts(
 }
 
 /** Reports the services that share a port of the host, and together have more tasks than there are nodes for them. */
-export function checkHostPorts(stacks: readonly StackSurvey[]): readonly Finding[] {
+export function checkHostPorts(stacks: readonly StackObservation[]): readonly Finding[] {
   const users = stacks.flatMap(stack =>
     stack.services.flatMap(({ declaredSpec }) => {
       const nodes = listFittingNodes(declaredSpec, listOpenNodes(stack)).map(({ name }) => name)

@@ -10,7 +10,7 @@ import { formerStacksQuery } from '../../../products/stacks/liveStack.ts'
 import { nodesQuery } from '../../../products/stacks/nodes.ts'
 import { releasesQuery } from '../../../products/stacks/releases.ts'
 import { listRollbackQueries } from './returning.ts'
-import { listSelectedStacks, pickStackManager, surveyStacks } from './survey.ts'
+import { listSelectedStacks, pickStackManager, observeStacks } from './observation.ts'
 
 export function listStackQueries(topology: Topology, facts: Facts = new Map()): readonly FactRef[] {
   const managers = getClusterSpec(topology)?.managers ?? []
@@ -32,7 +32,7 @@ export function listStackQueries(topology: Topology, facts: Facts = new Map()): 
       ),
     ),
     // A step that can do without the registries does not ask them, but its plan has.
-    ...surveyStacks(topology, facts).flatMap(({ queries }) => queries.images ?? []),
+    ...observeStacks(topology, facts).flatMap(({ queries }) => queries.images ?? []),
     ...listRollbackQueries(topology, facts),
   ]
 }

@@ -15,7 +15,7 @@ import { tasksQuery } from '../../../products/stacks/tasks.ts'
 import { describeRemoval, describeService, describeServices } from './notes.ts'
 import { listPlannedNodes } from './placement.ts'
 import { listScaledServices, type Rollout } from './rollout.ts'
-import { listSelectedStacks, pickStackManager, surveyService } from './survey.ts'
+import { listSelectedStacks, pickStackManager, observeService } from './observation.ts'
 
 type Target = number | 'previous'
 
@@ -54,7 +54,7 @@ export function planReturn(
   const nodes = listPlannedNodes(topology, facts, manager) ?? []
   const services = Object.entries(answer.kept).map(([name, wanted]) => {
     const [before, progress] = [getOwn(answer.live, name), getOwn(tasks?.services ?? {}, name)]
-    return surveyService({ name, before, wanted, progress, isUntold: false }, spec, nodes)
+    return observeService({ name, before, wanted, progress, isUntold: false }, spec, nodes)
   })
   const removed = Object.keys(answer.live).filter(name => !Object.hasOwn(answer.kept, name))
   // Any update runs a job again. The other services get one even if unchanged, which clears a pause or a rollback by the swarm.

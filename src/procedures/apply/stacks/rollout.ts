@@ -20,17 +20,17 @@ import {
 import { describeService } from '../../../products/volumes/facts.ts'
 import { nameUndoRecord, undoableFact } from '../../../steps/kinds/undoRecord.ts'
 import { describeLastGoodImages, describeUndo, describeUnfinishedRelease } from './notes.ts'
-import type { ServiceSurvey, StackSurvey } from './survey.ts'
+import type { ServiceObservation, StackObservation } from './observation.ts'
 
 export interface Rollout {
   readonly spec: StackSpec
   readonly manager: HostName
-  readonly tasksQuery: StackSurvey['queries']['tasks']
-  readonly tasks: StackSurvey['tasks']
+  readonly tasksQuery: StackObservation['queries']['tasks']
+  readonly tasks: StackObservation['tasks']
   readonly releases: readonly Release[] | null | undefined
   /** All services that the stack has now. */
   readonly before: { readonly [name: string]: ComparableService }
-  readonly services: readonly ServiceSurvey[]
+  readonly services: readonly ServiceObservation[]
   readonly removed: readonly string[]
   /** The step's title, without the services. */
   readonly title: string
@@ -48,7 +48,7 @@ export interface Rollout {
 const MAX_NAMES_IN_TITLE = 3
 
 /** Returns what identifies the wanted spec of each service. */
-export function identifySpecs(services: readonly ServiceSurvey[]) {
+export function identifySpecs(services: readonly ServiceObservation[]) {
   return Object.fromEntries(
     services.map(({ name, wanted }) => [
       name,
@@ -57,7 +57,7 @@ export function identifySpecs(services: readonly ServiceSurvey[]) {
   )
 }
 
-export const fingerprintSpecs = (services: readonly ServiceSurvey[]): string =>
+export const fingerprintSpecs = (services: readonly ServiceObservation[]): string =>
   digest(identifySpecs(services)).slice(0, 12)
 
 export const nameDeployStep = ({ name }: StackSpec, manager: HostName): string =>
@@ -172,7 +172,7 @@ export function buildRolloutSteps(rollout: Rollout): readonly Step[] {
 }
 
 /** True if the release gives a service with a volume a constraint that a rollback takes away again. */
-function mayLeaveVolumeInUndo({ before, wanted }: ServiceSurvey): boolean {
+function mayLeaveVolumeInUndo({ before, wanted }: ServiceObservation): boolean {
   if (!before) return false
   const [earlier, next] = [describeService(before.spec), describeService(wanted.spec)]
   return (

@@ -9,7 +9,7 @@ import { stackStepDefaults } from '../../../products/stacks/wait.ts'
 import { getRecordOwner, isBackedUp, listTrackedVolumes } from '../../../products/volumes/declared.ts'
 import { volumeCopiesQuery, strayServicesQuery, usesQuery } from '../../../products/volumes/facts.ts'
 import { buildRecordOp } from '../../../products/volumes/ops.ts'
-import { pickStackManager } from '../stacks/survey.ts'
+import { pickStackManager } from '../stacks/observation.ts'
 import { buildEarlyPinStep, buildLatePinStep, withPins } from './pins.ts'
 import { foreseeVolumes } from './placement.ts'
 

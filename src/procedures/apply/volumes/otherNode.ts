@@ -8,7 +8,7 @@ import { meetsConstraints } from '../../../products/stacks/compose/placement.ts'
 import { nodesQuery } from '../../../products/stacks/nodes.ts'
 import { findDumpingUser, type Volume } from '../../../products/volumes/declared.ts'
 import { listPlannedNodes } from '../stacks/placement.ts'
-import { pickStackManager } from '../stacks/survey.ts'
+import { pickStackManager } from '../stacks/observation.ts'
 import { fitsNode, sortWorkersFirst } from './placement.ts'
 
 /** Lists the volumes whose data lies on one of `hosts`. If no manager tells, a volume lies on the only node that its services fit. */

@@ -14,7 +14,7 @@ import { stackStepDefaults } from '../../../products/stacks/wait.ts'
 import { readRequests, WHERE_IT_RUNS } from '../../../products/volumes/changes.ts'
 import { isBackedUp } from '../../../products/volumes/declared.ts'
 import { isFolder } from '../../../products/volumes/folders.ts'
-import { surveyStacks } from '../stacks/survey.ts'
+import { observeStacks } from '../stacks/observation.ts'
 import { canBePinned, fitsNode, foreseeVolumes, type Located } from './placement.ts'
 
 type Pin = ReturnType<typeof choosePins>[number]
@@ -34,7 +34,7 @@ const choosePins = cacheByPair((topology: Topology, facts: Facts) => {
   const outlooks = foreseeVolumes(topology, facts).filter(({ located }) =>
     isBackedUp(located.volume.decision),
   )
-  return surveyStacks(topology, facts).flatMap(stack =>
+  return observeStacks(topology, facts).flatMap(stack =>
     stack.services.map(({ name: key, declaredSpec: spec, progress, difference }) => {
       const live = getOwn(stack.live?.pins ?? {}, key)?.constraint.slice(PIN.length)
       const own = outlooks.filter(({ located }) =>

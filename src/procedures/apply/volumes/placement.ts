@@ -24,7 +24,7 @@ import {
 import { describeService } from '../../../products/volumes/facts.ts'
 import { isFolder } from '../../../products/volumes/folders.ts'
 import { listPlannedNodes } from '../stacks/placement.ts'
-import { pickStackManager } from '../stacks/survey.ts'
+import { pickStackManager } from '../stacks/observation.ts'
 
 export type Located = ReturnType<typeof locateVolumes>[number]
 type PlannedNode = NonNullable<ReturnType<typeof listPlannedNodes>>[number]

@@ -3,7 +3,7 @@ import type { Facts } from '../../../plan/fact.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { getVolumePath, listTrackedVolumes, type VolumeUser } from '../../../products/volumes/declared.ts'
 import { nameMount } from '../../../products/volumes/folders.ts'
-import { surveyStacks } from '../stacks/survey.ts'
+import { observeStacks } from '../stacks/observation.ts'
 
 /** Warns of each service whose old and new task would write to one volume at the same time. */
 export function checkUpdateOrders(topology: Topology, facts: Facts): readonly Finding[] {
@@ -27,6 +27,6 @@ export function checkUpdateOrders(topology: Topology, facts: Facts): readonly Fi
 }
 
 function wouldRestart(topology: Topology, facts: Facts, { stack, key }: VolumeUser): boolean {
-  const survey = surveyStacks(topology, facts).find(({ spec }) => spec.name === stack.name)
-  return survey?.services.find(({ name }) => name === key)?.difference?.restarts === true
+  const observation = observeStacks(topology, facts).find(({ spec }) => spec.name === stack.name)
+  return observation?.services.find(({ name }) => name === key)?.difference?.restarts === true
 }

@@ -8,7 +8,7 @@ export interface Shape {
   readonly header: readonly [name: string, value: string]
   /** Paths of the body's strings and what they hold; '' anything. */
   readonly body?: readonly string[]
-  readonly answer: (comments: Comment[], seen: { path: string; body: unknown; base: string }) => unknown
+  readonly answer: (comments: Comment[], observed: { path: string; body: unknown; base: string }) => unknown
 }
 
 export interface Comment {
@@ -182,9 +182,10 @@ function shapesOf(forge: ForgeName, checks: unknown[], wrong: string[]): readonl
       return { id: comment.id }
     }
   const put =
-    (member: string, id: RegExp) => (comments: Comment[], seen: { path: string; body: unknown }) => {
-      const found = comments.find(one => String(one.id) === id.exec(seen.path)?.[1])
-      if (found !== undefined) Object.assign(found, { text: at(seen.body, member) ?? '', editedAt: tick() })
+    (member: string, id: RegExp) => (comments: Comment[], observed: { path: string; body: unknown }) => {
+      const found = comments.find(one => String(one.id) === id.exec(observed.path)?.[1])
+      if (found !== undefined)
+        Object.assign(found, { text: at(observed.body, member) ?? '', editedAt: tick() })
       return {}
     }
   const keep = (_: unknown, { body }: { body: unknown }): unknown => {
@@ -387,12 +388,12 @@ function shapesOf(forge: ForgeName, checks: unknown[], wrong: string[]): readonl
 }
 
 function at(body: unknown, path: string): string | undefined {
-  let seen: unknown = body
+  let observed: unknown = body
   for (const key of path.split('.')) {
-    if (typeof seen !== 'object' || seen === null) return undefined
-    seen = (seen as { readonly [key: string]: unknown })[key]
+    if (typeof observed !== 'object' || observed === null) return undefined
+    observed = (observed as { readonly [key: string]: unknown })[key]
   }
-  return typeof seen === 'string' ? seen : undefined
+  return typeof observed === 'string' ? observed : undefined
 }
 
 async function read(request: IncomingMessage): Promise<string> {

@@ -17,9 +17,9 @@ import { products } from '../../../../src/procedures/catalog/products.ts'
 import { executePlan } from '../../../../src/run/execute.ts'
 import { openSessions } from '../../../../src/run/world.ts'
 import { loadStepTools } from '../../../../src/steps/language/interpreters.ts'
-import { connectWorld } from '../../../../src/workflow/survey/connect.ts'
-import { parseOnlyFlag } from '../../../../src/workflow/survey/onlyFlag.ts'
-import { surveyHosts } from '../../../../src/workflow/survey/survey.ts'
+import { connectWorld } from '../../../../src/workflow/observe/connect.ts'
+import { parseOnlyFlag } from '../../../../src/workflow/observe/onlyFlag.ts'
+import { observeHosts } from '../../../../src/workflow/observe/observation.ts'
 import { cannotExitCode } from '../../../lab/machine.ts'
 import { localLink } from '../../../unit/hosts/localShell.ts'
 import { whyNoAnsible } from '../compareJinja.ts'
@@ -152,7 +152,7 @@ async function apply(topology: Topology, folder: string): Promise<string | undef
   const world = connectWorld({ hosts, ssh, folder, products, secret: () => PHRASE, may: 'change', io })
   const sessions = openSessions(hosts, world.connect)
   try {
-    const { plan, findings, ...observed } = await surveyHosts(topology, '', products, world, sessions)
+    const { plan, findings, ...observed } = await observeHosts(topology, '', products, world, sessions)
     const error = findings.find(({ severity }) => severity === 'error')
     if (error !== undefined) return error.message
     const { signal } = new AbortController()

@@ -300,11 +300,11 @@ function status(): StoreStatus {
   const newest = Math.max(record.version, ...[...peers.values()].map(peer => peer.version))
   const started = new Date(now - process.uptime() * 1000).toISOString()
   const members = record.members.map((id): MemberStatus => {
-    const seen = id === own ? { version: record.version, at: now, since: started } : peers.get(id)
+    const observed = id === own ? { version: record.version, at: now, since: started } : peers.get(id)
     const connected = alive.includes(id)
-    const behind = newest - (seen?.version ?? 0) > 20
+    const behind = newest - (observed?.version ?? 0) > 20
     const words = most ? (behind ? 'backfilling' : 'ready') : 'waiting_for_quorum'
-    return { id, state: connected ? words : 'disconnected', connected, since: seen?.since ?? started }
+    return { id, state: connected ? words : 'disconnected', connected, since: observed?.since ?? started }
   })
   const primary = most ? alive[0] : undefined
   return {

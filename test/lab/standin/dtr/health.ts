@@ -16,9 +16,9 @@ async function answers(url: string, path: string, good: readonly number[]): Prom
   return answer !== undefined && good.includes(answer.status)
 }
 
-export const ownHealth = shared(look, ({ status }) => status === 200)
+export const ownHealth = shared(observe, ({ status }) => status === 200)
 
-async function look(): Promise<Health> {
+async function observe(): Promise<Health> {
   const [registry, garant, status] = await Promise.all([
     // Its storage check makes the registry answer 503 when the storage fails.
     answers(`http://dtr-registry-${id}.dtr-ol:5000`, '/v2/', [200, 401]),

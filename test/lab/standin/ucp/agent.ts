@@ -89,7 +89,7 @@ export async function agent(role: Role): Promise<void> {
     try {
       await reconcileNode(role)
     } catch (error) {
-      seen = undefined
+      observed = undefined
       warn(`reconcile: ${error instanceof Error ? error.message : String(error)}`)
     }
     await sleep(Date.now() - changedMs < settlingMs ? 2000 : 6000)
@@ -102,18 +102,18 @@ let changedMs = Date.now()
 
 /** An engine starts two programs to say what it is, which hardly ever changes. */
 const engineHoldMs = 15_000
-let seen: { readonly engine: EngineInfo; readonly atMs: number } | undefined
+let observed: { readonly engine: EngineInfo; readonly atMs: number } | undefined
 
 async function ownEngine(): Promise<EngineInfo> {
-  if (seen === undefined || Date.now() - seen.atMs > engineHoldMs)
-    seen = { engine: await json<EngineInfo>(localEngine, '/info'), atMs: Date.now() }
-  return seen.engine
+  if (observed === undefined || Date.now() - observed.atMs > engineHoldMs)
+    observed = { engine: await json<EngineInfo>(localEngine, '/info'), atMs: Date.now() }
+  return observed.engine
 }
 
 async function reconcileNode(role: Role): Promise<void> {
   const engine = await ownEngine()
   if (engine.Swarm.LocalNodeState !== 'active' || engine.Swarm.ControlAvailable !== (role === 'manager')) {
-    seen = undefined
+    observed = undefined
     return
   }
   const credentials = readSecret(nodeSecret) as NodeCredentials

@@ -62,9 +62,9 @@ async function allRenewed(state: ClusterState, managersOnly: boolean): Promise<v
   const waiting = new Set(nodes.map(node => node.Description.Hostname))
   const end = Date.now() + 600_000
   while (waiting.size > 0) {
-    const seen = await clusterOf(state.node).containers('?all=1')
+    const observed = await clusterOf(state.node).containers('?all=1')
     for (const name of waiting) {
-      const own = seen.filter(each => each.Names.some(full => full.startsWith(`/${name}/ucp-`)))
+      const own = observed.filter(each => each.Names.some(full => full.startsWith(`/${name}/ucp-`)))
       const parts = own.filter(each => !each.Names.some(full => full.includes('-agent')))
       if (parts.length < 2 || !parts.every(each => each.Image.endsWith(`:${version}`))) continue
       info(`Upgrade completed on ${name}`)

@@ -27,8 +27,8 @@ describe('the pager', () => {
       const show = `const { createProcessIo } = await import('${join(root, 'src/cli/processIo.ts')}'); createProcessIo(undefined).page('a plan\\n')`
       const node = `${process.execPath} --import ${join(root, 'node_modules/tsx/dist/loader.mjs')} --input-type=module -e "${show}"`
       const env = { PATH: process.env['PATH'] ?? '', TERM: 'xterm', RUNBOOK_PAGER: "sed 's/^/page: /'" }
-      const seen = spawnSync('script', ['-qec', node, '/dev/null'], { env, encoding: 'utf8' })
-      expect(seen.stdout).toBe('page: a plan\r\n')
+      const observed = spawnSync('script', ['-qec', node, '/dev/null'], { env, encoding: 'utf8' })
+      expect(observed.stdout).toBe('page: a plan\r\n')
     },
     30_000,
   )

@@ -113,7 +113,7 @@ describe('the figures of a drill', () => {
       ok: true,
       tag: 't',
     }
-    const look = (there: boolean | null): Event => ({
+    const observe = (there: boolean | null): Event => ({
       at: at(9000),
       kind: 'found',
       service: 'push',
@@ -121,7 +121,7 @@ describe('the figures of a drill', () => {
       there,
     })
     const of = (there: boolean | null) =>
-      computeDrillMetrics([write, ...strikes(5000), look(there)], drill).losses[0]
+      computeDrillMetrics([write, ...strikes(5000), observe(there)], drill).losses[0]
     expect(of(null)).toMatchObject({ rpoSeconds: null, lost: [], unknown: 1 })
     expect(of(false)).toMatchObject({ rpoSeconds: 5, lost: ['t'], atLeast: true })
     expect(of(true)).toMatchObject({ rpoSeconds: 0, lost: [] })
@@ -166,11 +166,17 @@ describe('the figures of a drill', () => {
   })
 
   it('full redundancy is as many members as before, not as many as are left', () => {
-    const look = (ms: number, up: number, members: number): Event => ({
+    const observe = (ms: number, up: number, members: number): Event => ({
       ...{ at: at(ms), kind: 'quorums', groups: { db: { up, members } } },
     })
     const figures = computeDrillMetrics(
-      inOrder([look(0, 3, 3), ...strikes(1000), look(2000, 2, 3), look(3000, 2, 2), look(9000, 3, 3)]),
+      inOrder([
+        observe(0, 3, 3),
+        ...strikes(1000),
+        observe(2000, 2, 3),
+        observe(3000, 2, 2),
+        observe(9000, 3, 3),
+      ]),
       drill,
     )
     expect(figures).toMatchObject({ fullAt: at(9000), redundancySeconds: 8, withoutSpareSeconds: 8 })
@@ -201,16 +207,16 @@ describe('the figures of a drill', () => {
   })
 
   it('members that are still missing at the end are an objective missed, not one that cannot be told', () => {
-    const look = (ms: number, up: number): Event => ({
+    const observe = (ms: number, up: number): Event => ({
       ...{ at: at(ms), kind: 'quorums', groups: { db: { up, members: 3 } } },
     })
     const redundancy = (events: readonly Event[]) =>
       evaluateObjectives(computeDrillMetrics(inOrder(events), drill), drill).find(
         one => one.objective === 'RTO redundancy',
       )?.met
-    expect(redundancy([look(0, 3), ...strikes(1000), look(2000, 2), look(9000, 2)])).toBe(false)
-    expect(redundancy([look(0, 3), ...strikes(1000), look(2000, 2), look(9000, 3)])).toBe(true)
-    expect(redundancy([look(0, 3), ...strikes(1000)])).toBeNull()
+    expect(redundancy([observe(0, 3), ...strikes(1000), observe(2000, 2), observe(9000, 2)])).toBe(false)
+    expect(redundancy([observe(0, 3), ...strikes(1000), observe(2000, 2), observe(9000, 3)])).toBe(true)
+    expect(redundancy([observe(0, 3), ...strikes(1000)])).toBeNull()
   })
 
   it('a service that is tried seldom is back with its last try, and no work is done before the recovery begins', () => {

@@ -90,34 +90,34 @@ describe.each(SHELLS)('under %s', (_, command) => {
 
   test('of ten that reach for a lease at once, one has it', async () => {
     const names = Array.from({ length: 10 }, (_, i) => `n${String(i)}`)
-    const seen = await Promise.all(names.map(name => lease(take(name))))
-    const holders = new Set(seen.map(([one]) => `${String(one?.epoch)} ${one?.nonce ?? ''}`))
+    const observed = await Promise.all(names.map(name => lease(take(name))))
+    const holders = new Set(observed.map(([one]) => `${String(one?.epoch)} ${one?.nonce ?? ''}`))
     expect([...holders]).toHaveLength(1)
     expect([...holders][0]).toMatch(/^1 n\d$/)
     expect(readFileSync(join(home, 'log/audit.jsonl'), 'utf8').trim().split('\n')).toHaveLength(1)
   })
 
   test('nobody takes a lease that is held, in place of another than the newest, or ends one that is not theirs', async () => {
-    const seen = await lease(take('a'), take('b'), take('b', 7), {
+    const observed = await lease(take('a'), take('b'), take('b', 7), {
       verb: 'end',
       epoch: 9,
       record: '{}',
       audit: '',
     })
-    expect(seen.map(one => [one.epoch, one.nonce, one.ended])).toEqual(Array(4).fill([1, 'a', undefined]))
+    expect(observed.map(one => [one.epoch, one.nonce, one.ended])).toEqual(Array(4).fill([1, 'a', undefined]))
   })
 
   test('it is free again when it has ended, and ends once', async () => {
     const end = (record: string): LeaseAction => ({ verb: 'end', epoch: 1, record, audit: `"${record}"` })
     const began = performance.now()
-    const seen = await lease(take('a'), end('1'), end('2'), take('b', 1))
+    const observed = await lease(take('a'), end('1'), end('2'), take('b', 1))
     const elapsedSeconds = (performance.now() - began) / 1000
-    expect(seen[1]).toMatchObject({ epoch: 1, record: '{"who":"a"}', ended: '1' })
-    expect(seen[2]?.ended).toBe('1')
-    expect(seen[3]).toMatchObject({ epoch: 2, nonce: 'b' })
+    expect(observed[1]).toMatchObject({ epoch: 1, record: '{"who":"a"}', ended: '1' })
+    expect(observed[2]?.ended).toBe('1')
+    expect(observed[3]).toMatchObject({ epoch: 2, nonce: 'b' })
     // The host counts whole seconds, so a lease just taken is one old as soon as a second turns over.
-    expect(seen[3]?.ageSeconds).toBeGreaterThanOrEqual(0)
-    expect(seen[3]?.ageSeconds).toBeLessThanOrEqual(Math.ceil(elapsedSeconds))
+    expect(observed[3]?.ageSeconds).toBeGreaterThanOrEqual(0)
+    expect(observed[3]?.ageSeconds).toBeLessThanOrEqual(Math.ceil(elapsedSeconds))
     expect(readFileSync(join(home, 'log/audit.jsonl'), 'utf8')).toBe('{"began":"a"}\n"1"\n{"began":"b"}\n')
   })
 
@@ -145,10 +145,10 @@ describe.each(SHELLS)('under %s', (_, command) => {
       ...{ verb: 'end', epoch, audit: '' },
       record: JSON.stringify({ how }),
     })
-    const seen = await lease(frozen, end(1, 'released'), take('b', 1), end(2, 'left')).finally(() =>
+    const observed = await lease(frozen, end(1, 'released'), take('b', 1), end(2, 'left')).finally(() =>
       vi.unstubAllEnvs(),
     )
-    expect(seen.map(one => one.ended ?? one.record)).toEqual([
+    expect(observed.map(one => one.ended ?? one.record)).toEqual([
       ...['{"state":"frozen"}', '{"how":"released"}', '{"who":"b"}', '{"how":"left"}'],
     ])
     const synced = readFileSync(log, 'utf8').trim().split('\n')
@@ -258,7 +258,7 @@ describe.each(SHELLS)('under %s', (_, command) => {
       take('c', 2),
     ]
     const custody: HostLeaseState = { leases: [], audit: [], kept: {} }
-    const ageless = (seen: LeaseStatus): object => ({ ...seen, ageSeconds: 0 })
+    const ageless = (status: LeaseStatus): object => ({ ...status, ageSeconds: 0 })
     expect((await lease(...acts)).map(ageless)).toEqual(
       acts.map(act => ageless(applyLeaseAction(custody, act, 9))),
     )
@@ -266,8 +266,8 @@ describe.each(SHELLS)('under %s', (_, command) => {
 })
 
 test('what a host says about a lease is read back, or refused', () => {
-  const seen = { epoch: 3, nonce: 'n', ageSeconds: 4, record: '{"a":1}', ended: '{}' }
-  expect(parseLease(formatLease(seen))).toEqual(seen)
+  const observed = { epoch: 3, nonce: 'n', ageSeconds: 4, record: '{"a":1}', ended: '{}' }
+  expect(parseLease(formatLease(observed))).toEqual(observed)
   expect(() => parseLease('bash: not found\n')).toThrow(SyntaxError)
 })
 

@@ -11,14 +11,14 @@ interface Seen {
 
 function scanAll(stream: Uint8Array, size: number): Seen {
   const scan = createMarkerScanner(NONCE)
-  const seen: Seen = { bytes: [], marks: [] }
+  const observed: Seen = { bytes: [], marks: [] }
   for (let at = 0; at < stream.length; at += size) {
     for (const piece of scan(stream.subarray(at, at + size))) {
-      if ('mark' in piece) seen.marks.push(`${String(seen.bytes.length)} ${piece.mark.join(' ')}`)
-      else seen.bytes.push(...piece.bytes)
+      if ('mark' in piece) observed.marks.push(`${String(observed.bytes.length)} ${piece.mark.join(' ')}`)
+      else observed.bytes.push(...piece.bytes)
     }
   }
-  return seen
+  return observed
 }
 
 test('arbitrary output between marks survives, however it is cut', () => {

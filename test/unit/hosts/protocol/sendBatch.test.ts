@@ -81,7 +81,8 @@ function listener(): { readonly hearing: BatchListener; readonly told: string[] 
   return {
     told,
     hearing: {
-      already: (at, seen, lost) => told.push(`${at} already ${String(seen.length)}${lost ? ' lost' : ''}`),
+      already: (at, observed, lost) =>
+        told.push(`${at} already ${String(observed.length)}${lost ? ' lost' : ''}`),
       begun: at => told.push(`${at} begun`),
       line: (at, stream, text) => told.push(`${at} ${stream} ${text}`),
       ended: (at, effect, { code, timedOut }) =>
@@ -276,12 +277,12 @@ underEach(
   async ({ path, send, session }) => {
     const [made, text] = [path('made'), path('text')]
     const sum = createHash('sha256').update('text\n').digest('hex')
-    const seen = (fact: typeof pathFact, at: string, is: Json): BatchCheck => ({
+    const readActual = (fact: typeof pathFact, at: string, is: Json): BatchCheck => ({
       line: { argv: fact.probe({ path: at }).argv as readonly string[], env: {} },
       check: fact.shellCheck?.({ path: at }, is) ?? { holds: '', known: ['', ''] },
     })
-    const folderIs = seen(pathFact, made, { kind: 'directory', mode: '0750' })
-    const fileIs = seen(fileFact, text, { kind: 'file', mode: '0640', sha256: sum })
+    const folderIs = readActual(pathFact, made, { kind: 'directory', mode: '0750' })
+    const fileIs = readActual(fileFact, text, { kind: 'file', mode: '0640', sha256: sum })
     const steps: readonly BatchStep[] = [
       { needs: [], goal: [folderIs], effects: [sh(`mkdir -m 750 ${made}`)] },
       {
@@ -289,8 +290,8 @@ underEach(
         goal: [fileIs],
         effects: [{ write: text, content: Buffer.from('text\n'), mode: '0640' }],
       },
-      { needs: [], goal: [seen(existsFact, text, true)], effects: [sh('false')] },
-      { needs: [], goal: [seen(pathFact, path('nowhere'), null)], effects: [sh('false')] },
+      { needs: [], goal: [readActual(existsFact, text, true)], effects: [sh('false')] },
+      { needs: [], goal: [readActual(pathFact, path('nowhere'), null)], effects: [sh('false')] },
     ]
     const answers: unknown[] = []
     const { hearing, told } = listener()

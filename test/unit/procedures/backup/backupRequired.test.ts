@@ -1,5 +1,5 @@
 import { beforeAll, describe, expect, it } from 'vitest'
-import { addSafetyFindings } from '../../../../src/workflow/survey/quorumGuard.ts'
+import { addSafetyFindings } from '../../../../src/workflow/observe/quorumGuard.ts'
 import type { Finding } from '../../../../src/findings/finding.ts'
 import { simulateReplicaWipe } from '../../../../src/models/dtr/repair.ts'
 import { getSimulatedDtr } from '../../../../src/models/state/dtr.ts'
@@ -18,7 +18,7 @@ import { openSessions } from '../../../../src/run/world.ts'
 import { createVirtualClock } from '../../../../src/twin/clock.ts'
 import { connectTwin } from '../../../../src/twin/connect.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
-import { surveyHosts } from '../../../../src/workflow/survey/survey.ts'
+import { observeHosts } from '../../../../src/workflow/observe/observation.ts'
 import { changes, playbooksOf } from '../../../e2e/changes/changes.ts'
 import { type Example, example } from '../../../simulation/sweep/examples.ts'
 
@@ -34,7 +34,7 @@ const finding: Finding = {
 /** Two replicas leave for good: what an apply with --prune of dtr-ha does. */
 let topology: Topology
 let plan: Plan
-let seen: Facts
+let observed: Facts
 let shrinking: Example['setup']
 
 beforeAll(async () => {
@@ -42,16 +42,16 @@ beforeAll(async () => {
   if (!change) throw new Error('the change is gone')
   topology = { ...(await playbooksOf(change)).after.topology, backup }
   ;({ setup: shrinking } = await example(change.name))
-  ;({ plan, facts: seen } = await survey(shrinking.simulation))
+  ;({ plan, facts: observed } = await observation(shrinking.simulation))
 })
 
-function survey(simulation: Simulation) {
+function observation(simulation: Simulation) {
   const setup = { ...shrinking, simulation }
   const clock = createVirtualClock(setup.simulation.clockMs)
   const connect = connectTwin(setup.simulation, setup.models, clock, { guardProbes: true })
   const ask = (): Promise<never> => Promise.reject(new Error('planning asks nobody'))
   const world = { ...setup, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }
-  return surveyHosts(topology, 'playbook', products, world, openSessions(topology.hosts, connect))
+  return observeHosts(topology, 'playbook', products, world, openSessions(topology.hosts, connect))
 }
 
 const set = (ageSeconds: number, more: { readonly [key: string]: Json } = {}): Json => ({
@@ -64,7 +64,7 @@ const set = (ageSeconds: number, more: { readonly [key: string]: Json } = {}): J
 })
 const knowing = (backupSets: Json | undefined): Facts =>
   new Map([
-    ...seen,
+    ...observed,
     ...(backupSets === undefined
       ? []
       : listBackupQueries(topology).map(ref => [factKey(ref), backupSets] as const)),
@@ -101,7 +101,7 @@ describe('what cannot be undone', () => {
       name => members.find(([, { host }]) => host === name)?.[0],
     )
     simulateReplicaWipe(simulation, 'd3', dead)
-    const found = await survey(simulation)
+    const found = await observation(simulation)
     const listSeverities = (id: string): readonly string[] => {
       const steps = found.plan.steps.filter(step => step.kind === 'dtr.remove' && step.id.endsWith(id))
       expect(steps).toHaveLength(1)
@@ -112,7 +112,7 @@ describe('what cannot be undone', () => {
   })
 
   it('is not taken for backed up where no manager could say', () => {
-    const untold = new Map([...seen].filter(([key]) => !key.startsWith('backup.sets@')))
+    const untold = new Map([...observed].filter(([key]) => !key.startsWith('backup.sets@')))
     expect(checkBackupRequired(topology, plan, untold)[0]?.message).toContain(
       'could not be read on any manager',
     )
@@ -133,8 +133,8 @@ describe('what cannot be undone', () => {
   it('asks nobody and says nothing where the playbook has no backups made', () => {
     const { backup: _, ...without } = topology
     expect(listBackupQueries(without)).toEqual([])
-    expect(checkBackupRequired(without, plan, seen)).toEqual([])
-    expect(adjustFindingToBackupState(finding, without, seen)).toBe(finding)
+    expect(checkBackupRequired(without, plan, observed)).toEqual([])
+    expect(adjustFindingToBackupState(finding, without, observed)).toBe(finding)
   })
 })
 

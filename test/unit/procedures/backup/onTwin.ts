@@ -8,7 +8,7 @@ import { productsForRestore } from '../../../../src/procedures/restore/products.
 import { archiveFileName, type BackupSet } from '../../../../src/products/backupSets/backupSet.ts'
 import { createBareSimulation } from '../../../../src/os/bareHost.ts'
 import type { Product } from '../../../../src/compile/product.ts'
-import { type Survey, surveyHosts } from '../../../../src/workflow/survey/survey.ts'
+import { type Observation, observeHosts } from '../../../../src/workflow/observe/observation.ts'
 import type { StoreAddress } from '../../../../src/plan/step.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import { createRedact } from '../../../../src/run/redact.ts'
@@ -42,7 +42,7 @@ export async function planned(
   topology: Topology,
   setup: SimulationSetup,
   of: readonly Product[],
-): Promise<Survey> {
+): Promise<Observation> {
   const simulation = structuredClone(setup.simulation)
   const clock = createVirtualClock(simulation.clockMs)
   const connect = connectTwin(simulation, setup.models, clock)
@@ -56,7 +56,7 @@ export async function planned(
     clock: { now: () => NOW_MS, sleep: (ms: number) => clock.sleep(ms) },
     redact: createRedact(),
   }
-  return surveyHosts(topology, 'playbook', of, world, openSessions(topology.hosts, connect))
+  return observeHosts(topology, 'playbook', of, world, openSessions(topology.hosts, connect))
 }
 
 /** Bare hosts, and nothing left but what is in the store. */

@@ -9,7 +9,7 @@ import { forecastPlan } from '../../../../src/plan/preview.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
 import { simulateRun, type SimulationSetup } from '../../../../src/twin/play.ts'
-import { checkPlaybook } from '../../../../src/workflow/survey/load.ts'
+import { checkPlaybook } from '../../../../src/workflow/observe/load.ts'
 import { example, installExample } from '../../../simulation/sweep/examples.ts'
 import * as twin from '../../products/dtr/onTwin.ts'
 import { backedUp, creating, planned, restoring, SET, wiped } from './onTwin.ts'
@@ -166,7 +166,11 @@ it('is in the backup set of the swarm beside it where the playbook says what bec
   }
   const topology = backedUp(both)
   const setup = twin.createSetup(topology)
-  const { simulation } = await simulateRun(twin.planOf(topology, await twin.look(topology, setup)), setup, {})
+  const { simulation } = await simulateRun(
+    twin.planOf(topology, await twin.observe(topology, setup)),
+    setup,
+    {},
+  )
   push(simulation, IMAGES)
   const whole: SimulationSetup = { ...setup, simulation }
   const { images: __, ...silent } = topology.backup ?? { spool: '' }

@@ -504,18 +504,21 @@ it('what a host remembers is read by the facts', async () => {
   one.put('ledger/a.json', '{"set":"a","complete":true,"verified":true}\n')
   one.put('ledger/b.json', 'torn{')
   await one.run('touch -d "2 hours ago" "$1"', [one.at('ledger/a.json')])
-  const seen = backupSetsFact.parse(await ask(scripts.PRINT_BACKUP_RECORDS, ledger), undefined) as readonly {
+  const observed = backupSetsFact.parse(
+    await ask(scripts.PRINT_BACKUP_RECORDS, ledger),
+    undefined,
+  ) as readonly {
     ageSeconds: number
   }[]
-  expect(seen).toMatchObject([{ set: 'a', complete: true }])
-  expect(Math.abs((seen[0]?.ageSeconds ?? 0) - 7200)).toBeLessThan(60)
+  expect(observed).toMatchObject([{ set: 'a', complete: true }])
+  expect(Math.abs((observed[0]?.ageSeconds ?? 0) - 7200)).toBeLessThan(60)
   // Begun yesterday, and gone on with today: what is in it is of yesterday.
   one.put('ledger/a.begun', 'a')
   await one.run('touch -d "24 hours ago" "$1"', [one.at('ledger/a.begun')])
   const [late] = backupSetsFact.parse(
     await ask(scripts.PRINT_BACKUP_RECORDS, ledger),
     undefined,
-  ) as typeof seen
+  ) as typeof observed
   expect(Math.abs((late?.ageSeconds ?? 0) - 86_400)).toBeLessThan(60)
   expect(
     backupSetFact.parse(await ask(scripts.PRINT_BACKUP_RECORD, [...ledger, 'a']), { set: 'a' }),

@@ -14,7 +14,7 @@ import { forecastPlan } from '../../../../src/plan/preview.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
 import { simulateRun, type SimulationSetup } from '../../../../src/twin/play.ts'
-import { checkPlaybook } from '../../../../src/workflow/survey/load.ts'
+import { checkPlaybook } from '../../../../src/workflow/observe/load.ts'
 import { example, installExample } from '../../../simulation/sweep/examples.ts'
 import * as twin from '../../products/dtr/onTwin.ts'
 import { backedUp, creating, planned, restoring, SET, wiped } from './onTwin.ts'
@@ -91,7 +91,7 @@ it.each([
     dtr: withDtrVersion(small.dtr, dtr),
   })
   const setup = twin.createSetup(topology)
-  const built = await simulateRun(twin.planOf(topology, await twin.look(topology, setup)), setup, {})
+  const built = await simulateRun(twin.planOf(topology, await twin.observe(topology, setup)), setup, {})
   const made = await simulateRun(
     (await planned(topology, { ...setup, simulation: built.simulation }, creating('minimal'))).plan,
     { ...setup, simulation: built.simulation },
@@ -237,16 +237,16 @@ describe('a snapshot of the images', () => {
     for (const host of Object.values(simulation.hosts)) host.jobs = {}
     return { topology, own, simulation }
   }
-  const brings = (seen: Awaited<ReturnType<typeof planned>>) =>
-    forecastPlan(seen.plan, seen.facts).flatMap(one =>
+  const brings = (observed: Awaited<ReturnType<typeof planned>>) =>
+    forecastPlan(observed.plan, observed.facts).flatMap(one =>
       one.will !== 'hold' && one.step.startsWith('restore.') ? [one.step] : [],
     )
 
   it('is not brought back over a registry that stands: what was pushed since would be gone', async () => {
     const { topology, own, simulation } = await made()
-    const seen = await planned(topology, { ...own, simulation }, restoring(simulation))
-    expect(brings(seen)).toEqual([])
-    expect(seen.findings.map(({ code }) => code)).toContain('RB0535')
+    const observation = await planned(topology, { ...own, simulation }, restoring(simulation))
+    expect(brings(observation)).toEqual([])
+    expect(observation.findings.map(({ code }) => code)).toContain('RB0535')
   })
 
   it('is brought back each time that the registry was lost, also where the restore broke off before it', async () => {
@@ -255,15 +255,15 @@ describe('a snapshot of the images', () => {
     for (const brokeOff of [false, true]) {
       loseRegistry(topology, now)
       const lost = { ...own, simulation: now }
-      const seen = await planned(topology, lost, restoring(now))
-      expect(brings(seen)).toEqual(['restore.dtr@d1', 'restore.snapshot@w1'])
+      const observation = await planned(topology, lost, restoring(now))
+      expect(brings(observation)).toEqual(['restore.dtr@d1', 'restore.snapshot@w1'])
       const steps = brokeOff
-        ? seen.plan.steps.slice(
+        ? observation.plan.steps.slice(
             0,
-            seen.plan.steps.findIndex(one => one.kind === 'restore.snapshot'),
+            observation.plan.steps.findIndex(one => one.kind === 'restore.snapshot'),
           )
-        : seen.plan.steps
-      const ended = await simulateRun({ ...seen.plan, steps }, lost, {})
+        : observation.plan.steps
+      const ended = await simulateRun({ ...observation.plan, steps }, lost, {})
       expect(ended.run.outcome).toBe('done')
       now = ended.simulation
       for (const host of Object.values(now.hosts)) host.jobs = {}

@@ -11,7 +11,7 @@ import type { Simulation } from '../../../../src/twin/simulation.ts'
 import { faultKinds } from '../../../../src/twin/faults.ts'
 import { simulateRun, type SimulationSetup } from '../../../../src/twin/play.ts'
 import { addRows, listRows } from '../../../../src/workflow/sandbox/dataClient.ts'
-import { checkPlaybook } from '../../../../src/workflow/survey/load.ts'
+import { checkPlaybook } from '../../../../src/workflow/observe/load.ts'
 import { example, installExample } from '../../../simulation/sweep/examples.ts'
 import { creating, describeStoredBackup, planned, restoring } from './onTwin.ts'
 

@@ -60,8 +60,8 @@ const readLog = (): string =>
   existsSync(join(folder, 'log')) ? readFileSync(join(folder, 'log'), 'utf8') : ''
 const state = (id: string): unknown => {
   const { code, out, err } = run(listFaultsScript)
-  const seen = drillFaultsFact.parse({ code: code ?? undefined, stdout: out, stderr: err }, undefined)
-  return (seen as { readonly [id: string]: unknown } | null)?.[id]
+  const observed = drillFaultsFact.parse({ code: code ?? undefined, stdout: out, stderr: err }, undefined)
+  return (observed as { readonly [id: string]: unknown } | null)?.[id]
 }
 
 describe('faults as shell', () => {
@@ -294,9 +294,9 @@ describe('faults as shell', () => {
     ['cut-storage', ['/'], 'is on no other host'],
     ['lose-images', ['/nowhere', '0'], "there are no images in a folder '/nowhere'"],
   ])('%s that cannot be is refused, and leaves nothing', (kind, words, output) => {
-    const seen = run(injectFaultScript, 'f4', '600', kind, ...words)
-    expect(seen.code).toBe(4)
-    expect(seen.err).toContain(output)
+    const observed = run(injectFaultScript, 'f4', '600', kind, ...words)
+    expect(observed.code).toBe(4)
+    expect(observed.err).toContain(output)
     expect(state('f4')).toBeUndefined()
   })
 

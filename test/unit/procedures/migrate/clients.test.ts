@@ -14,7 +14,7 @@ import { buildClientReport, buildClientSteps } from '../../../../src/procedures/
 import type { Fact } from '../../../../src/plan/fact.ts'
 import type { Json } from '../../../../src/plan/step.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
-import { checkPlaybook } from '../../../../src/workflow/survey/load.ts'
+import { checkPlaybook } from '../../../../src/workflow/observe/load.ts'
 import { json, TokenFront } from '../../adapters/imageCopy/tokenFront.ts'
 import { whyMissing } from '../../../support/programs.ts'
 

@@ -7,7 +7,7 @@ import { planRollback } from '../../../../src/run/undo.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
 import { simulateRun, type SimulationSetup } from '../../../../src/twin/play.ts'
 import { rehearse } from '../../../../src/twin/rehearse.ts'
-import { checkPlaybook } from '../../../../src/workflow/survey/load.ts'
+import { checkPlaybook } from '../../../../src/workflow/observe/load.ts'
 import { createFaultSampler } from '../../../../src/workflow/plans/rehearsal.ts'
 import { example, planned } from '../../../simulation/sweep/examples.ts'
 

@@ -44,25 +44,33 @@ describe('recipes', () => {
       const own = from === 'swarm-ha' ? plain : from === 'registry-ha' ? open : cluster
       const simulation = structuredClone(own.setup.simulation)
       change(simulation, createBareSimulation(own.topology))
-      const { seen, run, simulation: after } = await recovered(own, simulation, named(recipe), lost)
-      expect(errors(seen)).toEqual([])
+      const { observation, run, simulation: after } = await recovered(own, simulation, named(recipe), lost)
+      expect(errors(observation)).toEqual([])
       const will = new Set(
-        forecastPlan(seen.plan, seen.facts).flatMap(one => (one.will === 'hold' ? [] : [one.step])),
+        forecastPlan(observation.plan, observation.facts).flatMap(one =>
+          one.will === 'hold' ? [] : [one.step],
+        ),
       )
       expect(
-        seen.plan.steps.filter(step => will.has(step.id)).map(({ kind, host }) => `${kind}@${host}`),
+        observation.plan.steps.filter(step => will.has(step.id)).map(({ kind, host }) => `${kind}@${host}`),
       ).toEqual(does)
       expect(run.outcome).toBe('done')
       // Each of its operations is allowed by the verdict at its place in the plan.
       const wanted = asDtrTopology(own.topology)
       expect(
-        wanted ? findForbiddenSteps(seen.plan.steps, computeDtrChanges(wanted, seen.facts), seen.facts) : [],
+        wanted
+          ? findForbiddenSteps(
+              observation.plan.steps,
+              computeDtrChanges(wanted, observation.facts),
+              observation.facts,
+            )
+          : [],
       ).toEqual([])
       // Of all recipes it is the only one that the hosts point to.
-      const scene = { topology: own.topology, facts: seen.facts, lost }
+      const scene = { topology: own.topology, facts: observation.facts, lost }
       expect(findRecipes(scene).map(({ name }) => name)).toEqual([recipe])
       // What it leaves is what apply would have left: nothing is to be done but for hosts that are gone.
-      const again = await own.look(after, products, lost)
+      const again = await own.observe(after, products, lost)
       expect(errors(again)).toEqual([])
       expect(forecastPlan(again.plan, again.facts).filter(one => one.will !== 'hold')).toEqual([])
     },
@@ -92,13 +100,13 @@ describe('recipes', () => {
       one => one.hostname === lost,
     )
     if (node) node.silentMs = simulation.clockMs
-    const seen = await cluster.look(
+    const observation = await cluster.observe(
       simulation,
       named(recipe).products([lost]),
       [lost],
       change(cluster.topology),
     )
-    expect(errors(seen)).toEqual([])
+    expect(errors(observation)).toEqual([])
   })
 
   it.each<[string, string, (topology: Topology) => Topology]>([
@@ -129,9 +137,9 @@ describe('recipes', () => {
     const own = from === 'swarm-ha' ? plain : cluster
     const simulation = structuredClone(own.setup.simulation)
     lose?.(simulation, createBareSimulation(own.topology))
-    const look = (of: typeof products) => own.look(simulation, of, lost, change(own.topology))
-    expect(errors(await look(products)).join()).toContain(code)
-    expect(errors(await look(named(recipe).products(lost)))).toEqual([])
+    const observe = (of: typeof products) => own.observe(simulation, of, lost, change(own.topology))
+    expect(errors(await observe(products)).join()).toContain(code)
+    expect(errors(await observe(named(recipe).products(lost)))).toEqual([])
   })
 
   it('are not held up by another registry that has long been in the same storage', async () => {
@@ -139,8 +147,8 @@ describe('recipes', () => {
     losses.find(({ recipe }) => recipe === 'storage-loss')?.change(simulation, simulation)
     const stores = simulation.shared['storage'] as { [url: string]: { files: { [name: string]: string } } }
     for (const { files } of Object.values(stores)) files['.runbook-prod.x1'] = 'runbook prod x1'
-    const { seen, run } = await recovered(cluster, simulation, named('storage-loss'))
-    expect(errors(seen)).toEqual([])
+    const { observation, run } = await recovered(cluster, simulation, named('storage-loss'))
+    expect(errors(observation)).toEqual([])
     expect(run.outcome).toBe('done')
   })
 
@@ -149,14 +157,14 @@ describe('recipes', () => {
     losses
       .find(({ what }) => what === 'a registry host on a new machine')
       ?.change(simulation, createBareSimulation(cluster.topology))
-    const { facts } = await cluster.look(simulation, products)
+    const { facts } = await cluster.observe(simulation, products)
     expect(findRecipes({ topology: cluster.topology, facts, lost: [] }).map(({ name }) => name)).toEqual([
       'dtr-node-loss',
     ])
   })
 
   it('points to none where no cluster was ever made', async () => {
-    const { facts } = await cluster.look(createBareSimulation(cluster.topology), products)
+    const { facts } = await cluster.observe(createBareSimulation(cluster.topology), products)
     expect(findRecipes({ topology: cluster.topology, facts, lost: [] })).toEqual([])
   })
 
@@ -189,16 +197,16 @@ describe('recipes', () => {
     const simulation = structuredClone(cluster.setup.simulation)
     const bare = createBareSimulation(topology)
     for (const host of ['n1', 'n2']) Object.assign(simulation.hosts, { [host]: bare.hosts[host] })
-    const { facts } = await cluster.look(simulation, products, [], topology)
+    const { facts } = await cluster.observe(simulation, products, [], topology)
     expect(findRecipes({ topology, facts, lost: [] }).map(({ name }) => name)).toEqual([])
   })
 
   it('refuses every recipe for a healthy cluster', async () => {
     for (const own of [cluster, open])
       for (const recipe of recipes) {
-        const seen = await own.look(own.setup.simulation, recipe.products([]))
-        expect(errors(seen).length, recipe.name).toBeGreaterThan(0)
-        expect(errors(seen).join('\n')).toContain('RB0862')
+        const observation = await own.observe(own.setup.simulation, recipe.products([]))
+        expect(errors(observation).length, recipe.name).toBeGreaterThan(0)
+        expect(errors(observation).join('\n')).toContain('RB0862')
       }
   })
 })

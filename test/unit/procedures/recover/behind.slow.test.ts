@@ -49,10 +49,13 @@ async function recover(
   change(simulation)
   const recipe = findRecipeByName(name)
   if (!recipe) throw new Error(`no recipe ${name}`)
-  const seen = await cluster.look(simulation, recipe.products([]), [], { ...cluster.topology, ...more })
-  const refused = errors(seen)
+  const observation = await cluster.observe(simulation, recipe.products([]), [], {
+    ...cluster.topology,
+    ...more,
+  })
+  const refused = errors(observation)
   if (refused.length > 0) return { refused }
-  const { run } = await simulateRun(seen.plan, { ...cluster.setup, simulation }, { guardProbes: true })
+  const { run } = await simulateRun(observation.plan, { ...cluster.setup, simulation }, { guardProbes: true })
   return { refused, outcome: run.outcome }
 }
 const done = { refused: [], outcome: 'done' }
@@ -153,8 +156,8 @@ describe('a recovery of a registry of two versions', () => {
 
 it('founds no swarm anew that has a leader, also where its list of nodes could not be told', async () => {
   const recipe = findRecipeByName('ucp-quorum-loss')
-  const seen = await cluster.look(cluster.setup.simulation, recipe?.products([]) ?? [])
-  const facts = new Map([...seen.facts].filter(([key]) => !key.startsWith('docker.nodes@')))
+  const observation = await cluster.observe(cluster.setup.simulation, recipe?.products([]) ?? [])
+  const facts = new Map([...observation.facts].filter(([key]) => !key.startsWith('docker.nodes@')))
   const codes = recipe?.applies({ topology: cluster.topology, facts, lost: [] }).map(({ code }) => code)
   expect(codes).toEqual(['RB0862'])
 })

@@ -48,9 +48,9 @@ async function giveUp(recipe: Recipe, hosts: readonly string[]): Promise<Simulat
 }
 
 async function run(simulation: Simulation, of: readonly Product[], topology?: Topology) {
-  const seen = await cluster.look(simulation, of, [], topology)
-  expect(errors(seen)).toEqual([])
-  const done = await simulateRun(seen.plan, { ...cluster.setup, simulation }, {})
+  const observation = await cluster.observe(simulation, of, [], topology)
+  expect(errors(observation)).toEqual([])
+  const done = await simulateRun(observation.plan, { ...cluster.setup, simulation }, {})
   expect([...done.run.steps].filter(([, { failure }]) => failure)).toEqual([])
   for (const host of Object.values(done.simulation.hosts)) host.jobs = {}
   return done
@@ -58,17 +58,19 @@ async function run(simulation: Simulation, of: readonly Product[], topology?: To
 
 /** Runs the plans with which `apply` starts a stopped cluster, and returns the simulation and the refusals of its own plan. */
 async function startAsApply(simulation: Simulation): Promise<[Simulation, string]> {
-  const seen = await cluster.look(simulation, products)
-  const starter = chooseStarter({ topology: cluster.topology, facts: seen.facts, lost: [] })
-  if (!starter) return [simulation, errors(seen).join('\n')]
+  const observation = await cluster.observe(simulation, products)
+  const starter = chooseStarter({ topology: cluster.topology, facts: observation.facts, lost: [] })
+  if (!starter) return [simulation, errors(observation).join('\n')]
   const started = (await run(simulation, starter.products([]))).simulation
-  return [started, errors(await cluster.look(started, products)).join('\n')]
+  return [started, errors(await cluster.observe(started, products)).join('\n')]
 }
 
 async function listWork(simulation: Simulation): Promise<readonly string[]> {
-  const seen = await cluster.look(simulation, products)
-  const work = forecastPlan(seen.plan, seen.facts).flatMap(({ step, will }) => (will === 'hold' ? [] : step))
-  return [...errors(seen), ...work]
+  const observation = await cluster.observe(simulation, products)
+  const work = forecastPlan(observation.plan, observation.facts).flatMap(({ step, will }) =>
+    will === 'hold' ? [] : step,
+  )
+  return [...errors(observation), ...work]
 }
 
 const losses: readonly (readonly [Recipe, readonly string[]])[] = [
@@ -141,7 +143,7 @@ describe('dropped replicas with their engines off', () => {
 it('takes back a host that was removed with its replica, and repairs another replica without it before', async () => {
   const simulation = await giveUp(nodeLoss, ['d3'])
   expect((await startAsApply(simulation))[1]).toContain('RB1127')
-  expect(errors(await cluster.look(simulation, replicaLoss.products([]))).join()).not.toContain('RB1127')
+  expect(errors(await cluster.observe(simulation, replicaLoss.products([]))).join()).not.toContain('RB1127')
   const rejoined = await run(simulation, siteRejoin.products([]))
   expect(readEngineState(rejoined.simulation, 'd3').swarm).toBe(readEngineState(simulation, 'd1').swarm)
   expect(Object.keys(getSimulatedDtr(rejoined.simulation)?.members ?? {})).toHaveLength(3)

@@ -37,7 +37,7 @@ const memberHosts = (simulation: Simulation): readonly string[] =>
 describe('the manager that checks the logins of DTR is away', () => {
   it('is named, and the database is not called lost', async () => {
     const { topology } = cluster
-    const { facts, findings } = await cluster.look(powerOff('m1'), products, ['m1'])
+    const { facts, findings } = await cluster.observe(powerOff('m1'), products, ['m1'])
     expect(assessDtrHealth(topology, facts)).toMatchObject({
       state: 'degraded',
       verdict: ['logins fail'],
@@ -54,7 +54,7 @@ describe('the manager that checks the logins of DTR is away', () => {
 
   it('is no reason for an emergency repair, neither when planning nor when running', async () => {
     const simulation = powerOff('m1')
-    const refused = await cluster.look(simulation, majorityLoss.products(['m1']), ['m1'])
+    const refused = await cluster.observe(simulation, majorityLoss.products(['m1']), ['m1'])
     expect(errors(refused).join()).toMatch(/RB0862.*the database has its quorum/)
     const { run, simulation: after } = await simulateRun(refused.plan, { ...cluster.setup, simulation }, {})
     expect(run.steps.get('dtr.repair@d1')?.failure).toMatchObject({ why: 'diverged' })
@@ -62,8 +62,8 @@ describe('the manager that checks the logins of DTR is away', () => {
   })
 
   it.each([loginLoss, managerLoss])('$name moves the logins and keeps every replica', async recipe => {
-    const { run, simulation, seen } = await recovered(cluster, powerOff('m1'), recipe, ['m1'])
-    expect(errors(seen)).toEqual([])
+    const { run, simulation, observation } = await recovered(cluster, powerOff('m1'), recipe, ['m1'])
+    expect(errors(observation)).toEqual([])
     expect(run.outcome).toBe('done')
     expect(dtrCanReachUcp(simulation)).toBe(true)
     expect(memberHosts(simulation)).toEqual(['d1', 'd2', 'd3'])
@@ -87,9 +87,9 @@ describe('the manager that checks the logins of DTR is away', () => {
 
   it('dc-loss removes only the replica of the lost site', async () => {
     const lost = ['d1', 'm1', 'w1']
-    const { run, simulation, seen } = await recovered(cluster, powerOff(...lost), siteLoss, lost)
-    expect(errors(seen)).toEqual([])
-    expect(seen.plan.steps.map(({ kind }) => kind)).not.toContain('dtr.repair')
+    const { run, simulation, observation } = await recovered(cluster, powerOff(...lost), siteLoss, lost)
+    expect(errors(observation)).toEqual([])
+    expect(observation.plan.steps.map(({ kind }) => kind)).not.toContain('dtr.repair')
     expect(run.outcome).toBe('done')
     expect(dtrCanReachUcp(simulation)).toBe(true)
     expect(memberHosts(simulation)).toEqual(['d2', 'd3'])
@@ -98,9 +98,13 @@ describe('the manager that checks the logins of DTR is away', () => {
   it('apply starts its engine, and then moves the logins to the balancer', async () => {
     const simulation = powerOff()
     Object.assign(getOsState(simulation, 'm1').services['docker'] ?? {}, { active: false })
-    const seen = await cluster.look(simulation, products)
-    expect(errors(seen)).toEqual([])
-    const { run, simulation: after } = await simulateRun(seen.plan, { ...cluster.setup, simulation }, {})
+    const observation = await cluster.observe(simulation, products)
+    expect(errors(observation)).toEqual([])
+    const { run, simulation: after } = await simulateRun(
+      observation.plan,
+      { ...cluster.setup, simulation },
+      {},
+    )
     expect(run.outcome).toBe('done')
     expect(run.steps.get('dtr.login@d1')?.how).toBe('already')
     expect(getSimulatedDtr(after)?.asks?.url).toBe('https://ucp.example.com:8443')
@@ -109,7 +113,7 @@ describe('the manager that checks the logins of DTR is away', () => {
 
 it('takes a registry container that has not started for no loss of the storage', async () => {
   const { topology } = cluster
-  const facts = new Map((await cluster.look(powerOff(), products)).facts)
+  const facts = new Map((await cluster.observe(powerOff(), products)).facts)
   const replica = topology.dtr?.replicas[0] ?? expect.fail()
   const fits = (): readonly string[] => findRecipes({ topology, facts, lost: [] }).map(({ name }) => name)
   const error = 'storage: registry is unhealthy'

@@ -54,10 +54,15 @@ describe('the registry has lost its majority', () => {
       destroy(e, 'd3', false)
     })
     const kept = idOn(simulation, 'd2')
-    const { seen, run, simulation: after, argv } = await recovered(cluster, simulation, majorityLoss)
-    expect(errors(seen)).toEqual([])
-    expect(kindsOf(seen.plan.steps)).toEqual(['dtr.repair@d2', 'dtr.join@d1', 'dtr.join@d3', 'dtr.whole@d2'])
-    expect(seen.plan.steps[0]).toMatchObject({ risk: 'irreversible' })
+    const { observation, run, simulation: after, argv } = await recovered(cluster, simulation, majorityLoss)
+    expect(errors(observation)).toEqual([])
+    expect(kindsOf(observation.plan.steps)).toEqual([
+      'dtr.repair@d2',
+      'dtr.join@d1',
+      'dtr.join@d3',
+      'dtr.whole@d2',
+    ])
+    expect(observation.plan.steps[0]).toMatchObject({ risk: 'irreversible' })
     expect(run.outcome).toBe('done')
     expect(argv.filter(line => line.includes('emergency-repair'))).toHaveLength(1)
     expect(argv.join('\n')).not.toMatch(/--prune|--force-remove|emergency-repair[^\n]*--force/)
@@ -67,10 +72,10 @@ describe('the registry has lost its majority', () => {
         .map(({ host }) => host)
         .sort(),
     ).toEqual(['d1', 'd2', 'd3'])
-    const again = await cluster.look(after, products)
+    const again = await cluster.observe(after, products)
     expect(errors(again)).toEqual([])
     expect(forecastPlan(again.plan, again.facts).filter(one => one.will !== 'hold')).toEqual([])
-    const scene = { topology: cluster.topology, facts: seen.facts, lost: [] }
+    const scene = { topology: cluster.topology, facts: observation.facts, lost: [] }
     expect(findRecipes(scene).map(({ name }) => name)).toEqual(['dtr-majority-loss'])
   })
 
@@ -78,8 +83,8 @@ describe('the registry has lost its majority', () => {
     const { topology, setup } = cluster
     const replicas = topology.dtr?.replicas.map(one => ({ ...one, httpsPort: 4443 })) ?? []
     const moved = { ...topology, ...(topology.dtr && { dtr: { ...topology.dtr, replicas } }) }
-    const seen = await cluster.look(setup.simulation, majorityLoss.products([]), [], moved)
-    expect(errors(seen)).toEqual([
+    const observation = await cluster.observe(setup.simulation, majorityLoss.products([]), [], moved)
+    expect(errors(observation)).toEqual([
       expect.stringMatching(/^RB0817 /),
       expect.stringMatching(/^RB0862 .* its port /),
     ])
@@ -97,7 +102,7 @@ describe('the registry has lost its majority', () => {
         const survivor = dtrOf(e).members[idOn(e, 'd3')]
         if (survivor) survivor.unwrittenFromMs = minuteMs + 40_000
       })
-      const facts = new Map((await cluster.look(simulation, majorityLoss.products([]))).facts)
+      const facts = new Map((await cluster.observe(simulation, majorityLoss.products([]))).facts)
       const clock = { epochSeconds: hostUnixTime(simulation, 'd3'), answeredMs: simulation.clockMs }
       facts.set(factKey(factQuery(clockFact, 'd3')), clock)
       const begun = new Date(minuteMs + row.seconds * 1000).toISOString().replaceAll(/[-:]|\.000/g, '')
@@ -126,10 +131,10 @@ describe('the registry has lost its majority', () => {
       tags['a/b:early'] = { digest: 'sha256:1', stores: [], pushedMs: e.clockMs - 130_000 }
       tags['a/b:late'] = { digest: 'sha256:2', stores: [], pushedMs: e.clockMs - 60_000 }
     })
-    const { seen, run, simulation: after } = await recovered(cluster, simulation, majorityLoss)
-    expect(errors(seen)).toEqual([])
-    expect(seen.findings.map(({ code }) => code)).not.toContain('RB0867')
-    expect(seen.plan.steps[0]?.id).toBe('dtr.repair@d2')
+    const { observation, run, simulation: after } = await recovered(cluster, simulation, majorityLoss)
+    expect(errors(observation)).toEqual([])
+    expect(observation.findings.map(({ code }) => code)).not.toContain('RB0867')
+    expect(observation.plan.steps[0]?.id).toBe('dtr.repair@d2')
     expect(run.outcome).toBe('done')
     expect(Object.keys(dtrOf(after).tags).filter(tag => tag.startsWith('a/b:'))).toEqual(['a/b:early'])
   })
@@ -139,10 +144,10 @@ describe('the registry has lost its majority', () => {
       destroy(e, 'd1', false)
       destroy(e, 'd3', false)
     })
-    const seen = await cluster.look(simulation, majorityLoss.products([]))
-    expect(errors(seen)).toEqual([])
-    expect(seen.findings.map(({ code }) => code)).toContain('RB0867')
-    expect(seen.plan.steps[0]?.id).toBe('dtr.repair@d2')
+    const observation = await cluster.observe(simulation, majorityLoss.products([]))
+    expect(errors(observation)).toEqual([])
+    expect(observation.findings.map(({ code }) => code)).toContain('RB0867')
+    expect(observation.plan.steps[0]?.id).toBe('dtr.repair@d2')
   })
 
   it('goes on without hosts that are gone: the survivor alone is the registry, apply adds the others later', async () => {
@@ -150,10 +155,10 @@ describe('the registry has lost its majority', () => {
     const simulation = damaged(e => {
       for (const host of lost) Object.assign(e.hosts[host] ?? {}, { up: false })
     })
-    const { seen, run, simulation: after } = await recovered(cluster, simulation, majorityLoss, lost)
-    expect(errors(seen)).toEqual([])
-    expect(seen.findings.map(({ code }) => code)).toEqual(expect.arrayContaining(['RB0860', 'RB0865']))
-    expect(kindsOf(seen.plan.steps)).toEqual(['dtr.repair@d3', 'dtr.whole@d3'])
+    const { observation, run, simulation: after } = await recovered(cluster, simulation, majorityLoss, lost)
+    expect(errors(observation)).toEqual([])
+    expect(observation.findings.map(({ code }) => code)).toEqual(expect.arrayContaining(['RB0860', 'RB0865']))
+    expect(kindsOf(observation.plan.steps)).toEqual(['dtr.repair@d3', 'dtr.whole@d3'])
     expect(run.outcome).toBe('done')
     expect(Object.values(dtrOf(after).members).map(({ host }) => host)).toEqual(['d3'])
   })
@@ -163,7 +168,7 @@ describe('the registry has lost its majority', () => {
       change: (simulation: Simulation) => void,
       lost: readonly string[] = [],
     ): Promise<readonly string[]> =>
-      errors(await cluster.look(damaged(change), majorityLoss.products(lost), lost))
+      errors(await cluster.observe(damaged(change), majorityLoss.products(lost), lost))
     expect(
       await refusal(e => {
         for (const host of ['d1', 'd2']) simulateReplicaCrash(e, idOn(e, host))
@@ -202,13 +207,17 @@ describe('the registry has lost its majority', () => {
       for (const host of ['d1', 'd2']) simulateReplicaCrash(e, idOn(e, host))
     })
     const topology = { ...cluster.topology, accepts: [{ code: 'RB0863', reason: 'their disks are broken' }] }
-    const seen = await cluster.look(simulation, majorityLoss.products([]), [], topology)
-    expect(errors(seen)).toEqual([])
-    expect(seen.findings.find(({ code }) => code === 'RB0863')).toMatchObject({
+    const observation = await cluster.observe(simulation, majorityLoss.products([]), [], topology)
+    expect(errors(observation)).toEqual([])
+    expect(observation.findings.find(({ code }) => code === 'RB0863')).toMatchObject({
       severity: 'note',
       message: expect.stringContaining('their disks are broken') as string,
     })
-    const { run, simulation: after } = await simulateRun(seen.plan, { ...cluster.setup, simulation }, {})
+    const { run, simulation: after } = await simulateRun(
+      observation.plan,
+      { ...cluster.setup, simulation },
+      {},
+    )
     expect(run.outcome).toBe('done')
     expect(Object.keys(dtrOf(after).members)).toHaveLength(3)
   })
@@ -218,7 +227,7 @@ describe('the registry has lost its majority', () => {
       destroy(e, 'd1', true)
       destroy(e, 'd3', true)
     })
-    const { plan } = await cluster.look(simulation, majorityLoss.products([]))
+    const { plan } = await cluster.observe(simulation, majorityLoss.products([]))
     const whole = structuredClone(cluster.setup.simulation)
     const { run, argv } = await simulateRun(plan, { ...cluster.setup, simulation: whole }, {})
     expect(run.outcome).toBe('done')

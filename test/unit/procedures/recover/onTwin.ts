@@ -8,9 +8,9 @@ import { createVirtualClock } from '../../../../src/twin/clock.ts'
 import { connectTwin } from '../../../../src/twin/connect.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
 import { type SimulatedRun, simulateRun, type SimulationSetup } from '../../../../src/twin/play.ts'
-import { excludeHosts } from '../../../../src/workflow/survey/excludeHosts.ts'
-import { checkPlaybook } from '../../../../src/workflow/survey/load.ts'
-import { type Survey, surveyHosts } from '../../../../src/workflow/survey/survey.ts'
+import { excludeHosts } from '../../../../src/workflow/observe/excludeHosts.ts'
+import { checkPlaybook } from '../../../../src/workflow/observe/load.ts'
+import { type Observation, observeHosts } from '../../../../src/workflow/observe/observation.ts'
 import { findPackageRoot } from '../../../../src/adapters/terminal/package.ts'
 import { example, installExample } from '../../../simulation/sweep/examples.ts'
 
@@ -19,12 +19,12 @@ export interface Built {
   readonly topology: Topology
   readonly setup: SimulationSetup
   /** What these products see of a simulation, and their plan for it. */
-  readonly look: (
+  readonly observe: (
     simulation: Simulation,
     of: readonly Product[],
     lost?: readonly HostName[],
     topology?: Topology,
-  ) => Promise<Survey>
+  ) => Promise<Observation>
 }
 
 export async function built(name: string): Promise<Built> {
@@ -35,30 +35,30 @@ export async function built(name: string): Promise<Built> {
   return {
     topology: whole,
     setup: { ...setup, simulation },
-    async look(seen, of, lost = [], topology = whole) {
-      const clock = createVirtualClock(seen.clockMs)
-      const connect = connectTwin(structuredClone(seen), setup.models, clock, { guardProbes: true })
+    async observe(observed, of, lost = [], topology = whole) {
+      const clock = createVirtualClock(observed.clockMs)
+      const connect = connectTwin(structuredClone(observed), setup.models, clock, { guardProbes: true })
       const ask = (): Promise<never> => Promise.reject(new Error('planning asks nobody'))
       const world = { ...setup, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }
       const sessions = openSessions(topology.hosts, connect)
-      return excludeHosts(await surveyHosts(topology, digest, of, world, sessions, { without: lost }), lost)
+      return excludeHosts(await observeHosts(topology, digest, of, world, sessions, { without: lost }), lost)
     },
   }
 }
 
 /** What a recipe makes of a simulation: its plan, its findings, and what the simulation is afterwards. */
 export async function recovered(
-  { look, setup }: Built,
+  { observe, setup }: Built,
   simulation: Simulation,
   recipe: Recipe,
   lost: readonly HostName[] = [],
-): Promise<SimulatedRun & { readonly seen: Survey; readonly setup: SimulationSetup }> {
-  const seen = await look(simulation, recipe.products(lost), lost)
+): Promise<SimulatedRun & { readonly observation: Observation; readonly setup: SimulationSetup }> {
+  const observation = await observe(simulation, recipe.products(lost), lost)
   const own = { ...setup, simulation }
-  const done = await simulateRun(seen.plan, own, { guardProbes: true })
+  const done = await simulateRun(observation.plan, own, { guardProbes: true })
   for (const host of Object.values(done.simulation.hosts)) host.jobs = {}
-  return { ...done, seen, setup: own }
+  return { ...done, observation, setup: own }
 }
 
-export const errors = (seen: Survey): readonly string[] =>
-  seen.findings.filter(one => one.severity === 'error').map(one => `${one.code} ${one.message}`)
+export const errors = (observation: Observation): readonly string[] =>
+  observation.findings.filter(one => one.severity === 'error').map(one => `${one.code} ${one.message}`)

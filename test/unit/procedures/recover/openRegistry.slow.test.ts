@@ -35,29 +35,29 @@ it('offers a playbook its own recipes', async () => {
 it('stops at the storage with what hosts were told while it is away, and takes no member for lost', async () => {
   const simulation = structuredClone(open.setup.simulation)
   setSimulatedStore(simulation, EXPORT, { ...getSimulatedStore(simulation, EXPORT), down: true })
-  const { seen, run } = await recovered(open, simulation, openRegistryStorageLoss)
-  expect(errors(seen)).toEqual([])
-  expect(findRecipes({ topology: open.topology, facts: seen.facts, lost: [] })).toEqual([
+  const { observation, run } = await recovered(open, simulation, openRegistryStorageLoss)
+  expect(errors(observation)).toEqual([])
+  expect(findRecipes({ topology: open.topology, facts: observation.facts, lost: [] })).toEqual([
     openRegistryStorageLoss,
   ])
   const failed = [...run.steps].filter(([, step]) => step.failure !== undefined)
   expect(failed.map(([id]) => id)).toEqual(['storage.mark@r1', 'storage.mark@r2', 'storage.mark@r3'])
   expect(JSON.stringify(failed)).toContain('Connection refused')
-  expect(errors(await open.look(simulation, memberLoss.products([]))).join('\n')).toContain(
+  expect(errors(await open.observe(simulation, memberLoss.products([]))).join('\n')).toContain(
     'r1, r2, r3 cannot use the storage: that is registry-storage-loss',
   )
 })
 
 it('restores a backup where no image is left, and only there', async () => {
   const of = openRegistryTotalLoss.products([])
-  expect(errors(await open.look(open.setup.simulation, of))).toEqual([])
+  expect(errors(await open.observe(open.setup.simulation, of))).toEqual([])
   const simulation = structuredClone(open.setup.simulation)
   const store = getSimulatedStore(simulation, EXPORT)
   setSimulatedStore(simulation, EXPORT, {
     ...store,
     files: { ...store.files, 'team/app:1': `sha256:${'a'.repeat(64)}` },
   })
-  expect(errors(await open.look(simulation, of)).join('\n')).toMatch(
+  expect(errors(await open.observe(simulation, of)).join('\n')).toMatch(
     /RB0862 .*r1 found images in the storage/,
   )
 })
@@ -65,8 +65,8 @@ it('restores a backup where no image is left, and only there', async () => {
 it('has nothing to do for a host that is gone for good, and says so', async () => {
   const simulation = structuredClone(open.setup.simulation)
   Object.assign(simulation.hosts['r3'] ?? {}, { up: false })
-  const seen = await open.look(simulation, memberLoss.products(['r3']), ['r3'])
-  expect(errors(seen).join('\n')).toContain('r1, r2 serve, which is enough')
+  const observation = await open.observe(simulation, memberLoss.products(['r3']), ['r3'])
+  expect(errors(observation).join('\n')).toContain('r1, r2 serve, which is enough')
 })
 
 it('does not take a newly declared member for a lost one', async () => {
@@ -80,15 +80,15 @@ it('does not take a newly declared member for a lost one', async () => {
   }
   const simulation = structuredClone(open.setup.simulation)
   Object.assign(simulation.hosts, { r4: createBareSimulation(more).hosts['r4'] })
-  const { facts } = await open.look(simulation, products, [], more)
+  const { facts } = await open.observe(simulation, products, [], more)
   expect(findRecipes({ topology: more, facts, lost: [] })).toEqual([])
 })
 
 it('points to none where the registry was never installed, and leaves that to apply', async () => {
   const bare = createBareSimulation(open.topology)
-  const { facts } = await open.look(bare, products)
+  const { facts } = await open.observe(bare, products)
   expect(findRecipes({ topology: open.topology, facts, lost: [] })).toEqual([])
-  expect(errors(await open.look(bare, memberLoss.products([]))).join('\n')).toContain(
+  expect(errors(await open.observe(bare, memberLoss.products([]))).join('\n')).toContain(
     'runbook apply installs it',
   )
 })
@@ -101,7 +101,7 @@ it('changes no member but the lost one', async () => {
   const unit = getOsState(simulation, 'r2').services['docker-registry']
   if (unit) unit.active = false
   const other = { ...topology, registry: { ...registry, users: { bob: { secret: 'env:BOB' } } } }
-  const { plan, facts } = await open.look(simulation, memberLoss.products([]), [], other)
+  const { plan, facts } = await open.observe(simulation, memberLoss.products([]), [], other)
   const does = forecastPlan(plan, facts).flatMap(one => (one.will === 'hold' ? [] : [one.step]))
   expect(does).toEqual(['registry.member@r2'])
 })
@@ -110,9 +110,9 @@ it.each(losses.filter(({ from }) => from === 'registry-ha'))(
   'is whole after any single failure while it recovers, and a resume: $what',
   async ({ what, recipe }) => {
     const { plan, setup } = await example(`${recipe}: ${what}`)
-    const seen = await rehearse(plan, setup, createFaultSampler(30, 1))
-    expect(seen.cases).toBeGreaterThan(20)
-    expect(seen).toMatchObject({ stuck: [], diverged: [], unfaithful: [], unplanned: [], leaks: [] })
+    const observed = await rehearse(plan, setup, createFaultSampler(30, 1))
+    expect(observed.cases).toBeGreaterThan(20)
+    expect(observed).toMatchObject({ stuck: [], diverged: [], unfaithful: [], unplanned: [], leaks: [] })
   },
   100_000,
 )
@@ -123,7 +123,7 @@ it('leaves no member drained when the secret has changed in the playbook of a re
   const { registry } = open.topology
   if (!registry) throw new Error('registry-ha has a registry')
   const topology = { ...open.topology, registry: { ...registry, secret: { secret: 'env:NEW' } } }
-  const { plan } = await open.look(simulation, memberLoss.products([]), [], topology)
+  const { plan } = await open.observe(simulation, memberLoss.products([]), [], topology)
   expect(plan.steps.filter(({ kind }) => kind === 'registry.member').map(({ host }) => host)).toEqual([
     'r2',
     'r1',
@@ -135,6 +135,6 @@ it('takes no member for lost that is to listen on another port', async () => {
   const { registry } = open.topology
   if (!registry) throw new Error('registry-ha has a registry')
   const topology = { ...open.topology, registry: { ...registry, port: 5001 } }
-  const { facts } = await open.look(open.setup.simulation, products, [], topology)
+  const { facts } = await open.observe(open.setup.simulation, products, [], topology)
   expect(findRecipes({ topology, facts, lost: [] })).toEqual([])
 })

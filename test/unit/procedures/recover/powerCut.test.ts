@@ -48,9 +48,9 @@ const changes: readonly (readonly [string, Parameters<typeof change>[0]])[] = [
 
 describe('every engine is off', () => {
   it('allows the plan of the playbook that the disks show, with a warning', async () => {
-    const seen = await cluster.look(stopEngines(cluster.setup.simulation), products)
-    expect(errors(seen)).toEqual([])
-    expect(seen.findings.map(({ code }) => code)).toContain('RB1102')
+    const observation = await cluster.observe(stopEngines(cluster.setup.simulation), products)
+    expect(errors(observation)).toEqual([])
+    expect(observation.findings.map(({ code }) => code)).toContain('RB1102')
   })
 
   it.each(changes)(
@@ -58,24 +58,24 @@ describe('every engine is off', () => {
     async (difference, more) => {
       const simulation = stopEngines(cluster.setup.simulation)
       const topology = change(more)
-      const refused = await cluster.look(simulation, products, [], topology)
+      const refused = await cluster.observe(simulation, products, [], topology)
       expect(errors(refused).join('\n')).toMatch(new RegExp(`RB1101 .*, and ${difference}`))
-      const waking = await cluster.look(simulation, powerCut.products([]), [], topology)
+      const waking = await cluster.observe(simulation, powerCut.products([]), [], topology)
       expect(errors(waking)).toEqual([])
       const { run, simulation: after } = await simulateRun(waking.plan, { ...cluster.setup, simulation }, {})
       expect(run.outcome).toBe('done')
       expect(getSimulatedDtr(after)).toEqual(getSimulatedDtr(simulation))
-      expect(errors(await cluster.look(after, products))).toEqual([])
+      expect(errors(await cluster.observe(after, products))).toEqual([])
     },
   )
 
   it('says nothing of engines that never were in a swarm', async () => {
     const simulation = createBareSimulation(cluster.topology)
-    const { plan } = await cluster.look(simulation, products)
+    const { plan } = await cluster.observe(simulation, products)
     const steps = plan.steps.slice(0, plan.steps.findLastIndex(({ kind }) => kind === 'docker.install') + 1)
     const installed = await simulateRun({ ...plan, steps }, { ...cluster.setup, simulation }, {})
-    const seen = await cluster.look(stopEngines(installed.simulation), products)
-    expect(seen.findings.filter(({ code }) => code.startsWith('RB110'))).toEqual([])
+    const observation = await cluster.observe(stopEngines(installed.simulation), products)
+    expect(observation.findings.filter(({ code }) => code.startsWith('RB110'))).toEqual([])
   })
 })
 
@@ -83,7 +83,7 @@ it.each([
   [600, []],
   [180, ['d1', 'd2']],
 ])('waits at most %i s for started replicas, with %j lost', async (withinSeconds, lost) => {
-  const { plan } = await cluster.look(stopEngines(cluster.setup.simulation), powerCut.products(lost), lost)
+  const { plan } = await cluster.observe(stopEngines(cluster.setup.simulation), powerCut.products(lost), lost)
   expect(plan.steps.find(({ kind }) => kind === 'dtr.awake')?.run).toMatchObject([{ withinSeconds }])
 })
 

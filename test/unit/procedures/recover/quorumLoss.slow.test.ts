@@ -34,7 +34,7 @@ describe.each(losses.filter(one => one.does.some(step => step.startsWith('docker
       if (!recipe) throw new Error(`there is no recipe ${name}`)
       const simulation = structuredClone(own.setup.simulation)
       change(simulation, createBareSimulation(own.topology))
-      const { plan } = await own.look(simulation, recipe.products(lost), lost)
+      const { plan } = await own.observe(simulation, recipe.products(lost), lost)
       const founded = plan.steps.findIndex(step => step.kind === 'docker.refound')
       // Logins work again without their step once their manager has rejoined.
       const last = plan.steps.findLastIndex(step => step.kind !== 'dtr.login')
@@ -44,7 +44,7 @@ describe.each(losses.filter(one => one.does.some(step => step.startsWith('docker
         expect(cut.run.outcome).toBe('done')
         for (const host of Object.values(cut.simulation.hosts)) host.jobs = {}
         const behind = `behind ${part.steps.at(-1)?.id ?? ''}`
-        const { facts } = await own.look(cut.simulation, products, lost)
+        const { facts } = await own.observe(cut.simulation, products, lost)
         const [fits, ...others] = findRecipes({
           topology: own.topology,
           facts,
@@ -57,10 +57,10 @@ describe.each(losses.filter(one => one.does.some(step => step.startsWith('docker
           fits?.name,
         )
         if (!fits) continue
-        const { seen, run, simulation: after } = await recovered(own, cut.simulation, fits, lost)
-        expect(errors(seen), behind).toEqual([])
+        const { observation, run, simulation: after } = await recovered(own, cut.simulation, fits, lost)
+        expect(errors(observation), behind).toEqual([])
         expect(run.outcome, behind).toBe('done')
-        const again = await own.look(after, products, lost)
+        const again = await own.observe(after, products, lost)
         expect(errors(again), behind).toEqual([])
         expect(
           forecastPlan(again.plan, again.facts).filter(one => one.will !== 'hold'),
@@ -72,7 +72,7 @@ describe.each(losses.filter(one => one.does.some(step => step.startsWith('docker
 )
 
 it('keeps the manager that leads already, also while its databases are off: another one would lead a second swarm', async () => {
-  const { facts } = await cluster.look(cluster.setup.simulation, quorumLoss.products([]))
+  const { facts } = await cluster.observe(cluster.setup.simulation, quorumLoss.products([]))
   const swarm = (host: string, quorum: boolean) =>
     [factKey({ fact: 'docker.swarm', host }), { state: 'active', manager: true, quorum }] as const
   const off = [factKey({ fact: 'docker.containers', host: 'm3', args: { prefix: 'ucp-' } }), {}] as const
@@ -84,7 +84,7 @@ it('keeps the manager that leads already, also while its databases are off: anot
 it('moves a running manager to the new swarm before it starts a stopped one', async () => {
   const simulation: Simulation = structuredClone(cluster.setup.simulation)
   stopService(simulation, 'm1', 'docker')
-  const { facts } = await cluster.look(simulation, quorumLoss.products([]))
+  const { facts } = await cluster.observe(simulation, quorumLoss.products([]))
   const steps = planNewManagerCluster([])({ topology: cluster.topology, facts, after: [] })
   const rejoined = steps.filter(({ kind }) => kind === 'ucp.rejoin').map(({ host }) => host)
   expect(rejoined).toEqual(['m3', 'm1'])
@@ -95,13 +95,15 @@ it('waits for a manager that has joined and is not well yet, when it is resumed'
   const bare = createBareSimulation(cluster.topology)
   for (const host of ['m1', 'm2'])
     Object.assign(simulation.hosts, { [host]: structuredClone(bare.hosts[host]) })
-  const { run, seen, simulation: after } = await recovered(cluster, simulation, quorumLoss)
+  const { run, observation, simulation: after } = await recovered(cluster, simulation, quorumLoss)
   expect(run.outcome).toBe('done')
   const joined = findNodeOfHost(after, 'm1')
   if (joined) joined.node.joinedMs = after.clockMs
-  const steps = seen.plan.steps.filter(({ id }) => id === 'ucp.rejoin@m1').map(one => ({ ...one, needs: [] }))
+  const steps = observation.plan.steps
+    .filter(({ id }) => id === 'ucp.rejoin@m1')
+    .map(one => ({ ...one, needs: [] }))
   const again = await simulateRun(
-    { ...seen.plan, steps },
+    { ...observation.plan, steps },
     { ...cluster.setup, simulation: after },
     { guardProbes: true },
   )
@@ -116,13 +118,13 @@ it('wipes no manager that is only locked, whatever recipe is named: only who is 
   for (const name of ['ucp-quorum-loss', 'ucp-manager-loss', 'ucp-total-loss']) {
     const recipe = findRecipeByName(name)
     if (!recipe) throw new Error(`there is no recipe ${name}`)
-    const seen = await cluster.look(simulation, recipe.products([]))
-    expect(errors(seen).length, name).toBeGreaterThan(0)
+    const observation = await cluster.observe(simulation, recipe.products([]))
+    expect(errors(observation).length, name).toBeGreaterThan(0)
     if (name !== 'ucp-manager-loss')
-      expect(errors(seen).join(), name).toContain('RB0810 the swarm on m2 is locked')
+      expect(errors(observation).join(), name).toContain('RB0810 the swarm on m2 is locked')
   }
   const lost = ['m2', 'm3']
-  expect(errors(await cluster.look(simulation, quorumLoss.products(lost), lost))).toEqual([])
+  expect(errors(await cluster.observe(simulation, quorumLoss.products(lost), lost))).toEqual([])
 })
 
 it('brings a registry replica back while a manager is locked', async () => {
@@ -133,11 +135,11 @@ it('brings a registry replica back while a manager is locked', async () => {
   )?.[0]
   simulateReplicaCrash(simulation, member ?? '')
   simulation.clockMs += 60_000
-  const { facts } = await cluster.look(simulation, products)
+  const { facts } = await cluster.observe(simulation, products)
   const fits = findRecipes({ topology: cluster.topology, facts, lost: [] })
   expect(fits.map(({ name }) => name)).toEqual(['ucp-locked', 'dtr-replica-loss'])
-  const { seen, run } = await recovered(cluster, simulation, replicaLoss)
-  expect(errors(seen)).toEqual([])
+  const { observation, run } = await recovered(cluster, simulation, replicaLoss)
+  expect(errors(observation)).toEqual([])
   expect(run.outcome).toBe('done')
 })
 
@@ -147,12 +149,12 @@ it('leaves a locked manager that the others do not list to a person, who knows w
   ensureEngineState(simulation, 'm2').halted = { state: 'locked', said: LOCKED }
   Reflect.deleteProperty(swarm?.nodes ?? {}, own)
   simulation.clockMs += 60_000
-  const seen = await cluster.look(simulation, products)
-  expect(errors(seen)).toEqual([
+  const observation = await cluster.observe(simulation, products)
+  expect(errors(observation)).toEqual([
     expect.stringMatching(/^RB0840 host m2 has swarm data that is locked, but it is not a node .*manager m1/),
   ])
-  expect(findRecipes({ topology: cluster.topology, facts: seen.facts, lost: [] })).toEqual([])
-  const steps = forecastPlan(seen.plan, seen.facts).filter(one => one.will !== 'hold')
+  expect(findRecipes({ topology: cluster.topology, facts: observation.facts, lost: [] })).toEqual([])
+  const steps = forecastPlan(observation.plan, observation.facts).filter(one => one.will !== 'hold')
   expect(steps.filter(one => one.step.startsWith('ucp.'))).toEqual([])
 })
 
@@ -171,9 +173,15 @@ describe('the last of three managers', () => {
       const swarm = findSwarmOfHost(one, 'm1')?.swarm
       if (swarm) swarm.unlockKey = `SWMKEY-1-${'k'.repeat(43)}`
     })
-    const { seen, run, simulation: after } = await recovered(cluster, simulation, quorumLoss, ['m2', 'm3'])
-    expect(seen.facts.get(factKey({ fact: 'docker.swarm', host: 'm1' }))).toMatchObject({ state: 'pending' })
-    expect(errors(seen)).toEqual([])
+    const {
+      observation,
+      run,
+      simulation: after,
+    } = await recovered(cluster, simulation, quorumLoss, ['m2', 'm3'])
+    expect(observation.facts.get(factKey({ fact: 'docker.swarm', host: 'm1' }))).toMatchObject({
+      state: 'pending',
+    })
+    expect(errors(observation)).toEqual([])
     expect(run.outcome).toBe('done')
     expect(ensureEngineState(after, 'm1').halted).toBeUndefined()
   })
@@ -183,11 +191,11 @@ describe('the last of three managers', () => {
       const swarm = findSwarmOfHost(one, 'm1')?.swarm
       if (swarm) swarm.agents = swarm.agents.filter(({ name }) => name !== 'ucp-auth-store')
     })
-    const seen = await cluster.look(simulation, quorumLoss.products(['m2', 'm3']), ['m2', 'm3'])
-    expect(errors(seen)).toEqual([
+    const observation = await cluster.observe(simulation, quorumLoss.products(['m2', 'm3']), ['m2', 'm3'])
+    expect(errors(observation)).toEqual([
       expect.stringMatching(/^RB0864 m1 would be kept, and has no ucp-auth-store/),
     ])
-    const { steps } = seen.plan
+    const { steps } = observation.plan
     expect(steps.find(({ kind }) => kind === 'docker.refound')?.requires).toContainEqual(
       expect.objectContaining({ args: { name: 'ucp-auth-store' } }),
     )
@@ -199,7 +207,7 @@ it('counts each manager that is unlocked as one that votes again', async () => {
   for (const host of ['m1', 'm2', 'm3'])
     ensureEngineState(simulation, host).halted = { state: 'locked', said: LOCKED }
   simulation.clockMs += 60_000
-  const { plan, facts } = await cluster.look(simulation, lockedManagers.products([]))
+  const { plan, facts } = await cluster.observe(simulation, lockedManagers.products([]))
   const raft = forecastPlan(plan, facts).flatMap(one =>
     one.will === 'hold' ? [] : [one.margins['swarm raft']],
   )

@@ -25,8 +25,8 @@ beforeAll(async () => {
   cluster = await built('dtr-ha')
   const simulation = structuredClone(cluster.setup.simulation)
   for (const host of site) Object.assign(simulation.hosts[host] ?? {}, { up: false })
-  const { run, seen, simulation: after } = await recovered(cluster, simulation, siteLoss, site)
-  expect(errors(seen)).toEqual([])
+  const { run, observation, simulation: after } = await recovered(cluster, simulation, siteLoss, site)
+  expect(errors(observation)).toEqual([])
   expect(run.outcome).toBe('done')
   halved = after
 })
@@ -52,18 +52,20 @@ describe('a site that comes back', () => {
     '$what: managers one at a time, cleared; workers; replicas; then apply has nothing to do',
     async ({ engines }) => {
       const simulation = powered(engines)
-      const seen = await cluster.look(simulation, siteRejoin.products([]))
-      expect(errors(seen)).toEqual([])
+      const observation = await cluster.observe(simulation, siteRejoin.products([]))
+      expect(errors(observation)).toEqual([])
       expect(
-        findRecipes({ topology: cluster.topology, facts: seen.facts, lost: [] }).map(({ name }) => name),
+        findRecipes({ topology: cluster.topology, facts: observation.facts, lost: [] }).map(
+          ({ name }) => name,
+        ),
       ).toEqual(['site-rejoin'])
-      const kinds = seen.plan.steps
+      const kinds = observation.plan.steps
         .filter(step => ['ucp.rejoin', 'dtr.join'].includes(step.kind))
         .map(({ kind, host }) => `${kind}@${host}`)
       expect(kinds).toEqual(['ucp.rejoin@m1', 'ucp.rejoin@m2', 'dtr.join@d1', 'dtr.join@d2'])
       const { run, simulation: after } = await recovered(cluster, simulation, siteRejoin)
       expect(run.outcome).toBe('done')
-      const again = await cluster.look(after, products)
+      const again = await cluster.observe(after, products)
       expect(errors(again)).toEqual([])
       expect(forecastPlan(again.plan, again.facts).filter(one => one.will !== 'hold')).toEqual([])
     },
@@ -74,11 +76,11 @@ describe('a site that comes back', () => {
     // The danger is there: two of three old managers have a majority of the group as it was.
     const old = findSwarmOfHost(simulation, 'm1')
     expect(old && hasQuorum(simulation, old.swarm)).toBe(true)
-    const seen = await cluster.look(simulation, siteRejoin.products([]))
-    expect(seen.findings.map(({ code, message }) => `${code} ${message}`)).toContainEqual(
+    const observation = await cluster.observe(simulation, siteRejoin.products([]))
+    expect(observation.findings.map(({ code, message }) => `${code} ${message}`)).toContainEqual(
       expect.stringMatching(/^RB0865 m1, m2 run at once/),
     )
-    const { plan } = seen
+    const { plan } = observation
     let cleared = 0
     const live = structuredClone(simulation)
     let first = false
@@ -104,7 +106,7 @@ describe('a site that comes back', () => {
   })
 
   it('is never taken for the swarm itself, though its old managers have a leader and a healthy UCP', async () => {
-    const { findings } = await cluster.look(powered(true), products)
+    const { findings } = await cluster.observe(powered(true), products)
     expect(findings.filter(({ code }) => code === 'RB0840').map(({ host }) => host)).toEqual(['m1', 'm2'])
     expect(findings.find(({ host }) => host === 'm1')?.help).toContain('site-rejoin')
   })
@@ -113,15 +115,15 @@ describe('a site that comes back', () => {
     const simulation = structuredClone(cluster.setup.simulation)
     const own = findNodeOfHost(simulation, 'w2')
     Reflect.deleteProperty(findSwarmOfHost(simulation, 'w2')?.swarm.nodes ?? {}, own?.id ?? '')
-    const { findings } = await cluster.look(simulation, products)
+    const { findings } = await cluster.observe(simulation, products)
     expect(findings.find(({ code }) => code === 'RB0840')?.help).toContain('recover site-rejoin')
-    const { run, seen, simulation: after } = await recovered(cluster, simulation, siteRejoin)
-    expect([run.outcome, errors(seen)]).toEqual(['done', []])
-    expect(seen.plan.steps.find(({ id }) => id === 'ucp.join@w2')).toMatchObject({
+    const { run, observation, simulation: after } = await recovered(cluster, simulation, siteRejoin)
+    expect([run.outcome, errors(observation)]).toEqual(['done', []])
+    expect(observation.plan.steps.find(({ id }) => id === 'ucp.join@w2')).toMatchObject({
       risk: 'irreversible',
       interrupts: [],
     })
-    const again = await cluster.look(after, products)
+    const again = await cluster.observe(after, products)
     expect(forecastPlan(again.plan, again.facts).filter(({ will }) => will !== 'hold')).toEqual([])
   })
 

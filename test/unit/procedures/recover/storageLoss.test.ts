@@ -18,8 +18,8 @@ it('stops at the storage with what hosts were told while it is away, and removes
   const cluster = await built('dtr-ha')
   const simulation = structuredClone(cluster.setup.simulation)
   setSimulatedStore(simulation, URL, { ...getSimulatedStore(simulation, URL), down: true })
-  const { seen, run, argv } = await recovered(cluster, simulation, storageLoss)
-  expect(errors(seen)).toEqual([])
+  const { observation, run, argv } = await recovered(cluster, simulation, storageLoss)
+  expect(errors(observation)).toEqual([])
   expect(run.outcome).toBe('failed')
   const failed = [...run.steps].filter(([, step]) => step.failure !== undefined)
   expect(failed.map(([id]) => id)).toEqual(['storage.mark@d1', 'storage.mark@d2', 'storage.mark@d3'])
@@ -28,7 +28,7 @@ it('stops at the storage with what hosts were told while it is away, and removes
   // Neither a member nor the majority is taken for lost.
   for (const name of ['dtr-replica-loss', 'dtr-majority-loss']) {
     const recipe = findRecipeByName(name)
-    const refusal = errors(await cluster.look(simulation, recipe?.products([]) ?? []))
+    const refusal = errors(await cluster.observe(simulation, recipe?.products([]) ?? []))
     expect(refusal.join('\n'), name).toContain('RB0862')
   }
 })

@@ -24,15 +24,15 @@ const wiped = (hosts: readonly string[], volumesToo: boolean): Simulation => {
 }
 
 it('of the registry: when no host holds a database any more; the hosts alone point to nothing', async () => {
-  const seen = await cluster.look(wiped(['d1', 'd2', 'd3'], true), dtrTotalLoss.products([]))
-  expect(errors(seen)).toEqual([])
-  expect(seen.plan.steps).toEqual([])
-  expect(findRecipes({ topology: cluster.topology, facts: seen.facts, lost: [] })).toEqual([])
+  const observation = await cluster.observe(wiped(['d1', 'd2', 'd3'], true), dtrTotalLoss.products([]))
+  expect(errors(observation)).toEqual([])
+  expect(observation.plan.steps).toEqual([])
+  expect(findRecipes({ topology: cluster.topology, facts: observation.facts, lost: [] })).toEqual([])
 })
 
 it('of the registry: not while a disk still holds one', async () => {
-  const seen = await cluster.look(wiped(['d1', 'd2', 'd3'], false), dtrTotalLoss.products([]))
-  expect(errors(seen)).toContainEqual(expect.stringMatching(/^RB0862 .*d1, d2, d3 have the database/))
+  const observation = await cluster.observe(wiped(['d1', 'd2', 'd3'], false), dtrTotalLoss.products([]))
+  expect(errors(observation)).toContainEqual(expect.stringMatching(/^RB0862 .*d1, d2, d3 have the database/))
 })
 
 it('of the managers: when none is left, not while one stands', async () => {
@@ -42,9 +42,9 @@ it('of the managers: when none is left, not while one stands', async () => {
     for (const host of hosts) Object.assign(simulation.hosts, { [host]: structuredClone(bare.hosts[host]) })
   }
   machines('m1', 'm2')
-  expect(errors(await cluster.look(simulation, managersTotalLoss.products([])))).toContainEqual(
+  expect(errors(await cluster.observe(simulation, managersTotalLoss.products([])))).toContainEqual(
     expect.stringMatching(/^RB0862 .*m3 still is a manager/),
   )
   machines('m3')
-  expect(errors(await cluster.look(simulation, managersTotalLoss.products([])))).toEqual([])
+  expect(errors(await cluster.observe(simulation, managersTotalLoss.products([])))).toEqual([])
 })

@@ -16,14 +16,14 @@ import { connectTwin } from '../../../../src/twin/connect.ts'
 import { simulateRun, type SimulationSetup } from '../../../../src/twin/play.ts'
 import { rehearse } from '../../../../src/twin/rehearse.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
-import { checkPlaybook } from '../../../../src/workflow/survey/load.ts'
-import { type Survey, surveyHosts } from '../../../../src/workflow/survey/survey.ts'
+import { checkPlaybook } from '../../../../src/workflow/observe/load.ts'
+import { type Observation, observeHosts } from '../../../../src/workflow/observe/observation.ts'
 import { example, installExample } from '../../../simulation/sweep/examples.ts'
 
 interface Built {
   readonly topology: Topology
   readonly setup: SimulationSetup
-  readonly look: (simulation: Simulation, of?: typeof products) => Promise<Survey>
+  readonly observe: (simulation: Simulation, of?: typeof products) => Promise<Observation>
 }
 
 /** The cluster of an example, as its installation leaves it. */
@@ -32,14 +32,14 @@ async function built(name: string): Promise<Built> {
   const { topology, digest } = await checkPlaybook(`${findPackageRoot()}/playbooks/${name}.yml`)
   if (!topology || digest === undefined) throw new Error(`${name} is no good playbook`)
   const whole = await installExample(name)
-  const look: Built['look'] = async (simulation, of = resetProducts) => {
+  const observe: Built['observe'] = async (simulation, of = resetProducts) => {
     const clock = createVirtualClock(simulation.clockMs)
     const connect = connectTwin(structuredClone(simulation), setup.models, clock, { guardProbes: true })
     const ask = (): Promise<never> => Promise.reject(new Error('planning asks nobody'))
     const world = { ...setup, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }
-    return await surveyHosts(topology, digest, of, world, openSessions(topology.hosts, connect))
+    return await observeHosts(topology, digest, of, world, openSessions(topology.hosts, connect))
   }
-  return { topology, setup: { ...setup, simulation: whole }, look }
+  return { topology, setup: { ...setup, simulation: whole }, observe }
 }
 
 const remains = (simulation: Simulation): readonly string[] =>
@@ -56,8 +56,8 @@ describe('reset', () => {
   it.each(['minimal', 'dtr-ha', 'dtr-5-s3', 'msr-2.9-mke-3'])(
     'takes all of %s away, in order, irreversibly; a second one is empty; then it can be built again',
     async name => {
-      const { setup, look } = await built(name)
-      const { plan, facts, findings } = await look(setup.simulation)
+      const { setup, observe } = await built(name)
+      const { plan, facts, findings } = await observe(setup.simulation)
       expect(findings.filter(one => one.severity === 'error')).toEqual([])
       const kinds = plan.steps.map(step => step.kind)
       expect([...new Set(kinds)]).toEqual(['dtr.sweep', 'ucp.uninstall', 'docker.leave', 'ucp.sweep'])
@@ -67,9 +67,9 @@ describe('reset', () => {
       expect(done.run.outcome).toBe('done')
       expect(remains(done.simulation)).toEqual([])
       for (const host of Object.values(done.simulation.hosts)) host.jobs = {}
-      const again = await look(done.simulation)
+      const again = await observe(done.simulation)
       expect(forecastPlan(again.plan, again.facts).filter(one => one.will !== 'hold')).toEqual([])
-      const anew = await look(done.simulation, products)
+      const anew = await observe(done.simulation, products)
       expect(anew.findings.filter(one => one.severity === 'error')).toEqual([])
       const rebuilt = await simulateRun(anew.plan, { ...setup, simulation: done.simulation }, {})
       expect(rebuilt.run.outcome).toBe('done')
@@ -77,9 +77,9 @@ describe('reset', () => {
   )
 
   it('stops the members of an open registry, whose images stay; then it can be built again', async () => {
-    const { setup, look } = await built('registry-ha')
+    const { setup, observe } = await built('registry-ha')
     const images = structuredClone(setup.simulation.shared)
-    const { plan, findings } = await look(setup.simulation)
+    const { plan, findings } = await observe(setup.simulation)
     expect(findings).toEqual([])
     expect([...new Set(plan.steps.map(step => step.kind))]).toEqual([
       'registry.remove',
@@ -93,38 +93,38 @@ describe('reset', () => {
       active: false,
       enabled: false,
     })
-    const again = await look(done.simulation)
+    const again = await observe(done.simulation)
     expect(forecastPlan(again.plan, again.facts).filter(one => one.will !== 'hold')).toEqual([])
-    const anew = await look(done.simulation, products)
+    const anew = await observe(done.simulation, products)
     const rebuilt = await simulateRun(anew.plan, { ...setup, simulation: done.simulation }, {})
     expect(rebuilt.run.outcome).toBe('done')
   })
 
   it('leaves a registry alone that another playbook has made, and says so', async () => {
-    const { setup, look } = await built('registry-ha')
+    const { setup, observe } = await built('registry-ha')
     const simulation = structuredClone(setup.simulation)
     const unit = simulation.hosts['r1']?.files['/etc/systemd/system/docker-registry.service']
     if (!unit) throw new Error('r1 has no registry')
     unit.content = unit.content.replace('for registry-ha.', 'for other.')
-    const { plan } = await look(simulation)
+    const { plan } = await observe(simulation)
     const done = await simulateRun(plan, { ...setup, simulation }, {})
     expect(done.run.outcome).toBe('failed')
     expect(done.simulation.hosts['r1']?.files).toEqual(simulation.hosts['r1']?.files)
   })
 
   it('survives every single fault of the smallest cluster', async () => {
-    const { setup, look } = await built('minimal')
-    const { plan } = await look(setup.simulation)
+    const { setup, observe } = await built('minimal')
+    const { plan } = await observe(setup.simulation)
     const { stuck, diverged, leaks, cases } = await rehearse(plan, setup)
     expect(cases).toBeGreaterThan(50)
     expect({ stuck, diverged, leaks }).toEqual({ stuck: [], diverged: [], leaks: [] })
   })
 
   it('clears hosts one by one where no manager can run the uninstaller', async () => {
-    const { setup, look } = await built('dtr-ha')
+    const { setup, observe } = await built('dtr-ha')
     const simulation = structuredClone(setup.simulation)
     for (const host of ['m2', 'm3']) ensureEngineState(simulation, host).swarm = null
-    const { plan } = await look(simulation)
+    const { plan } = await observe(simulation)
     expect(plan.steps.map(step => step.kind)).not.toContain('ucp.uninstall')
     const done = await simulateRun(plan, { ...setup, simulation }, {})
     expect(done.run.outcome).toBe('done')
@@ -132,27 +132,27 @@ describe('reset', () => {
   })
 
   it('refuses where nobody can tell whether a manager can run the uninstaller, until a person says that none can', async () => {
-    const { topology, setup, look } = await built('minimal')
+    const { topology, setup, observe } = await built('minimal')
     const simulation = structuredClone(setup.simulation)
     for (const host of topology.ucp?.managers ?? [])
       getOsState(simulation, host).services['docker'] = { active: false, enabled: true }
-    const { plan, findings } = await look(simulation)
+    const { plan, findings } = await observe(simulation)
     const errors = findings.filter(one => one.severity === 'error')
     expect(errors.map(one => one.code)).toEqual((topology.ucp?.managers ?? []).map(() => 'RB0836'))
     expect(plan.steps.map(step => step.kind)).not.toContain('ucp.uninstall')
     const accepted = { ...topology, accepts: [{ code: 'RB0836', reason: 'its disk is gone' }] }
-    const facts = (await look(simulation)).facts
+    const facts = (await observe(simulation)).facts
     const waived = collectFindings(accepted, resetProducts, facts).filter(one => one.code === 'RB0836')
     expect(waived.map(one => one.severity)).toEqual(errors.map(() => 'note'))
     // One of three that answers is enough.
     const three = await built('dtr-ha')
     const partly = structuredClone(three.setup.simulation)
     getOsState(partly, 'm1').services['docker'] = { active: false, enabled: true }
-    expect((await three.look(partly)).findings.filter(one => one.code === 'RB0836')).toEqual([])
+    expect((await three.observe(partly)).findings.filter(one => one.code === 'RB0836')).toEqual([])
   })
 
   it('refuses to take nodes along that the playbook does not name', async () => {
-    const { setup, look } = await built('dtr-ha')
+    const { setup, observe } = await built('dtr-ha')
     const simulation = structuredClone(setup.simulation)
     const swarms = simulation.shared['swarms'] as unknown as {
       [id: string]: { nodes: { [id: string]: object } }
@@ -167,12 +167,12 @@ describe('reset', () => {
         joinedMs: 0,
         readyMs: 0,
       }
-    const { findings: found } = await look(simulation)
+    const { findings: found } = await observe(simulation)
     expect(found.filter(one => one.severity === 'error').map(one => one.code)).toEqual(['RB0835'])
   })
   it('refuses the cluster that a copied playbook still has one address of: its uninstaller would clear every node there', async () => {
-    const { topology, setup, look } = await built('dtr-ha')
-    const seen = new Map((await look(setup.simulation)).facts)
+    const { topology, setup, observe } = await built('dtr-ha')
+    const seen = new Map((await observe(setup.simulation)).facts)
     for (const host of ['m2', 'm3', 'w1', 'w2', 'd1', 'd2', 'd3'])
       seen.set(factKey({ fact: 'docker.swarm', host }), { state: 'inactive', nodeId: null })
     const errors = checkReset(topology, seen).filter(one => one.severity === 'error')

@@ -6,7 +6,7 @@ import {
   holdsAddressFact,
   resolvedNameFact,
   networkFact,
-  networkSurveyFact,
+  networkScanFact,
 } from '../../../../src/products/balancer/addressFacts.ts'
 import {
   renderKeepalivedConfig,
@@ -34,7 +34,7 @@ import { buildVirtualIpSpec } from '../../../../src/playbook/virtualAddress.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../../src/twin/play.ts'
 import { bench } from '../../procedures/sh.ts'
-import { example, look, planOf, createSetup } from '../dtr/onTwin.ts'
+import { example, observe, planOf, createSetup } from '../dtr/onTwin.ts'
 
 const IP = '198.51.100.8'
 
@@ -63,7 +63,7 @@ const ofBalancers = (ids: readonly string[]) => ids.filter(id => id.startsWith('
 
 async function applied(topology: Topology, simulation?: Simulation) {
   const setup = createSetup(topology, simulation)
-  const facts = await look(topology, setup)
+  const facts = await observe(topology, setup)
   const plan = planOf(topology, facts)
   const done = await simulateRun(plan, setup, {})
   expect([...done.run.steps].filter(([, step]) => step.failure)).toEqual([])
@@ -80,7 +80,7 @@ describe('an address that balancers share', () => {
 
   it('is held by the first, and then nothing is left to do', async () => {
     expect(listAddressHolders(whole, IP)).toEqual(['lb1'])
-    const facts = await look(topology, createSetup(topology, whole))
+    const facts = await observe(topology, createSetup(topology, whole))
     expect(due(planOf(topology, facts), facts)).toEqual([])
     expect(collectFindings(topology, [loadBalancer], facts).map(({ code }) => code)).toEqual([])
     expect(loadBalancer.status(topology, facts)[0]).toEqual({
@@ -106,7 +106,7 @@ describe('an address that balancers share', () => {
     const { dtr } = topology
     if (!dtr) throw new Error('the example has no registry')
     const changed = { ...topology, dtr: { ...dtr, replicas: dtr.replicas.slice(1) } }
-    const facts = await look(changed, createSetup(changed, simulation))
+    const facts = await observe(changed, createSetup(changed, simulation))
     const steps = buildProductSteps(changed, [loadBalancer], facts).flatMap(one => one.steps)
     const needs = (id: string) => steps.find(step => step.id === id)?.needs
     expect(needs('loadBalancer.configure@lb2')).toContain('loadBalancer.address@lb1')
@@ -117,15 +117,15 @@ describe('an address that balancers share', () => {
     const simulation = structuredClone(whole)
     const at = simulation.hosts['lb2']
     if (at) at.state['cutOff'] = true
-    const seen = async () =>
-      loadBalancer.status(topology, await look(topology, createSetup(topology, simulation)))[0]
-    expect(await seen()).toMatchObject({
+    const readActual = async () =>
+      loadBalancer.status(topology, await observe(topology, createSetup(topology, simulation)))[0]
+    expect(await readActual()).toMatchObject({
       state: 'degraded',
       detail: 'lb1 and lb2 have it at once: they do not hear each other (VRRP, IP protocol 112)',
     })
     for (const host of ['lb1', 'lb2'])
       Object.assign(getOsState(simulation, host).services['haproxy'] ?? {}, { active: false })
-    expect(await seen()).toMatchObject({ state: 'degraded', detail: 'no balancer has it' })
+    expect(await readActual()).toMatchObject({ state: 'degraded', detail: 'no balancer has it' })
   })
 
   it('goes to the balancer that reaches members, and stays where neither does', () => {
@@ -143,11 +143,11 @@ describe('an address that balancers share', () => {
   it('is tried from the other balancer, by the first apply and by every later plan', async () => {
     const setup = createSetup(topology)
     setup.simulation.shared['dropsSharedAddress'] = true
-    const { run, simulation } = await simulateRun(planOf(topology, await look(topology, setup)), setup, {})
+    const { run, simulation } = await simulateRun(planOf(topology, await observe(topology, setup)), setup, {})
     expect([...run.steps].flatMap(([id, { failure }]) => (failure ? [id] : []))).toEqual([
       'loadBalancer.address@lb2',
     ])
-    const facts = await look(topology, createSetup(topology, simulation))
+    const facts = await observe(topology, createSetup(topology, simulation))
     expect(loadBalancer.findings(topology, facts)).toMatchObject([
       { code: 'RB0638', severity: 'error', host: 'lb2' },
     ])
@@ -189,7 +189,7 @@ describe('an address that balancers share', () => {
 
   it('is not left with a host that is no balancer any more', async () => {
     const shrunk = sharing(IP, ['lb2'])
-    const facts = await look(shrunk, createSetup(shrunk, whole))
+    const facts = await observe(shrunk, createSetup(shrunk, whole))
     expect(collectFindings(shrunk, [loadBalancer], facts).map(({ code }) => code)).toEqual([
       'RB0632',
       'RB0615',
@@ -203,7 +203,7 @@ describe('an address that balancers share', () => {
 
   it('warns of a former balancer once it has left the playbook, and refuses before', async () => {
     const severities = async (shrunk: Topology) =>
-      collectFindings(shrunk, [loadBalancer], await look(shrunk, createSetup(shrunk, whole)))
+      collectFindings(shrunk, [loadBalancer], await observe(shrunk, createSetup(shrunk, whole)))
         .filter(({ code }) => code === 'RB0639')
         .map(({ severity }) => severity)
     expect(await severities(sharing(undefined, ['lb1']))).toEqual(['warning'])
@@ -212,7 +212,7 @@ describe('an address that balancers share', () => {
 
   it('stays when it has left the playbook, and goes with --prune', async () => {
     const without = sharing(undefined)
-    const kept = await look(without, createSetup(without, whole))
+    const kept = await observe(without, createSetup(without, whole))
     expect(planOf(without, kept).steps.map(({ kind }) => kind)).not.toContain('loadBalancer.addressGone')
     const { simulation, plan, facts } = await applied({ ...without, prune: true }, structuredClone(whole))
     expect(listAddressHolders(simulation, IP)).toEqual([])
@@ -225,7 +225,7 @@ describe('an address that balancers share', () => {
 
   it('goes with a reset', async () => {
     const setup = createSetup(topology, structuredClone(whole))
-    const known = await look(topology, setup)
+    const known = await observe(topology, setup)
     const steps = buildProductSteps(topology, resetProducts, known).flatMap(one => one.steps)
     expect(ofBalancers(steps.map(({ id }) => id))).toEqual([
       'loadBalancer.addressGone@lb2',
@@ -270,14 +270,14 @@ describe('what speaks against an address', () => {
     const free = ['lb1', 'lb2'].map(
       host => [factKey({ fact: 'loadBalancer.holding', host, args: { ip: IP } }), { holds: false }] as const,
     )
-    const seen = (fact: string, answer: Json, args?: Json) => {
+    const readActual = (fact: string, answer: Json, args?: Json) => {
       const key = factKey({ fact, host: 'lb1', ...(args !== undefined && { args }) })
       return loadBalancer
         .findings(topology, new Map<string, Json>([...free, [key, answer]]))
         .map(({ code, host }) => `${code} ${host ?? ''}`)
     }
-    expect(seen('loadBalancer.network', null, { ip: IP })).toEqual(['RB0634 lb1'])
-    expect(seen('loadBalancer.others', { used: true }, { ip: IP })).toEqual(['RB0635 lb1'])
+    expect(readActual('loadBalancer.network', null, { ip: IP })).toEqual(['RB0634 lb1'])
+    expect(readActual('loadBalancer.others', { used: true }, { ip: IP })).toEqual(['RB0635 lb1'])
     const own = new Map<string, Json>([
       [factKey({ fact: 'loadBalancer.holding', host: 'lb1', args: { ip: IP } }), { holds: true }],
       [factKey({ fact: 'loadBalancer.keepalived', host: 'lb1' }), null],
@@ -286,19 +286,19 @@ describe('what speaks against an address', () => {
       `lb1 has ${IP} as a static address, so keepalived could not move it`,
     ])
     const rival = (id: number, ip: string) => ({ routers: [{ id, ips: [ip] }] })
-    expect(seen('loadBalancer.others', rival(51, '198.51.100.99'), { ip: IP })).toEqual(['RB0636 lb1'])
-    expect(seen('loadBalancer.others', rival(51, IP), { ip: IP })).toEqual([])
-    expect(seen('loadBalancer.others', rival(52, '198.51.100.99'), { ip: IP })).toEqual([])
-    expect(seen('loadBalancer.others', { machine: 'Amazon EC2 ' }, { ip: IP })).toEqual(['RB0638 lb1'])
-    expect(seen('loadBalancer.others', { machine: 'Microsoft Corporation ' }, { ip: IP })).toEqual([])
+    expect(readActual('loadBalancer.others', rival(51, '198.51.100.99'), { ip: IP })).toEqual(['RB0636 lb1'])
+    expect(readActual('loadBalancer.others', rival(51, IP), { ip: IP })).toEqual([])
+    expect(readActual('loadBalancer.others', rival(52, '198.51.100.99'), { ip: IP })).toEqual([])
+    expect(readActual('loadBalancer.others', { machine: 'Amazon EC2 ' }, { ip: IP })).toEqual(['RB0638 lb1'])
+    expect(readActual('loadBalancer.others', { machine: 'Microsoft Corporation ' }, { ip: IP })).toEqual([])
     for (const hint of [{ machine: 'OpenStack Foundation ' }, { isRouted: true }])
-      expect(seen('loadBalancer.others', hint, { ip: IP })).toEqual(['RB0638 lb1'])
+      expect(readActual('loadBalancer.others', hint, { ip: IP })).toEqual(['RB0638 lb1'])
     const at = { name: 'dtr.example.com', ip: IP }
-    expect(seen('loadBalancer.leads', ['198.51.100.10'], at)).toEqual(['RB0640 '])
-    expect(seen('loadBalancer.leads', null, at)).toEqual(['RB0640 '])
-    expect(seen('loadBalancer.leads', ['198.51.100.10', IP], at)).toEqual([])
+    expect(readActual('loadBalancer.leads', ['198.51.100.10'], at)).toEqual(['RB0640 '])
+    expect(readActual('loadBalancer.leads', null, at)).toEqual(['RB0640 '])
+    expect(readActual('loadBalancer.leads', ['198.51.100.10', IP], at)).toEqual([])
     const foreign = { ours: false, ip: IP, routerId: 9, peers: [], holds: false }
-    expect(seen('loadBalancer.keepalived', foreign)).toEqual(['RB0637 lb1'])
+    expect(readActual('loadBalancer.keepalived', foreign)).toEqual(['RB0637 lb1'])
   })
 
   it('and what speaks another VRRP rests before the new holder starts', () => {
@@ -411,15 +411,15 @@ describe('before keepalived first starts on a host', () => {
 })
 
 it('takes silence for an answer only where somebody listened', () => {
-  const parseSurvey = (text: string) => networkSurveyFact.parse(ended(text), { ip: IP })
-  expect(parseSurvey('ours\n')).toEqual({})
-  expect(parseSurvey('machine QEMU \nused no\nlistened\n')).toEqual({
+  const parseScan = (text: string) => networkScanFact.parse(ended(text), { ip: IP })
+  expect(parseScan('ours\n')).toEqual({})
+  expect(parseScan('machine QEMU \nused no\nlistened\n')).toEqual({
     machine: 'QEMU',
     used: false,
     routers: [],
   })
-  expect(parseSurvey('machine QEMU \nused \n')).toEqual({ machine: 'QEMU' })
-  expect(parseSurvey('used yes\nheard 77 192.0.2.99 192.0.2.98 \nlistened\n')).toEqual({
+  expect(parseScan('machine QEMU \nused \n')).toEqual({ machine: 'QEMU' })
+  expect(parseScan('used yes\nheard 77 192.0.2.99 192.0.2.98 \nlistened\n')).toEqual({
     used: true,
     routers: [{ id: 77, ips: ['192.0.2.99', '192.0.2.98'] }],
   })

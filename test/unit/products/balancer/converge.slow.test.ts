@@ -14,14 +14,14 @@ import type { Op, Plan, Step } from '../../../../src/plan/step.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../../src/twin/play.ts'
-import { example, look, planOf, createSetup } from '../dtr/onTwin.ts'
+import { example, observe, planOf, createSetup } from '../dtr/onTwin.ts'
 
 /** A plan of one step with these ops, run on the simulation. */
 async function doing(topology: Topology, simulation: Simulation, run: readonly Op[]) {
   const setup = createSetup(topology, structuredClone(simulation))
   // Another run has another name, and so other jobs.
   for (const host of Object.values(setup.simulation.hosts)) host.jobs = {}
-  const plan = planOf(topology, await look(topology, setup))
+  const plan = planOf(topology, await observe(topology, setup))
   const step: Step = {
     ...stepDefaults,
     id: 'x',
@@ -40,7 +40,7 @@ async function doing(topology: Topology, simulation: Simulation, run: readonly O
 }
 const built = async (topology: Topology) => {
   const setup = createSetup(topology)
-  const done = await simulateRun(planOf(topology, await look(topology, setup)), setup, {})
+  const done = await simulateRun(planOf(topology, await observe(topology, setup)), setup, {})
   expect([...done.run.steps].filter(([, step]) => step.failure)).toEqual([])
   return done.simulation
 }
@@ -59,8 +59,8 @@ describe('a balancer of ours', () => {
     const out = await doing(topology, whole, drainHostOps(topology, 'd2'))
     expect(out.failure).toBeUndefined()
     expect(['d1', 'd2', 'd3'].map(host => stateOf(out.simulation, host))).toEqual(['UP', 'DRAIN', 'UP'])
-    const seen = await look(topology, createSetup(topology, out.simulation))
-    expect(collectFindings(topology, products, seen).map(one => one.code)).toContain('RB0875')
+    const observation = await observe(topology, createSetup(topology, out.simulation))
+    expect(collectFindings(topology, products, observation).map(one => one.code)).toContain('RB0875')
     const back = await doing(topology, out.simulation, enableHostOps(topology, 'd2'))
     expect(back.failure).toBeUndefined()
     expect(stateOf(back.simulation, 'd2')).toBe('UP')
@@ -69,7 +69,7 @@ describe('a balancer of ours', () => {
   it('cuts no client off from a registry that only left the playbook', async () => {
     const { dtr: _, ...without } = topology
     const refused = async (one: Topology) =>
-      collectFindings(one, products, await look(one, createSetup(one, whole)))
+      collectFindings(one, products, await observe(one, createSetup(one, whole)))
         .filter(({ severity }) => severity === 'error')
         .map(({ code }) => code)
     expect(await refused(without)).toEqual(['RB0876'])
@@ -78,8 +78,8 @@ describe('a balancer of ours', () => {
 
   it('says beforehand which lines of others go with its configuration', async () => {
     const listFindings = async (simulation: Simulation) => {
-      const seen = await look(topology, createSetup(topology, simulation))
-      return collectFindings(topology, products, seen).filter(one => one.code === 'RB0873')
+      const observation = await observe(topology, createSetup(topology, simulation))
+      return collectFindings(topology, products, observation).filter(one => one.code === 'RB0873')
     }
     expect(await listFindings(whole)).toEqual([])
     const edited = structuredClone(whole)
@@ -116,7 +116,7 @@ describe('a balancer of ours', () => {
     const files = simulation.hosts['lb1']?.files ?? {}
     files[haproxyPaths.config] = old
     const setup = createSetup(topology, simulation)
-    const plan = planOf(topology, await look(topology, setup))
+    const plan = planOf(topology, await observe(topology, setup))
     const good = await simulateRun(plan, setup, {})
     expect(good.simulation.hosts['lb1']?.files[`${haproxyPaths.config}.before-runbook`]).toEqual(old)
     const broken = {
@@ -141,7 +141,7 @@ describe('a balancer of ours', () => {
         lb1: { archive: { haproxy: { version, unit: 'haproxy' } } },
       })
       const setup = createSetup(topology, bare)
-      const { run } = await simulateRun(planOf(topology, await look(topology, setup)), setup, {})
+      const { run } = await simulateRun(planOf(topology, await observe(topology, setup)), setup, {})
       expect([...run.steps].filter(([, step]) => step.failure)).toEqual([])
     }
     const older = structuredClone(whole)
@@ -160,7 +160,7 @@ describe('a balancer of ours', () => {
     file.content = earlier(file.content)
     running.config = file.content
     const setup = createSetup(topology, older)
-    const facts = await look(topology, setup)
+    const facts = await observe(topology, setup)
     expect(collectFindings(topology, products, facts).map(one => one.code)).not.toContain('RB0873')
     const { run, simulation } = await simulateRun(planOf(topology, facts), setup, {})
     expect([...run.steps].filter(([, { touched }]) => touched).map(([id]) => id)).toEqual([
@@ -171,8 +171,8 @@ describe('a balancer of ours', () => {
 
   it('is refused beforehand where HAProxy is too old for the configuration, installed or to be installed', async () => {
     const listFindings = async (lb1: BareHostOptions, one: Topology = topology) => {
-      const seen = await look(one, createSetup(one, createBareSimulation(one, { lb1 })))
-      return collectFindings(one, products, seen).filter(({ code }) => code === 'RB0816')
+      const observation = await observe(one, createSetup(one, createBareSimulation(one, { lb1 })))
+      return collectFindings(one, products, observation).filter(({ code }) => code === 'RB0816')
     }
     expect(await listFindings({ packages: { haproxy: '1.5.18-9.el7_9.1' } })).toMatchObject([
       { severity: 'error', host: 'lb1', message: expect.stringMatching(/HAProxy 1\.5\.18.* 1\.8/) as string },
@@ -191,7 +191,7 @@ describe('a balancer of ours', () => {
     const out = await doing(topology, whole, drainHostOps(topology, 'd3'))
     for (const host of Object.values(out.simulation.hosts)) host.jobs = {}
     const setup = createSetup(topology, out.simulation)
-    const again = await simulateRun(planOf(topology, await look(topology, setup)), setup, {})
+    const again = await simulateRun(planOf(topology, await observe(topology, setup)), setup, {})
     expect(again.run.outcome).toBe('done')
     expect(stateOf(again.simulation, 'd3')).toBe('UP')
   })

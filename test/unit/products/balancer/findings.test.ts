@@ -10,7 +10,7 @@ import { withDtrFrontendServers } from '../../../../src/procedures/migrate/activ
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import { buildVirtualIpSpec } from '../../../../src/playbook/virtualAddress.ts'
 import { simulateRun } from '../../../../src/twin/play.ts'
-import { example, look, planOf, createSetup } from '../dtr/onTwin.ts'
+import { example, observe, planOf, createSetup } from '../dtr/onTwin.ts'
 import { bench } from '../../procedures/sh.ts'
 
 const topology = example('dtr-ha')
@@ -28,9 +28,9 @@ const members = { r1: '192.0.2.1:5000', r2: 'r2.example.com:5000' }
 describe.each(kinds)('a running %s', kind => {
   async function install(installed: Topology) {
     const setup = createSetup(installed)
-    const { simulation } = await simulateRun(planOf(installed, await look(installed, setup)), setup, {})
+    const { simulation } = await simulateRun(planOf(installed, await observe(installed, setup)), setup, {})
     return async (next: Topology) =>
-      checkBalancerState(next, await look(next, createSetup(next, simulation))).map(({ code }) => code)
+      checkBalancerState(next, await observe(next, createSetup(next, simulation))).map(({ code }) => code)
   }
 
   it('keeps migrated clients on the open registry, also if the other program replaces it', async () => {

@@ -35,8 +35,8 @@ async function setUp({ onTestFinished }: TestContext, programs = {}) {
     second,
     activate: (server: Partial<Server> = {}) => balancer.activate([pool(server)]),
     r1: async () => {
-      const seen = await balancer.read()
-      return { state: seen?.servers['registry']?.['r1'], ...seen?.endpoints?.['registry']?.['r1'] }
+      const observed = await balancer.read()
+      return { state: observed?.servers['registry']?.['r1'], ...observed?.endpoints?.['registry']?.['r1'] }
     },
   }
 }

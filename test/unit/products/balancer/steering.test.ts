@@ -128,7 +128,7 @@ describe('steering while members are renewed one by one', () => {
 
 describe('the ops', () => {
   const topology = example('dtr-ha')
-  const seen = (states: { readonly [host: string]: string }): Facts =>
+  const readActual = (states: { readonly [host: string]: string }): Facts =>
     new Map([
       [
         factKey({ fact: 'loadBalancer.haproxy', host: 'lb1' }),
@@ -137,7 +137,12 @@ describe('the ops', () => {
     ])
 
   it('take the servers that are up, on the balancer, and end with them ready', () => {
-    const { begin, end } = steerDtrTraffic(topology, seen({ d1: 'up', d2: 'drain', d3: 'up' }), 'd3', 900)
+    const { begin, end } = steerDtrTraffic(
+      topology,
+      readActual({ d1: 'up', d2: 'drain', d3: 'up' }),
+      'd3',
+      900,
+    )
     expect(begin).toHaveLength(1)
     expect(begin[0]).toMatchObject({ on: 'lb1', exec: { stdin: steeringLoopScript } })
     const words = (begin[0] as { readonly exec: { readonly argv: readonly string[] } }).exec.argv.slice(3)
@@ -154,8 +159,8 @@ describe('the ops', () => {
 
   it('are none without a second server, without the first one, and where the balancer does not run', () => {
     const none = { begin: [], end: [] }
-    expect(steerDtrTraffic(topology, seen({ d1: 'down', d3: 'up' }), 'd3', 9)).toEqual(none)
-    expect(steerDtrTraffic(topology, seen({ d1: 'up', d2: 'up', d3: 'down' }), 'd3', 9)).toEqual(none)
+    expect(steerDtrTraffic(topology, readActual({ d1: 'down', d3: 'up' }), 'd3', 9)).toEqual(none)
+    expect(steerDtrTraffic(topology, readActual({ d1: 'up', d2: 'up', d3: 'down' }), 'd3', 9)).toEqual(none)
     expect(steerDtrTraffic(topology, new Map(), 'd3', 9)).toEqual(none)
   })
 })

@@ -10,7 +10,7 @@ import { resolveNamesScript } from '../../../../src/products/balancer/nginxNames
 import { listPools } from '../../../../src/products/balancer/pools.ts'
 import { haproxyStateScript } from '../../../../src/products/balancer/scripts.ts'
 import { type Listener, occupyPort } from '../../../../src/os/listener.ts'
-import { example, look, createSetup } from '../dtr/onTwin.ts'
+import { example, observe, createSetup } from '../dtr/onTwin.ts'
 import { bench } from '../../procedures/sh.ts'
 
 /** A folder that stands in for the balancer's own, with stand-ins for programs. */
@@ -34,7 +34,7 @@ describe('a port of the balancer', () => {
     const topology = example('dtr-ha')
     const setup = createSetup(topology)
     occupyPort(setup.simulation, 'lb1', 80, listener)
-    return loadBalancer.findings(topology, await look(topology, setup))
+    return loadBalancer.findings(topology, await observe(topology, setup))
   }
 
   it('is named in the plan if another program has it', async () => {

@@ -65,9 +65,9 @@ describe('facts of the engine, on recordings', () => {
   it("tells a member that is locked or in error from an outsider, with the engine's words and no clock in them", () => {
     const swarm = dockerFacts.find(({ name }) => name === 'docker.swarm')
     const parseSwarm = (LocalNodeState: string, Error: string): unknown => {
-      const seen = { NodeID: '', NodeAddr: '10.0.0.12', LocalNodeState, ControlAvailable: false, Error }
+      const observed = { NodeID: '', NodeAddr: '10.0.0.12', LocalNodeState, ControlAvailable: false, Error }
       return swarm?.parse(
-        { code: 0, stdout: JSON.stringify({ ...seen, RemoteManagers: null }), stderr: '' },
+        { code: 0, stdout: JSON.stringify({ ...observed, RemoteManagers: null }), stderr: '' },
         {},
       )
     }
@@ -124,8 +124,8 @@ describe('facts of the engine, on recordings', () => {
     expect(ask('docker.node', { name: 'w1' })).toMatchObject({ id: 'a1', doubles: 0 })
     expect(ask('docker.duty', { id: 'b2' })).toEqual({ manager: false, drained: false })
     const members = { code: 0, stdout: 'a1|w1|worker|192.0.2.1||linux\nb2||worker|||\nend\n', stderr: '' }
-    const seen = dockerFacts.find(({ name }) => name === 'docker.members')?.parse(members, undefined)
-    expect(seen).toMatchObject([{ id: 'b2', hostname: 'b2', address: null }, { hostname: 'w1' }])
+    const observed = dockerFacts.find(({ name }) => name === 'docker.members')?.parse(members, undefined)
+    expect(observed).toMatchObject([{ id: 'b2', hostname: 'b2', address: null }, { hostname: 'w1' }])
   })
 
   it('prefers the node that is ready over an old one of the same name', () => {
@@ -147,11 +147,11 @@ describe('facts of the engine, on recordings', () => {
 
   it('knows a config by its name whatever its version, as UCP keeps its licence', () => {
     const config = dockerFacts.find(({ name }) => name === 'docker.config')
-    const seen = (stdout: string) =>
+    const observe = (stdout: string) =>
       config?.parse({ code: 0, stdout, stderr: '' }, { name: 'com.docker.license' })
-    expect(seen('com.docker.license-0\ncom.docker.ucp.config-1\n')).toEqual({ name: 'com.docker.license' })
-    expect(seen('com.docker.license-badversion\ncom.docker.licenses\n')).toBeNull()
-    expect(seen('')).toBeNull()
+    expect(observe('com.docker.license-0\ncom.docker.ucp.config-1\n')).toEqual({ name: 'com.docker.license' })
+    expect(observe('com.docker.license-badversion\ncom.docker.licenses\n')).toBeNull()
+    expect(observe('')).toBeNull()
   })
 
   it('tells configs and tokens only on managers', () => {
@@ -195,8 +195,8 @@ describe('facts of the engine, on what cannot be told', () => {
         continue
       const whole = found.parse(exit, asked)
       for (let length = 0; length < exit.stdout.length - 1; length += 7) {
-        const seen = found.parse({ ...exit, stdout: exit.stdout.slice(0, length) }, asked)
-        if (seen !== undefined) expect(seen, `${name} cut at ${length}`).toEqual(whole)
+        const observed = found.parse({ ...exit, stdout: exit.stdout.slice(0, length) }, asked)
+        if (observed !== undefined) expect(observed, `${name} cut at ${length}`).toEqual(whole)
       }
     }
   })

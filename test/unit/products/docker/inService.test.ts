@@ -34,7 +34,7 @@ beforeAll(async () => {
   const simulation = structuredClone(cluster.setup.simulation)
   for (const host of ['m1', 'm2', 'm3'])
     getOsState(simulation, host).packages['docker-ee'] = '5:18.09.9~3-0~ubuntu-bionic'
-  ;({ plan } = await cluster.look(simulation, products))
+  ;({ plan } = await cluster.observe(simulation, products))
   failed = (await run(plan, simulation, [refusesReturns])).simulation
   expect(listDrained(failed)).toEqual(['ucp_https/m1'])
 })
@@ -42,7 +42,7 @@ beforeAll(async () => {
 it.each(['the same plan', 'a new plan'])(
   'touches no second manager by %s while the first stays out',
   async by => {
-    const next = by === 'a new plan' ? (await cluster.look(failed, products)).plan : plan
+    const next = by === 'a new plan' ? (await cluster.observe(failed, products)).plan : plan
     const stuck = await run(next, failed, [refusesReturns])
     expect(stuck.run.outcome).toBe('failed')
     expect(listDrained(stuck.simulation)).toEqual(['ucp_https/m1'])

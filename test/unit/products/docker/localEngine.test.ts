@@ -5,7 +5,7 @@ import { afterAll, beforeEach, describe, expect, it } from 'vitest'
 import type { Exit } from '../../../../src/plan/exit.ts'
 import { engineFact } from '../../../../src/products/docker/facts.ts'
 import { createRemoteSession } from '../../../../src/hosts/protocol/remote.ts'
-import { buildSshOptions } from '../../../../src/workflow/survey/sshOptions.ts'
+import { buildSshOptions } from '../../../../src/workflow/observe/sshOptions.ts'
 import { localLink, SHELLS } from '../../hosts/localShell.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'runbook-socket-'))
@@ -29,7 +29,9 @@ describe.each(SHELLS)('a look at a stopped engine whose socket listens, in %s', 
   const setup = buildSshOptions({}, {} as never, () => '', { interactive: false, env: {} })
   const env = { ...setup.env, PATH: `${bin}:/usr/bin:/bin` }
   /** Each command brings its own PATH, so that it cannot find this machine's client, whatever the shell's setup does. */
-  async function look(...commands: readonly (readonly string[] | (() => void))[]): Promise<readonly Exit[]> {
+  async function observe(
+    ...commands: readonly (readonly string[] | (() => void))[]
+  ): Promise<readonly Exit[]> {
     const link = localLink(shell, { ...setup, env })
     const session = createRemoteSession(link, () => link.close())
     const exits: Exit[] = []
@@ -41,7 +43,7 @@ describe.each(SHELLS)('a look at a stopped engine whose socket listens, in %s', 
   }
 
   it('sends no request, and finds the engine stopped', async () => {
-    const [version, ...others] = await look(
+    const [version, ...others] = await observe(
       engineFact.probe(undefined).argv as readonly string[],
       ['sh', '-c', 'true && docker ps'],
       ['curl', '--unix-socket', join(folder, 'run/docker.sock'), 'http://localhost/_ping'],
@@ -58,7 +60,7 @@ describe.each(SHELLS)('a look at a stopped engine whose socket listens, in %s', 
   it('leads a compiled client to a socket that does not exist, but only while the engine is stopped', async () => {
     copyFileSync('/usr/bin/printenv', join(bin, 'docker'))
     const ask = ['sh', '-c', 'echo "$1" | xargs docker', 'sh', 'DOCKER_HOST']
-    const exits = await look(
+    const exits = await observe(
       ask,
       () => setUnits('active', 'active'),
       ask,

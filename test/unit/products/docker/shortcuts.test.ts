@@ -11,7 +11,7 @@ import {
   splitCurlOutputIntoQueryResults,
 } from '../../../../src/hosts/protocol/httpAnswers.ts'
 import type { Json } from '../../../../src/plan/step.ts'
-import { indexFactDefinitions } from '../../../../src/workflow/survey/connect.ts'
+import { indexFactDefinitions } from '../../../../src/workflow/observe/connect.ts'
 import { listRecordedVersions, readRecording, recordingsFolder, type Scene } from './engineRecordings.ts'
 
 const facts = indexFactDefinitions(products)

@@ -8,7 +8,7 @@ import type { Topology } from '../../../../src/playbook/topology.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../../src/twin/play.ts'
 import { bench } from '../../procedures/sh.ts'
-import { look, planOf, createSetup, standing } from '../ucp/onTwin.ts'
+import { observe, planOf, createSetup, standing } from '../ucp/onTwin.ts'
 import { platform } from '../ucp/topology.ts'
 
 const KEY = 'SWMKEY-1-7c37Cc8654o6p38HnroywCi19pllOnGtbdZEgtKxZu8'
@@ -25,7 +25,7 @@ async function autolocked(): Promise<Simulation> {
 async function applied(wanted: Topology, simulation: Simulation) {
   const setup = createSetup(wanted, simulation)
   const heard: CommandLine[] = []
-  const plan = planOf(wanted, await look(wanted, setup))
+  const plan = planOf(wanted, await observe(wanted, setup))
   const done = await simulateRun(plan, setup, { heard: (_, line) => heard.push(line) })
   const failed = [...done.run.steps].flatMap(([id, { failure }]) => (failure ? [[id, failure]] : []))
   return { plan, heard, failed, simulation: done.simulation }

@@ -11,7 +11,7 @@ import { showOp } from '../../../../src/plan/show.ts'
 import { forecastPlan } from '../../../../src/plan/preview.ts'
 import { simulateRun } from '../../../../src/twin/play.ts'
 import { rehearse } from '../../../../src/twin/rehearse.ts'
-import { look, planOf, createSetup, standing } from '../ucp/onTwin.ts'
+import { observe, planOf, createSetup, standing } from '../ucp/onTwin.ts'
 import { platform } from '../ucp/topology.ts'
 
 async function old(hosts: readonly string[]) {
@@ -19,7 +19,7 @@ async function old(hosts: readonly string[]) {
   for (const host of hosts) getOsState(simulation, host).packages['docker-ee'] = '5:18.09.9~3-0~ubuntu-bionic'
   const topology = platform()
   const setup = createSetup(topology, simulation)
-  const facts = await look(topology, setup)
+  const facts = await observe(topology, setup)
   const plan = planOf(topology, facts)
   const run = forecastPlan(plan, facts).filter(({ will }) => will !== 'hold')
   return { simulation, topology, setup, facts, plan, run }
@@ -66,7 +66,7 @@ describe('an upgrade of engines', () => {
     ].map(part => words?.findIndex(line => part.test(line)))
     expect(order).toEqual([2, expect.any(Number), expect.any(Number)])
     expect(order).toEqual([...order].sort((a = 0, b = 0) => a - b))
-    const after = await look(topology, createSetup(topology, done.simulation))
+    const after = await observe(topology, createSetup(topology, done.simulation))
     expect(forecastPlan(planOf(topology, after), after).filter(({ will }) => will !== 'hold')).toEqual([])
   })
 
@@ -75,7 +75,7 @@ describe('an upgrade of engines', () => {
     const nodes = Object.values(findSwarmOfHost(simulation, 'm1')?.swarm.nodes ?? {})
     Object.assign(nodes.find(({ hostname }) => hostname === 'w2') ?? {}, { role: 'manager' })
     stopService(simulation, 'm3', 'docker')
-    const facts = await look(topology, createSetup(topology, simulation))
+    const facts = await observe(topology, createSetup(topology, simulation))
     expect(checkUpgradeKeepsQuorum(topology, facts)).toMatchObject([
       { code: 'RB0824', message: expect.stringContaining('only 3 of 4 members of the swarm') as string },
     ])
@@ -89,7 +89,7 @@ describe('an upgrade of engines', () => {
     getOsState(simulation, 'w1').packages['docker-ee'] = '5:18.09.9~3-0~ubuntu-bionic'
     const topology = platform()
     const setup = createSetup(topology, simulation)
-    const done = await simulateRun(planOf(topology, await look(topology, setup)), setup, {})
+    const done = await simulateRun(planOf(topology, await observe(topology, setup)), setup, {})
     expect([...done.run.steps].flatMap(([id, { failure }]) => (failure ? [[id, failure]] : []))).toEqual([])
     expect(getOsState(done.simulation, 'w1').packages['docker-ee']).toContain('19.03')
   })
@@ -124,23 +124,23 @@ describe('an upgrade of engines', () => {
   )
 
   it('warns of full networks where engines cross 18.09, and nowhere else', async () => {
-    const seen = async (version: string) => {
+    const readActual = async (version: string) => {
       const simulation = await standing(platform())
       getOsState(simulation, 'w1').packages['docker-ee'] = version
       const topology = platform()
-      return checkEngines(topology, await look(topology, createSetup(topology, simulation))).map(
+      return checkEngines(topology, await observe(topology, createSetup(topology, simulation))).map(
         ({ code }) => code,
       )
     }
-    expect(await seen('2:17.06.2~ee-25~3-0~ubuntu')).toEqual(['RB0825'])
-    expect(await seen('5:18.09.9~3-0~ubuntu-bionic')).toEqual([])
+    expect(await readActual('2:17.06.2~ee-25~3-0~ubuntu')).toEqual(['RB0825'])
+    expect(await readActual('5:18.09.9~3-0~ubuntu-bionic')).toEqual([])
   })
 
   it('waits for a dead manager before it takes a live one down', async () => {
     const { setup, topology, simulation } = await old(['m1'])
     const host = simulation.hosts['m3']
     if (host) host.up = false
-    const done = await simulateRun(planOf(topology, await look(topology, setup)), setup, {})
+    const done = await simulateRun(planOf(topology, await observe(topology, setup)), setup, {})
     expect(done.run.outcome).not.toBe('done')
     expect(getOsState(done.simulation, 'm1').packages['docker-ee']).toContain('18.09')
   })

@@ -6,7 +6,7 @@ import { showOp } from '../../../../src/plan/show.ts'
 import type { Plan } from '../../../../src/plan/step.ts'
 import type { Simulation, CommandModel } from '../../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../../src/twin/play.ts'
-import { built, look, playbook, createSetup, watched } from '../../../simulation/matrix/pairs.ts'
+import { built, observe, playbook, createSetup, watched } from '../../../simulation/matrix/pairs.ts'
 
 const topology = playbook(['d1', 'd2', 'd3'])
 let whole: Simulation
@@ -18,7 +18,7 @@ beforeAll(async () => {
 async function behind(hosts: readonly string[], wanted = topology, from = whole) {
   const simulation = structuredClone(from)
   for (const host of hosts) getOsState(simulation, host).packages['docker-ee'] = '5:18.09.9~3-0~ubuntu-bionic'
-  const { plan, facts } = await look(wanted, simulation)
+  const { plan, facts } = await observe(wanted, simulation)
   return { simulation, plan, facts, due: forecastPlan(plan, facts).filter(({ will }) => will !== 'hold') }
 }
 
@@ -49,7 +49,7 @@ describe('an engine upgrade of a host that clients are sent to', () => {
     const { performance, lowest } = await watched(plan, simulation)
     expect(performance.run.outcome).toBe('done')
     expect(lowest).toBeGreaterThanOrEqual(0)
-    const after = await look(topology, performance.simulation)
+    const after = await observe(topology, performance.simulation)
     expect(forecastPlan(after.plan, after.facts).filter(({ will }) => will !== 'hold')).toEqual([])
   })
 
@@ -117,7 +117,7 @@ describe('an engine upgrade of a host that clients are sent to', () => {
     const codes = async (hosts: readonly string[], down: string, wanted = topology, from = whole) => {
       const { simulation } = await behind(hosts, wanted, from)
       simulateReplicaCrash(simulation, memberOn(simulation, down))
-      const { findings } = await look(wanted, simulation)
+      const { findings } = await observe(wanted, simulation)
       return findings.filter(({ severity }) => severity === 'error').map(({ code }) => code)
     }
     expect(await codes(['d2'], 'd3')).toEqual(['RB0824'])
@@ -132,7 +132,7 @@ describe('an engine upgrade of a host that clients are sent to', () => {
     const codes = async (change: (now: Simulation) => void) => {
       const now = structuredClone(simulation)
       change(now)
-      const { findings } = await look(topology, now)
+      const { findings } = await observe(topology, now)
       return findings.filter(({ code }) => code === 'RB0824').map(({ message }) => message.split(',')[0])
     }
     const lost = 'cannot be upgraded safely: runbook could not list the members of the'
@@ -153,7 +153,7 @@ describe('an engine upgrade of a host that clients are sent to', () => {
     const { simulation } = await behind(['d2'])
     const member = getSimulatedDtr(simulation)?.members[memberOn(simulation, 'd2')]
     Object.assign(member ?? {}, { httpPort: 8081, httpsPort: 4443 })
-    const { plan } = await look(topology, simulation)
+    const { plan } = await observe(topology, simulation)
     const { performance } = await watched(plan, simulation)
     expect(performance.run.outcome).toBe('done')
   })

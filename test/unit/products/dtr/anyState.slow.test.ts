@@ -20,7 +20,7 @@ import type { StorageSpec, Topology } from '../../../../src/playbook/topology.ts
 import { publicStorageSettings } from '../../../../src/products/dtr/storageLocation.ts'
 import { rehearse } from '../../../../src/twin/rehearse.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
-import { built, look, pair, playbook, createSetup, watched } from '../../../simulation/matrix/pairs.ts'
+import { built, observe, pair, playbook, createSetup, watched } from '../../../simulation/matrix/pairs.ts'
 import { CANARY } from './onTwin.ts'
 
 const BUCKET = {
@@ -52,16 +52,16 @@ const wipe = (simulation: Simulation, host: string): void => {
     for (const name of Object.keys(parts)) if (name.startsWith('dtr-')) Reflect.deleteProperty(parts, name)
 }
 const will = async (topology: Topology, simulation: Simulation) => {
-  const seen = await look(
+  const observation = await observe(
     topology,
     changed(simulation, () => undefined),
   )
-  const outlooks = forecastPlan(seen.plan, seen.facts)
+  const outlooks = forecastPlan(observation.plan, observation.facts)
   const ids = outlooks.filter(one => one.will !== 'hold').map(one => one.step)
   return {
-    seen,
-    steps: seen.plan.steps.filter(step => ids.includes(step.id) && step.kind.startsWith('dtr.')),
-    codes: seen.findings.filter(one => one.severity === 'error').map(one => one.code),
+    observation,
+    steps: observation.plan.steps.filter(step => ids.includes(step.id) && step.kind.startsWith('dtr.')),
+    codes: observation.findings.filter(one => one.severity === 'error').map(one => one.code),
   }
 }
 
@@ -147,9 +147,9 @@ describe('a failed replica', () => {
 
   it('is no reason to refuse the next plan when it has gone and joined anew', async () => {
     const says = playbook(['d1', 'd2', 'd3'], { absent: { nodes: [], replicas: [id('d2')] } })
-    const { seen, steps, codes } = await will(says, three)
+    const { observation, steps, codes } = await will(says, three)
     expect([steps, codes]).toEqual([[], []])
-    expect(seen.findings.filter(one => one.code === 'RB0878')).toMatchObject([
+    expect(observation.findings.filter(one => one.code === 'RB0878')).toMatchObject([
       { severity: 'warning', message: expect.stringContaining('but is kept') as string },
     ])
   })
@@ -168,8 +168,8 @@ describe('a failed replica', () => {
       wipe(simulation, 'd1')
       wipe(simulation, 'd3')
     })
-    const { seen } = await will(playbook(['d1', 'd2', 'd3']), found)
-    const output = seen.findings.filter(({ severity }) => severity === 'error')
+    const { observation } = await will(playbook(['d1', 'd2', 'd3']), found)
+    const output = observation.findings.filter(({ severity }) => severity === 'error')
     expect(output.map(({ code }) => code)).toEqual(['RB0891', 'RB0885'])
     expect(output[1]?.message).toMatch(/while the registry is without its quorum$/)
   })
@@ -240,7 +240,7 @@ describe('an upgrade', () => {
     })
     const refused = await will(playbook(['d1', 'd2', 'd3']), old)
     expect(refused.codes).toEqual(['RB0882'])
-    expect(refused.seen.findings.find(one => one.code === 'RB0851')?.message).toContain(
+    expect(refused.observation.findings.find(one => one.code === 'RB0851')?.message).toContain(
       '2.5.14 → 2.6.15 → 2.7.6',
     )
     const { steps } = await will(playbook(['d1', 'd2', 'd3'], { accepts }), old)
@@ -249,8 +249,8 @@ describe('an upgrade', () => {
       'Upgrade the registry from 2.6.15 to 2.7.6 with docker/dtr:2.7.6 (hop 2 of 2)',
     ])
     // The job that links blobs anew must not be cut off by the next hop.
-    const { seen } = await will(playbook(['d1', 'd2', 'd3'], { accepts }), old)
-    const { performance } = await watched(seen.plan, old)
+    const { observation } = await will(playbook(['d1', 'd2', 'd3'], { accepts }), old)
+    const { performance } = await watched(observation.plan, old)
     const began = performance.events.flatMap(event =>
       event.kind === 'op-started' && / upgrade --ucp-url/.test(event.shown) ? [Date.parse(event.at)] : [],
     )
@@ -340,9 +340,9 @@ it.each([
     getOsState(simulation, host).skewMs = seconds * 1000
   })
   const topology = playbook(['d1', 'd2', 'd3'])
-  const { codes, seen } = await will(topology, found)
+  const { codes, observation } = await will(topology, found)
   expect(codes).toEqual(['RB0897'])
-  expect(dtr.health?.(topology, seen.facts)).toMatchObject({ state: 'unknown' })
+  expect(dtr.health?.(topology, observation.facts)).toMatchObject({ state: 'unknown' })
 })
 
 describe('a replica whose engine is off', () => {
@@ -412,13 +412,13 @@ describe('settings that differ', () => {
       expect((await will(playbook(['d1', 'd2', 'd3']), moved(old, store))).codes).toEqual(['RB0858'])
       expect((await will(says, moved(old, store))).codes).toEqual(lacks)
       const ready = moved(old, store, copy)
-      const { seen, steps, codes } = await will(says, ready)
+      const { observation, steps, codes } = await will(says, ready)
       expect(codes).toEqual([])
       expect(steps.map(step => [step.id, step.risk])).toEqual([
         ['dtr.migrate@d1', 'irreversible'],
         ['dtr.balanceLogins@d1', 'interrupts'],
       ])
-      const { performance } = await watched(seen.plan, ready)
+      const { performance } = await watched(observation.plan, ready)
       expect(performance.run.outcome).toBe('done')
       // The export of another server is let go of before the new one is added.
       const exports = performance.argv.flatMap(
@@ -446,7 +446,7 @@ describe('settings that differ', () => {
         for (const tag of Object.values(dtr.tags)) tag.stores = [`local:${id('d1')}`]
         copy(simulation)
       })
-      const { seen, steps, codes } = await will({ ...says, storage: { ...storage, ...more } }, one)
+      const { observation, steps, codes } = await will({ ...says, storage: { ...storage, ...more } }, one)
       expect(codes).toEqual([])
       expect(steps.map(step => step.id)).toEqual([
         'dtr.migrate@d1',
@@ -455,7 +455,7 @@ describe('settings that differ', () => {
         'dtr.whole@d1',
         'dtr.balanceLogins@d1',
       ])
-      const { performance } = await watched(seen.plan, one)
+      const { performance } = await watched(observation.plan, one)
       expect(performance.run.outcome).toBe('done')
       expect(getSimulatedDtr(performance.simulation)).toMatchObject({
         storage: publicStorageSettings(storage),
@@ -478,7 +478,7 @@ describe('settings that differ', () => {
       copy(simulation)
     })
     const wanted = { ...says, accepts: [...(says.accepts ?? []), ...accepts] }
-    const { seen, steps, codes } = await will(wanted, one)
+    const { observation, steps, codes } = await will(wanted, one)
     expect(codes).toEqual([])
     expect(steps.map(step => step.kind)).toEqual([
       'dtr.migrate',
@@ -488,7 +488,7 @@ describe('settings that differ', () => {
       'dtr.whole',
       'dtr.balanceLogins',
     ])
-    const { performance } = await watched(seen.plan, one)
+    const { performance } = await watched(observation.plan, one)
     expect(performance.run.outcome).toBe('done')
     expect(performance.argv.find(line => line.includes('--storage-migrated'))).toContain('dtr:2.6.10 ')
     expect(Object.keys(getSimulatedDtr(performance.simulation)?.tags ?? {})).toEqual(
@@ -568,9 +568,9 @@ describe('settings that differ', () => {
       const dtr = getSimulatedDtr(simulation)
       if (dtr) dtr.readOnly = true
     })
-    const { seen, codes } = await will(says, half)
+    const { observation, codes } = await will(says, half)
     expect(codes).toEqual([])
-    const { performance } = await watched(seen.plan, half)
+    const { performance } = await watched(observation.plan, half)
     expect(performance.run.outcome).toBe('failed')
     expect(getSimulatedDtr(performance.simulation)?.readOnly).toBe(true)
   })
@@ -578,9 +578,9 @@ describe('settings that differ', () => {
   it('lets no replica go that has images on its own disk: no other has them', async () => {
     const found = moved({ kind: 'local' }, `local:${id('d2')}`)
     const one = playbook(['d1'], { prune: true, storage: { kind: 'local' } })
-    const { codes, seen } = await will(one, found)
+    const { codes, observation } = await will(one, found)
     expect(codes).toEqual(['RB0807'])
-    expect(seen.findings.find(({ code }) => code === 'RB0807')?.message).toContain(`${id('d2')} on d2`)
+    expect(observation.findings.find(({ code }) => code === 'RB0807')?.message).toContain(`${id('d2')} on d2`)
     const accepted = { ...one, accepts: [{ code: 'RB0807', reason: 'copied to d1' }] }
     expect((await will(accepted, found)).codes).toEqual([])
     const empty = changed(found, simulation => {
@@ -593,8 +593,8 @@ describe('settings that differ', () => {
     const { storage } = says
     if (storage.kind !== 'nfs') throw new Error('an export is wanted')
     const ready = moved({ kind: 's3', bucket: 'old' }, 's3:old', copy)
-    const { seen } = await will({ ...says, storage: { ...storage, options: 'rw,nfsvers=4' } }, ready)
-    const { performance } = await watched(seen.plan, ready)
+    const { observation } = await will({ ...says, storage: { ...storage, options: 'rw,nfsvers=4' } }, ready)
+    const { performance } = await watched(observation.plan, ready)
     expect(performance.run.outcome).toBe('done')
     const named = performance.argv.flatMap(
       line =>
@@ -612,10 +612,10 @@ describe('settings that differ', () => {
         for (const { labels } of Object.values(ensureEngineState(simulation, host).containers))
           if (labels['com.docker.dtr.version']) labels['com.docker.dtr.version'] = version
     })
-    const { seen, steps } = await will(topology, old)
+    const { observation, steps } = await will(topology, old)
     const isKept = version === '2.6.4'
     expect(steps.filter(step => step.id.endsWith(':mount'))).toHaveLength(isKept ? 3 : 0)
-    expect(seen.findings.filter(({ code }) => code === 'RB0899')).toHaveLength(isKept ? 0 : 1)
+    expect(observation.findings.filter(({ code }) => code === 'RB0899')).toHaveLength(isKept ? 0 : 1)
   })
 
   it('never switches storage with a version that would erase the tags', () => {
@@ -648,20 +648,20 @@ describe('settings that differ', () => {
     const found = changed(three, simulation => {
       Object.assign(getSimulatedDtr(simulation) ?? {}, { webCertificate: 'the one of before\n' })
     })
-    const { seen, steps } = await will(topology, found)
+    const { observation, steps } = await will(topology, found)
     expect(steps.map(step => step.id)).toEqual(['dtr.reconfigure@d1:front', 'dtr.balanceLogins@d1'])
-    const { performance } = await watched(seen.plan, found)
+    const { performance } = await watched(observation.plan, found)
     expect(performance.run.outcome).toBe('done')
     expect(getSimulatedDtr(performance.simulation)).toMatchObject({
       webCertificate: content('new.pem'),
       externalHost: getSimulatedDtr(found)?.externalHost,
       tags: getSimulatedDtr(found)?.tags,
     })
-    expect(JSON.stringify([seen.plan, performance.events, performance.argv])).not.toContain(CANARY)
+    expect(JSON.stringify([observation.plan, performance.events, performance.argv])).not.toContain(CANARY)
     expect(await pair({ name: 'certificate', simulation: found }, 'three', topology)).toMatchObject({
       end: 'reached',
     })
-    const swept = await rehearse(seen.plan, createSetup(found), ({ at }) => at % 5 === 0)
+    const swept = await rehearse(observation.plan, createSetup(found), ({ at }) => at % 5 === 0)
     expect(swept).toMatchObject({ stuck: [], diverged: [], unfaithful: [], leaks: [] })
   })
 
@@ -680,8 +680,8 @@ it('survives a sample of single faults on the way from five to three with a ghos
   const found = changed(five, simulation => {
     wipe(simulation, 'd2')
   })
-  const { seen } = await will(playbook(['d1', 'd2', 'd3'], { prune: true }), found)
-  const result = await rehearse(seen.plan, createSetup(found), ({ at }) => at % 17 === 0)
+  const { observation } = await will(playbook(['d1', 'd2', 'd3'], { prune: true }), found)
+  const result = await rehearse(observation.plan, createSetup(found), ({ at }) => at % 17 === 0)
   expect(result).toMatchObject({ stuck: [], diverged: [], unfaithful: [], leaks: [] })
   // Whether the proof image is there cannot be told while a ghost is; everything else is as planned.
   expect(result.unplanned.filter(one => !one.startsWith('acceptance.'))).toEqual([])
@@ -693,7 +693,7 @@ it('is told by who went on alone, not by old members that came back together and
   const wanted = asDtrTopology(topology)
   const [, , last] = wanted?.dtr.replicas ?? []
   if (!wanted || !last) throw new Error('three replicas')
-  const facts = new Map((await look(topology, three)).facts)
+  const facts = new Map((await observe(topology, three)).facts)
   expect(readDtrMembership(wanted, facts).members).toHaveLength(3)
   const key = factKey(dtrClusterQuery(wanted, last))
   const told = facts.get(key) as { readonly members: { readonly [id: string]: Json } }

@@ -6,7 +6,7 @@ import type { Plan } from '../../../../src/plan/step.ts'
 import { computeQuorumMargins } from '../../../../src/plan/quorum.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
 import { type SimulatedRun, simulateRun } from '../../../../src/twin/play.ts'
-import { example, look, planOf, createSetup } from './onTwin.ts'
+import { example, observe, planOf, createSetup } from './onTwin.ts'
 
 const topology = example('dtr-ha')
 const ids = (topology.dtr?.replicas ?? []).map(one => one.id).sort()
@@ -39,7 +39,7 @@ describe.each([
   let broken: SimulatedRun
   beforeAll(async () => {
     const setup = createSetup(topology)
-    plan = planOf(topology, await look(topology, setup))
+    plan = planOf(topology, await observe(topology, setup))
     setup.simulation.shared['dtrTrouble'] = { d3: trouble }
     broken = await simulateRun(plan, setup, { guardProbes: true })
   })
@@ -53,7 +53,7 @@ describe.each([
 
   it('is cleared and done anew by a new plan, and told as what it is', async () => {
     const setup = createSetup(topology, again(broken.simulation))
-    const facts = await look(topology, setup)
+    const facts = await observe(topology, setup)
     const next = planOf(topology, facts)
     if (trouble === 'half' || trouble === 'bare') {
       expect(computeQuorumMargins(next.quorums, facts)['DTR database']).toMatchObject({

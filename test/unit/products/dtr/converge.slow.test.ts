@@ -13,7 +13,7 @@ import type { Plan, Step } from '../../../../src/plan/step.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
 import { type SimulatedRun, simulateRun } from '../../../../src/twin/play.ts'
-import { CANARY, example, look, planOf, createSetup } from './onTwin.ts'
+import { CANARY, example, observe, planOf, createSetup } from './onTwin.ts'
 
 const topology = example('dtr-ha')
 const [r1, r2, r3] = topology.dtr?.replicas ?? []
@@ -26,7 +26,7 @@ async function apply(simulation: Simulation): Promise<{ done: SimulatedRun; plan
   const setup = createSetup(topology, structuredClone(simulation))
   // Another run has another name, and so other jobs.
   for (const host of Object.values(setup.simulation.hosts)) host.jobs = {}
-  const facts = await look(topology, setup)
+  const facts = await observe(topology, setup)
   const plan = planOf(topology, facts)
   return { plan, facts, done: await simulateRun(plan, setup, { guardProbes: true }) }
 }
@@ -73,7 +73,7 @@ describe('a registry on the twin', () => {
         changed(() => undefined),
       )
       for (const one of Object.values(setup.simulation.hosts)) one.jobs = {}
-      const plan = planOf(topology, await look(topology, setup))
+      const plan = planOf(topology, await observe(topology, setup))
       const { clockMs } = setup.simulation
       const container = findContainerOnHost(setup.simulation, host, name)
       if (!container) throw new Error(`${host} has no ${name}`)
@@ -123,7 +123,7 @@ describe('a registry on the twin', () => {
     ])
     expect(errors(4443)).toEqual([])
     const setup = createSetup(on(4443))
-    const done = await simulateRun(planOf(on(4443), await look(on(4443), setup)), setup, {})
+    const done = await simulateRun(planOf(on(4443), await observe(on(4443), setup)), setup, {})
     expect(failuresOf(done)).toEqual([])
   })
 
@@ -138,7 +138,7 @@ describe('a registry on the twin', () => {
       dtr: { ...dtr, repository, image: `${repository}/dtr:${dtr.version}` },
     }
     const setup = createSetup(own)
-    expect(failuresOf(await simulateRun(planOf(own, await look(own, setup)), setup, {}))).toEqual([])
+    expect(failuresOf(await simulateRun(planOf(own, await observe(own, setup)), setup, {}))).toEqual([])
   })
 
   it('finds everything in place a second time', async () => {

@@ -17,50 +17,50 @@ describe('whether images were copied, asked of two real folders', () => {
       `cd "$1" && mkdir -p old new && cd old && for f in ${files} docker/registry/v2/blobs/sha256/bb/bb1; do mkdir -p "$(dirname $f)"; echo "$f" > $f; done; echo m > .runbook-blue.d1`,
       [one.dir],
     )
-    const look = async (most = '500', folder = 'new') => {
+    const observe = async (most = '500', folder = 'new') => {
       const words = [most, ID, 'path', `${one.dir}/${folder}`]
       const result = await one.run(compareStorageScript, words)
       return copyComparisonFact.parse({ ...result, code: result.code ?? undefined }, undefined)
     }
-    return { ...one, look, sh: (script: string) => one.run(`cd "$1" && ${script}`, [one.dir]) }
+    return { ...one, observe, sh: (script: string) => one.run(`cd "$1" && ${script}`, [one.dir]) }
   }
 
   it('names what is missing, or of another size; uploads that never ended and markers are no images', async () => {
     const one = await host()
-    expect(await one.look()).toMatchObject({ looked: 2, missing: 2 })
+    expect(await one.observe()).toMatchObject({ looked: 2, missing: 2 })
     await one.sh('cp -r old/docker new/ && rm -r new/docker/registry/v2/repositories')
-    expect(await one.look()).toEqual({ looked: 2, missing: 0, first: '' })
-    expect(await one.look('all')).toEqual({ looked: 2, missing: 0, first: '' })
+    expect(await one.observe()).toEqual({ looked: 2, missing: 0, first: '' })
+    expect(await one.observe('all')).toEqual({ looked: 2, missing: 0, first: '' })
     await one.sh('echo half > new/docker/registry/v2/blobs/sha256/bb/bb1')
     const first = './docker/registry/v2/blobs/sha256/bb/bb1'
-    expect(await one.look('all')).toEqual({ looked: 2, missing: 1, first })
+    expect(await one.observe('all')).toEqual({ looked: 2, missing: 1, first })
     one.done()
   })
 
   it('compares files with blanks and quotes in their names', async () => {
     const one = await host()
     await one.sh(`echo a >"old/read me" && echo b >"old/it's  here" && cp -r old/* new/`)
-    expect(await one.look('all')).toEqual({ looked: 4, missing: 0, first: '' })
+    expect(await one.observe('all')).toEqual({ looked: 4, missing: 0, first: '' })
     await one.sh('mv "new/read me" "new/read on"')
-    expect(await one.look()).toEqual({ looked: 4, missing: 1, first: './read me' })
+    expect(await one.observe()).toEqual({ looked: 4, missing: 1, first: './read me' })
     one.done()
   })
 
   it('does not take what it cannot read of the old storage for copied', async () => {
     const one = await host({ find: 'echo ./docker/registry/v2/blobs/sha256/bb/bb1; exit 1' })
     await one.sh('cp -r old/docker new/')
-    expect(await one.look()).toBeUndefined()
-    expect(await one.look('all')).toBeUndefined()
+    expect(await one.observe()).toBeUndefined()
+    expect(await one.observe('all')).toBeUndefined()
     one.done()
   })
 
   it('tells no folder from no answer, and an empty registry lacks nothing', async () => {
     const one = await host()
-    expect(await one.look('500', 'nowhere')).toBeNull()
+    expect(await one.observe('500', 'nowhere')).toBeNull()
     await one.sh('rm -r old/docker')
-    expect(await one.look()).toEqual({ looked: 0, missing: 0, first: '' })
+    expect(await one.observe()).toEqual({ looked: 0, missing: 0, first: '' })
     await one.sh('rm -r old')
-    expect(await one.look()).toBeUndefined()
+    expect(await one.observe()).toBeUndefined()
     one.done()
   })
 })

@@ -34,7 +34,7 @@ async function after(change: (simulation: Simulation) => void): Promise<{
   const simulation = structuredClone(cluster.setup.simulation)
   change(simulation)
   const { topology } = cluster
-  const { facts, findings, plan } = await cluster.look(simulation, products)
+  const { facts, findings, plan } = await cluster.observe(simulation, products)
   const database = computeQuorumMargins(plan.quorums, facts)['DTR database']
   const { state, verdict } = assessDtrHealth(topology, facts)
   const recipe = sayRemedies({ topology, facts, lost: [] })

@@ -64,13 +64,13 @@ function withFrontend(change?: Partial<Frontend>): Topology {
 }
 
 async function plan(simulation: Simulation, topology = cluster.topology, lost: readonly string[] = []) {
-  const seen = await cluster.look(simulation, products, lost, topology)
-  expect(errors(seen)).toEqual([])
-  const forecasts = forecastPlan(seen.plan, seen.facts)
+  const observation = await cluster.observe(simulation, products, lost, topology)
+  expect(errors(observation)).toEqual([])
+  const forecasts = forecastPlan(observation.plan, observation.facts)
   return {
-    seen,
+    observation,
     announced: forecasts.filter(({ will }) => will !== 'hold').map(({ step }) => step),
-    warnings: seen.findings
+    warnings: observation.findings
       .filter(({ code }) => ['RB1125', 'RB1126'].includes(code))
       .map(({ severity, code, message }) => `${severity} ${code} ${message}`),
   }
@@ -78,7 +78,7 @@ async function plan(simulation: Simulation, topology = cluster.topology, lost: r
 
 /** Applies a playbook, and expects that each step that acts was announced, and that a second plan is empty. */
 async function apply(before: Simulation, topology = cluster.topology) {
-  const { seen, announced, warnings } = await plan(before, topology)
+  const { observation, announced, warnings } = await plan(before, topology)
   let failedLogins = 0
   const watch: CommandModel = (_line, _host, simulation) => {
     if (!dtrCanReachUcp(simulation) || !dtrTrustsUcpCertificate(simulation)) failedLogins++
@@ -86,7 +86,7 @@ async function apply(before: Simulation, topology = cluster.topology) {
   }
   const models = [watch, ...cluster.setup.models]
   const { run, simulation } = await simulateRun(
-    seen.plan,
+    observation.plan,
     { ...cluster.setup, models, simulation: before },
     {},
   )
@@ -96,15 +96,17 @@ async function apply(before: Simulation, topology = cluster.topology) {
   expect(announced).toEqual(expect.arrayContaining(changed))
   const second = await plan(simulation, topology)
   expect(second.announced).toEqual([])
-  return { seen, simulation, changed, failedLogins, warnings, laterWarnings: second.warnings }
+  return { observation, simulation, changed, failedLogins, warnings, laterWarnings: second.warnings }
 }
 
 describe("DTR checks logins at UCP's balanced name", () => {
   it('in a new cluster, whose plan interrupts nobody', async () => {
-    const { seen, simulation, warnings, laterWarnings } = await apply(createBareSimulation(cluster.topology))
+    const { observation, simulation, warnings, laterWarnings } = await apply(
+      createBareSimulation(cluster.topology),
+    )
     expect(getLoginUrl(simulation)).toBe(BALANCED)
     expect([...warnings, ...laterWarnings]).toEqual([])
-    expect(seen.plan.steps.flatMap(step => stepDescriber.interruption(step) ?? [])).toEqual([])
+    expect(observation.plan.steps.flatMap(step => stepDescriber.interruption(step) ?? [])).toEqual([])
   })
 
   it.each(['m1', 'm2', 'm3'])('so that %s may fail', host => {
@@ -114,9 +116,9 @@ describe("DTR checks logins at UCP's balanced name", () => {
   })
 
   it('in a running cluster, whose plan says what that interrupts', async () => {
-    const { seen, simulation, changed, failedLogins } = await apply(copyCluster(M1))
+    const { observation, simulation, changed, failedLogins } = await apply(copyCluster(M1))
     expect([changed, getLoginUrl(simulation), failedLogins]).toEqual([[LAST_STEP], BALANCED, 0])
-    const step = seen.plan.steps.find(({ id }) => id === LAST_STEP) ?? expect.fail()
+    const step = observation.plan.steps.find(({ id }) => id === LAST_STEP) ?? expect.fail()
     expect(stepDescriber.interruption(step)).toBe('requests that reach a replica while it restarts')
   })
 
@@ -218,7 +220,7 @@ describe('where DTR cannot use a balanced name, a warning names the weak point',
 
   it('the name leads to another UCP', async () => {
     const { topology } = cluster
-    const facts = new Map((await plan(copyCluster(M1))).seen.facts)
+    const facts = new Map((await plan(copyCluster(M1))).observation.facts)
     const query = { fact: 'dtr.routeca', host: 'd1', args: { address: 'ucp.example.com:8443' } }
     facts.set(factKey(query), { pem: 'another CA' })
     const product = products.find(({ name }) => name === 'dtrLogins') ?? expect.fail()
@@ -245,7 +247,7 @@ describe('while the balancer is down', () => {
   it('only lb-loss is advised, and brings the logins back', async () => {
     const { topology } = cluster
     const stopped = stopBalancer(copyCluster())
-    const { facts } = (await plan(stopped)).seen
+    const { facts } = (await plan(stopped)).observation
     expect(findRecipes({ topology, facts, lost: [] })).toEqual([balancerLoss])
     expect(dtrCanReachUcp((await recovered(cluster, stopped, balancerLoss)).simulation)).toBe(true)
   })
@@ -255,14 +257,19 @@ describe('while the balancer is down', () => {
     [quorumLoss, ['lb1', 'm2', 'm3']],
     [majorityLoss, ['d2', 'd3', 'lb1']],
   ])('a recovery points DTR at a manager: %#', async (recipe, lost) => {
-    const { run, simulation, seen } = await recovered(cluster, copyCluster(BALANCED, lost), recipe, lost)
-    expect([errors(seen), run.outcome, getLoginUrl(simulation)]).toEqual([[], 'done', M1])
+    const { run, simulation, observation } = await recovered(
+      cluster,
+      copyCluster(BALANCED, lost),
+      recipe,
+      lost,
+    )
+    expect([errors(observation), run.outcome, getLoginUrl(simulation)]).toEqual([[], 'done', M1])
   })
 })
 
 it("a recovery asks for all of UCP's settings in its first round, since each round costs a login", async () => {
   const lost = ['m2', 'm3']
-  const { refs, firstRound } = await cluster.look(copyCluster(M1, lost), quorumLoss.products(lost), lost)
+  const { refs, firstRound } = await cluster.observe(copyCluster(M1, lost), quorumLoss.products(lost), lost)
   const logins = refs.filter(({ fact }) => ['ucp.config', 'dtr.registration'].includes(fact))
   expect(logins.map(ref => firstRound?.completed.has(factKey(ref)))).toEqual([true, true])
 })
@@ -275,8 +282,8 @@ describe('a recovery leaves DTR at the balanced name', () => {
     [majorityLoss, M1, ['d2', 'd3', 'm1']],
     [majorityLoss, BALANCED, ['d2', 'd3']],
   ])('%#', async (recipe, url, lost) => {
-    const { run, simulation, seen } = await recovered(cluster, copyCluster(url, lost), recipe, lost)
-    expect([errors(seen), run.outcome, getLoginUrl(simulation)]).toEqual([[], 'done', BALANCED])
+    const { run, simulation, observation } = await recovered(cluster, copyCluster(url, lost), recipe, lost)
+    expect([errors(observation), run.outcome, getLoginUrl(simulation)]).toEqual([[], 'done', BALANCED])
     expect(dtrCanReachUcp(simulation)).toBe(true)
   })
 })

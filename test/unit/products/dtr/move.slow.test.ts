@@ -10,7 +10,7 @@ import { simulateRun } from '../../../../src/twin/play.ts'
 import { rehearse } from '../../../../src/twin/rehearse.ts'
 import type { CommandModel, Simulation } from '../../../../src/twin/simulation.ts'
 import { createFaultSampler } from '../../../../src/workflow/plans/rehearsal.ts'
-import { built, look, playbook, createSetup } from '../../../simulation/matrix/pairs.ts'
+import { built, observe, playbook, createSetup } from '../../../simulation/matrix/pairs.ts'
 
 const keys = { accessKey: { secret: 'env:KEY' }, secretKey: { secret: 'env:SECRET' } }
 const bucket: StorageSpec = {
@@ -42,7 +42,7 @@ function copySimulation(simulation: Simulation): Simulation {
 }
 
 async function listRefusals(topology: Topology, simulation: Simulation) {
-  const { findings } = await look(topology, copySimulation(simulation))
+  const { findings } = await observe(topology, copySimulation(simulation))
   return findings.filter(({ severity }) => severity === 'error').map(one => `${one.code} ${one.help}`)
 }
 
@@ -53,7 +53,7 @@ async function planWhilePushing(
   breakCommand: CommandModel = () => undefined,
 ) {
   expect(await listRefusals(topology, from)).toEqual([])
-  const { plan } = await look(topology, copySimulation(from))
+  const { plan } = await observe(topology, copySimulation(from))
   const quiet = createSetup(copySimulation(from))
   const pushed = Object.keys(getDtr(from).tags)
   const push: CommandModel = (_line, _host, simulation) => {
@@ -92,7 +92,7 @@ describe("a move of DTR's images", () => {
   })
 
   it('has the same plan if a busy DTR does not say whether its images are whole', async () => {
-    const { plan, facts } = await look(moveTo(bucket), copySimulation(three))
+    const { plan, facts } = await observe(moveTo(bucket), copySimulation(three))
     const others = new Map([...facts].filter(([key]) => !key.includes('dtr.images')))
     expect(others.size).toBe(facts.size - 1)
     expect(compilePlan(moveTo(bucket), 'matrix', products, others).steps).toEqual(plan.steps)

@@ -48,7 +48,7 @@ export function createSetup(
 }
 
 /** What planning would see of the setup's simulation. */
-export async function look(
+export async function observe(
   topology: Topology,
   setup: SimulationSetup,
   also: (facts: Facts) => readonly FactRef[] = () => [],
@@ -74,8 +74,8 @@ export async function look(
     ].filter(ref => !asked.has(factKey(ref)))
     if (open.length === 0) return facts
     for (const ref of open) asked.add(factKey(ref))
-    const seen = await readFactsFromHosts(open, world, openSessions(topology.hosts, connect))
-    facts = new Map([...facts, ...seen.facts])
+    const observed = await readFactsFromHosts(open, world, openSessions(topology.hosts, connect))
+    facts = new Map([...facts, ...observed.facts])
   }
   throw new Error('the plan still asks new questions')
 }

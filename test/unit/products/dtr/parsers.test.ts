@@ -136,33 +136,33 @@ describe('parts of replicas on a host', () => {
   })
 
   it('reads nine containers, hex ids, both NFS volume names and two-digit versions', () => {
-    const seen = parseHostContainers(listing(() => 'Up 3 hours (healthy)'))
-    expect(seen?.replicas['c8a9ec361fde']).toEqual({
+    const observed = parseHostContainers(listing(() => 'Up 3 hours (healthy)'))
+    expect(observed?.replicas['c8a9ec361fde']).toEqual({
       version: '2.7.15',
       running: true,
       containers: 9,
       up: 9,
       volumes: 2,
     })
-    expect(seen?.replicas['0123456789ab']).toEqual({
+    expect(observed?.replicas['0123456789ab']).toEqual({
       version: '',
       running: false,
       containers: 0,
       up: 0,
       volumes: 1,
     })
-    expect(seen?.helper).toBe('none')
+    expect(observed?.helper).toBe('none')
   })
 
   it('sees a stopped database and a helper left behind', () => {
-    const seen = parseHostContainers(
+    const observed = parseHostContainers(
       listing(
         name => (name === 'rethinkdb' ? 'Exited (137) 5 minutes ago' : 'Up 1 hour'),
         'dtr-phase2||Exited (1) 2 minutes ago\n',
       ),
     )
-    expect(seen?.replicas['c8a9ec361fde']).toMatchObject({ running: false, up: 8 })
-    expect(seen?.helper).toBe('ended')
+    expect(observed?.replicas['c8a9ec361fde']).toMatchObject({ running: false, up: 8 })
+    expect(observed?.helper).toBe('ended')
     expect(parseHostContainers('dtr-phase2||Up 2 seconds\nvolumes\nend\n')?.helper).toBe('running')
   })
 
@@ -222,13 +222,13 @@ describe('settings', () => {
         s3: { bucket: 'b', region: 'r', accesskey: 'AKIA', secretkey: 'hush', regionendpoint: '' },
       },
     }
-    const seen = parseDtrSettings(text(JSON.stringify(store, null, 1)))
-    expect(seen).toMatchObject({
+    const observed = parseDtrSettings(text(JSON.stringify(store, null, 1)))
+    expect(observed).toMatchObject({
       storage: { kind: 's3', bucket: 'b', region: 'r' },
       empty: false,
       createOnPush: true,
     })
-    expect(JSON.stringify(seen)).not.toMatch(/hush|AKIA/)
+    expect(JSON.stringify(observed)).not.toMatch(/hush|AKIA/)
   })
 
   it('knows local, path and NFS', () => {
@@ -255,8 +255,8 @@ describe('any noise', () => {
     fc.assert(
       fc.property(fc.string({ maxLength: 300 }), fc.constantFrom(0, 1, 2, 22, 124, 255), (noise, code) => {
         for (const fact of dtrFacts) {
-          const seen: Json | undefined = fact.parse(exit(code, noise, noise), { port: 443 })
-          if (seen !== undefined) expect(JSON.parse(JSON.stringify(seen))).toEqual(seen)
+          const observed: Json | undefined = fact.parse(exit(code, noise, noise), { port: 443 })
+          if (observed !== undefined) expect(JSON.parse(JSON.stringify(observed))).toEqual(observed)
         }
         expect(caFact.parse(exit(0, noise), {})).toBeUndefined()
       }),

@@ -6,7 +6,7 @@ import type { Plan } from '../../../../src/plan/step.ts'
 import { registrationFact } from '../../../../src/products/dtr/registration.ts'
 import { simulateRun } from '../../../../src/twin/play.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
-import { example, look, planOf, createSetup } from './onTwin.ts'
+import { example, observe, planOf, createSetup } from './onTwin.ts'
 
 const topology = example('minimal')
 const { host = '', id = '' } = topology.dtr?.replicas[0] ?? {}
@@ -20,7 +20,7 @@ async function run(plan: Plan, before: Simulation) {
 }
 
 async function planAnew(simulation: Simulation) {
-  const facts = await look(topology, createSetup(topology, simulation))
+  const facts = await observe(topology, createSetup(topology, simulation))
   const plan = planOf(topology, facts)
   return { plan, work: forecastPlan(plan, facts).flatMap(({ step, will }) => (will === 'hold' ? [] : step)) }
 }

@@ -10,7 +10,7 @@ import type { Plan } from '../../../../src/plan/step.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import { type SimulatedRun, simulateRun } from '../../../../src/twin/play.ts'
 import { bench } from '../../procedures/sh.ts'
-import { example, look, planOf, createSetup } from './onTwin.ts'
+import { example, observe, planOf, createSetup } from './onTwin.ts'
 
 const right = example('dtr-5-s3')
 const TYPO = 'https://s4.example.com:9000'
@@ -25,7 +25,7 @@ describe('an object store that the registry cannot reach', () => {
   beforeAll(async () => {
     const setup = createSetup(wrong)
     setup.simulation.shared['unreachable'] = [TYPO]
-    plan = planOf(wrong, await look(wrong, setup))
+    plan = planOf(wrong, await observe(wrong, setup))
     broken = await simulateRun(plan, setup, { guardProbes: true })
   })
 
@@ -40,7 +40,7 @@ describe('an object store that the registry cannot reach', () => {
     const simulation = structuredClone(broken.simulation)
     for (const host of Object.values(simulation.hosts)) host.jobs = {}
     const setup = createSetup(right, simulation)
-    const facts = await look(right, setup)
+    const facts = await observe(right, setup)
     const codes = collectFindings(right, products, facts)
       .filter(one => one.severity === 'error')
       .map(one => one.code)

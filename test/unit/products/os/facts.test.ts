@@ -55,8 +55,8 @@ describe('facts of a machine, on what cannot be told', () => {
       expect(fact.parse({ code: 0, stdout: '!!|', stderr: '' }, args), fact.name).toBeUndefined()
       fc.assert(
         fc.property(fc.string(), fc.integer({ min: 0, max: 255 }), (text, code) => {
-          const seen = fact.parse({ code, stdout: text, stderr: '' }, args)
-          return seen === undefined || /^(package .* is not installed|\d{9,}\s*$)/.test(text)
+          const observed = fact.parse({ code, stdout: text, stderr: '' }, args)
+          return observed === undefined || /^(package .* is not installed|\d{9,}\s*$)/.test(text)
         }),
         { numRuns: 200 },
       )
@@ -76,8 +76,8 @@ describe('facts of a machine, on what cannot be told', () => {
         continue
       const whole = found.parse(exit, args)
       for (let length = 0; length < exit.stdout.length - 1; length++) {
-        const seen = found.parse({ ...exit, stdout: exit.stdout.slice(0, length) }, args)
-        if (seen !== undefined) expect(seen, `${name} cut at ${length}`).toEqual(whole)
+        const observed = found.parse({ ...exit, stdout: exit.stdout.slice(0, length) }, args)
+        if (observed !== undefined) expect(observed, `${name} cut at ${length}`).toEqual(whole)
       }
     }
   })

@@ -7,18 +7,18 @@ import type { Json } from '../../../../src/plan/step.ts'
 const START = 1_800_000_000
 
 /** What is said of hosts that were asked and answered at these seconds, and had this on their clock. */
-function off(seen: {
+function off(observed: {
   readonly [host: string]: { shows: number; asked?: number; answered?: number }
 }): readonly string[] {
   const facts = new Map(
-    Object.entries(seen).map(([host, { shows, asked, answered }]): [string, Json] => {
+    Object.entries(observed).map(([host, { shows, asked, answered }]): [string, Json] => {
       const exit = { code: 0, stdout: `${START + shows}\n`, stderr: '' }
       const asking = { askedMs: (asked ?? 0) * 1000, answeredMs: (answered ?? 0) * 1000 }
       const told = clockFact.parse(answered === undefined ? exit : { ...exit, asking }, {})
       return [factKey({ fact: 'os.clock', host }), told ?? null]
     }),
   )
-  return findSkewedClocks(Object.keys(seen), facts, 1).map(({ host, seconds }) => `${host} ${seconds}`)
+  return findSkewedClocks(Object.keys(observed), facts, 1).map(({ host, seconds }) => `${host} ${seconds}`)
 }
 
 it('does not take a slow answer for a slow clock', () => {

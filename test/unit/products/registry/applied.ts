@@ -4,7 +4,7 @@ import { forecastPlan } from '../../../../src/plan/preview.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../../src/twin/play.ts'
-import { secret as canary, example, look, planOf, createSetup } from '../dtr/onTwin.ts'
+import { secret as canary, example, observe, planOf, createSetup } from '../dtr/onTwin.ts'
 
 /** The worked example as it is, and in containers on engines that the playbook installs. */
 export function contained() {
@@ -27,7 +27,7 @@ export function contained() {
 export async function apply(topology: Topology, before: Simulation, secret = canary) {
   const setup = { ...createSetup(topology, structuredClone(before)), secret }
   for (const host of Object.values(setup.simulation.hosts)) host.jobs = {}
-  const facts = await look(topology, setup)
+  const facts = await observe(topology, setup)
   const plan = planOf(topology, facts)
   const outlooks = forecastPlan(plan, facts)
   const done = await simulateRun(plan, setup, {})
@@ -42,8 +42,8 @@ export async function apply(topology: Topology, before: Simulation, secret = can
 
 /** The rows and the verdict that `status` gives of the registry. */
 export async function statusOf(topology: Topology, simulation: Simulation) {
-  const facts = await look(topology, createSetup(topology, simulation), seen =>
-    listPushPullTestQueries(topology, seen),
+  const facts = await observe(topology, createSetup(topology, simulation), observed =>
+    listPushPullTestQueries(topology, observed),
   )
   return { facts, rows: buildRegistryStatusRows(topology, facts), health: registryHealth(topology, facts) }
 }

@@ -58,10 +58,10 @@ it('refuses while a former member may take pushes', () => {
   const topology = playbook('registry-ha')
   const [ask] = listStorageMarkerFileQueries(topology)
   if (!ask) throw new Error('NFS can be looked into')
-  const seen = (marks: object) =>
+  const observe = (marks: object) =>
     reportHostsBlockingGarbageCollection(topology, new Map([[factKey(ask), { marks } as Json]]))
-  expect(seen({ r1: 'x', r2: 'x' })).toEqual([])
-  expect(seen({ r1: 'x', r4: 'x' })).toMatchObject([
+  expect(observe({ r1: 'x', r2: 'x' })).toEqual([])
+  expect(observe({ r1: 'x', r4: 'x' })).toMatchObject([
     { code: 'RB1052', severity: 'error', message: expect.stringMatching(/'r4'/) as string },
   ])
 })

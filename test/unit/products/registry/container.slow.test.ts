@@ -13,7 +13,7 @@ import { renderUnit } from '../../../../src/products/registry/unit.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
 import { rehearse } from '../../../../src/twin/rehearse.ts'
 import { createFaultSampler } from '../../../../src/workflow/plans/rehearsal.ts'
-import { look, planOf, createSetup } from '../dtr/onTwin.ts'
+import { observe, planOf, createSetup } from '../dtr/onTwin.ts'
 import { bench } from '../../procedures/sh.ts'
 import { apply, contained, statusOf } from './applied.ts'
 import { Members, missing } from './real.ts'
@@ -40,7 +40,7 @@ describe('a registry in containers, on pretended hosts', () => {
   it('warns that version 3 cannot read schema 1', async () => {
     const listCodes = async (version: string) => {
       const topology = { ...inContainer, registry: { ...registry, version, image: `registry:${version}` } }
-      const facts = await look(topology, createSetup(topology, whole))
+      const facts = await observe(topology, createSetup(topology, whole))
       return listRegistryFindings(topology, facts).map(({ code }) => code)
     }
     expect(await listCodes('3')).toContain('RB1403')
@@ -74,7 +74,7 @@ describe('a registry in containers, on pretended hosts', () => {
 
   it('comes through failures of its calls', async () => {
     const setup = createSetup(inContainer, createBareSimulation(inContainer))
-    const plan = planOf(inContainer, await look(inContainer, setup))
+    const plan = planOf(inContainer, await observe(inContainer, setup))
     const { cases, stuck, diverged } = await rehearse(plan, setup, createFaultSampler(15, 1))
     expect(cases).toBeGreaterThan(10)
     expect([stuck, diverged]).toEqual([[], []])
@@ -83,7 +83,7 @@ describe('a registry in containers, on pretended hosts', () => {
   it('needs an engine, and says where there is none', async () => {
     const alone = { ...inContainer, docker: asPackage.docker }
     const setup = createSetup(alone, createBareSimulation(alone))
-    const facts = await look(alone, setup)
+    const facts = await observe(alone, setup)
     expect(listRequiredFacts(alone, products, planOf(alone, facts)).length).toBeGreaterThan(0)
     expect(collectFindings(alone, products, facts).filter(({ code }) => code === 'RB1053')).toMatchObject(
       registry.hosts.map(host => ({ severity: 'error', host })),
@@ -105,17 +105,17 @@ esac`,
   })
   const here = (text: string) => text.replaceAll('/etc/docker/registry', join(sh.dir, 'etc'))
   const pull = (version: string) => sh.run(here(pullScript), ['registry:3', version, 'yes'])
-  const seen = async (version: string) => {
+  const readActual = async (version: string) => {
     const exit = await sh.run(here(pulledScript), ['registry:3'])
     return pulledImageFact.parse({ ...exit, code: exit.code ?? undefined }, { image: 'registry:3', version })
   }
 
   it('is pulled where it is missing or too old, and only there', async () => {
-    expect(await seen('3')).toBeNull()
+    expect(await readActual('3')).toBeNull()
     expect(await pull('3')).toMatchObject({ code: 1, stderr: 'no route to host\n' })
     writeFileSync(join(sh.dir, 'offers'), '3.0.0')
     expect(await pull('3')).toMatchObject({ code: 0 })
-    expect(await seen('3')).toEqual({ version: '3.0.0', asWanted: true })
+    expect(await readActual('3')).toEqual({ version: '3.0.0', asWanted: true })
     expect(await pull('3.0')).toMatchObject({ code: 0 })
     expect(await pull('3.1')).toMatchObject({
       code: 3,
@@ -126,7 +126,7 @@ esac`,
 
   it('is looked into again when somebody has replaced it', async () => {
     writeFileSync(join(sh.dir, 'has'), '3.2.0')
-    expect(await seen('3')).toBeNull()
+    expect(await readActual('3')).toBeNull()
   })
 })
 

@@ -38,7 +38,7 @@ describe.skipIf(missing !== undefined)('real registries over one folder', () => 
     await members.done()
   })
 
-  const seen = async (host: string) => {
+  const observe = async (host: string) => {
     const exit = await sh.run(members.on(host, memberScript), [port(host), 'https'])
     return memberFact.parse(
       { ...exit, code: exit.code ?? undefined },
@@ -55,14 +55,14 @@ describe.skipIf(missing !== undefined)('real registries over one folder', () => 
 
   it('tell what they are, and whether they have read their files as they are now', async () => {
     const well = { asWanted: true, loaded: true, readOnly: false, code: 401, serves: true }
-    expect(await seen('r1')).toMatchObject(well)
+    expect(await observe('r1')).toMatchObject(well)
     await members.write('r1')
     // New salts for the same passwords.
-    expect(await seen('r1')).toMatchObject({ ...well, loaded: false })
+    expect(await observe('r1')).toMatchObject({ ...well, loaded: false })
     await members.stop('r1')
-    expect(await seen('r1')).toMatchObject({ code: 0, serves: false })
+    expect(await observe('r1')).toMatchObject({ code: 0, serves: false })
     await members.start('r1')
-    expect(await seen('r1')).toMatchObject(well)
+    expect(await observe('r1')).toMatchObject(well)
   })
 
   it('know their users by bcrypt', async () => {

@@ -22,7 +22,7 @@ import type { RegistrySpec, Topology } from '../../../../src/playbook/topology.t
 import type { Simulation } from '../../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../../src/twin/play.ts'
 import { findRecipes, sayRemedies } from '../../../support/remedies.ts'
-import { example, look, planOf, createSetup } from '../dtr/onTwin.ts'
+import { example, observe, planOf, createSetup } from '../dtr/onTwin.ts'
 import { apply, statusOf } from './applied.ts'
 
 const topology = example('registry-ha')
@@ -54,7 +54,7 @@ async function applyEdited(
 ) {
   const setup = createSetup(wanted, structuredClone(before))
   for (const host of Object.values(setup.simulation.hosts)) host.jobs = {}
-  const plan = planOf(wanted, await look(wanted, setup))
+  const plan = planOf(wanted, await observe(wanted, setup))
   return (await simulateRun({ ...plan, steps: edit(plan.steps) }, setup, {})).simulation
 }
 
@@ -71,7 +71,7 @@ const until = (id: string) => (steps: readonly Step[]) =>
   steps.slice(0, steps.findIndex(step => step.id === id) + 1)
 
 async function findingsOf(wanted: Topology, simulation: Simulation, code: string) {
-  const facts = await look(wanted, createSetup(wanted, structuredClone(simulation)))
+  const facts = await observe(wanted, createSetup(wanted, structuredClone(simulation)))
   return collectFindings(wanted, products, facts).filter(finding => finding.code === code)
 }
 
@@ -142,7 +142,7 @@ describe('a rolling change of the registry', () => {
     const wanted = changed({ port: 5001 })
     const setup = createSetup(wanted, structuredClone(whole))
     for (const host of Object.values(setup.simulation.hosts)) host.jobs = {}
-    const plan = planOf(wanted, await look(wanted, setup))
+    const plan = planOf(wanted, await observe(wanted, setup))
     for (const host of ['r2', 'r3'])
       getOsState(setup.simulation, host).services[REGISTRY_UNIT] = { active: false, enabled: true }
     const { run, simulation } = await simulateRun(plan, setup, {})
@@ -155,7 +155,7 @@ describe('a rolling change of the registry', () => {
     const { r3 } = setup.simulation.hosts
     for (const host of Object.values(setup.simulation.hosts)) host.jobs = {}
     if (r3) r3.up = false
-    const facts = await look(newSecret, setup)
+    const facts = await observe(newSecret, setup)
     const { simulation } = await simulateRun(
       planWithoutHosts(planOf(newSecret, facts), ['r3'], facts).plan,
       setup,
@@ -179,7 +179,7 @@ describe('a rolling change of the registry', () => {
 
   it('says that a new mount can interrupt clients', async () => {
     const wanted = { ...topology, storage: { ...topology.storage, options: 'nfsvers=4.2,hard' } }
-    const { steps } = planOf(wanted, await look(wanted, createSetup(wanted, structuredClone(whole))))
+    const { steps } = planOf(wanted, await observe(wanted, createSetup(wanted, structuredClone(whole))))
     expect(steps.filter(({ risk }) => risk === 'interrupts').map(({ id }) => id)).toEqual(members)
     const [warning] = await findingsOf(wanted, whole, 'RB1058')
     expect(warning?.message).toContain('unmounted and mounted again on r1, r2, r3')
@@ -199,7 +199,7 @@ describe('a rolling change of the registry', () => {
     expect(
       findRecipes({
         topology,
-        facts: await look(topology, createSetup(topology, simulation)),
+        facts: await observe(topology, createSetup(topology, simulation)),
         lost: [],
       }),
     ).toEqual([])
@@ -263,7 +263,7 @@ describe('the status of the registry', () => {
 
   it('advises no recipe that would put outdated members back into the balancers', async () => {
     const begun = await applyEdited(newSecret, whole, until('registry.member@r1'))
-    const facts = await look(newSecret, createSetup(newSecret, begun))
+    const facts = await observe(newSecret, createSetup(newSecret, begun))
     expect(findRecipes({ topology: newSecret, facts, lost: [] })).toEqual([])
   })
 

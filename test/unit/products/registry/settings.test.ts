@@ -43,7 +43,7 @@ describe('registry.settings', () => {
     }))
 
   it('keeps no secret of the storage, the uploads or the mirror', () => {
-    const seen = parse(`version=v3.0.0
+    const observed = parse(`version=v3.0.0
 uid=0
 users=alice bob 
 
@@ -56,7 +56,7 @@ http:
   tls: { certificate: /c.pem, key: /k.pem }
 proxy: { remoteurl: https://registry.example.com, username: mirror, password: CANARY4 }
 `)
-    expect(seen).toMatchObject({
+    expect(observed).toMatchObject({
       version: '3.0.0',
       port: 443,
       tls: true,
@@ -65,7 +65,7 @@ proxy: { remoteurl: https://registry.example.com, username: mirror, password: CA
       storage: { region: 'eu-west-1', bucket: 'images', secure: true },
       mirrorOf: { url: 'https://registry.example.com', username: 'mirror' },
     })
-    expect(JSON.stringify(seen)).not.toContain('CANARY')
+    expect(JSON.stringify(observed)).not.toContain('CANARY')
   })
 
   it('reads a container and a token server', () =>

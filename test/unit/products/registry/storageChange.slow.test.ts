@@ -15,7 +15,7 @@ import { simulateRun } from '../../../../src/twin/play.ts'
 import { rehearse } from '../../../../src/twin/rehearse.ts'
 import type { CommandModel, Simulation } from '../../../../src/twin/simulation.ts'
 import { createFaultSampler } from '../../../../src/workflow/plans/rehearsal.ts'
-import { example, look, planOf, createSetup } from '../dtr/onTwin.ts'
+import { example, observe, planOf, createSetup } from '../dtr/onTwin.ts'
 import { apply } from './applied.ts'
 
 const topology = example('registry-ha')
@@ -45,7 +45,7 @@ function copyByHand(change: Record<string, string> = {}, without = ''): Simulati
 }
 
 async function listRefusals(wanted: Topology, simulation: Simulation) {
-  const findings = collectFindings(wanted, products, await look(wanted, createSetup(wanted, simulation)))
+  const findings = collectFindings(wanted, products, await observe(wanted, createSetup(wanted, simulation)))
   return findings.filter(({ severity }) => severity === 'error').map(one => `${one.code} ${one.message}`)
 }
 
@@ -85,7 +85,7 @@ describe('a storage that was copied by hand', () => {
 
   it('is not switched to if a client has pushed since the plan', async () => {
     const setup = createSetup(onNewExport, copyByHand())
-    const plan = planOf(onNewExport, await look(onNewExport, setup))
+    const plan = planOf(onNewExport, await observe(onNewExport, setup))
     addFiles(setup.simulation, old, { 'team/app:3': 'sha256:3' })
     const { simulation } = await simulateRun(plan, setup, {})
     expect(resolveFolderStore(simulation, 'r1', registryPaths.shared)).toBe(old)
@@ -114,7 +114,7 @@ describe('a move of the images', () => {
   /** Plans the move. Before every command, a client pushes to each member that takes pushes. */
   async function planWhilePushing(breakCommand: CommandModel = () => undefined) {
     const setup = createSetup(onBucket, structuredClone(filled))
-    const plan = planOf(onBucket, await look(onBucket, setup))
+    const plan = planOf(onBucket, await observe(onBucket, setup))
     const pushed: Record<string, string> = { ...images }
     const push: CommandModel = (_line, _host, simulation) => {
       for (const store of listWritableStores(simulation)) {
@@ -129,7 +129,7 @@ describe('a move of the images', () => {
 
   it('is named by the refusal', async () => {
     const unasked = { ...onBucket, registry: topology.registry as RegistrySpec }
-    const findings = collectFindings(unasked, products, await look(unasked, createSetup(unasked, filled)))
+    const findings = collectFindings(unasked, products, await observe(unasked, createSetup(unasked, filled)))
     expect(findings.find(({ code }) => code === 'RB1057')?.help).toContain("write 'moveImages: true'")
     expect(await listRefusals(onBucket, filled)).toEqual([])
   })

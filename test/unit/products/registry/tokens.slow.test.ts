@@ -35,7 +35,7 @@ describe.skipIf(missing !== undefined)('a real registry with a token server', ()
       [...at, tag, config, configDigest, manifest, realm, server.spec.service],
       login(password),
     )
-  const look = async (password: string, port = at[0] ?? '') => {
+  const observe = async (password: string, port = at[0] ?? '') => {
     const words = [port, 'https', digest, configDigest, server.spec.realm, server.spec.service]
     const exit = await sh.run(members.on('r1', readByTokenScript), words, login(password))
     return testImageFact.parse({ ...exit, code: exit.code ?? undefined }, {})
@@ -43,19 +43,19 @@ describe.skipIf(missing !== undefined)('a real registry with a token server', ()
 
   it('accepts and serves the test image for a client with a token', async () => {
     expect((await members.ask('r1', 'GET', '/v2/')).status).toBe(401)
-    expect(await look(own)).toBe('absent')
+    expect(await observe(own)).toBe('absent')
     expect(await push(server.spec.realm, own)).toMatchObject({ code: 0 })
-    expect(await look(own)).toBe('whole')
+    expect(await observe(own)).toBe('whole')
     expect(new Set(server.given)).toEqual(new Set(['repository:runbook/check:pull,push']))
   })
 
   it('could not be told of where the server gives no token, and is down where it does not answer', async () => {
-    expect(await look('other')).toBeUndefined()
+    expect(await observe('other')).toBeUndefined()
     expect(await push(server.spec.realm, 'other')).toMatchObject({
       code: 1,
       stderr: expect.stringMatching(/no token from http/) as string,
     })
-    expect(await look(own, '1')).toBe('down')
+    expect(await observe(own, '1')).toBe('down')
   })
 
   it('is given no password for another server than the playbook has', async () => {

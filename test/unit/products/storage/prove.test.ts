@@ -141,15 +141,15 @@ describe('answers', () => {
 
   it('know which curl signs', () => {
     expect(getPage('RB0870').why).toContain('older than 7.87')
-    const seen = (text: string) => storageToolsFact.parse(exit(0, text), undefined)
-    expect(seen('nfs=yes curl=7.88.1\n')).toEqual({ nfs: true, curl: true, sigv4: true })
-    expect(seen('nfs=no curl=7.58.0\n')).toEqual({ nfs: false, curl: true, sigv4: false })
+    const readActual = (text: string) => storageToolsFact.parse(exit(0, text), undefined)
+    expect(readActual('nfs=yes curl=7.88.1\n')).toEqual({ nfs: true, curl: true, sigv4: true })
+    expect(readActual('nfs=no curl=7.58.0\n')).toEqual({ nfs: false, curl: true, sigv4: false })
     // Releases before 7.87 sign other headers than S3 expects: curl's lib/http_aws_sigv4.c, by tag.
-    expect(seen('nfs=no curl=7.81.0\n')).toMatchObject({ sigv4: false })
-    expect(seen('nfs=no curl=7.87.0\n')).toMatchObject({ sigv4: true })
-    expect(seen('nfs=no curl=8.5.0\n')).toMatchObject({ sigv4: true })
-    expect(seen('nfs=no curl=\n')).toEqual({ nfs: false, curl: false, sigv4: false })
-    expect(seen('noise')).toBeUndefined()
+    expect(readActual('nfs=no curl=7.81.0\n')).toMatchObject({ sigv4: false })
+    expect(readActual('nfs=no curl=7.87.0\n')).toMatchObject({ sigv4: true })
+    expect(readActual('nfs=no curl=8.5.0\n')).toMatchObject({ sigv4: true })
+    expect(readActual('nfs=no curl=\n')).toEqual({ nfs: false, curl: false, sigv4: false })
+    expect(readActual('noise')).toBeUndefined()
   })
 
   it('never come from noise or a listing cut short', () => {

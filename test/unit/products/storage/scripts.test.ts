@@ -70,9 +70,9 @@ describe('the S3 proof with a real curl', () => {
           else response.writeHead(403).end('<Code>AccessDenied</Code>')
           return
         }
-        const seen = objects.get(request.url ?? '')
-        if (seen === undefined) response.writeHead(404).end('<Code>NoSuchKey</Code>')
-        else response.writeHead(200).end(seen)
+        const observed = objects.get(request.url ?? '')
+        if (observed === undefined) response.writeHead(404).end('<Code>NoSuchKey</Code>')
+        else response.writeHead(200).end(observed)
       })
     })
     await new Promise<void>(resolve => server.listen(0, '127.0.0.1', resolve))
@@ -173,8 +173,8 @@ describe('the NFS trial mount', () => {
     const read = await one.run(nfsScript, ['read', '10.0.0.9', '/export/dtr', 'nfsvers=4', 'no-such-cluster'])
     expect(read.code).toBe(0)
     expect(parseMarkerFileListing(read.stdout)).toEqual({})
-    const seen = await one.run('cat "$1/mounts"', [one.dir])
-    expect(seen.stdout.split('\n')).toEqual([
+    const observed = await one.run('cat "$1/mounts"', [one.dir])
+    expect(observed.stdout.split('\n')).toEqual([
       '--make-rprivate /',
       '-t nfs -o nfsvers=4,ro 10.0.0.9:/export/dtr /mnt',
       'umount /mnt',
@@ -188,11 +188,11 @@ describe('the NFS trial mount', () => {
       ...programs,
       ls: 'printf "%s\\n" .runbook-other.r1 .runbook-site.r1 docker docker.old',
     })
-    const look = (server: string, cluster: string) =>
+    const observe = (server: string, cluster: string) =>
       one.run(nfsRemainsScript, [server, '/export', '', cluster])
-    expect(await look('10.0.0.9', 'site')).toMatchObject({ code: 0, stdout: 'markers\nimages\n' })
-    expect(await look('10.0.0.9', 'new')).toMatchObject({ code: 0, stdout: 'images\n' })
-    expect(await look('refused', 'site')).toMatchObject({ code: 32, stdout: '' })
+    expect(await observe('10.0.0.9', 'site')).toMatchObject({ code: 0, stdout: 'markers\nimages\n' })
+    expect(await observe('10.0.0.9', 'new')).toMatchObject({ code: 0, stdout: 'images\n' })
+    expect(await observe('refused', 'site')).toMatchObject({ code: 32, stdout: '' })
     one.done()
   })
 

@@ -4,7 +4,7 @@ import { checkSwarmRestore } from '../../../../src/procedures/restore/findings.t
 import { products } from '../../../../src/procedures/catalog/products.ts'
 import { forecastPlan } from '../../../../src/plan/preview.ts'
 import { simulateRun, type SimulationSetup } from '../../../../src/twin/play.ts'
-import { checkPlaybook } from '../../../../src/workflow/survey/load.ts'
+import { checkPlaybook } from '../../../../src/workflow/observe/load.ts'
 import { example } from '../../../simulation/sweep/examples.ts'
 import { backedUp, creating, planned, restoring, SET, wiped } from '../../procedures/backup/onTwin.ts'
 import { plainSwarm } from './topology.ts'

@@ -7,7 +7,7 @@ import { compilePlan } from '../../../../src/compile/compile.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../../src/twin/play.ts'
 import { sayRemedies } from '../../../support/remedies.ts'
-import { look, createSetup, standing } from '../ucp/onTwin.ts'
+import { observe, createSetup, standing } from '../ucp/onTwin.ts'
 import { applied } from './onTwin.ts'
 import { plainSwarm } from './topology.ts'
 
@@ -17,15 +17,15 @@ const off = (simulation: Simulation, ...hosts: readonly string[]): Simulation =>
   return simulation
 }
 
-async function seen(simulation: Simulation, topology = plainSwarm()) {
-  const facts = await look(topology, createSetup(topology, simulation))
+async function readActual(simulation: Simulation, topology = plainSwarm()) {
+  const facts = await observe(topology, createSetup(topology, simulation))
   const remedies = sayRemedies({ topology, facts, lost: [] })
   return { remedies, health: swarm.health?.(topology, facts), rows: swarm.status(topology, facts) }
 }
 
 describe('a swarm without UCP, as status tells it', () => {
   it('is well, short of a manager, or without a leader, and each names the way on', async () => {
-    const well = await seen(await standing(plainSwarm()))
+    const well = await readActual(await standing(plainSwarm()))
     expect(well.health).toMatchObject({ product: 'Swarm', state: 'healthy', verdict: ['healthy'] })
     expect(well.rows.map(({ item, host, detail }) => `${item} ${host ?? ''}: ${detail}`)).toEqual([
       'Swarm manager m1: ready',
@@ -34,10 +34,10 @@ describe('a swarm without UCP, as status tells it', () => {
       'Swarm worker w1: ready',
       'Swarm worker w2: ready',
     ])
-    const short = await seen(off(await standing(plainSwarm()), 'm3'))
+    const short = await readActual(off(await standing(plainSwarm()), 'm3'))
     expect(short.health).toMatchObject({ state: 'degraded' })
     expect(short.remedies).toContain('recover swarm-manager-loss')
-    const lost = await seen(off(await standing(plainSwarm()), 'm2', 'm3'))
+    const lost = await readActual(off(await standing(plainSwarm()), 'm2', 'm3'))
     expect(lost.health).toMatchObject({ state: 'lost' })
     expect(lost.remedies).toContain('recover swarm-quorum-loss')
     expect(lost.rows[0]).toMatchObject({ host: 'm1', state: 'degraded', detail: 'sees no leader' })
@@ -45,7 +45,7 @@ describe('a swarm without UCP, as status tells it', () => {
 
   it('is drained without a word where the playbook says so', async () => {
     const topology = plainSwarm({ nodes: { m1: { availability: 'drain' } } })
-    const { rows } = await seen(await standing(topology), topology)
+    const { rows } = await readActual(await standing(topology), topology)
     expect(rows[0]).toMatchObject({ host: 'm1', state: 'ok', detail: 'ready, drain' })
   })
 })
@@ -89,7 +89,7 @@ describe('reset', () => {
   it('makes every node leave, managers last, and looks for nothing of UCP', async () => {
     const topology = plainSwarm()
     const setup = createSetup(topology, await standing(topology))
-    const plan = compilePlan(topology, 'f'.repeat(64), resetProducts, await look(topology, setup))
+    const plan = compilePlan(topology, 'f'.repeat(64), resetProducts, await observe(topology, setup))
     expect(plan.steps.map(({ id }) => id)).toEqual(
       ['w1', 'w2', 'm2', 'm3', 'm1'].map(host => `docker.leave@${host}`),
     )

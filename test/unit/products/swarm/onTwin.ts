@@ -4,18 +4,18 @@ import { forecastPlan } from '../../../../src/plan/preview.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../../src/twin/play.ts'
-import { look, planOf, products, createSetup } from '../ucp/onTwin.ts'
+import { observe, planOf, products, createSetup } from '../ucp/onTwin.ts'
 
 /** Plan, run, and look again: what would run, what failed, and what a second apply would do. */
 export async function applied(topology: Topology, before: Simulation) {
   const simulation = { ...before, hosts: { ...createBareSimulation(topology).hosts, ...before.hosts } }
   const setup = createSetup(topology, simulation)
-  const facts = await look(topology, setup)
+  const facts = await observe(topology, setup)
   const plan = planOf(topology, facts)
   const runs = new Set(forecastPlan(plan, facts).flatMap(({ step, will }) => (will === 'hold' ? [] : [step])))
   const done = await simulateRun(plan, setup, { guardProbes: true })
   for (const host of Object.values(done.simulation.hosts)) host.jobs = {}
-  const after = await look(topology, createSetup(topology, done.simulation))
+  const after = await observe(topology, createSetup(topology, done.simulation))
   return {
     setup,
     plan,
@@ -30,7 +30,7 @@ export async function applied(topology: Topology, before: Simulation) {
 
 /** The errors that stop a plan for this simulation. */
 export async function refused(topology: Topology, simulation: Simulation): Promise<readonly string[]> {
-  return collectFindings(topology, products, await look(topology, createSetup(topology, simulation)))
+  return collectFindings(topology, products, await observe(topology, createSetup(topology, simulation)))
     .filter(({ severity }) => severity === 'error')
     .map(({ code, message }) => `${code} ${message}`)
 }

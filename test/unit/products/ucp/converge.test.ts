@@ -4,13 +4,13 @@ import { factKey } from '../../../../src/plan/fact.ts'
 import { getOsState } from '../../../../src/os/bareHost.ts'
 import { simulateRun } from '../../../../src/twin/play.ts'
 import type { Plan, Step } from '../../../../src/plan/step.ts'
-import { LICENSE, look, planOf, products, createSetup } from './onTwin.ts'
+import { LICENSE, observe, planOf, products, createSetup } from './onTwin.ts'
 import { platform } from './topology.ts'
 
 async function built() {
   const topology = platform()
   const setup = createSetup(topology)
-  const plan = planOf(topology, await look(topology, setup))
+  const plan = planOf(topology, await observe(topology, setup))
   const { simulation } = await simulateRun(plan, setup, {})
   // Names of jobs belong to that run: the next one is another.
   for (const host of Object.values(simulation.hosts)) host.jobs = {}
@@ -67,7 +67,7 @@ describe('converge', () => {
   it('works through another manager when the first has lost its place', async () => {
     const { topology, simulation } = await built()
     const setup = createSetup(topology, simulation)
-    const facts = new Map(await look(topology, setup))
+    const facts = new Map(await observe(topology, setup))
     facts.delete(factKey({ fact: 'docker.swarm', host: 'm1' }))
     expect(planOf(topology, facts).steps.map(({ id }) => id)).toContain('ucp.install@m2')
   })
@@ -83,7 +83,7 @@ describe('converge', () => {
     const certificates = { ca: file, cert: file, key: { secret: 'file:key.pem' } }
     const given = { ...topology, ucp: { ...ucp, certificates } }
     const setup = createSetup(given)
-    const plan = planOf(given, await look(given, setup))
+    const plan = planOf(given, await observe(given, setup))
     expect(plan.steps.find(({ id }) => id === 'ucp.install@m1')?.needs).toEqual(['ucp.certificates@m1'])
     expect((await simulateRun(plan, setup, { guardProbes: true })).run.outcome).toBe('done')
   })
@@ -92,7 +92,7 @@ describe('converge', () => {
     const { topology, simulation } = await built()
     getOsState(simulation, 'w1').services['docker'] = { active: false, enabled: false }
     const setup = createSetup(topology, simulation)
-    const again = await simulateRun(planOf(topology, await look(topology, setup)), setup, {})
+    const again = await simulateRun(planOf(topology, await observe(topology, setup)), setup, {})
     expect(again.events.flatMap(event => (event.kind === 'op-started' ? [event.shown] : []))).toEqual([
       'systemctl enable docker',
       expect.stringMatching(/ runbook-os-start docker$/),
@@ -108,7 +108,7 @@ describe('converge', () => {
     const undo: Plan = { ...plan, steps: [back] }
     const done = await simulateRun(undo, createSetup(topology, simulation), { guardProbes: true })
     expect(done.run.outcome).toBe('done')
-    const facts = await look(topology, createSetup(topology, done.simulation))
+    const facts = await observe(topology, createSetup(topology, done.simulation))
     expect(facts.get(factKey({ fact: 'docker.swarm', host }))).toMatchObject({ state: 'inactive' })
     expect(facts.get(factKey({ fact: 'docker.nodes', host: 'm1' }))).toHaveLength(4)
   })
@@ -116,7 +116,7 @@ describe('converge', () => {
   it('shows in the status what is there', async () => {
     const { topology, simulation } = await built()
     const rows = async () => {
-      const facts = await look(topology, createSetup(topology, simulation))
+      const facts = await observe(topology, createSetup(topology, simulation))
       return products
         .flatMap(product => product.status(topology, facts))
         .filter(({ state }) => state !== 'ok')

@@ -11,7 +11,7 @@ import type { Topology } from '../../../../src/playbook/topology.ts'
 import type { Simulation, SimulatedHost } from '../../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../../src/twin/play.ts'
 import { rehearse } from '../../../../src/twin/rehearse.ts'
-import { look, planOf, products, createSetup, standing } from './onTwin.ts'
+import { observe, planOf, products, createSetup, standing } from './onTwin.ts'
 import { platform } from './topology.ts'
 
 function swarm(simulation: Simulation): SimulatedSwarm {
@@ -66,13 +66,13 @@ function withHosts(simulation: Simulation, topology: Topology): Simulation {
 /** Plan, run, and look again: what a second apply would do. */
 async function applied(topology: Topology, simulation: Simulation) {
   const setup = createSetup(topology, withHosts(simulation, topology))
-  const facts = await look(topology, setup)
+  const facts = await observe(topology, setup)
   const plan = planOf(topology, facts)
   const outlooks = forecastPlan(plan, facts)
   const done = await simulateRun(plan, setup, { guardProbes: true })
   const failures = [...done.run.steps].flatMap(([id, { failure }]) => (failure ? [[id, failure]] : []))
   const again = createSetup(topology, done.simulation)
-  const after = await look(topology, again)
+  const after = await observe(topology, again)
   const second = forecastPlan(planOf(topology, after), after).filter(({ will }) => will !== 'hold')
   const willRun = plan.steps.filter(step => outlooks.some(one => one.step === step.id && one.will !== 'hold'))
   const lowest = Math.min(
@@ -135,7 +135,7 @@ describe('a standing cluster', () => {
   it('refuses to make a worker of a manager by joining it again, and names the way', async () => {
     const simulation = await standing(platform())
     const topology = changed(['m1', 'm2', 'w1'], ['m3', 'w2'])
-    const facts = await look(topology, createSetup(topology, simulation))
+    const facts = await observe(topology, createSetup(topology, simulation))
     const output = collectFindings(topology, products, facts).filter(({ severity }) => severity === 'error')
     const id = (host: string): string => findNodeOfHost(simulation, host)?.id ?? ''
     expect(output.map(({ code, help }) => `${code} ${help?.split(';')[0] ?? ''}`)).toEqual([
@@ -154,7 +154,7 @@ describe('a standing cluster', () => {
       labels: {},
     }
     const { dtr: _, ...topology } = changed(['m1', 'm2', 'm3'], ['w1'], { prune: true })
-    const facts = await look(topology, createSetup(topology, simulation))
+    const facts = await observe(topology, createSetup(topology, simulation))
     const refused = (one: Topology) =>
       collectFindings(one, products, facts)
         .filter(({ severity }) => severity === 'error')
@@ -169,7 +169,7 @@ describe('a standing cluster', () => {
     const { w2: __, ...hosts } = without.hosts
     const topology = { ...without, hosts }
     const refused = async () =>
-      collectFindings(topology, products, await look(topology, createSetup(topology, simulation)))
+      collectFindings(topology, products, await observe(topology, createSetup(topology, simulation)))
         .filter(({ severity }) => severity === 'error')
         .map(({ code, message }) => `${code} ${message.split(',')[0] ?? ''}`)
     expect(await refused()).toEqual([])
@@ -290,7 +290,7 @@ describe('a standing cluster', () => {
     const topology = changed(['m1', 'm2'], ['w1', 'w2'], { absent: { replicas: [], nodes: ['m3'] } })
     if (down) down.up = false
     const setup = createSetup(topology, simulation)
-    const plan = planOf(topology, await look(topology, setup))
+    const plan = planOf(topology, await observe(topology, setup))
     const done = await simulateRun(plan, setup, {})
     expect(done.run.outcome).not.toBe('done')
     expect(names(done.simulation)).toContain('m3 manager')
@@ -301,7 +301,7 @@ describe('a standing cluster', () => {
     const topology = changed(['m4', 'm5', 'm6'], ['w1', 'w2'], {
       absent: { replicas: [], nodes: ['m1', 'm2', 'm3'] },
     })
-    const facts = await look(topology, createSetup(topology, withHosts(simulation, topology)))
+    const facts = await observe(topology, createSetup(topology, withHosts(simulation, topology)))
     expect(collectFindings(topology, products, facts).map(({ code }) => code)).toContain('RB0848')
   })
 })

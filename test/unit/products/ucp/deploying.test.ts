@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest'
 import { simulateRun } from '../../../../src/twin/play.ts'
-import { example, look, planOf, createSetup } from '../dtr/onTwin.ts'
+import { example, observe, planOf, createSetup } from '../dtr/onTwin.ts'
 
 it('waits for an installation that goes on without its bootstrapper, and begins no second one', async () => {
   const topology = example('dtr-ha')
   const setup = createSetup(topology)
-  const plan = planOf(topology, await look(topology, setup))
+  const plan = planOf(topology, await observe(topology, setup))
   setup.simulation.shared['ucpTrouble'] = 'leaves'
   const broken = await simulateRun(plan, setup, { guardProbes: true })
   expect(broken.run.steps.get('ucp.install@m1')?.failure?.why).toBe('exit')

@@ -7,11 +7,11 @@ import { factKey, type Facts } from '../../../../src/plan/fact.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../../src/twin/play.ts'
-import { look, planOf, products, createSetup, standing } from './onTwin.ts'
+import { observe, planOf, products, createSetup, standing } from './onTwin.ts'
 import { platform } from './topology.ts'
 
 async function refused(topology: Topology, simulation: Simulation): Promise<readonly string[]> {
-  const facts = await look(topology, createSetup(topology, simulation))
+  const facts = await observe(topology, createSetup(topology, simulation))
   return collectFindings(topology, products, facts)
     .filter(({ severity }) => severity === 'error')
     .map(({ code, message }) => `${code} ${message}`)
@@ -56,14 +56,14 @@ describe('a manager with another address than the swarm knows', () => {
 
   it('is named, since no step changes it; an error where the others do not reach it', async () => {
     const simulation = await standing(platform())
-    const seen = async (topology: Topology) =>
-      listFindings(topology, await look(topology, createSetup(topology, simulation)))
+    const readActual = async (topology: Topology) =>
+      listFindings(topology, await observe(topology, createSetup(topology, simulation)))
     const message = 'the manager m2 has the address 10.0.0.12 in the swarm, but 10.0.0.99 in the playbook'
-    expect(await seen(moved('m2', '10.0.0.99'))).toEqual([`warning: ${message}`])
-    expect(await seen(moved('m2', 'm2.example.com'))).toEqual([])
-    expect(await seen(moved('w1', '10.0.0.99'))).toEqual([])
+    expect(await readActual(moved('m2', '10.0.0.99'))).toEqual([`warning: ${message}`])
+    expect(await readActual(moved('m2', 'm2.example.com'))).toEqual([])
+    expect(await readActual(moved('w1', '10.0.0.99'))).toEqual([])
     const topology = moved('m2', '10.0.0.99')
-    const facts = new Map(await look(topology, createSetup(topology, simulation)))
+    const facts = new Map(await observe(topology, createSetup(topology, simulation)))
     const key = factKey({ fact: 'docker.nodes', host: 'm1' })
     const nodes = facts.get(key) as readonly { readonly hostname: string }[]
     facts.set(
@@ -85,13 +85,13 @@ describe('a manager with another address than the swarm knows', () => {
     }
     for (const wanted of [without, topology]) {
       const setup = createSetup(wanted, simulation)
-      const done = await simulateRun(planOf(wanted, await look(wanted, setup)), setup, {})
+      const done = await simulateRun(planOf(wanted, await observe(wanted, setup)), setup, {})
       expect(done.run.outcome).toBe('done')
       simulation = done.simulation
       for (const host of Object.values(simulation.hosts)) host.jobs = {}
     }
     expect(findNodeOfHost(simulation, 'm2')?.node).toMatchObject({ role: 'manager', addr: '10.0.0.99' })
-    expect(listFindings(topology, await look(topology, createSetup(topology, simulation)))).toEqual([])
+    expect(listFindings(topology, await observe(topology, createSetup(topology, simulation)))).toEqual([])
   })
 })
 
@@ -134,7 +134,7 @@ it('does not join a host again that was renamed', async () => {
 
 it('joins nobody to a swarm that has a living node of that name: a copied playbook still has an address of the other cluster', async () => {
   const topology = platform()
-  const seen = new Map(await look(topology, createSetup(topology, await standing(topology))))
+  const seen = new Map(await observe(topology, createSetup(topology, await standing(topology))))
   for (const host of ['m2', 'w1'])
     seen.set(factKey({ fact: 'docker.swarm', host }), { state: 'inactive', nodeId: null })
   const found = collectFindings(topology, products, seen).filter(({ code }) => code === 'RB0828')

@@ -85,8 +85,8 @@ describe('facts of UCP', () => {
       if (!found || exit.code !== 0 || fact === 'ucp.node') continue
       const whole = found.parse(exit, asked)
       for (let length = 0; length < exit.stdout.length - 1; length++) {
-        const seen = found.parse({ ...exit, stdout: exit.stdout.slice(0, length) }, asked)
-        if (seen !== undefined) expect(seen, `${name} cut at ${length}`).toEqual(whole)
+        const observed = found.parse({ ...exit, stdout: exit.stdout.slice(0, length) }, asked)
+        if (observed !== undefined) expect(observed, `${name} cut at ${length}`).toEqual(whole)
       }
     }
   })

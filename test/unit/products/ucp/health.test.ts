@@ -21,7 +21,7 @@ async function afterStop(hosts: readonly string[], names: readonly string[]) {
       if (found)
         ensureEngineState(simulation, host).containers[name] = { ...structuredClone(found), exitCode: 137 }
     }
-  const { facts } = await cluster.look(simulation, products)
+  const { facts } = await cluster.observe(simulation, products)
   const { topology } = cluster
   return { ...assessUcpHealth(topology, facts), recipe: sayRemedies({ topology, facts, lost: [] }) }
 }
@@ -42,7 +42,7 @@ it('names what stands still on a manager that is not well, but for what always e
 })
 
 it('does not say that a worker lacks UCP if its engine could not be asked', async () => {
-  const { facts } = await cluster.look(structuredClone(cluster.setup.simulation), products)
+  const { facts } = await cluster.observe(structuredClone(cluster.setup.simulation), products)
   const rowWith = (changed: Facts) =>
     buildUcpStatusRows(cluster.topology, changed).find(({ host }) => host === 'w1')
   const unknown = new Map([...facts].filter(([key]) => key !== 'ucp.node@w1'))

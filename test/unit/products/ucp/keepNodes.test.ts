@@ -7,7 +7,7 @@ import type { Topology } from '../../../../src/playbook/topology.ts'
 import { platform } from './topology.ts'
 
 /** A cluster with two workers that its playbook does not name, one of them with Windows. */
-function seen(more: Partial<Topology>, keepNodes?: readonly string[], os = 'windows') {
+function observe(more: Partial<Topology>, keepNodes?: readonly string[], os = 'windows') {
   const { ucp: own } = platform()
   if (!own) throw new Error('the platform has UCP')
   const ucp = { ...own, ...(keepNodes && { keepNodes }) }
@@ -35,23 +35,23 @@ function seen(more: Partial<Topology>, keepNodes?: readonly string[], os = 'wind
 
 describe('nodes that the playbook does not name', () => {
   it('go with --prune, but for what the playbook keeps', () => {
-    expect(seen({ prune: true }).going).toEqual(['spare'])
-    expect(seen({ prune: true }, ['spare']).going).toEqual([])
-    expect(seen({}).going).toEqual([])
+    expect(observe({ prune: true }).going).toEqual(['spare'])
+    expect(observe({ prune: true }, ['spare']).going).toEqual([])
+    expect(observe({}).going).toEqual([])
   })
 
   it('stay with --prune where no playbook can name them, or nobody told what runs there; absent.nodes takes them out', () => {
-    expect(seen({ prune: true }, [], 'windows').going).toEqual(['spare'])
-    expect(seen({ prune: true }, [], '').going).toEqual(['spare'])
-    expect(seen({ absent: { nodes: ['WIN-APP01'], replicas: [] } }).going).toEqual(['WIN-APP01'])
+    expect(observe({ prune: true }, [], 'windows').going).toEqual(['spare'])
+    expect(observe({ prune: true }, [], '').going).toEqual(['spare'])
+    expect(observe({ absent: { nodes: ['WIN-APP01'], replicas: [] } }).going).toEqual(['WIN-APP01'])
   })
 
   it('are never advised to be pruned where that would take away what no playbook can name', () => {
-    const [spare, windows, ...more] = seen({}).output
+    const [spare, windows, ...more] = observe({}).output
     expect(more).toEqual([])
     expect(spare).toMatch(/does not name: spare: .*--prune/)
     expect(windows).toMatch(/WIN-APP01.*ucp\.keepNodes/)
     expect(windows).not.toContain('--prune`')
-    expect(seen({}, ['WIN-APP01', 'spare']).output).toEqual([])
+    expect(observe({}, ['WIN-APP01', 'spare']).output).toEqual([])
   })
 })

@@ -9,7 +9,7 @@ import { platform } from './topology.ts'
 /** What is said where these are to be the managers, of those that m1 sees; in capitals: down, with '!' only just, with '?' nobody can tell. */
 function listFindings(
   managers: string,
-  seen: string,
+  observed: string,
   more: Partial<Topology> = {},
   answering = '',
 ): readonly string[] {
@@ -17,7 +17,7 @@ function listFindings(
   if (!own) throw new Error('the platform has UCP')
   const ucp = { ...own, managers: managers.split(' ') }
   const topology = platform({ ...more, ucp })
-  const nodes = seen.split(' ').map((word): Json => {
+  const nodes = observed.split(' ').map((word): Json => {
     const isUp = word === word.toLowerCase()
     const name = word.toLowerCase().replace(/\W/, '')
     return {

@@ -15,7 +15,7 @@ const { ucp } = topology
 if (!ucp) throw new Error('the platform has UCP')
 
 /** What m1 and m3 see, who are well, where a node is down for them and the engine of m2 says this of its swarm. */
-function seen(LocalNodeState: string, NodeID = '', down = 'm2'): Map<string, Json> {
+function observe(LocalNodeState: string, NodeID = '', down = 'm2'): Map<string, Json> {
   const says = (info: object): Json => {
     const stdout = JSON.stringify({ NodeAddr: '', ControlAvailable: false, Error: '', ...info })
     return swarmStateFact.parse({ code: 0, stdout, stderr: '' }, {}) ?? null
@@ -41,7 +41,7 @@ function seen(LocalNodeState: string, NodeID = '', down = 'm2'): Map<string, Jso
 }
 
 it('does not take an unwanted node for dead while its state is unknown, as after an election', () => {
-  const facts = seen('active', 'a2')
+  const facts = observe('active', 'a2')
   const key = factKey({ fact: 'docker.nodes', host: 'm1' })
   const w9 = { id: 'a9', hostname: 'w9', role: 'worker', state: 'unknown', availability: 'active' }
   facts.set(key, [...(facts.get(key) as Json[]), w9])
@@ -55,7 +55,7 @@ describe('a manager that is down for the others, on a host that answers', () => 
     ['active', 'b2'],
     ['pending', 'b2'],
   ])('was built anew where its engine says %s %s', (state, id) => {
-    expect(findNodesToRemove(topology, seen(state, id))).toMatchObject([{ id: 'a2', why: 'rebuilt' }])
+    expect(findNodesToRemove(topology, observe(state, id))).toMatchObject([{ id: 'a2', why: 'rebuilt' }])
   })
 
   it.each([
@@ -65,11 +65,11 @@ describe('a manager that is down for the others, on a host that answers', () => 
     ['pending', 'a2'],
     ['active', 'a2'],
   ])('stays where its engine says %s %s', (state, id) => {
-    expect(findNodesToRemove(topology, seen(state, id))).toEqual([])
+    expect(findNodesToRemove(topology, observe(state, id))).toEqual([])
   })
 
   it.each(['locked', 'error'])('is a member without a vote while it is %s, and no newcomer', state => {
-    const facts = seen(state)
+    const facts = observe(state)
     expect(pickPrimaryManager(ucp, facts)).toBe('m1')
     expect(computeQuorumMargins(getSwarmQuorums(topology, facts), facts)['swarm raft']).toEqual({
       up: 2,
@@ -81,14 +81,14 @@ describe('a manager that is down for the others, on a host that answers', () => 
   it('is a newcomer where the others do not list it and it is in no swarm, never while it is locked or in error', () => {
     // m4 is down, so that nobody may join.
     const listCodes = (state: string): readonly string[] =>
-      checkJoinKeepsQuorum(topology, ucp, seen(state, '', 'm4')).map(({ code }) => code)
+      checkJoinKeepsQuorum(topology, ucp, observe(state, '', 'm4')).map(({ code }) => code)
     expect(listCodes('inactive')).toEqual(['RB0827'])
     expect(listCodes('locked')).toEqual([])
     expect(listCodes('error')).toEqual([])
   })
 
   it('comes back by no step of its own, so nobody joins before it, and nobody is told to give it up', () => {
-    const seenLocked = seen('locked')
+    const seenLocked = observe('locked')
     seenLocked.set(factKey(engineQuery(topology, 'm2')), { running: true })
     const four = { ...ucp, managers: ['m1', 'm2', 'm3', 'm4'] }
     const [found] = checkJoinKeepsQuorum({ ...topology, ucp: four }, four, seenLocked)

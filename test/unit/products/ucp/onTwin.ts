@@ -42,7 +42,7 @@ export function createSetup(
 }
 
 /** Everything planning asks, asked of the twin. */
-export async function look(topology: Topology, setup: SimulationSetup): Promise<Facts> {
+export async function observe(topology: Topology, setup: SimulationSetup): Promise<Facts> {
   const clock = createVirtualClock(setup.simulation.clockMs)
   const world: World = {
     hosts: topology.hosts,
@@ -56,16 +56,16 @@ export async function look(topology: Topology, setup: SimulationSetup): Promise<
   }
   let facts = new Map<string, Json>()
   const asked = new Set<string>()
-  // Answers lead to new questions, as in `survey`.
+  // Answers lead to new questions, as in `observation`.
   for (let round = 0; round < 4; round++) {
     const open = listRequiredFacts(topology, products, planOf(topology, facts)).filter(
       ref => !asked.has(factKey(ref)),
     )
     if (open.length === 0) return facts
     for (const ref of open) asked.add(factKey(ref))
-    const seen = await readFactsFromHosts(open, world, openSessions(world.hosts, world.connect))
-    for (const lost of seen.unreachable.values()) if (setup.simulation.hosts[lost.host]?.up) throw lost
-    facts = new Map([...facts, ...seen.facts])
+    const observed = await readFactsFromHosts(open, world, openSessions(world.hosts, world.connect))
+    for (const lost of observed.unreachable.values()) if (setup.simulation.hosts[lost.host]?.up) throw lost
+    facts = new Map([...facts, ...observed.facts])
   }
   throw new Error('the plan asks ever new questions')
 }
@@ -77,7 +77,7 @@ export function standing(topology: Topology): Promise<Simulation> {
 
 async function install(topology: Topology): Promise<Simulation> {
   const setup = createSetup(topology)
-  const done = await simulateRun(planOf(topology, await look(topology, setup)), setup, {})
+  const done = await simulateRun(planOf(topology, await observe(topology, setup)), setup, {})
   if (done.run.outcome !== 'done') throw new Error(`the platform ended ${done.run.outcome ?? 'nowhere'}`)
   // Names of jobs belong to that run: the next one is another.
   for (const host of Object.values(done.simulation.hosts)) host.jobs = {}

@@ -13,14 +13,14 @@ import { simulateRun } from '../../../../src/twin/play.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
 import { findRecipes } from '../../../support/remedies.ts'
 import { bench } from '../../procedures/sh.ts'
-import { look, planOf, products, createSetup, standing } from './onTwin.ts'
+import { observe, planOf, products, createSetup, standing } from './onTwin.ts'
 import { platform } from './topology.ts'
 
 const topology = platform()
 
-async function seen(simulation: Simulation) {
+async function readActual(simulation: Simulation) {
   const setup = createSetup(topology, simulation)
-  const facts = await look(topology, setup)
+  const facts = await observe(topology, setup)
   const plan = planOf(topology, facts)
   const running = forecastPlan(plan, facts).flatMap(({ step, will }) => (will === 'hold' ? [] : [step]))
   const refused = collectFindings(topology, products, facts).filter(({ severity }) => severity === 'error')
@@ -75,7 +75,7 @@ describe('a host whose engine is pending', () => {
       Reflect.deleteProperty(one.nodes, own?.id ?? '')
     const bare = createBareSimulation(topology).hosts[host]
     if (bare) simulation.hosts[host] = bare
-    const first = await seen(simulation)
+    const first = await readActual(simulation)
     expect(first.running).toContain(`ucp.join@${host}`)
     const built = (await simulateRun(first.plan, first.setup, {})).simulation
     // The same once more, with an engine that is there and still asks.
@@ -92,7 +92,7 @@ describe('a host whose engine is pending', () => {
     delete engine.node
     const rebuilt = again.hosts[host]
     if (rebuilt) rebuilt.jobs = {}
-    const { plan, setup, refused, running, recipes } = await seen(again)
+    const { plan, setup, refused, running, recipes } = await readActual(again)
     expect([refused, recipes]).toEqual([[], []])
     expect(running).toEqual([`ucp.join@${host}`])
     const join = plan.steps.find(({ id }) => id === `ucp.join@${host}`)
@@ -109,7 +109,7 @@ describe('a host whose engine is pending', () => {
         const simulation = await standing(topology)
         ensureEngineState(simulation, host).halted = { state, said: state }
         simulation.clockMs += 60_000
-        const { plan, facts, running } = await seen(simulation)
+        const { plan, facts, running } = await readActual(simulation)
         const begins = plan.steps.filter(
           ({ id, needs }) => running.includes(id) && !needs.some(need => running.includes(need)),
         )
@@ -125,7 +125,7 @@ describe('a host whose engine is pending', () => {
     const simulation = await standing(topology)
     ensureEngineState(simulation, 'm2').halted = { state: 'pending', said: '' }
     simulation.clockMs += 60_000
-    const { facts, refused, running, recipes } = await seen(simulation)
+    const { facts, refused, running, recipes } = await readActual(simulation)
     expect(refused).toEqual([['RB0812', 'm2']])
     expect(running).toEqual([])
     expect(recipes).toEqual([])

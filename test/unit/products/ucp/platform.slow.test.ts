@@ -3,14 +3,14 @@ import { collectFindings } from '../../../../src/compile/compile.ts'
 import { forecastPlan } from '../../../../src/plan/preview.ts'
 import { simulateRun } from '../../../../src/twin/play.ts'
 import { rehearse } from '../../../../src/twin/rehearse.ts'
-import { LICENSE, look, PASSWORD, planOf, products, createSetup } from './onTwin.ts'
+import { LICENSE, observe, PASSWORD, planOf, products, createSetup } from './onTwin.ts'
 import { platform } from './topology.ts'
 
 describe('the platform on the twin', () => {
   it('comes up from bare hosts in the order of the manual', async () => {
     const topology = platform()
     const setup = createSetup(topology)
-    const plan = planOf(topology, await look(topology, setup))
+    const plan = planOf(topology, await observe(topology, setup))
     const done = await simulateRun(plan, setup, { guardProbes: true })
     expect(
       [...done.run.steps].filter(([, step]) => step.failure).map(([id, step]) => [id, step.failure]),
@@ -28,9 +28,9 @@ describe('the platform on the twin', () => {
   it('a second apply finds every goal holding and nothing to say', async () => {
     const topology = platform()
     const setup = createSetup(topology)
-    const first = await simulateRun(planOf(topology, await look(topology, setup)), setup, {})
+    const first = await simulateRun(planOf(topology, await observe(topology, setup)), setup, {})
     const again = createSetup(topology, first.simulation)
-    const facts = await look(topology, again)
+    const facts = await observe(topology, again)
     const plan = planOf(topology, facts)
     expect(forecastPlan(plan, facts).filter(({ will }) => will !== 'hold')).toEqual([])
     expect(collectFindings(topology, products, facts).filter(({ severity }) => severity === 'error')).toEqual(
@@ -47,19 +47,19 @@ describe('the platform on the twin', () => {
   it('keeps password, licence and tokens out of plan, events and argument lists', async () => {
     const topology = platform()
     const setup = createSetup(topology)
-    const plan = planOf(topology, await look(topology, setup))
+    const plan = planOf(topology, await observe(topology, setup))
     const done = await simulateRun(plan, setup, {})
-    const seen = JSON.stringify([plan, done.events, done.argv])
-    expect(seen).not.toContain(PASSWORD)
-    expect(seen).not.toContain(LICENSE.slice(2, 20))
-    expect(seen).not.toContain('SWMTKN')
+    const observed = JSON.stringify([plan, done.events, done.argv])
+    expect(observed).not.toContain(PASSWORD)
+    expect(observed).not.toContain(LICENSE.slice(2, 20))
+    expect(observed).not.toContain('SWMTKN')
   })
 
   // Every call is swept by `npm run test:sim sweep`; here each ninth.
   it('survives single faults, and preview promises what comes', { timeout: 30_000 }, async () => {
     const topology = platform()
     const setup = createSetup(topology)
-    const plan = planOf(topology, await look(topology, setup))
+    const plan = planOf(topology, await observe(topology, setup))
     const report = await rehearse(plan, setup, ({ at }) => at % 9 === 0)
     expect(report.unfaithful).toEqual([])
     expect(report.unplanned).toEqual([])

@@ -11,12 +11,12 @@ import { createBareSimulation, type BareHostOptions, getOsState } from '../../..
 import { simulateRun } from '../../../../src/twin/play.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
-import { look, planOf, products, createSetup } from './onTwin.ts'
+import { observe, planOf, products, createSetup } from './onTwin.ts'
 import { platform, withEngines } from './topology.ts'
 
 /** Codes, severities and hosts of what is said about a simulation. */
 async function listFindings(topology: Topology, simulation: Simulation): Promise<readonly string[]> {
-  const facts = await look(topology, createSetup(topology, simulation))
+  const facts = await observe(topology, createSetup(topology, simulation))
   const preflight = collectFindings(topology, products, facts).filter(({ code }) => code.startsWith('RB08'))
   return preflight.map(({ code, host, severity }) => `${code} ${severity} ${host ?? ''}`)
 }
@@ -85,7 +85,7 @@ describe('preflight', () => {
   ])('holds a running manager to what it needs: less than %s', async (_, machine, expected) => {
     const topology = platform()
     const setup = createSetup(topology)
-    const { simulation } = await simulateRun(planOf(topology, await look(topology, setup)), setup, {})
+    const { simulation } = await simulateRun(planOf(topology, await observe(topology, setup)), setup, {})
     Object.assign(getOsState(simulation, 'm2'), machine)
     expect(await listFindings(topology, simulation)).toEqual(expected)
   })
@@ -103,7 +103,7 @@ describe('preflight', () => {
     startSwarm(simulation, 'w1', '10.0.0.14')
     expect(await listFindings(topology, simulation)).toEqual(['RB0840 error w1'])
     const setup = createSetup(topology, simulation)
-    const done = await simulateRun(planOf(topology, await look(topology, setup)), setup, {})
+    const done = await simulateRun(planOf(topology, await observe(topology, setup)), setup, {})
     expect(done.run.steps.get('ucp.join@w1')).toMatchObject({ state: 'failed', failure: { why: 'diverged' } })
     expect(ensureEngineState(done.simulation, 'w1').swarm).toBe(ensureEngineState(simulation, 'w1').swarm)
   })
@@ -111,7 +111,7 @@ describe('preflight', () => {
   it('knows another swarm also beside one of ours, from its worker too', async () => {
     const topology = platform()
     const setup = createSetup(topology)
-    const { simulation } = await simulateRun(planOf(topology, await look(topology, setup)), setup, {})
+    const { simulation } = await simulateRun(planOf(topology, await observe(topology, setup)), setup, {})
     expect(await listFindings(topology, simulation)).toEqual([])
     const own = ensureEngineState(simulation, 'w2').swarm
     startSwarm(simulation, 'w2', '10.0.0.15')
@@ -122,12 +122,16 @@ describe('preflight', () => {
   it('knows a node that was removed from the swarm while it was away, and names the way back', async () => {
     const topology = platform()
     const setup = createSetup(topology)
-    const { simulation } = await simulateRun(planOf(topology, await look(topology, setup)), setup, {})
+    const { simulation } = await simulateRun(planOf(topology, await observe(topology, setup)), setup, {})
     const own = findNodeOfHost(simulation, 'w2')
     const nodes = findSwarmOfHost(simulation, 'w2')?.swarm.nodes
     if (!own || !nodes) throw new Error('w2 is a node')
     Reflect.deleteProperty(nodes, own.id)
-    const found = collectFindings(topology, products, await look(topology, createSetup(topology, simulation)))
+    const found = collectFindings(
+      topology,
+      products,
+      await observe(topology, createSetup(topology, simulation)),
+    )
     expect(found.find(({ code }) => code === 'RB0840')).toMatchObject({
       host: 'w2',
       help: expect.stringContaining('recover site-rejoin') as string,
@@ -137,10 +141,14 @@ describe('preflight', () => {
   it('does not advise to clear what is left of a cluster whose managers were built anew', async () => {
     const topology = platform()
     const setup = createSetup(topology)
-    const { simulation } = await simulateRun(planOf(topology, await look(topology, setup)), setup, {})
+    const { simulation } = await simulateRun(planOf(topology, await observe(topology, setup)), setup, {})
     const anew = bare()
     for (const host of ['m1', 'm2']) simulation.hosts[host] = anew.hosts[host] as Simulation['hosts'][string]
-    const found = collectFindings(topology, products, await look(topology, createSetup(topology, simulation)))
+    const found = collectFindings(
+      topology,
+      products,
+      await observe(topology, createSetup(topology, simulation)),
+    )
     const foreign = found.filter(({ code }) => code === 'RB0840')
     expect(foreign.map(({ host }) => host)).toEqual(['m3', 'w1', 'w2'])
     expect(foreign[0]).toMatchObject({
@@ -176,14 +184,14 @@ describe('preflight', () => {
     }
     expect(await listFindings(topology, simulation)).toEqual(['RB0842 error m1'])
     const setup = createSetup(topology, simulation)
-    const done = await simulateRun(planOf(topology, await look(topology, setup)), setup, {})
+    const done = await simulateRun(planOf(topology, await observe(topology, setup)), setup, {})
     expect(done.run.steps.get('ucp.install@m1')).toMatchObject({ failure: { why: 'diverged' } })
   })
 
   it('names another version of UCP and a password that is not taken', async () => {
     const topology = platform()
     const setup = createSetup(topology)
-    const { simulation } = await simulateRun(planOf(topology, await look(topology, setup)), setup, {})
+    const { simulation } = await simulateRun(planOf(topology, await observe(topology, setup)), setup, {})
     const { ucp } = topology
     if (!ucp) throw new Error('the platform has UCP')
     expect(
@@ -192,7 +200,7 @@ describe('preflight', () => {
         simulation,
       ),
     ).toHaveLength(5)
-    const facts = await look(topology, { ...createSetup(topology, simulation), secret: () => 'another' })
+    const facts = await observe(topology, { ...createSetup(topology, simulation), secret: () => 'another' })
     expect(collectFindings(topology, products, facts).map(({ code }) => code)).toContain('RB0845')
   })
 

@@ -21,7 +21,7 @@ import { simulateRun } from '../../../../src/twin/play.ts'
 import { rehearse } from '../../../../src/twin/rehearse.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
 import { bench } from '../../procedures/sh.ts'
-import { look, planOf, createSetup } from './onTwin.ts'
+import { observe, planOf, createSetup } from './onTwin.ts'
 import { platform } from './topology.ts'
 
 const digest = (text: string): string => createHash('sha256').update(text).digest('hex')
@@ -43,7 +43,7 @@ const setUp = (topology: Topology, simulation: Simulation) => ({
 
 async function standing(topology: Topology): Promise<Simulation> {
   const bare = setUp(topology, createBareSimulation(topology))
-  const { run, simulation } = await simulateRun(planOf(topology, await look(topology, bare)), bare, {})
+  const { run, simulation } = await simulateRun(planOf(topology, await observe(topology, bare)), bare, {})
   expect(run.outcome).toBe('done')
   for (const host of Object.values(simulation.hosts)) host.jobs = {}
   return simulation
@@ -53,7 +53,7 @@ describe('a new certificate of the same authority', () => {
   it('comes into force on one manager after another, and a second plan does nothing', async () => {
     const simulation = await standing(wearing('old'))
     const after = wearing('new')
-    const facts = await look(after, setUp(after, structuredClone(simulation)))
+    const facts = await observe(after, setUp(after, structuredClone(simulation)))
     const plan = planOf(after, facts)
     const steps = plan.steps.filter(step => step.kind === 'ucp.recertify')
     const managers = after.ucp?.managers ?? []
@@ -67,7 +67,7 @@ describe('a new certificate of the same authority', () => {
     const done = await simulateRun(plan, setUp(after, simulation), { guardProbes: true })
     expect(done.run.outcome).toBe('done')
     expect(JSON.stringify(done.simulation.hosts['m1'])).not.toContain('"OLD"}')
-    const again = await look(after, setUp(after, structuredClone(done.simulation)))
+    const again = await observe(after, setUp(after, structuredClone(done.simulation)))
     expect(forecastPlan(planOf(after, again), again).filter(one => one.will !== 'hold')).toEqual([])
   })
 
@@ -75,7 +75,7 @@ describe('a new certificate of the same authority', () => {
     const before = wearing('old')
     const after = wearing('new')
     const simulation = await standing(before)
-    const plan = planOf(after, await look(after, setUp(after, structuredClone(simulation))))
+    const plan = planOf(after, await observe(after, setUp(after, structuredClone(simulation))))
     const done = await simulateRun(plan, setUp(after, simulation), {})
     for (const host of Object.values(done.simulation.hosts)) host.jobs = {}
     const steps = plan.steps
@@ -83,14 +83,14 @@ describe('a new certificate of the same authority', () => {
       .map(({ undo, ...step }) => ({ ...step, ...undo, needs: [] }))
     const back = await simulateRun({ ...plan, steps }, setUp(before, done.simulation), {})
     expect(back.run.outcome).toBe('done')
-    const facts = await look(before, setUp(before, structuredClone(back.simulation)))
+    const facts = await observe(before, setUp(before, structuredClone(back.simulation)))
     expect(forecastPlan(planOf(before, facts), facts).filter(one => one.will !== 'hold')).toEqual([])
   })
 
   it('survives a failure at any point', async () => {
     const simulation = await standing(wearing('old'))
     const after = wearing('new')
-    const plan = planOf(after, await look(after, setUp(after, structuredClone(simulation))))
+    const plan = planOf(after, await observe(after, setUp(after, structuredClone(simulation))))
     const { stuck, diverged, cases } = await rehearse(
       plan,
       setUp(after, simulation),
@@ -103,7 +103,7 @@ describe('a new certificate of the same authority', () => {
   it('of another authority is left to the registry that trusts the old one, and made at once where there is none', async () => {
     const simulation = await standing(wearing('old'))
     const made = async (topology: Topology): Promise<readonly (string | undefined)[]> => {
-      const facts = await look(topology, setUp(topology, structuredClone(simulation)))
+      const facts = await observe(topology, setUp(topology, structuredClone(simulation)))
       expect(findManagersAwaitingNewCa(topology.ucp ?? expect.fail(), facts)).toEqual(['m1', 'm2', 'm3'])
       return planOf(topology, facts)
         .steps.filter(step => step.kind === 'ucp.recertify')

@@ -25,9 +25,9 @@ const join: Step = {
 }
 const engine = factKey({ fact: 'docker.engine', host: 'm2', args: { wanted: docker.version } })
 const listed = factKey({ fact: 'docker.node', host: 'm1', args: { name: 'm2' } })
-const facts = (seen: { readonly [key: string]: Json }): Facts => new Map(Object.entries(seen))
-const hostsOf = (seen: { readonly [key: string]: Json }, step = join) =>
-  markIfAlreadyMember(step, ucp, 'm1', facts(seen)).mayFollow?.hosts
+const facts = (observed: { readonly [key: string]: Json }): Facts => new Map(Object.entries(observed))
+const hostsOf = (observed: { readonly [key: string]: Json }, step = join) =>
+  markIfAlreadyMember(step, ucp, 'm1', facts(observed)).mayFollow?.hosts
 const off = { [engine]: { running: false } }
 const active = { state: 'active' }
 

@@ -115,13 +115,13 @@ describe.skipIf(!isReady)('the named scripts, run by real shells with real curl'
     { timeout: 20_000 },
     async (...shell) => {
       await withUcp(async fake => {
-        const seen = await run(
+        const observed = await run(
           shell.filter(Boolean),
           CONFIG_GET,
           [String(fake.port), 'scheduling_configuration'],
           LOGIN,
         )
-        expect(seen).toEqual({
+        expect(observed).toEqual({
           code: 0,
           stdout: '  default_node_orchestrator = "swarm"\n\n# pod_cidr="172.20.0.0/16"\n# end\n',
           stderr: '',
@@ -172,13 +172,13 @@ describe.skipIf(!isReady)('the named scripts, run by real shells with real curl'
 
   it('says that the login was refused, and changes nothing', { timeout: 20_000 }, async () => {
     await withUcp(async fake => {
-      const seen = await run(
+      const observed = await run(
         ['sh'],
         CONFIG_SET,
         [String(fake.port), 'a', 'b', 'c'],
         '{"username":"admin","password":"no"}',
       )
-      expect(seen).toMatchObject({ code: 22, stderr: 'UCP refused the login of its administrator\n' })
+      expect(observed).toMatchObject({ code: 22, stderr: 'UCP refused the login of its administrator\n' })
       expect(fake.toml).toBe(DOCUMENT)
     })
   })

@@ -6,7 +6,7 @@ import { forecastPlan } from '../../../../src/plan/preview.ts'
 import type { Topology, UcpSpec } from '../../../../src/playbook/topology.ts'
 import { simulateRun, type SimulationSetup } from '../../../../src/twin/play.ts'
 import { rehearse } from '../../../../src/twin/rehearse.ts'
-import { look, planOf, createSetup, standing } from './onTwin.ts'
+import { observe, planOf, createSetup, standing } from './onTwin.ts'
 import { platform } from './topology.ts'
 
 function having(more: Partial<UcpSpec>): Topology {
@@ -26,7 +26,7 @@ describe('settings of a UCP that runs', () => {
     if (m2) m2.labels['com.docker.ucp.SANs'] = 'byhand.example.com'
     const wanted = having({ sans: ['ucp.example.com', 'm1', 'm2', 'm3', 'new.example.com'] })
     const setup = createSetup(wanted, simulation)
-    const facts = await look(wanted, setup)
+    const facts = await observe(wanted, setup)
     const plan = planOf(wanted, facts)
     expect(
       forecastPlan(plan, facts)
@@ -40,7 +40,7 @@ describe('settings of a UCP that runs', () => {
     const done = await simulateRun(plan, setup, { guardProbes: true })
     expect(done.run.outcome).toBe('done')
     expect(done.argv.find(line => line.includes('SANs=byhand.example.com,ucp.example.com'))).toBeDefined()
-    const after = await look(wanted, createSetup(wanted, done.simulation))
+    const after = await observe(wanted, createSetup(wanted, done.simulation))
     expect(forecastPlan(planOf(wanted, after), after).filter(({ will }) => will !== 'hold')).toEqual([])
     const swept = await rehearse(plan, setup, () => true)
     expect([swept.stuck, swept.diverged, swept.unplanned, swept.unfaithful]).toEqual([[], [], [], []])
@@ -49,14 +49,14 @@ describe('settings of a UCP that runs', () => {
   it('gives a manager that is built anew the names that others have by their label', async () => {
     const wanted = having({ sans: ['ucp.example.com', 'm1', 'm2', 'm3', 'new.example.com'] })
     const first = createSetup(wanted, await standing(platform()))
-    const { simulation } = await simulateRun(planOf(wanted, await look(wanted, first)), first, {})
+    const { simulation } = await simulateRun(planOf(wanted, await observe(wanted, first)), first, {})
     const anew = createBareSimulation(wanted).hosts['m3']
     if (anew) simulation.hosts['m3'] = anew
     for (const host of Object.values(simulation.hosts)) host.jobs = {}
     const setup = createSetup(wanted, simulation)
-    const done = await simulateRun(planOf(wanted, await look(wanted, setup)), setup, {})
+    const done = await simulateRun(planOf(wanted, await observe(wanted, setup)), setup, {})
     expect(done.run.outcome).toBe('done')
-    const after = await look(wanted, createSetup(wanted, done.simulation))
+    const after = await observe(wanted, createSetup(wanted, done.simulation))
     expect(forecastPlan(planOf(wanted, after), after).filter(({ will }) => will !== 'hold')).toEqual([])
   })
 
@@ -71,7 +71,7 @@ describe('settings of a UCP that runs', () => {
     }
     const [old, renewed] = [licence('2026-01-31T00:00:00Z'), licence('2027-01-31T00:00:00Z')]
     const moves = async (wanted: Topology, setup: SimulationSetup) => {
-      const facts = await look(wanted, setup)
+      const facts = await observe(wanted, setup)
       const plan = planOf(wanted, facts)
       const titles = new Map(plan.steps.map(({ id, title }) => [id, title]))
       const moving = forecastPlan(plan, facts).filter(({ will }) => will !== 'hold')
@@ -97,14 +97,14 @@ describe('settings of a UCP that runs', () => {
       config: { 'auth.sessions': { lifetime_minutes: 60 }, auth: { default_new_user_role: 'none' } },
     })
     const setup = createSetup(wanted, simulation)
-    const facts = await look(wanted, setup)
+    const facts = await observe(wanted, setup)
     const plan = planOf(wanted, facts)
     const done = await simulateRun(plan, setup, { guardProbes: true })
     expect(done.run.outcome).toBe('done')
     expect(getSimulatedUcp(done.simulation)?.toml).toBe(
       `${before.replace('"restrictedcontrol"', '"none"')}[auth.sessions]\n  lifetime_minutes = 60\n`,
     )
-    const after = await look(wanted, createSetup(wanted, done.simulation))
+    const after = await observe(wanted, createSetup(wanted, done.simulation))
     expect(forecastPlan(planOf(wanted, after), after).filter(({ will }) => will !== 'hold')).toEqual([])
   })
 })

@@ -10,7 +10,7 @@ import type { Topology, UcpSpec } from '../../../../src/playbook/topology.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../../src/twin/play.ts'
 import { rehearse } from '../../../../src/twin/rehearse.ts'
-import { look, PASSWORD, planOf, products, createSetup, standing } from './onTwin.ts'
+import { observe, PASSWORD, planOf, products, createSetup, standing } from './onTwin.ts'
 import { platform } from './topology.ts'
 
 function at(version: string, repository = 'docker', more: Partial<UcpSpec> = {}): Topology {
@@ -22,7 +22,7 @@ function at(version: string, repository = 'docker', more: Partial<UcpSpec> = {})
 
 const believed = { upgrade: { forceRecentBackup: true } }
 const codes = async (topology: Topology, simulation: Simulation): Promise<readonly string[]> =>
-  collectFindings(topology, products, await look(topology, createSetup(topology, simulation)))
+  collectFindings(topology, products, await observe(topology, createSetup(topology, simulation)))
     .filter(({ severity }) => severity === 'error')
     .map(({ code }) => code)
 const versionsOn = (simulation: Simulation): { readonly [host: string]: string } =>
@@ -47,14 +47,14 @@ describe('an upgrade of UCP', () => {
       ucp: { ...ucp, managers: ['m1', 'm2'] },
     }
     const command = async (topology: Topology): Promise<string> => {
-      const { steps } = planOf(topology, await look(topology, createSetup(topology, simulation)))
+      const { steps } = planOf(topology, await observe(topology, createSetup(topology, simulation)))
       return JSON.stringify(steps.find(({ kind }) => kind === 'ucp.upgrade')?.run)
     }
     // No step fetches the images of a node that is not named.
     expect(await command(at('3.2.8'))).toContain('"--pull","never"')
     expect(await command(wanted)).not.toContain('"--pull"')
     const would = async (): Promise<readonly string[]> => {
-      const facts = await look(wanted, createSetup(wanted, simulation))
+      const facts = await observe(wanted, createSetup(wanted, simulation))
       return findQuorumBreakingSteps(planOf(wanted, facts), facts).map(({ step }) => step)
     }
     expect(await would()).toEqual([])
@@ -67,7 +67,7 @@ describe('an upgrade of UCP', () => {
     const simulation = await standing(at('3.1.7'))
     const wanted = at('3.3.4', 'mirantis', believed)
     const setup = createSetup(wanted, simulation)
-    const facts = await look(wanted, setup)
+    const facts = await observe(wanted, setup)
     const plan = planOf(wanted, facts)
     const run = forecastPlan(plan, facts).filter(({ will }) => will !== 'hold')
     const titles = plan.steps
@@ -82,7 +82,7 @@ describe('an upgrade of UCP', () => {
     expect(done.run.outcome).toBe('done')
     expect(getSimulatedUcp(done.simulation)?.version).toBe('3.3.4')
     expect(JSON.stringify([plan, done.events, done.argv])).not.toContain(PASSWORD)
-    const after = await look(wanted, createSetup(wanted, done.simulation))
+    const after = await observe(wanted, createSetup(wanted, done.simulation))
     expect(forecastPlan(planOf(wanted, after), after).filter(({ will }) => will !== 'hold')).toEqual([])
     const swept = await rehearse(plan, setup, () => true)
     expect([swept.stuck, swept.diverged, swept.unplanned, swept.unfaithful, swept.leaks]).toEqual([
@@ -96,18 +96,18 @@ describe('an upgrade of UCP', () => {
 
   it('wants a backup acknowledged, and says so in one finding', async () => {
     const simulation = await standing(at('3.2.5'))
-    const seen = async (topology: Topology) => {
-      const facts = await look(topology, createSetup(topology, simulation))
+    const readActual = async (topology: Topology) => {
+      const facts = await observe(topology, createSetup(topology, simulation))
       return collectFindings(topology, products, facts)
         .filter(({ code }) => /^RB08[34]/.test(code))
         .map(({ code, severity }) => `${code} ${severity}`)
     }
-    expect(await seen(at('3.2.6'))).toEqual(['RB0830 error'])
-    expect(await seen({ ...at('3.2.6'), accepts: [{ code: 'RB0830', reason: 'vault/2026-11' }] })).toEqual([
-      'RB0830 note',
-    ])
-    expect((await seen(at('3.2.4'))).every(one => one === 'RB0841 error')).toBe(true)
-    expect(await seen(at('4.1.0', 'mirantis'))).toEqual(['RB0849 error'])
+    expect(await readActual(at('3.2.6'))).toEqual(['RB0830 error'])
+    expect(
+      await readActual({ ...at('3.2.6'), accepts: [{ code: 'RB0830', reason: 'vault/2026-11' }] }),
+    ).toEqual(['RB0830 note'])
+    expect((await readActual(at('3.2.4'))).every(one => one === 'RB0841 error')).toBe(true)
+    expect(await readActual(at('4.1.0', 'mirantis'))).toEqual(['RB0849 error'])
   })
 
   it('is refused where it would downgrade etcd', async () => {
@@ -133,7 +133,7 @@ describe('an upgrade of UCP', () => {
     if (host) host.up = false
     const wanted = at('3.2.6')
     const setup = createSetup(wanted, simulation)
-    const done = await simulateRun(planOf(wanted, await look(wanted, setup)), setup, {})
+    const done = await simulateRun(planOf(wanted, await observe(wanted, setup)), setup, {})
     expect(done.run.outcome).not.toBe('done')
     expect(getSimulatedUcp(done.simulation)?.version).toBe('3.2.5')
   })
@@ -144,7 +144,7 @@ describe('an upgrade of UCP', () => {
     if (unit) unit.active = false
     const wanted = at('3.2.6')
     const setup = createSetup(wanted, simulation)
-    const done = await simulateRun(planOf(wanted, await look(wanted, setup)), setup, { guardProbes: true })
+    const done = await simulateRun(planOf(wanted, await observe(wanted, setup)), setup, { guardProbes: true })
     expect(done.run.outcome).toBe('done')
     const order = done.events.flatMap(event => (event.kind === 'step-done' ? [event.step] : []))
     const awaited = ['docker.engine@m3', 'ucp.nodesBack@m1', 'ucp.upgrade@m1:3.2.6']
@@ -155,7 +155,7 @@ describe('an upgrade of UCP', () => {
   it('holds workers back only from 3.2 on, which brought the flag for it', async () => {
     const wanted = at('3.2.8', 'mirantis', { upgrade: { workersAtOnce: 2 } })
     const setup = createSetup(wanted, await standing(at('3.0.7')))
-    const plan = planOf(wanted, await look(wanted, setup))
+    const plan = planOf(wanted, await observe(wanted, setup))
     expect(plan.steps.filter(({ section }) => section === 'UCP upgrade').map(({ id }) => id)).toEqual([
       'ucp.upgrade@m1:3.1.15',
       'ucp.upgrade@m1:3.2.8',
@@ -170,7 +170,7 @@ describe('an upgrade of UCP', () => {
     const simulation = await standing(at('3.1.7'))
     const wanted = at('3.2.8', 'mirantis', { upgrade: { workersAtOnce: 1 } })
     const setup = createSetup(wanted, simulation)
-    const facts = await look(wanted, setup)
+    const facts = await observe(wanted, setup)
     const plan = planOf(wanted, facts)
     expect(
       forecastPlan(plan, facts)
@@ -205,7 +205,7 @@ describe('an upgrade of UCP', () => {
     const done = await simulateRun(plan, setup, { guardProbes: true })
     expect(done.run.outcome).toBe('done')
     expect(new Set(Object.values(versionsOn(done.simulation)))).toEqual(new Set(['3.2.8']))
-    const after = await look(wanted, createSetup(wanted, done.simulation))
+    const after = await observe(wanted, createSetup(wanted, done.simulation))
     expect(forecastPlan(planOf(wanted, after), after).filter(({ will }) => will !== 'hold')).toEqual([])
     const swept = await rehearse(plan, setup, ({ at: call }) => call % 7 === 0)
     expect([swept.stuck, swept.diverged, swept.unplanned, swept.unfaithful]).toEqual([[], [], [], []])
@@ -215,7 +215,9 @@ describe('an upgrade of UCP', () => {
     const simulation = await standing(at('3.2.8', 'mirantis'))
     const ends = async (topology: Topology, from: Simulation): Promise<string> => {
       const setup = createSetup(topology, from)
-      return (await simulateRun(planOf(topology, await look(topology, setup)), setup, {})).run.outcome ?? ''
+      return (
+        (await simulateRun(planOf(topology, await observe(topology, setup)), setup, {})).run.outcome ?? ''
+      )
     }
     expect(await ends(at('3.3.4', 'mirantis'), simulation)).toBe('failed')
     expect(await ends(at('3.3.4', 'mirantis', believed), simulation)).toBe('done')
@@ -232,7 +234,7 @@ describe('an upgrade of UCP', () => {
     const off = at('3.2.6', 'docker', { config: { trust_configuration: { require_content_trust: false } } })
     expect(await codes(off, simulation)).toEqual(['RB0830'])
     const setup = createSetup(off, simulation)
-    const facts = await look(off, setup)
+    const facts = await observe(off, setup)
     const plan = planOf(off, facts)
     expect(
       forecastPlan(plan, facts)
@@ -249,14 +251,14 @@ describe('an upgrade of UCP', () => {
         'require_content_trust',
       ),
     ).toBe('false')
-    const after = await look(off, createSetup(off, done.simulation))
+    const after = await observe(off, createSetup(off, done.simulation))
     expect(forecastPlan(planOf(off, after), after).filter(({ will }) => will !== 'hold')).toEqual([])
   })
 
   it('does not begin when content trust is switched on after the plan was made', async () => {
     const simulation = await standing(at('3.2.5'))
     const wanted = at('3.2.6')
-    const plan = planOf(wanted, await look(wanted, createSetup(wanted, simulation)))
+    const plan = planOf(wanted, await observe(wanted, createSetup(wanted, simulation)))
     const ucp = getSimulatedUcp(simulation)
     if (ucp) ucp.toml = withTomlSetting(ucp.toml, 'trust_configuration', 'require_content_trust', 'true')
     const done = await simulateRun(plan, createSetup(wanted, simulation), {})
@@ -272,7 +274,7 @@ describe('an upgrade of UCP', () => {
     })
     const simulation = await standing(small)
     const setup = createSetup(all, simulation)
-    const done = await simulateRun(planOf(all, await look(all, setup)), setup, {})
+    const done = await simulateRun(planOf(all, await observe(all, setup)), setup, {})
     const order = done.events.flatMap(event => (event.kind === 'step-started' ? [event.step] : []))
     expect(order.indexOf('ucp.upgrade@m1:3.2.6')).toBeLessThan(order.indexOf('ucp.join@w2'))
     expect(done.run.outcome).toBe('done')

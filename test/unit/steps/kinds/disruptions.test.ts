@@ -26,8 +26,8 @@ it.each([
   ['echo "now; systemctl stop docker" # systemctl stop docker', ''],
   ["cat >/usr/local/bin/off <<'END'\nsystemctl stop docker\nEND\ncommand -v reboot", ''],
   ['apt-get -s upgrade; rpm -qi docker-ce', ''],
-])('sees in %j: %s', (shell, seen) => {
-  expect(describeDisruptions(['sh', '-c', shell])).toBe(seen)
+])('sees in %j: %s', (shell, observed) => {
+  expect(describeDisruptions(['sh', '-c', shell])).toBe(observed)
 })
 
 it('takes the words of argv as they are', () => {

@@ -169,13 +169,13 @@ describe('a checkout', () => {
     mkdirSync(`${root}/bin`)
     for (const name of ['sh', 'curl', 'tr', 'sed', 'stat', 'id'])
       symlinkSync(execFileSync('which', [name], { encoding: 'utf8' }).trim(), `${root}/bin/${name}`)
-    const look = async (branch: string) => {
+    const observe = async (branch: string) => {
       const args = { url, branch, path: `${root}/none`, owner: '' }
       const [program = '', ...words] = branchFact.probe(args).argv.map(String)
       const { stdout } = await promisify(execFile)(program, words, { env: { PATH: `${root}/bin` } })
       return branchFact.parse({ code: 0, stdout, stderr: '' }, args)
     }
-    expect([await look('HEAD'), await look('main'), await look('other')]).toEqual([
+    expect([await observe('HEAD'), await observe('main'), await observe('other')]).toEqual([
       { commit: one },
       { commit: two },
       { commit: '' },

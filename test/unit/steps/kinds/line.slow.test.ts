@@ -52,7 +52,7 @@ describe('lines of a file', () => {
   })
   const put = (text: string): void => writeFileSync(`${folder}/file`, text)
   const now = (): string => readFileSync(`${folder}/file`, 'utf8')
-  const look = (spec: LineSpec) => {
+  const observe = (spec: LineSpec) => {
     const args = made(spec).goal[0]?.args
     return lineFact.parse(runReal(lineFact.probe(args)), args)
   }
@@ -126,17 +126,17 @@ describe('lines of a file', () => {
     const spec = line(text, more)
     for (const shell of shells) {
       put(before)
-      expect(look(spec)).toBe('other')
+      expect(observe(spec)).toBe('other')
       expect(edit(spec, shell)).toEqual({ code: 0, stdout: '', stderr: '' })
       expect(now()).toBe(after)
-      expect(look(spec)).toBe('same')
+      expect(observe(spec)).toBe('same')
     }
   })
 
   it('stay as they are where nothing is to be done, a missing line end too', () => {
     put('a\nc')
-    expect(look(line('c'))).toBe('same')
-    expect(look(line('x', { state: 'absent' }))).toBe('same')
+    expect(observe(line('c'))).toBe('same')
+    expect(observe(line('x', { state: 'absent' }))).toBe('same')
   })
 
   it('are edited in a file that keeps owner and mode, and behind a link', () => {
@@ -151,16 +151,16 @@ describe('lines of a file', () => {
 
   it('need a file, unless it may be made', () => {
     const at = { path: `${folder}/new/file` }
-    expect(look(line('a', at))).toBeNull()
+    expect(observe(line('a', at))).toBeNull()
     expect(edit(line('a', at))).toMatchObject({
       code: 1,
       stderr: expect.stringContaining("'create: true'") as string,
     })
-    expect(look(line('a', { ...at, state: 'absent' }))).toBe('same')
+    expect(observe(line('a', { ...at, state: 'absent' }))).toBe('same')
     expect(edit(line('a', { ...at, create: true }))).toMatchObject({ code: 0 })
     expect(readFileSync(at.path, 'utf8')).toBe('a\n')
     // A folder is no answer.
-    expect(look(line('a', { path: folder }))).toBeUndefined()
+    expect(observe(line('a', { path: folder }))).toBeUndefined()
   })
 
   it('are tested before they count', () => {

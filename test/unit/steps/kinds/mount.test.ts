@@ -108,8 +108,8 @@ describe('a mount', () => {
     const options = 'rw,lookupcache=positive,actimeo=3'
     const holdsWith = (inForce: string): boolean => {
       const stdout = `nas:/export/data /mnt/data nfs4 ${inForce} 0 0\n# fstab\nnas:/export/data /mnt/data nfs ${options} 0 0\n# end\n`
-      const seen = mountFact.parse({ code: 0, stdout, stderr: '' }, { path: '/mnt/data' })
-      return matchesSubset(made(mount({ options })).goal[0]?.is ?? null, seen)
+      const observed = mountFact.parse({ code: 0, stdout, stderr: '' }, { path: '/mnt/data' })
+      return matchesSubset(made(mount({ options })).goal[0]?.is ?? null, observed)
     }
     expect(holdsWith('rw,vers=4.2,hard')).toBe(false)
     expect(holdsWith('rw,vers=4.2,acregmax=3,acdirmin=3,acdirmax=3,hard,lookupcache=pos')).toBe(true)
@@ -119,13 +119,13 @@ describe('a mount', () => {
     'of %s holds under whatever name the kernel has for it',
     source => {
       expect(made(mount({ source, type: 'ext4' })).goal).toMatchObject([{ is: { boot: { source } } }])
-      const seen = {
+      const observed = {
         now: { source: '/dev/sdb1', type: 'ext4', flags: { ro: false } },
         boot: { source, type: 'ext4', options: 'rw,nfsvers=4' },
       }
-      expect(matchesSubset(made(mount({ source, type: 'ext4' })).goal[0]?.is ?? null, seen)).toBe(true)
+      expect(matchesSubset(made(mount({ source, type: 'ext4' })).goal[0]?.is ?? null, observed)).toBe(true)
       expect(
-        matchesSubset(made(mount({ source, type: 'ext4' })).goal[0]?.is ?? null, { ...seen, now: null }),
+        matchesSubset(made(mount({ source, type: 'ext4' })).goal[0]?.is ?? null, { ...observed, now: null }),
       ).toBe(false)
     },
   )

@@ -48,11 +48,11 @@ function compareWithParser(fact: Fact, args: Json, is: Json, exit: Exit): string
   const check = fact.shellCheck?.(args, is)
   if (check === undefined) return undefined
   const told = classifyCommandResultByGlobs(check, exit)
-  const seen = fact.parse(exit, args)
-  if (told === 'holds') expect(matchesSubset(is, seen)).toBe(true)
+  const observed = fact.parse(exit, args)
+  if (told === 'holds') expect(matchesSubset(is, observed)).toBe(true)
   if (told === 'lacks') {
-    expect(seen).toBeDefined()
-    expect(matchesSubset(is, seen)).toBe(false)
+    expect(observed).toBeDefined()
+    expect(matchesSubset(is, observed)).toBe(false)
   }
   return told
 }

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { expandSteps } from '../../../../src/procedures/customSteps/expand.ts'
 import { factKey, type Facts } from '../../../../src/plan/fact.ts'
 import type { Json } from '../../../../src/plan/step.ts'
-import { checkPlaybook } from '../../../../src/workflow/survey/load.ts'
+import { checkPlaybook } from '../../../../src/workflow/observe/load.ts'
 import { machine } from '../toy.ts'
 
 const head = `runbook: 1
@@ -61,8 +61,8 @@ describe('values in steps', () => {
   })
 
   it('of other hosts are seen in expressions and templates', async () => {
-    const seen = '${{ hosts.filter(h, h.name == "a")[0].vars.priority }}'
-    expect(await contents(seen, 'vars: { priority: 1 }')).toEqual(['101', '101'])
+    const observed = '${{ hosts.filter(h, h.name == "a")[0].vars.priority }}'
+    expect(await contents(observed, 'vars: { priority: 1 }')).toEqual(['101', '101'])
     const step = 'steps: [{ name: x, template: { source: x.liquid, path: /x } }]\nvars: { priority: 1 }\n'
     const { topology } = await check(step, {
       'x.liquid': '{{ vars.priority }}{% for h in hosts %} {{ h.name }}={{ h.vars.priority }}{% endfor %}',

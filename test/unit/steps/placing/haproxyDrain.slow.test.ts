@@ -55,7 +55,7 @@ listen app
       const { status, stdout, stderr } = spawnSync(program, words, { encoding: 'utf8' })
       return { code: status ?? undefined, stdout, stderr }
     }
-    const seen = (server: string, address?: string) => {
+    const observe = (server: string, address?: string) => {
       const { args } = serverStateCheck('lb', member(server, address), {})
       return balancerFact.parse(run(balancerFact.probe(args).argv), args)
     }
@@ -72,12 +72,16 @@ listen app
       return [...texts].sort().join(' ')
     }
     try {
-      await until(() => existsSync(socket) && seen('w1')?.up === true)
-      expect([seen('w1'), seen('w3'), await answers()]).toEqual([{ out: false, up: true }, null, 'w1 w2'])
+      await until(() => existsSync(socket) && observe('w1')?.up === true)
+      expect([observe('w1'), observe('w3'), await answers()]).toEqual([
+        { out: false, up: true },
+        null,
+        'w1 w2',
+      ])
       expect(turned('drain', 'w1')).toMatchObject({ code: 0 })
-      expect([seen('w1'), await answers()]).toEqual([{ out: true, up: false }, 'w2'])
+      expect([observe('w1'), await answers()]).toEqual([{ out: true, up: false }, 'w2'])
       expect(turned('ready', 'w1')).toMatchObject({ code: 0 })
-      await until(() => seen('w1')?.up === true)
+      await until(() => observe('w1')?.up === true)
       expect(await answers()).toBe('w1 w2')
       // Its server has another name, and the host's address.
       expect(turned('drain', 'w2', '127.0.0.1')).toMatchObject({ code: 0 })

@@ -18,10 +18,10 @@ import { connectTwin } from '../../../../src/twin/connect.ts'
 import { simulateRun, type SimulatedRun } from '../../../../src/twin/play.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
 import { listPlanImpacts } from '../../../../src/views/impact.ts'
-import { checkPlaybook } from '../../../../src/workflow/survey/load.ts'
-import { parseOnlyFlag } from '../../../../src/workflow/survey/onlyFlag.ts'
-import { addSafetyFindings } from '../../../../src/workflow/survey/quorumGuard.ts'
-import { surveyHosts } from '../../../../src/workflow/survey/survey.ts'
+import { checkPlaybook } from '../../../../src/workflow/observe/load.ts'
+import { parseOnlyFlag } from '../../../../src/workflow/observe/onlyFlag.ts'
+import { addSafetyFindings } from '../../../../src/workflow/observe/quorumGuard.ts'
+import { observeHosts } from '../../../../src/workflow/observe/observation.ts'
 import { simulateCustomCommands } from '../../../../src/workflow/plans/customCommands.ts'
 import { example, installExample } from '../../../simulation/sweep/examples.ts'
 
@@ -53,10 +53,17 @@ async function planSteps(name: string, steps: readonly object[], options: Option
   const connect = connectTwin(structuredClone(simulation), base.models, clock, {})
   const ask = (): Promise<never> => Promise.reject(new Error('planning asks nobody'))
   const world = { ...base, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }
-  const seen = await surveyHosts(topology, '', products, world, openSessions(topology.hosts, connect), {
-    without,
-  })
-  const { plan, facts, findings } = addSafetyFindings(seen, without, topology, false)
+  const observation = await observeHosts(
+    topology,
+    '',
+    products,
+    world,
+    openSessions(topology.hosts, connect),
+    {
+      without,
+    },
+  )
+  const { plan, facts, findings } = addSafetyFindings(observation, without, topology, false)
   const { model } = simulateCustomCommands(plan, base.models, simulation)
   const setup = { ...base, simulation, models: [model, ...base.models] }
   const outlooks = forecastPlan(plan, facts)

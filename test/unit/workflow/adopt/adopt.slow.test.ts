@@ -7,7 +7,7 @@ import { checkPlaybookRules } from '../../../../src/procedures/catalog/rules.ts'
 import { getSimulatedUcp } from '../../../../src/models/state/ucp.ts'
 import { adoptCluster, type WorldFactory } from '../../../../src/workflow/adopt/adopt.ts'
 import type { Io } from '../../../../src/adapters/terminal/io.ts'
-import { surveyHosts } from '../../../../src/workflow/survey/survey.ts'
+import { observeHosts } from '../../../../src/workflow/observe/observation.ts'
 import { connectReadOnly } from '../../../../src/hosts/readonly.ts'
 import { forecastPlan } from '../../../../src/plan/preview.ts'
 import { type Draft, renderDraft } from '../../../../src/playbook/draft.ts'
@@ -96,7 +96,7 @@ async function adopted(
   const todo = draft.remarks.filter(one => one.todo).map(one => `${one.path.join('.')}: ${one.text}`)
   if (!topology || digest === undefined) return { draft, text, topology, todo, run: [], output }
   const world = make(topology, setup.secret)
-  const seen = await surveyHosts(
+  const observation = await observeHosts(
     topology,
     digest,
     products,
@@ -110,7 +110,7 @@ async function adopted(
     topology,
     todo,
     output,
-    run: forecastPlan(seen.plan, seen.facts)
+    run: forecastPlan(observation.plan, observation.facts)
       .filter(one => one.will !== 'hold')
       .map(one => one.step),
   }

@@ -10,7 +10,7 @@ import {
   noteTrials,
 } from '../../../../src/workflow/backups/hostRecords.ts'
 import { withHostsAfterRun } from '../../../../src/workflow/backups/registryHosts.ts'
-import type { ValidPlaybook } from '../../../../src/workflow/survey/load.ts'
+import type { ValidPlaybook } from '../../../../src/workflow/observe/load.ts'
 import { captureIo } from '../../../e2e/cli/captureIo.ts'
 import { example } from '../../products/dtr/onTwin.ts'
 

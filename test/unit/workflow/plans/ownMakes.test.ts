@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
-import { loadValidPlaybook } from '../../../../src/workflow/survey/load.ts'
+import { loadValidPlaybook } from '../../../../src/workflow/observe/load.ts'
 import {
   rehearsePlan,
   createSimulatedHosts,
@@ -39,8 +39,8 @@ async function rehearsed(lines: readonly string[], most = 8) {
   writeFileSync(file, `${lines.join('\n')}\n`)
   const playbook = await loadValidPlaybook(file, io)
   const hosts = await createSimulatedHosts(playbook)
-  const seen = await planAgainstSimulatedHosts(playbook, hosts.simulation)
-  return rehearsePlan(playbook, { ...seen, level: 'live' }, hosts, { most, seed: 1 })
+  const observation = await planAgainstSimulatedHosts(playbook, hosts.simulation)
+  return rehearsePlan(playbook, { ...observation, level: 'live' }, hosts, { most, seed: 1 })
 }
 
 it.each<[string, readonly string[]]>([

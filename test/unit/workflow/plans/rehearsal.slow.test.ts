@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { plan, type PlanArgs } from '../../../../src/cli/verbs/plan.ts'
 import { readSavedPlan } from '../../../../src/plan/saved.ts'
 import { noPaint } from '../../../../src/views/layout.ts'
-import { loadValidPlaybook } from '../../../../src/workflow/survey/load.ts'
+import { loadValidPlaybook } from '../../../../src/workflow/observe/load.ts'
 import { renderPlan } from '../../../../src/workflow/plans/planFile.ts'
 import { planFormats } from '../../../../src/views/planFormats.ts'
 import {
@@ -80,9 +80,9 @@ describe('plan --rehearse', () => {
     const silent = { cwd: process.cwd(), env: {}, err: () => undefined } as unknown as Io
     const playbook = await loadValidPlaybook(join(playbooks, 'minimal.yml'), silent)
     const built = await createSimulatedHosts(playbook, playbook)
-    const seen = await planAgainstSimulatedHosts(playbook, built.simulation)
+    const observation = await planAgainstSimulatedHosts(playbook, built.simulation)
     const bare = await createSimulatedHosts(playbook)
-    const refused = rehearsePlan(playbook, { ...seen, level: 'live' }, bare, { most: 1, seed: 1 })
+    const refused = rehearsePlan(playbook, { ...observation, level: 'live' }, bare, { most: 1, seed: 1 })
     await expect(refused).rejects.toThrow(Quit)
     await expect(refused).rejects.toThrow(/cannot be rehearsed from bare hosts: there, .* would run too/)
   })

@@ -5,7 +5,7 @@ import { createProcessIo } from '../../../../src/cli/processIo.ts'
 import { openSessions } from '../../../../src/run/world.ts'
 import { createVirtualClock } from '../../../../src/twin/clock.ts'
 import { connectTwin } from '../../../../src/twin/connect.ts'
-import { loadValidPlaybook } from '../../../../src/workflow/survey/load.ts'
+import { loadValidPlaybook } from '../../../../src/workflow/observe/load.ts'
 import {
   createSimulatedHosts,
   createSimulationSetup,

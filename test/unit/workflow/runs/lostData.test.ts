@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { explainLostData, type SurveyedPlaybook } from '../../../../src/workflow/runs/lostData.ts'
+import { explainLostData, type ObservedPlaybook } from '../../../../src/workflow/runs/lostData.ts'
 import type { StoredRun } from '../../../../src/workflow/runs/runFolder.ts'
 import { captureIo } from '../../../e2e/cli/captureIo.ts'
 import { join } from '../../../support/toy.ts'
@@ -37,8 +37,8 @@ it.each<
   const run = { at: { id: 'run' }, plan, origin, past: { events: [] } } as unknown as StoredRun
   const playbook = { digest, topology: { registry: { hosts: ['r1', 'r2'] }, backup: {} } }
   const losses = [{ data: { is: 'lost', part: 'openRegistry' }, finding: { severity, message: 'gone' } }]
-  const surveyed = { playbook, survey: { findings, losses } } as unknown as SurveyedPlaybook
-  expect(await explainLostData(run, captureIo('.').io, surveyed)).toEqual(
+  const observed = { playbook, observation: { findings, losses } } as unknown as ObservedPlaybook
+  expect(await explainLostData(run, captureIo('.').io, observed)).toEqual(
     words && expect.stringContaining(words),
   )
 })

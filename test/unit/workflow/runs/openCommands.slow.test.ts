@@ -9,7 +9,7 @@ import { requireNoRunningCommands } from '../../../../src/workflow/runs/runningC
 import { Unreachable } from '../../../../src/hosts/session.ts'
 import { connectToPlaybookHosts } from '../../../../src/workflow/runs/fetchRun.ts'
 import { lockHosts, unlockHosts } from '../../../../src/workflow/runs/lock.ts'
-import { loadValidPlaybook } from '../../../../src/workflow/survey/load.ts'
+import { loadValidPlaybook } from '../../../../src/workflow/observe/load.ts'
 import { serveSimulatedClusterOverSsh } from '../../../support/simulatedCluster.ts'
 import { loadRun } from '../../../../src/workflow/runs/runFolder.ts'
 import { abandon } from '../../../../src/cli/verbs/abandon.ts'

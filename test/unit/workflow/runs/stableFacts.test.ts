@@ -5,27 +5,27 @@ import { listRequiredFacts } from '../../../../src/compile/compile.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../../src/twin/play.ts'
 import { areAllFactsHostLocalOrEmpty } from '../../../../src/workflow/runs/stableFacts.ts'
-import { example, look, planOf, createSetup } from '../../products/dtr/onTwin.ts'
+import { example, observe, planOf, createSetup } from '../../products/dtr/onTwin.ts'
 
 const topology = example('minimal')
 const known = new Map(products.flatMap(({ facts }) => facts.map(fact => [fact.name, fact])))
 
-async function seen(simulation?: Simulation) {
+async function readActual(simulation?: Simulation) {
   const setup = createSetup(topology, simulation)
-  const facts = await look(topology, setup)
+  const facts = await observe(topology, setup)
   const plan = planOf(topology, facts)
   return { setup, facts, plan, refs: listRequiredFacts(topology, products, plan) }
 }
 
 it('a host without a cluster does not change by itself, and a cluster does', async () => {
-  const { setup, facts, plan, refs } = await seen()
+  const { setup, facts, plan, refs } = await readActual()
   expect(areAllFactsHostLocalOrEmpty(refs, facts, known)).toBe(true)
-  const whole = await seen((await simulateRun(plan, setup, {})).simulation)
+  const whole = await readActual((await simulateRun(plan, setup, {})).simulation)
   expect(areAllFactsHostLocalOrEmpty(whole.refs, whole.facts, known)).toBe(false)
 })
 
 it('what could not be told may be anything', async () => {
-  const { facts, refs } = await seen()
+  const { facts, refs } = await readActual()
   const swarm = refs.find(({ fact }) => fact === 'docker.swarm')
   const less = new Map([...facts].filter(([key]) => swarm === undefined || key !== factKey(swarm)))
   expect(areAllFactsHostLocalOrEmpty(refs, less, known)).toBe(false)

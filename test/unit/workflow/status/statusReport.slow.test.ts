@@ -14,9 +14,9 @@ import { createVirtualClock } from '../../../../src/twin/clock.ts'
 import { connectTwin } from '../../../../src/twin/connect.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
 import { renderStatusJson, type StatusReport, type OverdueDrill } from '../../../../src/views/status.ts'
-import { listExpectedStatusQueries, lookAtCluster } from '../../../../src/workflow/status/look.ts'
+import { listExpectedStatusQueries, observeCluster } from '../../../../src/workflow/status/observeCluster.ts'
 import { statusExitCode, reportStatus } from '../../../../src/workflow/status/statusReport.ts'
-import { surveyHosts } from '../../../../src/workflow/survey/survey.ts'
+import { observeHosts } from '../../../../src/workflow/observe/observation.ts'
 import { captureIo } from '../../../e2e/cli/captureIo.ts'
 import { built, playbook, createSetup } from '../../../simulation/matrix/pairs.ts'
 import { starts } from '../../../simulation/matrix/starts.ts'
@@ -52,12 +52,12 @@ async function reported(
   const ask = (): Promise<never> => Promise.reject(new Error('status asks nobody'))
   const world = { ...setup, hosts: of.hosts, connect, clock, ask, redact: createRedact() }
   const sessions = openSessions(of.hosts, connect)
-  const survey = await surveyHosts(of, 'x', products, world, sessions, { prefetch })
+  const observation = await observeHosts(of, 'x', products, world, sessions, { prefetch })
   const loaded = { file: 'site.yml', path: '/site.yml', folder: '/', digest: 'x', set: [], without: [] }
   const { io } = captureIo('/')
-  const look = await lookAtCluster(
+  const look = await observeCluster(
     { ...loaded, topology: of, place: () => [] },
-    survey,
+    observation,
     { world, sessions },
     io,
   )

@@ -18,7 +18,7 @@ async function watched(
   let out = ''
   let drawn = ''
   const end = new AbortController()
-  let seen = 0
+  let observed = 0
   const io = {
     out: (text: string) => void (out += text),
     outPaint: noPaint,
@@ -31,17 +31,17 @@ async function watched(
         }
       : undefined,
   } as unknown as Io
-  const look = (): Promise<StatusReport> => {
-    seen += 1
+  const observe = (): Promise<StatusReport> => {
+    observed += 1
     // Ctrl-C comes while the hosts are asked once more.
-    if (seen > looks) {
+    if (observed > looks) {
       end.abort()
       return new Promise(() => undefined)
     }
-    return Promise.resolve({ ...report, name: `look ${seen}` })
+    return Promise.resolve({ ...report, name: `look ${observed}` })
   }
   const last = await watchStatus(
-    look,
+    observe,
     { everySeconds: 0, json, screen: { command: 'runbook status', verbose: true }, signal: end.signal },
     io,
   )

@@ -2,8 +2,8 @@ import { expect, it } from 'vitest'
 import { products } from '../../../../src/procedures/catalog/products.ts'
 import { checkPlaybookRules } from '../../../../src/procedures/catalog/rules.ts'
 import { readPlaybook } from '../../../../src/playbook/read.ts'
-import { addPlaybookFindings } from '../../../../src/workflow/survey/playbookFindings.ts'
-import { compilePlanOffline } from '../../../../src/workflow/survey/survey.ts'
+import { addPlaybookFindings } from '../../../../src/workflow/observe/playbookFindings.ts'
+import { compilePlanOffline } from '../../../../src/workflow/observe/observation.ts'
 
 const PLAYBOOK = `runbook: 1
 name: test
@@ -24,12 +24,12 @@ it('gives a plan every finding of validate, once', () => {
     checkPlaybookRules,
   )
   if (!topology || !digest || !findings) throw new Error(JSON.stringify(diagnostics))
-  const seen = addPlaybookFindings(compilePlanOffline(topology, digest, products), {
+  const observed = addPlaybookFindings(compilePlanOffline(topology, digest, products), {
     topology,
     findings,
     folder: '.',
   })
-  const codes = seen.findings.map(({ code }) => code).sort()
+  const codes = observed.findings.map(({ code }) => code).sort()
   expect(codes).toEqual(diagnostics.map(({ code }) => code).sort())
   expect(codes).toEqual(expect.arrayContaining(['RB0210', 'RB0611', 'RB1017']))
 })

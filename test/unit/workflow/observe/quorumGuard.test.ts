@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect, it } from 'vitest'
 import { products } from '../../../../src/procedures/catalog/products.ts'
-import { addSafetyFindings } from '../../../../src/workflow/survey/quorumGuard.ts'
-import { surveyHosts } from '../../../../src/workflow/survey/survey.ts'
+import { addSafetyFindings } from '../../../../src/workflow/observe/quorumGuard.ts'
+import { observeHosts } from '../../../../src/workflow/observe/observation.ts'
 import { canonicalJson } from '../../../../src/plan/canonical.ts'
 import { forecastPlan } from '../../../../src/plan/preview.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
@@ -36,10 +36,10 @@ async function planned(of: Topology) {
   const connect = connectTwin(structuredClone(setup.simulation), setup.models, clock, { guardProbes: true })
   const ask = (): Promise<never> => Promise.reject(new Error('planning asks nobody'))
   const world = { ...setup, hosts: of.hosts, connect, clock, ask, redact: createRedact() }
-  const seen = await surveyHosts(of, 'playbook', products, world, openSessions(of.hosts, connect), {
+  const observation = await observeHosts(of, 'playbook', products, world, openSessions(of.hosts, connect), {
     without: ['m3'],
   })
-  return addSafetyFindings(seen, ['m3'], of)
+  return addSafetyFindings(observation, ['m3'], of)
 }
 
 describe('a step that would cost a group its majority', () => {

@@ -23,8 +23,8 @@ import { adaptToClient } from './client.ts'
 import { resolveStack } from './keptValues.ts'
 import { listPlannedNodes } from './placement.ts'
 
-export type StackSurvey = ReturnType<typeof buildStackSurvey>
-export type ServiceSurvey = ReturnType<typeof surveyService>
+export type StackObservation = ReturnType<typeof buildStackObservation>
+export type ServiceObservation = ReturnType<typeof observeService>
 
 export function pickStackManager(topology: Topology, facts: Facts): HostName {
   const cluster = getClusterSpec(topology)
@@ -51,7 +51,7 @@ interface ServiceState {
   readonly isUntold: boolean
 }
 
-export function surveyService(service: ServiceState, { keep }: StackSpec, nodes: readonly PlacementNode[]) {
+export function observeService(service: ServiceState, { keep }: StackSpec, nodes: readonly PlacementNode[]) {
   const { name, before, wanted, progress } = service
   const running = progress?.tasks?.map(({ node, placement }) => ({
     placement,
@@ -70,17 +70,17 @@ export function surveyService(service: ServiceState, { keep }: StackSpec, nodes:
   return { ...service, difference, isEvicting, undoDifference }
 }
 
-const getSurveyCache = cacheByPair(
-  (_topology: Topology, _facts: Facts) => new WeakMap<StackSpec, StackSurvey>(),
+const getObservationCache = cacheByPair(
+  (_topology: Topology, _facts: Facts) => new WeakMap<StackSpec, StackObservation>(),
 )
 
-export function surveyStack(topology: Topology, facts: Facts, written: StackSpec): StackSurvey {
-  return getOrCompute(getSurveyCache(topology, facts), written, () =>
-    buildStackSurvey(topology, facts, written),
+export function observeStack(topology: Topology, facts: Facts, written: StackSpec): StackObservation {
+  return getOrCompute(getObservationCache(topology, facts), written, () =>
+    buildStackObservation(topology, facts, written),
   )
 }
 
-function buildStackSurvey(topology: Topology, facts: Facts, written: StackSpec) {
+function buildStackObservation(topology: Topology, facts: Facts, written: StackSpec) {
   const manager = pickStackManager(topology, facts)
   const releases = lookUpAnswer(releasesQuery(written.name, manager), facts)
   const present = findPresentRelease(releases)
@@ -109,7 +109,7 @@ function buildStackSurvey(topology: Topology, facts: Facts, written: StackSpec) 
     const isAsked = comparable.digest === '' && queries.images !== undefined
     const isUntold = isAsked && (!images || Object.hasOwn(images.problems, image))
     return {
-      ...surveyService({ name, before, wanted, progress, isUntold }, spec, nodes),
+      ...observeService({ name, before, wanted, progress, isUntold }, spec, nodes),
       declaredSpec,
       image,
       imageAt,
@@ -131,9 +131,9 @@ function buildStackSurvey(topology: Topology, facts: Facts, written: StackSpec) 
   }
 }
 
-/** Surveys the stacks that get the playbook's release. */
-export function surveyStacks(topology: Topology, facts: Facts): readonly StackSurvey[] {
+/** Observes the stacks that get the playbook's release. */
+export function observeStacks(topology: Topology, facts: Facts): readonly StackObservation[] {
   return listSelectedStacks(topology).flatMap(({ spec, release }) =>
-    release ? [] : surveyStack(topology, facts, spec),
+    release ? [] : observeStack(topology, facts, spec),
   )
 }

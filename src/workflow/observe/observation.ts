@@ -14,7 +14,7 @@ import type { Sessions, World } from '../../run/world.ts'
 import type { KnownLoss } from './knownLoss.ts'
 
 /** A plan together with the facts that it was compiled from. */
-export interface Survey {
+export interface Observation {
   readonly plan: Plan
   readonly facts: Facts
   readonly refs: readonly FactRef[]
@@ -39,24 +39,24 @@ export interface Survey {
  */
 const MAX_ROUNDS = 6
 
-interface SurveyOptions {
+interface ObserveOptions {
   /** Hosts that are not asked. */
   readonly without?: readonly HostName[] | undefined
   /** Further queries for the first round. The plan does not see their answers. */
   readonly prefetch?: readonly FactRef[] | undefined
   /** A look at the same hosts, whose queries are not sent again. */
-  readonly earlier?: Pick<Survey, 'facts' | 'refs' | 'unreachable'>
+  readonly earlier?: Pick<Observation, 'facts' | 'refs' | 'unreachable'>
 }
 
 /** Queries the hosts and compiles the plan, repeating until the plan needs no further information. */
-export async function surveyHosts(
+export async function observeHosts(
   topology: Topology,
   playbook: Digest,
   products: readonly Product[],
   world: World,
   sessions: Sessions,
-  { without = [], prefetch = [], earlier }: SurveyOptions = {},
-): Promise<Survey> {
+  { without = [], prefetch = [], earlier }: ObserveOptions = {},
+): Promise<Observation> {
   let facts: Facts = new Map()
   let firstRound: Observed | undefined
   const asked = new Map<string, FactRef>()
@@ -76,8 +76,16 @@ export async function surveyHosts(
       const further = forFindings.length > 0 && (await readFactsFromHosts(forFindings, world, sessions))
       const allFacts = further ? new Map([...facts, ...further.facts]) : facts
       const findings = collectFindings(topology, products, allFacts)
-      const survey = { plan, facts, refs: [...asked.values()], unreachable, findings, before, firstRound }
-      return further ? { ...survey, findingFacts: further.facts } : survey
+      const observation = {
+        plan,
+        facts,
+        refs: [...asked.values()],
+        unreachable,
+        findings,
+        before,
+        firstRound,
+      }
+      return further ? { ...observation, findingFacts: further.facts } : observation
     }
     for (const ref of unread) asked.set(factKey(ref), ref)
     const observed = await readFactsFromHosts(
@@ -107,7 +115,7 @@ export function compilePlanOffline(
   playbook: Digest,
   products: readonly Product[],
   knownFacts: Facts = new Map(),
-): Survey {
+): Observation {
   const planned = planForEmptyHosts(topology, playbook, products, knownFacts)
   return { ...planned, unreachable: new Map(), findings: collectFindings(topology, products) }
 }
@@ -118,7 +126,7 @@ export function planForEmptyHosts(
   playbook: Digest,
   products: readonly Product[],
   knownFacts: Facts = new Map(),
-): Pick<Survey, 'plan' | 'facts' | 'refs'> {
+): Pick<Observation, 'plan' | 'facts' | 'refs'> {
   let facts = knownFacts
   for (let round = 0; round < MAX_ROUNDS; round++) {
     const draft = compileSteps(topology, products, facts)

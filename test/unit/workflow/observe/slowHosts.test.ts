@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { reportSlowHostsDuring } from '../../../../src/workflow/survey/slowHosts.ts'
+import { reportSlowHostsDuring } from '../../../../src/workflow/observe/slowHosts.ts'
 import { type Session, Unreachable } from '../../../../src/hosts/session.ts'
 import type { Sessions } from '../../../../src/run/world.ts'
 

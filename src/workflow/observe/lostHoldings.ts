@@ -9,20 +9,20 @@ import { adviseOtherNode } from '../../procedures/apply/volumes/otherNode.ts'
 import type { Connection } from './hostSessions.ts'
 import type { ValidPlaybook } from './load.ts'
 import { listBackups, withLossFindings, withoutDamagedWayBack } from './restorable.ts'
-import type { Survey, Restorable } from './survey.ts'
+import type { Observation, Restorable } from './observation.ts'
 
 /** Names each volume and service whose data is missing, and is in a backup. Only a loss that was seen refuses the plan. */
 export async function addLostHoldings(
   playbook: ValidPlaybook,
-  survey: Survey,
+  observation: Observation,
   connection: Connection,
   io: Io,
-): Promise<Survey> {
+): Promise<Observation> {
   const { topology, without, folder, file } = playbook
-  const { facts, losses: earlier = [] } = survey
-  const silentHosts = [...without, ...survey.unreachable.keys()]
+  const { facts, losses: earlier = [] } = observation
+  const silentHosts = [...without, ...observation.unreachable.keys()]
   const missing = listMissingData(topology, facts, silentHosts)
-  if (!topology.backup || missing.length === 0) return survey
+  if (!topology.backup || missing.length === 0) return observation
   const backupSets = await listBackups(topology.backup.store, folder, connection, io)
   const found =
     'unreadable' in backupSets
@@ -34,10 +34,10 @@ export async function addLostHoldings(
         )
   const losses = [...earlier, ...found]
   return {
-    ...survey,
+    ...observation,
     losses,
     findings: withLossFindings(
-      survey.findings,
+      observation.findings,
       losses.map(({ finding }) => finding),
     ),
   }

@@ -11,31 +11,38 @@ import type { Connection } from './hostSessions.ts'
 import { readMissingFacts } from './knownLoss.ts'
 import type { ValidPlaybook } from './load.ts'
 import { addLostHoldings } from './lostHoldings.ts'
-import type { Survey } from './survey.ts'
+import type { Observation } from './observation.ts'
 
 /** A pin names its node, so a wiped host that a recovery lets join would start the service empty. Reports such a loss as `apply` does. */
 export async function checkJoiningHomes(
   playbook: ValidPlaybook,
-  survey: Survey,
+  observation: Observation,
   connection: Connection,
   io: Io,
 ): Promise<readonly Finding[]> {
   const { topology, without } = playbook
-  const joins = survey.plan.steps.filter(({ kind }) => /^(swarm|ucp)\.(re)?join/.test(kind))
-  const wiped = joins.map(({ host }) => host).filter(host => diagnoseHost(survey.facts, host).is === 'empty')
+  const joins = observation.plan.steps.filter(({ kind }) => /^(swarm|ucp)\.(re)?join/.test(kind))
+  const wiped = joins
+    .map(({ host }) => host)
+    .filter(host => diagnoseHost(observation.facts, host).is === 'empty')
   if (wiped.length === 0) return []
-  const silent = [...without, ...survey.unreachable.keys()]
+  const silent = [...without, ...observation.unreachable.keys()]
   const facts = await readMissingFacts(
-    listVolumeQueries(topology, survey.facts),
-    survey.facts,
+    listVolumeQueries(topology, observation.facts),
+    observation.facts,
     silent,
     connection,
   )
   const lost = listMissingVolumes(topology, facts).filter(({ host = '' }) => wiped.includes(host))
-  const hasNoLeader = survey.plan.steps.some(({ kind }) => kind === 'docker.refound')
+  const hasNoLeader = observation.plan.steps.some(({ kind }) => kind === 'docker.refound')
   if (lost.length === 0) return hasNoLeader ? warnOfUnlocatedVolumes(playbook, facts, wiped) : []
   const paths = lost.map(({ volume }) => getVolumePath(volume).join())
-  const { findings } = await addLostHoldings(playbook, { ...survey, facts, findings: [] }, connection, io)
+  const { findings } = await addLostHoldings(
+    playbook,
+    { ...observation, facts, findings: [] },
+    connection,
+    io,
+  )
   return findings.filter(({ path }) => paths.includes(path.join()))
 }
 

@@ -13,18 +13,18 @@ import { readFactsFromHosts } from '../../run/observe.ts'
 import type { StatusReport } from '../../views/status.ts'
 import { findLostImages } from '../backups/lostImages.ts'
 import type { TryNewPlan } from '../runs/outdated.ts'
-import { getRecordCopies } from '../survey/checkRecord.ts'
-import type { Connection } from '../survey/hostSessions.ts'
-import type { ValidPlaybook } from '../survey/load.ts'
-import { findFirstLoss } from '../survey/restorable.ts'
-import type { Survey, Restorable } from '../survey/survey.ts'
+import { getRecordCopies } from '../observe/checkRecord.ts'
+import type { Connection } from '../observe/hostSessions.ts'
+import type { ValidPlaybook } from '../observe/load.ts'
+import { findFirstLoss } from '../observe/restorable.ts'
+import type { Observation, Restorable } from '../observe/observation.ts'
 import { addDamageOfBackups } from './damagedBackups.ts'
 
-/** One look at a cluster, with its diagnosis and the open connection on which further plans can be made. */
-export interface Look extends Pick<Survey, 'facts' | 'unreachable'> {
+/** One observation of a cluster, with its diagnosis and the open connection on which further plans can be made. */
+export interface StatusContext extends Pick<Observation, 'facts' | 'unreachable'> {
   readonly playbook: ValidPlaybook
   /** The plan of `apply`. Its facts lack those that only `status` reads. */
-  readonly survey: Survey
+  readonly observation: Observation
   readonly losses: readonly Restorable[]
   readonly diagnosis: Diagnosis
   readonly connection: Connection
@@ -41,36 +41,36 @@ export function listExpectedStatusQueries(topology: Topology): readonly FactRef[
   return [...ofProducts, ...listRecordQueries(topology.name, listRecordKeepers(topology))]
 }
 
-/** Reads what a survey lacks to judge clients and data, and diagnoses the cluster. Nothing else builds a diagnosis. */
-export async function lookAtCluster(
+/** Reads what an observation lacks to judge clients and data, and diagnoses the cluster. Nothing else builds a diagnosis. */
+export async function observeCluster(
   playbook: ValidPlaybook,
-  survey: Survey,
+  observation: Observation,
   connection: Connection,
   io: Io,
-): Promise<Look> {
+): Promise<StatusContext> {
   const { topology, without } = playbook
-  const seen = await readStatusFacts(topology, survey, connection)
-  const { unreachable } = seen
-  const facts = await addDamageOfBackups(playbook, seen, connection)
-  const isRegistryInDoubt = survey.losses?.some(({ data }) =>
+  const observed = await readStatusFacts(topology, observation, connection)
+  const { unreachable } = observed
+  const facts = await addDamageOfBackups(playbook, observed, connection)
+  const isRegistryInDoubt = observation.losses?.some(({ data }) =>
     data.is === 'lost' ? data.part !== 'volume' && data.part !== 'service' : data.is === 'unknown',
   )
   const lostImages = isRegistryInDoubt
     ? undefined
-    : await findLostImages(playbook, facts, survey.knownLoss?.loss, connection, io)
-  const losses = [...(survey.losses ?? []), ...(lostImages ? [lostImages] : [])]
+    : await findLostImages(playbook, facts, observation.knownLoss?.loss, connection, io)
+  const losses = [...(observation.losses ?? []), ...(lostImages ? [lostImages] : [])]
   const restorable = findFirstLoss(losses)
-  const lostHosts = [...new Set([...without, ...survey.unreachable.keys()])].sort()
+  const lostHosts = [...new Set([...without, ...observation.unreachable.keys()])].sort()
   const diagnosis = diagnose(
     { topology, facts, lost: lostHosts },
     {
       data: restorable?.data ?? { is: 'intact' },
-      record: findAgreedRecord(getRecordCopies(playbook, survey)),
-      hasDrift: listDrift(survey).length > 0,
+      record: findAgreedRecord(getRecordCopies(playbook, observation)),
+      hasDrift: listDrift(observation).length > 0,
       loginHelp: [...unreachable.values()].find(isLoginRefused)?.help,
     },
   )
-  return { playbook, survey, facts, unreachable, losses, diagnosis, connection, io }
+  return { playbook, observation, facts, unreachable, losses, diagnosis, connection, io }
 }
 
 /** True if the host runs, and only runbook's login fails. */
@@ -78,12 +78,12 @@ export function isLoginRefused({ reason }: Unreachable): boolean {
   return reason === 'hostkey' || reason === 'auth' || reason === 'sudo'
 }
 
-/** Adds to a survey the facts that only `status` reads. */
+/** Adds to an observation the facts that only `status` reads. */
 async function readStatusFacts(
   topology: Topology,
-  { facts: planFacts, findingFacts, unreachable, firstRound }: Survey,
+  { facts: planFacts, findingFacts, unreachable, firstRound }: Observation,
   { world, sessions }: Connection,
-): Promise<Pick<Survey, 'facts' | 'unreachable'>> {
+): Promise<Pick<Observation, 'facts' | 'unreachable'>> {
   const wantedProducts = products.filter(product => product.wanted(topology))
   const refs = wantedProducts.flatMap(product => product.listStatusQueries?.(topology, planFacts) ?? [])
   const neededKeys = new Set(refs.map(factKey))
@@ -100,7 +100,7 @@ async function readStatusFacts(
 }
 
 /** Lists the steps by which the hosts differ from the playbook: not those that run every time, or only because another does. */
-export function listDrift({ plan, facts }: Pick<Survey, 'plan' | 'facts'>): StatusReport['drift'] {
+export function listDrift({ plan, facts }: Pick<Observation, 'plan' | 'facts'>): StatusReport['drift'] {
   const steps = new Map(plan.steps.map(step => [step.id, step]))
   return forecastPlan(plan, facts).flatMap(({ step: id, will, changedBy, because, after }) => {
     const step = steps.get(id)

@@ -2,7 +2,7 @@ import { beforeAll, expect, it } from 'vitest'
 import { compilePlan } from '../../../../src/compile/compile.ts'
 import { checkStepsAgainstFacts } from '../../../../src/procedures/customSteps/rules.ts'
 import { loadStepTools } from '../../../../src/steps/language/interpreters.ts'
-import { excludeHosts, parseWithoutFlag } from '../../../../src/workflow/survey/excludeHosts.ts'
+import { excludeHosts, parseWithoutFlag } from '../../../../src/workflow/observe/excludeHosts.ts'
 import { products, seen as facts, step, topologyOf } from '../../steps/toy.ts'
 
 beforeAll(loadStepTools)
@@ -16,8 +16,8 @@ it('asks nothing of a host that is left out, but what others need of it', () => 
   const codes = (steps: Parameters<typeof topologyOf>[0]): readonly (string | undefined)[] => {
     const topology = topologyOf(steps, { facts: asked }, hosts)
     const plan = compilePlan(topology, 'x', products, facts)
-    const survey = { plan, facts, findings: checkStepsAgainstFacts(topology, facts), refs: [] }
-    return excludeHosts(survey, ['m2'])
+    const observation = { plan, facts, findings: checkStepsAgainstFacts(topology, facts), refs: [] }
+    return excludeHosts(observation, ['m2'])
       .findings.filter(({ severity }) => severity === 'error')
       .map(({ code, host }) => `${code} ${host ?? ''}`)
   }

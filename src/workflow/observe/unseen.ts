@@ -3,18 +3,22 @@ import { createFinding } from '../../findings/finding.ts'
 import { factKey } from '../../plan/fact.ts'
 import { formatHostRanges } from '../../views/hostRanges.ts'
 import type { ValidPlaybook } from './load.ts'
-import type { Survey } from './survey.ts'
+import type { Observation } from './observation.ts'
 
 /** Adds the warning that the plan of `apply` could not see the cluster, if that is so. */
-export function warnOfUnseenCluster(survey: Survey, { topology, without }: ValidPlaybook): Survey {
-  const parts = findUnseenParts(topology, survey, [...without, ...survey.unreachable.keys()])
+export function warnOfUnseenCluster(
+  observation: Observation,
+  { topology, without }: ValidPlaybook,
+): Observation {
+  const parts = findUnseenParts(topology, observation, [...without, ...observation.unreachable.keys()])
   const queries = parts.flatMap(part => part.queries)
   const [firstQuery] = queries
-  if (firstQuery === undefined) return survey
+  if (firstQuery === undefined) return observation
   const hosts = [...new Set(queries.map(({ host }) => host))]
-  const reason = survey.firstRound?.failureReasons.get(factKey(firstQuery)) ?? 'its answer was not usable'
+  const reason =
+    observation.firstRound?.failureReasons.get(factKey(firstQuery)) ?? 'its answer was not usable'
   const names = parts.map(({ name }) => name).join(' and ')
   const message = `the state of ${names} is unknown: ${formatHostRanges(hosts)} gave no usable answer. For ${firstQuery.fact} on ${firstQuery.host}, ${reason}`
   const help = `look at the load, Docker and the storage there, then try again${hosts.length === 1 ? `; or plan the rest with --without ${firstQuery.host}` : ''}`
-  return { ...survey, findings: [createFinding('RB1148', [], message, help), ...survey.findings] }
+  return { ...observation, findings: [createFinding('RB1148', [], message, help), ...observation.findings] }
 }

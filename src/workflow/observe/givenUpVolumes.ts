@@ -11,12 +11,12 @@ import { usesQuery } from '../../products/volumes/facts.ts'
 import type { Connection } from './hostSessions.ts'
 import { readMissingFacts } from './knownLoss.ts'
 import type { ValidPlaybook } from './load.ts'
-import type { Survey } from './survey.ts'
+import type { Observation } from './observation.ts'
 
 /** Warns of the volumes on the dead nodes that a plan gives up, unless the plan reports them already. */
 export async function warnOfGivenUpVolumes(
   { topology, without }: ValidPlaybook,
-  { plan, facts, findings }: Survey,
+  { plan, facts, findings }: Observation,
   isRecovery: boolean,
   connection: Connection,
 ): Promise<readonly Finding[]> {

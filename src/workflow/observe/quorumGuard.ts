@@ -5,20 +5,20 @@ import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { checkBackupRequired } from '../../procedures/backup/backupRequired.ts'
 import { excludeHosts } from './excludeHosts.ts'
-import type { Survey } from './survey.ts'
+import type { Observation } from './observation.ts'
 
 /**
  * Adds an error for each unsafe step of the plan. A step is unsafe if it would leave a cluster without a majority of its
  * members. An irreversible step is also unsafe if there is no recent backup. Steps on excluded hosts are dropped first.
  * @param needsBackup false for plans that are themselves a recovery or a reset
  */
-export function addSafetyFindings<S extends Pick<Survey, 'plan' | 'facts' | 'findings' | 'refs'>>(
-  surveyed: S,
+export function addSafetyFindings<S extends Pick<Observation, 'plan' | 'facts' | 'findings' | 'refs'>>(
+  observed: S,
   excluded: readonly HostName[],
   topology: Topology,
   needsBackup = true,
 ): S {
-  const reduced = excludeHosts(surveyed, excluded)
+  const reduced = excludeHosts(observed, excluded)
   const quorumFindings = findQuorumBreakingSteps(reduced.plan, reduced.facts).flatMap(({ step, groups }) =>
     groups.map(({ quorum, up, members }): Finding => ({
       code: MAJORITY_LOSS_CODE,

@@ -24,12 +24,12 @@ import { addPlaybookFindings } from './playbookFindings.ts'
 import { addSafetyFindings } from './quorumGuard.ts'
 import { addLostDataFinding } from './restorable.ts'
 import { reportSlowHostsDuring } from './slowHosts.ts'
-import { planForEmptyHosts, type Survey, surveyHosts } from './survey.ts'
+import { planForEmptyHosts, type Observation, observeHosts } from './observation.ts'
 
 export interface HostsRead {
   readonly world: World
   readonly sessions: Sessions
-  readonly seen: Survey
+  readonly observation: Observation
   /** The SSH host keys that the hosts presented, if the transport exposes them. */
   readonly hostKeys: PinnedHostKeys
 }
@@ -51,7 +51,7 @@ interface ReadOptions {
   readonly alsoNeeded?: unknown
   /** Queries to send along with the plan's. Their answers are in `seen.firstRound`. */
   readonly prefetch?: readonly FactRef[]
-  readonly excludedHostsHelp?: Survey['excludedHostsHelp']
+  readonly excludedHostsHelp?: Observation['excludedHostsHelp']
   /** True if a dead host must not hold the answer up. A playbook that sets the timeout keeps it. */
   readonly isUrgent?: boolean
 }
@@ -69,14 +69,14 @@ export async function readHosts(
 ): Promise<HostsRead> {
   const { topology, folder, without } = playbook
   const { hosts } = topology
-  const offlineSurvey = excludeHosts(
+  const offlineObservation = excludeHosts(
     { ...planForEmptyHosts(topology, playbook.digest, products), findings: [] },
     without,
   )
   const definitions = indexFactDefinitions(products)
-  const queries = offlineSurvey.refs.map(ref => definitions.get(ref.fact)?.probe(ref.args))
-  const steps = access === 'change' ? offlineSurvey.plan.steps : []
-  const secretReferences = listSecretReferences([hosts, offlineSurvey.refs, queries, steps, alsoNeeded])
+  const queries = offlineObservation.refs.map(ref => definitions.get(ref.fact)?.probe(ref.args))
+  const steps = access === 'change' ? offlineObservation.plan.steps : []
+  const secretReferences = listSecretReferences([hosts, offlineObservation.refs, queries, steps, alsoNeeded])
   const secret = await fetchSecrets(secretReferences, { env: io.env, folder })
   const isHurried = isUrgent && !playbook.hasOwnConnectTimeout
   const ssh = {
@@ -87,16 +87,16 @@ export async function readHosts(
   const world = connectWorld({ hosts, without, ssh, folder, products, secret, may: access, io })
   const sessions = openSessions(hosts, world.connect)
   // Start connecting now, while the plan is still being compiled.
-  const queriedHosts = new Set(offlineSurvey.refs.map(ref => ref.host))
+  const queriedHosts = new Set(offlineObservation.refs.map(ref => ref.host))
   for (const host of queriedHosts) if (!without.includes(host)) sessions.to(host).catch(() => undefined)
   const keepers = listRecordKeepers(topology).filter(host => queriedHosts.has(host))
   const firstQueries = [...prefetch, ...listRecordQueries(topology.name, keepers)]
-  const seen = await reportSlowHostsDuring(sessions, io.err, watched =>
-    surveyHosts(topology, playbook.digest, products, world, watched, { without, prefetch: firstQueries }),
+  const observation = await reportSlowHostsDuring(sessions, io.err, watched =>
+    observeHosts(topology, playbook.digest, products, world, watched, { without, prefetch: firstQueries }),
   )
   const connection = { world, sessions }
   const guarded = await guardPlan(
-    { ...seen, excludedHostsHelp },
+    { ...observation, excludedHostsHelp },
     playbook,
     purpose,
     connection,
@@ -107,26 +107,30 @@ export async function readHosts(
     if (ssh.transport === 'openssh')
       io.err(`warning: ssh did not name the host key of ${host}, so plans and runs cannot record it\n`)
   }
-  return { ...connection, seen: guarded, hostKeys: await collectHostKeys(seen, sessions, warnOfUnreadKey) }
+  return {
+    ...connection,
+    observation: guarded,
+    hostKeys: await collectHostKeys(observation, sessions, warnOfUnreadKey),
+  }
 }
 
 /** Drops the steps of excluded hosts, and adds the findings that depend on the whole plan. */
 export async function guardPlan(
-  survey: Survey,
+  observation: Observation,
   playbook: ValidPlaybook,
   purpose: Purpose,
   connection: Connection,
   io: Io,
   secret?: (reference: string) => string,
-): Promise<Survey> {
-  const safe = addSafetyFindings(survey, playbook.without, playbook.topology, purpose === 'apply')
-  const skipped = [...playbook.without, ...survey.unreachable.keys()]
+): Promise<Observation> {
+  const safe = addSafetyFindings(observation, playbook.without, playbook.topology, purpose === 'apply')
+  const skipped = [...playbook.without, ...observation.unreachable.keys()]
   const hasAllProducts = playbook.topology.only?.products === undefined
   // A migration's topology is made of two playbooks, and a cluster that has to be started has its own plan next.
   const knownLoss =
     purpose === 'migrate' || purpose === 'start' || !hasAllProducts
       ? undefined
-      : await readKnownLoss(playbook.topology, survey.facts, skipped, connection)
+      : await readKnownLoss(playbook.topology, observation.facts, skipped, connection)
   const guarded = { ...addPlaybookFindings(safe, playbook, secret), ...(knownLoss && { knownLoss }) }
   const withLoss =
     hasAllProducts && MAY_HIDE_LOSS.includes(purpose)
@@ -146,7 +150,7 @@ export async function guardPlan(
     ...givenUpVolumes,
     ...checked.findings,
     ...emptyHomes,
-    ...checkRecord(playbook, survey),
+    ...checkRecord(playbook, observation),
   ].map(finding =>
     finding.help === undefined
       ? finding
@@ -156,7 +160,7 @@ export async function guardPlan(
 }
 
 async function collectHostKeys(
-  { refs, unreachable }: Survey,
+  { refs, unreachable }: Observation,
   sessions: Sessions,
   onUnreadKey: (host: string) => void,
 ): Promise<PinnedHostKeys> {
@@ -175,17 +179,17 @@ async function collectHostKeys(
 
 /** Throws if a required host is unreachable. The error lists those hosts and may suggest excluding them with `--without`. */
 export function requireReachable(
-  seen: Pick<Survey, 'unreachable'>,
+  observation: Pick<Observation, 'unreachable'>,
   tolerated: readonly string[] = [],
   playbook?: Pick<ValidPlaybook, 'topology' | 'without'>,
   fallbackHelp = '',
 ): void {
-  const errors = [...seen.unreachable.values()].filter(({ host }) => !tolerated.includes(host))
+  const errors = [...observation.unreachable.values()].filter(({ host }) => !tolerated.includes(host))
   const only = playbook?.topology.only
   const hasEnough =
-    only?.products && only.hosts.some(host => !seen.unreachable.has(host) && !tolerated.includes(host))
+    only?.products && only.hosts.some(host => !observation.unreachable.has(host) && !tolerated.includes(host))
   if (errors.length === 0 || hasEnough) return
-  const failures = [...seen.unreachable].filter(([, error]) => errors.includes(error))
+  const failures = [...observation.unreachable].filter(([, error]) => errors.includes(error))
   const excluded = [...(playbook?.without ?? []), ...errors.map(error => error.host)]
   const hasHostsLeft =
     playbook !== undefined && Object.keys(playbook.topology.hosts).some(host => !excluded.includes(host))
@@ -220,8 +224,8 @@ function formatConnectionFailures(failures: readonly (readonly [string, Unreacha
 const MAX_REPEATED_FINDINGS = 10
 
 /** Throws if any finding is an error. The message repeats the errors, because the plan may have scrolled off the screen. */
-export function requireNoErrorFindings(surveyed: Pick<Survey, 'findings'>): void {
-  const errors = surveyed.findings.filter(finding => finding.severity === 'error')
+export function requireNoErrorFindings(observed: Pick<Observation, 'findings'>): void {
+  const errors = observed.findings.filter(finding => finding.severity === 'error')
   if (errors.length === 0) return
   const codes = [...new Set(errors.map(finding => finding.code))]
   const headline = errors.length === 1 ? 'a rule says no' : `${errors.length} rules say no`

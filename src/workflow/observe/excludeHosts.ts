@@ -6,7 +6,7 @@ import { listMissingHosts } from '../../plan/only.ts'
 import type { HostName, Plan, StepId } from '../../plan/step.ts'
 import { planWithoutHosts } from '../../plan/without.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import type { Survey } from './survey.ts'
+import type { Observation } from './observation.ts'
 
 /** Number of left-out steps that a warning names. The plan's `without.left` has them all. */
 const MOST_NAMED_STEPS = 6
@@ -38,24 +38,24 @@ export function parseWithoutFlag(text: string | undefined, { hosts }: Topology):
 
 /** Removes the steps that need an excluded host from a plan, and reports which steps were removed. */
 export function excludeHosts<
-  S extends Pick<Survey, 'plan' | 'facts' | 'findings' | 'refs' | 'excludedHostsHelp'>,
->(surveyed: S, excluded: readonly HostName[]): S {
-  const { only } = surveyed.plan
-  if (excluded.length === 0 && only === undefined) return surveyed
-  const { plan, endangered, blockers } = planWithoutHosts(surveyed.plan, excluded, surveyed.facts)
+  S extends Pick<Observation, 'plan' | 'facts' | 'findings' | 'refs' | 'excludedHostsHelp'>,
+>(observed: S, excluded: readonly HostName[]): S {
+  const { only } = observed.plan
+  if (excluded.length === 0 && only === undefined) return observed
+  const { plan, endangered, blockers } = planWithoutHosts(observed.plan, excluded, observed.facts)
   const dropped = plan.without?.left ?? []
   const missingHosts = listMissingHosts(plan)
   const flags = nameSelectingFlags(only?.chosen)
   const isBySelection = only !== undefined && missingHosts.length === 0
   const needed = isBySelection
     ? listNeededUnselectedHosts(
-        surveyed.plan,
+        observed.plan,
         dropped.flatMap(({ step }) => [step, blockers.get(step)]),
       ).join(', ') || 'other hosts'
     : ''
   const leavesOut = `${flags} ${flags.includes(' ') ? 'leave' : 'leaves'} out`
   const help =
-    surveyed.excludedHostsHelp ??
+    observed.excludedHostsHelp ??
     (isBySelection ? `run it without ${flags}` : 'run it again without --without when they are back')
   const reasons = dropped.slice(0, MOST_NAMED_STEPS).map(({ step, why }) => `${step} (${why})`)
   const rest = dropped.length > reasons.length ? ` and ${dropped.length - reasons.length} more` : ''
@@ -72,7 +72,7 @@ export function excludeHosts<
   // A step that needs unselected hosts was judged without their answers, so the selection is the reason to give.
   const findRefusedStep = (finding: Finding) =>
     isBySelection ? dropped.find(({ step }) => step === finding.step)?.step : undefined
-  const findings = surveyed.findings.flatMap(finding => {
+  const findings = observed.findings.flatMap(finding => {
     // Excluded hosts are never queried, so remove the errors which say that they did not answer.
     if (means(finding, 'unanswered') && excluded.includes(finding.host ?? '')) return []
     const step = findRefusedStep(finding)
@@ -80,7 +80,7 @@ export function excludeHosts<
       ? finding
       : { ...finding, message: `${step} needs ${needed}, which ${leavesOut}`, help }
   })
-  const needsSummary = missingHosts.length + dropped.length > 0 && !surveyed.findings.some(findRefusedStep)
+  const needsSummary = missingHosts.length + dropped.length > 0 && !observed.findings.some(findRefusedStep)
   const quorumErrors = endangered.map(({ quorum, up, voters, step }): Finding => ({
     code: 'RB0861',
     severity: 'error',
@@ -92,9 +92,9 @@ export function excludeHosts<
         : `run it without ${flags}, or choose steps of your own alone`,
   }))
   return {
-    ...surveyed,
+    ...observed,
     plan,
-    refs: surveyed.refs.filter(ref => !excluded.includes(ref.host)),
+    refs: observed.refs.filter(ref => !excluded.includes(ref.host)),
     findings: [...findings, ...(needsSummary ? [summary] : []), ...quorumErrors],
   }
 }
@@ -117,7 +117,7 @@ function listNeededUnselectedHosts(plan: Plan, ids: readonly (StepId | undefined
 }
 
 /** Excludes the unreachable hosts from the plan, provided that none of the plan's steps needs them. */
-export function excludeUnneededUnreachable(surveyed: Survey): Survey {
-  const reduced = excludeHosts(surveyed, [...surveyed.unreachable.keys()].sort())
-  return reduced.plan.without?.left.length === 0 ? reduced : surveyed
+export function excludeUnneededUnreachable(observed: Observation): Observation {
+  const reduced = excludeHosts(observed, [...observed.unreachable.keys()].sort())
+  return reduced.plan.without?.left.length === 0 ? reduced : observed
 }

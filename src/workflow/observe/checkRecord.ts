@@ -13,9 +13,9 @@ import { sanitizeOutput } from '../../views/clean.ts'
 import { formatUtcTime } from '../../views/layout.ts'
 import { readHeadCommit } from './headCommit.ts'
 import type { ValidPlaybook } from './load.ts'
-import type { Survey } from './survey.ts'
+import type { Observation } from './observation.ts'
 
-type FirstRound = Pick<Survey, 'firstRound'>
+type FirstRound = Pick<Observation, 'firstRound'>
 
 export function getRecordCopies(
   { topology }: Pick<ValidPlaybook, 'topology'>,
@@ -27,8 +27,8 @@ export function getRecordCopies(
 export const describeRun = ({ at, by }: Edition): string => `on ${formatUtcTime(at)} by ${by}`
 
 /** Warns of copies of the record that are not used, and of a playbook that is older than the applied one. */
-export function checkRecord(playbook: ValidPlaybook, survey: FirstRound): readonly Finding[] {
-  const copies = getRecordCopies(playbook, survey)
+export function checkRecord(playbook: ValidPlaybook, observation: FirstRound): readonly Finding[] {
+  const copies = getRecordCopies(playbook, observation)
   const path = getRecordPath(playbook.topology.name)
   const findings: Finding[] = []
   for (const [host, recordOrDefect] of copies) {

@@ -4,7 +4,7 @@ import { FailedHosts } from '../../plan/failing.ts'
 import type { HostName } from '../../plan/step.ts'
 import { excludeHosts } from './excludeHosts.ts'
 import type { ValidPlaybook } from './load.ts'
-import type { Survey } from './survey.ts'
+import type { Observation } from './observation.ts'
 
 /** Applies `--may-fail`, the number of hosts on which custom steps may fail before the run stops. */
 export function applyMayFailFlag(playbook: ValidPlaybook, mayFail: number | undefined): ValidPlaybook {
@@ -18,18 +18,18 @@ export function applyMayFailFlag(playbook: ValidPlaybook, mayFail: number | unde
  * Removes the unreachable hosts from the plan, but only if the playbook's `mayFail` setting allows all steps on those hosts
  * to fail.
  */
-export function excludeTolerableUnreachable(surveyed: Survey): Survey {
-  const unreachable = [...surveyed.unreachable.keys()].sort()
+export function excludeTolerableUnreachable(observed: Observation): Observation {
+  const unreachable = [...observed.unreachable.keys()].sort()
   const failing = new FailedHosts()
-  const pendingSteps = surveyed.plan.steps.filter(
+  const pendingSteps = observed.plan.steps.filter(
     step =>
       unreachable.includes(step.host) &&
       !step.barrier &&
-      (step.goal.length === 0 || !step.goal.every(check => checkHolds(check, surveyed.facts))),
+      (step.goal.length === 0 || !step.goal.every(check => checkHolds(check, observed.facts))),
   )
-  if (pendingSteps.length === 0 || !pendingSteps.every(step => failing.tolerates(step))) return surveyed
-  const { excludedHostsHelp = 'run the same command again once the failed hosts are reachable' } = surveyed
-  const reduced = excludeHosts({ ...surveyed, excludedHostsHelp }, unreachable)
+  if (pendingSteps.length === 0 || !pendingSteps.every(step => failing.tolerates(step))) return observed
+  const { excludedHostsHelp = 'run the same command again once the failed hosts are reachable' } = observed
+  const reduced = excludeHosts({ ...observed, excludedHostsHelp }, unreachable)
   return {
     ...reduced,
     // Drop the errors and warnings about the excluded hosts, so that they do not block the plan.
@@ -37,6 +37,8 @@ export function excludeTolerableUnreachable(surveyed: Survey): Survey {
   }
 }
 
-export function listSkippedUnreachable(survey: Pick<Survey, 'plan' | 'unreachable'>): readonly HostName[] {
-  return (survey.plan.without?.hosts ?? []).filter(host => survey.unreachable.has(host))
+export function listSkippedUnreachable(
+  observation: Pick<Observation, 'plan' | 'unreachable'>,
+): readonly HostName[] {
+  return (observation.plan.without?.hosts ?? []).filter(host => observation.unreachable.has(host))
 }

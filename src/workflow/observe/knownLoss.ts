@@ -63,7 +63,7 @@ export async function readKnownLoss(
   return symptom === undefined ? noted : { facts, loss: createLoss(topology, noted, symptom, connection) }
 }
 
-/** Reads only the hosts' notes, for a caller that has no survey. */
+/** Reads only the hosts' notes, for a caller that has no observation. */
 export async function readNotedLoss(topology: Topology, connection: Connection): Promise<KnownLoss> {
   const managers = topology.dtr ? (topology.ucp?.managers ?? []) : []
   const queries = [...listLossNoteQueries(topology), ...managers.map(host => swarmQuery(host))]

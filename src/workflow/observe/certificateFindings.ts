@@ -5,27 +5,27 @@ import { forecastPlan } from '../../plan/preview.ts'
 import type { Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { CERTIFICATE_SECTIONS, checkCustomCertificates } from './certificates.ts'
-import type { Survey } from './survey.ts'
+import type { Observation } from './observation.ts'
 
 /**
  * Checks the playbook's TLS certificates and adds the problems to `findings`. A problem blocks the run in two cases only:
  * the plan installs the faulty certificate, or it adds a UCP manager that the certificate does not cover.
  */
-export function addCertificateFindings<S extends Pick<Survey, 'plan' | 'facts' | 'findings'>>(
-  surveyed: S,
+export function addCertificateFindings<S extends Pick<Observation, 'plan' | 'facts' | 'findings'>>(
+  observed: S,
   { topology, folder }: { readonly topology: Topology; readonly folder: string },
   secret?: (reference: string) => string,
 ): S {
-  const availableSecrets = new Set(secret === undefined ? [] : listSecretReferences(surveyed.plan.steps))
+  const availableSecrets = new Set(secret === undefined ? [] : listSecretReferences(observed.plan.steps))
   const lookUpSecret = (reference: string) =>
     availableSecrets.has(reference) ? secret?.(reference) : undefined
   const findings = checkCustomCertificates(topology, folder, lookUpSecret)
-  if (findings.length === 0) return surveyed
-  const forecasts = forecastPlan(surveyed.plan, surveyed.facts)
-  const pendingSteps = surveyed.plan.steps.filter((_, i) => forecasts[i]?.will !== 'hold')
+  if (findings.length === 0) return observed
+  const forecasts = forecastPlan(observed.plan, observed.facts)
+  const pendingSteps = observed.plan.steps.filter((_, i) => forecasts[i]?.will !== 'hold')
   const pendingText = JSON.stringify(pendingSteps)
   const beforeJoins = checkCustomCertificates(
-    withoutJoiningManagers(topology, surveyed.facts, pendingSteps),
+    withoutJoiningManagers(topology, observed.facts, pendingSteps),
     folder,
     lookUpSecret,
   )
@@ -38,7 +38,7 @@ export function addCertificateFindings<S extends Pick<Survey, 'plan' | 'facts' |
       ? { ...finding, severity: 'warning' as const }
       : finding
   })
-  return { ...surveyed, findings: [...surveyed.findings, ...adjusted] }
+  return { ...observed, findings: [...observed.findings, ...adjusted] }
 }
 
 /** Returns the topology without the UCP managers that join the cluster for the first time in these steps. */

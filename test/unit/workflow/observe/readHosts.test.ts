@@ -3,7 +3,7 @@ import type { Quit } from '../../../../src/adapters/terminal/exit.ts'
 import type { Finding } from '../../../../src/findings/finding.ts'
 import type { Code } from '../../../../src/findings/registry.ts'
 import { loginRefusedError } from '../../../../src/hosts/login/refusal.ts'
-import { requireNoErrorFindings, requireReachable } from '../../../../src/workflow/survey/readHosts.ts'
+import { requireNoErrorFindings, requireReachable } from '../../../../src/workflow/observe/readHosts.ts'
 
 const found = (code: Code, severity: Finding['severity'], host?: string): Finding => ({
   code,

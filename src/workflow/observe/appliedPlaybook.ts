@@ -86,7 +86,7 @@ export async function readHostsAsApplied(
 ): Promise<Planned | undefined> {
   for (const reverted of playbooks) {
     const reading = await read(reverted)
-    const lostHosts = [...edited.without, ...reading.hosts.seen.unreachable.keys()]
+    const lostHosts = [...edited.without, ...reading.hosts.observation.unreachable.keys()]
     const revertsNeededReplacement = isLostHostReplaced(reverted.topology, edited.topology, lostHosts)
     if (!revertsNeededReplacement) return reading
     await reading.hosts.sessions.closeAll()

@@ -38,25 +38,30 @@ import { StoreError } from '../../run/store.ts'
 import type { Connection } from './hostSessions.ts'
 import { readMissingFacts } from './knownLoss.ts'
 import type { ValidPlaybook } from './load.ts'
-import type { Survey, Restorable } from './survey.ts'
+import type { Observation, Restorable } from './observation.ts'
 
 /** Returns advice to restore a backup if the plan would install an empty cluster or registry whose data is in a backup. */
 async function findRestorable(
   playbook: ValidPlaybook,
-  survey: Survey,
+  observation: Observation,
   connection: Connection,
   io: Io,
 ): Promise<Restorable | undefined> {
   const { topology, without } = playbook
-  const runsElsewhere = survey.findings.some(
+  const runsElsewhere = observation.findings.some(
     finding => means(finding, 'dataElsewhere') && finding.severity === 'error',
   )
   if (topology.backup === undefined || runsElsewhere) return undefined
-  const skipped = [...without, ...survey.unreachable.keys()]
-  const queries = listLossQueries(topology, survey.facts)
-  const facts = await readMissingFacts(queries, survey.knownLoss?.facts ?? survey.facts, skipped, connection)
+  const skipped = [...without, ...observation.unreachable.keys()]
+  const queries = listLossQueries(topology, observation.facts)
+  const facts = await readMissingFacts(
+    queries,
+    observation.knownLoss?.facts ?? observation.facts,
+    skipped,
+    connection,
+  )
   const losses = findLosses({ topology, facts, lost: without }).filter(loss =>
-    wouldHideLoss(loss, survey.plan, facts),
+    wouldHideLoss(loss, observation.plan, facts),
   )
   if (losses.length === 0) return undefined
 
@@ -93,22 +98,26 @@ export function findFirstLoss(losses: readonly Restorable[] = []): Restorable | 
 
 export async function addLostDataFinding(
   playbook: ValidPlaybook,
-  survey: Survey,
+  observation: Observation,
   connection: Connection,
   io: Io,
-): Promise<Survey> {
-  const restorable = await findRestorable(playbook, survey, connection, io)
+): Promise<Observation> {
+  const restorable = await findRestorable(playbook, observation, connection, io)
   if (restorable === undefined) {
-    const { loss } = survey.knownLoss ?? {}
-    if (!loss || acceptsLostImages(playbook.topology)) return survey
-    return { ...survey, findings: [warnOfLostImages(loss), ...survey.findings] }
+    const { loss } = observation.knownLoss ?? {}
+    if (!loss || acceptsLostImages(playbook.topology)) return observation
+    return { ...observation, findings: [warnOfLostImages(loss), ...observation.findings] }
   }
   // If the user should restore a backup, do not also demand a new backup: lost data cannot be backed up.
   const isRestoreAdvised = restorable.data.is === 'lost'
-  const otherFindings = survey.findings.filter(
+  const otherFindings = observation.findings.filter(
     finding => !isRestoreAdvised || !means(finding, 'backupRequired'),
   )
-  return { ...survey, losses: [restorable], findings: withLossFindings(otherFindings, [restorable.finding]) }
+  return {
+    ...observation,
+    losses: [restorable],
+    findings: withLossFindings(otherFindings, [restorable.finding]),
+  }
 }
 
 type Listing = readonly BackupSummary[] | { readonly unreadable: string }
