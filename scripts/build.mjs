@@ -162,7 +162,7 @@ const reach = name => {
     if (kind === 'import-statement') reach(path)
 }
 for (const [name, { entryPoint }] of outputs) {
-  if (/^src\/cli\/(start|commands|verbs\/(validate|schema|completion))\.ts$/.test(entryPoint ?? ''))
+  if (/^src\/cli\/(start|parser|commands\/(validate|schema|completion))\.ts$/.test(entryPoint ?? ''))
     reach(name)
 }
 for (const name of reached) {

@@ -1,4 +1,4 @@
-import { factPages, kindPages } from '../src/cli/verbs/explainPages.ts'
+import { factPages, kindPages } from '../src/cli/commands/explainPages.ts'
 
 const formatKeys = (names: readonly string[]): string =>
   [...new Set(names)]

@@ -9,7 +9,7 @@ import {
   listFlags,
   listSpellings,
 } from '../src/cli/typedCommand.ts'
-import { codePages, factPages, kindPages } from '../src/cli/verbs/explainPages.ts'
+import { codePages, factPages, kindPages } from '../src/cli/commands/explainPages.ts'
 import type { RulePage } from '../src/findings/registry.ts'
 import { formatInlineYaml } from '../src/playbook/inlineYaml.ts'
 import { supportLines } from '../src/procedures/catalog/support.ts'

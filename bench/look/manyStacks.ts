@@ -12,7 +12,7 @@ import { readHostCpuSeconds } from './look.ts'
 
 const SERVICES = 5
 const EXPECTED_TEXTS = { plan: 'hosts asked', status: `${SERVICES} of ${SERVICES} services run` }
-type Verb = keyof typeof EXPECTED_TEXTS
+type CommandHandler = keyof typeof EXPECTED_TEXTS
 
 export async function benchManyStacks(
   directory: string,
@@ -46,7 +46,12 @@ export async function benchManyStacks(
   return { heading: 'Many stacks', about, rows, invalid: [] }
 }
 
-async function measureCpuSeconds(site: Site, verb: Verb, { id, program }: Build, directory: string) {
+async function measureCpuSeconds(
+  site: Site,
+  verb: CommandHandler,
+  { id, program }: Build,
+  directory: string,
+) {
   const output = join(directory, 'output')
   const env = ['env', '-C', site.directory, `XDG_CACHE_HOME=${nameCacheFolder(directory, program)}`]
   const sumHostSeconds = (): number => readHostCpuSeconds(site.lab).reduce((sum, one) => sum + one)

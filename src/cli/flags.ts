@@ -25,7 +25,7 @@ const stringFlag = (describe: string) => ({ describe, type: 'string', requiresAr
 const numberFlag = (describe: string) => ({ describe, type: 'number', requiresArg: true }) as const
 const booleanFlag = (describe: string) => ({ describe, type: 'boolean', default: false }) as const
 
-/** Definitions of all command-line flags. `verbTable.ts` lists which command accepts which flags. */
+/** Definitions of all command-line flags. `commandTable.ts` lists which command accepts which flags. */
 export const flags = {
   file: { ...stringFlag('The file, as an alternative to the argument'), alias: 'f' },
   json: booleanFlag('Print the result as one JSON document'),

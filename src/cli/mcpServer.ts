@@ -8,7 +8,7 @@ import { maskKnownSecrets } from '../run/redact.ts'
 import { escapeControlsExceptColours } from '../views/escapeControls.ts'
 import { noPaint } from '../views/layout.ts'
 import { type ToolArguments, type Tool, mcpTools } from './mcpTools.ts'
-import { getCommandName, verbTable } from './verbTable.ts'
+import { getCommandName, commandTable } from './commandTable.ts'
 
 /** A playbook that the MCP server exposes, as it was when the server started. */
 export interface ServedPlaybook {
@@ -103,7 +103,7 @@ async function callTool(
 }
 
 function createUnknownToolError(name: string): Quit {
-  if (verbTable.some(command => getCommandName(command) === name))
+  if (commandTable.some(command => getCommandName(command) === name))
     return new Quit(
       'refused',
       `this MCP server is read-only, so it has no tool ${name}`,

@@ -8,12 +8,12 @@ import { noPaint } from '../views/layout.ts'
 import { renderPlan, buildSavedPlan } from '../workflow/plans/planFile.ts'
 import { checkPlaybookText } from '../workflow/observe/load.ts'
 import { compilePlanOffline } from '../workflow/observe/observation.ts'
-import { drillHistory, drillReportVerb } from './verbs/drillReports.ts'
-import { explain } from './verbs/explain.ts'
-import { history } from './verbs/history.ts'
-import { plan } from './verbs/plan.ts'
-import { status } from './verbs/status.ts'
-import { validate } from './verbs/validate.ts'
+import { drillHistory, drillReportCommand } from './commands/drillReports.ts'
+import { explain } from './commands/explain.ts'
+import { history } from './commands/history.ts'
+import { plan } from './commands/plan.ts'
+import { status } from './commands/status.ts'
+import { validate } from './commands/validate.ts'
 
 export type ToolArguments = { readonly [name: string]: string }
 
@@ -116,6 +116,6 @@ export const mcpTools: readonly Tool[] = [
     description: 'Shows the full report of one disaster-recovery drill',
     parameters: { drill: 'Its id, as `drills` names it; the newest without' },
     answer: ({ drill }, io) =>
-      drillReportVerb({ ...(drill !== undefined && { drill }), format: 'md', sign: false, drillsDir }, io),
+      drillReportCommand({ ...(drill !== undefined && { drill }), format: 'md', sign: false, drillsDir }, io),
   },
 ]

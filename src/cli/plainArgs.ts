@@ -2,8 +2,8 @@ import { parseArgs } from 'node:util'
 import { type Flag, findRepeatedListFlag } from './flags.ts'
 import { normalizeSpellings } from './spellings.ts'
 import { listFlags } from './typedCommand.ts'
-import type { VerbEntry } from './verbEntry.ts'
-import { getCommandName, verbTable } from './verbTable.ts'
+import type { CommandEntry } from './commandEntry.ts'
+import { getCommandName, commandTable } from './commandTable.ts'
 
 /**
  * Parses a simple command line without the yargs library, which is slow to load. Returns undefined if the command line
@@ -11,17 +11,17 @@ import { getCommandName, verbTable } from './verbTable.ts'
  */
 export function parseSimpleArgs(
   argv: readonly string[],
-): { readonly entry: VerbEntry; readonly args: { readonly [name: string]: unknown } } | undefined {
-  const [verb, ...rest] = normalizeSpellings(argv)
-  const entry = verbTable.find(candidate => getCommandName(candidate) === verb)
+): { readonly entry: CommandEntry; readonly args: { readonly [name: string]: unknown } } | undefined {
+  const [command, ...rest] = normalizeSpellings(argv)
+  const entry = commandTable.find(candidate => getCommandName(candidate) === command)
   if (entry === undefined || rest.some(needsFullParser) || findRepeatedListFlag(rest) !== undefined)
     return undefined
   if (entry.subcommands?.some(candidate => getCommandName(candidate) === rest[0]) === true) return undefined
-  const verbFlags = listFlags({ entry })
-  const given = tryParseArgs(rest, verbFlags)
+  const commandFlags = listFlags({ entry })
+  const given = tryParseArgs(rest, commandFlags)
   if (given === undefined) return undefined
   const args: { [name: string]: unknown } = {}
-  for (const [name, flag] of verbFlags) {
+  for (const [name, flag] of commandFlags) {
     const value = convertSimpleFlagValue(given.values[name], flag)
     if (value === NEEDS_FULL_PARSER) return undefined
     if (value !== undefined)
@@ -45,9 +45,9 @@ export function parseSimpleArgs(
   return { entry, args }
 }
 
-function tryParseArgs(args: readonly string[], verbFlags: readonly (readonly [string, Flag])[]) {
+function tryParseArgs(args: readonly string[], commandFlags: readonly (readonly [string, Flag])[]) {
   const options = Object.fromEntries(
-    verbFlags.map(([name, { type, alias }]) => [
+    commandFlags.map(([name, { type, alias }]) => [
       name,
       {
         type: type === 'boolean' ? ('boolean' as const) : ('string' as const),

@@ -22,15 +22,15 @@ export function extractSetOptions(argv: readonly string[]): {
   readonly words: readonly string[]
   readonly set: readonly string[]
 } {
-  const verb = findCommandAcceptingSetFlag(argv)
-  if (verb === undefined) return { words: argv, set: [] }
+  const command = findCommandAcceptingSetFlag(argv)
+  if (command === undefined) return { words: argv, set: [] }
   const [words, set]: [string[], string[]] = [[], []]
   for (let i = 0; i < argv.length; i++) {
     const word = argv[i] ?? ''
     if (word === '--') return { words: [...words, ...argv.slice(i)], set }
     const isJoined = word.startsWith('--set=')
     const value = isJoined ? word.slice('--set='.length) : word === '--set' ? argv[i + 1] : undefined
-    if (value === undefined || (!value.includes('=') && BACKUP_SET_COMMANDS.includes(verb))) {
+    if (value === undefined || (!value.includes('=') && BACKUP_SET_COMMANDS.includes(command))) {
       words.push(word)
       continue
     }

@@ -12,7 +12,7 @@ import {
 } from './typedCommand.ts'
 
 /**
- * Rewrites the other spellings of a command line into the one that `verbTable.ts` defines, so that parsers and commands know
+ * Rewrites the other spellings of a command line into the one that `commandTable.ts` defines, so that parsers and commands know
  * only that one. A line that is wrong stays wrong, and the parser says why.
  */
 export function normalizeSpellings(argv: readonly string[]): readonly string[] {
@@ -84,8 +84,8 @@ function convertDryRunToPlan({
   const hasPlanOnlyFlag = parts.some(part => planOnlyFlags.includes(part.flag ?? '') && !isJsonFlag(part))
   if (!hasPlanOnlyFlag) return undefined
   const kept = parts.filter(({ flag }) => flag !== 'dry-run' && flag !== 'yes')
-  const wordsBeforeVerb = head.slice(0, -1)
-  return [...wordsBeforeVerb, 'plan', ...kept.flatMap(({ words }) => words), ...tail]
+  const wordsBeforeCommand = head.slice(0, -1)
+  return [...wordsBeforeCommand, 'plan', ...kept.flatMap(({ words }) => words), ...tail]
 }
 
 function isJsonFlag({ flag, value }: Part): boolean {

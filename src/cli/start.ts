@@ -28,11 +28,11 @@ export async function start(argv: readonly string[]): Promise<number> {
     process.stderr.write(describeIgnoredFlags(words) + describeRepeatedFlags(joined))
     const plain = parseSimpleArgs(words)
     if (plain !== undefined) {
-      const [verb, { createProcessIo }] = await Promise.all([plain.entry.load(), import('./processIo.ts')])
+      const [handler, { createProcessIo }] = await Promise.all([plain.entry.load(), import('./processIo.ts')])
       rememberSetOptions(plain.args, set)
-      return await verb(plain.args as never, { ...createProcessIo(undefined), set })
+      return await handler(plain.args as never, { ...createProcessIo(undefined), set })
     }
-    const { runCommand } = await import('./commands.ts')
+    const { runCommand } = await import('./parser.ts')
     return await runCommand(words, describeVersion(), set)
   } catch (error) {
     return reportFatalError(error, argv)

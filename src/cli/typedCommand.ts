@@ -1,12 +1,12 @@
 import { type Flag, type FlagName, flags } from './flags.ts'
-import type { VerbEntry } from './verbEntry.ts'
-import { getCommandName, verbTable } from './verbTable.ts'
+import type { CommandEntry } from './commandEntry.ts'
+import { getCommandName, commandTable } from './commandTable.ts'
 
 /** A command as users see it: an entry of the table, a subcommand, or one action of either. */
 export interface Command {
   /** The words that select it, such as 'backup list'. */
   readonly name: string
-  readonly entry: VerbEntry
+  readonly entry: CommandEntry
   /** The value of the entry's first argument, if that chooses among its `actions`. */
   readonly action?: string
 }
@@ -30,7 +30,7 @@ export interface TypedCommand extends Command {
 
 /** Lists a command's subcommands and actions, or without one all commands. */
 export function listCommandsBelow(parent?: Command): readonly Command[] {
-  if (parent === undefined) return verbTable.map(entry => ({ name: getCommandName(entry), entry }))
+  if (parent === undefined) return commandTable.map(entry => ({ name: getCommandName(entry), entry }))
   const { name, entry, action } = parent
   if (action !== undefined) return []
   const { subcommands = [], actions = {} } = entry
@@ -53,7 +53,7 @@ export function describeCommand({ entry, action }: Command): string {
 }
 
 /** True if the command's file may also be given as `-f FILE`. The others have a flag `-f` of their own, or no file. */
-export function takesFileFlag({ positionals, flags: names }: VerbEntry): boolean {
+export function takesFileFlag({ positionals, flags: names }: CommandEntry): boolean {
   return positionals?.['file'] !== undefined && !names.includes('playbook')
 }
 
@@ -89,7 +89,7 @@ export function splitCommandLine(argv: readonly string[]): TypedCommand | undefi
 }
 
 /** Splits words into flags and positional arguments. A command's `entry` adds its own spellings. */
-export function splitParts(words: readonly string[], entry?: VerbEntry): readonly Part[] {
+export function splitParts(words: readonly string[], entry?: CommandEntry): readonly Part[] {
   const definitions = [
     ...(entry && takesFileFlag(entry) ? ([['file', flags.file]] as const) : []),
     ...(entry ? listFlags({ entry }) : []),

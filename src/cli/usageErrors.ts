@@ -11,10 +11,10 @@ import {
   listSpellings,
   takesFileFlag,
 } from './typedCommand.ts'
-import { getCommandName, verbTable } from './verbTable.ts'
+import { getCommandName, commandTable } from './commandTable.ts'
 
 const GLOBAL_FLAGS = ['help', 'version', 'debug', 'color', 'input']
-const verbs = verbTable.map(getCommandName)
+const commands = commandTable.map(getCommandName)
 
 const allCommands = listCommandsBelow().flatMap(command => [
   command,
@@ -26,7 +26,7 @@ const argsBeforeSeparator = (argv: readonly string[]): readonly string[] =>
   argv.includes('--') ? argv.slice(0, argv.indexOf('--')) : argv
 
 function findCommandInArgs(argv: readonly string[]): Command | undefined {
-  const commandIndex = argv.findIndex(arg => verbs.includes(arg))
+  const commandIndex = argv.findIndex(arg => commands.includes(arg))
   const [command, subcommand] = commandIndex < 0 ? [] : argv.slice(commandIndex)
   return (
     allCommands.find(({ name }) => name === `${command} ${subcommand}`) ??
@@ -69,12 +69,14 @@ export function toUsageError(message: string, typed: readonly string[]): Quit {
 
 export function createUnknownCommandError(word: string): Quit {
   const closestMatch = findClosestMatch(word, [
-    ...verbs,
-    ...verbTable.flatMap(({ alias }) => alias ?? []),
+    ...commands,
+    ...commandTable.flatMap(({ alias }) => alias ?? []),
     'help',
   ])
   const help =
-    closestMatch === undefined ? `commands: ${verbs.join(', ')}` : `did you mean \`runbook ${closestMatch}\`?`
+    closestMatch === undefined
+      ? `commands: ${commands.join(', ')}`
+      : `did you mean \`runbook ${closestMatch}\`?`
   return new Quit('usage', `unknown command '${word}'`, help)
 }
 

@@ -181,7 +181,7 @@ describe('the shape of src', () => {
     expect([...new Set(modules.filter(isOnCircle).map(({ path }) => dirname(path)))].sort()).toEqual([
       'src/adapters/imageCopy',
       'src/cli',
-      'src/cli/verbs',
+      'src/cli/commands',
       'src/import/ansible',
       'src/procedures/apply/dtr',
     ])
@@ -273,7 +273,7 @@ describe('the shape of src', () => {
     const mayCompare = [
       // The YAML reader and the importer choose among the reader's own diagnostics.
       'src/playbook/',
-      'src/cli/verbs/import.ts',
+      'src/cli/commands/import.ts',
     ]
     const wrong = modules
       .filter(({ path }) => !mayCompare.some(allowed => path.startsWith(allowed)))

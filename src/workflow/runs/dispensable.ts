@@ -4,8 +4,8 @@ import type { StoredRun } from './runFolder.ts'
 
 /** True if a run is only maintenance, and none of its commands could harm a repair. A collector that still runs would delete new pushes. */
 export function isDispensable(run: StoredRun, unreachableHosts: readonly HostName[]): boolean {
-  const verb = run.origin.by?.verb
-  const isMaintenance = verb === 'collect' || verb === 'backup'
+  const command = run.origin.by?.verb
+  const isMaintenance = command === 'collect' || command === 'backup'
   if (!isMaintenance) return false
   const mayStillDoHarm = listPossiblyStartedCommands(run).some(
     ({ step, host }) => step.risk === 'irreversible' || unreachableHosts.includes(host),

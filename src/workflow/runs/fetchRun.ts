@@ -52,14 +52,14 @@ async function* listJournalCopies(
 
 /** Loads the run with this id, or the newest. With `--from-host`, `run` is a playbook, and the run is fetched first. */
 export async function loadOrFetchRun(
-  verb: string,
+  command: string,
   { run, fromHost }: { readonly run?: string | undefined; readonly fromHost?: string | undefined },
   runsDir: string,
   io: Io,
 ): Promise<StoredRun> {
   if (fromHost === undefined) return loadRun(runsDir, run)
   if (run === undefined)
-    throw new Quit('usage', '--from-host needs the playbook', `runbook ${verb} --from-host HOST FILE`)
+    throw new Quit('usage', '--from-host needs the playbook', `runbook ${command} --from-host HOST FILE`)
   const { playbook, sessions } = await connectToPlaybookHosts(run, io)
   const { id, host } = await fetchRun(fromHost, playbook, sessions, runsDir).finally(() =>
     sessions.closeAll(),

@@ -22,11 +22,11 @@ export interface ObservedPlaybook {
 function reliesOnImages(run: StoredRun, { topology: { registry, backup } }: ValidPlaybook): boolean {
   // The storage's client is installed before a loss can be seen, and writes nothing to the storage.
   const steps = listUnfinishedSteps(run).filter(({ kind }) => kind !== 'storage.client')
-  const verb = run.origin.by?.verb
+  const command = run.origin.by?.verb
   const willRestore =
-    verb === 'restore' &&
+    command === 'restore' &&
     steps.some(({ risk, run: ops }) => risk === 'irreversible' || ops.some(op => 'fetch' in op))
-  const replacesOrRemovesImages = willRestore || verb === 'migrate' || verb === 'reset'
+  const replacesOrRemovesImages = willRestore || command === 'migrate' || command === 'reset'
   if (!registry || !backup || replacesOrRemovesImages) return false
   const hosts = listInvolvedHosts({ hosts: run.plan.hosts, steps, quorums: [] })
   return registry.hosts.some(host => hosts.includes(host))

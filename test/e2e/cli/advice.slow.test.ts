@@ -2,10 +2,10 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { parseSync, Visitor } from 'oxc-parser'
 import { afterAll, beforeAll, expect, it, vi } from 'vitest'
-import { runCommand } from '../../../src/cli/commands.ts'
+import { runCommand } from '../../../src/cli/parser.ts'
 import { flags } from '../../../src/cli/flags.ts'
 import { answerHelpRequest } from '../../../src/cli/help.ts'
-import { verbTable } from '../../../src/cli/verbTable.ts'
+import { commandTable } from '../../../src/cli/commandTable.ts'
 import { readScript } from '../../../src/embed/script.ts'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 
@@ -30,8 +30,8 @@ function textsOf(path: string): readonly string[] {
   return found
 }
 
-const entries = verbTable.flatMap(entry => [entry, ...(entry.subcommands ?? [])])
-const verbs = verbTable.map(({ usage: typed }) => typed.split(' ')[0] ?? '')
+const entries = commandTable.flatMap(entry => [entry, ...(entry.subcommands ?? [])])
+const commands = commandTable.map(({ usage: typed }) => typed.split(' ')[0] ?? '')
 /** Words that are no prose behind a command: values of its own, and names of recipes. */
 const known = new Set([
   ...entries.flatMap(({ usage: typed, positionals: words }) => [
@@ -55,9 +55,9 @@ function commandsIn(text: string): readonly (readonly string[])[] {
   )
   const rest = text.replaceAll(/`[^`]*`| 2>\/dev\/null/g, '')
   const plain = [...rest.matchAll(/(?<![\w/.-])runbook ([a-z]+)(?= |$|[;,.:)])([^\n;,:)|]*)/g)].flatMap(
-    ([, verb = '', behind = '']) => {
-      if (!verbs.includes(verb)) return []
-      const words = [verb]
+    ([, command = '', behind = '']) => {
+      if (!commands.includes(command)) return []
+      const words = [command]
       for (const word of behind.split('  ')[0]?.trim().split(/\s+/) ?? []) {
         const before = words.at(-1) ?? ''
         if (word === '' || !(isArgument(word) || takesValue(before))) break
@@ -67,7 +67,7 @@ function commandsIn(text: string): readonly (readonly string[])[] {
     },
   )
   // A command that is only named, as in "`runbook recover` lists them", is looked up in --help.
-  return [...quoted, ...plain].filter(words => words.length > 1 || !verbs.includes(words[0] ?? ''))
+  return [...quoted, ...plain].filter(words => words.length > 1 || !commands.includes(words[0] ?? ''))
 }
 
 const files = readdirSync(src, { recursive: true, encoding: 'utf8' })

@@ -6,8 +6,8 @@ import { simulateReplicaCrash, getSimulatedDtr } from '../../../src/models/state
 import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import { simulateCluster, type DirectCluster } from '../../support/simulatedCluster.ts'
-import { apply } from '../../../src/cli/verbs/apply.ts'
-import { rollback } from '../../../src/cli/verbs/rollback.ts'
+import { apply } from '../../../src/cli/commands/apply.ts'
+import { rollback } from '../../../src/cli/commands/rollback.ts'
 import type { Connect } from '../../../src/hosts/session.ts'
 import { captureIo } from './captureIo.ts'
 

@@ -1,7 +1,7 @@
 import { appendFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { backup, type BackupArgs } from '../../../src/cli/verbs/backup.ts'
+import { backup, type BackupArgs } from '../../../src/cli/commands/backup.ts'
 import { type Standing, standing } from './standing.ts'
 
 /** The backup set of every night, while hosts do not answer. */

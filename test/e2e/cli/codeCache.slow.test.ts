@@ -72,7 +72,7 @@ describe('the pieces of the shipped program', () => {
     expect(start(join(folder, 'one.cjs', 'apply.code'))).toBeUndefined()
   })
 
-  it('are kept by verb, in the folder for such things', () => {
+  it('are kept by command, in the folder for such things', () => {
     expect(getV8CodeCachePath('apply', { XDG_CACHE_HOME: '/c' })).toBe('/c/runbook/apply.code')
     expect(getV8CodeCachePath('apply', {})).toMatch(/\/\.cache\/runbook\/apply\.code$/)
     for (const other of [undefined, '--help', '../x', 'site.yml', 'demo'])

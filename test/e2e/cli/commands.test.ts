@@ -1,9 +1,9 @@
 import { describe, expect, it, vi } from 'vitest'
-import { runCommand } from '../../../src/cli/commands.ts'
-import { defineVerb, type VerbEntry } from '../../../src/cli/verbEntry.ts'
-import { verbTable } from '../../../src/cli/verbTable.ts'
+import { runCommand } from '../../../src/cli/parser.ts'
+import { defineCommand, type CommandEntry } from '../../../src/cli/commandEntry.ts'
+import { commandTable } from '../../../src/cli/commandTable.ts'
 
-/** Each line is wrong in one way; none gets as far as a verb. */
+/** Each line is wrong in one way; none gets as far as a command. */
 const wrong: readonly (readonly [string, string, RegExp | undefined])[] = [
   ['', 'which command?', /runbook --help/],
   ['aply x.yml', "unknown command 'aply'", /did you mean `runbook apply`\?/],
@@ -54,13 +54,13 @@ const wrong: readonly (readonly [string, string, RegExp | undefined])[] = [
 
 describe('runCommand', () => {
   it('leaves the words of a command as they are', async () => {
-    const entry = verbTable.find(one => one.usage.startsWith('exec'))
+    const entry = commandTable.find(one => one.usage.startsWith('exec'))
     if (entry === undefined) throw new Error('exec is gone')
-    const verb = vi.fn(() => 0)
-    const load = vi.spyOn(entry as { load: VerbEntry['load'] }, 'load').mockResolvedValue(verb)
+    const command = vi.fn(() => 0)
+    const load = vi.spyOn(entry as { load: CommandEntry['load'] }, 'load').mockResolvedValue(command)
     const words = ['sleep', '20', '1.10', '007', '1e3', '-n', '5']
     await runCommand(['exec', 'all', '--', ...words], '1.2.3')
-    expect(verb).toHaveBeenCalledWith(expect.objectContaining({ '--': words }), expect.anything())
+    expect(command).toHaveBeenCalledWith(expect.objectContaining({ '--': words }), expect.anything())
     load.mockRestore()
   })
 
@@ -78,6 +78,6 @@ it('compiles a command only if its flags give the handler what it needs', () => 
   const load = () => Promise.resolve((args: { readonly dryRun: boolean }) => Number(args.dryRun))
   const entry = { usage: 'try', description: '', load }
   // @ts-expect-error The handler's dryRun has no flag.
-  defineVerb({ ...entry, flags: ['yes'] })
-  expect(defineVerb({ ...entry, flags: ['dry-run'] }).flags).toEqual(['dry-run'])
+  defineCommand({ ...entry, flags: ['yes'] })
+  expect(defineCommand({ ...entry, flags: ['dry-run'] }).flags).toEqual(['dry-run'])
 })

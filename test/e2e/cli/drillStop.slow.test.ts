@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { getOsState } from '../../../src/os/bareHost.ts'
 import { exits } from '../../../src/adapters/terminal/exit.ts'
-import { drillStop } from '../../../src/cli/verbs/drillStop.ts'
+import { drillStop } from '../../../src/cli/commands/drillStop.ts'
 import { type Standing, standing } from './standing.ts'
 
 let cluster: Standing

@@ -1,8 +1,8 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { apply } from '../../../src/cli/verbs/apply.ts'
-import { status } from '../../../src/cli/verbs/status.ts'
+import { apply } from '../../../src/cli/commands/apply.ts'
+import { status } from '../../../src/cli/commands/status.ts'
 import { getOsState } from '../../../src/os/bareHost.ts'
 import { type Standing, standing } from './standing.ts'
 

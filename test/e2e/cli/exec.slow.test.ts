@@ -5,8 +5,8 @@ import { type Connect, Unreachable } from '../../../src/hosts/session.ts'
 import { exit } from '../../../src/os/exit.ts'
 import { createVirtualClock } from '../../../src/twin/clock.ts'
 import { connectTwin } from '../../../src/twin/connect.ts'
-import { exec, type ExecArgs } from '../../../src/cli/verbs/exec.ts'
-import { lock } from '../../../src/cli/verbs/lock.ts'
+import { exec, type ExecArgs } from '../../../src/cli/commands/exec.ts'
+import { lock } from '../../../src/cli/commands/lock.ts'
 import { type Standing, standing } from './standing.ts'
 
 /** Over real SSH, on a pretend cluster. */

@@ -1,9 +1,9 @@
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { apply } from '../../../src/cli/verbs/apply.ts'
-import { backup } from '../../../src/cli/verbs/backup.ts'
-import { lock } from '../../../src/cli/verbs/lock.ts'
+import { apply } from '../../../src/cli/commands/apply.ts'
+import { backup } from '../../../src/cli/commands/backup.ts'
+import { lock } from '../../../src/cli/commands/lock.ts'
 import type { Io } from '../../../src/adapters/terminal/io.ts'
 import { type Standing, standing } from './standing.ts'
 

@@ -5,7 +5,7 @@ import { afterAll, expect, it } from 'vitest'
 import { loadValidDrill } from '../../../src/drills/load.ts'
 import type { Io } from '../../../src/adapters/terminal/io.ts'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
-import { type ImportArgs, importFile } from '../../../src/cli/verbs/import.ts'
+import { type ImportArgs, importFile } from '../../../src/cli/commands/import.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'runbook-import-'))
 cpSync(join(findPackageRoot(), 'test/support/fixtures/launchpad'), folder, { recursive: true })

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 // The command is loaded here, so that loading does not count towards the first test's time limit.
-import '../../../src/cli/verbs/migrate.ts'
+import '../../../src/cli/commands/migrate.ts'
 import { exits, Quit } from '../../../src/adapters/terminal/exit.ts'
 import { createSteadyClock } from '../../../src/adapters/terminal/steadyClock.ts'
 import { IMAGE, LIST, missing, RealRegistry } from '../../unit/adapters/imageCopy/real.ts'

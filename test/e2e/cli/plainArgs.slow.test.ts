@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { flags } from '../../../src/cli/flags.ts'
 import { parseSimpleArgs } from '../../../src/cli/plainArgs.ts'
-import { getCommandName, verbTable } from '../../../src/cli/verbTable.ts'
+import { getCommandName, commandTable } from '../../../src/cli/commandTable.ts'
 import { type Args, readLine } from './readLine.ts'
 
 /** Under the names that verbs read them by, and without what is not there. */
@@ -106,11 +106,11 @@ describe('plainArgs', () => {
           [`--${name}`, '-1'],
         ),
       )
-    const verb = fc.constantFrom(...verbTable.map(getCommandName))
+    const command = fc.constantFrom(...commandTable.map(getCommandName))
     let taken = 0
     await fc.assert(
       fc.asyncProperty(
-        verb,
+        command,
         fc.array(
           fc.oneof(
             word.map(one => [one]),

@@ -1,12 +1,12 @@
-import { parseCommandLine } from '../../../src/cli/commands.ts'
+import { parseCommandLine } from '../../../src/cli/parser.ts'
 import { parseSimpleArgs } from '../../../src/cli/plainArgs.ts'
-import type { VerbEntry } from '../../../src/cli/verbEntry.ts'
+import type { CommandEntry } from '../../../src/cli/commandEntry.ts'
 import type { Io } from '../../../src/adapters/terminal/io.ts'
 
 export type Args = { readonly [name: string]: unknown }
 
-/** What yargs makes of a line: the verb that it calls and with what. @throws Quit when it refuses the line */
-export async function readLine(argv: readonly string[]): Promise<{ entry: VerbEntry; args: Args }> {
+/** What yargs makes of a line: the command that it calls and with what. @throws Quit when it refuses the line */
+export async function readLine(argv: readonly string[]): Promise<{ entry: CommandEntry; args: Args }> {
   const called = await parseCommandLine(argv, '1')
   if (called === undefined) throw new Error(`no verb was called: ${argv.join(' ')}`)
   return called

@@ -278,7 +278,7 @@ it('warns of a plan from an older commit than the applied one', async () => {
 
 it.each(['plan', 'status'])(
   'is read by %s in the first message to each host, and in no other',
-  async verb => {
+  async command => {
     const asksForRecord: boolean[] = []
     const site = await openSite('registry-ha', connect => async host => {
       const session = await connect(host)
@@ -291,7 +291,7 @@ it.each(['plan', 'status'])(
         },
       }
     })
-    await site.type(`runbook ${verb} ${FILE}`)
+    await site.type(`runbook ${command} ${FILE}`)
     expect(asksForRecord.lastIndexOf(true)).toBe(0)
   },
 )

@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import type { SimulatedSwarm } from '../../../src/models/state/docker.ts'
 import { loadRun } from '../../../src/workflow/runs/runFolder.ts'
-import { reset, type ResetArgs } from '../../../src/cli/verbs/reset.ts'
+import { reset, type ResetArgs } from '../../../src/cli/commands/reset.ts'
 import { serializeSimulationWithoutJobsAndTimestamps } from '../../../src/twin/outcomes.ts'
 import { type Standing, standing } from './standing.ts'
 

@@ -45,13 +45,13 @@ async function openSite(keep: string): Promise<void> {
   writeFileSync(join(site.folder, 'site.yml'), describeSite(keep))
 }
 
-it.each(['restore', 'resume'])('a kept variable runs after the %s of a lost swarm', async verb => {
+it.each(['restore', 'resume'])('a kept variable runs after the %s of a lost swarm', async command => {
   await openSite('{ variables: [TAG] }')
   await type(0, 'apply site.yml --set tag=1.29 --yes')
   forgetSetValues()
   await type(0, 'backup create site.yml --yes')
   site.reinstall(['m1', 'w1'])
-  isJoinBroken = verb === 'resume'
+  isJoinBroken = command === 'resume'
   expect(await type(isJoinBroken ? 15 : 0, 'restore site.yml')).toMatch(
     /comes back with the backup's release; `runbook apply site.yml` then deploys the playbook's, with the kept values/,
   )

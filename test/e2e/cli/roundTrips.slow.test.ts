@@ -6,7 +6,7 @@ import { stringify } from 'yaml'
 import type { Io } from '../../../src/adapters/terminal/io.ts'
 import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
 import { serveSimulatedClusterOverSsh } from '../../support/simulatedCluster.ts'
-import { apply } from '../../../src/cli/verbs/apply.ts'
+import { apply } from '../../../src/cli/commands/apply.ts'
 import { noPaint } from '../../../src/views/layout.ts'
 import { slowLine } from '../../unit/hosts/flights.ts'
 

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { extractSetOptions } from '../../../src/cli/setOptions.ts'
-import { drillVerb } from '../../../src/cli/drillVerb.ts'
-import { getCommandName, verbTable } from '../../../src/cli/verbTable.ts'
+import { drillCommand } from '../../../src/cli/drillCommand.ts'
+import { getCommandName, commandTable } from '../../../src/cli/commandTable.ts'
 import { formatCommand, insertPlaybookPath } from '../../../src/adapters/terminal/formatCommand.ts'
 import type { SavedPlan } from '../../../src/plan/saved.ts'
 import { COMMANDS_WITH_SET_FLAG, rememberSetValues } from '../../../src/adapters/terminal/setValues.ts'
@@ -32,10 +32,10 @@ describe('--set', () => {
   })
 
   it('is a flag of every command that reads a playbook', () => {
-    const drills = (drillVerb.subcommands ?? []).filter(({ flags }) => flags.includes('set'))
+    const drills = (drillCommand.subcommands ?? []).filter(({ flags }) => flags.includes('set'))
     expect(
       [
-        ...verbTable.filter(({ flags }) => flags.includes('set')).map(getCommandName),
+        ...commandTable.filter(({ flags }) => flags.includes('set')).map(getCommandName),
         ...drills.map(({ usage: typed }) => `drill ${typed.split(' ')[0] ?? ''}`),
       ].sort(),
     ).toEqual([...COMMANDS_WITH_SET_FLAG].sort())

@@ -108,12 +108,12 @@ describe('a damaged backup set', () => {
   it.each([
     ['truncated', 'restore', (path: string) => writeFileSync(path, 'short')],
     ['deleted', 'backup verify', (path: string) => rmSync(path)],
-  ])('with a %s file gives way to the older one, once `%s` has refused it', async (_, verb, spoil) => {
+  ])('with a %s file gives way to the older one, once `%s` has refused it', async (_, command, spoil) => {
     const { run, backUp, pathOf, reinstall, type, simulation } = await openShop()
     await backUp('second')
     spoil(pathOf(ORDERS))
     reinstall(['w1'])
-    expect(await run(`${verb} --set second`)).toMatchObject({ code: 12 })
+    expect(await run(`${command} --set second`)).toMatchObject({ code: 12 })
     const { next } = await run('status')
     expect(next).toEqual(['runbook restore volumes.yml --backup first'])
     expect(await type(next[0] ?? '')).toMatchObject({ code: 0 })

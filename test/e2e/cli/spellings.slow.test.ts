@@ -6,12 +6,12 @@ import { answerHelpRequest } from '../../../src/cli/help.ts'
 import { extractSetOptions } from '../../../src/cli/setOptions.ts'
 import { describeIgnoredFlags, normalizeSpellings } from '../../../src/cli/spellings.ts'
 import { type Command, listCommandsBelow } from '../../../src/cli/typedCommand.ts'
-import { listKeyPaths } from '../../../src/cli/verbs/explainKeys.ts'
-import { migrate } from '../../../src/cli/verbs/migrate.ts'
+import { listKeyPaths } from '../../../src/cli/commands/explainKeys.ts'
+import { migrate } from '../../../src/cli/commands/migrate.ts'
 import { captureIo } from './captureIo.ts'
 import { readLine, typed } from './readLine.ts'
 
-vi.mock('../../../src/cli/verbs/migrate.ts', () => ({ migrate: vi.fn(() => 0) }))
+vi.mock('../../../src/cli/commands/migrate.ts', () => ({ migrate: vi.fn(() => 0) }))
 
 const [origin, folder] = [process.cwd(), mkdtempSync(join(tmpdir(), 'runbook-spellings-'))]
 async function run(line: string): Promise<{ code: number; out: string; err: string }> {

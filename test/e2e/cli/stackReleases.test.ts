@@ -27,9 +27,9 @@ const IMAGES = { 'web:crash': 'crashing', 'web:sick': 'unhealthy', 'web:once': '
 let site: Operated
 const write = (name: string, text: string): void => writeFileSync(join(site.folder, name), text)
 /** Sets the tag in the playbook, and answers the command line. */
-function withTag(verb: string, tag: string): string {
+function withTag(command: string, tag: string): string {
   write('days.yml', readFileSync(join(site.folder, 'days.yml'), 'utf8').replace(/tag: \S+/, `tag: '${tag}'`))
-  return `runbook ${verb} days.yml`
+  return `runbook ${command} days.yml`
 }
 const apply = (tag: string) => site.type(`${withTag('apply', tag)} --yes`)
 const getSwarm = () => findSwarmOfHost(site.simulation, 'm1')?.swarm

@@ -14,12 +14,12 @@ import { captureIo } from './captureIo.ts'
 export interface Standing {
   readonly folder: string
   readonly simulation: Simulation
-  /** Runs a verb. `answers` are given to its questions, in order; without any nobody is there. */
-  run(verb: (io: Io) => Promise<number> | number, answers?: readonly string[]): Promise<VerbResult>
+  /** Runs a command. `answers` are given to its questions, in order; without any nobody is there. */
+  run(command: (io: Io) => Promise<number> | number, answers?: readonly string[]): Promise<CommandResult>
   close(): Promise<void>
 }
 
-export interface VerbResult {
+export interface CommandResult {
   readonly code: number
   readonly out: string
   readonly err: string
@@ -53,11 +53,11 @@ export async function standing(name: string, injectFaults?: SimulationOptions['s
   return {
     folder,
     simulation: cluster.simulation,
-    async run(verb, answers) {
+    async run(command, answers) {
       out = ''
       err = ''
       left = [...(answers ?? [])]
-      const code = await verb({ ...cluster.io, interactive: answers !== undefined })
+      const code = await command({ ...cluster.io, interactive: answers !== undefined })
       return { code, out, err }
     },
     async close() {

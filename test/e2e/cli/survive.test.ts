@@ -7,12 +7,12 @@ import type { Io } from '../../../src/adapters/terminal/io.ts'
 import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import { serveSimulatedClusterOverSsh, type SimulatedCluster } from '../../support/simulatedCluster.ts'
-import { abandon } from '../../../src/cli/verbs/abandon.ts'
-import { apply } from '../../../src/cli/verbs/apply.ts'
-import { history } from '../../../src/cli/verbs/history.ts'
-import { lock } from '../../../src/cli/verbs/lock.ts'
-import { resume } from '../../../src/cli/verbs/resume.ts'
-import { rollback } from '../../../src/cli/verbs/rollback.ts'
+import { abandon } from '../../../src/cli/commands/abandon.ts'
+import { apply } from '../../../src/cli/commands/apply.ts'
+import { history } from '../../../src/cli/commands/history.ts'
+import { lock } from '../../../src/cli/commands/lock.ts'
+import { resume } from '../../../src/cli/commands/resume.ts'
+import { rollback } from '../../../src/cli/commands/rollback.ts'
 import type { Connect } from '../../../src/hosts/session.ts'
 import { captureIo } from './captureIo.ts'
 import { custodyText } from '../../simulation/faults/custodyText.ts'
@@ -65,9 +65,9 @@ afterAll(async () => {
   rmSync(folder, { recursive: true })
 })
 
-const run = async (verb: (io: Io) => Promise<number>): Promise<number> => {
+const run = async (command: (io: Io) => Promise<number>): Promise<number> => {
   out = ''
-  return verb(cluster.io)
+  return command(cluster.io)
 }
 const running = { output: 'plain' as const, parallel: 4 }
 const applying = (io: Io, runsDir = 'runs') =>

@@ -2,7 +2,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
-import { apply } from '../../../src/cli/verbs/apply.ts'
+import { apply } from '../../../src/cli/commands/apply.ts'
 import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
 import { serveSimulatedClusterOverSsh } from '../../support/simulatedCluster.ts'
 import { captureIo } from './captureIo.ts'

@@ -4,8 +4,8 @@ import { afterAll, beforeAll, expect, it } from 'vitest'
 import { isEngineUp } from '../../../src/models/state/docker.ts'
 import { getSimulatedDtr } from '../../../src/models/state/dtr.ts'
 import { getOsState } from '../../../src/os/bareHost.ts'
-import { apply } from '../../../src/cli/verbs/apply.ts'
-import { status } from '../../../src/cli/verbs/status.ts'
+import { apply } from '../../../src/cli/commands/apply.ts'
+import { status } from '../../../src/cli/commands/status.ts'
 import { type Standing, standing } from './standing.ts'
 
 let cluster: Standing

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
-import { drillHistory } from '../../../src/cli/verbs/drillReports.ts'
+import { drillHistory } from '../../../src/cli/commands/drillReports.ts'
 import { readTeamPage } from '../../../src/team/page/content.ts'
 import { renderTeamPage } from '../../../src/team/page/html.ts'
 import { captureIo } from '../cli/captureIo.ts'

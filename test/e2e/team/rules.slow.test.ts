@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { requirePlanSeen } from '../../../src/cli/verbs/teamApprove.ts'
+import { requirePlanSeen } from '../../../src/cli/commands/teamApprove.ts'
 import { digest } from '../../../src/plan/canonical.ts'
 import type { Facts } from '../../../src/plan/fact.ts'
 import { createSavedPlan, serializeSavedPlan } from '../../../src/plan/saved.ts'

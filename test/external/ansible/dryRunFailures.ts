@@ -2,13 +2,13 @@ import { createHash } from 'node:crypto'
 import { join } from 'node:path'
 import { products } from '../../../src/procedures/catalog/products.ts'
 import { exits, Quit } from '../../../src/adapters/terminal/exit.ts'
-import { runCommand } from '../../../src/cli/commands.ts'
+import { runCommand } from '../../../src/cli/parser.ts'
 import type { Io } from '../../../src/adapters/terminal/io.ts'
 import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import { createSimulatedHosts, planAgainstSimulatedHosts } from '../../../src/workflow/plans/rehearsal.ts'
 import { renderPlan, getPlanReport } from '../../../src/workflow/plans/planFile.ts'
-import { plan as planVerb } from '../../../src/cli/verbs/plan.ts'
+import { plan as planCommand } from '../../../src/cli/commands/plan.ts'
 import { connectReadOnly } from '../../../src/hosts/readonly.ts'
 import { showOp } from '../../../src/plan/show.ts'
 import type { SavedPlan } from '../../../src/plan/saved.ts'
@@ -57,7 +57,7 @@ const comesTrue = async (change: Change): Promise<boolean> => {
 /** How the plan verb ends. */
 async function exitOf(after?: string): Promise<number> {
   const io = { ...silent, out: () => undefined, outPaint: noPaint, clock: { now: () => 0 } } as unknown as Io
-  return planVerb(
+  return planCommand(
     {
       file: minimal,
       format: 'text',

@@ -36,9 +36,9 @@ async function runJob(script: string, commit: string, variables: NodeJS.ProcessE
   let text = ''
   for (const [, line = ''] of script.matchAll(/^runbook (.*?)(?: \|\| .*)?$/gm)) {
     const { entry, args } = parseSimpleArgs(line.replace(' --no-input', '').split(' ')) ?? assert.fail(line)
-    const verb = await entry.load()
+    const handler = await entry.load()
     const result = await cluster
-      .run(io => verb(args as never, { ...io, cwd, env: { ...io.env, ...variables } }))
+      .run(io => handler(args as never, { ...io, cwd, env: { ...io.env, ...variables } }))
       .catch((error: unknown) => {
         if (!(error instanceof Quit)) throw error
         return { code: exits[error.exit], err: error.message }

@@ -101,9 +101,9 @@ export async function install(kind: Kind): Promise<Terminal> {
     if (site.playbook.backup) cpSync(firstBackup, backupsFolder, { recursive: true })
     return terminal
   }
-  for (const verb of site.playbook.backup ? ['apply', 'backup create'] : ['apply']) {
-    const { code, text } = await terminal.type(`runbook ${verb} ${fileOf(site)}`)
-    if (code !== exits.ok) throw new Error(`${kind.name}: ${verb} fails:\n${text}`)
+  for (const command of site.playbook.backup ? ['apply', 'backup create'] : ['apply']) {
+    const { code, text } = await terminal.type(`runbook ${command} ${fileOf(site)}`)
+    if (code !== exits.ok) throw new Error(`${kind.name}: ${command} fails:\n${text}`)
     terminal.witness.traffic.upload()
   }
   if (site.playbook.backup) cpSync(backupsFolder, firstBackup, { recursive: true })

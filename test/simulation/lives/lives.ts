@@ -13,7 +13,7 @@ import {
   shortenLife,
   writeEvents,
 } from './names.ts'
-import { describeEnding, findVerb } from './story.ts'
+import { describeEnding, findCommand } from './story.ts'
 import { time } from './virtualTime.ts'
 
 /** Plays lives of simulated clusters. README.md in this folder explains the options. */
@@ -73,7 +73,7 @@ function countLongWaits(name: string, { story }: Life): void {
     if (!screen || screen.code === 0 || screen.hadMishap) continue
     const [seconds, ending] = [Math.round(screen.longestWaitSeconds), describeEnding(screen)]
     if (seconds <= LONG_WAIT_SECONDS) continue
-    console.log(`WAITS ${name}: ${findVerb(screen.command)} waits ${seconds} s and ${ending}`)
+    console.log(`WAITS ${name}: ${findCommand(screen.command)} waits ${seconds} s and ${ending}`)
     count(LONGEST_WAIT, seconds)
     endings.add(ending.replace(/^fails /, ''))
   }

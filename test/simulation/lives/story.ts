@@ -2,7 +2,7 @@ import { exits } from '../../../src/adapters/terminal/exit.ts'
 import type { Screen } from './terminal.ts'
 
 /** Returns a command without its file, run and flags, such as `recover lb-loss` or `resume --replan`. */
-export function findVerb(command: string): string {
+export function findCommand(command: string): string {
   return (
     /^runbook((?: [a-z][a-z-]*(?= |$))*)/
       .exec(command)?.[1]

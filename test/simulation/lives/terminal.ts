@@ -1,6 +1,6 @@
-import { runCommand } from '../../../src/cli/commands.ts'
+import { runCommand } from '../../../src/cli/parser.ts'
 import { parseSimpleArgs } from '../../../src/cli/plainArgs.ts'
-import { verbTable } from '../../../src/cli/verbTable.ts'
+import { commandTable } from '../../../src/cli/commandTable.ts'
 import { Unreachable } from '../../../src/hosts/session.ts'
 import { exits, Quit } from '../../../src/adapters/terminal/exit.ts'
 import type { Io } from '../../../src/adapters/terminal/io.ts'
@@ -12,7 +12,7 @@ import { type CallHooks, Hosts } from './hosts.ts'
 import { watchCommandLine } from './judge/outcome.ts'
 import { Witness } from './judge/witness.ts'
 import { fileOf, folder, type Site } from './site.ts'
-import { describeScreen, findVerb, listFindingCodes } from './story.ts'
+import { describeScreen, findCommand, listFindingCodes } from './story.ts'
 import { time } from './virtualTime.ts'
 
 export const mishapKinds = [
@@ -85,7 +85,7 @@ export class Terminal {
     }
   }
 
-  /** Runs a command line, and judges how it ends. @param advisedBy the verb whose `next:` named it */
+  /** Runs a command line, and judges how it ends. @param advisedBy the command whose `next:` named it */
   async type(command: string, advisedBy?: string): Promise<Screen> {
     const judgeOutcome = watchCommandLine(this.site, this.witness, command)
     const screen = await time.advanceUntil(this.run(command, new Controller(this.site)))
@@ -125,7 +125,7 @@ export class Terminal {
     })
     controller.cleanUpAfterDeath()
     const text = controller.isDead ? '' : captured.out + captured.err + refusal
-    this.witness.keepTexts(`the output of ${findVerb(command)}`, [text])
+    this.witness.keepTexts(`the output of ${findCommand(command)}`, [text])
     const { effects, plan, isDead } = controller
     const screen = {
       ...{ command, code: isDead ? KILLED : code, out: captured.out, text, refusal, effects, plan },
@@ -145,7 +145,7 @@ export class Terminal {
     return {
       onJob: (name, line) => {
         controller.steps.add(name.replace(/^[^.]+\.|\.\d+\.\d+$/g, ''))
-        return this.witness.startJob(name, line, findVerb(command), controller.plan)
+        return this.witness.startJob(name, line, findCommand(command), controller.plan)
       },
       onSuccess: startMs => controller.successes.push([startMs, time.now()]),
       beforeEffect: () => {
@@ -194,15 +194,15 @@ async function runLine(command: string, io: Io): Promise<number> {
   const argv = [...command.matchAll(/'([^']*)'|\S+/g)].map(([word, quoted]) => quoted ?? word).slice(1)
   const simple = parseSimpleArgs(argv)
   if (simple) return (await simple.entry.load())(simple.args as never, io)
-  const entries = verbTable.flatMap(entry => [entry, ...(entry.subcommands ?? [])])
+  const entries = commandTable.flatMap(entry => [entry, ...(entry.subcommands ?? [])])
   const loaders = entries.map(entry => entry.load)
   const restore = (): void => entries.forEach((entry, i) => Object.assign(entry, { load: loaders[i] }))
   for (const entry of entries)
     Object.assign(entry, {
       async load() {
         restore()
-        const verb = await entry.load()
-        return (args: never) => verb(args, io)
+        const handler = await entry.load()
+        return (args: never) => handler(args, io)
       },
     })
   return runCommand(argv, '1').finally(restore)

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { loadValidDrill, type ValidDrill } from '../../../src/drills/load.ts'
-import { describeRemainingFaults } from '../../../src/cli/verbs/drill.ts'
+import { describeRemainingFaults } from '../../../src/cli/commands/drill.ts'
 import type { Drill, Phase } from '../../../src/plan/drill.ts'
 import { computeDrillState } from '../../../src/drills/engine/state.ts'
 import type { Event } from '../../../src/run/event.ts'

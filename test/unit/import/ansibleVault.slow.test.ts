@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import { importAnsibleInventoryFile } from '../../../src/cli/verbs/importInventory.ts'
+import { importAnsibleInventoryFile } from '../../../src/cli/commands/importInventory.ts'
 import { whyMissing } from '../../support/programs.ts'
 import { importFiles, placeholder } from './importFiles.ts'
 

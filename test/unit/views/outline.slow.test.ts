@@ -2,8 +2,8 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
-import { plan, type PlanArgs } from '../../../src/cli/verbs/plan.ts'
-import { show } from '../../../src/cli/verbs/show.ts'
+import { plan, type PlanArgs } from '../../../src/cli/commands/plan.ts'
+import { show } from '../../../src/cli/commands/show.ts'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import { captureIo } from '../../e2e/cli/captureIo.ts'
 

@@ -69,7 +69,7 @@ export interface Outcome {
   readonly isRoutine: boolean
   /** True if the command was refused, and refusals.ts permits each of the errors. */
   readonly isRefusalPermitted: boolean
-  /** The verb whose `next:` named this command. */
+  /** The command whose `next:` named this command. */
   readonly advisedBy: string | undefined
   /** True if the command changed a host, released a lock, or was a dry run while the disks show work to do. */
   readonly hasDoneWork: boolean

@@ -12,9 +12,9 @@ import { answerPermittedRefusal } from './refusals.ts'
 import { hasStore } from './rows.ts'
 import { atRefusal, atStatus, MOST_CHANGES } from './rules.ts'
 import { fileOf, listUsedHosts, savePlaybook, type Site, withKey } from '../site.ts'
-import { describeEnding, findVerb } from '../story.ts'
+import { describeEnding, findCommand } from '../story.ts'
 import type { Screen, Terminal } from '../terminal.ts'
-import { readPlanningVerb } from './witness.ts'
+import { readPlanningCommand } from './witness.ts'
 
 /** Ends a life in which the operator cannot go on. */
 export class DeadEnd extends Error {}
@@ -126,11 +126,11 @@ async function typeAndFollow(
       throw new DeadEnd(`the advice goes in a circle: ${summarize(terminal.screens.slice(-MOST_ROUNDS))}`)
     const screen = await typeCommand(terminal, line, adviser)
     if (screen.code === exits.usage && !screen.refusal.includes('If no copy is left'))
-      throw new DeadEnd(`the advised ${findVerb(line)} ${describeEnding(screen)}`)
+      throw new DeadEnd(`the advised ${findCommand(line)} ${describeEnding(screen)}`)
     if (screen.effects > 0) changes++
     line = listAdvice(screen).find(next => !typed.has(next))
     // The help of a refusal names commands for several cases, so only a `next:` has to be useful.
-    adviser = screen.text.includes(`next: ${line}`) ? findVerb(screen.command) : undefined
+    adviser = screen.text.includes(`next: ${line}`) ? findCommand(screen.command) : undefined
   }
   return changes
 }
@@ -143,15 +143,15 @@ export async function typeCommand(terminal: Terminal, line: string, advisedBy?: 
   const kinds = screen.plan?.plan.steps.map(({ kind }) => kind) ?? []
   const isRefused = screen.plan?.findings.some(({ finding }) => finding.severity === 'error') !== false
   const onlyStarts = kinds.every(kind => /^(docker|dtr)\.(start|awake)$/.test(kind))
-  const isApply = ['apply', 'restore'].includes(findPlanningVerb(line)) && !onlyStarts
+  const isApply = ['apply', 'restore'].includes(findPlanningCommand(line)) && !onlyStarts
   if (isApply && !isRefused) terminal.site.acceptedPlaybook = terminal.site.playbook
   return screen
 }
 
-/** Returns the verb of a command line. For `resume --replan`, returns the verb that began the run. */
-function findPlanningVerb(line: string): string {
-  const [, verb = '', run = ''] = line.split(' ')
-  return line.includes('--replan') ? readPlanningVerb(run) : verb
+/** Returns the command of a command line. For `resume --replan`, returns the command that began the run. */
+function findPlanningCommand(line: string): string {
+  const [, command = '', run = ''] = line.split(' ')
+  return line.includes('--replan') ? readPlanningCommand(run) : command
 }
 
 /** Lists the commands that a screen advises: its `next:` lines, then the commands in the help of a refusal. */
@@ -244,8 +244,8 @@ async function acceptLoss(terminal: Terminal): Promise<void> {
     site,
     withKey(playbook, 'accept', [{ code: IMAGES_LOST, reason: 'no backup has these images' }]),
   )
-  for (const verb of ['apply', 'backup create'])
-    await typeAndFollow(terminal, `runbook ${verb} ${fileOf(site)}`, MOST_CHANGES)
+  for (const command of ['apply', 'backup create'])
+    await typeAndFollow(terminal, `runbook ${command} ${fileOf(site)}`, MOST_CHANGES)
   if (site.acceptedPlaybook !== acceptedPlaybook) site.acceptedPlaybook = playbook
   savePlaybook(site, playbook)
   // A mishap may have kept the program from noting the answer, so it may ask again.
@@ -254,12 +254,12 @@ async function acceptLoss(terminal: Terminal): Promise<void> {
 
 /** Describes why the operator is stuck, in words that are the same for lives with the same fault. */
 function summarize(screens: readonly Screen[]): string {
-  const status = screens.findLast(({ command }) => findVerb(command) === 'status')
-  const other = screens.findLast(({ command }) => findVerb(command) !== 'status')
+  const status = screens.findLast(({ command }) => findCommand(command) === 'status')
+  const other = screens.findLast(({ command }) => findCommand(command) !== 'status')
   const { health = [], rows = [] } = JSON.parse(status?.out || '{}') as Partial<StatusReport>
   const unwell = health.flatMap(({ product, state }) => (state === 'healthy' ? [] : `${product} ${state}`))
   const items = rows.flatMap(({ item, state }) => (state === 'ok' ? [] : item))
   const [complaints = []] = [status?.errors ?? [], unwell, items].filter(list => list.length > 0)
   const reported = `status reports ${[...new Set(complaints)].join(' and ') || 'work'}`
-  return other ? `${reported}, and ${findVerb(other.command)} ${describeEnding(other)}` : reported
+  return other ? `${reported}, and ${findCommand(other.command)} ${describeEnding(other)}` : reported
 }

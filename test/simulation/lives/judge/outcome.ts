@@ -1,7 +1,7 @@
 import { exits } from '../../../../src/adapters/terminal/exit.ts'
 import { listOutages } from '../damage.ts'
 import type { Site } from '../site.ts'
-import { describeEnding, findVerb } from '../story.ts'
+import { describeEnding, findCommand } from '../story.ts'
 import type { Screen } from '../terminal.ts'
 import { loadReleaseOnFormerHosts } from './byHand.ts'
 import { forgetDiscardedWrites, hasTwoSwarms, listUnreadableWrites, noteBackups } from './copies.ts'
@@ -16,7 +16,7 @@ import type { Witness } from './witness.ts'
 
 /** What the terminal knows of a command line besides its screen. */
 interface Circumstances {
-  /** The verb whose `next:` named the command. */
+  /** The command whose `next:` named the command. */
   readonly advisedBy: string | undefined
   /** True if a second operator's `apply` has changed hosts after the command before, and so has outdated its advice. */
   readonly wasAdviserOvertaken: boolean
@@ -44,7 +44,7 @@ export function watchCommandLine(
   witness: Witness,
   command: string,
 ): (screen: Screen, circumstances: Circumstances) => void {
-  const verb = findVerb(command)
+  const verb = findCommand(command)
   const [wasDamaged, locks, leftLocks] = [witness.isDamaged, listLocks(site), countLeftLocks(site)]
   const [unreadableWrites, droppedReplicas] = [listUnreadableWrites(site), listDroppedReplicas(site)]
   const before = {

@@ -17,12 +17,12 @@ export interface Before {
 /** Lists what the disks lack of the work that a command stands for when it ends with 0. */
 export function listUndoneWork(site: Site, { command, codes }: Screen, before: Before): readonly string[] {
   const { simulation, playbook } = site
-  const [, verb] = command.split(' ')
+  const [, commandName] = command.split(' ')
   if (/ --(dry-run|without|only)\b/.test(command)) return []
   // No state of the hosts satisfies a playbook whose certificate lacks one of its names. Released versions apply it with 0.
   const isNameWarnedOf =
     codes.includes('RB0216') && lacksName(playbook.ucp?.certificates, playbook.ucp?.sans ?? [])
-  if (verb === 'apply')
+  if (commandName === 'apply')
     return [
       ...listDifferences(site).filter(words => !(isNameWarnedOf && words.startsWith('ucp.sans '))),
       // An image that an event has destroyed is the work of `restore`. A push needs all else that a pull needs.
@@ -31,12 +31,13 @@ export function listUndoneWork(site: Site, { command, codes }: Screen, before: B
         .map(request => `a ${request} is refused`),
       ...(command.includes('--prune') ? listLeftovers(site) : []),
     ]
-  if (verb === 'collect' || verb === 'drill') return before.isUntouched ? listDifferences(site) : []
-  if (verb === 'backup')
+  if (commandName === 'collect' || commandName === 'drill')
+    return before.isUntouched ? listDifferences(site) : []
+  if (commandName === 'backup')
     return listCompleteBackups().at(-1)?.set === before.newestSet
       ? ['there is no new complete set']
       : listDifferences(site, ['backup.keep'])
-  if (verb !== 'reset') return []
+  if (commandName !== 'reset') return []
   const remains = [
     ...listDataHosts(site).dtr.filter(host => playbook.dtr?.replicas.some(replica => replica.host === host)),
     ...listNodes(playbook).filter(host => findNodeOfHost(simulation, host)),

@@ -47,8 +47,8 @@ function readStoredPlan(run: string): Plan | undefined {
   return readJson(path) as Plan | undefined
 }
 
-/** Reads the verb that has planned a run. For `resume --replan` it is the verb of the replaced run. */
-export const readPlanningVerb = (run: string): string =>
+/** Reads the command that has planned a run. For `resume --replan` it is the command of the replaced run. */
+export const readPlanningCommand = (run: string): string =>
   (readJson(join(runsFolder, run, 'run.json')) as RunOrigin | undefined)?.by?.verb ?? 'apply'
 
 interface Origin {
@@ -115,9 +115,9 @@ export class Witness {
     return names.length > 0 && new RegExp(`\\b(${names.join('|')})\\b`).test(JSON.stringify([id, host, goal]))
   }
 
-  private getOrigin(run: string, verb: string, shown: PlanReport | undefined): Origin {
+  private getOrigin(run: string, command: string, shown: PlanReport | undefined): Origin {
     const origin = this.runs.get(run) ?? {
-      isReset: (verb === 'resume --replan' ? readPlanningVerb(run) : verb) === 'reset',
+      isReset: (command === 'resume --replan' ? readPlanningCommand(run) : command) === 'reset',
       plan: shown?.plan ?? readStoredPlan(run),
       outlooks: shown?.outlooks ?? [],
       since: this.damaged.length,
@@ -130,14 +130,14 @@ export class Witness {
   startJob(
     name: string,
     line: CommandLine,
-    typedVerb: string,
+    typedCommand: string,
     shown: PlanReport | undefined,
   ): Job | undefined {
     const { name: script = '', args: [, unit = ''] = [] } = parseScriptCall(line) ?? {}
     if (/^runbook-drill-(canary|client)$/.test(script)) return undefined
-    const isDrill = typedVerb.startsWith('drill')
+    const isDrill = typedCommand.startsWith('drill')
     const [, run = '', id = '', op = ''] = (isDrill ? DRILL_JOB_NAME : JOB_NAME).exec(name) ?? []
-    const { isReset, plan, outlooks, since } = this.getOrigin(run, typedVerb, shown)
+    const { isReset, plan, outlooks, since } = this.getOrigin(run, typedCommand, shown)
     const step = plan?.steps.find(step => step.id === id)
     // `collect` takes back its steps after a failure, and a drill its faults.
     const isUndo =

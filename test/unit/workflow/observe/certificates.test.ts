@@ -2,7 +2,7 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { plan } from '../../../../src/cli/verbs/plan.ts'
+import { plan } from '../../../../src/cli/commands/plan.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
 import { addCertificateFindings } from '../../../../src/workflow/observe/certificateFindings.ts'
 import { checkPlaybook, loadValidPlaybook } from '../../../../src/workflow/observe/load.ts'

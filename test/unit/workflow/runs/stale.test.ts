@@ -14,7 +14,7 @@ import { requireSamePlan } from '../../../../src/workflow/runs/stale.ts'
 import type { SavedPlan } from '../../../../src/plan/saved.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
 
-/** A plan is saved, something moves, and the plan is refused with what moved. That nothing is done then: verbs.test.ts. */
+/** A plan is saved, something moves, and the plan is refused with what moved. That nothing is done then: allCommands.test.ts. */
 
 const file = join(findPackageRoot(), 'playbooks/dtr-ha.yml')
 let good: ValidPlaybook

@@ -81,7 +81,7 @@ export interface DrillReportArgs extends DrillsDirArgs {
   readonly out?: string
 }
 
-export function drillReportVerb(args: DrillReportArgs, io: Io): number {
+export function drillReportCommand(args: DrillReportArgs, io: Io): number {
   const savedDrill = readSavedDrill(resolve(io.cwd, args.drillsDir), args.drill)
   if (savedDrill.journal.events.length === 0)
     throw new Quit(

@@ -5,8 +5,8 @@ import { rememberSetOptions } from './setOptions.ts'
 import { normalizeSpellings } from './spellings.ts'
 import { listFlags } from './typedCommand.ts'
 import { toUsageError, rejectAmbiguousFlags } from './usageErrors.ts'
-import type { VerbEntry } from './verbEntry.ts'
-import { getCommandName, verbTable } from './verbTable.ts'
+import type { CommandEntry } from './commandEntry.ts'
+import { getCommandName, commandTable } from './commandTable.ts'
 
 /**
  * Thrown to stop yargs as soon as a command matches. This saves startup time, because yargs would go on to format a
@@ -22,14 +22,14 @@ export async function runCommand(
   const matched = await parseCommandLine(typedWords, version)
   if (matched === undefined) return exits.ok
   const { entry, args } = matched
-  const verb = await entry.load()
+  const handler = await entry.load()
   const io = createProcessIo(args['color'] as boolean | undefined, args['input'] === false)
   rememberSetOptions(args, set)
-  return verb(args as never, { ...io, set })
+  return handler(args as never, { ...io, set })
 }
 
 interface MatchedCommand {
-  readonly entry: VerbEntry
+  readonly entry: CommandEntry
   readonly args: { readonly [name: string]: unknown }
 }
 
@@ -41,7 +41,7 @@ export async function parseCommandLine(
   const argv = normalizeSpellings(typedWords)
   rejectAmbiguousFlags(argv)
   let matched: MatchedCommand | undefined
-  const addCommand = (parent: Argv, entry: VerbEntry, typed = entry.usage): Argv =>
+  const addCommand = (parent: Argv, entry: CommandEntry, typed = entry.usage): Argv =>
     parent.command(
       typed,
       entry.description,
@@ -62,7 +62,7 @@ export async function parseCommandLine(
       },
     )
   const root = yargs([...argv])
-  for (const entry of verbTable) {
+  for (const entry of commandTable) {
     const { subcommands } = entry
     if (subcommands === undefined) addCommand(root, entry)
     else

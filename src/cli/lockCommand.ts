@@ -1,6 +1,6 @@
-import { defineVerb } from './verbEntry.ts'
+import { defineCommand } from './commandEntry.ts'
 
-export const lockVerb = defineVerb({
+export const lockCommand = defineCommand({
   usage: 'lock <what> <file>',
   actions: {
     status: { description: 'Show who has locked or frozen the hosts', ignores: ['reason', 'ttl', 'allow'] },
@@ -22,5 +22,5 @@ export const lockVerb = defineVerb({
   },
   flags: ['reason', 'ttl', 'allow', 'json', 'set'],
   requiredArguments: 'status, freeze, release or break, and a playbook',
-  load: async () => (await import('./verbs/lock.ts')).lock,
+  load: async () => (await import('./commands/lock.ts')).lock,
 })

@@ -1,58 +1,58 @@
-import { defineVerb } from './verbEntry.ts'
+import { defineCommand } from './commandEntry.ts'
 
 const drillId = { drill: { describe: 'The id of the drill; by default the newest' } }
 const drillFile = { file: { describe: 'The drill file' } }
 
-export const drillVerb = defineVerb({
+export const drillCommand = defineCommand({
   usage: 'drill [drill]',
   description:
     'Run disaster-recovery drills, which break something on purpose and measure the recovery. Without a subcommand, shows the status of a drill',
   positionals: drillId,
   flags: ['json', 'drills-dir'],
-  load: async () => (await import('./verbs/drillReports.ts')).drillStatus,
+  load: async () => (await import('./commands/drillReports.ts')).drillStatus,
   subcommands: [
-    defineVerb({
+    defineCommand({
       usage: 'plan <file>',
       description:
         'Show what a drill would do in each phase, and how many cluster members would stay up, without contacting any host',
       positionals: drillFile,
       flags: ['mode', 'json', 'set'],
       requiredArguments: 'a drill',
-      load: async () => (await import('./verbs/drillPlan.ts')).drillPlan,
+      load: async () => (await import('./commands/drillPlan.ts')).drillPlan,
     }),
-    defineVerb({
+    defineCommand({
       usage: 'run <file>',
       description:
         'Run a drill and write its report. Exits with 18 if the drill missed an objective or ended early',
       positionals: drillFile,
       flags: ['mode', 'answers', 'yes', 'json', 'drills-dir', 'lock-timeout', 'set'],
       requiredArguments: 'a drill',
-      load: async () => (await import('./verbs/drill.ts')).drillRun,
+      load: async () => (await import('./commands/drill.ts')).drillRun,
     }),
-    defineVerb({
+    defineCommand({
       usage: 'resume [drill]',
       description: 'Continue a drill that was stopped or killed',
       positionals: drillId,
       flags: ['answers', 'json', 'drills-dir', 'lock-timeout'],
-      load: async () => (await import('./verbs/drill.ts')).drillResume,
+      load: async () => (await import('./commands/drill.ts')).drillResume,
     }),
-    defineVerb({
+    defineCommand({
       usage: 'stop <file>',
       description:
         'Emergency stop for a drill: undo every fault that it injected on the hosts, and change nothing else',
       positionals: { file: { describe: 'The drill, or the playbook' } },
       flags: ['set'],
       requiredArguments: 'a drill or a playbook',
-      load: async () => (await import('./verbs/drillStop.ts')).drillStop,
+      load: async () => (await import('./commands/drillStop.ts')).drillStop,
     }),
-    defineVerb({
+    defineCommand({
       usage: 'status [drill]',
       description: "Show a drill's progress and its active faults. Exits with 18 if a fault is still active",
       positionals: drillId,
       flags: ['json', 'drills-dir'],
-      load: async () => (await import('./verbs/drillReports.ts')).drillStatus,
+      load: async () => (await import('./commands/drillReports.ts')).drillStatus,
     }),
-    defineVerb({
+    defineCommand({
       usage: 'report [drill]',
       description:
         "Print a drill's report. --sign signs the report, --verify checks its signature, and --format in-toto prints it as a signed attestation",
@@ -65,23 +65,23 @@ export const drillVerb = defineVerb({
           choices: ['text', 'md', 'json', 'html', 'junit', 'csv', 'chaostoolkit', 'in-toto'],
         },
       },
-      load: async () => (await import('./verbs/drillReports.ts')).drillReportVerb,
+      load: async () => (await import('./commands/drillReports.ts')).drillReportCommand,
     }),
-    defineVerb({
+    defineCommand({
       usage: 'history [name]',
       description: 'List the drills that were run from this folder, with the trend of their results',
       positionals: { name: { describe: 'Only drills of this name' } },
       flags: ['json', 'drills-dir'],
-      load: async () => (await import('./verbs/drillReports.ts')).drillHistory,
+      load: async () => (await import('./commands/drillReports.ts')).drillHistory,
     }),
-    defineVerb({
+    defineCommand({
       usage: 'check <file>',
       description:
         'Check whether a recurring drill is overdue, for one drill file or a whole folder. Exits with 18 if one is',
       positionals: { file: { describe: 'A drill, or a folder of drills' } },
       flags: ['count', 'drills-dir', 'set'],
       requiredArguments: 'a drill, or a folder of them',
-      load: async () => (await import('./verbs/drillReports.ts')).drillCheck,
+      load: async () => (await import('./commands/drillReports.ts')).drillCheck,
     }),
   ],
 })

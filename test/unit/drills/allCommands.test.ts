@@ -12,13 +12,13 @@ import { tmpdir } from 'node:os'
 import { join, relative } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { createProcessIo } from '../../../src/cli/processIo.ts'
-import { drillResume, drillRun } from '../../../src/cli/verbs/drill.ts'
+import { drillResume, drillRun } from '../../../src/cli/commands/drill.ts'
 import {
   drillCheck,
   drillHistory,
-  drillReportVerb,
+  drillReportCommand,
   drillStatus,
-} from '../../../src/cli/verbs/drillReports.ts'
+} from '../../../src/cli/commands/drillReports.ts'
 import { readSavedDrill } from '../../../src/drills/folder.ts'
 import { findOverdueDrills } from '../../../src/drills/overdue.ts'
 import { openJournal } from '../../../src/run/journal.ts'
@@ -54,7 +54,7 @@ beforeAll(() => {
 })
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
-describe('the verbs of drills', () => {
+describe('the commands of drills', () => {
   it('talk one through at a table, and keep what was said', async () => {
     const args = { file, mode: 'tabletop', answers: 'answers.yml', yes: false, drillsDir }
     expect(await drillRun(args, io)).toBe(exits.ok)
@@ -161,12 +161,12 @@ describe('the verbs of drills', () => {
     expect(drillStatus({ drillsDir: cut }, listening)).toBe(exits.unsteady)
     expect(takeOutput()).toContain('fault on: perhaps')
     expect(told).toMatch(/journal\.jsonl: the last record was cut short \(\d+ bytes\) and is left out\n/)
-    drillReportVerb({ ...report, drillsDir: cut }, io)
+    drillReportCommand({ ...report, drillsDir: cut }, io)
     expect(takeOutput()).toMatch(
       /- the journal is incomplete: the last record was cut short[^]*- phase fault has no recorded end: its faults may still be active/,
     )
     left(10)
-    expect(() => drillReportVerb({ ...report, drillsDir: cut }, io)).toThrow('there is nothing to report')
+    expect(() => drillReportCommand({ ...report, drillsDir: cut }, io)).toThrow('there is nothing to report')
     // What is missing in the middle is no cut: nobody can say what happened.
     writeFileSync(path, Buffer.concat([whole.subarray(0, 300), whole.subarray(400)]))
     expect(() => drillStatus({ drillsDir: cut }, io)).toThrow(
@@ -207,16 +207,18 @@ describe('the verbs of drills', () => {
   })
 
   it('seal it, and see when a file of it was changed afterwards', () => {
-    expect(() => drillReportVerb({ ...report, verify: 'allowed' }, io)).toThrow('is not signed')
-    expect(drillReportVerb({ ...report, sign: true, key: 'key' }, io)).toBe(exits.ok)
-    expect(drillReportVerb({ ...report, verify: 'allowed' }, io)).toBe(exits.ok)
+    expect(() => drillReportCommand({ ...report, verify: 'allowed' }, io)).toThrow('is not signed')
+    expect(drillReportCommand({ ...report, sign: true, key: 'key' }, io)).toBe(exits.ok)
+    expect(drillReportCommand({ ...report, verify: 'allowed' }, io)).toBe(exits.ok)
     expect(takeOutput()).toContain('signed by alice, nothing was changed since')
     appendFileSync(join(drillsDir, readdirSync(drillsDir)[0] ?? '', 'report.md'), 'x')
-    expect(() => drillReportVerb({ ...report, verify: 'allowed' }, io)).toThrow(
+    expect(() => drillReportCommand({ ...report, verify: 'allowed' }, io)).toThrow(
       /was changed after alice signed it[^]*report\.md/,
     )
     writeFileSync(join(folder, 'nobody'), '')
-    expect(() => drillReportVerb({ ...report, verify: 'nobody' }, io)).toThrow('nobody in nobody has signed')
+    expect(() => drillReportCommand({ ...report, verify: 'nobody' }, io)).toThrow(
+      'nobody in nobody has signed',
+    )
   })
 
   it.each([
@@ -235,7 +237,7 @@ describe('the verbs of drills', () => {
       execFileSync('openssl', words, { cwd: folder, encoding: 'utf8', stdio: ['ignore', 'pipe', 'ignore'] })
     openssl(['genpkey', ...made, '-out', 'at.pem'])
     openssl(['pkey', '-in', 'at.pem', '-pubout', '-out', 'at.pub'])
-    expect(drillReportVerb({ ...report, format: 'in-toto', key: 'at.pem' }, io)).toBe(exits.ok)
+    expect(drillReportCommand({ ...report, format: 'in-toto', key: 'at.pem' }, io)).toBe(exits.ok)
     const envelope = JSON.parse(takeOutput()) as {
       payload: string
       payloadType: string
@@ -254,7 +256,7 @@ describe('the verbs of drills', () => {
       subject: [{ name: expect.stringMatching(/report\.json$/) as string }, {}],
       predicate: { result: expect.stringMatching(/PASSED|WARNED|FAILED/) as string },
     })
-    expect(() => drillReportVerb({ ...report, format: 'in-toto', key: 'at.pub' }, io)).toThrow(
+    expect(() => drillReportCommand({ ...report, format: 'in-toto', key: 'at.pub' }, io)).toThrow(
       'is not a readable private key',
     )
   })

@@ -1,4 +1,4 @@
-import { defineVerb } from './verbEntry.ts'
+import { defineCommand } from './commandEntry.ts'
 
 const schemaNames = [
   'playbook',
@@ -15,11 +15,11 @@ const schemaNames = [
   'team',
 ] as const
 
-export const schemaVerb = defineVerb({
+export const schemaCommand = defineCommand({
   usage: 'schema <what>',
   description: 'Print a JSON Schema',
   positionals: { what: { describe: 'The schema', choices: schemaNames } },
   flags: [],
   requiredArguments: `one of ${schemaNames.join(', ')}`,
-  load: async () => (await import('./verbs/schema.ts')).schema,
+  load: async () => (await import('./commands/schema.ts')).schema,
 })

@@ -1,16 +1,16 @@
-import { defineVerb } from './verbEntry.ts'
+import { defineCommand } from './commandEntry.ts'
 
-const load = () => import('./verbs/sandbox.ts')
+const load = () => import('./commands/sandbox.ts')
 const image = { image: { describe: 'The image; by default team/app:latest' } }
 
-export const sandboxVerb = defineVerb({
+export const sandboxCommand = defineCommand({
   usage: 'sandbox',
   description:
     'Practise on simulated hosts, in a folder from which nothing real can be reached. Without a subcommand, shows what is broken there',
   flags: [],
   load: async () => (await load()).sandboxStatus,
   subcommands: [
-    defineVerb({
+    defineCommand({
       usage: 'up [file]',
       description:
         'Create the folder sandbox/ with a copy of a playbook, and simulate its hosts. Restarts an existing sandbox',
@@ -20,13 +20,13 @@ export const sandboxVerb = defineVerb({
       flags: ['bare', 'set'],
       load: async () => (await load()).sandboxUp,
     }),
-    defineVerb({
+    defineCommand({
       usage: 'down',
       description: 'Stop the simulated hosts. They keep their state, and the folder stays a sandbox',
       flags: [],
       load: async () => (await load()).sandboxDown,
     }),
-    defineVerb({
+    defineCommand({
       usage: 'break <part> [names..]',
       description: 'Switch off a host, a site or the storage, stop an engine, or wipe a disk or the images',
       positionals: {
@@ -37,28 +37,28 @@ export const sandboxVerb = defineVerb({
       requiredArguments: 'host, site, storage, engine, disk or images',
       load: async () => (await load()).sandboxBreak,
     }),
-    defineVerb({
+    defineCommand({
       usage: 'repair [names..]',
       description: 'Switch hosts and storage back on, and start stopped engines. Wiped data stays lost',
       positionals: { names: { describe: 'Hosts, sites or storage; by default all' } },
       flags: [],
       load: async () => (await load()).sandboxRepair,
     }),
-    defineVerb({
+    defineCommand({
       usage: 'push [image]',
       description: 'Push an image as a client does. Exits with 15 if that fails',
       positionals: image,
       flags: [],
       load: async () => (await load()).sandboxPush,
     }),
-    defineVerb({
+    defineCommand({
       usage: 'pull [image]',
       description: 'Pull an image as a client does. Exits with 15 if that fails',
       positionals: image,
       flags: [],
       load: async () => (await load()).sandboxPull,
     }),
-    defineVerb({
+    defineCommand({
       usage: 'data <volume> [rows..]',
       description:
         'Add rows to a volume through its service, as a client does, and list all its rows. Exits with 15 if no task serves it',
@@ -70,7 +70,7 @@ export const sandboxVerb = defineVerb({
       requiredArguments: 'a volume',
       load: async () => (await load()).sandboxData,
     }),
-    defineVerb({
+    defineCommand({
       usage: 'serve',
       description: "Run the sandbox's server in the foreground. Other commands start it when they need it",
       flags: [],

@@ -1,15 +1,15 @@
 import type { Io } from '../adapters/terminal/io.ts'
 import type { Flag, FlagName, flags } from './flags.ts'
 
-/** A command handler. `defineVerb` checks that the parser gives it the arguments that it declares. */
-type Verb<Args = never> = (args: Args, io: Io) => Promise<number> | number
+/** A command handler. `defineCommand` checks that the parser gives it the arguments that it declares. */
+type CommandHandler<Args = never> = (args: Args, io: Io) => Promise<number> | number
 
 interface PositionalArgument {
   readonly describe: string
   readonly choices?: readonly string[]
 }
 
-export interface VerbEntry {
+export interface CommandEntry {
   /** Usage string such as 'plan <file>'. `<…>` is required and `[…]` is optional. */
   readonly usage: string
   /** Other words for the command, which say better what it does. */
@@ -23,8 +23,8 @@ export interface VerbEntry {
   /** Description of the required arguments, for the error message when they are missing. */
   readonly requiredArguments?: string
   /** Imports the handler lazily, to keep startup fast. */
-  readonly load: () => Promise<Verb>
-  readonly subcommands?: readonly VerbEntry[]
+  readonly load: () => Promise<CommandHandler>
+  readonly subcommands?: readonly CommandEntry[]
   /** The choices of the first argument, if the help shows each as a subcommand. A flag that one `ignores` gives a warning. */
   readonly actions?: {
     readonly [word: string]: { readonly description: string; readonly ignores: readonly FlagName[] }
@@ -50,12 +50,12 @@ type FlagOf<Entry, Name extends FlagName> = Entry extends { flagOverrides: Recor
   : (typeof flags)[Name]
 
 type PositionalOf<
-  Entry extends VerbEntry,
+  Entry extends CommandEntry,
   Name extends keyof Entry['positionals'] & string,
 > = Entry['usage'] extends `${string}[${Name}..]` ? readonly string[] : ValueOf<Entry['positionals'][Name]>
 
 /** The arguments that the parser makes of an entry. A flag with a default and a `<positional>` are always there. */
-type ArgsOf<Entry extends VerbEntry> = {
+type ArgsOf<Entry extends CommandEntry> = {
   [Name in Entry['flags'][number] as CamelCase<Name>]?: ValueOf<FlagOf<Entry, Name>>
 } & {
   [
@@ -73,8 +73,8 @@ type ArgsOf<Entry extends VerbEntry> = {
 }
 
 /** Returns the entry. Does not compile unless its usage and flags give the handler its arguments, with their types. */
-export function defineVerb<const Entry extends VerbEntry>(
-  entry: Entry & { readonly load: () => Promise<Verb<ArgsOf<NoInfer<Entry>>>> },
-): VerbEntry {
+export function defineCommand<const Entry extends CommandEntry>(
+  entry: Entry & { readonly load: () => Promise<CommandHandler<ArgsOf<NoInfer<Entry>>>> },
+): CommandEntry {
   return entry
 }

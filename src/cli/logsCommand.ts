@@ -1,6 +1,6 @@
-import { defineVerb } from './verbEntry.ts'
+import { defineCommand } from './commandEntry.ts'
 
-export const logsVerb = defineVerb({
+export const logsCommand = defineCommand({
   usage: 'logs <what> <file>',
   description: 'Print the logs of a service, a stack or a product, from all its hosts',
   positionals: {
@@ -13,5 +13,5 @@ export const logsVerb = defineVerb({
     json: { describe: 'Print each line as JSON' },
   },
   requiredArguments: 'a service, a stack or a product, and a playbook',
-  load: async () => (await import('./verbs/logs.ts')).logs,
+  load: async () => (await import('./commands/logs.ts')).logs,
 })

@@ -1,16 +1,16 @@
-import { backupVerb, restoreVerb } from './backupVerbs.ts'
-import { drillVerb } from './drillVerb.ts'
+import { backupCommand, restoreCommand } from './backupCommands.ts'
+import { drillCommand } from './drillCommand.ts'
 import { runFlags } from './flags.ts'
-import { inventoryVerb } from './inventoryVerb.ts'
-import { lockVerb } from './lockVerb.ts'
-import { logsVerb } from './logsVerb.ts'
-import { migrateVerb } from './migrateVerb.ts'
-import { newVerb } from './newVerb.ts'
-import { rollbackVerb } from './rollbackVerb.ts'
-import { sandboxVerb } from './sandboxVerb.ts'
-import { schemaVerb } from './schemaVerb.ts'
-import { teamVerb } from './teamVerb.ts'
-import { defineVerb, type VerbEntry } from './verbEntry.ts'
+import { inventoryCommand } from './inventoryCommand.ts'
+import { lockCommand } from './lockCommand.ts'
+import { logsCommand } from './logsCommand.ts'
+import { migrateCommand } from './migrateCommand.ts'
+import { newCommand } from './newCommand.ts'
+import { rollbackCommand } from './rollbackCommand.ts'
+import { sandboxCommand } from './sandboxCommand.ts'
+import { schemaCommand } from './schemaCommand.ts'
+import { teamCommand } from './teamCommand.ts'
+import { defineCommand, type CommandEntry } from './commandEntry.ts'
 
 const playbook = { file: { describe: 'The playbook' } }
 const savedPlan = { describe: 'A saved plan' }
@@ -19,8 +19,8 @@ const unfold = { describe: 'List every warning and step, also where many are ali
 const savePlan = { preferred: 'save-plan' }
 
 /** All commands, in the order of the reference. `help.ts` puts them into groups. */
-export const verbTable: readonly VerbEntry[] = [
-  defineVerb({
+export const commandTable: readonly CommandEntry[] = [
+  defineCommand({
     usage: 'validate <file> [more..]',
     description: 'Check playbooks and drills without contacting any host',
     positionals: {
@@ -29,9 +29,9 @@ export const verbTable: readonly VerbEntry[] = [
     },
     flags: ['json', 'set'],
     requiredArguments: 'a playbook',
-    load: async () => (await import('./verbs/validate.ts')).validate,
+    load: async () => (await import('./commands/validate.ts')).validate,
   }),
-  defineVerb({
+  defineCommand({
     usage: 'plan <file>',
     description: 'Show what apply would change, without changing any host',
     positionals: playbook,
@@ -60,9 +60,9 @@ export const verbTable: readonly VerbEntry[] = [
     ],
     flagOverrides: { out: savePlan, verbose: unfold, from: { preferred: 'snapshot' } },
     requiredArguments: 'a playbook',
-    load: async () => (await import('./verbs/plan.ts')).plan,
+    load: async () => (await import('./commands/plan.ts')).plan,
     subcommands: [
-      defineVerb({
+      defineCommand({
         usage: 'diff <before> <after>',
         description: 'Compare two saved plans step by step',
         positionals: {
@@ -72,11 +72,11 @@ export const verbTable: readonly VerbEntry[] = [
         flags: ['format', 'detailed-exitcode'],
         flagOverrides: { format: { choices: ['text', 'md', 'json'] } },
         requiredArguments: 'two saved plans',
-        load: async () => (await import('./verbs/planDiff.ts')).planDiff,
+        load: async () => (await import('./commands/planDiff.ts')).planDiff,
       }),
     ],
   }),
-  defineVerb({
+  defineCommand({
     usage: 'rehearse <file>',
     description:
       'Test a plan or drill on simulated hosts while injecting failures. Exits with 12 if the plan cannot cope with a failure, or with 18 if a drill misses its objective',
@@ -89,18 +89,18 @@ export const verbTable: readonly VerbEntry[] = [
       format: { describe: 'The output format; md is for a pull request', choices: ['text', 'md', 'json'] },
     },
     requiredArguments: 'a playbook or a drill',
-    load: async () => (await import('./verbs/rehearse.ts')).rehearsePlaybookOrDrill,
+    load: async () => (await import('./commands/rehearse.ts')).rehearsePlaybookOrDrill,
   }),
-  defineVerb({
+  defineCommand({
     usage: 'show <plan>',
     description: 'Print a saved plan in the chosen format',
     positionals: { plan: savedPlan },
     flags: ['format', 'commands', 'verbose', 'step', 'out'],
     flagOverrides: { verbose: unfold, out: { describe: 'The file to write; by default stdout' } },
     requiredArguments: 'a saved plan',
-    load: async () => (await import('./verbs/show.ts')).show,
+    load: async () => (await import('./commands/show.ts')).show,
   }),
-  defineVerb({
+  defineCommand({
     usage: 'graph <file>',
     description: 'Draw the cluster as Mermaid or SVG',
     positionals: { file: { describe: 'The playbook, or a saved plan to highlight its changes' } },
@@ -109,17 +109,17 @@ export const verbTable: readonly VerbEntry[] = [
       format: { describe: 'The format of the picture', choices: ['mermaid', 'svg'], default: 'mermaid' },
     },
     requiredArguments: 'a playbook or a saved plan',
-    load: async () => (await import('./verbs/graph.ts')).graph,
+    load: async () => (await import('./commands/graph.ts')).graph,
   }),
-  defineVerb({
+  defineCommand({
     usage: 'approve <plan>',
     description: 'Approve a saved plan by signing it with your SSH key',
     positionals: { plan: savedPlan },
     flags: ['key', 'as'],
     requiredArguments: 'a saved plan',
-    load: async () => (await import('./verbs/approve.ts')).approve,
+    load: async () => (await import('./commands/approve.ts')).approve,
   }),
-  defineVerb({
+  defineCommand({
     usage: 'ci <what> <plan>',
     actions: {
       comment: {
@@ -139,9 +139,9 @@ export const verbTable: readonly VerbEntry[] = [
     },
     flags: ['previous', 'base', 'fail-on', 'link', 'forge', 'repo', 'pr', 'commit'],
     requiredArguments: 'comment, summary or check, and a saved plan',
-    load: async () => (await import('./verbs/ci.ts')).ci,
+    load: async () => (await import('./commands/ci.ts')).ci,
   }),
-  defineVerb({
+  defineCommand({
     usage: 'init',
     description: 'Generate a playbook from a running cluster, without changing any host',
     flags: [
@@ -162,9 +162,9 @@ export const verbTable: readonly VerbEntry[] = [
       },
       out: { describe: 'The playbook to write; by default runbook.yml' },
     },
-    load: async () => (await import('./verbs/init.ts')).init,
+    load: async () => (await import('./commands/init.ts')).init,
   }),
-  defineVerb({
+  defineCommand({
     usage: 'import <file>',
     description:
       'Convert a file from another tool, and report how each line was converted. Ansible playbooks, Ansible inventories and launchpad.yaml (v1.1 to v1.6) become playbooks. Chaos Toolkit experiments become drills',
@@ -179,9 +179,9 @@ export const verbTable: readonly VerbEntry[] = [
     },
     requiredArguments:
       'a launchpad.yaml, a playbook or an inventory of Ansible, or an experiment of Chaos Toolkit',
-    load: async () => (await import('./verbs/import.ts')).importFile,
+    load: async () => (await import('./commands/import.ts')).importFile,
   }),
-  defineVerb({
+  defineCommand({
     usage: 'inspect <file>',
     alias: 'snapshot',
     description: "Save a snapshot of the hosts' current state, for planning offline later",
@@ -189,9 +189,9 @@ export const verbTable: readonly VerbEntry[] = [
     flags: ['out', 'set'],
     flagOverrides: { out: { describe: 'The file to write; by default stdout' } },
     requiredArguments: 'a playbook',
-    load: async () => (await import('./verbs/inspect.ts')).inspect,
+    load: async () => (await import('./commands/inspect.ts')).inspect,
   }),
-  defineVerb({
+  defineCommand({
     usage: 'update [file]',
     alias: 'steps update',
     description:
@@ -201,9 +201,9 @@ export const verbTable: readonly VerbEntry[] = [
     },
     flags: ['dry-run', 'locked', 'set'],
     flagOverrides: { 'dry-run': { describe: 'Show the changes, and leave runbook.lock as it is' } },
-    load: async () => (await import('./verbs/update.ts')).update,
+    load: async () => (await import('./commands/update.ts')).update,
   }),
-  defineVerb({
+  defineCommand({
     usage: 'bundle <file>',
     description:
       'Download everything needed to install or upgrade hosts that have no internet access. Run it on a machine with internet access',
@@ -223,9 +223,9 @@ export const verbTable: readonly VerbEntry[] = [
       },
     },
     requiredArguments: 'a playbook',
-    load: async () => (await import('./verbs/bundle.ts')).bundle,
+    load: async () => (await import('./commands/bundle.ts')).bundle,
   }),
-  defineVerb({
+  defineCommand({
     usage: 'apply <file>',
     description: 'Apply a playbook to the hosts, or run a saved plan exactly as it was saved',
     positionals: { file: { describe: 'The playbook, or a saved plan' } },
@@ -254,9 +254,9 @@ export const verbTable: readonly VerbEntry[] = [
       'dry-run': { describe: 'Show the plan and stop; also accepts the flags of `runbook plan`' },
     },
     requiredArguments: 'a playbook or a saved plan',
-    load: async () => (await import('./verbs/apply.ts')).apply,
+    load: async () => (await import('./commands/apply.ts')).apply,
   }),
-  defineVerb({
+  defineCommand({
     usage: 'resume [run] [step]',
     description: 'Continue a run that was stopped, failed or killed',
     positionals: { ...runId, step: { describe: 'With --assume: the step that is in doubt' } },
@@ -264,25 +264,25 @@ export const verbTable: readonly VerbEntry[] = [
     flagOverrides: {
       replan: { describe: 'Continue with a new plan, made from the current state of the hosts' },
     },
-    load: async () => (await import('./verbs/resume.ts')).resume,
+    load: async () => (await import('./commands/resume.ts')).resume,
   }),
-  rollbackVerb,
-  defineVerb({
+  rollbackCommand,
+  defineCommand({
     usage: 'abort [run] [step]',
     description:
       'Kill the commands that a run is executing on its hosts: TERM, then KILL after ten seconds. Nothing is undone, so the interrupted steps may be half done (in doubt)',
     positionals: { ...runId, step: { describe: "Kill only this step's command; by default all" } },
     flags: ['runs-dir', 'reason', 'yes'],
-    load: async () => (await import('./verbs/abort.ts')).abort,
+    load: async () => (await import('./commands/abort.ts')).abort,
   }),
-  defineVerb({
+  defineCommand({
     usage: 'abandon [run]',
     description: 'Abandon a stopped run and unlock its hosts, without undoing its changes',
     positionals: runId,
     flags: ['runs-dir', 'from-host', 'yes'],
-    load: async () => (await import('./verbs/abandon.ts')).abandon,
+    load: async () => (await import('./commands/abandon.ts')).abandon,
   }),
-  defineVerb({
+  defineCommand({
     usage: 'recover <scenario> [file]',
     description:
       'Repair a broken cluster with a predefined recovery procedure (recipe). Without a recipe name, lists the recipes and shows which one applies',
@@ -312,42 +312,42 @@ export const verbTable: readonly VerbEntry[] = [
       plan: { describe: 'Run only if the current plan matches this saved plan' },
     },
     requiredArguments: 'a recipe and a playbook, or a playbook',
-    load: async () => (await import('./verbs/recover.ts')).recover,
+    load: async () => (await import('./commands/recover.ts')).recover,
   }),
-  defineVerb({
+  defineCommand({
     usage: 'reset <file>',
     description: "Uninstall the registry, UCP and the swarm. You must type the cluster's name to confirm",
     positionals: playbook,
     flags: ['dry-run', 'commands', 'yes-name', ...runFlags, 'set'],
     requiredArguments: 'a playbook',
-    load: async () => (await import('./verbs/reset.ts')).reset,
+    load: async () => (await import('./commands/reset.ts')).reset,
   }),
-  backupVerb,
-  defineVerb({
+  backupCommand,
+  defineCommand({
     usage: 'collect <file>',
     alias: 'gc',
     description: 'Delete unreferenced image layers from the open registry, without losing any pushed image',
     positionals: playbook,
     flags: ['dry-run', 'commands', 'yes', ...runFlags, 'set'],
     requiredArguments: 'a playbook',
-    load: async () => (await import('./verbs/collect.ts')).collect,
+    load: async () => (await import('./commands/collect.ts')).collect,
   }),
-  migrateVerb,
-  restoreVerb,
-  drillVerb,
-  defineVerb({
+  migrateCommand,
+  restoreCommand,
+  drillCommand,
+  defineCommand({
     usage: 'exec <where>',
     description:
       'Run a command on one host, on all hosts of a role, or on all hosts. Usage: exec ROLE|HOST|all -- CMD. Add --write if the command changes anything',
     positionals: { where: { describe: 'Roles and hosts, separated by commas, or all' } },
     flags: ['playbook', 'write', 'stdin', 'yes', 'timeout', 'lock-timeout', 'json', 'set'],
     requiredArguments: 'a role or a host, and a command behind --',
-    load: async () => (await import('./verbs/exec.ts')).exec,
+    load: async () => (await import('./commands/exec.ts')).exec,
   }),
-  inventoryVerb,
-  logsVerb,
-  lockVerb,
-  defineVerb({
+  inventoryCommand,
+  logsCommand,
+  lockCommand,
+  defineCommand({
     usage: 'history [file]',
     description: "List past runs, from this folder or from the audit logs on a playbook's hosts",
     positionals: { file: { describe: "The playbook whose hosts' audit logs are read" } },
@@ -356,9 +356,9 @@ export const verbTable: readonly VerbEntry[] = [
       stack: { describe: "List only this stack's releases" },
       json: { describe: 'Print each entry as a line of JSON' },
     },
-    load: async () => (await import('./verbs/history.ts')).history,
+    load: async () => (await import('./commands/history.ts')).history,
   }),
-  defineVerb({
+  defineCommand({
     usage: 'status <file>',
     description:
       'Show whether the cluster serves its clients, whether their data is there, and what to do. Exit codes: 0 healthy, 18 needs attention, 20 quorum lost, 11 a host is unreachable',
@@ -372,10 +372,10 @@ export const verbTable: readonly VerbEntry[] = [
       },
     },
     requiredArguments: 'a playbook',
-    load: async () => (await import('./verbs/status.ts')).status,
+    load: async () => (await import('./commands/status.ts')).status,
   }),
-  teamVerb,
-  defineVerb({
+  teamCommand,
+  defineCommand({
     usage: 'explain <what>',
     description: 'Explain an error code, an exit code, a key, a kind of step or a fact',
     positionals: {
@@ -386,20 +386,20 @@ export const verbTable: readonly VerbEntry[] = [
     },
     flags: [],
     requiredArguments: 'a code (RB0312 or 12), a key, a kind of step or a fact',
-    load: async () => (await import('./verbs/explain.ts')).explain,
+    load: async () => (await import('./commands/explain.ts')).explain,
   }),
-  newVerb,
-  defineVerb({
+  newCommand,
+  defineCommand({
     usage: 'examples [folder]',
     description: 'Write the example playbooks and the schemas into a folder',
     positionals: {
       folder: { describe: 'Where to write playbooks/ and schemas/; by default the current folder' },
     },
     flags: [],
-    load: async () => (await import('./verbs/examples.ts')).examples,
+    load: async () => (await import('./commands/examples.ts')).examples,
   }),
-  schemaVerb,
-  defineVerb({
+  schemaCommand,
+  defineCommand({
     usage: 'mcp <file> [more..]',
     description:
       'Start a read-only Model Context Protocol server on stdin and stdout, so that an AI assistant can read playbooks, plans, status, runs and drills',
@@ -408,7 +408,7 @@ export const verbTable: readonly VerbEntry[] = [
     requiredArguments: 'a playbook',
     load: async () => (await import('./mcpCommand.ts')).mcp,
   }),
-  defineVerb({
+  defineCommand({
     usage: 'completion <shell>',
     description: 'Print a shell completion script for commands, options, playbooks and runs',
     positionals: { shell: { describe: 'Which shell', choices: ['bash', 'zsh', 'fish'] } },
@@ -416,16 +416,16 @@ export const verbTable: readonly VerbEntry[] = [
     requiredArguments: 'bash, zsh or fish',
     load: async () => (await import('./completionCommand.ts')).completion,
   }),
-  sandboxVerb,
-  defineVerb({
+  sandboxCommand,
+  defineCommand({
     usage: 'demo',
     description: 'Run a demonstration on a simulated cluster; needs neither root nor a network',
     flags: ['output', 'keep'],
-    load: async () => (await import('./verbs/demo.ts')).demo,
+    load: async () => (await import('./commands/demo.ts')).demo,
   }),
 ]
 
 /** Returns the command name from its usage string: 'plan' for 'plan <file>'. */
-export function getCommandName({ usage }: VerbEntry): string {
+export function getCommandName({ usage }: CommandEntry): string {
   return usage.split(' ')[0] ?? ''
 }

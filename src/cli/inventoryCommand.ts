@@ -1,6 +1,6 @@
-import { defineVerb } from './verbEntry.ts'
+import { defineCommand } from './commandEntry.ts'
 
-export const inventoryVerb = defineVerb({
+export const inventoryCommand = defineCommand({
   usage: 'inventory <file>',
   description: "Print a playbook's hosts, roles and sites for Ansible, as an ssh_config, or as JSON",
   positionals: { file: { describe: 'The playbook' } },
@@ -9,5 +9,5 @@ export const inventoryVerb = defineVerb({
     format: { describe: 'The output format', choices: ['ansible', 'ssh', 'json'], default: 'ansible' },
   },
   requiredArguments: 'a playbook',
-  load: async () => (await import('./verbs/inventory.ts')).inventory,
+  load: async () => (await import('./commands/inventory.ts')).inventory,
 })

@@ -4,15 +4,15 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { Io } from '../../../src/adapters/terminal/io.ts'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
-import { apply, type ApplyArgs } from '../../../src/cli/verbs/apply.ts'
-import { explain } from '../../../src/cli/verbs/explain.ts'
-import { inspect } from '../../../src/cli/verbs/inspect.ts'
-import { plan } from '../../../src/cli/verbs/plan.ts'
-import { planDiff } from '../../../src/cli/verbs/planDiff.ts'
-import { recover } from '../../../src/cli/verbs/recover.ts'
-import { resume } from '../../../src/cli/verbs/resume.ts'
-import { show } from '../../../src/cli/verbs/show.ts'
-import { status } from '../../../src/cli/verbs/status.ts'
+import { apply, type ApplyArgs } from '../../../src/cli/commands/apply.ts'
+import { explain } from '../../../src/cli/commands/explain.ts'
+import { inspect } from '../../../src/cli/commands/inspect.ts'
+import { plan } from '../../../src/cli/commands/plan.ts'
+import { planDiff } from '../../../src/cli/commands/planDiff.ts'
+import { recover } from '../../../src/cli/commands/recover.ts'
+import { resume } from '../../../src/cli/commands/resume.ts'
+import { show } from '../../../src/cli/commands/show.ts'
+import { status } from '../../../src/cli/commands/status.ts'
 import type { Connect } from '../../../src/hosts/session.ts'
 import { serializeSimulationWithoutJobsAndTimestamps } from '../../../src/twin/outcomes.ts'
 import { serveSimulatedClusterOverSsh, type SimulatedCluster } from '../../support/simulatedCluster.ts'
@@ -73,13 +73,13 @@ afterAll(async () => {
 })
 
 async function run(
-  verb: (io: Io) => Promise<number> | number,
+  command: (io: Io) => Promise<number> | number,
   given: readonly string[] = [],
 ): Promise<{ code: number; out: string; err: string }> {
   out = ''
   err = ''
   answers = [...given]
-  const code = await verb(cluster.io)
+  const code = await command(cluster.io)
   return { code, out, err }
 }
 

@@ -1,9 +1,9 @@
 import { runFlags } from './flags.ts'
-import { defineVerb } from './verbEntry.ts'
+import { defineCommand } from './commandEntry.ts'
 
 const planFlags = ['dry-run', 'commands', 'yes', ...runFlags] as const
 
-export const backupVerb = defineVerb({
+export const backupCommand = defineCommand({
   usage: 'backup <what> <file>',
   actions: {
     create: { description: 'Create a backup of the cluster', ignores: ['json', 'volume', 'service'] },
@@ -37,10 +37,10 @@ export const backupVerb = defineVerb({
     service: { describe: 'Try only these declared services (a,b)' },
   },
   requiredArguments: 'create, verify, trial or list, and a playbook',
-  load: async () => (await import('./verbs/backup.ts')).backup,
+  load: async () => (await import('./commands/backup.ts')).backup,
 })
 
-export const restoreVerb = defineVerb({
+export const restoreCommand = defineCommand({
   usage: 'restore <file>',
   description:
     "Restore the lost parts of a cluster, or one volume or service, from a backup. You must type the cluster's name to confirm",
@@ -59,5 +59,5 @@ export const restoreVerb = defineVerb({
     'yes-name': { describe: "Confirm without a prompt, by giving the cluster's name" },
   },
   requiredArguments: 'a playbook',
-  load: async () => (await import('./verbs/restore.ts')).restore,
+  load: async () => (await import('./commands/restore.ts')).restore,
 })

@@ -1,15 +1,15 @@
-import { defineVerb } from './verbEntry.ts'
+import { defineCommand } from './commandEntry.ts'
 
 const change = { change: { describe: 'The id of the change, as `runbook team list` shows it' } }
 
-export const teamVerb = defineVerb({
+export const teamCommand = defineCommand({
   usage: 'team',
   description:
     'Manage changes that several people approve and that worker processes apply. Without a subcommand, lists the changes',
   flags: ['database', 'json'],
-  load: async () => (await import('./verbs/team.ts')).list,
+  load: async () => (await import('./commands/team.ts')).list,
   subcommands: [
-    defineVerb({
+    defineCommand({
       usage: 'start',
       description:
         'Start a worker that processes requested changes and schedules until Ctrl-C. Several workers can run on different machines',
@@ -19,53 +19,53 @@ export const teamVerb = defineVerb({
           describe: 'Read approvals.yml and team.yml from this branch; by default from HEAD',
         },
       },
-      load: async () => (await import('./verbs/teamStart.ts')).start,
+      load: async () => (await import('./commands/teamStart.ts')).start,
     }),
-    defineVerb({
+    defineCommand({
       usage: 'request <file>',
       description:
         'Request a change to the hosts. A worker process plans the change, and applies it once it is approved',
       positionals: { file: { describe: "The playbook's path in the workers' folder" } },
       flags: ['prune', 'without', 'only', 'wait', 'as', 'database'],
       requiredArguments: 'a playbook',
-      load: async () => (await import('./verbs/team.ts')).request,
+      load: async () => (await import('./commands/team.ts')).request,
     }),
-    defineVerb({
+    defineCommand({
       usage: 'approve <change>',
       description: 'Show the plan of a change, and sign it with your SSH key',
       positionals: change,
       flags: ['digest', 'key', 'as', 'database'],
       requiredArguments: 'a change',
-      load: async () => (await import('./verbs/teamApprove.ts')).approve,
+      load: async () => (await import('./commands/teamApprove.ts')).approve,
     }),
-    defineVerb({
+    defineCommand({
       usage: 'withdraw <change>',
       description: 'Withdraw a requested change that has not been applied yet',
       positionals: change,
       flags: ['as', 'database'],
       requiredArguments: 'a change',
-      load: async () => (await import('./verbs/team.ts')).withdraw,
+      load: async () => (await import('./commands/team.ts')).withdraw,
     }),
-    defineVerb({
+    defineCommand({
       usage: 'list',
       description: 'List the most recent changes and what each is waiting for',
       flags: ['database', 'json'],
-      load: async () => (await import('./verbs/team.ts')).list,
+      load: async () => (await import('./commands/team.ts')).list,
     }),
-    defineVerb({
+    defineCommand({
       usage: 'show <change>',
       description: 'Show the plan, approvals and outcome of one change',
       positionals: change,
       flags: ['commands', 'step', 'out', 'database', 'json'],
       requiredArguments: 'a change',
-      load: async () => (await import('./verbs/team.ts')).show,
+      load: async () => (await import('./commands/team.ts')).show,
     }),
-    defineVerb({
+    defineCommand({
       usage: 'page',
       description: 'Write or serve a read-only HTML page of clusters, changes, runs, drills and schedules',
       flags: ['out', 'listen', 'runs-dir', 'drills-dir', 'database'],
       flagOverrides: { out: { describe: 'The HTML file to write; by default stdout' } },
-      load: async () => (await import('./verbs/teamPage.ts')).page,
+      load: async () => (await import('./commands/teamPage.ts')).page,
     }),
   ],
 })

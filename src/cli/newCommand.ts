@@ -1,6 +1,6 @@
-import { defineVerb } from './verbEntry.ts'
+import { defineCommand } from './commandEntry.ts'
 
-export const newVerb = defineVerb({
+export const newCommand = defineCommand({
   usage: 'new [kind]',
   description:
     'Write a first playbook or drill, and validate it. Prompts for values that no flag gives; without a terminal it uses the defaults',
@@ -36,5 +36,5 @@ export const newVerb = defineVerb({
     out: { describe: 'The file to write; by default runbook.yml, or drill.yml for a drill' },
     yes: { describe: 'Use the defaults instead of prompting' },
   },
-  load: async () => (await import('./verbs/new.ts')).writeFirstFile,
+  load: async () => (await import('./commands/new.ts')).writeFirstFile,
 })

@@ -1,7 +1,7 @@
 import { runFlags } from './flags.ts'
-import { defineVerb } from './verbEntry.ts'
+import { defineCommand } from './commandEntry.ts'
 
-export const rollbackVerb = defineVerb({
+export const rollbackCommand = defineCommand({
   usage: 'rollback [run]',
   description:
     'Undo the changes of a run, back to its last irreversible step, or return a stack to an earlier release',
@@ -13,5 +13,5 @@ export const rollbackVerb = defineVerb({
     playbook: { describe: 'With --stack: the playbook' },
     'dry-run': { describe: 'With --stack: show the plan and stop' },
   },
-  load: async () => (await import('./verbs/rollback.ts')).rollback,
+  load: async () => (await import('./commands/rollback.ts')).rollback,
 })

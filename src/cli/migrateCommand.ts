@@ -1,10 +1,10 @@
 import type { Io } from '../adapters/terminal/io.ts'
 import { type FlagName, flags, runFlags } from './flags.ts'
-import type { VerbEntry } from './verbEntry.ts'
-import type { MigrateArgs } from './verbs/migrate.ts'
+import type { CommandEntry } from './commandEntry.ts'
+import type { MigrateArgs } from './commands/migrate.ts'
 
 /** The command with the flags of all its subcommands, where a flag such as `--cutover` chooses what it does. */
-const withAllFlags: VerbEntry = {
+const withAllFlags: CommandEntry = {
   usage: 'migrate <file>',
   description:
     'Migrate images, settings and clients from DTR to another registry. Can also copy images from any registry into the open-source registry',
@@ -57,7 +57,7 @@ const withAllFlags: VerbEntry = {
     'dry-run': { describe: 'Show what would be copied or changed, and stop' },
   },
   requiredArguments: 'a playbook',
-  load: async () => (await import('./verbs/migrate.ts')).migrate,
+  load: async () => (await import('./commands/migrate.ts')).migrate,
 }
 
 const CHOOSING: readonly FlagName[] = ['cutover', 'back', 'clients', 'export-settings', 'import-settings']
@@ -76,16 +76,16 @@ interface SettingsArgs {
 }
 
 /** Loads the command with the flags that a subcommand stands for. */
-function loadWith(choose: (args: SettingsArgs) => Partial<MigrateArgs>): VerbEntry['load'] {
+function loadWith(choose: (args: SettingsArgs) => Partial<MigrateArgs>): CommandEntry['load'] {
   return async () => {
-    const { migrate } = await import('./verbs/migrate.ts')
+    const { migrate } = await import('./commands/migrate.ts')
     const unused = { cutover: false, back: false, dryRun: false, parallel: 1 }
     return (args: MigrateArgs & SettingsArgs, io: Io) =>
       migrate({ ...unused, ...(args as MigrateArgs), ...choose(args) }, io)
   }
 }
 
-const subcommands: readonly VerbEntry[] = [
+const subcommands: readonly CommandEntry[] = [
   {
     ...withAllFlags,
     usage: 'copy <file>',
@@ -140,4 +140,4 @@ const subcommands: readonly VerbEntry[] = [
   },
 ]
 
-export const migrateVerb: VerbEntry = { ...withAllFlags, subcommands, hidesFlags: true }
+export const migrateCommand: CommandEntry = { ...withAllFlags, subcommands, hidesFlags: true }
