@@ -1,4 +1,4 @@
-import { factPages, kindPages } from '../src/cli/commands/explainPages.ts'
+import { factDocs, kindDocs } from '../src/cli/commands/explainDocs.ts'
 
 const formatKeys = (names: readonly string[]): string =>
   [...new Set(names)]
@@ -14,8 +14,8 @@ export function generateNames(): string {
 export type KindName = keyof KindNames
 
 export interface KindNames {
-${formatKeys(kindPages.map(({ kind }) => kind))}}
+${formatKeys(kindDocs.map(({ kind }) => kind))}}
 
 export type FactName =
-${[...new Set(factPages.map(({ name }) => `  | '${name}'\n`))].join('')}`
+${[...new Set(factDocs.map(({ name }) => `  | '${name}'\n`))].join('')}`
 }

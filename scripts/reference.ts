@@ -9,8 +9,8 @@ import {
   listFlags,
   listSpellings,
 } from '../src/cli/typedCommand.ts'
-import { codePages, factPages, kindPages } from '../src/cli/commands/explainPages.ts'
-import type { RulePage } from '../src/findings/registry.ts'
+import { codeDocs, factDocs, kindDocs } from '../src/cli/commands/explainDocs.ts'
+import type { RuleDoc } from '../src/findings/registry.ts'
 import { formatInlineYaml } from '../src/playbook/inlineYaml.ts'
 import { supportLines } from '../src/procedures/catalog/support.ts'
 
@@ -31,7 +31,7 @@ export function reference(): { readonly [file: string]: string } {
   }
 }
 
-function page(title: string, ...parts: readonly string[]): string {
+function doc(title: string, ...parts: readonly string[]): string {
   return `${[`# ${title}`, made, ...parts].join('\n\n')}\n`
 }
 
@@ -63,19 +63,19 @@ const subjects: { readonly [two: string]: string } = {
 const history = 'Sources in `docker/docs` lead to the history of a page: open the version of your product.'
 
 function findings(): string {
-  const groups = [...new Set(codePages.map(one => one.code.slice(2, 4)))]
-  return page(
+  const groups = [...new Set(codeDocs.map(one => one.code.slice(2, 4)))]
+  return doc(
     'Findings',
     'What `validate`, `plan` and `apply` may say. An error stops; a warning or a note does not. The same page is printed by `runbook explain CODE`.',
     history,
     ...groups.flatMap(group => [
       `## RB${group}xx: ${subjects[group] ?? 'Others'}`,
-      ...codePages.filter(one => one.code.slice(2, 4) === group).map(finding),
+      ...codeDocs.filter(one => one.code.slice(2, 4) === group).map(finding),
     ]),
   )
 }
 
-function finding({ code, title, severity, why, fix, acceptable, sources }: RulePage): string {
+function finding({ code, title, severity, why, fix, acceptable, sources }: RuleDoc): string {
   const may = acceptable === true ? ' May be accepted with a reason (`accept:`).' : ''
   return `### ${code}: ${title}\n\n*${severity}.*${may} ${why}\n\n**What to do:** ${fix}${sourceLinks(sources)}`
 }
@@ -91,11 +91,11 @@ function sourceLinks(sources: readonly string[] = []): string {
 }
 
 function steps(): string {
-  return page(
+  return doc(
     'Kinds of steps',
     'What a plan is made of. `runbook explain KIND` prints the same, with the exact conditions and commands of one such step.',
     history,
-    ...kindPages.map(
+    ...kindDocs.map(
       ({ kind, title, when, does, care, sources }) =>
         `## ${kind}\n\n**${title}.** ${does}\n\n*When:* ${when}\n\n*Care:* ${care}${sourceLinks(sources)}`,
     ),
@@ -103,12 +103,12 @@ function steps(): string {
 }
 
 function facts(): string {
-  return page(
+  return doc(
     'Facts',
     'The questions that hosts are asked, all of them read-only. An answer, `null` for *there is none*, or *could not tell*, which is never taken for `null`.',
     table(
       ['fact', 'answer'],
-      factPages.map(({ name, about, secret }) => [
+      factDocs.map(({ name, about, secret }) => [
         `\`${name}\``,
         `${about}${secret === true ? ' Secret.' : ''}`,
       ]),
@@ -118,7 +118,7 @@ function facts(): string {
 
 function support(): string {
   const names = { ucp: 'UCP / MKE', dtr: 'DTR / MSR', docker: 'Docker Engine / MCR' }
-  return page(
+  return doc(
     'End of support',
     'Until when the vendor supports each version that runbook knows. Vendors move these dates: write a newer one under `support` in the playbook. `runbook status` tells what it means for your cluster.',
     ...(['ucp', 'dtr', 'docker'] as const).map(product =>
@@ -135,7 +135,7 @@ function support(): string {
 }
 
 function exitCodes(): string {
-  return page(
+  return doc(
     'Exit codes',
     'Never changed, only added to.',
     table(
@@ -148,7 +148,7 @@ function exitCodes(): string {
 function commands(): string {
   const listAll = (parent?: Command): readonly Command[] =>
     listCommandsBelow(parent).flatMap(one => [one, ...listAll(one)])
-  return page(
+  return doc(
     'Commands',
     `The same as \`runbook help COMMAND\`. Every command takes ${globalFlags.map(({ word }) => `\`${word}\``).join(', ')}.`,
     ...listAll().map(command),
@@ -193,7 +193,7 @@ function listSchemaKeys(title: 'Playbook' | 'Drill'): string {
   const schema = JSON.parse(
     readFileSync(new URL(`../schemas/${kind}.schema.json`, import.meta.url), 'utf8'),
   ) as Schema
-  return page(
+  return doc(
     title,
     `${schema.description ?? ''} Editors complete and check it with \`runbook schema ${kind}\`.`,
     section('Top level', schema, schema),

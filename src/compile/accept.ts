@@ -1,5 +1,5 @@
 import type { Finding } from '../findings/finding.ts'
-import { type Code, getPage } from '../findings/registry.ts'
+import { type Code, getFindingDoc } from '../findings/registry.ts'
 import type { Acceptance, Topology } from '../playbook/topology.ts'
 
 /** Returns the playbook's entry under `accept` for a code. An entry that names a volume or host counts only for that `data`. */
@@ -29,7 +29,11 @@ export function downgradeAcceptedFindings(
 ): readonly Finding[] {
   return findings.map(finding => {
     const accepted = findAcceptance(topology, finding.code, finding.data)
-    if (accepted === undefined || getPage(finding.code).acceptable !== true || finding.severity === 'note')
+    if (
+      accepted === undefined ||
+      getFindingDoc(finding.code).acceptable !== true ||
+      finding.severity === 'note'
+    )
       return finding
     return { ...finding, severity: 'note', message: `${finding.message} (accepted: ${accepted.reason})` }
   })

@@ -14,7 +14,7 @@ export const emptyProduct: Omit<Product, 'name' | 'wanted'> = {
   model: () => undefined,
 }
 
-/** Returns a copy of a product plugin that plans no steps, but keeps its query definitions, help pages and simulator. */
+/** Returns a copy of a product plugin that plans no steps, but keeps its query definitions, help texts and simulator. */
 export function disableProduct(product: Pick<Product, 'name' | 'facts' | 'kinds' | 'model'>): Product {
   const { name, facts, kinds, model } = product
   return { ...emptyProduct, name, facts, kinds, model, wanted: () => false }

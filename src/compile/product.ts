@@ -1,6 +1,6 @@
 import type { Finding } from '../findings/finding.ts'
 import type { Fact, Facts } from '../plan/fact.ts'
-import type { KindPage } from '../plan/kind.ts'
+import type { KindDoc } from '../plan/kind.ts'
 import type { Check, FactRef, ChangeHandler, Json, Quorum, Step, StepId } from '../plan/step.ts'
 import type { Topology } from '../playbook/topology.ts'
 import type { CommandModel } from '../twin/simulation.ts'
@@ -81,8 +81,8 @@ export interface Product {
   rules(topology: Topology): readonly Finding[]
   /** Reports problems found in host facts (too little memory, a foreign swarm, missing curl). */
   findings(topology: Topology, facts: Facts): readonly Finding[]
-  /** A help page for each kind of step that the product creates. */
-  readonly kinds: readonly KindPage[]
+  /** A help text for each kind of step that the product creates. */
+  readonly kinds: readonly KindDoc[]
   readonly model: CommandModel
   /** Inserts a playbook's user-defined steps between the steps of the built-in products. */
   readonly place?: (context: Context, products: readonly ProductSteps[]) => readonly Step[]

@@ -1,12 +1,12 @@
-import type { Pages } from './page.ts'
+import type { FindingDocs } from './doc.ts'
 
 /** The code of lost images. A playbook accepts it to say that they were deleted on purpose. */
 export const IMAGES_LOST = 'RB1123'
 
 export const BACKUP_DAMAGED = 'RB0553'
 
-/** The pages about missing backups and lost data. */
-export const backupsPages = {
+/** Docs about missing backups and lost data. */
+export const backupsDocs = {
   RB0539: {
     severity: 'error',
     title: 'The managers are not healthy enough for a backup',
@@ -69,4 +69,4 @@ export const backupsPages = {
     why: "runbook lists the registry's repositories and pulls some of their tags with the playbook's login. The registry did not list them or did not answer in time, so lost images would go unnoticed, and such a backup replaces no older one. Or the registry has no images, and the backup store, which would show whether it had any, cannot be read. Older sets are still deleted if the login only lacks the permission to list tags, or its password is not available.",
     fix: 'With a token server, give its account the scope `registry:catalog:*`, and the right to pull from all repositories. Otherwise repair the registry as `runbook status FILE` advises.',
   },
-} satisfies Pages
+} satisfies FindingDocs

@@ -1,7 +1,7 @@
-import type { HostPages } from './page.ts'
+import type { HostFindingDocs } from './doc.ts'
 
-/** The pages about the state of the load balancers. */
-export const balancerPages = {
+/** Docs about the state of the load balancers. */
+export const balancerDocs = {
   RB0634: {
     severity: 'error',
     blocks: ['apply', 'restore', 'rebuild'],
@@ -112,4 +112,4 @@ export const balancerPages = {
     why: 'A migration has switched the clients of DTR to the open-source registry. Without `loadBalancer.dtr.servedBy` in the playbook, `runbook apply` would send them back to DTR, which lacks every image pushed since then.',
     fix: 'Write `servedBy` under `loadBalancer.dtr` with the members of the open registry, or go back with `runbook migrate FILE --to NEW --back`, which copies those images first.',
   },
-} satisfies HostPages
+} satisfies HostFindingDocs

@@ -1,7 +1,7 @@
-import type { Pages } from './page.ts'
+import type { FindingDocs } from './doc.ts'
 
-/** The pages about the playbook’s load balancer and external URLs. */
-export const balancerRulesPages = {
+/** Docs about the playbook’s load balancer and external URLs. */
+export const balancerRulesDocs = {
   RB0601: {
     severity: 'error',
     title: 'UCP and DTR use the same address and port on the load balancer',
@@ -124,4 +124,4 @@ export const balancerRulesPages = {
     fix: 'Delete `bind`, or write the shared address there.',
     acceptable: true,
   },
-} satisfies Pages
+} satisfies FindingDocs

@@ -1,7 +1,7 @@
-import type { HostPages } from './page.ts'
+import type { HostFindingDocs } from './doc.ts'
 
-/** The pages about steps that would fail on a host, stay without effect, or do more than they say. */
-export const caveatPages = {
+/** Docs about steps that would fail on a host, stay without effect, or do more than they say. */
+export const caveatDocs = {
   RB1270: {
     means: 'realHostsOnly',
     severity: 'warning',
@@ -74,4 +74,4 @@ export const caveatPages = {
     why: "runbook starts, stops and enables the engine by the systemd unit docker.service. Ubuntu's snap and a rootless engine have other units, and keep their settings and data elsewhere. This is a warning if a step that comes before the engine may still bring the unit.",
     fix: 'Remove that engine, and install Docker from a package, for example with `docker.install`. Its containers and volumes do not come along.',
   },
-} satisfies HostPages
+} satisfies HostFindingDocs

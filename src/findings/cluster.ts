@@ -1,9 +1,9 @@
-import type { HostPages } from './page.ts'
+import type { HostFindingDocs } from './doc.ts'
 
 const swarmAdminGuide = ['https://docs.docker.com/engine/swarm/admin_guide/']
 
-/** The pages about the state of the swarm and of UCP. */
-export const clusterPages = {
+/** Docs about the state of the swarm and of UCP. */
+export const clusterDocs = {
   RB0540: {
     severity: 'error',
     blocks: ['recover'],
@@ -333,4 +333,4 @@ export const clusterPages = {
     why: 'None of the managers in the playbook manages a swarm, but other hosts in the playbook do. That swarm may be your cluster, still intact. Creating a new swarm or restoring a backup would start a second cluster beside it.',
     fix: 'List one of these hosts among the managers and apply, so that the new managers join through it. Then take it out again. If these hosts manage an unrelated swarm, accept this finding.',
   },
-} satisfies HostPages
+} satisfies HostFindingDocs

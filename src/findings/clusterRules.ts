@@ -1,7 +1,7 @@
-import type { Pages } from './page.ts'
+import type { FindingDocs } from './doc.ts'
 
-/** The pages about the playbook’s engines, swarm, UCP, versions and `accept` list. */
-export const clusterRulesPages = {
+/** Docs about the playbook’s engines, swarm, UCP, versions and `accept` list. */
+export const clusterRulesDocs = {
   RB0209: {
     severity: 'error',
     title: 'This finding cannot be waived with `accept`',
@@ -272,4 +272,4 @@ export const clusterRulesPages = {
     acceptable: true,
     sources: ['https://docs.docker.com/reference/cli/docker/swarm/join/'],
   },
-} satisfies Pages
+} satisfies FindingDocs

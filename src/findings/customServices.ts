@@ -1,8 +1,8 @@
-import type { HostPages, Pages } from './page.ts'
+import type { HostFindingDocs, FindingDocs } from './doc.ts'
 
 export const NOT_ONE_CLUSTER = 'RB1428'
 
-export const customServiceRulesPages = {
+export const customServiceRulesDocs = {
   RB1420: {
     severity: 'error',
     title: 'A service is declared in a way that cannot work',
@@ -23,9 +23,9 @@ export const customServiceRulesPages = {
     why: 'The members of a service must be known before any host is asked. Here `when`, `forEach` or `with` of the `uses` step depends on `machine` or `facts`.',
     fix: "Choose the hosts by `hosts`, or declare the service under the playbook's own `services`.",
   },
-} as const satisfies Pages
+} as const satisfies FindingDocs
 
-export const customServicePages = {
+export const customServiceDocs = {
   RB1422: {
     severity: 'warning',
     title: 'A command of a service gives no answer',
@@ -94,4 +94,4 @@ export const customServicePages = {
     why: 'No member is known to be healthy. The silent one may have the newest data, or run a cluster already, so `bootstrap` runs nowhere. While a member is healthy, `bootstrap` is not needed: the stopped ones are started, and it is restarted last.',
     fix: "Bring the host back. If it is gone for good, take it out of the service's hosts: what only it had is lost then.",
   },
-} as const satisfies HostPages
+} as const satisfies HostFindingDocs

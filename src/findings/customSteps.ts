@@ -6,10 +6,10 @@ import {
   STEPS_PER_INCLUDE,
 } from '../plan/limits.ts'
 import { ACTION_KINDS } from '../plan/actionKinds.ts'
-import type { Pages } from './page.ts'
+import type { FindingDocs } from './doc.ts'
 
-/** The pages about the playbook’s custom steps. */
-export const customStepsPages = {
+/** Docs about the playbook’s custom steps. */
+export const customStepsDocs = {
   RB0901: {
     severity: 'error',
     title: 'A step has no action, or more than one',
@@ -224,4 +224,4 @@ export const customStepsPages = {
     why: '`runbook import` could not convert an Ansible task, and wrote a command that fails in its place. The playbook can be planned, but `apply` refuses a plan with such a step before it changes anything.',
     fix: 'Write the step anew and remove its tags `unconverted` and `always`: the comment above it has the task and the reason. To apply all other steps meanwhile, add `--skip-tags unconverted`. Later steps may then lack what the task would have done or set.',
   },
-} satisfies Pages
+} satisfies FindingDocs

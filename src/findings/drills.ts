@@ -1,7 +1,7 @@
-import type { Pages } from './page.ts'
+import type { FindingDocs } from './doc.ts'
 
-/** The pages about drills. */
-export const drillsPages = {
+/** Docs about drills. */
+export const drillsDocs = {
   RB0949: {
     severity: 'warning',
     title: "A drill's `abortWhen` rule or objective names something that the drill does not watch",
@@ -68,4 +68,4 @@ export const drillsPages = {
     why: 'A network partition in a drill cuts the selected hosts off from a second group of hosts. That second group must be listed under `from`. Administrators can still reach all hosts.',
     fix: "Add 'from', as in from: { role: dtr }.",
   },
-} satisfies Pages
+} satisfies FindingDocs

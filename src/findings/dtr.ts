@@ -1,7 +1,7 @@
-import type { HostPages } from './page.ts'
+import type { HostFindingDocs } from './doc.ts'
 
-/** The pages about the state of DTR. */
-export const dtrPages = {
+/** Docs about the state of DTR. */
+export const dtrDocs = {
   RB0806: {
     title: 'The registry is lost, but can be restored from a backup',
     severity: 'error',
@@ -339,4 +339,4 @@ export const dtrPages = {
     why: "DTR checks logins at an address that is neither a manager's nor that of 'loadBalancer.ucp'. It may be a balancer that you run yourself, or one that has left the playbook. runbook leaves it so while logins work. Any change of DTR's settings points DTR at one manager, and runbook cannot point it back.",
     fix: "If the balancer stays, name it as 'loadBalancer.ucp', with `kind: external` if you run it yourself. If it is to go, switch it off in a quiet hour and run `runbook apply`: logins fail until DTR is pointed at a manager.",
   },
-} satisfies HostPages
+} satisfies HostFindingDocs

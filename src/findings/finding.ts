@@ -1,11 +1,11 @@
 import type { StoredFinding } from '../plan/finding.ts'
-import type { Meaning, Work } from './page.ts'
-import { type Code, getPage, isCode } from './registry.ts'
+import type { Meaning, Work } from './doc.ts'
+import { type Code, getFindingDoc, isCode } from './registry.ts'
 
-/** An error, warning or note that this version reports. Its code has a page. */
+/** An error, warning or note that this version reports. Its code has a doc. */
 export type Finding = StoredFinding<Code>
 
-/** Creates a finding with the severity of its page. */
+/** Creates a finding with the severity of its doc. */
 export function createFinding(
   code: Code,
   path: Finding['path'],
@@ -13,7 +13,7 @@ export function createFinding(
   help?: string,
   host?: string,
 ): Finding {
-  const { severity } = getPage(code)
+  const { severity } = getFindingDoc(code)
   return {
     code,
     severity,
@@ -25,25 +25,25 @@ export function createFinding(
 }
 
 export function means({ code }: Pick<StoredFinding, 'code'>, meaning: Meaning): boolean {
-  return isCode(code) && getPage(code).means === meaning
+  return isCode(code) && getFindingDoc(code).means === meaning
 }
 
 export function withoutFollowingErrors(findings: readonly Finding[]): readonly Finding[] {
   const errors = findings.filter(({ severity }) => severity === 'error')
   const errorCodes = new Set<string | undefined>(errors.map(({ code }) => code))
   const isCausedByOtherError = ({ code, severity }: Finding): boolean =>
-    severity === 'error' && errorCodes.has(getPage(code).followsFrom)
+    severity === 'error' && errorCodes.has(getFindingDoc(code).followsFrom)
   return findings.filter(finding => !isCausedByOtherError(finding))
 }
 
-/** Keeps those findings of `apply` that concern other work too. Without a list on its page, a finding may only warn of it. */
+/** Keeps those findings of `apply` that concern other work too. Without a list on its doc, a finding may only warn of it. */
 export function selectFindingsFor(
   operations: readonly Work[],
   findings: readonly Finding[],
 ): readonly Finding[] {
   return findings.filter(({ code, severity }) => {
     const concernedByDefault: readonly Work[] = severity === 'error' ? [] : ['restore', 'recover']
-    const concernedOperations = getPage(code).blocks ?? concernedByDefault
+    const concernedOperations = getFindingDoc(code).blocks ?? concernedByDefault
     return operations.some(operation => concernedOperations.includes(operation))
   })
 }

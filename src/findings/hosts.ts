@@ -1,10 +1,10 @@
-import type { HostPages } from './page.ts'
+import type { HostFindingDocs } from './doc.ts'
 
 const WARNING_ONLY_NOTE =
   'This is only a warning if the cluster already uses this certificate, or if no certificate will be installed.'
 
-/** The pages about operating systems, engines, certificates and the hosts that a plan needs. */
-export const hostsPages = {
+/** Docs about operating systems, engines, certificates and the hosts that a plan needs. */
+export const hostsDocs = {
   RB0215: {
     severity: 'error',
     blocks: ['apply', 'restore', 'recover'],
@@ -263,4 +263,4 @@ export const hostsPages = {
     why: 'With autolock, a manager needs the unlock key after each start of its engine, and only a swarm with a leader tells it. With one or two managers there is no leader meanwhile. If nobody has saved the key, the swarm is lost.',
     fix: 'Save what `docker swarm unlock-key -q` prints, and refer to it as `unlockKey`. Or restart the engine in one step, which reads the key first. If you accept this finding, the run fails at that step, and `runbook recover` asks for the key.',
   },
-} satisfies HostPages
+} satisfies HostFindingDocs

@@ -1,7 +1,7 @@
-import type { HostPages } from './page.ts'
+import type { HostFindingDocs } from './doc.ts'
 
-/** The pages about the state of the open registry and of the image storage. */
-export const openRegistryPages = {
+/** Docs about the state of the open registry and of the image storage. */
+export const openRegistryDocs = {
   RB0870: {
     title: 'The shared storage cannot be tested until the registry is running',
     severity: 'note',
@@ -98,4 +98,4 @@ export const openRegistryPages = {
     fix: 'Wait until the upstream is back, or correct `mirrorOf.url`, DNS or the firewall. Do not reboot members meanwhile.',
     acceptable: true,
   },
-} satisfies HostPages
+} satisfies HostFindingDocs

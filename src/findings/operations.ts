@@ -1,10 +1,10 @@
-import type { HostPages } from './page.ts'
+import type { HostFindingDocs } from './doc.ts'
 
 const startEnginesAdvice =
   '`runbook apply FILE` starts the engines and replicas that are there, reads the hosts again, and shows a second plan for the rest. With saved plans, run `runbook recover power-cut FILE` first, then make the plan.'
 
-/** The pages about single operations: a start after a shutdown, an upgrade of engines, a test push, a garbage collection, a migration. */
-export const operationsPages = {
+/** Docs about single operations: a start after a shutdown, an upgrade of engines, a test push, a garbage collection, a migration. */
+export const operationsDocs = {
   RB0824: {
     followsFrom: 'RB1210',
     title: 'An engine upgrade would make the swarm or the registry lose quorum',
@@ -67,4 +67,4 @@ export const operationsPages = {
     why: 'Clients were already switched from DTR to another registry, as recorded in the file /etc/runbook-dtr-moved on the DTR hosts. Copying from DTR again would overwrite newer images with older ones. To switch back, use the same registry names as in that earlier migration.',
     fix: 'Return to DTR with `--back` and the same `--to`, `--map` and `--keep-name` as in the cutover. If DTR was installed again since, delete the note on its hosts.',
   },
-} satisfies HostPages
+} satisfies HostFindingDocs

@@ -1,7 +1,7 @@
-import type { Pages } from './page.ts'
+import type { FindingDocs } from './doc.ts'
 
-/** The pages about recoveries. */
-export const recoveryPages = {
+/** Docs about recoveries. */
+export const recoveryDocs = {
   RB0862: {
     severity: 'error',
     means: 'mayBeStale',
@@ -84,4 +84,4 @@ export const recoveryPages = {
     why: 'A repair normally follows the record of what was applied (RB1280). It does not if a healthy host has other members, ports or versions than the record, as after a change by hand, or an `apply` of version 0.3.0 or earlier. Commands, logins, files, names and URLs are never taken from the record, since a host could then choose what runs, or where a secret goes.',
     fix: 'Read the plan. If the playbook has an edit that should wait, take the edit back until the repair is done.',
   },
-} satisfies Pages
+} satisfies FindingDocs

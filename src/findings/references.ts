@@ -1,7 +1,7 @@
-import type { Pages } from './page.ts'
+import type { FindingDocs } from './doc.ts'
 
-/** The pages about names, references and defaults that the playbook’s reader cannot resolve. */
-export const referencesPages = {
+/** Docs about names, references and defaults that the playbook’s reader cannot resolve. */
+export const referencesDocs = {
   RB0201: {
     severity: 'error',
     title: 'No such host',
@@ -213,4 +213,4 @@ export const referencesPages = {
     fix: 'Add `dtr.externalUrl` with a name that can move to another host later.',
     sources: ['https://github.com/docker/docs/issues/4646'],
   },
-} satisfies Pages
+} satisfies FindingDocs

@@ -1,81 +1,81 @@
-import { backupsPages } from './backups.ts'
-import { balancerPages } from './balancer.ts'
-import { balancerRulesPages } from './balancerRules.ts'
-import { caveatPages } from './caveats.ts'
-import { clusterPages } from './cluster.ts'
-import { clusterRulesPages } from './clusterRules.ts'
-import { drillsPages } from './drills.ts'
-import { dtrPages } from './dtr.ts'
-import { hostsPages } from './hosts.ts'
-import { openRegistryPages } from './openRegistry.ts'
-import { operationsPages } from './operations.ts'
-import { customServicePages, customServiceRulesPages } from './customServices.ts'
-import { customStepsPages } from './customSteps.ts'
-import type { Page } from './page.ts'
-import { recoveryPages } from './recovery.ts'
-import { referencesPages } from './references.ts'
-import { registryRulesPages } from './registryRules.ts'
-import { restorePages } from './restore.ts'
-import { stackPages, stackRulesPages } from './stacks.ts'
-import { storageRulesPages } from './storageRules.ts'
-import { textPages } from './text.ts'
-import { volumePages, volumeRulesPages } from './volumes.ts'
+import { backupsDocs } from './backups.ts'
+import { balancerDocs } from './balancer.ts'
+import { balancerRulesDocs } from './balancerRules.ts'
+import { caveatDocs } from './caveats.ts'
+import { clusterDocs } from './cluster.ts'
+import { clusterRulesDocs } from './clusterRules.ts'
+import { drillsDocs } from './drills.ts'
+import { dtrDocs } from './dtr.ts'
+import { hostsDocs } from './hosts.ts'
+import { openRegistryDocs } from './openRegistry.ts'
+import { operationsDocs } from './operations.ts'
+import { customServiceDocs, customServiceRulesDocs } from './customServices.ts'
+import { customStepsDocs } from './customSteps.ts'
+import type { FindingDoc } from './doc.ts'
+import { recoveryDocs } from './recovery.ts'
+import { referencesDocs } from './references.ts'
+import { registryRulesDocs } from './registryRules.ts'
+import { restoreDocs } from './restore.ts'
+import { stackDocs, stackRulesDocs } from './stacks.ts'
+import { storageRulesDocs } from './storageRules.ts'
+import { textDocs } from './text.ts'
+import { volumeDocs, volumeRulesDocs } from './volumes.ts'
 
-/** The pages of the findings that the playbook's reader reports. */
-export const readerPages = { ...textPages, ...referencesPages }
-/** The pages of the findings that the products' rules report, without contacting a host. */
-export const rulePages = {
-  ...clusterRulesPages,
-  ...registryRulesPages,
-  ...storageRulesPages,
-  ...balancerRulesPages,
-  ...stackRulesPages,
-  ...volumeRulesPages,
+/** Docs of the findings that the playbook's reader reports. */
+export const readerDocs = { ...textDocs, ...referencesDocs }
+/** Docs of the findings that the products' rules report, without contacting a host. */
+export const ruleDocs = {
+  ...clusterRulesDocs,
+  ...registryRulesDocs,
+  ...storageRulesDocs,
+  ...balancerRulesDocs,
+  ...stackRulesDocs,
+  ...volumeRulesDocs,
 }
-/** The pages of the rules that evaluate expressions, and are loaded only for a playbook that has some. */
-export const expressionRulePages = { ...customStepsPages, ...customServiceRulesPages }
-/** The pages of the findings that depend on the state of the hosts, which offline validation cannot predict. */
-export const hostPages = {
-  ...hostsPages,
-  ...clusterPages,
-  ...dtrPages,
-  ...openRegistryPages,
-  ...balancerPages,
-  ...backupsPages,
-  ...caveatPages,
-  ...recoveryPages,
-  ...stackPages,
-  ...volumePages,
-  ...customServicePages,
-}
-
-const pages = {
-  ...readerPages,
-  ...rulePages,
-  ...expressionRulePages,
-  ...hostPages,
-  ...drillsPages,
-  ...restorePages,
-  ...operationsPages,
+/** Docs of the rules that evaluate expressions, and are loaded only for a playbook that has some. */
+export const expressionRuleDocs = { ...customStepsDocs, ...customServiceRulesDocs }
+/** Docs of the findings that depend on the state of the hosts, which offline validation cannot predict. */
+export const hostDocs = {
+  ...hostsDocs,
+  ...clusterDocs,
+  ...dtrDocs,
+  ...openRegistryDocs,
+  ...balancerDocs,
+  ...backupsDocs,
+  ...caveatDocs,
+  ...recoveryDocs,
+  ...stackDocs,
+  ...volumeDocs,
+  ...customServiceDocs,
 }
 
-/** A code such as 'RB0312', never reused. `runbook explain RB0312` prints its page. */
-export type Code = keyof typeof pages
+const docs = {
+  ...readerDocs,
+  ...ruleDocs,
+  ...expressionRuleDocs,
+  ...hostDocs,
+  ...drillsDocs,
+  ...restoreDocs,
+  ...operationsDocs,
+}
 
-export type RulePage = Page & { readonly code: Code }
+/** A code such as 'RB0312', never reused. `runbook explain RB0312` prints its doc. */
+export type Code = keyof typeof docs
+
+export type RuleDoc = FindingDoc & { readonly code: Code }
 
 export function isCode(text: string): text is Code {
-  return Object.hasOwn(pages, text)
+  return Object.hasOwn(docs, text)
 }
 
-export function getPage(code: Code): Page {
-  return pages[code]
+export function getFindingDoc(code: Code): FindingDoc {
+  return docs[code]
 }
 
-/** Lists all pages, sorted by code. */
-export function listPages(): readonly RulePage[] {
-  return Object.keys(pages)
+/** Lists all docs, sorted by code. */
+export function listFindingDocs(): readonly RuleDoc[] {
+  return Object.keys(docs)
     .filter(isCode)
     .sort()
-    .map(code => ({ code, ...pages[code] }))
+    .map(code => ({ code, ...docs[code] }))
 }

@@ -1,7 +1,7 @@
-import type { Pages } from './page.ts'
+import type { FindingDocs } from './doc.ts'
 
-/** The pages about the playbook’s DTR or open registry. */
-export const registryRulesPages = {
+/** Docs about the playbook’s DTR or open registry. */
+export const registryRulesDocs = {
   RB0310: {
     severity: 'error',
     title: 'The registry needs UCP',
@@ -198,4 +198,4 @@ export const registryRulesPages = {
     acceptable: true,
     sources: ['https://distribution.github.io/distribution/recipes/mirror/'],
   },
-} satisfies Pages
+} satisfies FindingDocs

@@ -1,7 +1,7 @@
-import type { Pages } from './page.ts'
+import type { FindingDocs } from './doc.ts'
 
-/** The pages about restores. */
-export const restorePages = {
+/** Docs about restores. */
+export const restoreDocs = {
   RB0531: {
     title: "The backup's cluster name or versions do not match the playbook",
     severity: 'error',
@@ -90,4 +90,4 @@ export const restorePages = {
     why: 'A backup was restored into a new storage while its own was away. The images that were pushed after that backup are only in the former storage. Only `status` reports this, and looks for the export for two seconds each time.',
     fix: 'With both storages mounted, `cp -an OLD/docker NEW/` adds the missing files and replaces none, so a tag that both have keeps its present image. Then rename OLD/docker. To go on without the images in the former storage, accept this code, which also ends the looking.',
   },
-} satisfies Pages
+} satisfies FindingDocs

@@ -1,9 +1,9 @@
-import type { HostPages, Pages } from './page.ts'
+import type { HostFindingDocs, FindingDocs } from './doc.ts'
 
 const STACK_DEPLOY = 'https://docs.docker.com/engine/swarm/stack-deploy/'
 
-/** The pages of the rules for stacks. */
-export const stackRulesPages = {
+/** Docs of the rules for stacks. */
+export const stackRulesDocs = {
   RB1301: {
     severity: 'error',
     title: 'The playbook has stacks, but no swarm',
@@ -50,10 +50,10 @@ export const stackRulesPages = {
     why: "`keep.variables` takes keys of the stack's `variables`, and `keep.replicas` takes services in the mode `replicated`.",
     fix: 'Correct the name.',
   },
-} as const satisfies Pages
+} as const satisfies FindingDocs
 
-/** The pages about the state of stacks. */
-export const stackPages = {
+/** Docs about the state of stacks. */
+export const stackDocs = {
   RB1402: {
     means: 'realHostsOnly',
     severity: 'error',
@@ -194,4 +194,4 @@ export const stackPages = {
     why: '`status` judges the services without them. It sees neither new contents nor a moved tag in a registry that needs a login.',
     fix: 'Run `status` or `plan` where the secrets can be read.',
   },
-} as const satisfies HostPages
+} as const satisfies HostFindingDocs

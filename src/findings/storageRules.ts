@@ -1,7 +1,7 @@
-import type { Pages } from './page.ts'
+import type { FindingDocs } from './doc.ts'
 
-/** The pages about the playbook’s image storage and backups. */
-export const storageRulesPages = {
+/** Docs about the playbook’s image storage and backups. */
+export const storageRulesDocs = {
   RB0501: {
     severity: 'error',
     title: 'DTR has several replicas but no shared storage',
@@ -149,4 +149,4 @@ export const storageRulesPages = {
     why: "DTR redirects layer downloads to the object store. Pulls fail on any client that cannot reach the store's endpoint or does not trust its certificate.",
     fix: "Open the endpoint to clients, or turn redirects off in DTR's storage settings.",
   },
-} satisfies Pages
+} satisfies FindingDocs

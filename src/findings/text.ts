@@ -1,7 +1,7 @@
-import type { Pages } from './page.ts'
+import type { FindingDocs } from './doc.ts'
 
-/** The pages about YAML syntax and schema errors. */
-export const textPages = {
+/** Docs about YAML syntax and schema errors. */
+export const textDocs = {
   RB0101: {
     severity: 'error',
     title: 'The playbook does not exist',
@@ -200,4 +200,4 @@ export const textPages = {
     why: 'The value could be a host name, so runbook uses it. If it is a secret, plans and journals will show it.',
     fix: 'Name the output or group that has the addresses. If the value is an address, nothing needs to be done.',
   },
-} satisfies Pages
+} satisfies FindingDocs

@@ -1,4 +1,4 @@
-import type { HostPages, Pages } from './page.ts'
+import type { HostFindingDocs, FindingDocs } from './doc.ts'
 
 export const DATA_LOST = 'RB1443'
 export const ANONYMOUS_DATA = 'RB1450'
@@ -10,16 +10,16 @@ export const TRIAL_FAILED = 'RB1461'
 export const COPY_HAS_LESS = 'RB1463'
 export const COUNT_FAILED = 'RB1464'
 
-export const volumeRulesPages = {
+export const volumeRulesDocs = {
   RB1440: {
     severity: 'error',
     title: "A volume's decision cannot be carried out",
     why: "Each entry under a stack's `volumes` names a volume or the path of a bind mount that a service has, and has exactly one of `database`, `copy`, `dump`, `elsewhere` and `disposable`. Only a local volume that lies on one node can be copied or dumped.",
     fix: 'Correct the entry. For a volume with a driver, or with a copy on each node, write `elsewhere` or `disposable`.',
   },
-} as const satisfies Pages
+} as const satisfies FindingDocs
 
-export const volumePages = {
+export const volumeDocs = {
   RB1441: {
     severity: 'warning',
     acceptable: true,
@@ -167,4 +167,4 @@ export const volumePages = {
     why: 'A count has failed, so its number may be too low, and a trial proves nothing. The data is copied all the same. A database may be corrupt or stopped, or have a table that only its application can read.',
     fix: "Read the count's own error in the run's output.log, and check the database. Then repeat the backup or the trial.",
   },
-} as const satisfies HostPages
+} as const satisfies HostFindingDocs

@@ -2,8 +2,8 @@ import type { Facts } from './fact.ts'
 import type { KindName } from './names.gen.ts'
 import type { Command, HostName, Plan, Step } from './step.ts'
 
-/** The help page of a step kind, shown by `explain` and in the reference. */
-export interface KindPage {
+/** The help text of a step kind, shown by `explain` and in the reference. */
+export interface KindDoc {
   readonly kind: KindName
   readonly title: string
   readonly when: string

@@ -250,7 +250,7 @@ export interface Touches {
  */
 export interface Step extends Change {
   readonly id: StepId
-  /** The type of step, such as 'web.join'. Used to look up its help page and its durations in earlier runs. */
+  /** The type of step, such as 'web.join'. Used to look up its help text and its durations in earlier runs. */
   readonly kind: KindName
   readonly title: string
   /** Lines that the plan shows below the title: what the step changes, where neither its title nor its files say so. */

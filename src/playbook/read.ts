@@ -14,7 +14,7 @@ import {
 } from 'node:fs'
 import { basename, dirname, isAbsolute, join, sep } from 'node:path'
 import type { Finding } from '../findings/finding.ts'
-import { getPage } from '../findings/registry.ts'
+import { getFindingDoc } from '../findings/registry.ts'
 import { digest } from '../plan/canonical.ts'
 import { describeEncodingError, toUtf8 } from '../plan/encoding.ts'
 import type { Digest } from '../plan/step.ts'
@@ -106,7 +106,7 @@ export function readPlaybook(
     ({ code, range }) => !isAmbiguousScalar(code) || !schemaErrorOffsets.has(range.start),
   )
   const placed = [...fromText, ...fromHostsFile, ...shape.problems].map(problem =>
-    createDiagnostic(origin, problem.range, { ...problem, severity: getPage(problem.code).severity }),
+    createDiagnostic(origin, problem.range, { ...problem, severity: getFindingDoc(problem.code).severity }),
   )
   const mainSource = { ...origin, root: root ?? written ?? EMPTY_NODE }
   if (shape.playbook === undefined) {

@@ -1,5 +1,5 @@
 import { dirname, join, normalize } from 'node:path'
-import { getPage } from '../findings/registry.ts'
+import { getFindingDoc } from '../findings/registry.ts'
 import { getOrCompute } from '../plan/cached.ts'
 import { decodeText } from '../plan/encoding.ts'
 import { type Diagnostic, createDiagnostic } from './diagnostic.ts'
@@ -106,7 +106,7 @@ export class Sources {
     const { root, problems } = parseYaml(source)
     for (const problem of problems.filter(({ code }) => code !== EMPTY_FILE_CODE))
       this.diagnostics.push(
-        createDiagnostic(at, problem.range, { ...problem, severity: getPage(problem.code).severity }),
+        createDiagnostic(at, problem.range, { ...problem, severity: getFindingDoc(problem.code).severity }),
       )
     return root && { ...at, root }
   }

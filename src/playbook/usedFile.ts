@@ -1,5 +1,5 @@
 import { basename, dirname, join } from 'node:path'
-import { getPage, type Code } from '../findings/registry.ts'
+import { getFindingDoc, type Code } from '../findings/registry.ts'
 import { suggestName } from '../plan/nearest.ts'
 import type { NamedValues } from '../plan/valuesByFile.ts'
 import { createDiagnostic } from './diagnostic.ts'
@@ -78,7 +78,7 @@ function validateStepFile(
   const value = root.value as VariableSection & Partial<Pick<UsedFile, 'steps' | 'services'>>
   const report = (code: Code, message: string, help: string, range = { start: 0, end: 1 }): void => {
     sources.diagnostics.push(
-      createDiagnostic(source, range, { code, severity: getPage(code).severity, message, help }),
+      createDiagnostic(source, range, { code, severity: getFindingDoc(code).severity, message, help }),
     )
   }
   if (root.members === undefined || !Array.isArray(value.steps)) {

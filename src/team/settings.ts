@@ -3,7 +3,7 @@ import { hostname } from 'node:os'
 import { join } from 'node:path'
 import { Quit } from '../adapters/terminal/exit.ts'
 import type { Io } from '../adapters/terminal/io.ts'
-import { getPage } from '../findings/registry.ts'
+import { getFindingDoc } from '../findings/registry.ts'
 import { createDiagnostic, sortDiagnostics } from '../playbook/diagnostic.ts'
 import type { TeamFile } from '../playbook/generated/team.gen.ts'
 import { findLineStarts } from '../playbook/lines.ts'
@@ -144,7 +144,7 @@ function parseTeamFile(source: string, file: string, io: SettingsIo): Omit<TeamS
     const at = { file, source, lines: findLineStarts(source) }
     const diagnostics = sortDiagnostics(
       all.map(problem =>
-        createDiagnostic(at, problem.range, { ...problem, severity: getPage(problem.code).severity }),
+        createDiagnostic(at, problem.range, { ...problem, severity: getFindingDoc(problem.code).severity }),
       ),
     )
     io.err(`${renderDiagnostics(diagnostics, io.coloured.err)}\n`)

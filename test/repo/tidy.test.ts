@@ -259,7 +259,7 @@ describe('the shape of src', () => {
     expect(wrong).toEqual([])
   })
 
-  it('decides on what a finding’s page says, never on its code', () => {
+  it('decides on what a finding’s doc says, never on its code', () => {
     const comparison =
       /[=!]== 'RB|'RB\d+' [=!]==|case 'RB|(?:With|includes|has)\('RB|\/\^?RB\d|[[,]\s*'RB\d+',?\s*\]|\[\s*'RB\d+',/
     const decides = (statement: string) => comparison.test(statement)
@@ -340,7 +340,7 @@ describe('sources', () => {
     expect(text).toMatch(privateSource)
   })
 
-  it('are public: a page names them in `sources`, and a comment says what holds', () => {
+  it('are public: a doc names them in `sources`, and a comment says what holds', () => {
     const texts = ['src', 'docs', 'schemas', 'test', 'playbooks', 'templates', 'scripts']
       .flatMap(top =>
         readdirSync(join(root, top), { recursive: true, encoding: 'utf8' }).map(path => join(top, path)),

@@ -2,10 +2,10 @@ import { join } from 'node:path'
 import { exitMeanings, type ExitName, exits, Quit } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { findOrUnpackExamplesFolder } from '../../adapters/terminal/package.ts'
-import type { RulePage } from '../../findings/registry.ts'
+import type { RuleDoc } from '../../findings/registry.ts'
 import { cacheByText } from '../../plan/cached.ts'
 import type { Fact } from '../../plan/fact.ts'
-import type { KindPage } from '../../plan/kind.ts'
+import type { KindDoc } from '../../plan/kind.ts'
 import { findClosestMatch } from '../../plan/nearest.ts'
 import { rateRisk } from '../../plan/risk.ts'
 import { stepDescriber } from '../../procedures/catalog/describeStep.ts'
@@ -15,20 +15,20 @@ import { loadPlaybook } from '../../playbook/read.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import { pluralize, wrapText, wrapCommand } from '../../views/layout.ts'
 import { compilePlanOffline } from '../../workflow/observe/observation.ts'
-import { listKeyPaths, renderKeyPages } from './explainKeys.ts'
-import { codePages, factPages, kindPages } from './explainPages.ts'
+import { listKeyPaths, renderKeyDocs } from './explainKeys.ts'
+import { codeDocs, factDocs, kindDocs } from './explainDocs.ts'
 
 export function explain(args: { readonly what: string }, io: Io): number {
   const { columns } = io.outPaint
-  const codePage = codePages.find(candidate => candidate.code === args.what.toUpperCase())
-  const stepKindPage = kindPages.find(candidate => candidate.kind === args.what)
-  const factPage = factPages.find(candidate => candidate.name === args.what)
-  // Print every matching help page, because different kinds of topic can have the same name.
+  const codeDoc = codeDocs.find(candidate => candidate.code === args.what.toUpperCase())
+  const stepKindDoc = kindDocs.find(candidate => candidate.kind === args.what)
+  const factDoc = factDocs.find(candidate => candidate.name === args.what)
+  // Print every matching help text, because different kinds of topic can have the same name.
   const renderedPages: string[] = []
-  if (codePage) renderedPages.push(renderCodePage(codePage, columns))
-  if (stepKindPage) renderedPages.push(renderStepKindPage(stepKindPage, columns))
-  if (factPage) renderedPages.push(renderFactPage(factPage, columns))
-  renderedPages.push(...renderExitCodes(args.what, columns), ...renderKeyPages(args.what, columns))
+  if (codeDoc) renderedPages.push(renderCodeDoc(codeDoc, columns))
+  if (stepKindDoc) renderedPages.push(renderStepKindDoc(stepKindDoc, columns))
+  if (factDoc) renderedPages.push(renderFactDoc(factDoc, columns))
+  renderedPages.push(...renderExitCodes(args.what, columns), ...renderKeyDocs(args.what, columns))
   if (renderedPages.length === 0) throw createUnknownTopicError(args.what)
   io.out(renderedPages.join('\n'))
   return exits.ok
@@ -43,13 +43,13 @@ function renderExitCodes(topic: string, width: number): readonly string[] {
   return [`${lines.join('\n')}\n`]
 }
 
-function renderCodePage(page: RulePage, width: number): string {
-  const { code, title, severity, why, fix, sources } = page
-  return `${code} (${severity}): ${title}\n\n${wrapParagraphs(why, width)}\n\nWhat to do: ${wrapParagraphs(fix, width, 12)}\n\n${renderHowToAcceptFinding(page, width)}\n${renderList('Sources', sources)}`
+function renderCodeDoc(doc: RuleDoc, width: number): string {
+  const { code, title, severity, why, fix, sources } = doc
+  return `${code} (${severity}): ${title}\n\n${wrapParagraphs(why, width)}\n\nWhat to do: ${wrapParagraphs(fix, width, 12)}\n\n${renderHowToAcceptFinding(doc, width)}\n${renderList('Sources', sources)}`
 }
 
-function renderHowToAcceptFinding(page: RulePage, width: number): string {
-  const { code, severity, acceptable, acceptablePerVolume } = page
+function renderHowToAcceptFinding(doc: RuleDoc, width: number): string {
+  const { code, severity, acceptable, acceptablePerVolume } = doc
   if (severity === 'note')
     return wrapParagraphs('This finding is only a note, so it needs no `accept` entry.', width)
   if (acceptable !== true) return wrapParagraphs('This finding cannot be waived with `accept`.', width)
@@ -65,7 +65,7 @@ function renderList(heading: string, lines: readonly string[] = []): string {
   return `\n${heading}\n${indented.join('')}`
 }
 
-function renderStepKindPage({ kind, title, when, does, care, sources }: KindPage, width: number): string {
+function renderStepKindDoc({ kind, title, when, does, care, sources }: KindDoc, width: number): string {
   const paragraphs = [`${kind}: ${title}`, `When: ${when}`, does, `Care: ${care}`].map(paragraph =>
     wrapParagraphs(paragraph, width),
   )
@@ -95,7 +95,7 @@ function renderExampleStep(step: Step, occurrences: number, width: number): stri
     .trimEnd()
 }
 
-function renderFactPage(fact: Fact, width: number): string {
+function renderFactDoc(fact: Fact, width: number): string {
   return `${fact.name}: a question put to a host${fact.secret ? '; its answer is secret' : ''}\n\n${wrapParagraphs(fact.about, width)}\n\nAsked by\n${renderProbeCommand(fact, width)}`
 }
 
@@ -133,9 +133,9 @@ function suggestTopic(topic: string): string {
   const longerKeys = keys.filter(key => key.endsWith(`.${topic}`)).slice(0, 8)
   if (longerKeys.length > 0) return `did you mean ${longerKeys.map(key => `'${key}'`).join(' or ')}?`
   const closestMatch = findClosestMatch(topic, [
-    ...kindPages.map(page => page.kind),
-    ...factPages.map(fact => fact.name),
-    ...codePages.map(page => page.code),
+    ...kindDocs.map(doc => doc.kind),
+    ...factDocs.map(fact => fact.name),
+    ...codeDocs.map(doc => doc.code),
     ...keys.map(key => key.replace(/^steps\./, '')),
   ])
   return closestMatch === undefined

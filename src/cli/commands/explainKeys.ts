@@ -16,8 +16,8 @@ interface Key {
   readonly kind?: string
 }
 
-/** Renders the pages of a key such as 'ucp.managers', 'hosts.m1.site', 'file' (of a step) or 'drill.phases[0].fault'. */
-export function renderKeyPages(topic: string, width: number): readonly string[] {
+/** Renders the docs of a key such as 'ucp.managers', 'hosts.m1.site', 'file' (of a step) or 'drill.phases[0].fault'. */
+export function renderKeyDocs(topic: string, width: number): readonly string[] {
   const words = topic.replaceAll(/\[\d*\]/g, '').split('.')
   // A topic that is no key at the top of a playbook may be one of a step, or of a drill.
   for (const [file = '', ...path] of [

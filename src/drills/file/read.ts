@@ -1,6 +1,6 @@
 import schema from '../../../schemas/drill.schema.json' with { type: 'json' }
 import type { Finding } from '../../findings/finding.ts'
-import { getPage } from '../../findings/registry.ts'
+import { getFindingDoc } from '../../findings/registry.ts'
 import { digest } from '../../plan/canonical.ts'
 import type { Digest } from '../../plan/step.ts'
 import {
@@ -55,7 +55,7 @@ export function readDrill(source: string, path: string): ParsedDrill {
     [...problems, ...shape.problems].map(problem =>
       createDiagnostic(sourceFile, problem.range, {
         ...problem,
-        severity: getPage(problem.code).severity,
+        severity: getFindingDoc(problem.code).severity,
       }),
     ),
   )

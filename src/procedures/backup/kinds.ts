@@ -1,6 +1,6 @@
-import type { KindPage } from '../../plan/kind.ts'
+import type { KindDoc } from '../../plan/kind.ts'
 
-export const backupStepKinds: readonly KindPage[] = [
+export const backupStepKinds: readonly KindDoc[] = [
   {
     kind: 'backup.papers',
     title: 'Back up the playbook, the CA certificates, the licence and the swarm unlock key',

@@ -9,7 +9,7 @@ import { describeGoal, listPlaybookStepCommands } from '../customSteps/describe.
 import { isRemoval } from '../removals.ts'
 import { products } from './products.ts'
 
-const pagesByKind = new Map(products.flatMap(product => product.kinds).map(page => [page.kind, page]))
+const docsByKind = new Map(products.flatMap(product => product.kinds).map(doc => [doc.kind, doc]))
 
 /** Step kinds whose first command is the user's own snapshot command from the playbook. */
 const SNAPSHOT_KINDS: readonly KindName[] = ['backup.snapshot', 'restore.snapshot']
@@ -23,10 +23,10 @@ export const stepDescriber: StepDescriber = {
     const { kind, risk, interrupts, inferredRisk } = step
     if (risk === 'irreversible' && interrupts && !inferredRisk && !comesFromPlaybook(step))
       return interrupts.join('; ')
-    const page = pagesByKind.get(kind)
-    return page?.interrupts ?? (risk === 'none' ? undefined : page?.mayInterrupt)
+    const doc = docsByKind.get(kind)
+    return doc?.interrupts ?? (risk === 'none' ? undefined : doc?.mayInterrupt)
   },
-  isPermanent: ({ kind }) => pagesByKind.get(kind)?.permanent === true,
+  isPermanent: ({ kind }) => docsByKind.get(kind)?.permanent === true,
   isRemoval,
   playbookCommands: step =>
     comesFromPlaybook(step)
@@ -39,7 +39,7 @@ export const stepDescriber: StepDescriber = {
       : [],
 }
 
-export const printsResult = ({ kind }: Step): boolean => pagesByKind.get(kind)?.printsResult === true
+export const printsResult = ({ kind }: Step): boolean => docsByKind.get(kind)?.printsResult === true
 
 /** Returns the user-written commands that a built-in step runs: those for snapshots and for an external load balancer. */
 function listSnapshotAndBalancerCommands({ kind, run }: Step): readonly Command[] {

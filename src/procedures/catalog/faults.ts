@@ -1,12 +1,12 @@
 import { disableProduct } from '../../compile/idle.ts'
 import { drillModel } from '../../models/faults/model.ts'
 import { drillFaultsFact } from '../faults/facts.ts'
-import { drillKindPages } from '../faults/kinds.ts'
+import { drillKindDocs } from '../faults/kinds.ts'
 
 /** The plugin for failure drills: fault injection and test clients. It adds no steps to a normal plan. */
 export const drillProduct = disableProduct({
   name: 'drill',
   facts: [drillFaultsFact],
-  kinds: drillKindPages,
+  kinds: drillKindDocs,
   model: drillModel,
 })

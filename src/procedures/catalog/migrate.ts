@@ -1,7 +1,7 @@
 import { disableProduct } from '../../compile/idle.ts'
 import type { Product } from '../../compile/product.ts'
 import { exit } from '../../os/exit.ts'
-import type { KindPage } from '../../plan/kind.ts'
+import type { KindDoc } from '../../plan/kind.ts'
 import { MIGRATED_POOL } from '../../products/balancer/pools.ts'
 import type { CommandModel } from '../../twin/simulation.ts'
 import {
@@ -12,7 +12,7 @@ import {
 } from '../migrate/clientFacts.ts'
 import { answeredByFact, CUTOVER_MARKER_PATH, cutoverMarkerFact } from '../migrate/facts.ts'
 
-const migrationKinds: readonly KindPage[] = [
+const migrationKinds: readonly KindDoc[] = [
   {
     kind: 'migrate.note',
     title: "Record on DTR's hosts that clients have switched to the new registry",
@@ -59,7 +59,7 @@ const migrationModel: CommandModel = ({ argv }, host, simulation) => {
   }
 }
 
-/** Registers the host queries, help pages and simulation of `runbook migrate`. Ordinary plans get no steps from it. */
+/** Registers the host queries, help texts and simulation of `runbook migrate`. Ordinary plans get no steps from it. */
 export const migration: Product = disableProduct({
   name: 'migration',
   facts: [

@@ -1,7 +1,7 @@
 import { downgradeAcceptedFindings } from '../../compile/accept.ts'
 import { type Finding, createFinding } from '../../findings/finding.ts'
-import type { Page } from '../../findings/page.ts'
-import { expressionRulePages, getPage, hostPages, isCode, rulePages } from '../../findings/registry.ts'
+import type { FindingDoc } from '../../findings/doc.ts'
+import { expressionRuleDocs, getFindingDoc, hostDocs, isCode, ruleDocs } from '../../findings/registry.ts'
 import type { Acceptance, Topology } from '../../playbook/topology.ts'
 import { checkBalancerSpec } from '../../products/balancer/rules.ts'
 import { checkDockerSpec } from '../../products/docker/rules.ts'
@@ -43,17 +43,17 @@ function checkAcceptances(topology: Topology, findings: readonly Finding[]): rea
   return (topology.accepts ?? []).flatMap((entry, i) => {
     const { code } = entry
     const path = ['accept', i, 'code']
-    const page = isCode(code) ? getPage(code) : undefined
-    if (page?.acceptable !== true) {
+    const doc = isCode(code) ? getFindingDoc(code) : undefined
+    if (doc?.acceptable !== true) {
       const message =
-        page && [rulePages, expressionRulePages, hostPages].some(pages => code in pages)
-          ? `${code} (${page.title.toLowerCase()}) cannot be accepted`
+        doc && [ruleDocs, expressionRuleDocs, hostDocs].some(docs => code in docs)
+          ? `${code} (${doc.title.toLowerCase()}) cannot be accepted`
           : `there is no rule ${code} that could be accepted`
       return [createFinding('RB0209', path, message, 'delete the entry')]
     }
     if (entry.volume !== undefined || entry.host !== undefined)
-      return checkLimitedAcceptance(topology, entry, page, ['accept', i])
-    if (code in hostPages || findings.some(finding => finding.code === code)) return []
+      return checkLimitedAcceptance(topology, entry, doc, ['accept', i])
+    if (code in hostDocs || findings.some(finding => finding.code === code)) return []
     const message = `${code} is accepted in the playbook, but is no longer reported`
     return [createFinding('RB0210', path, message, 'delete the entry')]
   })
@@ -63,10 +63,10 @@ function checkAcceptances(topology: Topology, findings: readonly Finding[]): rea
 function checkLimitedAcceptance(
   topology: Topology,
   { code, volume }: Acceptance,
-  page: Page,
+  doc: FindingDoc,
   path: Finding['path'],
 ): readonly Finding[] {
-  if (!page.acceptablePerVolume) {
+  if (!doc.acceptablePerVolume) {
     const message = `${code} cannot be accepted for one volume or host`
     return [createFinding('RB0209', path, message, "delete 'volume' and 'host' to accept it for all")]
   }

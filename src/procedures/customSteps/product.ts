@@ -11,7 +11,7 @@ import { type Finding, means } from '../../findings/finding.ts'
 import { simulatePlaybookCommand } from '../../models/customSteps.ts'
 import type { Facts } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { playbookStepFacts, playbookStepKindPages } from '../../steps/kinds/kindTable.ts'
+import { playbookStepFacts, playbookStepKindDocs } from '../../steps/kinds/kindTable.ts'
 import { hasStepTools } from '../../steps/language/interpreters.ts'
 import type { RankHosts } from './batches.ts'
 import { listCaveatQueries, reportCaveats } from './caveats.ts'
@@ -60,7 +60,7 @@ export function createPlaybookStepsProduct(products: readonly Product[]): Produc
         ...reportCaveats(topology, facts, placement.steps),
       ]
     },
-    kinds: playbookStepKindPages,
+    kinds: playbookStepKindDocs,
     model: simulatePlaybookCommand,
     place: ({ topology, facts }, stepsByProduct) => [
       ...insertUserStepsAmongBuiltInSteps(

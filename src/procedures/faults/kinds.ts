@@ -1,9 +1,9 @@
-import type { KindPage } from '../../plan/kind.ts'
+import type { KindDoc } from '../../plan/kind.ts'
 
 const FAULT_WARNING =
   'Causes a failure on purpose. First, a timer is started on the host that undoes the fault after `undoAfter`; the timer needs neither runbook nor a network. To undo it at once, use `runbook drill stop FILE`, or on the host `sh /var/lib/runbook/faults/ID/undo.sh`.'
 
-const buildFaultPage = (kind: KindPage['kind'], title: string, when: string, does: string): KindPage => ({
+const buildFaultDoc = (kind: KindDoc['kind'], title: string, when: string, does: string): KindDoc => ({
   kind,
   title,
   when,
@@ -11,86 +11,86 @@ const buildFaultPage = (kind: KindPage['kind'], title: string, when: string, doe
   care: FAULT_WARNING,
 })
 
-export const drillKindPages: readonly KindPage[] = [
-  buildFaultPage(
+export const drillKindDocs: readonly KindDoc[] = [
+  buildFaultDoc(
     'drill.stopContainers',
     'Stop containers',
     'A fault has `do: stop-containers`, and the beginning of their names in `match`.',
     'Stops the running containers whose names begin that way, and remembers them. Undone by starting those that still exist.',
   ),
-  buildFaultPage(
+  buildFaultDoc(
     'drill.stopEngine',
     'Stop an engine',
     'A fault has `do: stop-engine`.',
     'Stops docker.socket and docker through systemd. Undone by starting docker.',
   ),
-  buildFaultPage(
+  buildFaultDoc(
     'drill.stopBalancer',
     'Stop a balancer',
     'A fault has `do: stop-balancer`.',
     'Stops haproxy, nginx and keepalived, whichever are running. Undone by starting the same ones.',
   ),
-  buildFaultPage(
+  buildFaultDoc(
     'drill.stopService',
     'Stop a service',
     'A fault has `do: stop-service`, and the name of its unit in `unit`: without it the open registry.',
     'Stops this unit of systemd. Undone by starting it.',
   ),
-  buildFaultPage(
+  buildFaultDoc(
     'drill.partition',
     'Cut hosts off from others',
     'A fault has `do: partition`, and the other side in `from`.',
     "Drops all packets to and from the other side's addresses, in an iptables chain of its own. SSH stays open. Undone by removing the chain.",
   ),
-  buildFaultPage(
+  buildFaultDoc(
     'drill.fillDisk',
     'Fill a disk',
     'A fault has `do: fill-disk`, a folder in `path` and the space to leave free in `leaveMb`.',
     'Creates one file of the size needed. Undone by deleting it. The file survives a reboot of the host; the timer does not.',
   ),
-  buildFaultPage(
+  buildFaultDoc(
     'drill.cutStorage',
     'Cut a host off from the image storage',
     'A fault has `do: cut-storage`.',
     'Drops all packets between the host and the server with the images: of the NFS export, the mounted path or the object store. Undone by removing the iptables chain.',
   ),
-  buildFaultPage(
+  buildFaultDoc(
     'drill.slowStorage',
     'Slow down the image storage',
     'A fault has `do: slow-storage`, and a delay in `byMs`.',
     'Delays packets to the storage server with tc and netem. Refused if the interface already has a queue of its own. Undone by removing the delay.',
   ),
-  buildFaultPage(
+  buildFaultDoc(
     'drill.breakHealthCheck',
     "Make a balancer's health checks fail",
     'A fault has `do: break-health-check`, on hosts that are balancers.',
     'Refuses connections from the balancer to the ports it checks, so that it considers every server dead. Undone by removing the iptables chain.',
   ),
-  buildFaultPage(
+  buildFaultDoc(
     'drill.expireCertificate',
     'Make a controller serve an expired certificate',
     'A fault has `do: expire-certificate`, on managers with certificates of their own.',
     "Replaces the controller's certificate with one that expired in 2020, and restarts the controller. Undone by putting the old one back. Refused if there is no external certificate.",
   ),
-  buildFaultPage(
+  buildFaultDoc(
     'drill.skewClock',
     'Set a clock forward',
     'A fault has `do: skew-clock`, and how far in `by`.',
     'Stops time synchronisation and sets the clock forward. Undone by computing the correct time from the uptime of the host, which is accurate to the second.',
   ),
-  buildFaultPage(
+  buildFaultDoc(
     'drill.loseData',
     "Lose an engine's data",
     'A fault has `do: lose-data`. Use it to test a restore from a backup.',
     "Stops the engine, moves its containers, volumes and swarm membership aside (within the engine's own folder, as `runbook-fault-ID`), and starts it with nothing but its images. Undone by moving them back, unless new containers or a new swarm membership have taken their place: then the old data stays there until somebody deletes it.",
   ),
-  buildFaultPage(
+  buildFaultDoc(
     'drill.loseImages',
     'Lose the images of the open registry',
     'A fault has `do: lose-images`, on one member. Use it to test a restore from a backup, after `stop-service` on all members.',
     'Moves the images aside in the storage that all members share, into `.runbook-fault-ID`. Undone by moving them back, together with what was pushed meanwhile, unless a restore has begun: then the old images stay there until somebody deletes them.',
   ),
-  buildFaultPage(
+  buildFaultDoc(
     'drill.loseService',
     'Lose the data of a declared service',
     'A fault has `do: lose-service`. Use it on all members to test a restore from a backup.',

@@ -1,7 +1,7 @@
 import { findDroppedReplicasAtRest, findGivenUpHostsAtRest } from '../../diagnosis/givenUpAtRest.ts'
 import { withRunningUcpVersion, withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
 import { type Finding, selectFindingsFor } from '../../findings/finding.ts'
-import type { Work } from '../../findings/page.ts'
+import type { Work } from '../../findings/doc.ts'
 import { filterStepsKeepingDependencies } from '../../plan/dependencies.ts'
 import { lookUpAnswer, type Facts, isFact } from '../../plan/fact.ts'
 import { parseFactKey } from '../../plan/factChanges.ts'

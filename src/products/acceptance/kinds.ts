@@ -1,6 +1,6 @@
-import type { KindPage } from '../../plan/kind.ts'
+import type { KindDoc } from '../../plan/kind.ts'
 
-export const acceptanceStepKinds: readonly KindPage[] = [
+export const acceptanceStepKinds: readonly KindDoc[] = [
   {
     kind: 'acceptance.trust',
     title: "Make a Docker client trust the registry's TLS certificate",

@@ -1,6 +1,6 @@
-import type { KindPage } from '../../plan/kind.ts'
+import type { KindDoc } from '../../plan/kind.ts'
 
-export const balancerStepKinds: readonly KindPage[] = [
+export const balancerStepKinds: readonly KindDoc[] = [
   {
     kind: 'loadBalancer.install',
     title: 'Install the load balancer on a host',

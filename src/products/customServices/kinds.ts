@@ -1,6 +1,6 @@
-import type { KindPage } from '../../plan/kind.ts'
+import type { KindDoc } from '../../plan/kind.ts'
 
-export const customServiceStepKinds: readonly KindPage[] = [
+export const customServiceStepKinds: readonly KindDoc[] = [
   {
     kind: 'service.wait',
     title: 'Wait until a member of a service is healthy',

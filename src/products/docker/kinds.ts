@@ -1,6 +1,6 @@
-import type { KindPage } from '../../plan/kind.ts'
+import type { KindDoc } from '../../plan/kind.ts'
 
-export const dockerStepKinds: readonly KindPage[] = [
+export const dockerStepKinds: readonly KindDoc[] = [
   {
     kind: 'docker.install',
     title: 'Install Docker Engine',

@@ -1,6 +1,6 @@
-import type { KindPage } from '../../plan/kind.ts'
+import type { KindDoc } from '../../plan/kind.ts'
 
-export const dtrStepKinds: readonly KindPage[] = [
+export const dtrStepKinds: readonly KindDoc[] = [
   {
     kind: 'dtr.clear',
     title: 'Remove a container left by the DTR installer',

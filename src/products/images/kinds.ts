@@ -1,6 +1,6 @@
-import type { KindPage } from '../../plan/kind.ts'
+import type { KindDoc } from '../../plan/kind.ts'
 
-export const imageStepKinds: readonly KindPage[] = [
+export const imageStepKinds: readonly KindDoc[] = [
   {
     kind: 'images.pull',
     title: 'Pull the UCP or DTR images onto a host',

@@ -1,6 +1,6 @@
-import type { KindPage } from '../../plan/kind.ts'
+import type { KindDoc } from '../../plan/kind.ts'
 
-export const registryStepKinds: readonly KindPage[] = [
+export const registryStepKinds: readonly KindDoc[] = [
   {
     kind: 'registry.mount',
     title: 'Mount the NFS export that stores the images',

@@ -1,6 +1,6 @@
-import type { KindPage } from '../../plan/kind.ts'
+import type { KindDoc } from '../../plan/kind.ts'
 
-export const stackStepKinds: readonly KindPage[] = [
+export const stackStepKinds: readonly KindDoc[] = [
   {
     kind: 'stack.deploy',
     title: 'Deploy a stack',

@@ -1,6 +1,6 @@
 import { isAbsolute, join } from 'node:path'
 import { createFinding, type Finding } from '../../findings/finding.ts'
-import { type Code, getPage } from '../../findings/registry.ts'
+import { type Code, getFindingDoc } from '../../findings/registry.ts'
 import { getOwn } from '../../plan/collections.ts'
 import { suggestName } from '../../plan/nearest.ts'
 import type { StackSpec } from '../../playbook/stacks.ts'
@@ -40,7 +40,7 @@ function reportInFile(
   code: Code,
   spec: StackSpec,
   { file, line, message }: ComposeProblem,
-  help = getPage(code).fix,
+  help = getFindingDoc(code).fix,
 ): Finding {
   const index = spec.files.findIndex(({ path }) => path === file)
   return createFinding(code, ['stacks', spec.name, 'files', index], `${file}:${line}: ${message}`, help)

@@ -1,6 +1,6 @@
-import type { KindPage } from '../../plan/kind.ts'
+import type { KindDoc } from '../../plan/kind.ts'
 
-export const storageStepKinds: readonly KindPage[] = [
+export const storageStepKinds: readonly KindDoc[] = [
   {
     kind: 'storage.client',
     title: 'Install an NFS client on a host',

@@ -1,8 +1,8 @@
-import type { KindPage } from '../../plan/kind.ts'
+import type { KindDoc } from '../../plan/kind.ts'
 
 const ADMIN_GUIDE = 'https://docs.docker.com/engine/swarm/admin_guide/'
 
-/** The pages of the steps by which a node departs, which are the same with and without UCP. */
+/** Docs of the steps by which a node departs, which are the same with and without UCP. */
 export const departurePages = {
   drain: {
     title: 'Drain a swarm node before it is removed',
@@ -25,7 +25,7 @@ export const departurePages = {
   },
 }
 
-export const swarmStepKinds: readonly KindPage[] = [
+export const swarmStepKinds: readonly KindDoc[] = [
   {
     kind: 'swarm.init',
     title: 'Start the swarm on the first manager',

@@ -1,7 +1,7 @@
-import type { KindPage } from '../../plan/kind.ts'
+import type { KindDoc } from '../../plan/kind.ts'
 import { departurePages } from '../swarm/kinds.ts'
 
-export const ucpStepKinds: readonly KindPage[] = [
+export const ucpStepKinds: readonly KindDoc[] = [
   {
     kind: 'ucp.certificates',
     title: "Install the playbook's TLS certificate for UCP",

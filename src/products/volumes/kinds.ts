@@ -1,6 +1,6 @@
-import type { KindPage } from '../../plan/kind.ts'
+import type { KindDoc } from '../../plan/kind.ts'
 
-export const volumeStepKinds: readonly KindPage[] = [
+export const volumeStepKinds: readonly KindDoc[] = [
   {
     kind: 'volume.check',
     title: 'Check that services run where their data lies',

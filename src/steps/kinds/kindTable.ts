@@ -1,6 +1,6 @@
 import type { ActionKind } from '../../plan/actionKinds.ts'
 import type { Fact } from '../../plan/fact.ts'
-import type { KindPage } from '../../plan/kind.ts'
+import type { KindDoc } from '../../plan/kind.ts'
 import type { ActionSpec } from '../../playbook/steps.ts'
 import type { KeyPath } from '../errors.ts'
 import { laterFact } from '../language/laterFact.ts'
@@ -88,8 +88,8 @@ export const playbookStepFacts: readonly Fact[] = [
   ...Object.values(STEP_KINDS).flatMap(kind => kind.facts ?? []),
 ]
 
-export const playbookStepKindPages: readonly KindPage[] = [
-  ...Object.entries(STEP_KINDS).map(([name, { title, does, care }]): KindPage => {
+export const playbookStepKindDocs: readonly KindDoc[] = [
+  ...Object.entries(STEP_KINDS).map(([name, { title, does, care }]): KindDoc => {
     const when = 'The playbook has such an entry under `steps:`.'
     return { kind: `step.${name as ActionKind}`, title, when, does, care }
   }),

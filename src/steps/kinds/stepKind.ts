@@ -1,6 +1,6 @@
 import { getProperty } from '../../os/text.ts'
 import type { Fact, Facts } from '../../plan/fact.ts'
-import type { KindPage } from '../../plan/kind.ts'
+import type { KindDoc } from '../../plan/kind.ts'
 import type { MarkerName } from '../../plan/markers.ts'
 import type { Change, HostName, Precondition, Risk, Step, Touches } from '../../plan/step.ts'
 import type { CommandModel } from '../../twin/simulation.ts'
@@ -35,8 +35,8 @@ export interface StepDraft extends Change {
   readonly opaque?: true
 }
 
-/** Defines one kind of playbook step, such as `file` or `service`, including its help page. */
-export interface StepKind<Spec> extends Pick<KindPage, 'title' | 'does' | 'care'> {
+/** Defines one kind of playbook step, such as `file` or `service`, including its help text. */
+export interface StepKind<Spec> extends Pick<KindDoc, 'title' | 'does' | 'care'> {
   /** The host queries that this kind of step defines, besides the shared ones about paths and the operating system. */
   readonly facts?: readonly Fact[]
   /** Builds the step for one host. Throws StepError for an invalid value, and UndecidedError if a host fact is missing. */

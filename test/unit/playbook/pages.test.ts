@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest'
-import { listPages, readerPages, rulePages } from '../../../src/findings/registry.ts'
+import { listFindingDocs, readerDocs, ruleDocs } from '../../../src/findings/registry.ts'
 import { loadPlaybook } from '../../../src/playbook/read.ts'
 import { corpus } from './corpus.ts'
 
-const all = listPages().filter(({ code }) => code in readerPages || code in rulePages)
+const all = listFindingDocs().filter(({ code }) => code in readerDocs || code in ruleDocs)
 const codes = all.map(({ code }) => code)
 /** Of the file as a whole; test/unit/playbook/read.test.ts has one of each. */
 const ofFiles = ['RB0101', 'RB0102', 'RB0103', 'RB0104']

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { listPages } from '../../../src/findings/registry.ts'
+import { listFindingDocs } from '../../../src/findings/registry.ts'
 import { readPlaybook } from '../../../src/playbook/read.ts'
 import { checkPlaybookRules } from '../../../src/procedures/catalog/rules.ts'
 
@@ -154,7 +154,7 @@ describe('one port of one address', () => {
 })
 
 it('pages say which findings may be accepted, and only those of judgement may', () => {
-  const acceptable = listPages()
+  const acceptable = listFindingDocs()
     .filter(page => page.acceptable === true)
     .map(({ code }) => code)
   expect(acceptable).toContain('RB0312')

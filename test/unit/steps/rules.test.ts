@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { collectFindings } from '../../../src/compile/compile.ts'
 import { products } from '../../../src/procedures/catalog/products.ts'
 import { expandSteps } from '../../../src/procedures/customSteps/expand.ts'
-import { customStepsPages } from '../../../src/findings/customSteps.ts'
+import { customStepsDocs } from '../../../src/findings/customSteps.ts'
 import { checkPlaybook } from '../../../src/workflow/observe/load.ts'
 import { machine } from './toy.ts'
 
@@ -284,7 +284,7 @@ describe('custom steps that are wrong', () => {
   })
 
   it('have a page each', () => {
-    for (const [code, { why, fix }] of Object.entries(customStepsPages)) {
+    for (const [code, { why, fix }] of Object.entries(customStepsDocs)) {
       expect(code).toMatch(/^RB09\d\d$/)
       expect(why.length + fix.length).toBeGreaterThan(80)
     }

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { downgradeAcceptedFindings } from '../../../../src/compile/accept.ts'
-import { getPage } from '../../../../src/findings/registry.ts'
+import { getFindingDoc } from '../../../../src/findings/registry.ts'
 import { factKey } from '../../../../src/plan/fact.ts'
 import type { Json } from '../../../../src/plan/step.ts'
 import type { StorageSpec, Topology } from '../../../../src/playbook/topology.ts'
@@ -140,7 +140,7 @@ describe('answers', () => {
   })
 
   it('know which curl signs', () => {
-    expect(getPage('RB0870').why).toContain('older than 7.87')
+    expect(getFindingDoc('RB0870').why).toContain('older than 7.87')
     const readActual = (text: string) => storageToolsFact.parse(exit(0, text), undefined)
     expect(readActual('nfs=yes curl=7.88.1\n')).toEqual({ nfs: true, curl: true, sigv4: true })
     expect(readActual('nfs=no curl=7.58.0\n')).toEqual({ nfs: false, curl: true, sigv4: false })

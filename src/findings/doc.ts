@@ -57,8 +57,8 @@ export type Meaning =
   /** A step stands for a task that an import could not convert. */
   | 'placeholder'
 
-/** The help page that `runbook explain` prints for an error or warning code. */
-export interface Page {
+/** The help text that `runbook explain` prints for an error or warning code. */
+export interface FindingDoc {
   readonly title: string
   readonly severity: StoredFinding['severity']
   /**
@@ -79,10 +79,10 @@ export interface Page {
   readonly sources?: readonly string[]
 }
 
-export type Pages = { readonly [code: `RB${number}`]: Page }
+export type FindingDocs = { readonly [code: `RB${number}`]: FindingDoc }
 
-/** Pages of what the products find on hosts. Each error must say what it blocks. */
-export type HostPages = {
-  readonly [code: `RB${number}`]: Page &
-    ({ readonly severity: 'warning' | 'note' } | Required<Pick<Page, 'blocks'>>)
+/** Docs of what the products find on hosts. Each error must say what it blocks. */
+export type HostFindingDocs = {
+  readonly [code: `RB${number}`]: FindingDoc &
+    ({ readonly severity: 'warning' | 'note' } | Required<Pick<FindingDoc, 'blocks'>>)
 }

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { expect, it } from 'vitest'
-import { codePages, factPages, kindPages } from '../../../src/cli/commands/explainPages.ts'
+import { codeDocs, factDocs, kindDocs } from '../../../src/cli/commands/explainDocs.ts'
 import { captureIo } from './captureIo.ts'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import { compilePlanOffline } from '../../../src/workflow/observe/observation.ts'
@@ -24,7 +24,7 @@ function sources(folder: string): readonly string[] {
 const written = new Set(
   ['os', 'steps', 'products', 'procedures']
     .flatMap(sources)
-    .filter(text => !text.includes('KindPage'))
+    .filter(text => !text.includes('KindDoc'))
     .flatMap(text => [
       ...[...text.matchAll(/\bkind: (?:\w+ \? '([\w.]+)' : )?'([a-zA-Z]+\.[a-zA-Z]+)'/g)].flatMap(
         ([, ...kinds]) => kinds.filter(Boolean),
@@ -45,7 +45,7 @@ function readPage(what: string): string {
 }
 
 it('has a page for every kind of step that a play of the catalog writes', () => {
-  const paged: readonly string[] = kindPages.map(page => page.kind)
+  const paged: readonly string[] = kindDocs.map(doc => doc.kind)
   expect(written.size).toBeGreaterThan(30)
   expect([...written].filter(kind => !paged.includes(kind))).toEqual([])
 })
@@ -59,7 +59,7 @@ it('has a page for every action that a playbook may name in its custom steps', (
   const actions = Object.keys(step?.properties ?? {}).filter(key => !places.includes(key))
   expect(actions.length).toBeGreaterThan(8)
   expect(actions.map(action => `step.${action}`).sort()).toEqual(
-    kindPages
+    kindDocs
       .map(page => page.kind)
       .filter(kind => kind.startsWith('step.'))
       .sort(),
@@ -67,7 +67,7 @@ it('has a page for every action that a playbook may name in its custom steps', (
 })
 
 it('has no page for a kind that nothing makes, and none twice', () => {
-  const paged = kindPages.map(page => page.kind)
+  const paged = kindDocs.map(doc => doc.kind)
   expect(new Set(paged).size).toBe(paged.length)
   expect(paged.filter(kind => !kind.startsWith('step.') && !written.has(kind))).toEqual([])
 })
@@ -82,7 +82,7 @@ it('has a page for every kind that the shipped playbooks plan', () => {
       : compilePlanOffline(topology, digest, products).plan.steps.map(step => step.kind)
   })
   expect(kinds.length).toBeGreaterThan(100)
-  expect(kinds.filter(kind => !kindPages.some(page => page.kind === kind))).toEqual([])
+  expect(kinds.filter(kind => !kindDocs.some(doc => doc.kind === kind))).toEqual([])
 })
 
 it('has a page for every code that stands anywhere in the sources', () => {
@@ -90,12 +90,12 @@ it('has a page for every code that stands anywhere in the sources', () => {
     sources('').flatMap(text => [...text.matchAll(/'(RB0\d\d\d)'/g)].map(([, code = '']) => code)),
   )
   expect(codes.size).toBeGreaterThan(120)
-  expect([...codes].filter(code => !codePages.some(page => page.code === code))).toEqual([])
+  expect([...codes].filter(code => !codeDocs.some(doc => doc.code === code))).toEqual([])
 })
 
 it('gives no code two pages, neither in `explain` nor in the sources', () => {
   const findRepeated = (codes: readonly string[]) => codes.filter((code, i) => codes.indexOf(code) !== i)
-  expect(findRepeated(codePages.map(({ code }) => code))).toEqual([])
+  expect(findRepeated(codeDocs.map(({ code }) => code))).toEqual([])
   const page = /^  (RB\d{4}): \{$/gm
   const written = sources('').flatMap(text => [...text.matchAll(page)].map(([, code = '']) => code))
   expect(written.length).toBeGreaterThan(250)
@@ -103,10 +103,10 @@ it('gives no code two pages, neither in `explain` nor in the sources', () => {
 })
 
 it('prints every page whole: codes, kinds and facts', () => {
-  for (const { code, title } of codePages) expect(readPage(code)).toContain(title.split(' ')[0])
-  for (const { kind } of kindPages)
+  for (const { code, title } of codeDocs) expect(readPage(code)).toContain(title.split(' ')[0])
+  for (const { kind } of kindDocs)
     expect(readPage(kind)).toMatch(new RegExp(`^${kind}: [\\s\\S]*When: [\\s\\S]*Care: `))
-  for (const { name } of factPages) expect(readPage(name)).toContain(`${name}: a question`)
+  for (const { name } of factDocs) expect(readPage(name)).toContain(`${name}: a question`)
 })
 
 it('says of every code whether it can be accepted, as validate then holds it', () => {
@@ -116,7 +116,7 @@ it('says of every code whether it can be accepted, as validate then holds it', (
     checkPlaybookRules({ ...topology, accepts: [{ code, reason: 'known' }] }).some(
       one => one.code === 'RB0209',
     )
-  for (const { code } of codePages)
+  for (const { code } of codeDocs)
     expect(readPage(code).includes(`\naccept:\n  - code: ${code}\n    reason: `), code).toBe(!refused(code))
   expect(readPage('RB0209')).toContain('\n\nThis finding cannot be waived with `accept`.\n')
 })
@@ -127,9 +127,9 @@ it('shows a step of the shipped example where there is one', () => {
 })
 
 it('names public sources, each address on a line of its own', () => {
-  const pages = [...codePages, ...kindPages].filter(({ sources = [] }) => sources.length > 0)
-  expect(pages.length).toBeGreaterThan(140)
-  for (const { sources = [] } of pages)
+  const docs = [...codeDocs, ...kindDocs].filter(({ sources = [] }) => sources.length > 0)
+  expect(docs.length).toBeGreaterThan(140)
+  for (const { sources = [] } of docs)
     for (const source of sources) expect(source).toMatch(/^https:\/\/[\w./-]+$|^(?!.*http).{10,80}$/)
   expect(readPage('RB0405')).toContain(
     '\nSources\n  https://docs.mirantis.com/msr/3.0/cli-ref.html\n  https://',
@@ -138,7 +138,7 @@ it('names public sources, each address on a line of its own', () => {
 })
 
 it('writes every page in whole sentences', () => {
-  for (const { kind, title, when, does, care } of kindPages) {
+  for (const { kind, title, when, does, care } of kindDocs) {
     expect(title, kind).toMatch(/^\S.{3,80}[^.]$/)
     for (const text of [when, does, care]) expect(text, kind).toMatch(/[.\])]$/)
   }
