@@ -34,12 +34,12 @@ export async function runDrillWithLocks(
   const { playbook, drill } = job.validDrill
   const backupSpec = doesDrillUseBackups(drill) ? playbook.topology.backup : undefined
   const {
-    world: base,
+    runtime: base,
     sessions,
     observation,
   } = await readHosts(playbook, products, 'change', io, { alsoNeeded: backupSpec })
   // A drill may run any recovery procedure, so add the queries with which those procedures inspect hosts.
-  const world = {
+  const runtime = {
     ...base,
     facts: indexFactDefinitions([...recipes.flatMap(recipe => recipe.products([])), ...products]),
   }
@@ -61,7 +61,7 @@ export async function runDrillWithLocks(
         findings: observation.losses?.length ? observation.losses.map(loss => loss.finding) : losses,
       })
     if (observation.knownLoss)
-      await noteLossBeforeRun(playbook.topology, observation.knownLoss, { world, sessions }, io)
+      await noteLossBeforeRun(playbook.topology, observation.knownLoss, { runtime, sessions }, io)
     const plan = compilePlan(playbook.topology, playbook.digest, products, observation.facts)
     const scope = usedHosts(playbook.topology).filter(host => !unreachable.includes(host))
     const lock = await lockHosts(scope, plan, sessions, {
@@ -89,7 +89,7 @@ export async function runDrillWithLocks(
       const signal = AbortSignal.any([job.signal, lockLost.signal])
       const outcome = await runDrillSegment(
         { ...job, signal, continued: lock.lease.continued },
-        world,
+        runtime,
         wrapSessionsWithLockCheck(sessions, lock.lease),
       )
       code = outcome === 'done' ? exits.ok : exits.failed

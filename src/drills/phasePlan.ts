@@ -8,7 +8,7 @@ import { keepAbandonedHostsOff, listAbandonedHosts } from '../procedures/faults/
 import { buildFaultSteps, buildUndoFaultStep } from '../procedures/faults/faults.ts'
 import { findRecipeByName } from '../procedures/recover/recipes.ts'
 import { productsForRestore } from '../procedures/restore/products.ts'
-import { monotonicMs, type Sessions, type World } from '../run/world.ts'
+import { monotonicMs, type Sessions, type Runtime } from '../run/runtime.ts'
 import {
   quitOnStoreError,
   createBackupProducts,
@@ -52,7 +52,7 @@ export async function buildPhasePlan(
   drill: Drill,
   drillId: string,
   phase: Phase,
-  world: World,
+  runtime: Runtime,
   sessions: Sessions,
 ): Promise<PhasePlan> {
   const { topology } = playbook
@@ -67,7 +67,7 @@ export async function buildPhasePlan(
     return { plan, observed: { facts: new Map(), refs: listPlanQueries(plan) }, faults }
   }
   const planWith = (subject: string, involved: readonly Product[]) =>
-    observeAndPlan(playbook, phase, subject, involved, world, sessions)
+    observeAndPlan(playbook, phase, subject, involved, runtime, sessions)
   if (phase.kind === 'backup') return planWith('the backup', createBackupProducts(playbook, drillId))
   if (phase.kind !== 'recover' && phase.kind !== 'failback')
     throw new Error(`the phase ${phase.id} has no plan`)
@@ -75,7 +75,7 @@ export async function buildPhasePlan(
   const planRecovery = async (involved: readonly Product[]): Promise<PhasePlan> => {
     const planned = await planWith(`the recipe ${recipe}`, involved)
     const abandonedHosts = listAbandonedHosts(planned.plan, topology)
-    const { facts } = await readHostFaults(abandonedHosts, world, sessions)
+    const { facts } = await readHostFaults(abandonedHosts, runtime, sessions)
     const faults = listActiveFaults(facts, abandonedHosts)
     return { ...planned, plan: keepAbandonedHostsOff(planned.plan, topology, faults) }
   }
@@ -85,12 +85,12 @@ export async function buildPhasePlan(
   // then is the backup verified, which is slow.
   await planRecovery(recipeProducts)
   const spec = requireBackupSpec(playbook)
-  const store = world.openStore?.(spec.store, sessions)
+  const store = runtime.openStore?.(spec.store, sessions)
   if (store === undefined) throw new Error('no backup store is available')
   const ownBackup = (await quitOnStoreError(store.folders())).find(name => name === drillId)
   return planRecovery(
     productsForRestore(
-      await verifyBackupForRestore({ store, spec, secret: world.secret, playbook }, ownBackup),
+      await verifyBackupForRestore({ store, spec, secret: runtime.secret, playbook }, ownBackup),
     ),
   )
 }
@@ -104,18 +104,18 @@ async function observeAndPlan(
   phase: Phase,
   subject: string,
   involved: readonly Product[],
-  world: World,
+  runtime: Runtime,
   sessions: Sessions,
 ): Promise<PhasePlan> {
   const lost = phase.kind === 'recover' || phase.kind === 'failback' ? phase.hosts : []
   const observe = async (): Promise<Observation> =>
-    excludeHosts(await observeHosts(topology, digest, involved, world, sessions, { without: lost }), lost)
+    excludeHosts(await observeHosts(topology, digest, involved, runtime, sessions, { without: lost }), lost)
   const isSettled = ({ findings }: Observation): boolean =>
     !findings.some(finding => means(finding, 'mayBeStale'))
   let observed = await observe()
-  const untilMs = monotonicMs(world.clock) + STALE_STATE_TIMEOUT_MS
-  while (!isSettled(observed) && monotonicMs(world.clock) < untilMs) {
-    await world.clock.sleep(RETRY_INTERVAL_MS)
+  const untilMs = monotonicMs(runtime.clock) + STALE_STATE_TIMEOUT_MS
+  while (!isSettled(observed) && monotonicMs(runtime.clock) < untilMs) {
+    await runtime.clock.sleep(RETRY_INTERVAL_MS)
     observed = await observe()
   }
   const unreachable = [...observed.unreachable.keys()].filter(host => !lost.includes(host))

@@ -3,7 +3,7 @@ import type { RehearsalResult } from '../plan/rehearsed.ts'
 import type { Plan } from '../plan/step.ts'
 import type { DrillOutcome } from '../run/drillEvent.ts'
 import type { Event } from '../run/event.ts'
-import { openSessions, type World } from '../run/world.ts'
+import { openSessions, type Runtime } from '../run/runtime.ts'
 import { type CallCounter, type Fault, faultKinds, ControllerKilled, injectFault } from '../twin/faults.ts'
 import type { Simulation } from '../twin/simulation.ts'
 import {
@@ -16,7 +16,7 @@ import { buildSimulatedOperatorAnswers } from './answers.ts'
 import { computeDrillState } from './engine/state.ts'
 import { getObservedFaults, listActiveFaults, readHostFaults } from './engine/watch.ts'
 import type { ValidDrill } from './load.ts'
-import { createSimulatedWorld, runDrillSegment } from './runSegment.ts'
+import { createSimulatedRuntime, runDrillSegment } from './runSegment.ts'
 
 interface SimulationResult {
   readonly events: readonly Event[]
@@ -90,8 +90,8 @@ async function simulateDrill(
   faults: readonly Fault[],
   io: Io,
 ): Promise<SimulationResult> {
-  const world = createSimulatedWorld(loaded.playbook, structuredClone(before))
-  const { hosts, connect } = world
+  const runtime = createSimulatedRuntime(loaded.playbook, structuredClone(before))
+  const { hosts, connect } = runtime
   const drill = { ...loaded.drill, mode: 'rehearse' as const }
   const answers = buildSimulatedOperatorAnswers(drill)
   const events: Event[] = []
@@ -113,7 +113,7 @@ async function simulateDrill(
           readPhasePlan: phase => plans.get(phase),
           savePhasePlan: (phase, { plan }) => void plans.set(phase, plan),
         },
-        { ...world, connect: failingConnect },
+        { ...runtime, connect: failingConnect },
         openSessions(hosts, failingConnect),
         'simulated',
       )
@@ -128,14 +128,14 @@ async function simulateDrill(
   const activeFaults =
     computeDrillState(events).faults.length === 0 && outcome === 'done'
       ? []
-      : await listFaultsRemainingAfterAutoUndo(world)
+      : await listFaultsRemainingAfterAutoUndo(runtime)
   return { events, outcome, calls, activeFaults }
 }
 
-export async function listFaultsRemainingAfterAutoUndo(world: World): Promise<readonly string[]> {
-  await world.clock.sleep(LONGEST_TIMER_MS)
-  const hosts = Object.keys(world.hosts)
-  const { facts } = await readHostFaults(hosts, world, openSessions(world.hosts, world.connect))
+export async function listFaultsRemainingAfterAutoUndo(runtime: Runtime): Promise<readonly string[]> {
+  await runtime.clock.sleep(LONGEST_TIMER_MS)
+  const hosts = Object.keys(runtime.hosts)
+  const { facts } = await readHostFaults(hosts, runtime, openSessions(runtime.hosts, runtime.connect))
   return [
     ...listActiveFaults(facts, hosts).map(({ fault, host }) => `${host}: ${fault}`),
     ...hosts

@@ -8,7 +8,7 @@ import type { DrillOutcome } from '../run/drillEvent.ts'
 import type { Event } from '../run/event.ts'
 import { createRedact } from '../run/redact.ts'
 import type { Store } from '../run/store.ts'
-import { openSessions, type Sessions, type World } from '../run/world.ts'
+import { openSessions, type Sessions, type Runtime } from '../run/runtime.ts'
 import { createVirtualClock } from '../twin/clock.ts'
 import { connectTwin } from '../twin/connect.ts'
 import type { Simulation } from '../twin/simulation.ts'
@@ -45,7 +45,7 @@ const MAX_PARALLEL_STEPS = 10
 
 export async function runDrillSegment(
   job: DrillSegment,
-  world: World,
+  runtime: Runtime,
   sessions: Sessions,
   time: 'real' | 'simulated' = 'real',
 ): Promise<DrillOutcome> {
@@ -57,7 +57,7 @@ export async function runDrillSegment(
     drill,
     identity,
     by: localUserName(),
-    world,
+    runtime,
     sessions,
     canaries: buildCanaries(playbook.topology, from),
     urlCanary: url === undefined ? undefined : buildUrlCanary(url, from),
@@ -73,7 +73,7 @@ export async function runDrillSegment(
     planOf: async (phase: Phase, run: string): Promise<PhasePlan> => {
       const savedPlan = readPhasePlan(phase.id)
       const hasStarted = job.past.some(event => event.kind === 'run-started' && event.run === run)
-      const buildPlan = () => buildPhasePlan(playbook, drill, id, phase, world, sessions)
+      const buildPlan = () => buildPhasePlan(playbook, drill, id, phase, runtime, sessions)
       // A drill phase that has already started continues with its saved plan, even if the hosts have changed since.
       const planned =
         hasStarted && savedPlan !== undefined
@@ -97,11 +97,11 @@ function isBusinessHours(now: Date): boolean {
 }
 
 /** Builds the environment for a drill on simulated hosts, in virtual time. */
-export function createSimulatedWorld(
+export function createSimulatedRuntime(
   playbook: ValidPlaybook,
   simulation: Simulation,
   clock = createVirtualClock(simulation.clockMs),
-): World {
+): Runtime {
   const { models, facts, secret, file } = createSimulationSetup(playbook, simulation)
   const connect = connectTwin(simulation, models, clock)
   const ask = (question: string): Promise<never> =>
@@ -116,7 +116,7 @@ export async function rehearseDrill(segment: DrillSegment): Promise<DrillOutcome
   const { playbook } = segment.validDrill
   const { simulation } = await createSimulatedHosts(playbook, playbook)
   const clock = createVirtualClock(simulation.clockMs)
-  const world = createSimulatedWorld(playbook, simulation, clock)
+  const runtime = createSimulatedRuntime(playbook, simulation, clock)
   const { io } = segment
   // Simulated time would race ahead while a person thinks, until the drill's time limit aborts it.
   const question: Io['question'] = text => clock.paceDuring(io.question(text), io.clock)
@@ -130,5 +130,5 @@ export async function rehearseDrill(segment: DrillSegment): Promise<DrillOutcome
       ...(event.kind === 'canary' && { startedAt: shift(event.startedAt) }),
     })
   const rehearsal = { ...segment, emit, io: { ...io, question } }
-  return runDrillSegment(rehearsal, world, openSessions(world.hosts, world.connect), 'simulated')
+  return runDrillSegment(rehearsal, runtime, openSessions(runtime.hosts, runtime.connect), 'simulated')
 }

@@ -118,11 +118,11 @@ async function bindLeadingSteps(
 }
 
 async function bindBatchStep(step: Step, attempt: number, context: StepContext): Promise<BatchStep> {
-  const { world } = context
+  const { runtime } = context
   const bindChecks = (checks: readonly Check[]): Promise<readonly BatchCheck[]> =>
     Promise.all(
       checks.map(async check => {
-        const { line, fact } = await buildFactQuery(check, world)
+        const { line, fact } = await buildFactQuery(check, runtime)
         const shellCheck = fact.shellCheck?.(check.args, check.is)
         if (shellCheck === undefined) throw new Error(`a host cannot judge ${check.fact}`)
         return { line, check: shellCheck }
@@ -132,10 +132,10 @@ async function bindBatchStep(step: Step, attempt: number, context: StepContext):
   for (const [index, op] of step.run.entries()) {
     if ('exec' in op) {
       const job = jobName(context.runId, step, attempt, index)
-      const exec = await resolveCommandPlaceholders(op.exec, world, rejectLateFact)
+      const exec = await resolveCommandPlaceholders(op.exec, runtime, rejectLateFact)
       effects.push({ exec, job, timeoutSeconds: op.timeoutSeconds })
     } else if ('write' in op) {
-      const content = Buffer.from(await bindValue(op.content, world, rejectLateFact))
+      const content = Buffer.from(await bindValue(op.content, runtime, rejectLateFact))
       effects.push({ write: op.write, content, mode: op.mode })
     } else throw new Error('neither a command nor a file')
   }

@@ -96,7 +96,7 @@ export class BatchTracker {
   }
 
   private recordOutput({ step, lastLines }: TrackedStep, stream: 'out' | 'err', text: string): void {
-    for (const line of maskAndSplitLine(text, this.context.world.redact)) {
+    for (const line of maskAndSplitLine(text, this.context.runtime.redact)) {
       keepLastLine(lastLines, line)
       this.context.record({ kind: 'output', step: step.id, host: step.host, stream, line })
     }
@@ -104,7 +104,7 @@ export class BatchTracker {
 
   private endOp(tracked: TrackedStep, op: number, exit: Exit): void {
     const { step, lastLines } = tracked
-    const { record, cache, world } = this.context
+    const { record, cache, runtime } = this.context
     const planned = step.run[op]
     // Ignore results that were already recorded: after a reconnect, the host repeats the results of earlier operations.
     if (planned === undefined || op < tracked.endedOpCount || exit.code === undefined) return
@@ -123,7 +123,7 @@ export class BatchTracker {
     }
     if ('write' in planned)
       for (const line of exit.stderr.split('\n'))
-        if (line !== '') keepLastLine(lastLines, world.redact.text(line))
+        if (line !== '') keepLastLine(lastLines, runtime.redact.text(line))
     this.failure = { why: 'exit', ...location, code: exit.code, lastLines }
   }
 

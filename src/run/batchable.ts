@@ -1,6 +1,6 @@
 import type { Command, Op, Step, StepId, Value } from '../plan/step.ts'
 import type { Run } from './fold.ts'
-import type { World } from './world.ts'
+import type { Runtime } from './runtime.ts'
 
 /** Longest timeout of a batched command. Longer commands run as separate jobs, which survive a lost connection. */
 export const SHORT_COMMAND_SECONDS = 30
@@ -17,7 +17,7 @@ export function selectBatch(
   first: Step,
   waiting: Iterable<Step>,
   run: Run,
-  world: Pick<World, 'facts'>,
+  runtime: Pick<Runtime, 'facts'>,
   mustRunAlone: (step: StepId) => boolean,
 ): readonly Step[] {
   const batch: Step[] = []
@@ -30,7 +30,7 @@ export function selectBatch(
       run.steps.get(step.id)?.state === 'waiting' &&
       !mustRunAlone(step.id) &&
       step.needs.every(need => ids.has(need) || run.steps.get(need)?.state === 'done') &&
-      isBatchable(step, world)
+      isBatchable(step, runtime)
     if (!fits || batch.length === MAX_BATCH_STEPS) break
     batch.push(step)
     ids.add(step.id)
@@ -38,7 +38,7 @@ export function selectBatch(
   return batch
 }
 
-function isBatchable(step: Step, { facts }: Pick<World, 'facts'>): boolean {
+function isBatchable(step: Step, { facts }: Pick<Runtime, 'facts'>): boolean {
   const { host, goal, requires } = step
   return (
     step.lane === undefined &&

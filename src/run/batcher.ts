@@ -32,10 +32,10 @@ export class Batcher {
 
   /** Selects the batch that begins with a step. Returns [] if the step must run alone. */
   select(first: Step, waiting: Iterable<Step>): readonly Step[] {
-    const { cache, world } = this.context
+    const { cache, runtime } = this.context
     if (isGoalKnownToHold(first, cache)) return []
     const candidates = this.prepared.has(first.id) ? [first] : waiting
-    return selectBatch(first, candidates, this.recorder.run, world, id => this.unbatchable.has(id))
+    return selectBatch(first, candidates, this.recorder.run, runtime, id => this.unbatchable.has(id))
   }
 
   /** Runs a batch. Steps that the host has not begun stay in `waiting`. */

@@ -1,6 +1,6 @@
 import type { CommandLine } from '../hosts/commandLine.ts'
 import type { Command, FactRef, Json, Value } from '../plan/step.ts'
-import type { World } from './world.ts'
+import type { Runtime } from './runtime.ts'
 import { errorMessage } from '../hosts/errors.ts'
 
 /** Thrown if a value needed at run time is unavailable: the host query failed, or its answer lacks the requested field. */
@@ -24,12 +24,12 @@ export type LateFactReader = (ref: FactRef, pick: string) => Promise<Json | unde
 /** Fills in a command's secrets, files and run-time values, and registers the secrets for masking. */
 export async function resolveCommandPlaceholders(
   command: Command,
-  world: World,
+  runtime: Runtime,
   readFact: LateFactReader,
 ): Promise<CommandLine> {
-  if (command.argv.some(argument => containsSecret(argument, world)))
+  if (command.argv.some(argument => containsSecret(argument, runtime)))
     throw new Error('a secret must not be passed in argv, where every user of the host can read it')
-  const resolve = (value: Value): Promise<string> => bindValue(value, world, readFact)
+  const resolve = (value: Value): Promise<string> => bindValue(value, runtime, readFact)
   const literals = command.argv.filter(argument => typeof argument === 'string')
   const [argv, env, stdin] = await Promise.all([
     literals.length === command.argv.length ? literals : Promise.all(command.argv.map(resolve)),
@@ -41,24 +41,24 @@ export async function resolveCommandPlaceholders(
   return { argv, env: Object.fromEntries(env), ...(stdin !== undefined && { stdin }) }
 }
 
-export async function bindValue(value: Value, world: World, readFact: LateFactReader): Promise<string> {
+export async function bindValue(value: Value, runtime: Runtime, readFact: LateFactReader): Promise<string> {
   if (typeof value === 'string') return value
   if ('secret' in value) {
-    const secret = readOrThrowUnresolvedReference(() => world.secret(value.secret))
-    world.redact.add(secret)
+    const secret = readOrThrowUnresolvedReference(() => runtime.secret(value.secret))
+    runtime.redact.add(secret)
     return secret
   }
-  if ('file' in value) return readOrThrowUnresolvedReference(() => world.file(value.file, value.sha256))
-  if ('json' in value) return JSON.stringify(await bindValue(value.json, world, readFact))
+  if ('file' in value) return readOrThrowUnresolvedReference(() => runtime.file(value.file, value.sha256))
+  if ('json' in value) return JSON.stringify(await bindValue(value.json, runtime, readFact))
   if ('join' in value) {
-    return (await Promise.all(value.join.map(part => bindValue(part, world, readFact)))).join('')
+    return (await Promise.all(value.join.map(part => bindValue(part, runtime, readFact)))).join('')
   }
-  if ('run' in value) return (value.run === 'id' ? world.run : world.operator) ?? ''
+  if ('run' in value) return (value.run === 'id' ? runtime.run : runtime.operator) ?? ''
   const picked = pickByPath(await readFact(value.fact, value.pick), value.pick)
   if (typeof picked !== 'string' && typeof picked !== 'number')
     throw new UnboundValueError(value.fact, value.pick)
   const text = String(picked)
-  if (world.facts.get(value.fact.fact)?.secret) world.redact.add(text)
+  if (runtime.facts.get(value.fact.fact)?.secret) runtime.redact.add(text)
   return text
 }
 
@@ -70,13 +70,13 @@ function readOrThrowUnresolvedReference(read: () => string): string {
   }
 }
 
-function containsSecret(value: Value, world: World): boolean {
+function containsSecret(value: Value, runtime: Runtime): boolean {
   if (typeof value === 'string') return false
   if ('secret' in value) return true
-  if ('json' in value) return containsSecret(value.json, world)
+  if ('json' in value) return containsSecret(value.json, runtime)
   if ('run' in value) return false
-  if ('join' in value) return value.join.some(part => containsSecret(part, world))
-  return 'fact' in value && world.facts.get(value.fact.fact)?.secret === true
+  if ('join' in value) return value.join.some(part => containsSecret(part, runtime))
+  return 'fact' in value && runtime.facts.get(value.fact.fact)?.secret === true
 }
 
 function pickByPath(answer: Json | undefined, path: string): Json | undefined {

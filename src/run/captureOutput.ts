@@ -33,9 +33,9 @@ interface Capture {
 export async function captureOutput(
   { capture: command, as: name, timeoutSeconds }: Extract<Transfer, { capture: unknown }>,
   { session, store, meter, log }: Capture,
-  { world, stop }: StepContext,
+  { runtime, stop }: StepContext,
 ): Promise<Pick<StoredRecord, 'bytes' | 'sha256' | 'count' | 'megabytes' | 'warnings'>> {
-  const line = await resolveCommandPlaceholders(command, world, () => Promise.resolve(undefined))
+  const line = await resolveCommandPlaceholders(command, runtime, () => Promise.resolve(undefined))
   const output = new PassThrough({ highWaterMark: BUFFER_BYTES }).on('error', () => undefined)
   const cutOff = (why: string) =>
     new StoreError(`${name} was cut off: ${why}`, 'resume, which begins it anew')
@@ -50,7 +50,7 @@ export async function captureOutput(
       if (new RegExp(`^${amount} \\d+$`).test(lines.at(-1) ?? ''))
         amounts[amount] = Number(lines.pop()?.split(' ')[1])
     warnings = [...new Set(lines.flatMap(text => findWarningCode(text) ?? []))]
-    const masked = lines.slice(-MAX_LOGGED_LINES).flatMap(text => maskAndSplitLine(text, world.redact))
+    const masked = lines.slice(-MAX_LOGGED_LINES).flatMap(text => maskAndSplitLine(text, runtime.redact))
     for (const text of masked) log(text)
     if (exit.code !== 0) throw new CommandFailed(exit.code, masked.slice(-LAST_LINES))
     output.end()

@@ -14,7 +14,7 @@ import {
 import { formatBytes } from '../plan/size.ts'
 import { type StepContext, StepFailed } from './stepContext.ts'
 import { createStopFailure } from './waitFor.ts'
-import { monotonicMs, type World } from './world.ts'
+import { monotonicMs, type Runtime } from './runtime.ts'
 
 const PROGRESS_INTERVAL_MS = 5_000
 /** Maximum number of images named in a message about an image copy. The journal has the full list. */
@@ -31,9 +31,9 @@ export async function runCopyOp(
   readFact: LateFactReader,
   context: StepContext,
 ): Promise<void> {
-  const { world, record, stop } = context
+  const { runtime, record, stop } = context
   const host = op.on ?? step.host
-  const { copyImages } = world
+  const { copyImages } = runtime
   const refuse = (detail: string, help: string): StepFailed =>
     new StepFailed({ why: 'interrupted', host, detail, help, refused: true })
   if (copyImages === undefined)
@@ -45,18 +45,18 @@ export async function runCopyOp(
     ...op,
     // Only a cutover and the way back have plans.
     isSwitch: true as const,
-    copy: await resolveRegistryCredentials(op.copy, world, readFact),
-    into: await resolveRegistryCredentials(op.into, world, readFact),
+    copy: await resolveRegistryCredentials(op.copy, runtime, readFact),
+    into: await resolveRegistryCredentials(op.into, runtime, readFact),
   }
   const shown = showOp(op)
   record({ kind: 'op-started', step: step.id, op: index, host, shown })
   const logLine = (stream: 'out' | 'err', line: string): void =>
-    record({ kind: 'output', step: step.id, host, stream, line: world.redact.text(line) })
+    record({ kind: 'output', step: step.id, host, stream, line: runtime.redact.text(line) })
   const timeout = new AbortController()
-  const startMs = monotonicMs(world.clock)
+  const startMs = monotonicMs(runtime.clock)
   let lastLoggedMs = startMs
   const onState = (state: CopyProgress): void => {
-    const nowMs = monotonicMs(world.clock)
+    const nowMs = monotonicMs(runtime.clock)
     if (nowMs - startMs > op.timeoutSeconds * 1000) timeout.abort()
     if (nowMs - lastLoggedMs < PROGRESS_INTERVAL_MS) return
     lastLoggedMs = nowMs
@@ -88,15 +88,15 @@ function listFirstImages(images: readonly SkippedImage[]): string {
 
 export async function resolveRegistryCredentials(
   { ca, login, token, ...rest }: ImageRegistry,
-  world: World,
+  runtime: Runtime,
   readFact: LateFactReader,
 ): Promise<OpenImageRegistry> {
   return {
     ...rest,
-    ...(ca !== undefined && { ca: await bindValue(ca, world, readFact) }),
-    ...(token && { token: await bindValue(token, world, readFact) }),
+    ...(ca !== undefined && { ca: await bindValue(ca, runtime, readFact) }),
+    ...(token && { token: await bindValue(token, runtime, readFact) }),
     ...(login && {
-      login: { username: login.username, password: await bindValue(login.password, world, readFact) },
+      login: { username: login.username, password: await bindValue(login.password, runtime, readFact) },
     }),
   }
 }

@@ -8,19 +8,19 @@ import { applyEvents, createRunState, type Run } from './fold.ts'
 import { Recorder } from './recorder.ts'
 import { recordUnstartedSteps, Scheduler } from './scheduler.ts'
 import type { StepContext, ExecuteOptions } from './stepContext.ts'
-import { openSessions, type World } from './world.ts'
+import { openSessions, type Runtime } from './runtime.ts'
 
 /**
  * Executes a plan and returns the final state of the run. Host failures are recorded as events, not thrown.
  * @throws errors from `options.emit`, such as an unwritable journal
  */
-export async function executePlan(plan: Plan, dependencies: World, options: ExecuteOptions): Promise<Run> {
-  const world: World = { ...dependencies, run: options.runId }
-  const recorder = new Recorder(plan, restoreRun(plan, options), world, options.emit)
-  const sessions = options.sessions ?? openSessions(world.hosts, world.connect)
-  const cache = createFactCache(options.observed.facts, options.observed.refs, world, sessions)
+export async function executePlan(plan: Plan, dependencies: Runtime, options: ExecuteOptions): Promise<Run> {
+  const runtime: Runtime = { ...dependencies, run: options.runId }
+  const recorder = new Recorder(plan, restoreRun(plan, options), runtime, options.emit)
+  const sessions = options.sessions ?? openSessions(runtime.hosts, runtime.connect)
+  const cache = createFactCache(options.observed.facts, options.observed.refs, runtime, sessions)
   const context: StepContext = {
-    world,
+    runtime,
     sessions,
     cache,
     runId: options.runId,

@@ -3,7 +3,7 @@ import { factKey, type Facts } from '../plan/fact.ts'
 import { uniqueQueries } from '../plan/refs.ts'
 import type { FactRef, HostName, Json } from '../plan/step.ts'
 import { readFactsFromHosts, type Observed, tryParseQueryOutput } from './observe.ts'
-import type { Sessions, World } from './world.ts'
+import type { Sessions, Runtime } from './runtime.ts'
 
 /** Caches query results (facts) about the hosts during a run, and tracks which results may be outdated. */
 export interface FactCache {
@@ -25,14 +25,14 @@ export interface FactCache {
 export function createFactCache(
   observed: Facts,
   refs: readonly FactRef[],
-  world: World,
+  runtime: Runtime,
   sessions: Sessions,
 ): FactCache {
   const latest = new Map(observed)
   let clusterEpoch = 0
   const hostEpochs = new Map<HostName, number>()
   const epochOf = (ref: FactRef): number =>
-    world.facts.get(ref.fact)?.scope === 'host' ? (hostEpochs.get(ref.host) ?? 0) : clusterEpoch
+    runtime.facts.get(ref.fact)?.scope === 'host' ? (hostEpochs.get(ref.host) ?? 0) : clusterEpoch
   /**
    * For each cached query result, the value of the change counter when the result was read.
    * The counter rises whenever the run changes a host, so a different value means that the result is outdated.
@@ -50,7 +50,7 @@ export function createFactCache(
       const queryNumber = ++queryCount
       const queries = uniqueQueries(refs)
       const epochs = queries.map(epochOf)
-      const answer = await readFactsFromHosts(queries, world, sessions)
+      const answer = await readFactsFromHosts(queries, runtime, sessions)
       for (const [i, ref] of queries.entries()) {
         const key = factKey(ref)
         if ((queryNumbers.get(key) ?? 0) > queryNumber) continue
@@ -69,9 +69,9 @@ export function createFactCache(
       const facts = new Map<string, Json>()
       for (const { ref, exit } of answers) {
         const key = factKey(ref)
-        const fact = world.facts.get(ref.fact)
+        const fact = runtime.facts.get(ref.fact)
         const value =
-          fact && exit?.code !== undefined ? tryParseQueryOutput(fact, exit, ref.args, world) : undefined
+          fact && exit?.code !== undefined ? tryParseQueryOutput(fact, exit, ref.args, runtime) : undefined
         queryNumbers.set(key, ++queryCount)
         readInEpoch.delete(key)
         if (value === undefined) latest.delete(key)

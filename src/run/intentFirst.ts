@@ -1,7 +1,7 @@
 import { guardEffects } from '../hosts/guard.ts'
 import type { CopyImages } from './images.ts'
 import type { Store } from './store.ts'
-import type { Sessions } from './world.ts'
+import type { Sessions } from './runtime.ts'
 
 /** Wraps sessions so that no host is changed before the journal entry that announces the change is on disk. */
 export function syncJournalBeforeHostChanges(sessions: Sessions, syncJournal: () => Promise<void>): Sessions {

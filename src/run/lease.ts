@@ -3,7 +3,7 @@ import { guardEffects } from '../hosts/guard.ts'
 import { Unreachable } from '../hosts/session.ts'
 import type { HostName } from '../plan/step.ts'
 import { sendLeaseRequest, type LeaseEnding, type Holder, type HostLease } from './leaseState.ts'
-import { type Clock, monotonicMs, type Sessions } from './world.ts'
+import { type Clock, monotonicMs, type Sessions } from './runtime.ts'
 
 /**
  * The locks (leases) that a run holds on its hosts. Each host checks its lock before every command, so a run that has

@@ -2,7 +2,7 @@ import type { LeaseAction, LeaseStatus } from '../hosts/agent/lease.ts'
 import { Unreachable } from '../hosts/session.ts'
 import type { Digest, HostName } from '../plan/step.ts'
 import { parseStored } from '../plan/stored.ts'
-import type { Sessions } from './world.ts'
+import type { Sessions } from './runtime.ts'
 
 /** Describes who holds a host's lock (lease). Stored on the hosts, so it must contain no secrets. */
 export interface Holder {

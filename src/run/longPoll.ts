@@ -18,10 +18,10 @@ type PollPause = (ms: number, ref: FactRef, lastPollMs: number) => Promise<void>
 
 /** Creates a pause that ends when the host reports an event. Without events, the pause is kept short instead. */
 export function createPollPause({
-  world: { clock, facts, maxPollPauseMs = Infinity },
+  runtime: { clock, facts, maxPollPauseMs = Infinity },
   sessions,
   cache,
-}: Pick<StepContext, 'world' | 'sessions' | 'cache'>): PollPause {
+}: Pick<StepContext, 'runtime' | 'sessions' | 'cache'>): PollPause {
   /** For each query, the long poll in progress. It never ends if the session has no long polls. */
   const longPolls = new Map<string, Promise<void>>()
   const queriesWithoutEvents = new Set<string>()

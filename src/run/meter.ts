@@ -1,5 +1,5 @@
 import { formatBytes } from '../plan/size.ts'
-import { type Clock, monotonicMs } from './world.ts'
+import { type Clock, monotonicMs } from './runtime.ts'
 
 const PROGRESS_INTERVAL_MS = 5_000
 

@@ -7,7 +7,7 @@ import { uniqueQueries } from '../plan/refs.ts'
 import type { FactRef, HostName, Json } from '../plan/step.ts'
 import type { ReportBadFile } from '../plan/stored.ts'
 import { resolveCommandPlaceholders, type LateFactReader, UnboundValueError } from './bind.ts'
-import type { Sessions, World } from './world.ts'
+import type { Sessions, Runtime } from './runtime.ts'
 import { getOrCompute } from '../plan/cached.ts'
 import { groupByKey } from '../plan/collections.ts'
 
@@ -34,7 +34,7 @@ const SECRET_ANSWER_REASON = 'its answer is secret and was not as expected'
  */
 export async function readFactsFromHosts(
   refs: readonly FactRef[],
-  world: World,
+  runtime: Runtime,
   sessions: Sessions,
   onLease?: (host: HostName, status: LeaseStatus) => void,
   isNested = false,
@@ -51,14 +51,14 @@ export async function readFactsFromHosts(
   const lateQueries = new Map<string, Promise<Observed>>()
   const readFact: LateFactReader = async (ref, pick) => {
     const observed = await getOrCompute(lateQueries, factKey(ref), () =>
-      readFactsFromHosts([ref], world, sessions, undefined, true),
+      readFactsFromHosts([ref], runtime, sessions, undefined, true),
     )
     for (const [host, error] of observed.unreachable) unreachable.set(host, error)
     return getQueryResultOrThrow(observed, ref, pick)
   }
   const prepare = async ([ref, wider]: readonly [FactRef, FactRef]): Promise<readonly FactQuery[]> => {
     try {
-      const query = await buildFactQuery(wider, world, isNested ? rejectLateFact : readFact)
+      const query = await buildFactQuery(wider, runtime, isNested ? rejectLateFact : readFact)
       return [wider === ref ? query : { ...query, ref, key: factKey(ref) }]
     } catch (error) {
       if (!(error instanceof UnboundValueError)) throw error
@@ -70,12 +70,12 @@ export async function readFactsFromHosts(
     [...byHost].map(async ([host, hostRefs]) => {
       try {
         // Build all commands first, so that their secrets are registered for masking before any output arrives.
-        const queries = (await Promise.all([...mapToSharedQueries(hostRefs, world)].map(prepare))).flat()
+        const queries = (await Promise.all([...mapToSharedQueries(hostRefs, runtime)].map(prepare))).flat()
         if (queries.length === 0) return
         const session = await sessions.to(host)
         // Queries that need the same command share one execution of that command.
         const distinct = new Map(queries.map(({ commandKey, line }) => [commandKey, line]))
-        const askedMs = world.clock.now()
+        const askedMs = runtime.clock.now()
         const exits = await session.probe([...distinct.values()], {
           timeoutMs: queries.reduce(
             (ms, { fact }) => Math.max(ms, 1000 * (fact.timeoutSeconds ?? 0)),
@@ -83,23 +83,24 @@ export async function readFactsFromHosts(
           ),
           ...(onLease && { onLease: (lease: LeaseStatus) => void leases.set(host, lease) }),
         })
-        const asking = { askedMs, answeredMs: world.clock.now() }
+        const asking = { askedMs, answeredMs: runtime.clock.now() }
         const exitsByCommand = new Map([...distinct.keys()].map((commandKey, i) => [commandKey, exits[i]]))
-        const report: ReportBadFile = (file, problem) => world.reportBadFile?.(`${file} on ${host}`, problem)
+        const report: ReportBadFile = (file, problem) =>
+          runtime.reportBadFile?.(`${file} on ${host}`, problem)
         for (const { ref, key, fact, commandKey } of queries) {
           const exit = exitsByCommand.get(commandKey)
           if (exit?.code !== undefined) completed.add(key)
           const answer =
             exit?.code === undefined
               ? undefined
-              : tryParseQueryOutput(fact, { ...exit, asking }, ref.args, { redact: world.redact, report })
+              : tryParseQueryOutput(fact, { ...exit, asking }, ref.args, { redact: runtime.redact, report })
           if (answer === undefined) {
-            const reason = fact.secret ? SECRET_ANSWER_REASON : describeFailedQuery(exit, world)
+            const reason = fact.secret ? SECRET_ANSWER_REASON : describeFailedQuery(exit, runtime)
             failureReasons.set(key, reason)
             continue
           }
           facts.set(key, answer)
-          if (fact.secret) registerAllStringsAsSecrets(answer, world)
+          if (fact.secret) registerAllStringsAsSecrets(answer, runtime)
         }
       } catch (error) {
         if (!(error instanceof Unreachable)) throw error
@@ -118,7 +119,7 @@ export async function readFactsFromHosts(
 }
 
 /** Maps each query to the one whose command is run for it. That is the query itself, unless its fact lets queries share a command. */
-function mapToSharedQueries(refs: readonly FactRef[], { facts }: World): ReadonlyMap<FactRef, FactRef> {
+function mapToSharedQueries(refs: readonly FactRef[], { facts }: Runtime): ReadonlyMap<FactRef, FactRef> {
   const sharedByQuery = new Map(refs.map(ref => [ref, ref]))
   const shareable = refs.filter(ref => facts.get(ref.fact)?.widenQueries !== undefined)
   for (const [name, queriesOfFact] of groupByKey(shareable, ref => ref.fact)) {
@@ -154,22 +155,22 @@ export interface FactQuery {
 }
 
 /** Caches the command for each query, because polling repeats the same queries many times. */
-const queryCache = new WeakMap<World, Map<string, FactQuery>>()
+const queryCache = new WeakMap<Runtime, Map<string, FactQuery>>()
 
 export async function buildFactQuery(
   ref: FactRef,
-  world: World,
+  runtime: Runtime,
   readFact: LateFactReader = rejectLateFact,
 ): Promise<FactQuery> {
   const key = factKey(ref)
-  const cache = getOrCompute(queryCache, world, () => new Map())
+  const cache = getOrCompute(queryCache, runtime, () => new Map())
   const cached = cache.get(key)
   if (cached) return cached
-  const fact = world.facts.get(ref.fact)
+  const fact = runtime.facts.get(ref.fact)
   if (!fact) throw new Error(`no fact is called ${ref.fact}`)
   const lateRefs: FactRef[] = []
   const probe = fact.probe(ref.args)
-  const bound = await resolveCommandPlaceholders(probe, world, (other, pick) => {
+  const bound = await resolveCommandPlaceholders(probe, runtime, (other, pick) => {
     lateRefs.push(other)
     return readFact(other, pick)
   })
@@ -185,7 +186,7 @@ export function tryParseQueryOutput(
   fact: Fact,
   exit: Exit,
   args: Json | undefined,
-  { redact, report }: Pick<World, 'redact'> & { readonly report?: ReportBadFile },
+  { redact, report }: Pick<Runtime, 'redact'> & { readonly report?: ReportBadFile },
 ): Json | undefined {
   try {
     return fact.parse(exit, args, text => redact.text(text), report)
@@ -198,7 +199,7 @@ export function tryParseQueryOutput(
  * Summarizes a failed query in one line.
  * Secrets are masked before the line is shortened, because the masking would not recognize a secret that was cut off.
  */
-function describeFailedQuery(exit: Exit | undefined, { redact }: World): string {
+function describeFailedQuery(exit: Exit | undefined, { redact }: Runtime): string {
   const output = exit?.stderr.trim() || exit?.stdout.trim()
   const lastLine = output
     ? redact.text(output.split('\n').at(-1) ?? '').slice(0, MAX_REASON_LENGTH)
@@ -213,8 +214,8 @@ export const rejectLateFact = (ref: FactRef): never => {
   throw new Error(`a probe may not depend on another fact (${ref.fact})`)
 }
 
-function registerAllStringsAsSecrets(answer: Json, world: World): void {
-  if (typeof answer === 'string') world.redact.add(answer)
+function registerAllStringsAsSecrets(answer: Json, runtime: Runtime): void {
+  if (typeof answer === 'string') runtime.redact.add(answer)
   else if (typeof answer === 'object' && answer !== null)
-    for (const member of Object.values(answer)) registerAllStringsAsSecrets(member, world)
+    for (const member of Object.values(answer)) registerAllStringsAsSecrets(member, runtime)
 }

@@ -3,7 +3,7 @@ import type { Plan, StepId } from '../plan/step.ts'
 import type { Event, Failure } from './event.ts'
 import { applyEventInPlace, type Run } from './fold.ts'
 import type { UntimedEvent } from './stepContext.ts'
-import type { World } from './world.ts'
+import type { Runtime } from './runtime.ts'
 
 /** Records the events of a run, keeps the run's state up to date, and aborts the run if recording fails. */
 export class Recorder {
@@ -21,21 +21,21 @@ export class Recorder {
    */
   private readonly pendingWaits = new Set<(error: unknown) => void>()
   private readonly plan: Plan
-  private readonly world: World
+  private readonly runtime: Runtime
   private readonly emit: (event: Event) => void
 
-  constructor(plan: Plan, run: Run, world: World, emit: (event: Event) => void) {
+  constructor(plan: Plan, run: Run, runtime: Runtime, emit: (event: Event) => void) {
     this.plan = plan
     this.run = run
-    this.world = world
+    this.runtime = runtime
     this.emit = emit
   }
 
   readonly record = (untimed: UntimedEvent): void => {
     if (this.fatal) throw this.fatal.error
     try {
-      const at = new Date(this.world.clock.now()).toISOString()
-      const event = this.world.redact.event({ at, ...untimed })
+      const at = new Date(this.runtime.clock.now()).toISOString()
+      const event = this.runtime.redact.event({ at, ...untimed })
       this.run = applyEventInPlace(this.run, event)
       if (event.kind === 'step-failed') this.noteFailure(event.step, event.failure)
       this.emit(event)

@@ -1,7 +1,7 @@
 import { gunzipSync, gzipSync } from 'node:zlib'
 import { Unreachable } from '../hosts/session.ts'
 import type { HostName } from '../plan/step.ts'
-import type { Sessions } from './world.ts'
+import type { Sessions } from './runtime.ts'
 
 /** Replicates a run's files to hosts, so that the run can be resumed from another machine. */
 export interface JournalReplica {

@@ -55,14 +55,16 @@ async function askOperator(
   position: OpPosition,
   context: StepContext,
 ): Promise<void> {
-  const { world, record, unlessBroken, stop } = context
+  const { runtime, record, unlessBroken, stop } = context
   const stopped = { why: 'interrupted', host: step.host } as const
   const question =
     op.shows === undefined
       ? op.ask
-      : escapeForDisplay(world.redact.text(await bindValue(op.shows, world, createHostQueryReader(context))))
+      : escapeForDisplay(
+          runtime.redact.text(await bindValue(op.shows, runtime, createHostQueryReader(context))),
+        )
   if (stop.aborted) throw new StepFailed(createStopFailure(step, 'stopped before the question was asked'))
-  const reply = await unlessBroken(world.ask(question, op.answer)).catch((error: unknown) => {
+  const reply = await unlessBroken(runtime.ask(question, op.answer)).catch((error: unknown) => {
     if (!(error instanceof Error)) throw error
     const help = 'resume the run in a terminal, or with --answer yes or --answer no'
     throw new StepFailed({ ...stopped, detail: error.message, help, unanswered: question })
@@ -79,7 +81,7 @@ async function runEffect(
   position: OpPosition,
   context: StepContext,
 ): Promise<InDoubtFailure | undefined> {
-  const { record, world, cache } = context
+  const { record, runtime, cache } = context
   const host = op.on ?? step.host
   const shown = showOp(op)
   const session = await context.unlessBroken(context.sessions.to(host))
@@ -94,7 +96,7 @@ async function runEffect(
   let listening = true
   const onLine = (stream: 'out' | 'err', text: string): void => {
     if (!listening) return
-    const lines = maskAndSplitLine(text, world.redact)
+    const lines = maskAndSplitLine(text, runtime.redact)
     output.push(...lines)
     output.splice(0, output.length - LAST_LINES)
     if (send.fails?.test(text)) fatal ??= lines[0]
@@ -139,7 +141,7 @@ async function runEffect(
   }
   record({ kind: 'op-ended', step: step.id, op: position.op, code: exit.code })
   if ('exec' in op && exit.code === op.outdatedCode && repeat < MAX_REPEATS) {
-    await context.unlessBroken(world.clock.sleep(REPEAT_DELAY_MS))
+    await context.unlessBroken(runtime.clock.sleep(REPEAT_DELAY_MS))
     return runEffect(step, op, { ...position, repeat: repeat + 1 }, context)
   }
   if (exit.code !== 0) throw new StepFailed({ why: 'exit', ...location, code: exit.code, lastLines: output })
@@ -158,7 +160,7 @@ async function prepareRemoteCommandJob(
   position: OpPosition,
   context: StepContext,
 ): Promise<PreparedOperation> {
-  const line = await resolveCommandPlaceholders(op.exec, context.world, createHostQueryReader(context))
+  const line = await resolveCommandPlaceholders(op.exec, context.runtime, createHostQueryReader(context))
   const job = jobName(context.runId, step, position.attempt, position.op, position.repeat)
   const timeoutMs = op.timeoutSeconds * 1000
   const isSafeToResend = position.mayResend === true && context.continued.has(op.on ?? step.host)
@@ -180,7 +182,7 @@ async function prepareFileWrite(
   op: Extract<Op, { write: string }>,
   context: StepContext,
 ): Promise<PreparedOperation> {
-  const content = Buffer.from(await bindValue(op.content, context.world, createHostQueryReader(context)))
+  const content = Buffer.from(await bindValue(op.content, context.runtime, createHostQueryReader(context)))
   return { sendTo: session => session.write(op.write, content, op.mode) }
 }
 

@@ -133,9 +133,12 @@ function beginsAnew({ inDoubt, goal, run }: Step, { reopened, open }: StepRun): 
 }
 
 /** Among the waits with which a step ends, returns the last one for a fact that proves the step. */
-function findFinalProof({ run }: Step, { world }: StepContext): Extract<Op, { await: unknown }> | undefined {
+function findFinalProof(
+  { run }: Step,
+  { runtime }: StepContext,
+): Extract<Op, { await: unknown }> | undefined {
   const finalWaits = run.slice(run.findLastIndex(op => !('await' in op)) + 1).filter(op => 'await' in op)
-  return finalWaits.findLast(op => op.await.some(({ fact }) => world.facts.get(fact)?.provesStep))
+  return finalWaits.findLast(op => op.await.some(({ fact }) => runtime.facts.get(fact)?.provesStep))
 }
 
 /** Makes up for that wait where the goal alone has ended a step: after an interruption, a failure or a lost connection. */
@@ -240,9 +243,9 @@ async function runAttempts(
 }
 
 /** Returns false if a stop request has ended the pause. */
-async function pauseBeforeRetry(step: Step, { world, stop, unlessBroken }: StepContext): Promise<boolean> {
+async function pauseBeforeRetry(step: Step, { runtime, stop, unlessBroken }: StepContext): Promise<boolean> {
   const delayMs = (step.retryDelaySeconds ?? RETRY_DELAY_SECONDS) * 1000
-  await unlessBroken(waitUnlessStopped(world.clock.sleep(delayMs, stop), stop))
+  await unlessBroken(waitUnlessStopped(runtime.clock.sleep(delayMs, stop), stop))
   return !stop.aborted
 }
 
@@ -261,10 +264,10 @@ async function runStepAttempt(step: Step, progress: AttemptProgress, context: St
   return { unknownOutcome, unmetGoal }
 }
 
-function isTransientFailure({ inDoubt }: Step, error: unknown, { world }: StepContext): boolean {
+function isTransientFailure({ inDoubt }: Step, error: unknown, { runtime }: StepContext): boolean {
   const failure = error instanceof StepFailed ? error.failure : undefined
   return (
-    inDoubt === 'repeat' && failure?.why === 'exit' && world.isTransientError?.(failure.lastLines) === true
+    inDoubt === 'repeat' && failure?.why === 'exit' && runtime.isTransientError?.(failure.lastLines) === true
   )
 }
 

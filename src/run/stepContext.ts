@@ -6,7 +6,7 @@ import { UnboundValueError, UnresolvedReferenceError } from './bind.ts'
 import type { Event, Failure } from './event.ts'
 import type { FactCache } from './factCache.ts'
 import type { Run } from './fold.ts'
-import type { Sessions, World } from './world.ts'
+import type { Sessions, Runtime } from './runtime.ts'
 
 const CHANGED_INPUT_HELP =
   'restore the secret or file as it was when the plan was made, then resume the run. To use its current content instead, resume with --replan'
@@ -15,7 +15,7 @@ export type UntimedEvent = Event extends infer E ? (E extends Event ? Omit<E, 'a
 
 export interface StepContext {
   readonly runId: string
-  readonly world: World
+  readonly runtime: Runtime
   readonly sessions: Sessions
   readonly cache: FactCache
   /** Hosts that still have the records of all jobs that this run started on them. */

@@ -18,7 +18,7 @@ import {
   deriveLeaseStateFromStatus,
   readLeases,
 } from './leaseState.ts'
-import { type Clock, monotonicMs, type Sessions } from './world.ts'
+import { type Clock, monotonicMs, type Sessions } from './runtime.ts'
 
 export interface TakeLeaseOptions {
   readonly nonce: string

@@ -8,7 +8,7 @@ import { type Bytes, readRecord, type Store, StoreError, streamText, writeRecord
 import { type Meter, createMeter } from './meter.ts'
 import { describeVerifiedArchive, verifyArchive } from './verifyArchive.ts'
 import { type StepContext, StepFailed } from './stepContext.ts'
-import { monotonicMs, type World } from './world.ts'
+import { monotonicMs, type Runtime } from './runtime.ts'
 
 /** Files are transferred in pieces of 1 MiB. */
 const PIECE_BLOCKS = 16
@@ -41,7 +41,7 @@ export async function runTransferOp(
   index: number,
   context: StepContext,
 ): Promise<void> {
-  const { world, record } = context
+  const { runtime, record } = context
   const host = op.on ?? step.host
   const shown = showOp(op)
   const interrupted = (error: StoreError): StepFailed =>
@@ -58,12 +58,12 @@ export async function runTransferOp(
     throw interrupted(new StoreError('there is no store here', 'run it where the store can be reached'))
   record({ kind: 'op-started', step: step.id, op: index, host, shown })
   const log = (line: string): void => {
-    record({ kind: 'output', step: step.id, host, stream: 'out', line: world.redact.text(line) })
+    record({ kind: 'output', step: step.id, host, stream: 'out', line: runtime.redact.text(line) })
   }
-  const deadlineMs = monotonicMs(world.clock) + op.timeoutSeconds * 1000
+  const deadlineMs = monotonicMs(runtime.clock) + op.timeoutSeconds * 1000
   const startMeter = (size: number | undefined): Meter =>
-    createMeter(size, world.clock, log, () => {
-      if (monotonicMs(world.clock) <= deadlineMs) return
+    createMeter(size, runtime.clock, log, () => {
+      if (monotonicMs(runtime.clock) <= deadlineMs) return
       const afterSeconds = op.timeoutSeconds
       throw new StepFailed({ why: 'timeout', host, op: index, shown, afterSeconds, lastLines: [] })
     })
@@ -89,7 +89,7 @@ function selectTransferRunner(
   host: HostName,
   context: StepContext,
 ): TransferRunner | undefined {
-  const { openStore, stream } = context.world
+  const { openStore, stream } = context.runtime
   if ('store' in op) {
     if (openStore === undefined) return undefined
     return (startMeter, log) =>
@@ -107,7 +107,7 @@ async function runStoreTransfer(
   startMeter: StartMeter,
   log: (line: string) => void,
 ): Promise<void> {
-  const { world } = context
+  const { runtime } = context
   if ('prove' in op) return verifyStoredFiles(op, store, context, startMeter, log)
   const session = await context.sessions.to(host)
   if ('as' in op) {
@@ -120,7 +120,7 @@ async function runStoreTransfer(
     await writeRecord(store, op.as, {
       ...storedFile,
       host,
-      keptAt: new Date(world.clock.now()).toISOString(),
+      keptAt: new Date(runtime.clock.now()).toISOString(),
     })
     log(`${op.as}: ${storedFile.bytes} bytes, sha256 ${storedFile.sha256}`)
     return
@@ -132,7 +132,7 @@ async function runStoreTransfer(
       'make a new plan',
     )
   const hash = createHash('sha256')
-  const secret = op.passphrase === undefined ? undefined : world.secret(op.passphrase.secret)
+  const secret = op.passphrase === undefined ? undefined : runtime.secret(op.passphrase.secret)
   const hashedBytes = hashWhileStreaming(store.get(op.fetch), hash)
   const decrypted = secret === undefined ? hashedBytes : store.opened(hashedBytes, secret)
   await streamToHost(session, op.to, op.mode, decrypted, startMeter(storedRecord.bytes))
@@ -147,14 +147,14 @@ async function runStoreTransfer(
 async function verifyStoredFiles(
   op: Extract<Transfer, { prove: unknown }>,
   store: Store,
-  { world }: StepContext,
+  { runtime }: StepContext,
   startMeter: StartMeter,
   log: (line: string) => void,
 ): Promise<void> {
   const sums: string[] = []
   for (const { name, proof } of op.prove) {
     const storedRecord = await readRecord(store, name)
-    const secret = proof.passphrase === undefined ? undefined : world.secret(proof.passphrase.secret)
+    const secret = proof.passphrase === undefined ? undefined : runtime.secret(proof.passphrase.secret)
     const request = { name, proof, known: storedRecord, ...(secret !== undefined && { secret }) }
     const result = await verifyArchive(store, request, startMeter(storedRecord?.bytes))
     if (result.wrong.length > 0)
@@ -205,7 +205,7 @@ async function* streamFromHost(
 async function uploadLocalFile(
   { send: file, sha256, bytes, to, mode, continues: canResume }: FileUpload,
   session: Session,
-  stream: NonNullable<World['stream']>,
+  stream: NonNullable<Runtime['stream']>,
   startMeter: StartMeter,
 ): Promise<void> {
   // Read the last byte first, to detect a missing or short file before a partial copy is left on the host.

@@ -36,7 +36,7 @@ export async function readChecks(
   context: StepContext,
   prefetch: readonly Check[] = [],
 ): Promise<Facts> {
-  const { clock } = context.world
+  const { clock } = context.runtime
   let deadlineMs = clock.now() + READ_RETRY_MS
   for (;;) {
     const observed = await context.unlessBroken(context.cache.ask([...checks, ...prefetch]))
@@ -60,7 +60,7 @@ export async function readPreconditions(
 ): Promise<void> {
   const checks = [...extraChecks, ...step.requires]
   const facts = await readChecks(checks, context)
-  const slowToSettle = step.requires.filter(({ fact }) => context.world.facts.get(fact)?.lags)
+  const slowToSettle = step.requires.filter(({ fact }) => context.runtime.facts.get(fact)?.lags)
   if (slowToSettle.every(check => checkHolds(check, facts))) return
   await waitUntil(step, slowToSettle, LAG_SECONDS, context)
   await readChecks(checks, context)
@@ -85,7 +85,7 @@ export async function waitUntil(
   context: StepContext,
   { alternative = [], mayBeAtWork = false, anyOne }: WaitOptions = {},
 ): Promise<Failure | undefined> {
-  const { clock } = context.world
+  const { clock } = context.runtime
   let startedMs = clock.now()
   const deadlineMs = (): number => startedMs + withinSeconds * 1000
   let pauseMs = POLL_FIRST_MS
@@ -176,7 +176,7 @@ function describeUnmetCheck(
     return { why: 'unobservable', host: check.host, detail, help: HELP }
   }
   const reason = findDeadEnd(check, observed.facts, context) ?? explainFactValue(check, value, context)
-  const subject = context.world.facts.get(check.fact)?.subject?.(check.args, check.host)
+  const subject = context.runtime.facts.get(check.fact)?.subject?.(check.args, check.host)
   const awaited = comesFromPlaybook(step) && isWaitOnlyStep(step) && { awaited: subject ?? check.fact }
   const failure: Failure = {
     why: 'goal-not-met',
@@ -188,23 +188,23 @@ function describeUnmetCheck(
   return reason === undefined ? failure : { ...failure, reason }
 }
 
-function findDeadEnd(check: Check, facts: Facts, { world }: StepContext): string | undefined {
-  return world.facts.get(check.fact)?.findDeadEnd?.(check, facts, Object.keys(world.hosts))
+function findDeadEnd(check: Check, facts: Facts, { runtime }: StepContext): string | undefined {
+  return runtime.facts.get(check.fact)?.findDeadEnd?.(check, facts, Object.keys(runtime.hosts))
 }
 
-function listCauseQueries(checks: readonly Check[], { world }: StepContext): readonly FactRef[] {
+function listCauseQueries(checks: readonly Check[], { runtime }: StepContext): readonly FactRef[] {
   return checks.flatMap(
-    ({ fact }) => world.facts.get(fact)?.listCauseQueries?.(Object.keys(world.hosts)) ?? [],
+    ({ fact }) => runtime.facts.get(fact)?.listCauseQueries?.(Object.keys(runtime.hosts)) ?? [],
   )
 }
 
 /** Returns the preconditions that show whether a command of the step is still at work somewhere. */
-export function listIdleChecks({ requires }: Step, { world }: StepContext): readonly Check[] {
-  return requires.filter(({ fact }) => world.facts.get(fact)?.showsWork)
+export function listIdleChecks({ requires }: Step, { runtime }: StepContext): readonly Check[] {
+  return requires.filter(({ fact }) => runtime.facts.get(fact)?.showsWork)
 }
 
-export function explainFactValue(check: Check, actual: Json, { world }: StepContext): string | undefined {
-  return world.facts.get(check.fact)?.reason?.(actual, check.host)
+export function explainFactValue(check: Check, actual: Json, { runtime }: StepContext): string | undefined {
+  return runtime.facts.get(check.fact)?.reason?.(actual, check.host)
 }
 
 /**
@@ -243,7 +243,7 @@ export function createStopFailure({ host }: Step, detail = 'stopped while it onl
 async function sleepAndMeasureClockJumpMs(
   ms: number,
   sleep: (ms: number) => Promise<void>,
-  { world: { clock }, stop, unlessBroken }: StepContext,
+  { runtime: { clock }, stop, unlessBroken }: StepContext,
   wakesOnStop = false,
 ): Promise<number> {
   const untilMs = clock.now() + ms

@@ -9,7 +9,7 @@ import { applyEvents, createRunState, type Run } from '../run/fold.ts'
 import { readFactsFromHosts } from '../run/observe.ts'
 import { createRedact } from '../run/redact.ts'
 import type { ExecuteOptions } from '../run/stepContext.ts'
-import { openSessions, type World } from '../run/world.ts'
+import { openSessions, type Runtime } from '../run/runtime.ts'
 import { createVirtualClock } from './clock.ts'
 import { connectTwin, type TwinOptions } from './connect.ts'
 import { simulateImageCopy, createSimulatedStore } from './store.ts'
@@ -28,7 +28,7 @@ export interface SimulationSetup {
   readonly width: number
   readonly twin?: TwinOptions
   /** Answers the plan's interactive questions. If absent, every question fails. */
-  readonly ask?: World['ask']
+  readonly ask?: Runtime['ask']
 }
 
 /** The result of running a plan on a copy of the simulated hosts. */
@@ -98,7 +98,7 @@ export async function simulateFromCheckpoint(
   const connect = connectTwin(simulation, setup.models, clock, twinOptions)
   const { redact, secrets } = wrapRedactorToCollectSecrets(createRedact())
   for (const secret of from?.secrets ?? []) redact.add(secret)
-  const world: World = {
+  const runtime: Runtime = {
     hosts: plan.hosts,
     connect,
     facts: setup.facts,
@@ -140,7 +140,7 @@ export async function simulateFromCheckpoint(
     const observed =
       part === 0 && from
         ? from.observed
-        : { refs, ...(await readFactsFromHosts(refs, world, openSessions(plan.hosts, connect))) }
+        : { refs, ...(await readFactsFromHosts(refs, runtime, openSessions(plan.hosts, connect))) }
     const options: ExecuteOptions = {
       runId: REHEARSAL_RUN_ID,
       ...(from && { before: from.run }),
@@ -154,7 +154,7 @@ export async function simulateFromCheckpoint(
       },
       ...(checkpoints && { atRest: (run, cache) => reportCheckpoint({ run, knowledge: cache }) }),
     }
-    return executePlan(plan, { ...world, connect: faultyConnect }, options)
+    return executePlan(plan, { ...runtime, connect: faultyConnect }, options)
   }
   const uncounted = (): CallCounter => ({ count: 0, probes: new Set(), dead: false })
   const calls = { ...uncounted(), count: from?.calls ?? 0 }

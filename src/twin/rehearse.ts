@@ -7,7 +7,7 @@ import { showCheck, showOp } from '../plan/show.ts'
 import type { Check, Plan, StepId } from '../plan/step.ts'
 import { readFactsFromHosts } from '../run/observe.ts'
 import { createRedact } from '../run/redact.ts'
-import { openSessions, type World } from '../run/world.ts'
+import { openSessions, type Runtime } from '../run/runtime.ts'
 import { createVirtualClock } from './clock.ts'
 import { connectTwin } from './connect.ts'
 import type { Simulation } from './simulation.ts'
@@ -109,7 +109,7 @@ async function compareWithPreview(
 async function observeSimulatedFacts(plan: Plan, setup: SimulationSetup, simulation: Simulation) {
   const stateCopy = structuredClone(simulation)
   const clock = createVirtualClock(stateCopy.clockMs)
-  const world: World = {
+  const runtime: Runtime = {
     hosts: plan.hosts,
     connect: connectTwin(stateCopy, setup.models, clock),
     facts: setup.facts,
@@ -119,5 +119,5 @@ async function observeSimulatedFacts(plan: Plan, setup: SimulationSetup, simulat
     clock,
     redact: createRedact(),
   }
-  return readFactsFromHosts(listPlanQueries(plan), world, openSessions(plan.hosts, world.connect))
+  return readFactsFromHosts(listPlanQueries(plan), runtime, openSessions(plan.hosts, runtime.connect))
 }

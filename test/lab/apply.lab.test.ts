@@ -4,7 +4,7 @@ import { generateIdentity, identityToRecipient } from 'age-encryption'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { products } from '../../src/procedures/catalog/products.ts'
 import { loadValidPlaybook } from '../../src/workflow/observe/load.ts'
-import { connectWorld } from '../../src/workflow/observe/connect.ts'
+import { connectRuntime } from '../../src/workflow/observe/connect.ts'
 import { secondRun } from '../e2e/cli/secondRun.ts'
 import { admPassword } from './access.ts'
 import { until } from './command.ts'
@@ -96,8 +96,8 @@ describe.skipIf(reason !== undefined)(
         const { hosts, ssh } = topology
         const secret = (reference: string): string =>
           reference.includes(sudoVariable) ? admPassword : adminPassword
-        const world = connectWorld({ hosts, ssh, folder, products, secret, may: 'look', io: lines.io })
-        const { done, asked } = await secondRun(topology, digest, world)
+        const runtime = connectRuntime({ hosts, ssh, folder, products, secret, may: 'look', io: lines.io })
+        const { done, asked } = await secondRun(topology, digest, runtime)
         expect(done).toEqual([])
         expect(asked).toEqual(Object.fromEntries(Object.keys(hosts).map(host => [host, 1])))
         const roundTrips = lines.roundTrips()

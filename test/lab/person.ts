@@ -6,8 +6,8 @@ import { factKey } from '../../src/plan/fact.ts'
 import { showCheck } from '../../src/plan/show.ts'
 import type { Check, FactRef, Json, Plan } from '../../src/plan/step.ts'
 import { readFactsFromHosts } from '../../src/run/observe.ts'
-import { openSessions } from '../../src/run/world.ts'
-import { connectWorld } from '../../src/workflow/observe/connect.ts'
+import { openSessions } from '../../src/run/runtime.ts'
+import { connectRuntime } from '../../src/workflow/observe/connect.ts'
 import { loadValidPlaybook } from '../../src/workflow/observe/load.ts'
 import type { Io } from '../../src/adapters/terminal/io.ts'
 import { adminPassword, passwordVariable } from './playbook.ts'
@@ -45,8 +45,8 @@ export async function byHand(
   const { topology, folder } = await loadValidPlaybook(playbook, io)
   const { hosts, ssh: way } = topology
   const secret = (): string => adminPassword
-  const world = connectWorld({ hosts, ssh: way, folder, products, secret, may: 'look', io })
-  const sessions = openSessions(hosts, world.connect)
+  const runtime = connectRuntime({ hosts, ssh: way, folder, products, secret, may: 'look', io })
+  const sessions = openSessions(hosts, runtime.connect)
   const checks = checksOf(plan)
   const lates = latesOf(plan)
   const goalless = new Set(plan.steps.flatMap((step, i) => (step.goal.length === 0 ? [i + 1] : [])))
@@ -54,12 +54,12 @@ export async function byHand(
   const isSo = async (words: string): Promise<boolean> => {
     const check = checks.get(words)
     if (check === undefined) throw new Error(`the script asks what the plan does not: ${words}`)
-    return checkHolds(check, (await readFactsFromHosts([check], world, sessions)).facts)
+    return checkHolds(check, (await readFactsFromHosts([check], runtime, sessions)).facts)
   }
   const valueOf = async (fact: string, pick: string, host: string): Promise<string> => {
     const ref = lates.find(one => one.pick === pick && one.fact.fact === fact && one.fact.host === host)?.fact
     if (ref === undefined) throw new Error(`the script wants a value that the plan does not: ${fact} ${pick}`)
-    const observed: Json | undefined = (await readFactsFromHosts([ref], world, sessions)).facts.get(
+    const observed: Json | undefined = (await readFactsFromHosts([ref], runtime, sessions)).facts.get(
       factKey(ref),
     )
     const value = pick

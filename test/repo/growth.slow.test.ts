@@ -27,7 +27,7 @@ import { openJournal } from '../../src/run/journal.ts'
 import { readFactsFromHosts } from '../../src/run/observe.ts'
 import { createRedact } from '../../src/run/redact.ts'
 import { trackStepsInDoubt } from '../../src/run/schedule.ts'
-import { openSessions, type World } from '../../src/run/world.ts'
+import { openSessions, type Runtime } from '../../src/run/runtime.ts'
 import { renderPlanHtml } from '../../src/views/html.ts'
 import { createLogView } from '../../src/views/lines.ts'
 import { renderPlanMarkdown } from '../../src/views/markdown.ts'
@@ -227,11 +227,11 @@ it('more stacks with volumes are planned with work that grows as they do, in as 
     const text = [...head, docker, 'backup: { to: { directory: b } }', 'stacks:', ...stacks].join('\n')
     const [applied, playbook] = [load(text, { 'c.yml': compose }), load(text, { 'c.yml': compose })]
     const { simulation } = await createSimulatedHosts(applied, applied)
-    const world = createSimulatedPlanningEnvironment(playbook, simulation)
-    const session = await openSessions(world.hosts, world.connect).to('m')
+    const runtime = createSimulatedPlanningEnvironment(playbook, simulation)
+    const session = await openSessions(runtime.hosts, runtime.connect).to('m')
     const probe = vi.spyOn(session, 'probe')
     const sessions = { to: () => Promise.resolve(session), closeAll: () => Promise.resolve() }
-    const work = await operations(() => observeHosts(playbook.topology, 'd', products, world, sessions))
+    const work = await operations(() => observeHosts(playbook.topology, 'd', products, runtime, sessions))
     return { work, rounds: probe.mock.calls.length }
   }
   const [, few, many] = [await measure(1), await measure(8), await measure(32)]
@@ -279,16 +279,16 @@ it('more questions to one host are asked with work that grows as they do', async
       probe: (asked: readonly unknown[]) =>
         Promise.resolve(asked.map(() => ({ code: 0, stdout: '', stderr: '' }))),
     }
-    const world = {
+    const runtime = {
       hosts: plan.hosts,
       facts: new Map([[fact.name, fact]]),
       redact: createRedact(),
       clock: { now: () => 0 },
-    } as unknown as World
+    } as unknown as Runtime
     const sessions = { to: () => Promise.resolve(session as never), closeAll: () => Promise.resolve() }
     const { facts } = await readFactsFromHosts(
       plan.steps.flatMap(one => one.goal),
-      world,
+      runtime,
       sessions,
     )
     expect(facts.size).toBe(size)

@@ -123,7 +123,7 @@ function listCircles(observed: readonly Module[]): string[] {
 }
 
 const outside = /^node:(fs|fs\/promises|child_process|net|dgram|tls|http|https)$|^ssh2$/
-const mayTouchTheWorld = (path: string): boolean =>
+const mayDoIo = (path: string): boolean =>
   /^src\/(hosts|adapters|workflow|drills|team|cli)\//.test(path) ||
   ['src/main.ts', 'src/run/journal.ts', 'src/playbook/read.ts', 'src/twin/server.ts'].includes(path) ||
   // Reads only its own sources, and the build does that in its place.
@@ -196,7 +196,7 @@ describe('the shape of src', () => {
 
   it('touches files, network and processes in few places', () => {
     const wrong = modules
-      .filter(module => !mayTouchTheWorld(module.path))
+      .filter(module => !mayDoIo(module.path))
       .flatMap(module =>
         module.imports
           .filter(one => !one.typeOnly && outside.test(one.target))

@@ -1,4 +1,4 @@
-import type { Clock } from '../../run/world.ts'
+import type { Clock } from '../../run/runtime.ts'
 
 export interface RetryPolicy {
   /** True if the request is idempotent. */

@@ -4,7 +4,7 @@ import type { Readable } from 'node:stream'
 import { checkServerIdentity, createSecureContext, rootCertificates } from 'node:tls'
 import type { buildConnector } from 'undici'
 import { type OpenImageRegistry, RegistryError } from '../../run/images.ts'
-import { type Clock, monotonicMs } from '../../run/world.ts'
+import { type Clock, monotonicMs } from '../../run/runtime.ts'
 import { getRetryDelayMsFromHeaders, sendWithRetries } from '../http/retry.ts'
 import { dispatchRequest, type RegistryResponse } from './response.ts'
 

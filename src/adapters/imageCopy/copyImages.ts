@@ -1,5 +1,5 @@
 import { type CopyResult, type CopyImages, type OpenImageCopy, RegistryError } from '../../run/images.ts'
-import { type Clock, monotonicMs } from '../../run/world.ts'
+import { type Clock, monotonicMs } from '../../run/runtime.ts'
 import { sleepUnlessAborted } from './connection.ts'
 import { copyAllImages } from './copyPass.ts'
 import { openLedger } from './ledger.ts'

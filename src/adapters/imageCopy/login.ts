@@ -1,5 +1,5 @@
 import { type OpenImageRegistry, RegistryError } from '../../run/images.ts'
-import type { Clock } from '../../run/world.ts'
+import type { Clock } from '../../run/runtime.ts'
 import {
   type RegistryRequest,
   hasStreamBody,

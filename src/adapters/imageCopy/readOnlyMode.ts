@@ -1,5 +1,5 @@
 import { type OpenImageRegistry, RegistryError } from '../../run/images.ts'
-import { monotonicMs } from '../../run/world.ts'
+import { monotonicMs } from '../../run/runtime.ts'
 import type { RegistryConnectionOptions } from './connection.ts'
 import { withRegistry, type Registry } from './registry.ts'
 

@@ -1,7 +1,7 @@
 import { createHash, createHmac } from 'node:crypto'
 import { AwsV4Signer } from 'aws4fetch'
 import { StoreError } from '../../run/store.ts'
-import type { Clock } from '../../run/world.ts'
+import type { Clock } from '../../run/runtime.ts'
 import { createProxyFetch, createProxyGet } from '../http/proxy.ts'
 import { sendWithRetries } from '../http/retry.ts'
 import { createSteadyClock } from '../terminal/steadyClock.ts'

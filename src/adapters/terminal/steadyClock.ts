@@ -1,4 +1,4 @@
-import type { Clock } from '../../run/world.ts'
+import type { Clock } from '../../run/runtime.ts'
 
 /** If the system clock is set back by less than this, the jump is a normal correction and is not compensated. */
 const TOLERATED_MS = 1_000

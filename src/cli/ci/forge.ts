@@ -2,7 +2,7 @@ import { createProxyFetch } from '../../adapters/http/proxy.ts'
 import { isRateLimited, sendWithRetries } from '../../adapters/http/retry.ts'
 import { Quit } from '../../adapters/terminal/exit.ts'
 import { digest } from '../../plan/canonical.ts'
-import type { Clock } from '../../run/world.ts'
+import type { Clock } from '../../run/runtime.ts'
 import type { AccountName, ReviewingForge } from '../../workflow/approvals/approvalRules.ts'
 
 export interface ExistingComment {

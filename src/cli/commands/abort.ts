@@ -36,12 +36,12 @@ export async function abort(args: AbortArgs, io: Io): Promise<number> {
     io.err(`${sanitizeOutput(`${step.id} on ${host}: ${shown}`)}\n`)
   if (!args.yes)
     await requireConfirmation('Kill this? How far it got will be in doubt, and nothing is undone.', io)
-  const { world, sessions } = await connectToRunHosts(origin, plan, io)
+  const { runtime, sessions } = await connectToRunHosts(origin, plan, io)
   let code: number = exits.ok
   try {
     for (const command of commands) {
       const { who, from } = identifyLocalUserAndProcess(io.env)
-      const now = new Date(world.clock.now()).toISOString()
+      const now = new Date(runtime.clock.now()).toISOString()
       const why = args.reason === undefined ? '' : `: ${args.reason}`
       const audit = { at: now, who, from, did: 'aborted', run: at.id, step: command.step.id }
       const record = {

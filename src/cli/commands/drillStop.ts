@@ -11,9 +11,9 @@ import { listPlanQueries } from '../../plan/refs.ts'
 import { drillProduct } from '../../procedures/catalog/faults.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import { executePlan } from '../../run/execute.ts'
-import { openSessions } from '../../run/world.ts'
+import { openSessions } from '../../run/runtime.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
-import { connectWorld } from '../../workflow/observe/connect.ts'
+import { connectRuntime } from '../../workflow/observe/connect.ts'
 import { loadValidPlaybook } from '../../workflow/observe/load.ts'
 
 /**
@@ -27,19 +27,19 @@ export async function drillStop(args: { readonly file: string }, io: Io): Promis
   const validPlaybook = await loadValidPlaybook(playbook, io)
   const { topology, folder } = validPlaybook
   const secret = await fetchSecrets(listSecretReferences([topology.hosts]), { env: io.env, folder })
-  const world = connectWorld({
+  const runtime = connectRuntime({
     ...{ hosts: topology.hosts, ssh: topology.ssh, folder, secret, io },
     products: [...products, drillProduct],
     may: 'change',
   })
-  const sessions = openSessions(topology.hosts, world.connect)
+  const sessions = openSessions(topology.hosts, runtime.connect)
   try {
     const hosts = usedHosts(topology)
-    const { facts, unreachable } = await readHostFaults(hosts, world, sessions)
+    const { facts, unreachable } = await readHostFaults(hosts, runtime, sessions)
     const activeFaults = listActiveFaults(facts, hosts)
     const unansweredHosts = hosts.filter(host => getObservedFaults(facts, host) === undefined)
     const plan = buildUndoFaultsPlan(validPlaybook, activeFaults, 'stop')
-    const run = await executePlan(plan, world, {
+    const run = await executePlan(plan, runtime, {
       runId: `stop-${new Date(io.clock.now()).toISOString().replaceAll(/[^0-9]/g, '')}`,
       observed: { facts, refs: listPlanQueries(plan) },
       width: 20,
@@ -48,7 +48,7 @@ export async function drillStop(args: { readonly file: string }, io: Io): Promis
       sessions,
     })
     const faultyHosts = [...new Set(activeFaults.map(({ host }) => host))]
-    const { facts: after } = await readHostFaults(faultyHosts, world, sessions)
+    const { facts: after } = await readHostFaults(faultyHosts, runtime, sessions)
     const abandonedHosts = new Set<string>()
     for (const { fault, host } of activeFaults) {
       const done = run.steps.get(`drill.undo@${host}:${fault}`)?.state === 'done'

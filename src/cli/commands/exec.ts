@@ -15,10 +15,10 @@ import type { HostName, Plan } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import { wrapSessionsWithLockCheck } from '../../run/lease.ts'
-import { openSessions, type Sessions, type World } from '../../run/world.ts'
+import { openSessions, type Sessions, type Runtime } from '../../run/runtime.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { lockHosts, identifyLocalUserAndProcess, unlockHosts } from '../../workflow/runs/lock.ts'
-import { connectWorld } from '../../workflow/observe/connect.ts'
+import { connectRuntime } from '../../workflow/observe/connect.ts'
 import { maskPlaybookSecrets } from '../../workflow/observe/hostSessions.ts'
 import { loadValidPlaybook } from '../../workflow/observe/load.ts'
 import { requireConfirmation } from './confirm.ts'
@@ -63,10 +63,10 @@ export async function exec(args: ExecArgs, io: Io): Promise<number> {
   const hosts = selectMatchingHosts(args.where, topology)
   const { ssh } = topology
   const secret = await fetchSecrets(listSecretReferences([topology.hosts]), { env: io.env, folder })
-  const world = connectWorld({ hosts: topology.hosts, ssh, folder, products, secret, may: 'change', io })
-  await maskPlaybookSecrets(topology, world)
+  const runtime = connectRuntime({ hosts: topology.hosts, ssh, folder, products, secret, may: 'change', io })
+  await maskPlaybookSecrets(topology, runtime)
   const line = command.map(quote).join(' ')
-  if (world.redact.text(line) !== line)
+  if (runtime.redact.text(line) !== line)
     throw new Quit(
       'usage',
       'the command contains a secret, which every user of the host could read',
@@ -76,8 +76,8 @@ export async function exec(args: ExecArgs, io: Io): Promise<number> {
     io.err('standard input is not passed on to the command; to pass it on, add --stdin\n')
   const commandLine = { argv: command, env: {}, ...(args.stdin && { stdin: await readPipedText(io) }) }
   if (args.write && !args.yes) await requireConfirmation(`Run ${line}\non ${hosts.join(', ')}?`, io)
-  const sessions = openSessions(topology.hosts, world.connect)
-  const id = `exec-${createHash('sha256').update(`${world.clock.now()} ${process.pid} ${line}`).digest('hex').slice(0, 16)}`
+  const sessions = openSessions(topology.hosts, runtime.connect)
+  const id = `exec-${createHash('sha256').update(`${runtime.clock.now()} ${process.pid} ${line}`).digest('hex').slice(0, 16)}`
   try {
     const results = args.write
       ? await withHostsLocked(
@@ -89,7 +89,7 @@ export async function exec(args: ExecArgs, io: Io): Promise<number> {
         )
       : await runReadOnlyCommand(commandLine, hosts, sessions, timeoutMs)
     const did = args.write ? 'changed' : 'looked'
-    printResults(results, line, world, args.json, io)
+    printResults(results, line, runtime, args.json, io)
     await writeAuditLogs(results, sessions, { did, name: topology.name, run: id, command: line }, io)
     return getWorstExitCode(results)
   } finally {
@@ -241,7 +241,7 @@ async function writeAuditLogs(
     io.err(`the audit log could not be written on these hosts: ${failedHosts.join(', ')}\n`)
 }
 
-function printResults(results: Results, line: string, { redact }: World, json: boolean, io: Io): void {
+function printResults(results: Results, line: string, { redact }: Runtime, json: boolean, io: Io): void {
   const toSafeText = (text: string): string => redact.text(sanitizeOutput(text))
   if (json) {
     const hosts = [...results].map(([host, result]) => [

@@ -14,7 +14,7 @@ export async function printReleases(
   topology: Topology,
   stack: string,
   json: boolean,
-  { world, sessions }: Connection,
+  { runtime, sessions }: Connection,
   io: Io,
 ): Promise<number> {
   const names = (topology.stacks ?? []).map(({ name }) => name)
@@ -22,7 +22,7 @@ export async function printReleases(
     throw new Quit('usage', `the playbook has no stack '${stack}'`, suggestName(stack, names, 'stacks'))
   for (const manager of getClusterSpec(topology)?.managers ?? []) {
     const query = releasesQuery(stack, manager)
-    const releases = lookUpAnswer(query, (await readFactsFromHosts([query], world, sessions)).facts)
+    const releases = lookUpAnswer(query, (await readFactsFromHosts([query], runtime, sessions)).facts)
     if (!releases) continue
     if (releases.length === 0) io.err(`the swarm keeps no release of stack ${stack}\n`)
     for (const release of releases.toReversed())

@@ -11,7 +11,7 @@ import type { SshDefaults } from '../../playbook/generated/schema.gen.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { pluralize } from '../../views/layout.ts'
-import { adoptCluster, createReadOnlyWorldFactory } from '../../workflow/adopt/adopt.ts'
+import { adoptCluster, createReadOnlyRuntimeFactory } from '../../workflow/adopt/adopt.ts'
 import { loadValidPlaybook } from '../../workflow/observe/load.ts'
 import { readHosts } from '../../workflow/observe/readHosts.ts'
 
@@ -61,7 +61,7 @@ export async function init(args: InitArgs, io: Io): Promise<number> {
         'Lines with TODO say what could not be told. Read all of it before you apply anything.',
       ],
     },
-    createReadOnlyWorldFactory(folder, io),
+    createReadOnlyRuntimeFactory(folder, io),
     io,
   )
   writeGeneratedPlaybook(draft, out, io)

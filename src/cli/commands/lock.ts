@@ -7,7 +7,7 @@ import { digest } from '../../plan/canonical.ts'
 import { endLease } from '../../run/lease.ts'
 import { takeLease } from '../../run/takeLease.ts'
 import { type LeaseEnding, type Holder, type HostLease, readLeases } from '../../run/leaseState.ts'
-import type { Sessions } from '../../run/world.ts'
+import type { Sessions } from '../../run/runtime.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { connectToPlaybookHosts } from '../../workflow/runs/fetchRun.ts'
 import {

@@ -47,15 +47,15 @@ export async function logs(args: LogsArgs, io: Io): Promise<number> {
   requirePlaybookLast(args, io)
   const { topology, folder } = await loadValidPlaybook(args.file, io)
   const { source, hosts } = selectTarget(args, topology)
-  const { world, sessions } = await openHostSessions(topology, folder, io, undefined, 'look')
-  const unread = await maskPlaybookSecrets(topology, world)
+  const { runtime, sessions } = await openHostSessions(topology, folder, io, undefined, 'look')
+  const unread = await maskPlaybookSecrets(topology, runtime)
   if (unread.length > 0) io.err(`not read, and so not masked: ${unread.join(', ')}\n`)
 
   const stop = new AbortController()
   const abort = (): void => stop.abort()
   const interrupt = args.follow ? handleInterrupts(abort, abort) : undefined
   process.stdout.once('error', abort)
-  const printer = createPrinter(args.json, world.redact, io)
+  const printer = createPrinter(args.json, runtime.redact, io)
   const pause = (ms: number) => waitUnlessStopped(io.clock.sleep(ms, stop.signal), stop.signal)
   try {
     const readers = hosts.map(host => {

@@ -148,14 +148,14 @@ async function buildPlan(
   }
   const {
     observation: firstObservation,
-    world,
+    runtime,
     sessions,
     hostKeys,
   } = await readHosts(playbook, products, 'look', io)
   try {
     const observation = warnOfUnseenCluster(firstObservation, playbook)
     requireReachable(observation, [...(playbook.topology.absent?.nodes ?? []), ...playbook.without], playbook)
-    const present = await readCurrentFiles(observation, world, sessions)
+    const present = await readCurrentFiles(observation, runtime, sessions)
     const at = new Date(io.clock.now()).toISOString()
     const paces = readRecentDurations(resolve(io.cwd, args.runsDir ?? '.runbook/runs'))
     return {

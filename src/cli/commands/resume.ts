@@ -89,16 +89,16 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
   if (isEdited) await requireResumable(storedRun, { edited: await explainEditedSteps(storedRun, io) }, io)
   await requireResumable(storedRun, { lostData: await explainLostData(storedRun, io) }, io)
   await loadToolsToRun(plan)
-  const { world, sessions, refs } = await connectToContinueRun(origin, plan, io)
+  const { runtime, sessions, refs } = await connectToContinueRun(origin, plan, io)
   try {
-    await requireResumable(storedRun, await readHostSigns(storedRun, { world, sessions }), io)
+    await requireResumable(storedRun, await readHostSigns(storedRun, { runtime, sessions }), io)
     const answering =
-      args.answer === undefined ? world : answerOpenQuestions(world, storedRun, args.answer, io)
-    await noteLossBeforeResume(storedRun, { world, sessions }, io)
+      args.answer === undefined ? runtime : answerOpenQuestions(runtime, storedRun, args.answer, io)
+    await noteLossBeforeResume(storedRun, { runtime, sessions }, io)
     markAbandoned(at, false)
     const changes = [
       ...(isEdited ? [describeEdit(storedRun)] : []),
-      ...(await findMovedBranches(storedRun, world, sessions)),
+      ...(await findMovedBranches(storedRun, runtime, sessions)),
     ]
     for (const change of changes) io.err(`${change}; the resumed run still follows its original plan\n`)
     const adviseOnEdit = async (): Promise<string> => {
@@ -112,7 +112,7 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
       past,
       ...(assume && { assume }),
       observed: { facts: new Map(), refs },
-      world: answering,
+      runtime: answering,
       sessions,
       output: args.output,
       verbose: args.verbose === true,

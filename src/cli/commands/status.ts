@@ -102,13 +102,13 @@ async function withCluster<T>(
   )
   const topology = { ...loaded.topology, ...options }
   const playbook = { ...loaded, topology }
-  const { world, sessions, observation } = firstRead
+  const { runtime, sessions, observation } = firstRead
   let unusedFirstObservation: Observation | undefined = observation
   const collectReport = async (): Promise<StatusReport> => {
     const observed =
       unusedFirstObservation ??
       (await guardPlan(
-        await observeHosts(topology, playbook.digest, products, world, sessions, { prefetch }),
+        await observeHosts(topology, playbook.digest, products, runtime, sessions, { prefetch }),
         loaded,
         'apply',
         firstRead,

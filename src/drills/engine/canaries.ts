@@ -4,7 +4,7 @@ import { Unreachable } from '../../hosts/session.ts'
 import { resolveCommandPlaceholders } from '../../run/bind.ts'
 import type { DrillEvent } from '../../run/drillEvent.ts'
 import type { DrillState } from './state.ts'
-import type { Sessions, World } from '../../run/world.ts'
+import type { Sessions, Runtime } from '../../run/runtime.ts'
 
 /** Context for the test clients ("canaries") that use the registry and an application throughout a drill. */
 export interface CanaryContext {
@@ -14,7 +14,7 @@ export interface CanaryContext {
   readonly canaries: Canaries | undefined
   readonly urlCanary: CanaryRequest | undefined
   readonly clientCanary?: ClientCanary | undefined
-  readonly world: World
+  readonly runtime: Runtime
   readonly sessions: Sessions
   readonly record: (event: DrillEvent) => void
   readonly maxSleepMs: number
@@ -33,12 +33,12 @@ export interface RunningCanaries {
  */
 export async function runCanaryOnce(
   line: CanaryRequest,
-  { world, sessions }: Pick<CanaryContext, 'world' | 'sessions'>,
+  { runtime, sessions }: Pick<CanaryContext, 'runtime' | 'sessions'>,
   job?: string,
 ): Promise<CanaryResult | undefined> {
   try {
     const session = await sessions.to(line.host)
-    const bound = await resolveCommandPlaceholders(line.command, world, () => Promise.resolve(undefined))
+    const bound = await resolveCommandPlaceholders(line.command, runtime, () => Promise.resolve(undefined))
     const timeoutMs = line.timeoutSeconds * 1000
     const exit =
       job === undefined
@@ -46,7 +46,7 @@ export async function runCanaryOnce(
         : await session.exec(bound, { job, timeoutMs, onLine: () => undefined })
     return exit?.code === undefined
       ? undefined
-      : line.read({ ...exit, stderr: world.redact.text(exit.stderr) })
+      : line.read({ ...exit, stderr: runtime.redact.text(exit.stderr) })
   } catch (error) {
     if (error instanceof Unreachable || error instanceof Fenced) return undefined
     throw error
@@ -59,8 +59,8 @@ export function startCanaries(
   before: DrillState,
   fail: (error: unknown) => void,
 ): RunningCanaries {
-  const { id, drill, canaries, urlCanary, world, record, maxSleepMs } = context
-  const { clock } = world
+  const { id, drill, canaries, urlCanary, runtime, record, maxSleepMs } = context
+  const { clock } = runtime
   let stopped = false
   const isStopped = (): boolean => stopped
   let digest = before.written.find(write => write.service === 'push')?.digest

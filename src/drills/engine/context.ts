@@ -5,7 +5,7 @@ import type { DrillEvent, PhaseOutcome } from '../../run/drillEvent.ts'
 import type { ActiveFault, DrillState } from './state.ts'
 import type { GroupCounts, DrillMonitor } from './watch.ts'
 import type { Event } from '../../run/event.ts'
-import { monotonicMs, type Sessions, type World } from '../../run/world.ts'
+import { monotonicMs, type Sessions, type Runtime } from '../../run/runtime.ts'
 
 export interface PhasePlan {
   readonly plan: Plan
@@ -30,7 +30,7 @@ export interface DrillContext {
   readonly drill: Drill
   readonly identity: DrillIdentity
   readonly by: string
-  readonly world: World
+  readonly runtime: Runtime
   readonly sessions: Sessions
   readonly canaries: Canaries | undefined
   readonly urlCanary: CanaryRequest | undefined
@@ -85,29 +85,29 @@ const POLL_MS = 1_000
 export async function pollUntil(
   condition: () => boolean,
   timeoutSeconds: number,
-  world: World,
+  runtime: Runtime,
   signal: AbortSignal,
 ): Promise<boolean> {
-  const endMs = monotonicMs(world.clock) + timeoutSeconds * 1000
+  const endMs = monotonicMs(runtime.clock) + timeoutSeconds * 1000
   for (;;) {
     if (condition()) return true
-    if (monotonicMs(world.clock) >= endMs) return false
-    await sleepUnlessStopped(POLL_MS, world, signal)
+    if (monotonicMs(runtime.clock) >= endMs) return false
+    await sleepUnlessStopped(POLL_MS, runtime, signal)
   }
 }
 
 export async function sleepUnlessStopped(
   ms: number,
-  world: World,
+  runtime: Runtime,
   signal: AbortSignal,
   maxSleepMs: number = POLL_MS,
 ): Promise<void> {
-  const endMs = monotonicMs(world.clock) + ms
+  const endMs = monotonicMs(runtime.clock) + ms
   for (;;) {
     if (signal.aborted) throw new PhaseEnd('stopped', 'the drill was stopped')
-    const remainingMs = endMs - monotonicMs(world.clock)
+    const remainingMs = endMs - monotonicMs(runtime.clock)
     if (remainingMs <= 0) return
-    await world.clock.sleep(Math.min(remainingMs, maxSleepMs))
+    await runtime.clock.sleep(Math.min(remainingMs, maxSleepMs))
   }
 }
 

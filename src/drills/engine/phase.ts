@@ -15,7 +15,7 @@ import {
 import { getObservedFaults, readHostFaults } from './watch.ts'
 import { executePlan } from '../../run/execute.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
-import { monotonicMs } from '../../run/world.ts'
+import { monotonicMs } from '../../run/runtime.ts'
 import { isObject } from '../../plan/check.ts'
 
 const SOAK_POLL_MS = 1_000
@@ -23,7 +23,7 @@ const SOAK_POLL_MS = 1_000
 /** Runs one drill phase. @throws PhaseEnd if it fails or is stopped, Unanswered if a prompt gets no answer */
 export async function runPhase(phase: Phase, context: PhaseContext): Promise<void> {
   const { setup, record, monitor, signal, state } = context
-  const { world } = setup
+  const { runtime } = setup
   switch (phase.kind) {
     case 'backup':
     case 'fault':
@@ -35,7 +35,7 @@ export async function runPhase(phase: Phase, context: PhaseContext): Promise<voi
         return
       }
       const hasProblem = (): boolean => monitor.firstProblem() !== undefined
-      const wasDetected = await pollUntil(hasProblem, phase.timeoutSeconds, world, signal)
+      const wasDetected = await pollUntil(hasProblem, phase.timeoutSeconds, runtime, signal)
       if (!wasDetected) throw new PhaseEnd('failed', `nothing was noticed within ${phase.timeoutSeconds} s`)
       record({ kind: 'detected', by: 'monitor', detail: monitor.firstProblem() ?? '' })
       return
@@ -57,14 +57,14 @@ export async function runPhase(phase: Phase, context: PhaseContext): Promise<voi
         monitor.servicesAreGood() &&
         (phase.groups === 'full' ? monitor.areAllMembersUp() : monitor.groupsHaveMajority())
       await monitor.refresh()
-      const becameHealthy = await pollUntil(isHealthy, phase.withinSeconds, world, signal)
+      const becameHealthy = await pollUntil(isHealthy, phase.withinSeconds, runtime, signal)
       const unhealthyError = (problem: string) =>
         new PhaseEnd('failed', `${problem}: ${formatQuorumMemberCounts(monitor.memberCounts())}`)
       if (!becameHealthy) throw unhealthyError(`not healthy after ${phase.withinSeconds} s`)
-      const endMs = monotonicMs(world.clock) + phase.soakSeconds * 1000
-      while (monotonicMs(world.clock) < endMs) {
+      const endMs = monotonicMs(runtime.clock) + phase.soakSeconds * 1000
+      while (monotonicMs(runtime.clock) < endMs) {
         if (!isHealthy()) throw unhealthyError('it was healthy, and is not any more')
-        await sleepUnlessStopped(SOAK_POLL_MS, world, signal)
+        await sleepUnlessStopped(SOAK_POLL_MS, runtime, signal)
       }
       return
     }
@@ -78,13 +78,13 @@ export async function runPhase(phase: Phase, context: PhaseContext): Promise<voi
 
 async function waitForAnswer(phase: Phase, { setup, signal }: PhaseContext): Promise<Answer> {
   const answer = await setup.answer(phase)
-  await sleepUnlessStopped((answer.afterSeconds ?? 0) * 1000, setup.world, signal, setup.maxSleepMs)
+  await sleepUnlessStopped((answer.afterSeconds ?? 0) * 1000, setup.runtime, signal, setup.maxSleepMs)
   return answer
 }
 
 async function executePhasePlan(phase: Phase, context: PhaseContext): Promise<void> {
   const { setup, events, record, emit, signal, state } = context
-  const { world, sessions } = setup
+  const { runtime, sessions } = setup
   const run = `${setup.id}.${phase.id}`
   let planned: PhasePlan
   try {
@@ -108,7 +108,7 @@ async function executePhasePlan(phase: Phase, context: PhaseContext): Promise<vo
     if (injected && !events.some(other => other.kind === 'fault' && other.fault === injected.fault))
       record({ kind: 'fault', fault: injected.fault, host: injected.host, state: 'on', by: 'drill' })
   }
-  const runState = await executePlan(plan, world, {
+  const runState = await executePlan(plan, runtime, {
     runId: run,
     past,
     observed: planned.observed,
@@ -146,7 +146,7 @@ async function recordPossiblyActiveFaults(
 ): Promise<void> {
   if (faults.length === 0) return
   const hosts = faults.map(({ host }) => host)
-  const { facts } = await readHostFaults(hosts, setup.world, setup.sessions)
+  const { facts } = await readHostFaults(hosts, setup.runtime, setup.sessions)
   for (const { fault, host } of faults) {
     const hostFaults = getObservedFaults(facts, host)
     if (hostFaults === undefined || ['on', 'armed'].includes(hostFaults[fault]?.state ?? ''))
@@ -174,13 +174,13 @@ export async function undoActiveFaults(
   name: string,
   isSelected: (host: HostName) => boolean = () => true,
 ): Promise<void> {
-  const { world, sessions } = setup
+  const { runtime, sessions } = setup
   const faults = state().faults.filter(active => isSelected(active.host))
   const plan = setup.undoPlan(faults, 'drill')
   const refs = listPlanQueries(plan)
-  const { facts } = await readFactsFromHosts(refs, world, sessions)
-  const run = `${setup.id}.undo-${name}.${world.clock.now()}`
-  await executePlan(plan, world, {
+  const { facts } = await readFactsFromHosts(refs, runtime, sessions)
+  const run = `${setup.id}.undo-${name}.${runtime.clock.now()}`
+  await executePlan(plan, runtime, {
     runId: run,
     observed: { facts, refs },
     width: setup.width,
@@ -188,7 +188,7 @@ export async function undoActiveFaults(
     sessions,
     emit,
   })
-  const { facts: after } = await readFactsFromHosts(refs, world, sessions)
+  const { facts: after } = await readFactsFromHosts(refs, runtime, sessions)
   for (const { fault, host } of faults) {
     const status = getObservedFaults(after, host)?.[fault]
     if (status?.state === 'undone')

@@ -36,7 +36,7 @@ export class DrillRecorder {
 
   readonly record = (event: DrillEvent): void => {
     if (this.fatal) return
-    const { clock, redact } = this.#setup.world
+    const { clock, redact } = this.#setup.runtime
     try {
       this.emit(redact.event({ at: new Date(clock.now()).toISOString(), ...event }))
       this.monitor?.trackEvent(event, clock.now())

@@ -23,14 +23,14 @@ import { isObject } from '../../plan/check.ts'
  * @throws any error that the event listener `emit` throws
  */
 export async function runDrill(setup: DrillContext): Promise<DrillOutcome> {
-  const { drill, id, world, sessions, identity, past, by } = setup
+  const { drill, id, runtime, sessions, identity, past, by } = setup
   const recorder = new DrillRecorder(setup)
   const { events, record, emit, state, fail } = recorder
   const before = state()
   const resumed = past.length > 0
   record({ kind: 'drill-started', drill: id, name: drill.name, mode: drill.mode, ...identity, by, resumed })
   const monitor = attachDrillMonitor(setup, recorder)
-  const startedMs = before.startedAt === undefined ? world.clock.now() : Date.parse(before.startedAt)
+  const startedMs = before.startedAt === undefined ? runtime.clock.now() : Date.parse(before.startedAt)
   const signal = AbortSignal.any([setup.signal, recorder.signal])
   const context: PhaseContext = { setup, events, record, emit, state, signal, monitor }
   const canaryContext = {
@@ -39,7 +39,7 @@ export async function runDrill(setup: DrillContext): Promise<DrillOutcome> {
     canaries: setup.canaries,
     urlCanary: setup.urlCanary,
     clientCanary: setup.clientCanary,
-    world,
+    runtime,
     sessions,
     record,
     maxSleepMs: setup.maxSleepMs,
@@ -92,12 +92,12 @@ const getPhaseOutcome = (error: PhaseEnd | Unanswered) =>
   error instanceof PhaseEnd ? error.outcome : 'stopped'
 
 function attachDrillMonitor(
-  { drill, quorums, world, sessions, past }: DrillContext,
+  { drill, quorums, runtime, sessions, past }: DrillContext,
   recorder: DrillRecorder,
 ) {
   const groupsBefore = past.find(event => event.kind === 'quorums')?.groups
   const monitor = createDrillMonitor({
-    ...{ drill, quorums, world, sessions, record: recorder.record },
+    ...{ drill, quorums, runtime, sessions, record: recorder.record },
     faults: () => recorder.state().faults,
     ...(groupsBefore && { before: groupsBefore }),
   })
@@ -114,7 +114,7 @@ async function enforceAbortRules(
   startedMs: number,
   isOver: () => boolean,
 ): Promise<void> {
-  const { clock } = setup.world
+  const { clock } = setup.runtime
   const { maxDurationSeconds } = setup.drill
   while (!isOver()) {
     await monitor.refresh()
@@ -180,11 +180,11 @@ type GuardResult = readonly [ok: boolean | null, detail: string]
 
 /** Checks the drill's preconditions (`guards.require` in the drill file). @throws PhaseEnd if one does not hold */
 async function checkPreconditions({ setup, record, monitor, signal }: PhaseContext): Promise<void> {
-  const { drill, world } = setup
+  const { drill, runtime } = setup
   await monitor.refresh()
   let isGood: boolean | undefined
   const servicesAreGood = async (): Promise<boolean> =>
-    (isGood ??= await pollUntil(() => monitor.servicesAreGood(), 120, world, signal))
+    (isGood ??= await pollUntil(() => monitor.servicesAreGood(), 120, runtime, signal))
   const checkGuard = async (guard: Drill['require'][number]): Promise<GuardResult> => {
     switch (guard) {
       case 'canaries-good':

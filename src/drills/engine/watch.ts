@@ -5,7 +5,7 @@ import { uniqueQueries } from '../../plan/refs.ts'
 import type { HostName, Quorum } from '../../plan/step.ts'
 import type { DrillEvent } from '../../run/drillEvent.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
-import type { Sessions, World } from '../../run/world.ts'
+import type { Sessions, Runtime } from '../../run/runtime.ts'
 import type { ActiveFault } from './state.ts'
 
 export interface GroupCounts {
@@ -31,7 +31,7 @@ export interface DrillMonitor {
 export interface MonitorContext {
   readonly drill: Drill
   readonly quorums: readonly Quorum[]
-  readonly world: World
+  readonly runtime: Runtime
   readonly sessions: Sessions
   readonly record: (event: DrillEvent) => void
   readonly faults: () => readonly ActiveFault[]
@@ -45,9 +45,9 @@ type FaultStatusById = {
   readonly [id: string]: { readonly state: string; readonly by?: string; readonly off?: true }
 }
 
-export function readHostFaults(hosts: readonly HostName[], world: World, sessions: Sessions) {
+export function readHostFaults(hosts: readonly HostName[], runtime: Runtime, sessions: Sessions) {
   const queries = hosts.map(host => ({ fact: FAULTS_FACT, host }))
-  return readFactsFromHosts(queries, world, sessions)
+  return readFactsFromHosts(queries, runtime, sessions)
 }
 
 /** Returns the status of each fault that drills injected on a host, or undefined if the host could not be queried. */
@@ -65,7 +65,7 @@ export function listActiveFaults(facts: Facts, hosts: readonly HostName[]): read
 }
 
 export function createDrillMonitor(context: MonitorContext): DrillMonitor {
-  const { drill, quorums, world, sessions, record, faults } = context
+  const { drill, quorums, runtime, sessions, record, faults } = context
   const refs = uniqueQueries(
     quorums.flatMap(quorum => quorum.voters.flatMap(voter => [voter.member, voter.up])),
   )
@@ -85,7 +85,7 @@ export function createDrillMonitor(context: MonitorContext): DrillMonitor {
       const activeFaults = faults()
       const faultyHosts = [...new Set(activeFaults.map(active => active.host))]
       const faultQueries = faultyHosts.map(host => ({ fact: FAULTS_FACT, host }))
-      const { facts } = await readFactsFromHosts([...refs, ...faultQueries], world, sessions)
+      const { facts } = await readFactsFromHosts([...refs, ...faultQueries], runtime, sessions)
       // If no host answered, the number of live quorum members is unknown rather than zero, so keep the previous
       // counts.
       if (refs.some(ref => facts.has(factKey(ref)))) {

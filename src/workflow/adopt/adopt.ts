@@ -29,9 +29,9 @@ import {
 import { products } from '../../procedures/catalog/products.ts'
 import { loadSettingsReader } from '../../products/registry/settings.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
-import { openSessions, type Sessions, type World } from '../../run/world.ts'
+import { openSessions, type Sessions, type Runtime } from '../../run/runtime.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
-import { connectWorld } from '../observe/connect.ts'
+import { connectRuntime } from '../observe/connect.ts'
 
 export interface AdoptOptions {
   readonly address: string
@@ -46,20 +46,24 @@ export interface AdoptOptions {
   readonly head: readonly string[]
 }
 
-export type WorldFactory = (
+export type RuntimeFactory = (
   topology: Pick<Topology, 'hosts' | 'ssh'>,
   secret: (reference: string) => string,
-) => World
+) => Runtime
 
-export function createReadOnlyWorldFactory(folder: string, io: Io): WorldFactory {
-  return ({ hosts, ssh }, secret) => connectWorld({ hosts, ssh, folder, products, secret, may: 'look', io })
+export function createReadOnlyRuntimeFactory(folder: string, io: Io): RuntimeFactory {
+  return ({ hosts, ssh }, secret) => connectRuntime({ hosts, ssh, folder, products, secret, may: 'look', io })
 }
 
 /**
  * Discovers a running cluster from one manager and drafts a playbook for it. Only reads from the hosts.
  * @throws Quit if the host is unreachable or is not a manager
  */
-export async function adoptCluster(options: AdoptOptions, createWorld: WorldFactory, io: Io): Promise<Draft> {
+export async function adoptCluster(
+  options: AdoptOptions,
+  createRuntime: RuntimeFactory,
+  io: Io,
+): Promise<Draft> {
   const login = await tryReadAdminPassword(options, io)
   await loadSettingsReader()
   const firstHost = resolveHostsViaMinimalPlaybook(
@@ -67,8 +71,12 @@ export async function adoptCluster(options: AdoptOptions, createWorld: WorldFact
     options.ssh,
   )
   const queries = [...listFirstQueries(options.address), ...listRegistryQueries(options.address)]
-  const first = await connectAndReadHostFacts(firstHost, queries, createWorld, login.secret, async sessions =>
-    findNameInAuditLog(await (await sessions.to(options.address)).audit?.(AUDIT_LOG_LINES)),
+  const first = await connectAndReadHostFacts(
+    firstHost,
+    queries,
+    createRuntime,
+    login.secret,
+    async sessions => findNameInAuditLog(await (await sessions.to(options.address)).audit?.(AUDIT_LOG_LINES)),
   )
   const [unreachable] = first.unreachable.values()
   if (unreachable !== undefined)
@@ -76,7 +84,7 @@ export async function adoptCluster(options: AdoptOptions, createWorld: WorldFact
   const nodes = listSwarmNodes(options.address, first.facts)
   if (nodes === undefined) {
     const hasRegistry = hasOpenRegistry(options.address, first.facts)
-    if (hasRegistry === true) return adoptRegistry(options, first, createWorld, login.secret)
+    if (hasRegistry === true) return adoptRegistry(options, first, createRuntime, login.secret)
     if (hasRegistry === undefined)
       throw new Quit(
         'refused',
@@ -104,12 +112,12 @@ export async function adoptCluster(options: AdoptOptions, createWorld: WorldFact
     options.ssh,
   )
   const names = nodeHosts.map(([name]) => name)
-  const world = createWorld(allHosts, login.secret)
-  const sessions = openSessions(allHosts.hosts, world.connect)
+  const runtime = createRuntime(allHosts, login.secret)
+  const sessions = openSessions(allHosts.hosts, runtime.connect)
   try {
     const nodeState = await readFactsFromHosts(
       [...listNodeDiscoveryQueries(names), ...listBalancerConfigQueries(balancers.map(([name]) => name))],
-      world,
+      runtime,
       sessions,
     )
     const reachableNames = names.filter(name => !nodeState.unreachable.has(name))
@@ -119,7 +127,7 @@ export async function adoptCluster(options: AdoptOptions, createWorld: WorldFact
         ...listProductQueries(reachableNames, nodeState.facts, admin),
         ...listQueriesForSwarmWithoutUcp(reachableNames, nodeState.facts),
       ],
-      world,
+      runtime,
       sessions,
     )
     return draftClusterPlaybook({
@@ -145,7 +153,7 @@ export async function adoptCluster(options: AdoptOptions, createWorld: WorldFact
 async function adoptRegistry(
   options: AdoptOptions,
   first: GatheredFacts<string | undefined>,
-  createWorld: WorldFactory,
+  createRuntime: RuntimeFactory,
   secret: (reference: string) => string,
 ): Promise<Draft> {
   const { address, balancers = {} } = options
@@ -156,7 +164,7 @@ async function adoptRegistry(
       options.ssh,
     ),
     [...listFolderQueries(address, first.facts), ...listBalancerConfigQueries(Object.keys(balancers))],
-    createWorld,
+    createRuntime,
     secret,
   )
   return draftRegistryPlaybook({
@@ -217,14 +225,14 @@ interface GatheredFacts<T> {
 async function connectAndReadHostFacts<T>(
   topology: Pick<Topology, 'hosts' | 'ssh'>,
   refs: readonly FactRef[],
-  createWorld: WorldFactory,
+  createRuntime: RuntimeFactory,
   secret: (reference: string) => string,
   readExtra?: (sessions: Sessions) => Promise<T>,
 ): Promise<GatheredFacts<T>> {
-  const world = createWorld(topology, secret)
-  const sessions = openSessions(topology.hosts, world.connect)
+  const runtime = createRuntime(topology, secret)
+  const sessions = openSessions(topology.hosts, runtime.connect)
   try {
-    const { facts, unreachable } = await readFactsFromHosts(refs, world, sessions)
+    const { facts, unreachable } = await readFactsFromHosts(refs, runtime, sessions)
     return { facts, unreachable, extra: unreachable.size > 0 ? undefined : await readExtra?.(sessions) }
   } finally {
     await sessions.closeAll()

@@ -13,7 +13,7 @@ import type { HostsRead } from '../observe/readHosts.ts'
 export async function warnOfNewAnonymousVolumes(
   { topology, without }: ValidPlaybook,
   plan: Plan,
-  { observation, world, sessions }: HostsRead,
+  { observation, runtime, sessions }: HostsRead,
   io: Io,
 ): Promise<void> {
   if (!plan.steps.some(({ kind }) => kind === 'stack.deploy')) return
@@ -21,7 +21,7 @@ export async function warnOfNewAnonymousVolumes(
   const askedHosts = new Set(observation.refs.map(({ host }) => host))
   const nodes = listNodeHosts(topology).filter(host => askedHosts.has(host) && !skipped.includes(host))
   const queries = nodes.map(host => anonymousQuery(topology, host))
-  const { facts } = await readFactsFromHosts(queries, world, sessions)
+  const { facts } = await readFactsFromHosts(queries, runtime, sessions)
   const known = checkAnonymousVolumes(topology, observation.facts).map(({ message }) => message)
   for (const { code, message, help = '' } of checkAnonymousVolumes(topology, facts))
     if (!known.includes(message) && !isAccepted(topology, code))

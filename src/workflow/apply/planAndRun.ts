@@ -105,8 +105,8 @@ async function readRequiredHosts(request: PlanRequest, args: RunArgs, io: Io): P
 
 async function buildPlan(request: PlanRequest, hosts: HostsRead, args: RunArgs, io: Io): Promise<PlannedRun> {
   const { runsDir, dryRun, yes } = args
-  const { observation, world, sessions, hostKeys } = hosts
-  const currentFiles = await readCurrentFiles(observation, world, sessions)
+  const { observation, runtime, sessions, hostKeys } = hosts
+  const currentFiles = await readCurrentFiles(observation, runtime, sessions)
   const now = new Date(io.clock.now()).toISOString()
   const durations = readRecentDurations(resolve(io.cwd, runsDir))
   const saved = buildSavedPlan(request.playbook, observation, 'live', {

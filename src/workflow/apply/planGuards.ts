@@ -79,7 +79,7 @@ async function requireReadableBackups({ request, hosts, report, args, io }: Plan
   try {
     const secret = dryRun
       ? await fetchSecrets([age.identity.secret], { env: io.env, folder })
-      : hosts.world.secret
+      : hosts.runtime.secret
     await requireWorkingDecryptionKey(age, secret)
   } catch (error) {
     // A dry run must work even if the decryption key is not on this machine, so a missing secret is only a warning.

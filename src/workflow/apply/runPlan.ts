@@ -42,7 +42,7 @@ export async function runPlan(planned: PlannedRun): Promise<number> {
 
 function createRun({ request, hosts, report: { plan }, args, io }: PlannedRun): NewRun {
   const { playbook, products, by: command } = request
-  const { observation, world, hostKeys } = hosts
+  const { observation, runtime, hostKeys } = hosts
   const origin: RunOrigin = {
     format: 'runbook.run/1',
     playbook: playbook.path,
@@ -65,7 +65,7 @@ function createRun({ request, hosts, report: { plan }, args, io }: PlannedRun): 
     resolve(io.cwd, args.runsDir),
     plan,
     origin,
-    world.clock.now(),
+    runtime.clock.now(),
     inputs,
     facts,
   )
@@ -88,7 +88,7 @@ async function releaseHostsLeftBehind({ report: { plan }, args, io }: PlannedRun
 
 function buildJob(planned: PlannedRun, run: NewRun): NewJob {
   const { request, hosts, report, args, io } = planned
-  const { observation, world, sessions } = hosts
+  const { observation, runtime, sessions } = hosts
   const { at, plan, origin } = run
   return {
     plan,
@@ -98,7 +98,7 @@ function buildJob(planned: PlannedRun, run: NewRun): NewJob {
       refs: observation.refs,
       ...(observation.before && { before: observation.before }),
     },
-    world,
+    runtime,
     sessions,
     output: args.output,
     verbose: args.verbose === true,

@@ -31,9 +31,9 @@ import {
 } from '../../products/backupSets/backupSet.ts'
 import { ignoreStoreError, readRecord, type Store, StoreError, streamText } from '../../run/store.ts'
 import { describeVerifiedArchive, verifyArchive } from '../../run/verifyArchive.ts'
-import { openSessions, type Sessions } from '../../run/world.ts'
+import { openSessions, type Sessions } from '../../run/runtime.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
-import { connectWorld } from '../observe/connect.ts'
+import { connectRuntime } from '../observe/connect.ts'
 import { loadValidPlaybook, hashPlaybookFile, type ValidPlaybook } from '../observe/load.ts'
 import { listAssessedBackups } from './assessedBackups.ts'
 import { noteDamage } from './hostRecords.ts'
@@ -56,14 +56,14 @@ export async function openBackups(file: string, io: Io): Promise<OpenBackups> {
     env: io.env,
     folder,
   })
-  const world = connectWorld({ hosts, ssh, folder, products, secret, may: 'change', io })
-  const sessions = openSessions(hosts, world.connect)
-  const { reportBadFile } = world
+  const runtime = connectRuntime({ hosts, ssh, folder, products, secret, may: 'change', io })
+  const sessions = openSessions(hosts, runtime.connect)
+  const { reportBadFile } = runtime
   return {
     playbook,
     spec,
-    store: openStore(spec.store, { folder, secret: world.secret, sessions, env: io.env, reportBadFile }),
-    secret: world.secret,
+    store: openStore(spec.store, { folder, secret: runtime.secret, sessions, env: io.env, reportBadFile }),
+    secret: runtime.secret,
     sessions,
   }
 }

@@ -69,7 +69,7 @@ export function compareRegistryWithBackup(
   const registry = restoredBackup === undefined ? undefined : topology.registry
   const queries = registry ? accesses.map(({ host }) => runningQuery(registry, host)) : []
   return withHostsAfterRun(playbook, [accesses, queries], io, async connection => {
-    const { facts } = await readFactsFromHosts(queries, connection.world, connection.sessions)
+    const { facts } = await readFactsFromHosts(queries, connection.runtime, connection.sessions)
     const currentAccesses = registry
       ? accesses.map(({ host }) => accessRegistryMember(registry, host, facts))
       : accesses
@@ -233,7 +233,7 @@ async function listAllTags(
 ): Promise<Inventory | Unlisted> {
   let refusal: Unlisted | undefined
   for (let attempt = 0; attempt < LIST_ATTEMPTS && accesses.length > 0 && !refusal?.isDenied; attempt++) {
-    if (attempt > 0) await connection.world.clock.sleep(LIST_RETRY_MS)
+    if (attempt > 0) await connection.runtime.clock.sleep(LIST_RETRY_MS)
     for (const access of accesses) {
       const inventory = await pullAllTags(access, connection)
       if (inventory?.tags) return inventory

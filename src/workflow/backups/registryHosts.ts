@@ -16,9 +16,9 @@ export async function withHostsAfterRun<Result>(
   io: Io,
   work: (connection: Connection) => Promise<Result>,
 ): Promise<Result> {
-  const { world, sessions } = await openHostSessions({ hosts, ssh, without }, folder, io, extraSecretRefs)
+  const { runtime, sessions } = await openHostSessions({ hosts, ssh, without }, folder, io, extraSecretRefs)
   try {
-    return await work({ world, sessions })
+    return await work({ runtime, sessions })
   } finally {
     await sessions.closeAll()
   }
@@ -27,12 +27,12 @@ export async function withHostsAfterRun<Result>(
 /** Pulls every tag of the registry at one host. Returns undefined if the host gives no answer. */
 export async function pullAllTags(
   access: RegistryAccess,
-  { world, sessions }: Connection,
+  { runtime, sessions }: Connection,
 ): Promise<Inventory | Unlisted | undefined> {
   const pages: Inventory[] = []
   for (let cursor: string | undefined = ''; cursor !== undefined; cursor = pages.at(-1)?.more) {
     const query = inventoryPageQuery(access, cursor)
-    const page = lookUpAnswer(query, (await readFactsFromHosts([query], world, sessions)).facts)
+    const page = lookUpAnswer(query, (await readFactsFromHosts([query], runtime, sessions)).facts)
     if (!page?.tags) return page ?? undefined
     pages.push(page)
   }

@@ -13,7 +13,7 @@ import type { StoreAddress } from '../../plan/step.ts'
 import { BUNDLE_LIST, parseBundleManifest } from '../../playbook/resolveBundle.ts'
 import type { BundledFile, BundleSpec } from '../../playbook/topology.ts'
 import type { Bytes } from '../../run/store.ts'
-import { openSessions } from '../../run/world.ts'
+import { openSessions } from '../../run/runtime.ts'
 import { quitOnStoreError } from '../backups/backups.ts'
 
 /** Downloads the offline bundle's missing files from its store, and verifies each file's checksum. */

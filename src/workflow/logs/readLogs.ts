@@ -4,7 +4,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import { buildLogsCommand, type LogLine, type LogSource, parseLogs } from '../../products/logs.ts'
 import { REGISTRY_UNIT } from '../../products/registry/paths.ts'
 import { STACK_LABEL } from '../../products/stacks/compose/spec.ts'
-import type { Sessions } from '../../run/world.ts'
+import type { Sessions } from '../../run/runtime.ts'
 import { listStackTerms } from '../observe/onlyStacks.ts'
 
 export interface LogTarget {

@@ -11,7 +11,7 @@ import { UnboundValueError } from '../../run/bind.ts'
 import { resolveRegistryCredentials } from '../../run/copyOp.ts'
 import { EmptySelectionError, type OpenImageRegistry, RegistryError } from '../../run/images.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
-import { connectWorld } from '../observe/connect.ts'
+import { connectRuntime } from '../observe/connect.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
 import { readHosts, requireNoErrorFindings, requireReachable } from '../observe/readHosts.ts'
 
@@ -36,7 +36,7 @@ export async function loadDtrAccess(
   io: Io,
 ): Promise<{ readonly dtr: OpenImageRegistry; readonly used: readonly string[] | undefined }> {
   const dtrTopology = requireDtr(playbook)
-  const { world, sessions, observation } = await readHosts(playbook, products, 'look', io, {
+  const { runtime, sessions, observation } = await readHosts(playbook, products, 'look', io, {
     alsoNeeded: dtrTopology.ucp.adminPassword,
   })
   await sessions.closeAll()
@@ -49,7 +49,7 @@ export async function loadDtrAccess(
   const endpoint = buildDtrEndpoint(dtrTopology, chooseContactReplica(dtrTopology, observation.facts))
   return {
     dtr: await quitOnRegistryError(
-      resolveRegistryCredentials(endpoint, world, createFactReader(observation.facts)),
+      resolveRegistryCredentials(endpoint, runtime, createFactReader(observation.facts)),
     ),
     used: lookUpAnswer(queryImagesUsedBySwarmServices(dtrTopology), observation.facts) ?? undefined,
   }
@@ -65,8 +65,16 @@ export async function loadRegistryCredentials(
   io: Io,
 ): Promise<OpenImageRegistry> {
   const secret = await fetchSecrets(listSecretReferences(registry), { env: io.env, folder })
-  const world = connectWorld({ hosts: {}, ssh: topology.ssh, folder, products: [], secret, may: 'look', io })
-  return resolveRegistryCredentials(registry, world, createFactReader(new Map()))
+  const runtime = connectRuntime({
+    hosts: {},
+    ssh: topology.ssh,
+    folder,
+    products: [],
+    secret,
+    may: 'look',
+    io,
+  })
+  return resolveRegistryCredentials(registry, runtime, createFactReader(new Map()))
 }
 
 export async function quitOnRegistryError<T>(operation: Promise<T>): Promise<T> {

@@ -9,7 +9,7 @@ import {
   parseNamesFromDtrFeatureResponse,
 } from '../../procedures/migrate/dtrOnlyFeatures.ts'
 import { type OpenImageRegistry, RegistryError } from '../../run/images.ts'
-import type { Clock } from '../../run/world.ts'
+import type { Clock } from '../../run/runtime.ts'
 import { formatLines, formatTitledList } from './copyText.ts'
 
 const PARALLEL = 8

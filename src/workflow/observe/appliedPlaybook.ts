@@ -68,11 +68,11 @@ export async function chooseBaseline(
   return { editedKeys: editedKeys ?? [], playbooks, findings: findings.slice(0, 1) }
 }
 
-async function findContradiction(recorded: Topology, written: Topology, { world, sessions }: Connection) {
+async function findContradiction(recorded: Topology, written: Topology, { runtime, sessions }: Connection) {
   const queries = listContradictionQueries(recorded, written)
   const { facts } = await readFactsFromHosts(
     queries,
-    { ...world, facts: indexFactDefinitions(products) },
+    { ...runtime, facts: indexFactDefinitions(products) },
     sessions,
   )
   return explainContradiction(recorded, written, facts)
@@ -102,9 +102,9 @@ export async function readAppliedPlaybook(
 ): Promise<ValidPlaybook | undefined> {
   const { topology, without, folder } = written
   const connection = await openHostSessions({ ...topology, without }, folder, io, undefined, 'look')
-  const { world, sessions } = connection
+  const { runtime, sessions } = connection
   try {
-    const { facts } = await readFactsFromHosts(listRecordQueries(topology.name, hosts), world, sessions)
+    const { facts } = await readFactsFromHosts(listRecordQueries(topology.name, hosts), runtime, sessions)
     const copies = readRecordCopies(topology.name, hosts, facts)
     return (await chooseBaseline(written, copies, connection)).playbooks[0]
   } finally {

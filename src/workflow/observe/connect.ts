@@ -22,11 +22,11 @@ import type { SshSpec } from '../../playbook/topology.ts'
 import { isSwarmUpdateConflict } from '../../products/errorHints.ts'
 import { MAX_POLL_PAUSE_MS } from '../../run/longPoll.ts'
 import { createRedact } from '../../run/redact.ts'
-import type { World } from '../../run/world.ts'
+import type { Runtime } from '../../run/runtime.ts'
 import { streamFileRange } from './fileParts.ts'
 import { buildSshOptions } from './sshOptions.ts'
 
-export interface WorldOptions {
+export interface RuntimeOptions {
   readonly hosts: Plan['hosts']
   readonly without?: readonly HostName[]
   readonly ssh: SshSpec
@@ -42,7 +42,7 @@ export interface WorldOptions {
  * Creates a run's real environment: SSH connections, the clock, and this machine's secrets and files.
  * @throws Quit if changes are requested from an untrusted CI job
  */
-export function connectWorld(options: WorldOptions): World {
+export function connectRuntime(options: RuntimeOptions): Runtime {
   const { hosts, without = [], ssh, folder, products, secret, may, io } = options
   requireSameSandbox(folder)
   if (may === 'change' && io.detour === undefined) refusePullRequestTargetJob(io.env)
@@ -113,7 +113,7 @@ async function promptOperator(
   schema: Json,
   io: Io,
   cancel?: AbortSignal,
-): ReturnType<World['ask']> {
+): ReturnType<Runtime['ask']> {
   const userName = localUserName()
   const isBoolean = getProperty(schema, 'type') === 'boolean'
   const enumValues = getProperty(schema, 'enum')

@@ -1,6 +1,6 @@
 import { createReadStream } from 'node:fs'
 import { type Bytes, StoreError } from '../../run/store.ts'
-import type { FileRange } from '../../run/world.ts'
+import type { FileRange } from '../../run/runtime.ts'
 
 /** Chunk size for reading a file to upload. Each upload reads its own chunks: sharing them costs more garbage collection. */
 const PIECE_BYTES = 128 * 1024

@@ -37,13 +37,13 @@ export async function readMissingFacts(
   queries: readonly FactRef[],
   facts: Facts,
   skippedHosts: readonly HostName[],
-  { world, sessions }: Connection,
+  { runtime, sessions }: Connection,
 ): Promise<Facts> {
   const missingQueries = queries.filter(
-    query => query.host in world.hosts && !skippedHosts.includes(query.host) && !facts.has(factKey(query)),
+    query => query.host in runtime.hosts && !skippedHosts.includes(query.host) && !facts.has(factKey(query)),
   )
   if (missingQueries.length === 0) return facts
-  return new Map([...facts, ...(await readFactsFromHosts(missingQueries, world, sessions)).facts])
+  return new Map([...facts, ...(await readFactsFromHosts(missingQueries, runtime, sessions)).facts])
 }
 
 export async function readKnownLoss(
@@ -76,10 +76,10 @@ export function createLoss(
   topology: Topology,
   { loss, facts }: KnownLoss,
   symptom: string,
-  { world }: Connection,
+  { runtime }: Connection,
 ): ImageLoss {
   const [swarm] = topology.dtr ? listSwarmIds(topology, facts) : []
-  const since = loss?.since ?? new Date(world.clock.now()).toISOString()
+  const since = loss?.since ?? new Date(runtime.clock.now()).toISOString()
   return { since, symptom, ...(swarm !== undefined && { swarm }) }
 }
 

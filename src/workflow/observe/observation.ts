@@ -10,7 +10,7 @@ import type { Digest, FactRef, HostName, Plan } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { LeaseSnapshot } from '../../run/lease.ts'
 import { type Observed, readFactsFromHosts } from '../../run/observe.ts'
-import type { Sessions, World } from '../../run/world.ts'
+import type { Sessions, Runtime } from '../../run/runtime.ts'
 import type { KnownLoss } from './knownLoss.ts'
 
 /** A plan together with the facts that it was compiled from. */
@@ -53,7 +53,7 @@ export async function observeHosts(
   topology: Topology,
   playbook: Digest,
   products: readonly Product[],
-  world: World,
+  runtime: Runtime,
   sessions: Sessions,
   { without = [], prefetch = [], earlier }: ObserveOptions = {},
 ): Promise<Observation> {
@@ -63,7 +63,7 @@ export async function observeHosts(
   const answered = new Set(earlier?.refs.map(factKey))
   const unreachable = new Map<HostName, Unreachable>(earlier?.unreachable)
   const leases = new Map<HostName, LeaseStatus>()
-  const before: LeaseSnapshot = { atMs: world.clock.now(), leases }
+  const before: LeaseSnapshot = { atMs: runtime.clock.now(), leases }
   const mayAsk = ({ host }: FactRef): boolean => !unreachable.has(host) && !without.includes(host)
   for (let round = 0; round < MAX_ROUNDS; round++) {
     const draft = compileSteps(topology, products, facts)
@@ -73,7 +73,7 @@ export async function observeHosts(
       const forFindings = products
         .flatMap(product => product.listFindingQueries?.(topology, facts) ?? [])
         .filter(ref => !asked.has(factKey(ref)) && mayAsk(ref))
-      const further = forFindings.length > 0 && (await readFactsFromHosts(forFindings, world, sessions))
+      const further = forFindings.length > 0 && (await readFactsFromHosts(forFindings, runtime, sessions))
       const allFacts = further ? new Map([...facts, ...further.facts]) : facts
       const findings = collectFindings(topology, products, allFacts)
       const observation = {
@@ -90,7 +90,7 @@ export async function observeHosts(
     for (const ref of unread) asked.set(factKey(ref), ref)
     const observed = await readFactsFromHosts(
       [...unread, ...(round === 0 ? prefetch : [])].filter(ref => mayAsk(ref) && !answered.has(factKey(ref))),
-      world,
+      runtime,
       sessions,
       (host, lease) => {
         if (!leases.has(host)) leases.set(host, lease)

@@ -7,12 +7,12 @@ import { listRecordKeepers, listRecordQueries } from '../../diagnosis/record.ts'
 import type { PinnedHostKeys } from '../../hosts/login/pins.ts'
 import type { Unreachable } from '../../hosts/session.ts'
 import type { FactRef } from '../../plan/step.ts'
-import { openSessions, type Sessions, type World } from '../../run/world.ts'
+import { openSessions, type Sessions, type Runtime } from '../../run/runtime.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { prefixWithHost } from '../../views/layout.ts'
 import { groupBy } from '../../views/lists.ts'
 import { checkRecord } from './checkRecord.ts'
-import { connectWorld, indexFactDefinitions } from './connect.ts'
+import { connectRuntime, indexFactDefinitions } from './connect.ts'
 import { excludeHosts } from './excludeHosts.ts'
 import { checkJoiningHomes } from './emptyHomes.ts'
 import { warnOfGivenUpVolumes } from './givenUpVolumes.ts'
@@ -27,7 +27,7 @@ import { reportSlowHostsDuring } from './slowHosts.ts'
 import { planForEmptyHosts, type Observation, observeHosts } from './observation.ts'
 
 export interface HostsRead {
-  readonly world: World
+  readonly runtime: Runtime
   readonly sessions: Sessions
   readonly observation: Observation
   /** The SSH host keys that the hosts presented, if the transport exposes them. */
@@ -84,17 +84,17 @@ export async function readHosts(
     ...(pins !== undefined && { pins }),
     ...(isHurried && { tcpTimeoutSeconds: URGENT_TCP_SECONDS }),
   }
-  const world = connectWorld({ hosts, without, ssh, folder, products, secret, may: access, io })
-  const sessions = openSessions(hosts, world.connect)
+  const runtime = connectRuntime({ hosts, without, ssh, folder, products, secret, may: access, io })
+  const sessions = openSessions(hosts, runtime.connect)
   // Start connecting now, while the plan is still being compiled.
   const queriedHosts = new Set(offlineObservation.refs.map(ref => ref.host))
   for (const host of queriedHosts) if (!without.includes(host)) sessions.to(host).catch(() => undefined)
   const keepers = listRecordKeepers(topology).filter(host => queriedHosts.has(host))
   const firstQueries = [...prefetch, ...listRecordQueries(topology.name, keepers)]
   const observation = await reportSlowHostsDuring(sessions, io.err, watched =>
-    observeHosts(topology, playbook.digest, products, world, watched, { without, prefetch: firstQueries }),
+    observeHosts(topology, playbook.digest, products, runtime, watched, { without, prefetch: firstQueries }),
   )
-  const connection = { world, sessions }
+  const connection = { runtime, sessions }
   const guarded = await guardPlan(
     { ...observation, excludedHostsHelp },
     playbook,

@@ -125,7 +125,7 @@ type Listing = readonly BackupSummary[] | { readonly unreadable: string }
 export async function listBackups(
   address: StoreAddress,
   folder: string,
-  { sessions, world: { reportBadFile } }: Connection,
+  { sessions, runtime: { reportBadFile } }: Connection,
   { env }: Io,
 ): Promise<Listing> {
   try {

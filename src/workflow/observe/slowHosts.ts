@@ -1,6 +1,6 @@
 import { type Session, Unreachable } from '../../hosts/session.ts'
 import type { HostName } from '../../plan/step.ts'
-import type { Sessions } from '../../run/world.ts'
+import type { Sessions } from '../../run/runtime.ts'
 
 /** Delay after which the user is told which hosts have not answered yet. Much shorter than the connection timeout. */
 const REPORT_AFTER_MS = 3_000

@@ -7,7 +7,7 @@ import { showValue } from '../../plan/show.ts'
 import type { FactRef, Step, StepId, Value } from '../../plan/step.ts'
 import { getRemarkKey } from '../../plan/stepRemark.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
-import type { Sessions, World } from '../../run/world.ts'
+import type { Sessions, Runtime } from '../../run/runtime.ts'
 import { findRemarkQuery } from '../../steps/kinds/planRemarks.ts'
 import {
   diffFileWithSecretsMasked,
@@ -35,12 +35,12 @@ interface PlannedFile {
  */
 export async function readCurrentFiles(
   observation: Observation,
-  world: World,
+  runtime: Runtime,
   sessions: Sessions,
 ): Promise<SavedPlan['present']> {
   const { plan } = observation
   const pendingSteps = listPendingSteps({ plan, outlooks: forecastPlan(plan, observation.facts) })
-  const files = pendingSteps.flatMap(step => listPlannedFiles(step, observation, world))
+  const files = pendingSteps.flatMap(step => listPlannedFiles(step, observation, runtime))
   const edits = pendingSteps.flatMap(step => {
     const check = findLineEditCheck(step)
     if (check === undefined) return []
@@ -58,12 +58,12 @@ export async function readCurrentFiles(
     ...edits.flatMap(({ before, after }) => [before, after]),
     ...noteQueries.map(({ ref }) => ref),
   ]
-  const { facts } = await readFactsFromHosts(queries, world, sessions)
+  const { facts } = await readFactsFromHosts(queries, runtime, sessions)
   /** Returns a file's text with secrets redacted: null if the file does not exist, undefined if it could not be read. */
   const getText = (ref: FactRef): string | null | undefined => {
     const answer = facts.get(factKey(ref))
     const text = answer === null ? null : getProperty(answer, 'text')
-    if (typeof text === 'string') return world.redact.text(text)
+    if (typeof text === 'string') return runtime.redact.text(text)
     return text === null ? null : undefined
   }
   const contents: { [key: string]: string | null } = {}
@@ -82,13 +82,13 @@ export async function readCurrentFiles(
     const before = isThere ? getText(ref) : null
     if (before === undefined) continue
     if (copy)
-      contents[copy.step] = diffFileWithSecretsMasked(copy.path, before, world.redact.text(after), false)
+      contents[copy.step] = diffFileWithSecretsMasked(copy.path, before, runtime.redact.text(after), false)
     else contents[name] = before === null ? null : maskOldText(before, after, isPrivate)
   }
   return contents
 }
 
-function listPlannedFiles(step: Step, { facts }: Observation, world: World): readonly PlannedFile[] {
+function listPlannedFiles(step: Step, { facts }: Observation, runtime: Runtime): readonly PlannedFile[] {
   return step.run.flatMap(op => {
     if (!('write' in op) || hasSecret(op.content)) return []
     const host = op.on ?? step.host
@@ -99,7 +99,7 @@ function listPlannedFiles(step: Step, { facts }: Observation, world: World): rea
     const modes = [op.mode, ...fileStates.map(state => formatJsonValue(getProperty(state, 'mode') ?? '0644'))]
     const isPrivate = modes.some(isOwnerOnlyMode)
     const copiedText =
-      step.kind === 'step.file' && !isPrivate ? readLocalFileIfSmallText(op.content, world) : undefined
+      step.kind === 'step.file' && !isPrivate ? readLocalFileIfSmallText(op.content, runtime) : undefined
     return {
       ref: { fact: 'os.filetext', host, args: { path } },
       name: `${host}:${path}`,
@@ -113,8 +113,8 @@ function listPlannedFiles(step: Step, { facts }: Observation, world: World): rea
 
 const MAX_DIFF_CHARACTERS = 64 * 1024
 
-function readLocalFileIfSmallText(content: Value, world: World): string | undefined {
+function readLocalFileIfSmallText(content: Value, runtime: Runtime): string | undefined {
   if (typeof content !== 'object' || !('file' in content)) return undefined
-  const text = world.file(content.file, content.sha256)
+  const text = runtime.file(content.file, content.sha256)
   return text.length <= MAX_DIFF_CHARACTERS && !text.includes('\0') ? text : undefined
 }

@@ -9,7 +9,7 @@ import type { SavedPlan } from '../../plan/saved.ts'
 import type { Check, Plan } from '../../plan/step.ts'
 import { deferBackupError } from '../../procedures/backup/backupRequired.ts'
 import { products } from '../../procedures/catalog/products.ts'
-import { openSessions } from '../../run/world.ts'
+import { openSessions } from '../../run/runtime.ts'
 import { excludeHosts } from '../observe/excludeHosts.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
 import { addPlaybookFindings } from '../observe/playbookFindings.ts'
@@ -31,9 +31,9 @@ export async function planAfter(
 }> {
   const { topology, digest, without } = playbook
   const { simulation, assumed = [] } = await createSimulatedHosts(playbook, earlier)
-  const world = createSimulatedPlanningEnvironment(playbook, simulation)
-  const sessions = openSessions(topology.hosts, world.connect)
-  const observed = await observeHosts(topology, digest, products, world, sessions, { without })
+  const runtime = createSimulatedPlanningEnvironment(playbook, simulation)
+  const sessions = openSessions(topology.hosts, runtime.connect)
+  const observed = await observeHosts(topology, digest, products, runtime, sessions, { without })
   const queriedKeys = new Set(observed.refs.map(factKey))
   const corrections = assumed.filter(check => queriedKeys.has(factKey(check)))
   const facts = new Map(observed.facts)
@@ -49,7 +49,7 @@ export async function planAfter(
   const observation = excludeHosts({ ...observed, facts, plan, findings }, without)
   return {
     observation,
-    present: await readCurrentFiles(observation, world, sessions),
+    present: await readCurrentFiles(observation, runtime, sessions),
     earlierFindings: before.findings,
   }
 }

@@ -13,7 +13,7 @@ import type { FactSource } from '../../plan/saved.ts'
 import type { Check, Digest, Json, Plan, Step } from '../../plan/step.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import { createRedact } from '../../run/redact.ts'
-import { openSessions, type World } from '../../run/world.ts'
+import { openSessions, type Runtime } from '../../run/runtime.ts'
 import { generateRandomFaultPairs, playFaultCases } from '../../twin/cases.ts'
 import { createVirtualClock } from '../../twin/clock.ts'
 import { connectTwin } from '../../twin/connect.ts'
@@ -129,7 +129,7 @@ async function applyEarlierPlaybook(
   }
 }
 
-export function createSimulatedPlanningEnvironment(playbook: ValidPlaybook, simulation: Simulation): World {
+export function createSimulatedPlanningEnvironment(playbook: ValidPlaybook, simulation: Simulation): Runtime {
   const setup = createSimulationSetup(playbook, simulation)
   const clock = createVirtualClock(simulation.clockMs)
   const connect = connectTwin(structuredClone(simulation), setup.models, clock)
@@ -142,9 +142,9 @@ export async function planAgainstSimulatedHosts(
   simulation: Simulation,
 ): Promise<Observation> {
   const { topology, without } = playbook
-  const world = createSimulatedPlanningEnvironment(playbook, simulation)
-  const sessions = openSessions(topology.hosts, world.connect)
-  const observation = await observeHosts(topology, playbook.digest, products, world, sessions, { without })
+  const runtime = createSimulatedPlanningEnvironment(playbook, simulation)
+  const sessions = openSessions(topology.hosts, runtime.connect)
+  const observation = await observeHosts(topology, playbook.digest, products, runtime, sessions, { without })
   const findings = observation.findings.filter(finding => !means(finding, 'realHostsOnly'))
   return excludeHosts({ ...observation, findings }, without)
 }

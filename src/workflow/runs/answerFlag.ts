@@ -2,7 +2,7 @@ import { Quit } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { localUserName } from '../../hosts/login/localUser.ts'
 import { getProperty } from '../../os/text.ts'
-import type { World } from '../../run/world.ts'
+import type { Runtime } from '../../run/runtime.ts'
 import { replayJournal } from './openCommands.ts'
 import { formatRunArgument, type StoredRun } from './runFolder.ts'
 
@@ -10,7 +10,7 @@ import { formatRunArgument, type StoredRun } from './runFolder.ts'
  * Gives the answer of `resume --answer` to the questions at which the run stopped, once each. The operator has seen no other
  * question, so a later pause is asked as usual, and so is a question whose values have changed.
  */
-export function answerOpenQuestions(world: World, run: StoredRun, answer: 'yes' | 'no', io: Io): World {
+export function answerOpenQuestions(runtime: Runtime, run: StoredRun, answer: 'yes' | 'no', io: Io): Runtime {
   const open = [...replayJournal(run).steps.values()].flatMap(({ failure }) =>
     failure?.why === 'interrupted' ? (failure.unanswered ?? []) : [],
   )
@@ -21,10 +21,10 @@ export function answerOpenQuestions(world: World, run: StoredRun, answer: 'yes' 
       `runbook resume ${formatRunArgument(run.at, io.cwd)}`,
     )
   return {
-    ...world,
+    ...runtime,
     ask(question, schema, cancel) {
-      const index = open.indexOf(world.redact.text(question))
-      if (index < 0) return world.ask(question, schema, cancel)
+      const index = open.indexOf(runtime.redact.text(question))
+      if (index < 0) return runtime.ask(question, schema, cancel)
       open.splice(index, 1)
       const yes = getProperty(schema, 'type') === 'boolean' || 'yes'
       return Promise.resolve({ by: localUserName(), answer: answer === 'yes' && yes })

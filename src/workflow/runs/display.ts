@@ -60,7 +60,7 @@ export function renderPlanBeforeRun(
 }
 
 export async function openDisplay(job: JournaledRun): Promise<Display> {
-  const { plan, at, past, world, io } = job
+  const { plan, at, past, runtime, io } = job
   let firstError: string | undefined
   const safely = (action: () => void): void => {
     try {
@@ -76,10 +76,10 @@ export async function openDisplay(job: JournaledRun): Promise<Display> {
     formatRunArgument(at, io.cwd),
     reattached,
   )
-  const timer = setInterval(() => safely(() => view.tick(world.clock.now())), TICK_MS)
+  const timer = setInterval(() => safely(() => view.tick(runtime.clock.now())), TICK_MS)
   return {
     // Redact secrets again after sanitizing, because removing escape sequences can join the pieces of a secret.
-    show: event => safely(() => view.show(world.redact.event(sanitizeEvent(event)))),
+    show: event => safely(() => view.show(runtime.redact.event(sanitizeEvent(event)))),
     showNotice: text => safely(() => view.showNotice(text)),
     suspend: () => view.suspend(),
     resume: () => view.resume(),
@@ -93,7 +93,7 @@ export async function openDisplay(job: JournaledRun): Promise<Display> {
 }
 
 async function createRunView(job: JournaledRun, catchErrors: (action: () => void) => void): Promise<View> {
-  const { plan, past, output, world, io } = job
+  const { plan, past, output, runtime, io } = job
   if (output === 'json')
     return createJsonLinesView(
       coalesceWrites(text => catchErrors(() => io.out(text))),
@@ -102,11 +102,11 @@ async function createRunView(job: JournaledRun, catchErrors: (action: () => void
   if (output === 'plain' || io.terminal === undefined) {
     const write = coalesceWrites(text => catchErrors(() => io.err(text)))
     return job.verbose === true
-      ? createLogView(plan, write, world.facts)
+      ? createLogView(plan, write, runtime.facts)
       : openShortLog(job, write, catchErrors)
   }
   const { createProgressView } = await import('../../views/progress.ts')
-  return createProgressView(plan, io.terminal, listStepsThatStayDone(past?.events), world.facts)
+  return createProgressView(plan, io.terminal, listStepsThatStayDone(past?.events), runtime.facts)
 }
 
 /** Lists the ends of the steps that a resume does not run again. */
@@ -127,17 +127,17 @@ function listStepsThatStayDone(events: readonly Event[] = []) {
 
 /** Prints the short log, and writes the plan and the verbose log to the run's folder. */
 function openShortLog(
-  { plan, at, past, report, world, io }: JournaledRun,
+  { plan, at, past, report, runtime, io }: JournaledRun,
   write: (text: string) => void,
   safely: (action: () => void) => void,
 ): View {
   const path = join(at.folder, FULL_LOG)
   const append = coalesceWrites(text => safely(() => appendFileSync(path, text, { mode: 0o600 })))
   if (report !== undefined && countPendingSteps(report) > 0) append(`${renderPlanText(report)}\n`)
-  const full = createLogView(plan, append, world.facts)
+  const full = createLogView(plan, append, runtime.facts)
   const short = createShortLogView(plan, {
     write,
-    subjects: world.facts,
+    subjects: runtime.facts,
     forecasts: report?.outlooks ?? [],
     endedEarlier: new Set(listStepsThatStayDone(past?.events).map(({ step }) => step)),
     fullLog: relative(io.cwd, path).startsWith('..') ? path : relative(io.cwd, path),

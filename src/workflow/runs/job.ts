@@ -5,7 +5,7 @@ import type { FactRef, Plan } from '../../plan/step.ts'
 import type { Run } from '../../run/fold.ts'
 import type { JournalContents } from '../../run/journal.ts'
 import type { LeaseSnapshot } from '../../run/lease.ts'
-import type { Sessions, World } from '../../run/world.ts'
+import type { Sessions, Runtime } from '../../run/runtime.ts'
 import type { PlanReport } from '../../views/planReport.ts'
 import type { RunReport } from '../../views/summary.ts'
 import type { RunFolder } from './runFolder.ts'
@@ -20,7 +20,7 @@ export interface JournaledRun {
     /** The state of the hosts' locks when the hosts were read for planning. */
     readonly before?: LeaseSnapshot
   }
-  readonly world: World
+  readonly runtime: Runtime
   readonly sessions: Sessions
   readonly output: OutputKind
   readonly verbose?: boolean

@@ -22,7 +22,7 @@ import {
   readLeases,
   STALE_SECONDS,
 } from '../../run/leaseState.ts'
-import type { Sessions } from '../../run/world.ts'
+import type { Sessions } from '../../run/runtime.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { formatDuration } from '../../views/layout.ts'
 import { connectToRunHosts } from './reconnect.ts'

@@ -79,13 +79,13 @@ async function listChangedWork(
   { plan, outlooks }: Pick<PlanReport, 'plan' | 'outlooks'>,
   recompiled: Plan,
   facts: Facts,
-  { observed, world, sessions }: NewJob,
+  { observed, runtime, sessions }: NewJob,
 ): Promise<readonly WorkChange[]> {
   const currentPlan = planWithoutHosts(recompiled, plan.without?.hosts ?? [], facts).plan
   // Only the answers to its own queries tell which steps of the new plan have nothing to do.
   const asked = new Set([...observed.refs, ...listPlanQueries(plan)].map(factKey))
   const unasked = listPlanQueries(currentPlan).filter(ref => !asked.has(factKey(ref)))
-  const more = await readFactsFromHosts(unasked, world, sessions)
+  const more = await readFactsFromHosts(unasked, runtime, sessions)
   return comparePendingWork(plan, outlooks, currentPlan, new Map([...facts, ...more.facts]))
 }
 
@@ -122,10 +122,10 @@ async function recordRunWithoutChanges(job: NewJob): Promise<void> {
 const FRESH_PLAN_MS = 60_000
 
 /** Keeps a fresh plan's answers for facts that flicker. New ones would refuse the plan by chance for as long as the hosts retry. */
-function withUnstableFactsAsPlanned(current: Facts, { observed: atPlanning, world }: JournaledRun): Facts {
-  const planAgeMs = world.clock.now() - (atPlanning.before?.atMs ?? 0)
+function withUnstableFactsAsPlanned(current: Facts, { observed: atPlanning, runtime }: JournaledRun): Facts {
+  const planAgeMs = runtime.clock.now() - (atPlanning.before?.atMs ?? 0)
   if (planAgeMs > FRESH_PLAN_MS) return current
-  const unstableQueries = atPlanning.refs.filter(ref => world.facts.get(ref.fact)?.flickers)
+  const unstableQueries = atPlanning.refs.filter(ref => runtime.facts.get(ref.fact)?.flickers)
   const unstableKeys = new Set(unstableQueries.map(factKey))
   const plannedAnswers = [...atPlanning.facts].filter(([key]) => unstableKeys.has(key) && current.has(key))
   return new Map([...current, ...plannedAnswers])

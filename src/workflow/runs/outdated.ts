@@ -15,7 +15,7 @@ import { powerCut } from '../../procedures/recover/powerCut.ts'
 import type { Run } from '../../run/fold.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
 import { isWaitOnlyStep } from '../../run/waitFor.ts'
-import type { Sessions, World } from '../../run/world.ts'
+import type { Sessions, Runtime } from '../../run/runtime.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import type { RunReport } from '../../views/summary.ts'
 import { loadValidPlaybook } from '../observe/load.ts'
@@ -55,12 +55,12 @@ export async function hasPlaybookChanged({ origin }: StoredRun, io: Io): Promise
 /** Returns one sentence for each pinned git branch that now points to a different commit. */
 export async function findMovedBranches(
   { origin }: StoredRun,
-  world: World,
+  runtime: Runtime,
   sessions: Sessions,
 ): Promise<readonly string[]> {
   const pinned = origin.inputs?.branches ?? []
   const queries = pinned.map(({ ref }) => ref)
-  const { facts } = await readFactsFromHosts(queries, world, sessions)
+  const { facts } = await readFactsFromHosts(queries, runtime, sessions)
   const sentences = pinned.flatMap(({ ref, commit }) => {
     const current = getBranchCommit(ref, facts)
     if (!current || current === commit) return []

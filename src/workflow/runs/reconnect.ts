@@ -5,13 +5,13 @@ import type { Facts } from '../../plan/fact.ts'
 import { listPlanQueries } from '../../plan/refs.ts'
 import type { FactRef, Plan, HostName } from '../../plan/step.ts'
 import { products } from '../../procedures/catalog/products.ts'
-import type { Sessions, World } from '../../run/world.ts'
+import type { Sessions, Runtime } from '../../run/runtime.ts'
 import { indexFactDefinitions } from '../observe/connect.ts'
 import { openHostSessions } from '../observe/hostSessions.ts'
 import type { RunOrigin } from './runFolder.ts'
 
 export interface RunConnection {
-  readonly world: World
+  readonly runtime: Runtime
   readonly sessions: Sessions
   /** Answers that stand in for the run's own queries, which must not be sent. */
   readonly knownFacts?: Facts

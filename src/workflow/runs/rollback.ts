@@ -120,14 +120,14 @@ export async function undoRun(
       `runbook rollback ${formatRunArgument(old, io.cwd)} --yes`,
     )
   await confirmFetchedWork(storedRun, wholePlan.steps, args.yes, io)
-  const { world, sessions: allSessions, refs } = await connectToContinueRun(origin, wholePlan, io)
+  const { runtime, sessions: allSessions, refs } = await connectToContinueRun(origin, wholePlan, io)
   try {
     const { silent, sessions } = await leaveOutSilentHosts(storedRun, wholePlan, allSessions, io)
     requireJournalValid(latestRun, await readCopySigns(latestRun, sessions), io)
     await requireNoRunningCommands(storedRun, sessions)
-    const observed = await readFactsFromHosts(refs, world, sessions)
+    const observed = await readFactsFromHosts(refs, runtime, sessions)
     requireReachable(observed, silent)
-    await requireNoWaitForRebuiltHost(storedRun, wholePlan, observed.facts, { world, sessions })
+    await requireNoWaitForRebuiltHost(storedRun, wholePlan, observed.facts, { runtime, sessions })
     const limit = (facts: Facts) => limitToUndoRecords(wholePlan, originalPlan, past.events, facts)
     const { plan, lost, unrecorded } = limit(observed.facts)
     for (const { title, id, host } of unrecorded)
@@ -141,12 +141,12 @@ export async function undoRun(
     await guardRollback(plan, observed.facts, origin, io)
     await showAndConfirmRollback(plan, observed.facts, args, io)
     const replacedIds = [storedRun, ...attempts].map(({ at }) => at.id)
-    const at = createRunFolder(runsDir, plan, { ...origin, winds: replacedIds }, world.clock.now())
+    const at = createRunFolder(runsDir, plan, { ...origin, winds: replacedIds }, runtime.clock.now())
     const code = await runLocked({
       plan,
       at,
       observed: { facts: observed.facts, refs },
-      world,
+      runtime,
       sessions,
       output: args.output,
       verbose: args.verbose === true,

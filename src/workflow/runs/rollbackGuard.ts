@@ -24,7 +24,7 @@ export async function requireNoWaitForRebuiltHost(
   { at, plan, origin }: StoredRun,
   rollback: Plan,
   facts: Facts,
-  connection: Pick<RunConnection, 'world' | 'sessions'>,
+  connection: Pick<RunConnection, 'runtime' | 'sessions'>,
 ): Promise<void> {
   const waiting = rollback.steps.filter(
     ({ run, goal }) => run.some(op => 'await' in op) && !goal.every(check => checkHolds(check, facts)),

@@ -26,7 +26,7 @@ import { readFactsFromHosts } from '../../run/observe.ts'
 import { findWarningCode } from '../../run/outputLines.ts'
 import { isWaitOnlyStep } from '../../run/waitFor.ts'
 import { type Redact, withOutputWithheld } from '../../run/redact.ts'
-import type { World } from '../../run/world.ts'
+import type { Runtime } from '../../run/runtime.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { getFailureOutputTail } from '../../views/failure.ts'
 import { buildFailureAnnotations, renderRunSummary, type RunReport } from '../../views/summary.ts'
@@ -55,11 +55,11 @@ export async function runPlanWithJournal(job: JournaledRun): Promise<number> {
 }
 
 async function executeJournaled(job: JournaledRun): Promise<number> {
-  const { plan, at, past, world, io } = job
+  const { plan, at, past, runtime, io } = job
   const redact = await maskPlanSecrets(job)
   const journal = openJournal(at.journal, past, true)
   const display = await openDisplay(job)
-  const startedMs = world.clock.now()
+  const startedMs = runtime.clock.now()
   const interrupt = handleSignals(job, journal, display)
   const heartbeat = startLockRenewal(job, display)
   const startedOps: Event[] = past?.events.filter(event => event.kind === 'op-started') ?? []
@@ -69,7 +69,7 @@ async function executeJournaled(job: JournaledRun): Promise<number> {
     const isResult = stream === 'out' && printingSteps.has(step)
     if (!isResult && findWarningCode(line) === undefined) return
     const lines = getOrCompute(results, step, () => [])
-    const text = world.redact.text(sanitizeOutput(line))
+    const text = runtime.redact.text(sanitizeOutput(line))
     if (isResult || !lines.includes(text)) lines.push(text)
   }
   const emit = (event: Event): void => {
@@ -83,7 +83,7 @@ async function executeJournaled(job: JournaledRun): Promise<number> {
   try {
     run = await executePlan(
       plan,
-      { ...wrapWorld(job, journal, display, interrupt), redact },
+      { ...wrapRuntime(job, journal, display, interrupt), redact },
       {
         runId: at.id,
         past: past?.events ?? [],
@@ -150,24 +150,24 @@ function startLockRenewal({ guard: leaseHooks }: JournaledRun, display: Display)
 }
 
 /**
- * Wraps a run's access to the outside world (`World`) to add four things:
+ * Wraps a run's access to the outside world (`Runtime`) to add four things:
  * - Commands can be told who has started the run.
  * - Uploads and image copies start only once the run's journal is on disk.
  * - Image copies keep their ledger beside the run.
  * - The progress display pauses while the user is prompted.
  */
-function wrapWorld(
-  { world, at, io }: JournaledRun,
+function wrapRuntime(
+  { runtime, at, io }: JournaledRun,
   journal: Journal,
   display: Display,
   interrupt: Interrupt,
-): World {
+): Runtime {
   const syncJournal = (): Promise<void> => journal.settled()
-  const { openStore, copyImages } = world
+  const { openStore, copyImages } = runtime
   const ledger = { runsDir: dirname(at.folder), verified: new Map<string, string>() }
   const { who, from, ci = '' } = identifyLocalUserAndProcess(io.env)
   return {
-    ...world,
+    ...runtime,
     operator: `${who}@${from} ${ci}`.trim(),
     ...(openStore && {
       openStore: (store, sessions) => syncJournalBeforeUploads(openStore(store, sessions), syncJournal),
@@ -182,7 +182,7 @@ function wrapWorld(
       display.suspend()
       try {
         // A signal ends the prompt. The cleanup that follows Ctrl-C may ask again, since the operator is still there.
-        return await world.ask(
+        return await runtime.ask(
           question,
           answer,
           interrupt.stoppedBy() === 'SIGINT' ? undefined : interrupt.signal,
@@ -205,13 +205,13 @@ async function printSummary(
   startedOps: readonly Event[],
   startedMs: number,
 ): Promise<void> {
-  const { plan, at, past, world, io } = job
+  const { plan, at, past, runtime, io } = job
   const report: RunReport = {
     plan,
     run,
     results,
     cleanup: describeCleanup(plan, run),
-    tookSeconds: (world.clock.now() - startedMs) / 1000,
+    tookSeconds: (runtime.clock.now() - startedMs) / 1000,
     ...(run.outcome === 'done' ? {} : await readQuorumMargins(job)),
     // Compare the executed commands with the plan. The third argument predicts which steps had to run. A resumed run omits
     // it, because the hosts' state from before the first attempt is no longer known.
@@ -279,12 +279,12 @@ async function suggestNextCommand(run: Run, job: JournaledRun): Promise<string> 
 }
 
 /** Reads all secrets of the plan up front, which masks them, because any step may print another step's secret. */
-async function maskPlanSecrets({ plan, world, io }: JournaledRun): Promise<Redact> {
-  for (const password of plan.steps.flatMap(listUrlPasswords)) world.redact.add(password)
+async function maskPlanSecrets({ plan, runtime, io }: JournaledRun): Promise<Redact> {
+  for (const password of plan.steps.flatMap(listUrlPasswords)) runtime.redact.add(password)
   const needed = listSecretReferences(plan)
   for (const reference of needed) {
     try {
-      world.secret(reference)
+      runtime.secret(reference)
     } catch {
       // Ignore an unreadable secret here. The step that needs the secret will report the error.
     }
@@ -293,25 +293,25 @@ async function maskPlanSecrets({ plan, world, io }: JournaledRun): Promise<Redac
   const others = [...printable].filter(reference => !needed.includes(reference))
   // A run does not stop at a prompt for a secret that it does not need.
   const prompts = others.filter(reference => reference.startsWith('prompt:'))
-  const failed = await world.readSecretsToMask?.(others.filter(reference => !prompts.includes(reference)))
+  const failed = await runtime.readSecretsToMask?.(others.filter(reference => !prompts.includes(reference)))
   const unread = [...(failed ?? []), ...prompts]
-  if (unread.length === 0) return world.redact
+  if (unread.length === 0) return runtime.redact
   io.err(`${unread.join(', ')} cannot be read, and so not masked: what a dump or load prints is withheld\n`)
   const steps = plan.steps.filter(step => step.mayPrint?.some(reference => unread.includes(reference)))
-  return withOutputWithheld(world.redact, new Set(steps.map(({ id }) => id)))
+  return withOutputWithheld(runtime.redact, new Set(steps.map(({ id }) => id)))
 }
 
 /** After a failed run, asks the hosts again how many members of each cluster are up. */
 async function readQuorumMargins({
   plan,
-  world,
+  runtime,
   sessions,
 }: JournaledRun): Promise<Pick<RunReport, 'quorums'>> {
   const refs = uniqueQueries(
     plan.quorums.flatMap(quorum => quorum.voters.flatMap(voter => [voter.member, voter.up])),
   )
   try {
-    const { facts } = await readFactsFromHosts(refs, world, sessions)
+    const { facts } = await readFactsFromHosts(refs, runtime, sessions)
     return facts.size === 0 && refs.length > 0 ? {} : { quorums: computeQuorumMargins(plan.quorums, facts) }
   } catch {
     return {}

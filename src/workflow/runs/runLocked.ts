@@ -189,21 +189,21 @@ function markEarlierRunsAsReplacedOnHosts(job: LockedRun): readonly JournalRepli
 async function readFactsUnderLock(
   refs: readonly FactRef[],
   { untouched }: LockedHosts,
-  { plan, observed, world, sessions, lockedHosts, recording, requireStillFits }: LockedRun,
+  { plan, observed, runtime, sessions, lockedHosts, recording, requireStillFits }: LockedRun,
 ): Promise<{ readonly facts: Facts; readonly copies: RecordCopies }> {
   const { before } = observed
-  const isTooOld = before === undefined || world.clock.now() - before.atMs >= REUSE_FACTS_MS
+  const isTooOld = before === undefined || runtime.clock.now() - before.atMs >= REUSE_FACTS_MS
   const canReuse =
-    !isTooOld && untouched && areAllFactsHostLocalOrEmpty(observed.refs, observed.facts, world.facts)
+    !isTooOld && untouched && areAllFactsHostLocalOrEmpty(observed.refs, observed.facts, runtime.facts)
   const reusedKeys = new Set(canReuse ? observed.refs.map(factKey) : [])
   const keepers = recording ? [...recording.copies.keys()] : lockedHosts
   const lockedKeepers = canReuse ? [] : keepers.filter(host => lockedHosts.includes(host))
   const recordQueries = listRecordQueries(plan.name, lockedKeepers).filter(({ fact }) =>
-    world.facts.has(fact),
+    runtime.facts.has(fact),
   )
   const current = await readFactsFromHosts(
     [...refs.filter(ref => !reusedKeys.has(factKey(ref))), ...recordQueries],
-    world,
+    runtime,
     sessions,
   )
   requireReachable({

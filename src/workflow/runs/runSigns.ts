@@ -12,7 +12,7 @@ import { isVersionAtLeast } from '../../plan/version.ts'
 import { type HostLease, readLeases } from '../../run/leaseState.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
 import { chooseJournalCopyHosts, downloadRunFile } from '../../run/replicate.ts'
-import type { Sessions, World } from '../../run/world.ts'
+import type { Sessions, Runtime } from '../../run/runtime.ts'
 import { listEditedUnfinishedSteps } from './editedSteps.ts'
 import { isExecId } from './lock.ts'
 import { listUnfinishedSteps, mayHaveStepsStillRunning, replayJournal } from './openCommands.ts'
@@ -79,10 +79,10 @@ export async function explainEditedSteps(run: StoredRun, io: Io): Promise<string
 }
 
 /** Describes a file that an unfinished step would send, and that is no longer the one of the plan. That step would fail. */
-export function explainChangedFile(run: StoredRun, world: World): string | undefined {
+export function explainChangedFile(run: StoredRun, runtime: Runtime): string | undefined {
   const requireFileChecksumsMatch = (value: unknown): void => {
     if (typeof value !== 'object' || value === null) return
-    if ('file' in value && 'sha256' in value) world.file(String(value.file), String(value.sha256))
+    if ('file' in value && 'sha256' in value) runtime.file(String(value.file), String(value.sha256))
     else for (const part of Object.values(value)) requireFileChecksumsMatch(part)
   }
   try {
@@ -258,6 +258,6 @@ export async function listStepsLostWithDisk(
 }
 
 async function readFactsOfRun(queries: readonly FactRef[], connection: RunConnection): Promise<Facts> {
-  const { world, sessions, knownFacts } = connection
-  return knownFacts ?? (await readFactsFromHosts(queries, world, sessions)).facts
+  const { runtime, sessions, knownFacts } = connection
+  return knownFacts ?? (await readFactsFromHosts(queries, runtime, sessions)).facts
 }

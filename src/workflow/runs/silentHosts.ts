@@ -1,7 +1,7 @@
 import type { Io } from '../../adapters/terminal/io.ts'
 import { Unreachable } from '../../hosts/session.ts'
 import type { HostName, Plan } from '../../plan/step.ts'
-import type { Sessions } from '../../run/world.ts'
+import type { Sessions } from '../../run/runtime.ts'
 import { mayHaveStepsStillRunning } from './openCommands.ts'
 import type { StoredRun } from './runFolder.ts'
 import { listHostsToLock } from './runLocked.ts'

@@ -1,4 +1,4 @@
-import type { Clock } from '../../run/world.ts'
+import type { Clock } from '../../run/runtime.ts'
 
 /** The real clock plus the time that was skipped. The server and each command have one, and the server keeps them equal. */
 export interface SkippingClock extends Clock {

@@ -11,11 +11,11 @@ import type { Observation } from '../observe/observation.ts'
 export async function addDamageOfBackups(
   { topology, folder }: ValidPlaybook,
   { facts, unreachable }: Pick<Observation, 'facts' | 'unreachable'>,
-  { world, sessions }: Connection,
+  { runtime, sessions }: Connection,
 ): Promise<Facts> {
   const address = topology.backup?.store
   if (!address || 's3' in address || ('host' in address && unreachable.has(address.host))) return facts
-  const { secret, reportBadFile } = world
+  const { secret, reportBadFile } = runtime
   const store = openStore(address, { folder, secret, sessions, reportBadFile })
   let corrected = facts
   try {

@@ -96,8 +96,8 @@ async function planAgain(
   excludedHosts: readonly HostName[] = [],
 ): Promise<Observation> {
   const { topology, digest } = playbook
-  const world = { ...connection.world, facts: indexFactDefinitions(involvedProducts) }
-  const planned = await observeHosts(topology, digest, involvedProducts, world, connection.sessions, {
+  const runtime = { ...connection.runtime, facts: indexFactDefinitions(involvedProducts) }
+  const planned = await observeHosts(topology, digest, involvedProducts, runtime, connection.sessions, {
     without: excludedHosts,
     earlier: observation,
   })

@@ -21,7 +21,7 @@ export function toReportedFinding({ code, severity, message, help, host }: Findi
 export function describeMachines(context: StatusContext): MachineReport {
   const { playbook, observation, facts, unreachable } = context
   const { topology, file } = playbook
-  const nowMs = context.connection.world.clock.now()
+  const nowMs = context.connection.runtime.clock.now()
   const wantedProducts = products.filter(product => product.wanted(topology))
   const health = wantedProducts.flatMap(product => product.health?.(topology, facts) ?? [])
   const support = reportSupportDates(topology, health, nowMs)

@@ -82,7 +82,7 @@ export function isLoginRefused({ reason }: Unreachable): boolean {
 async function readStatusFacts(
   topology: Topology,
   { facts: planFacts, findingFacts, unreachable, firstRound }: Observation,
-  { world, sessions }: Connection,
+  { runtime, sessions }: Connection,
 ): Promise<Pick<Observation, 'facts' | 'unreachable'>> {
   const wantedProducts = products.filter(product => product.wanted(topology))
   const refs = wantedProducts.flatMap(product => product.listStatusQueries?.(topology, planFacts) ?? [])
@@ -90,7 +90,7 @@ async function readStatusFacts(
   const prefetched = [...(firstRound?.facts ?? [])].filter(([key]) => neededKeys.has(key))
   const observed = await readFactsFromHosts(
     refs.filter(ref => !unreachable.has(ref.host) && !firstRound?.completed.has(factKey(ref))),
-    world,
+    runtime,
     sessions,
   )
   return {

@@ -158,14 +158,14 @@ function describeChoices(state: RunState, address: RunAddress): string {
 
 async function readStateOfUnfinishedDrill(
   folder: string,
-  { observation, world, sessions }: RunContext,
+  { observation, runtime, sessions }: RunContext,
 ): Promise<RunSigns> {
   const hasJournal = existsSync(folder)
   if (hasJournal) return { drill: { hasJournal, hasActiveFaults: false } }
   const hosts = [...(observation.before?.leases.keys() ?? [])]
   const queries = hosts.map(host => ({ fact: drillFaultsFact.name, host }))
   const definitions = new Map([[drillFaultsFact.name, drillFaultsFact]])
-  const { facts: answers } = await readFactsFromHosts(queries, { ...world, facts: definitions }, sessions)
+  const { facts: answers } = await readFactsFromHosts(queries, { ...runtime, facts: definitions }, sessions)
   const faultsPerHost = [...answers.values()].filter(answer => isObject(answer))
   const faults = faultsPerHost.flatMap(faultsById => Object.values(faultsById))
   const isAnyActive = faults.some(fault => isObject(fault) && fault['state'] !== 'undone')
@@ -217,7 +217,7 @@ async function readSignsOfRun(run: StoredRun, context: StoppedRunContext, io: Io
     futile:
       findRepeatedEnding(run, journal, wasResumed)?.why ??
       (wasResumed ? explainRepeatedFailure(journal) : undefined) ??
-      (isEdited || wasInterrupted ? explainChangedFile(run, connection.world) : undefined),
+      (isEdited || wasInterrupted ? explainChangedFile(run, connection.runtime) : undefined),
     edited: isEdited ? await explainEditedSteps(run, quiet) : undefined,
     lostData: await explainLostData(run, quiet, context),
   }

@@ -13,7 +13,7 @@ import {
 } from '../../../src/workflow/plans/rehearsal.ts'
 import { buildSavedPlan } from '../../../src/workflow/plans/planFile.ts'
 import { readCurrentFiles } from '../../../src/workflow/plans/currentFiles.ts'
-import { openSessions } from '../../../src/run/world.ts'
+import { openSessions } from '../../../src/run/runtime.ts'
 import type { RehearsalResult } from '../../../src/plan/rehearsed.ts'
 import type { SavedPlan } from '../../../src/plan/saved.ts'
 import type { Simulation } from '../../../src/twin/simulation.ts'
@@ -254,11 +254,11 @@ export const changes: readonly Change[] = [
 export async function planOf(change: Change, turned = false): Promise<SavedPlan> {
   return staged(change, turned, async (after, before, simulation) => {
     const observation = await planAgainstSimulatedHosts(after, simulation)
-    const world = createSimulatedPlanningEnvironment(after, simulation)
+    const runtime = createSimulatedPlanningEnvironment(after, simulation)
     const present = await readCurrentFiles(
       observation,
-      world,
-      openSessions(after.topology.hosts, world.connect),
+      runtime,
+      openSessions(after.topology.hosts, runtime.connect),
     )
     return buildSavedPlan(after, observation, 'offline', { after: before.file, present })
   })

@@ -5,7 +5,7 @@ import type { Connect } from '../../../src/hosts/session.ts'
 import type { Digest, HostName, StepId } from '../../../src/plan/step.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import { executePlan } from '../../../src/run/execute.ts'
-import { openSessions, type World } from '../../../src/run/world.ts'
+import { openSessions, type Runtime } from '../../../src/run/runtime.ts'
 
 export interface SecondRun {
   /** Steps that were not found to be true already. */
@@ -15,10 +15,10 @@ export interface SecondRun {
 }
 
 /** Looks and runs as `apply` does, where nothing should be left to do, and counts what is asked of each host. */
-export async function secondRun(topology: Topology, playbook: Digest, world: World): Promise<SecondRun> {
+export async function secondRun(topology: Topology, playbook: Digest, runtime: Runtime): Promise<SecondRun> {
   const asked = new Map<HostName, number>()
   const connect: Connect = async host => {
-    const session = await world.connect(host)
+    const session = await runtime.connect(host)
     return {
       ...session,
       probe(lines, options) {
@@ -27,7 +27,7 @@ export async function secondRun(topology: Topology, playbook: Digest, world: Wor
       },
     }
   }
-  const counting = { ...world, connect }
+  const counting = { ...runtime, connect }
   const sessions = openSessions(topology.hosts, connect)
   try {
     const observation = await observeHosts(topology, playbook, products, counting, sessions)

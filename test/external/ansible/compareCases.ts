@@ -11,8 +11,8 @@ import type { Json } from '../../../src/plan/step.ts'
 import { loadPlaybook } from '../../../src/playbook/read.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import { executePlan } from '../../../src/run/execute.ts'
-import { openSessions } from '../../../src/run/world.ts'
-import { connectWorld } from '../../../src/workflow/observe/connect.ts'
+import { openSessions } from '../../../src/run/runtime.ts'
+import { connectRuntime } from '../../../src/workflow/observe/connect.ts'
 import { observeHosts } from '../../../src/workflow/observe/observation.ts'
 import type { Io } from '../../../src/adapters/terminal/io.ts'
 import { createDirectSession } from './directSession.ts'
@@ -163,9 +163,9 @@ export class Comparison {
       simulation: { connect: () => Promise.resolve(session) },
     } as unknown as Io
     const secret = (reference: string): string => vars[reference.replace('env:', '').toLowerCase()] as string
-    const world = connectWorld({ hosts, ssh, folder: this.#folder, products, secret, may: 'change', io })
-    const sessions = openSessions(hosts, world.connect)
-    const { plan, findings, ...observed } = await observeHosts(topology, '', products, world, sessions)
+    const runtime = connectRuntime({ hosts, ssh, folder: this.#folder, products, secret, may: 'change', io })
+    const sessions = openSessions(hosts, runtime.connect)
+    const { plan, findings, ...observed } = await observeHosts(topology, '', products, runtime, sessions)
     const error = findings.find(({ severity }) => severity === 'error')
     if (error !== undefined) return error.message
     const { signal } = new AbortController()
@@ -177,7 +177,7 @@ export class Comparison {
       emit: () => undefined,
       sessions,
     }
-    const steps = [...(await executePlan(plan, world, options)).steps.values()]
+    const steps = [...(await executePlan(plan, runtime, options)).steps.values()]
     const failure = steps.find(step => step.failure !== undefined)?.failure
     if (failure !== undefined) return JSON.stringify({ ...failure, shown: undefined, check: undefined })
     return steps.some(({ how }) => how === 'changed')

@@ -13,7 +13,7 @@ import { listPlanQueries } from '../../../src/plan/refs.ts'
 import type { Plan } from '../../../src/plan/step.ts'
 import { downloadRunFile, listRunsStoredOnHost } from '../../../src/run/replicate.ts'
 import { createRedact } from '../../../src/run/redact.ts'
-import { openSessions, type World } from '../../../src/run/world.ts'
+import { openSessions, type Runtime } from '../../../src/run/runtime.ts'
 import { connectTwin } from '../../../src/twin/connect.ts'
 import type { Simulation } from '../../../src/twin/simulation.ts'
 import { type TwinServers, serveTwin } from '../../../src/twin/server.ts'
@@ -187,7 +187,7 @@ export async function go(
   const runsDir = from?.runsDir ?? join(where.folder, `runs-${String(++runs)}`)
   const kept = from === undefined ? undefined : loadRun(runsDir, from.id)
   const at = kept?.at ?? createRunFolder(runsDir, where.plan, origin, Date.now() + runs * 1000)
-  const world: World = {
+  const runtime: Runtime = {
     hosts: where.plan.hosts,
     connect: by.connect,
     facts: toyFacts,
@@ -204,7 +204,7 @@ export async function go(
       at,
       ...(kept && { past: kept.past }),
       observed: { facts: new Map(), refs: listPlanQueries(where.plan) },
-      world,
+      runtime,
       sessions,
       output: 'json',
       parallel: 10,

@@ -176,9 +176,9 @@ type Parse = typeof tryParseQueryOutput
 /** Caches the parsing of answers. Equal answers are then one object, which is quick to compare. */
 export function byOutput(parse: Parse): Parse {
   const answersByOutput = byText(() => new Map<string, Json | undefined>())
-  return (fact, exit, args, world) => {
+  return (fact, exit, args, runtime) => {
     // The answer of a volatile fact may depend on the time.
-    if (fact.volatile || exit.stderr !== '') return parse(fact, exit, args, world)
+    if (fact.volatile || exit.stderr !== '') return parse(fact, exit, args, runtime)
     const answers = answersByOutput(exit.stdout)
     const key = `${fact.name} ${exit.code} ${findId(args, 'value')}`
     if (answers.has(key)) return answers.get(key)
@@ -186,9 +186,9 @@ export function byOutput(parse: Parse): Parse {
     let maskings = 0
     const text = (plain: string): string => {
       maskings++
-      return world.redact.text(plain)
+      return runtime.redact.text(plain)
     }
-    const answer = parse(fact, exit, args, { redact: { ...world.redact, text } })
+    const answer = parse(fact, exit, args, { redact: { ...runtime.redact, text } })
     if (maskings === 0) answers.set(key, answer)
     return answer
   }

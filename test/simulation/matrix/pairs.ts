@@ -12,7 +12,7 @@ import type { Plan } from '../../../src/plan/step.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import { compareRunWithPlan } from '../../../src/run/fidelity.ts'
 import { createRedact } from '../../../src/run/redact.ts'
-import { openSessions } from '../../../src/run/world.ts'
+import { openSessions } from '../../../src/run/runtime.ts'
 import { createVirtualClock } from '../../../src/twin/clock.ts'
 import { connectTwin } from '../../../src/twin/connect.ts'
 import type { Simulation, CommandModel } from '../../../src/twin/simulation.ts'
@@ -100,12 +100,12 @@ export async function observe(topology: Topology, simulation: Simulation): Promi
   const looked = structuredClone(simulation)
   const connect = connectTwin(looked, setup.models, clock, { guardProbes: true })
   const ask = (): Promise<never> => Promise.reject(new Error('planning asks nobody'))
-  const world = { ...setup, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }
+  const runtime = { ...setup, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }
   const observation = await observeHosts(
     topology,
     'matrix',
     products,
-    world,
+    runtime,
     openSessions(topology.hosts, connect),
   )
   const state = (of: Simulation): string => canonicalJson({ ...of, clockMs: 0 })

@@ -7,7 +7,7 @@ import type { Step, StoreAddress } from '../../../src/plan/step.ts'
 import { runTransferOp } from '../../../src/run/transfer.ts'
 import { createRedact } from '../../../src/run/redact.ts'
 import type { StepContext } from '../../../src/run/stepContext.ts'
-import type { Sessions, World } from '../../../src/run/world.ts'
+import type { Sessions, Runtime } from '../../../src/run/runtime.ts'
 
 /**
  * One archive of so many gigabytes through the real op: from a session that makes it up as it goes, into a folder, and read back whole.
@@ -59,12 +59,12 @@ const step = { id: 'backup.images@d1', host: 'd1' } as Step
 const lines: string[] = []
 const place = {
   sessions,
-  world: {
+  runtime: {
     clock: { now: () => Date.now() },
     redact: createRedact(),
     openStore: (of: StoreAddress, by: Sessions) =>
       openStore(of, { folder, secret: () => identity, sessions: by }),
-  } as unknown as World,
+  } as unknown as Runtime,
   record: (happening: { readonly kind: string; readonly line?: string }) => {
     if (happening.kind === 'output' && happening.line !== undefined) lines.push(happening.line)
   },

@@ -13,7 +13,7 @@ import type { Digest, HostName, Plan } from '../../../src/plan/step.ts'
 import { hasErrors } from '../../../src/playbook/diagnostic.ts'
 import type { RegistrySpec, Topology } from '../../../src/playbook/topology.ts'
 import { createRedact } from '../../../src/run/redact.ts'
-import { openSessions } from '../../../src/run/world.ts'
+import { openSessions } from '../../../src/run/runtime.ts'
 import { createVirtualClock } from '../../../src/twin/clock.ts'
 import { connectTwin } from '../../../src/twin/connect.ts'
 import type { Simulation } from '../../../src/twin/simulation.ts'
@@ -260,9 +260,9 @@ export async function planned(
   const connect = connectTwin(structuredClone(setup.simulation), setup.models, clock, { guardProbes: true })
   const { hosts } = topology
   const ask = (): Promise<never> => Promise.reject(new Error('planning asks nobody'))
-  const world = { ...setup, hosts, connect, clock, ask, redact: createRedact() }
+  const runtime = { ...setup, hosts, connect, clock, ask, redact: createRedact() }
   const sessions = openSessions(topology.hosts, connect)
-  const observation = await observeHosts(topology, digest, of, world, sessions, { without })
+  const observation = await observeHosts(topology, digest, of, runtime, sessions, { without })
   const { plan, unreachable, findings } = excludeHosts(observation, without)
   if (unreachable.size > 0) throw new Error(`${name}: pretend hosts could not be asked`)
   const errors = findings.filter(({ severity }) => severity === 'error').map(({ code }) => code)

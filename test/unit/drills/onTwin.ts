@@ -6,7 +6,7 @@ import { loadValidDrill, type ValidDrill } from '../../../src/drills/load.ts'
 import type { Drill } from '../../../src/plan/drill.ts'
 import type { Event } from '../../../src/run/event.ts'
 import { createRedact } from '../../../src/run/redact.ts'
-import { openSessions, type World } from '../../../src/run/world.ts'
+import { openSessions, type Runtime } from '../../../src/run/runtime.ts'
 import { createVirtualClock } from '../../../src/twin/clock.ts'
 import { connectTwin } from '../../../src/twin/connect.ts'
 import type { Simulation } from '../../../src/twin/simulation.ts'
@@ -48,7 +48,7 @@ export async function rehearse(
   const { facts, secret, file: text } = setup
   const redact = createRedact()
   const openStore = () => createSimulatedStore(simulation)
-  const world: World = { hosts, connect, facts, secret, file: text, ask, clock, redact, openStore }
+  const runtime: Runtime = { hosts, connect, facts, secret, file: text, ask, clock, redact, openStore }
   const events: Event[] = []
   const outcome = await runDrillSegment(
     {
@@ -61,7 +61,7 @@ export async function rehearse(
       savePhasePlan: () => undefined,
       ...more,
     },
-    world,
+    runtime,
     openSessions(hosts, connect),
     'simulated',
   )

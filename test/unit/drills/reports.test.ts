@@ -7,7 +7,7 @@ import { loadValidDrill } from '../../../src/drills/load.ts'
 import { listFaultsRemainingAfterAutoUndo } from '../../../src/drills/rehearseFailures.ts'
 import { buildDrillReport } from '../../../src/drills/report/report.ts'
 import { buildSavedDrillReport } from '../../../src/drills/reports.ts'
-import { createSimulatedWorld } from '../../../src/drills/runSegment.ts'
+import { createSimulatedRuntime } from '../../../src/drills/runSegment.ts'
 import { createBareSimulation } from '../../../src/os/bareHost.ts'
 import type { Event } from '../../../src/run/event.ts'
 import { io } from './onTwin.ts'
@@ -49,7 +49,7 @@ it('links a report to the previous run of the drill with the same name', () => {
 it('does not take a host that gives no answer after a rehearsal for free of faults', async () => {
   const simulation = createBareSimulation(playbook.topology)
   Object.assign(simulation.hosts['m1'] ?? {}, { up: false })
-  expect(await listFaultsRemainingAfterAutoUndo(createSimulatedWorld(playbook, simulation))).toEqual([
+  expect(await listFaultsRemainingAfterAutoUndo(createSimulatedRuntime(playbook, simulation))).toEqual([
     'm1: unknown, since the host does not answer',
   ])
 })

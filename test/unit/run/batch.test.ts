@@ -9,7 +9,7 @@ import type { Run } from '../../../src/run/fold.ts'
 import { createRedact } from '../../../src/run/redact.ts'
 import type { ExecuteOptions } from '../../../src/run/stepContext.ts'
 import { planRollback } from '../../../src/run/undo.ts'
-import type { World } from '../../../src/run/world.ts'
+import type { Runtime } from '../../../src/run/runtime.ts'
 import { createVirtualClock } from '../../../src/twin/clock.ts'
 import { connectTwin } from '../../../src/twin/connect.ts'
 import type { Simulation, CommandModel } from '../../../src/twin/simulation.ts'
@@ -96,21 +96,21 @@ async function go(
   {
     simulation = structuredClone(setup.simulation),
     heard = [],
-    world: changes = {},
+    runtime: changes = {},
     ...options
-  }: Partial<ExecuteOptions> & { simulation?: Simulation; heard?: string[]; world?: Partial<World> } = {},
+  }: Partial<ExecuteOptions> & { simulation?: Simulation; heard?: string[]; runtime?: Partial<Runtime> } = {},
 ): Promise<{ readonly run: Run; readonly events: readonly Event[]; readonly simulation: Simulation }> {
   const clock = createVirtualClock(0)
   const connect = connectTwin(simulation, [model], clock, {
     heard: (_, { argv }, how) => heard.push(`${how} ${argv.slice(1).join(' ')}`),
   })
-  const world: World = {
+  const runtime: Runtime = {
     ...{ hosts: plan.hosts, connect, facts: setup.facts, clock, redact: createRedact() },
     ...{ secret: () => '', file: () => '', ask: () => Promise.reject(new Error('nobody')) },
     ...changes,
   }
   const events: Event[] = []
-  const run = await executePlan(plan, world, {
+  const run = await executePlan(plan, runtime, {
     ...{ runId: 'R', observed: { facts: new Map(), refs: [] }, width: 10 },
     ...{ signal: new AbortController().signal, emit: (event: Event) => events.push(event) },
     ...options,
@@ -189,7 +189,7 @@ describe('steps in one message', () => {
     const simulation = structuredClone(setup.simulation)
     const clock = createVirtualClock(0)
     const twin = connectTwin(simulation, [model], clock)
-    const cut: World['connect'] = async host => {
+    const cut: Runtime['connect'] = async host => {
       const session = await twin(host)
       return {
         ...session,
@@ -209,7 +209,7 @@ describe('steps in one message', () => {
         },
       }
     }
-    const { run, events } = await go(five, { simulation, world: { connect: cut, clock } })
+    const { run, events } = await go(five, { simulation, runtime: { connect: cut, clock } })
     expect(run.outcome).toBe('in-doubt')
     expect(run.steps.get('r')).toMatchObject({ state: 'in-doubt', failure: { why: 'unreachable' } })
     expect(run.steps.get('t')).toMatchObject({ state: 'waiting', sent: true })

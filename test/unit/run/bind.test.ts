@@ -9,7 +9,7 @@ import {
 import { scripted, setting } from './scripted.ts'
 
 const token = { fact: { fact: 'web.token', host: 'a' }, pick: 'token' }
-const { world } = setting({ a: scripted() })
+const { runtime } = setting({ a: scripted() })
 const late = (answer: Json | undefined) => () => Promise.resolve(answer)
 const never = (): never => {
   throw new Error('nothing is to be asked')
@@ -24,13 +24,13 @@ describe('argv', () => {
     ['one deep inside', { join: ['x', { join: [{ json: token }] }] }],
   ])('never carries %s', async (_, word) => {
     await expect(
-      resolveCommandPlaceholders({ argv: ['web', word] }, world, late({ token: 'x' })),
+      resolveCommandPlaceholders({ argv: ['web', word] }, runtime, late({ token: 'x' })),
     ).rejects.toThrow('must not be passed in argv')
   })
   it('may carry a late value that is not secret', async () => {
     const observed = { fact: { fact: 'web.member', host: 'a' }, pick: 'version' }
     expect(
-      await resolveCommandPlaceholders({ argv: ['web', observed] }, world, late({ version: 2 })),
+      await resolveCommandPlaceholders({ argv: ['web', observed] }, runtime, late({ version: 2 })),
     ).toEqual({
       argv: ['web', '2'],
       env: {},
@@ -48,7 +48,9 @@ describe('a late value', () => {
     ['is only what every object has', {}, 'constructor.name'],
     ['is the length of a text', 'text', 'length'],
   ])('that %s binds nothing', async (_, answer, pick) => {
-    await expect(bindValue({ ...token, pick }, world, late(answer))).rejects.toBeInstanceOf(UnboundValueError)
+    await expect(bindValue({ ...token, pick }, runtime, late(answer))).rejects.toBeInstanceOf(
+      UnboundValueError,
+    )
   })
   it.each<[Json, string, string]>([
     [{ token: 'x' }, 'token', 'x'],
@@ -56,7 +58,7 @@ describe('a late value', () => {
     ['x', '', 'x'],
     [7, '', '7'],
   ])('of %j at %j is %j', async (answer, pick, bound) => {
-    expect(await bindValue({ ...token, pick }, world, late(answer))).toBe(bound)
+    expect(await bindValue({ ...token, pick }, runtime, late(answer))).toBe(bound)
   })
 })
 
@@ -64,14 +66,14 @@ describe('a value', () => {
   it('is put together, also as JSON, and the mask knows every secret before anybody else sees it', async () => {
     const setup = setting({ a: scripted() })
     const value: Value = { join: ['{"p":', { json: { secret: 'say "hi"' } }, ',"t":', { json: token }, '}'] }
-    const bound = await bindValue(value, setup.world, late({ token: 'tok-1' }))
+    const bound = await bindValue(value, setup.runtime, late({ token: 'tok-1' }))
     expect(JSON.parse(bound)).toEqual({ p: 'the-secret-say "hi"', t: 'tok-1' })
-    expect(setup.world.redact.text(`${bound} tok-1`)).toBe('{"p":"‹masked›","t":"‹masked›"} ‹masked›')
+    expect(setup.runtime.redact.text(`${bound} tok-1`)).toBe('{"p":"‹masked›","t":"‹masked›"} ‹masked›')
   })
   it.each<Value>([{ secret: 'env:PW' }, { file: 'ca.pem', sha256: 'x' }])(
     'that cannot be resolved says so: %j',
     async value => {
-      const gone = setting({}, { secret: never, file: never }).world
+      const gone = setting({}, { secret: never, file: never }).runtime
       await expect(bindValue(value, gone, never)).rejects.toBeInstanceOf(UnresolvedReferenceError)
     },
   )
@@ -79,7 +81,7 @@ describe('a value', () => {
     expect(
       await resolveCommandPlaceholders(
         { argv: ['web'], env: { PW: { secret: 's' } }, stdin: { file: 'f', sha256: 'x' } },
-        world,
+        runtime,
         never,
       ),
     ).toEqual({

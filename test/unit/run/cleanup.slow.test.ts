@@ -5,7 +5,7 @@ import { forecastPlan } from '../../../src/plan/preview.ts'
 import { listPlanQueries } from '../../../src/plan/refs.ts'
 import type { Event } from '../../../src/run/event.ts'
 import { executePlan } from '../../../src/run/execute.ts'
-import type { World } from '../../../src/run/world.ts'
+import type { Runtime } from '../../../src/run/runtime.ts'
 import { connectTwin } from '../../../src/twin/connect.ts'
 import { ControllerKilled, type Fault, injectFault } from '../../../src/twin/faults.ts'
 import type { CommandModel } from '../../../src/twin/simulation.ts'
@@ -33,7 +33,7 @@ interface Part {
   readonly fault?: Fault
   /** The command, as 'a work', during which Ctrl-C is pressed. */
   readonly stopAt?: string
-  readonly ask?: World['ask']
+  readonly ask?: Runtime['ask']
 }
 
 /** Simulated hosts that note each command. Every call of `go` continues the same run. */
@@ -42,9 +42,9 @@ async function prepare(steps: string, ...failingCommands: readonly string[]) {
   if (topology === undefined) throw new Error(JSON.stringify(diagnostics))
   const simulation = createBareSimulation(topology)
   const { plan, facts } = await createSetup(topology, simulation).plan()
-  const { world } = createSetup(topology, simulation)
+  const { runtime } = createSetup(topology, simulation)
   const [ran, failing, events] = [[] as string[], new Set(failingCommands), [] as Event[]]
-  const go = async ({ fault, stopAt, ask = world.ask }: Part = {}) => {
+  const go = async ({ fault, stopAt, ask = runtime.ask }: Part = {}) => {
     const stop = new AbortController()
     const model: CommandModel = ({ argv: [program, name] }, host) => {
       if (program !== 'do') return undefined
@@ -55,10 +55,10 @@ async function prepare(steps: string, ...failingCommands: readonly string[]) {
     }
     const calls = { count: 0, probes: new Set<number>(), dead: false }
     const models = [model, ...products.map(product => product.model)]
-    const connect = injectFault(connectTwin(simulation, models, world.clock), calls, fault)
+    const connect = injectFault(connectTwin(simulation, models, runtime.clock), calls, fault)
     const run = await executePlan(
       plan,
-      { ...world, connect, ask },
+      { ...runtime, connect, ask },
       {
         runId: 'run',
         past: [...events],
@@ -75,7 +75,7 @@ async function prepare(steps: string, ...failingCommands: readonly string[]) {
       if (!(error instanceof ControllerKilled)) throw error
     })
     // The hosts finish what they were sent before the kill.
-    await world.clock.sleep(60_000)
+    await runtime.clock.sleep(60_000)
     return {
       outcome: run?.outcome ?? 'killed',
       calls: calls.count,

@@ -14,7 +14,7 @@ async function countDownInCleanup(part: CleanupPart, downBefore: readonly string
       async exec({ argv }) {
         if (argv[1] === 'work') return bad(1)
         counts.push(down.add(name).size)
-        await setup.world.clock.sleep(20_000)
+        await setup.runtime.clock.sleep(20_000)
         restarted.add(name)
         if (!downBefore.includes(name)) down.delete(name)
         return ok()

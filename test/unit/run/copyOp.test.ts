@@ -31,7 +31,7 @@ async function done(copyImages: CopyImages, stop = new AbortController()) {
   const masked: string[] = []
   let nowMs = 0
   const context = {
-    world: {
+    runtime: {
       clock: { now: () => (nowMs += 40_000), sleep: () => Promise.resolve() },
       redact: { text: (text: string) => text, add: (secret: string) => void masked.push(secret) },
       secret: () => 'pass word',

@@ -472,9 +472,9 @@ describe('the majority of a group', () => {
           const scripts: { [name: string]: Script } = {}
           const setup = setting(scripts)
           hosts.forEach((host, i) => {
-            scripts[host] = obedient(truth[i] ?? null, ms => setup.world.clock.sleep(ms), members[i]?.[1])
+            scripts[host] = obedient(truth[i] ?? null, ms => setup.runtime.clock.sleep(ms), members[i]?.[1])
           })
-          const world = { ...setup.world, hosts: toyPlan(hosts).hosts }
+          const runtime = { ...setup.runtime, hosts: toyPlan(hosts).hosts }
           const observed = Object.fromEntries(
             hosts.flatMap((host, i) => (members[i]?.[0] === undefined ? [] : [[host, members[i][0]]])),
           )
@@ -486,7 +486,7 @@ describe('the majority of a group', () => {
           const plan = upgrades(hosts)
           await go(
             { ...plan, steps: plan.steps.filter((_, i) => truth[i] !== null) },
-            { world, hosts: scripts },
+            { runtime, hosts: scripts },
             {
               seen: observed,
               width,

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import type { Fact } from '../../../src/plan/fact.ts'
 import type { FactRef, Json } from '../../../src/plan/step.ts'
 import { createFactCache, type FactCache } from '../../../src/run/factCache.ts'
-import { openSessions } from '../../../src/run/world.ts'
+import { openSessions } from '../../../src/run/runtime.ts'
 import { toyFacts } from '../../support/toy.ts'
 import { type Script, scripted, setting } from './scripted.ts'
 
@@ -16,12 +16,12 @@ function knowing(
   observed: { [key: string]: Json } = {},
   refs = [member('a'), member('b'), group('a')],
 ): FactCache {
-  const { world } = setting(hosts, { facts })
+  const { runtime } = setting(hosts, { facts })
   return createFactCache(
     new Map(Object.entries(observed)),
     refs,
-    world,
-    openSessions(world.hosts, world.connect),
+    runtime,
+    openSessions(runtime.hosts, runtime.connect),
   )
 }
 const all = { 'web.member@a': null, 'web.member@b': null, 'web.group@a': null }
@@ -84,10 +84,10 @@ describe('what is believed', () => {
     const slow = new Promise<void>(resolve => {
       first.go = resolve
     })
-    const { world } = setting({ a: scripted({ show: () => ({ output: ++connects }) }) }, { facts })
-    const sessions = openSessions(world.hosts, world.connect)
+    const { runtime } = setting({ a: scripted({ show: () => ({ output: ++connects }) }) }, { facts })
+    const sessions = openSessions(runtime.hosts, runtime.connect)
     let asked = 0
-    const cache = createFactCache(new Map(), [], world, {
+    const cache = createFactCache(new Map(), [], runtime, {
       ...sessions,
       async to(host) {
         const session = await sessions.to(host)

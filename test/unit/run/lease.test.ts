@@ -10,7 +10,7 @@ import {
   deriveLeaseStateFromStatus,
   readLeases,
 } from '../../../src/run/leaseState.ts'
-import type { Clock, Sessions } from '../../../src/run/world.ts'
+import type { Clock, Sessions } from '../../../src/run/runtime.ts'
 import { createVirtualClock } from '../../../src/twin/clock.ts'
 import { applyLeaseAction } from '../../../src/twin/lease.ts'
 import type { HostLeaseState } from '../../../src/twin/simulation.ts'

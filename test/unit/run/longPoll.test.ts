@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import type { Session } from '../../../src/hosts/session.ts'
 import type { Fact } from '../../../src/plan/fact.ts'
 import { MAX_POLL_PAUSE_MS } from '../../../src/run/longPoll.ts'
-import type { World } from '../../../src/run/world.ts'
+import type { Runtime } from '../../../src/run/runtime.ts'
 import { join, member, toyFacts } from '../../support/toy.ts'
 import { go, planOf, scripted, setting } from './scripted.ts'
 
@@ -13,32 +13,32 @@ type Outcome = Awaited<ReturnType<NonNullable<Session['hold']>>>
 /** Runs a step whose goal comes true after `trueAtMs`. Returns how late that was noticed, and the numbers of requests. */
 async function waitFor(
   trueAtMs: number,
-  hold: (leftMs: number, limitMs: number, world: World) => Promise<Outcome>,
+  hold: (leftMs: number, limitMs: number, runtime: Runtime) => Promise<Outcome>,
   fact = wakeable,
   pollMs = 0,
 ) {
   const script = scripted()
-  const { world, hosts } = setting({ a: script }, { facts: new Map([...toyFacts, [member.name, fact]]) })
-  const dueMs = world.clock.now() + trueAtMs
+  const { runtime, hosts } = setting({ a: script }, { facts: new Map([...toyFacts, [member.name, fact]]) })
+  const dueMs = runtime.clock.now() + trueAtMs
   let [polls, holds, lateMs] = [0, 0, Number.NaN]
   script.show = () => {
     polls += 1
-    lateMs = world.clock.now() - dueMs
+    lateMs = runtime.clock.now() - dueMs
     return lateMs < 0 ? null : { joined: true, version: '1', up: true }
   }
-  const connect: World['connect'] = async host => {
-    const session = await world.connect(host)
+  const connect: Runtime['connect'] = async host => {
+    const session = await runtime.connect(host)
     return {
       ...session,
-      probe: (...args) => world.clock.sleep(pollMs).then(() => session.probe(...args)),
+      probe: (...args) => runtime.clock.sleep(pollMs).then(() => session.probe(...args)),
       hold: (_, limitMs) => {
         holds += 1
-        return hold(dueMs - world.clock.now(), limitMs, world)
+        return hold(dueMs - runtime.clock.now(), limitMs, runtime)
       },
     }
   }
   const { run } = await go(planOf({ ...join('a', []), withinSeconds: 120 }), {
-    world: { ...world, connect, maxPollPauseMs: MAX_POLL_PAUSE_MS },
+    runtime: { ...runtime, connect, maxPollPauseMs: MAX_POLL_PAUSE_MS },
     hosts,
   })
   expect(run.outcome).toBe('done')
@@ -47,7 +47,7 @@ async function waitFor(
 
 const cannotHold = (): Promise<Outcome> => Promise.resolve('failed')
 
-const noEvent = (_: number, limitMs: number, { clock }: World): Promise<Outcome> =>
+const noEvent = (_: number, limitMs: number, { clock }: Runtime): Promise<Outcome> =>
   clock.sleep(limitMs).then(() => 'expired')
 const TIMES_MS = [700, 9_300, 41_000, 97_010]
 

@@ -12,9 +12,9 @@ const withMember = (changes: Partial<Fact>) => ({
 
 /** Runs one step, and returns the run with its duration on the virtual clock. */
 async function time(step: Step, setup: ReturnType<typeof setting>, options: Parameters<typeof go>[2] = {}) {
-  const beganMs = setup.world.clock.now()
+  const beganMs = setup.runtime.clock.now()
   const played = await go(planOf(step), setup, options)
-  return { ...played, seconds: (setup.world.clock.now() - beganMs) / 1000 }
+  return { ...played, seconds: (setup.runtime.clock.now() - beganMs) / 1000 }
 }
 
 /** A host that becomes a member by the command with this number, counted from 1. Earlier ones end with `code`. */

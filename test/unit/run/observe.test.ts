@@ -6,17 +6,17 @@ import { markersFact } from '../../../src/products/storage/facts.ts'
 import type { Fact } from '../../../src/plan/fact.ts'
 import type { FactRef } from '../../../src/plan/step.ts'
 import { readFactsFromHosts } from '../../../src/run/observe.ts'
-import { openSessions } from '../../../src/run/world.ts'
+import { openSessions } from '../../../src/run/runtime.ts'
 import { Unreachable } from '../../../src/hosts/session.ts'
 import { member, token, toyFacts } from '../../support/toy.ts'
 import { bad, type Script, scripted, setting } from './scripted.ts'
 
 const ref = (host: string, fact = 'web.member'): FactRef => ({ fact, host })
 const observe = (hosts: { [name: string]: Script }, refs: readonly FactRef[], facts = toyFacts) => {
-  const { world } = setting(hosts, { facts })
-  return readFactsFromHosts(refs, world, openSessions(world.hosts, world.connect)).then(observed => ({
+  const { runtime } = setting(hosts, { facts })
+  return readFactsFromHosts(refs, runtime, openSessions(runtime.hosts, runtime.connect)).then(observed => ({
     ...observed,
-    world,
+    runtime,
   }))
 }
 
@@ -73,14 +73,19 @@ describe('observe', () => {
     expect([...unreachable.keys()]).toEqual(['b'])
   })
   it('lists answers and unreachable hosts in the order of the queries, whichever host is faster', async () => {
-    const { world } = setting({ slow: scripted(), fast: scripted(), slowGone: scripted(), gone: scripted() })
-    const sessions = openSessions(world.hosts, async host => {
+    const { runtime } = setting({
+      slow: scripted(),
+      fast: scripted(),
+      slowGone: scripted(),
+      gone: scripted(),
+    })
+    const sessions = openSessions(runtime.hosts, async host => {
       if (host.name.startsWith('slow')) await sleep(20)
       if (/gone/i.test(host.name)) throw new Unreachable(host.name, 'connect', 'no route', 'look')
-      return world.connect(host)
+      return runtime.connect(host)
     })
-    const refs = Object.keys(world.hosts).map(host => ref(host))
-    const { facts, unreachable } = await readFactsFromHosts(refs, world, sessions)
+    const refs = Object.keys(runtime.hosts).map(host => ref(host))
+    const { facts, unreachable } = await readFactsFromHosts(refs, runtime, sessions)
     expect([...facts.keys()]).toEqual(['web.member@slow', 'web.member@fast'])
     expect([...unreachable.keys()]).toEqual(['slowGone', 'gone'])
   })
@@ -98,21 +103,21 @@ describe('observe', () => {
   })
   it('makes every text of a secret answer known to the mask', async () => {
     const nested: Fact = { ...token, parse: () => ({ manager: 'SWMTKN-m', deep: [{ worker: 'SWMTKN-w' }] }) }
-    const { world } = await observe(
+    const { runtime } = await observe(
       { a: scripted() },
       [ref('a', 'web.token')],
       new Map([[nested.name, nested]]),
     )
-    expect(world.redact.text('SWMTKN-m SWMTKN-w')).toBe('‹masked› ‹masked›')
+    expect(runtime.redact.text('SWMTKN-m SWMTKN-w')).toBe('‹masked› ‹masked›')
   })
   it('shows no beginning of a secret where the words of a host are cut short', async () => {
-    const { world } = setting({ a: scripted() })
-    world.redact.add('a-Passphrase-of-26-letters')
+    const { runtime } = setting({ a: scripted() })
+    runtime.redact.add('a-Passphrase-of-26-letters')
     for (let before = 170; before < 200; before += 5) {
       const output = bad(7, `${'x'.repeat(before)}a-Passphrase-of-26-letters`)
       const session = { probe: () => Promise.resolve([output]) } as never
       const sessions = { to: () => Promise.resolve(session), closeAll: () => Promise.resolve() }
-      const { failureReasons: untold } = await readFactsFromHosts([ref('a')], world, sessions)
+      const { failureReasons: untold } = await readFactsFromHosts([ref('a')], runtime, sessions)
       expect(untold.get('web.member@a')).not.toMatch(/a-P/)
     }
   })
@@ -121,12 +126,12 @@ describe('observe', () => {
     [pingFact, { port: 1 }, 200],
     [markersFact, { target: { kind: 'path', path: '/p' }, cluster: 'c', hosts: [] }, 300],
   ] as const)('nor in an answer that quotes them: %o', async (fact, args, most) => {
-    const { world } = setting({ a: scripted() }, { facts: new Map([[fact.name, fact]]) })
-    world.redact.add('a-Passphrase-of-26-letters')
+    const { runtime } = setting({ a: scripted() }, { facts: new Map([[fact.name, fact]]) })
+    runtime.redact.add('a-Passphrase-of-26-letters')
     const output = `${'x'.repeat(most - 10)}a-Passphrase-of-26-letters`
     const session = { probe: () => Promise.resolve([{ code: 28, stdout: output, stderr: output }]) } as never
     const sessions = { to: () => Promise.resolve(session), closeAll: () => Promise.resolve() }
-    const { facts } = await readFactsFromHosts([{ fact: fact.name, host: 'a', args }], world, sessions)
+    const { facts } = await readFactsFromHosts([{ fact: fact.name, host: 'a', args }], runtime, sessions)
     expect(JSON.stringify([...facts.values()])).toMatch(/xxx‹masked›"/)
   })
   it('calls no host when there are no questions', async () => {

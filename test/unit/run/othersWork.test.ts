@@ -99,10 +99,10 @@ describe('a command that a person ended', () => {
     const slow = { ...step, withinSeconds: 3000 }
     const first = await go(planOf(slow), setting({ a: scripted({ exec: () => aborted }), b }))
     const setup = setting({ a, b })
-    const beganMs = setup.world.clock.now()
+    const beganMs = setup.runtime.clock.now()
     const { run } = await go(planOf(slow), setup, { past: first.events })
     expect(run.outcome).toBe('done')
     expect(effects(a)).toEqual(['attach R.web.join@a.1.0', 'exec R.web.join@a.2.0'])
-    expect(setup.world.clock.now() - beganMs).toBeLessThan(60_000)
+    expect(setup.runtime.clock.now() - beganMs).toBeLessThan(60_000)
   })
 })

@@ -2,7 +2,7 @@ import { gunzipSync, gzipSync } from 'node:zlib'
 import { expect, it } from 'vitest'
 import type { RunStoreAction } from '../../../src/hosts/agent/lease.ts'
 import { createJournalReplicator, downloadRunFile } from '../../../src/run/replicate.ts'
-import type { Sessions } from '../../../src/run/world.ts'
+import type { Sessions } from '../../../src/run/runtime.ts'
 import { applyRunStoreAction, ensureLeaseState } from '../../../src/twin/lease.ts'
 
 const sleep = (ms: number): Promise<void> => new Promise(resolve => setTimeout(resolve, ms).unref())

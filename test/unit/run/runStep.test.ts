@@ -4,7 +4,7 @@ import type { Op, Step } from '../../../src/plan/step.ts'
 import { isSwarmUpdateConflict } from '../../../src/products/errorHints.ts'
 import type { Event } from '../../../src/run/event.ts'
 import type { StepRun } from '../../../src/run/fold.ts'
-import type { World } from '../../../src/run/world.ts'
+import type { Runtime } from '../../../src/run/runtime.ts'
 import { join, upgrade } from '../../support/toy.ts'
 import { bad, effects, go, kinds, ok, planOf, type Played, scripted, setting, stopped } from './scripted.ts'
 
@@ -280,8 +280,8 @@ describe('an op that ends badly', () => {
     a.show = () => (isUpdated ? up : null)
     const play = async (inDoubt: 'repeat' | 'ask') => {
       const given = setting({ a })
-      const world = { ...given.world, isTransientError: isSwarmUpdateConflict }
-      return only(await go(planOf({ ...joinA, inDoubt }), { ...given, world }))
+      const runtime = { ...given.runtime, isTransientError: isSwarmUpdateConflict }
+      return only(await go(planOf({ ...joinA, inDoubt }), { ...given, runtime }))
     }
     expect(await play('repeat')).toMatchObject({ state: 'done', attempt: 3 })
     ;[conflicts, isUpdated] = [99, false]
@@ -336,7 +336,7 @@ describe('an op that ends badly', () => {
   it('sees soon what came true, measured by how long that took', async () => {
     const a = scripted()
     const setup = setting({ a })
-    const { clock } = setup.world
+    const { clock } = setup.runtime
     const startedMs = clock.now()
     a.show = () => (clock.now() >= startedMs + 8_000 ? up : null)
     expect((await go(planOf(joinA), setup)).run.outcome).toBe('done')
@@ -346,7 +346,7 @@ describe('an op that ends badly', () => {
   it('asks only for what is missing meanwhile, and at the end whether all checks hold together', async () => {
     const [a, b] = [scripted(), scripted({ show: () => up })]
     const setup = setting({ a, b })
-    const { clock } = setup.world
+    const { clock } = setup.runtime
     const startedMs = clock.now()
     const after = (ms: number): boolean => clock.now() >= startedMs + ms
     a.show = () => (after(8_000) ? up : null)
@@ -364,7 +364,7 @@ describe('an op that ends badly', () => {
   it('tells what is missing first, also when that changes while it asks for the last', async () => {
     const [a, b] = [scripted(), scripted()]
     const setup = setting({ a, b })
-    const { clock } = setup.world
+    const { clock } = setup.runtime
     const startedMs = clock.now()
     const after = (ms: number): boolean => clock.now() >= startedMs + ms
     a.show = () => (after(50_000) ? up : after(5_000) ? { joined: false } : null)
@@ -397,15 +397,15 @@ describe('an op that ends badly', () => {
     const setup = setting({ a: scripted() })
     const { a } = setup.hosts
     if (!a) throw new Error('no host')
-    const { clock } = setup.world
+    const { clock } = setup.runtime
     const startedMs = clock.now()
     const isLater = (): boolean => clock.now() > startedMs + 20_000
-    const put: World['clock'] = {
+    const put: Runtime['clock'] = {
       now: () => clock.now() + (isLater() ? 3_600_000 : 0),
       sleep: ms => clock.sleep(ms),
     }
     a.show = () => (clock.now() > startedMs + 40_000 ? up : null)
-    const played = await go(planOf(joinA), { ...setup, world: { ...setup.world, clock: put } })
+    const played = await go(planOf(joinA), { ...setup, runtime: { ...setup.runtime, clock: put } })
     expect(only(played)).toMatchObject({ state: 'done', how: 'changed' })
   })
 
@@ -456,9 +456,9 @@ describe('an op whose end nobody saw', () => {
     const setup = setting({ a: scripted() })
     const { a } = setup.hosts
     if (!a) throw new Error('no host')
-    a.show = () => (setup.world.clock.now() >= shownAtMs ? up : null)
+    a.show = () => (setup.runtime.clock.now() >= shownAtMs ? up : null)
     a.exec = () => {
-      shownAtMs = setup.world.clock.now() + 50_000
+      shownAtMs = setup.runtime.clock.now() + 50_000
       return bad(undefined)
     }
     expect(only(await go(planOf(joinA), setup))).toMatchObject({ state: 'done', how: 'changed', attempt: 1 })
@@ -551,14 +551,14 @@ describe('a resume', () => {
       const first = await go(planOf(step), setting({ a: scripted({ exec: () => bad(undefined) }) }))
       const a = scripted({ exec: (_, { attachOnly }) => (attachOnly ? bad(undefined, 'no such job') : ok()) })
       const setup = setting({ a })
-      const startedMs = setup.world.clock.now()
+      const startedMs = setup.runtime.clock.now()
       const played = await go(planOf(step), setup, { past: until(first.events, at) })
       expect(only(played)).toMatchObject({
         state: 'in-doubt',
         failure: { why: 'in-doubt', detail: 'no such job' },
       })
       expect(effects(a)).toEqual(['attach R.web.join@a.1.0'])
-      expect(setup.world.clock.now() - startedMs).toBeGreaterThanOrEqual(60_000)
+      expect(setup.runtime.clock.now() - startedMs).toBeGreaterThanOrEqual(60_000)
       // And again: it stays in doubt for as long as nobody has looked.
       expect(only(await go(planOf(step), setup, { past: played.events })).state).toBe('in-doubt')
       expect(effects(a)).toEqual(['attach R.web.join@a.1.0', 'attach R.web.join@a.1.0'])
@@ -569,12 +569,12 @@ describe('a resume', () => {
     const setup = setting({ a: scripted() })
     const { a } = setup.hosts
     if (!a) throw new Error('no host')
-    const startedMs = setup.world.clock.now()
+    const startedMs = setup.runtime.clock.now()
     let ranAtMs = 0
     a.show = () => (ranAtMs > 0 ? up : null)
     a.exec = (_, { attachOnly }) => {
       if (attachOnly) return bad(undefined)
-      ranAtMs = setup.world.clock.now()
+      ranAtMs = setup.runtime.clock.now()
       return ok()
     }
     const played = await go(planOf(joinA), setup, { past: await killed(joinA, 'op-started') })
@@ -651,7 +651,7 @@ describe('a resume', () => {
     const { a } = setup.hosts
     if (!a) throw new Error('no host')
     a.exec = async () => {
-      await setup.world.clock.sleep(600_000)
+      await setup.runtime.clock.sleep(600_000)
       a.show = () => up
       return ok()
     }
@@ -689,15 +689,15 @@ describe('a resume', () => {
       const { a } = setup.hosts
       if (!a) throw new Error('no host')
       a.exec = async () => {
-        if (ended.code !== undefined) await setup.world.clock.sleep(60_000)
+        if (ended.code !== undefined) await setup.runtime.clock.sleep(60_000)
         return ended
       }
-      const startedMs = setup.world.clock.now()
+      const startedMs = setup.runtime.clock.now()
       const seen = { a: up }
       const played = await go(planOf(step), setup, { past, seen, continued: new Set(['a']) })
       expect(only(played)).toMatchObject({ state: 'done', how: 'changed' })
       expect(effects(a)).toEqual(['attach R.web.join@a.1.0', ...(isWell ? ['exec R.web.join@a.1.1'] : [])])
-      if (isWell) expect(setup.world.clock.now() - startedMs).toBeGreaterThanOrEqual(60_000)
+      if (isWell) expect(setup.runtime.clock.now() - startedMs).toBeGreaterThanOrEqual(60_000)
     }
   })
 
@@ -768,9 +768,9 @@ describe('a resume in the middle of what was waited for before it began', () => 
       return ok()
     }
     const past = until(before.events, 'op-started')
-    const startedMs = setup.world.clock.now()
+    const startedMs = setup.runtime.clock.now()
     const played = await go(planOf(step), setup, { past, continued: new Set(['a']) })
-    return { played, a, tookMs: setup.world.clock.now() - startedMs }
+    return { played, a, tookMs: setup.runtime.clock.now() - startedMs }
   }
 
   it('asks at once what became of the op, and does not wait for the same again', async () => {
@@ -870,7 +870,7 @@ describe('waiting in the middle', () => {
       { ask: 'go on?', answer: true },
       exec('x'),
     )
-    const ask: World['ask'] = () => Promise.resolve({ by: 'jo', answer: true })
+    const ask: Runtime['ask'] = () => Promise.resolve({ by: 'jo', answer: true })
     const first = await go(planOf(step), setting({ a: scripted({ show: () => apart }) }, { ask }))
     const a = scripted()
     const played = await go(planOf(step), setting({ a }, { ask }), { past: until(first.events, 'answered') })

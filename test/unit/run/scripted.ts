@@ -7,7 +7,7 @@ import { executePlan } from '../../../src/run/execute.ts'
 import type { Run } from '../../../src/run/fold.ts'
 import { createRedact } from '../../../src/run/redact.ts'
 import type { ExecuteOptions } from '../../../src/run/stepContext.ts'
-import type { World } from '../../../src/run/world.ts'
+import type { Runtime } from '../../../src/run/runtime.ts'
 import { createVirtualClock } from '../../../src/twin/clock.ts'
 import { toyFacts, toyHost, toyPlan } from '../../support/toy.ts'
 
@@ -39,13 +39,13 @@ export function scripted(changes: Partial<Script> = {}): Script {
 }
 
 export interface Setting {
-  readonly world: World
+  readonly runtime: Runtime
   readonly hosts: { readonly [name: string]: Script }
 }
 
-export function setting(hosts: { readonly [name: string]: Script }, changes: Partial<World> = {}): Setting {
+export function setting(hosts: { readonly [name: string]: Script }, changes: Partial<Runtime> = {}): Setting {
   const clock = createVirtualClock(Date.UTC(2026, 0, 1))
-  const connect: World['connect'] = async ({ name }) => {
+  const connect: Runtime['connect'] = async ({ name }) => {
     const script = hosts[name]
     if (!script) throw new Error(`nobody scripted ${name}`)
     script.calls.push('connect')
@@ -75,7 +75,7 @@ export function setting(hosts: { readonly [name: string]: Script }, changes: Par
     }
     return session
   }
-  const world: World = {
+  const runtime: Runtime = {
     hosts: Object.fromEntries(Object.keys(hosts).map(name => [name, toyHost(name)])),
     connect,
     facts: toyFacts,
@@ -86,7 +86,7 @@ export function setting(hosts: { readonly [name: string]: Script }, changes: Par
     redact: createRedact(),
     ...changes,
   }
-  return { world, hosts }
+  return { runtime, hosts }
 }
 
 export interface Played {
@@ -97,13 +97,13 @@ export interface Played {
 /** One part of a run; `past` is the events of the parts before. */
 export async function go(
   plan: Plan,
-  { world }: Setting,
+  { runtime }: Setting,
   options: Partial<ExecuteOptions> & { readonly seen?: { readonly [host: string]: Json } } = {},
 ): Promise<Played> {
   const { seen = {}, past = [], ...rest } = options
   const events: Event[] = [...past]
   const refs: FactRef[] = Object.keys(seen).map(host => ({ fact: 'web.member', host }))
-  const run = await executePlan(plan, world, {
+  const run = await executePlan(plan, runtime, {
     runId: 'R',
     past,
     observed: {

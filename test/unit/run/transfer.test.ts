@@ -12,7 +12,7 @@ it('gives a large file its whole time though the clock is put forward meanwhile'
   let wallMs = 0
   const happened: UntimedEvent['kind'][] = []
   const context = {
-    world: {
+    runtime: {
       clock: { now: () => wallMs, passedMs: () => 0, sleep: () => Promise.resolve() },
       redact: { text: (text: string) => text },
       stream: () => Readable.from([]),
@@ -45,7 +45,7 @@ it('sends only the rest of a file whose beginning came before the line broke, an
   const sent = async (there: number | undefined): Promise<readonly (readonly [number, number])[]> => {
     const taken: (readonly [number, number])[] = []
     const context = {
-      world: {
+      runtime: {
         clock: { now: () => 0, passedMs: () => 0, sleep: () => Promise.resolve() },
         redact: { text: (text: string) => text },
         stream: () => Readable.from([]),
@@ -96,7 +96,11 @@ it('downloads four pieces in each round trip, and stores them in order however t
     return { bytes: 0, sha256: '' }
   }
   const context = {
-    world: { clock: { now: () => 0 }, redact: { text: (text: string) => text }, openStore: () => ({ put }) },
+    runtime: {
+      clock: { now: () => 0 },
+      redact: { text: (text: string) => text },
+      openStore: () => ({ put }),
+    },
     sessions: { to: () => Promise.resolve({ read }) },
     record: () => undefined,
     unlessBroken: <T>(doing: Promise<T>) => doing,

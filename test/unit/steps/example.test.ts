@@ -6,7 +6,7 @@ import { forecastPlan } from '../../../src/plan/preview.ts'
 import { showValue } from '../../../src/plan/show.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import { createRedact } from '../../../src/run/redact.ts'
-import { openSessions } from '../../../src/run/world.ts'
+import { openSessions } from '../../../src/run/runtime.ts'
 import { createVirtualClock } from '../../../src/twin/clock.ts'
 import { connectTwin } from '../../../src/twin/connect.ts'
 import { simulateRun } from '../../../src/twin/play.ts'
@@ -73,12 +73,12 @@ describe('playbooks/steps.yml', () => {
       heard: (host, line, how) => void probes.push(`${how} ${host} ${line.argv[0] ?? ''}`),
     })
     const ask = (): Promise<never> => Promise.reject(new Error('nobody should be asked'))
-    const world = { ...one.setup, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }
+    const runtime = { ...one.setup, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }
     const { plan, facts } = await observeHosts(
       topology,
       digest,
       products,
-      world,
+      runtime,
       openSessions(topology.hosts, connect),
     )
     expect(forecastPlan(plan, facts).filter(({ will }) => will !== 'hold')).toEqual([])

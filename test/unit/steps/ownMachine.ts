@@ -12,7 +12,7 @@ import { executePlan } from '../../../src/run/execute.ts'
 import { compareRunWithPlan } from '../../../src/run/fidelity.ts'
 import { readFactsFromHosts } from '../../../src/run/observe.ts'
 import { createRedact } from '../../../src/run/redact.ts'
-import { openSessions, type World } from '../../../src/run/world.ts'
+import { openSessions, type Runtime } from '../../../src/run/runtime.ts'
 import { localLink } from '../hosts/localShell.ts'
 import { facts, products, topologyOf, toySecret } from './toy.ts'
 
@@ -93,7 +93,7 @@ async function applyOn(root: string, runId: string, steps: readonly StepSpec[]) 
   const topology = topologyOf(steps, { name: runId.replace(/-\d+$/, '') })
   const link = localLink(['/usr/bin/env', `PATH=${root}/bin:${process.env['PATH'] ?? ''}`, '/bin/sh'])
   const session = createRemoteSession(link, () => link.lose(), 'm1')
-  const world: World = {
+  const runtime: Runtime = {
     hosts: topology.hosts,
     connect: () => Promise.resolve(session),
     facts,
@@ -103,20 +103,20 @@ async function applyOn(root: string, runId: string, steps: readonly StepSpec[]) 
     clock: { now: () => performance.now(), sleep: ms => new Promise(resolve => setTimeout(resolve, ms)) },
     redact: createRedact(),
   }
-  const sessions = openSessions(topology.hosts, world.connect)
+  const sessions = openSessions(topology.hosts, runtime.connect)
   const known = new Map<string, Json>()
   let plan = compilePlan(topology, 'x', products, known)
   for (;;) {
     const open = listRequiredFacts(topology, products, plan).filter(ref => !known.has(factKey(ref)))
     if (open.length === 0) break
-    const { facts: answers } = await readFactsFromHosts(open, world, sessions)
+    const { facts: answers } = await readFactsFromHosts(open, runtime, sessions)
     if (answers.size < open.length) throw new Error(`not all of ${JSON.stringify(open)} was answered`)
     for (const [key, value] of answers) known.set(key, value)
     plan = compilePlan(topology, 'x', products, known)
   }
   const outlooks = forecastPlan(plan, known)
   const events: Event[] = []
-  const ended = await executePlan(plan, world, {
+  const ended = await executePlan(plan, runtime, {
     runId,
     observed: { facts: known, refs: listRequiredFacts(topology, products, plan) },
     width: 4,

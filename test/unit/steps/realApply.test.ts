@@ -23,7 +23,7 @@ import type { Event } from '../../../src/run/event.ts'
 import { executePlan } from '../../../src/run/execute.ts'
 import { readFactsFromHosts } from '../../../src/run/observe.ts'
 import { createRedact } from '../../../src/run/redact.ts'
-import { openSessions, type World } from '../../../src/run/world.ts'
+import { openSessions, type Runtime } from '../../../src/run/runtime.ts'
 import { localLink } from '../hosts/localShell.ts'
 import { facts, products, step, topologyOf, toySecret } from './toy.ts'
 
@@ -111,7 +111,7 @@ describe('custom steps on this machine', () => {
     const link = localLink(['/bin/sh'])
     const session = createRemoteSession(link, () => link.lose(), 'm1')
     let batches = 0
-    const world: World = {
+    const runtime: Runtime = {
       hosts: topology.hosts,
       connect: () =>
         Promise.resolve({
@@ -128,19 +128,19 @@ describe('custom steps on this machine', () => {
       clock: { now: () => performance.now(), sleep: ms => new Promise(resolve => setTimeout(resolve, ms)) },
       redact: createRedact(),
     }
-    const sessions = openSessions(topology.hosts, world.connect)
+    const sessions = openSessions(topology.hosts, runtime.connect)
     const known = new Map<string, Json>()
     let plan = compilePlan(topology, 'x', products, known)
     for (;;) {
       const open = listRequiredFacts(topology, products, plan).filter(ref => !known.has(factKey(ref)))
       if (open.length === 0) break
-      for (const [key, value] of (await readFactsFromHosts(open, world, sessions)).facts)
+      for (const [key, value] of (await readFactsFromHosts(open, runtime, sessions)).facts)
         known.set(key, value)
       plan = compilePlan(topology, 'x', products, known)
     }
     const asked = batches
     const events: Event[] = []
-    const ended = await executePlan(plan, world, {
+    const ended = await executePlan(plan, runtime, {
       runId: `${run}-${applied}`,
       observed: { facts: known, refs: listRequiredFacts(topology, products, plan) },
       width: 4,

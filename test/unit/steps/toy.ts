@@ -11,7 +11,7 @@ import type { Event } from '../../../src/run/event.ts'
 import { executePlan } from '../../../src/run/execute.ts'
 import { readFactsFromHosts } from '../../../src/run/observe.ts'
 import { createRedact } from '../../../src/run/redact.ts'
-import { openSessions, type World } from '../../../src/run/world.ts'
+import { openSessions, type Runtime } from '../../../src/run/runtime.ts'
 import { createVirtualClock } from '../../../src/twin/clock.ts'
 import { connectTwin } from '../../../src/twin/connect.ts'
 import type { Simulation } from '../../../src/twin/simulation.ts'
@@ -100,7 +100,7 @@ export function createSetup(topology: Topology, simulation: Simulation = createB
       heard.push(`${how} ${line.argv.join(' ')}`)
     },
   })
-  const world: World = {
+  const runtime: Runtime = {
     hosts: topology.hosts,
     connect: async host => {
       const session = await connect(host)
@@ -132,8 +132,8 @@ export function createSetup(topology: Topology, simulation: Simulation = createB
       for (const ref of open) refs.add(factKey(ref))
       const { facts: answers } = await readFactsFromHosts(
         open,
-        world,
-        openSessions(topology.hosts, world.connect),
+        runtime,
+        openSessions(topology.hosts, runtime.connect),
       )
       for (const [key, value] of answers) known.set(key, value)
     }
@@ -141,7 +141,7 @@ export function createSetup(topology: Topology, simulation: Simulation = createB
   const apply = async () => {
     const { plan: wanted, facts: known } = await plan()
     const events: Event[] = []
-    const run = await executePlan(wanted, world, {
+    const run = await executePlan(wanted, runtime, {
       runId: `run-${(runs += 1)}`,
       observed: { facts: known, refs: listRequiredFacts(topology, products, wanted) },
       width: 9,
@@ -153,5 +153,5 @@ export function createSetup(topology: Topology, simulation: Simulation = createB
     )
     return { plan: wanted, run, events, how }
   }
-  return { simulation, world, plan, apply, probes, heard, asked }
+  return { simulation, runtime, plan, apply, probes, heard, asked }
 }

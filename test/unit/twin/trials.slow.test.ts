@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { listPlanQueries } from '../../../src/plan/refs.ts'
 import { readFactsFromHosts } from '../../../src/run/observe.ts'
 import { createRedact } from '../../../src/run/redact.ts'
-import { openSessions } from '../../../src/run/world.ts'
+import { openSessions } from '../../../src/run/runtime.ts'
 import { createVirtualClock } from '../../../src/twin/clock.ts'
 import { connectTwin } from '../../../src/twin/connect.ts'
 import {
@@ -101,8 +101,8 @@ async function answers(plan: Plan, setup: SimulationSetup, simulation: Simulatio
   const clock = createVirtualClock(nowMs)
   const connect = connectTwin(structuredClone(simulation), setup.models, clock)
   const ask = (): Promise<never> => Promise.reject(new Error('nobody is there'))
-  const world = { ...setup, hosts: plan.hosts, connect, clock, ask, redact: createRedact() }
-  return (await readFactsFromHosts(listPlanQueries(plan), world, openSessions(plan.hosts, connect))).facts
+  const runtime = { ...setup, hosts: plan.hosts, connect, clock, ask, redact: createRedact() }
+  return (await readFactsFromHosts(listPlanQueries(plan), runtime, openSessions(plan.hosts, connect))).facts
 }
 
 it.each(['dtr-ha', 'upgrade-dtr'])(

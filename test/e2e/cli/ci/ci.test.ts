@@ -9,7 +9,7 @@ import { digest } from '../../../../src/plan/canonical.ts'
 import type { Facts } from '../../../../src/plan/fact.ts'
 import { serializeSavedPlan, createSavedPlan } from '../../../../src/plan/saved.ts'
 import type { Plan, Step } from '../../../../src/plan/step.ts'
-import { connectWorld } from '../../../../src/workflow/observe/connect.ts'
+import { connectRuntime } from '../../../../src/workflow/observe/connect.ts'
 import { refusePullRequestTargetJob } from '../../../../src/adapters/terminal/trusted.ts'
 import { formatWorkflowCommand } from '../../../../src/views/workflowCommand.ts'
 import { bare, built, half, plan } from '../../../unit/views/sample.ts'
@@ -467,7 +467,7 @@ describe('strangers', () => {
     const { io } = captureIo('/', { env: { GITHUB_EVENT_NAME: 'pull_request_target' } })
     const ssh = { connectTimeoutSeconds: 1 }
     const reach = () =>
-      connectWorld({ hosts: {}, ssh, folder: '/', products: [], secret: () => '', may, io }).hosts
+      connectRuntime({ hosts: {}, ssh, folder: '/', products: [], secret: () => '', may, io }).hosts
     if (may === 'look') expect(reach()).toEqual({})
     else expect(reach).toThrow(/never changes hosts in a pull_request_target job/)
   })

@@ -15,9 +15,9 @@ import { loadPlaybook } from '../../../../src/playbook/read.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
 import { executePlan } from '../../../../src/run/execute.ts'
-import { openSessions } from '../../../../src/run/world.ts'
+import { openSessions } from '../../../../src/run/runtime.ts'
 import { loadStepTools } from '../../../../src/steps/language/interpreters.ts'
-import { connectWorld } from '../../../../src/workflow/observe/connect.ts'
+import { connectRuntime } from '../../../../src/workflow/observe/connect.ts'
 import { parseOnlyFlag } from '../../../../src/workflow/observe/onlyFlag.ts'
 import { observeHosts } from '../../../../src/workflow/observe/observation.ts'
 import { cannotExitCode } from '../../../lab/machine.ts'
@@ -149,15 +149,15 @@ async function apply(topology: Topology, folder: string): Promise<string | undef
     sleep: (ms: number) => new Promise(end => setTimeout(end, ms).unref()),
   }
   const io = { env: {}, clock, simulation: { connect } } as unknown as Io
-  const world = connectWorld({ hosts, ssh, folder, products, secret: () => PHRASE, may: 'change', io })
-  const sessions = openSessions(hosts, world.connect)
+  const runtime = connectRuntime({ hosts, ssh, folder, products, secret: () => PHRASE, may: 'change', io })
+  const sessions = openSessions(hosts, runtime.connect)
   try {
-    const { plan, findings, ...observed } = await observeHosts(topology, '', products, world, sessions)
+    const { plan, findings, ...observed } = await observeHosts(topology, '', products, runtime, sessions)
     const error = findings.find(({ severity }) => severity === 'error')
     if (error !== undefined) return error.message
     const { signal } = new AbortController()
     const options = { runId: 'project', observed, width: 3, signal, emit: () => undefined, sessions }
-    const { steps } = await executePlan(plan, world, options)
+    const { steps } = await executePlan(plan, runtime, options)
     const failed = [...steps.values()].find(step => step.failure !== undefined)
     return failed && JSON.stringify(failed.failure)
   } finally {

@@ -9,7 +9,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { openStore } from '../../../../src/adapters/stores/open.ts'
 import type { StoreAddress } from '../../../../src/plan/step.ts'
 import { type Bytes, StoreError } from '../../../../src/run/store.ts'
-import type { Sessions } from '../../../../src/run/world.ts'
+import type { Sessions } from '../../../../src/run/runtime.ts'
 import { bucket } from './bucket.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'runbook-store-'))

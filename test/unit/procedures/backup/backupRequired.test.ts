@@ -14,7 +14,7 @@ import {
 } from '../../../../src/procedures/backup/backupRequired.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
 import { createRedact } from '../../../../src/run/redact.ts'
-import { openSessions } from '../../../../src/run/world.ts'
+import { openSessions } from '../../../../src/run/runtime.ts'
 import { createVirtualClock } from '../../../../src/twin/clock.ts'
 import { connectTwin } from '../../../../src/twin/connect.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
@@ -50,8 +50,8 @@ function observation(simulation: Simulation) {
   const clock = createVirtualClock(setup.simulation.clockMs)
   const connect = connectTwin(setup.simulation, setup.models, clock, { guardProbes: true })
   const ask = (): Promise<never> => Promise.reject(new Error('planning asks nobody'))
-  const world = { ...setup, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }
-  return observeHosts(topology, 'playbook', products, world, openSessions(topology.hosts, connect))
+  const runtime = { ...setup, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }
+  return observeHosts(topology, 'playbook', products, runtime, openSessions(topology.hosts, connect))
 }
 
 const set = (ageSeconds: number, more: { readonly [key: string]: Json } = {}): Json => ({

@@ -13,7 +13,7 @@ import type { StoreAddress } from '../../../../src/plan/step.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import { createRedact } from '../../../../src/run/redact.ts'
 import type { StoredRecord } from '../../../../src/run/store.ts'
-import { openSessions } from '../../../../src/run/world.ts'
+import { openSessions } from '../../../../src/run/runtime.ts'
 import { createVirtualClock } from '../../../../src/twin/clock.ts'
 import { connectTwin } from '../../../../src/twin/connect.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
@@ -46,7 +46,7 @@ export async function planned(
   const simulation = structuredClone(setup.simulation)
   const clock = createVirtualClock(simulation.clockMs)
   const connect = connectTwin(simulation, setup.models, clock)
-  const world = {
+  const runtime = {
     hosts: topology.hosts,
     connect,
     facts: setup.facts,
@@ -56,7 +56,7 @@ export async function planned(
     clock: { now: () => NOW_MS, sleep: (ms: number) => clock.sleep(ms) },
     redact: createRedact(),
   }
-  return observeHosts(topology, 'playbook', of, world, openSessions(topology.hosts, connect))
+  return observeHosts(topology, 'playbook', of, runtime, openSessions(topology.hosts, connect))
 }
 
 /** Bare hosts, and nothing left but what is in the store. */

@@ -3,7 +3,7 @@ import type { Recipe } from '../../../../src/procedures/recover/recipe.ts'
 import type { HostName } from '../../../../src/plan/step.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import { createRedact } from '../../../../src/run/redact.ts'
-import { openSessions } from '../../../../src/run/world.ts'
+import { openSessions } from '../../../../src/run/runtime.ts'
 import { createVirtualClock } from '../../../../src/twin/clock.ts'
 import { connectTwin } from '../../../../src/twin/connect.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
@@ -39,9 +39,12 @@ export async function built(name: string): Promise<Built> {
       const clock = createVirtualClock(observed.clockMs)
       const connect = connectTwin(structuredClone(observed), setup.models, clock, { guardProbes: true })
       const ask = (): Promise<never> => Promise.reject(new Error('planning asks nobody'))
-      const world = { ...setup, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }
+      const runtime = { ...setup, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }
       const sessions = openSessions(topology.hosts, connect)
-      return excludeHosts(await observeHosts(topology, digest, of, world, sessions, { without: lost }), lost)
+      return excludeHosts(
+        await observeHosts(topology, digest, of, runtime, sessions, { without: lost }),
+        lost,
+      )
     },
   }
 }

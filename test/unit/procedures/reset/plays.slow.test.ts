@@ -10,7 +10,7 @@ import { products } from '../../../../src/procedures/catalog/products.ts'
 import { checkReset } from '../../../../src/procedures/reset/findings.ts'
 import { resetProducts } from '../../../../src/procedures/reset/index.ts'
 import { createRedact } from '../../../../src/run/redact.ts'
-import { openSessions } from '../../../../src/run/world.ts'
+import { openSessions } from '../../../../src/run/runtime.ts'
 import { createVirtualClock } from '../../../../src/twin/clock.ts'
 import { connectTwin } from '../../../../src/twin/connect.ts'
 import { simulateRun, type SimulationSetup } from '../../../../src/twin/play.ts'
@@ -36,8 +36,8 @@ async function built(name: string): Promise<Built> {
     const clock = createVirtualClock(simulation.clockMs)
     const connect = connectTwin(structuredClone(simulation), setup.models, clock, { guardProbes: true })
     const ask = (): Promise<never> => Promise.reject(new Error('planning asks nobody'))
-    const world = { ...setup, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }
-    return await observeHosts(topology, digest, of, world, openSessions(topology.hosts, connect))
+    const runtime = { ...setup, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }
+    return await observeHosts(topology, digest, of, runtime, openSessions(topology.hosts, connect))
   }
   return { topology, setup: { ...setup, simulation: whole }, observe }
 }

@@ -6,7 +6,7 @@ import { factKey, type Facts } from '../../../../src/plan/fact.ts'
 import type { FactRef, Json } from '../../../../src/plan/step.ts'
 import { readFactsFromHosts } from '../../../../src/run/observe.ts'
 import { createRedact } from '../../../../src/run/redact.ts'
-import { openSessions } from '../../../../src/run/world.ts'
+import { openSessions } from '../../../../src/run/runtime.ts'
 import { loadPlaybook } from '../../../../src/playbook/read.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import { createVirtualClock } from '../../../../src/twin/clock.ts'
@@ -56,7 +56,7 @@ export async function observe(
   const simulation = structuredClone(setup.simulation)
   const clock = createVirtualClock(simulation.clockMs)
   const connect = connectTwin(simulation, setup.models, clock, { guardProbes: true })
-  const world = {
+  const runtime = {
     ...setup,
     hosts: topology.hosts,
     connect,
@@ -74,7 +74,7 @@ export async function observe(
     ].filter(ref => !asked.has(factKey(ref)))
     if (open.length === 0) return facts
     for (const ref of open) asked.add(factKey(ref))
-    const observed = await readFactsFromHosts(open, world, openSessions(topology.hosts, connect))
+    const observed = await readFactsFromHosts(open, runtime, openSessions(topology.hosts, connect))
     facts = new Map([...facts, ...observed.facts])
   }
   throw new Error('the plan still asks new questions')

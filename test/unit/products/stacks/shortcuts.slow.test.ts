@@ -18,7 +18,7 @@ import { tasksQuery } from '../../../../src/products/stacks/tasks.ts'
 import { anonymousFact, copiesFact, usesFact } from '../../../../src/products/volumes/facts.ts'
 import { readFactsFromHosts } from '../../../../src/run/observe.ts'
 import { createRedact } from '../../../../src/run/redact.ts'
-import type { World } from '../../../../src/run/world.ts'
+import type { Runtime } from '../../../../src/run/runtime.ts'
 import { nameUndoRecord } from '../../../../src/steps/kinds/undoRecord.ts'
 import { indexFactDefinitions } from '../../../../src/workflow/observe/connect.ts'
 import { findProgram, whyMissing } from '../../../support/programs.ts'
@@ -140,9 +140,9 @@ async function ask(shell: readonly string[], queries: readonly FactRef[], withSh
     outputs.push(...exits.map(({ stdout }) => stdout.trim().split('\n').filter(Boolean).sort()))
     return exits
   }
-  const world = { facts: indexFactDefinitions(products), redact: createRedact(), clock: { now: () => 0 } }
+  const runtime = { facts: indexFactDefinitions(products), redact: createRedact(), clock: { now: () => 0 } }
   const sessions = { to: () => Promise.resolve({ probe } as Session), closeAll: () => Promise.resolve() }
-  const { facts } = await readFactsFromHosts(queries, world as unknown as World, sessions)
+  const { facts } = await readFactsFromHosts(queries, runtime as unknown as Runtime, sessions)
   await link.close()
   return { facts, outputs, started: readFileSync(join(host.dir, 'started'), 'utf8').split('\n').sort() }
 }

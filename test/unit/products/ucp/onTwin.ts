@@ -12,7 +12,7 @@ import type { Json, Plan } from '../../../../src/plan/step.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import { readFactsFromHosts } from '../../../../src/run/observe.ts'
 import { createRedact } from '../../../../src/run/redact.ts'
-import { openSessions, type World } from '../../../../src/run/world.ts'
+import { openSessions, type Runtime } from '../../../../src/run/runtime.ts'
 import { createVirtualClock } from '../../../../src/twin/clock.ts'
 import { connectTwin } from '../../../../src/twin/connect.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
@@ -44,7 +44,7 @@ export function createSetup(
 /** Everything planning asks, asked of the twin. */
 export async function observe(topology: Topology, setup: SimulationSetup): Promise<Facts> {
   const clock = createVirtualClock(setup.simulation.clockMs)
-  const world: World = {
+  const runtime: Runtime = {
     hosts: topology.hosts,
     connect: connectTwin(setup.simulation, setup.models, clock, { guardProbes: true }),
     facts: setup.facts,
@@ -63,7 +63,7 @@ export async function observe(topology: Topology, setup: SimulationSetup): Promi
     )
     if (open.length === 0) return facts
     for (const ref of open) asked.add(factKey(ref))
-    const observed = await readFactsFromHosts(open, world, openSessions(world.hosts, world.connect))
+    const observed = await readFactsFromHosts(open, runtime, openSessions(runtime.hosts, runtime.connect))
     for (const lost of observed.unreachable.values()) if (setup.simulation.hosts[lost.host]?.up) throw lost
     facts = new Map([...facts, ...observed.facts])
   }

@@ -21,7 +21,7 @@ import { createLocalFileReader } from '../../../../src/playbook/read.ts'
 import type { Event } from '../../../../src/run/event.ts'
 import { executePlan } from '../../../../src/run/execute.ts'
 import { createRedact } from '../../../../src/run/redact.ts'
-import type { World } from '../../../../src/run/world.ts'
+import type { Runtime } from '../../../../src/run/runtime.ts'
 import { localLink } from '../../hosts/localShell.ts'
 import { facts, made, topologyOf } from '../toy.ts'
 
@@ -70,7 +70,7 @@ describe('a large file from beside the playbook', () => {
         return taken
       },
     }
-    const world: World = {
+    const runtime: Runtime = {
       hosts,
       connect: () => Promise.resolve(watched),
       facts,
@@ -81,7 +81,7 @@ describe('a large file from beside the playbook', () => {
       clock: { now: () => Date.now(), sleep: ms => new Promise(resolve => setTimeout(resolve, ms)) },
       redact: createRedact(),
     }
-    const { outcome, steps } = await executePlan(plan, world, {
+    const { outcome, steps } = await executePlan(plan, runtime, {
       runId: `${run}-${(runs += 1)}`,
       observed: { facts: new Map(), refs: [] },
       width: 1,

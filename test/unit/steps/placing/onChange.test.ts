@@ -168,7 +168,7 @@ describe('onChange', () => {
       will: 'run',
       because: ['undo:step.command@m1:its-servers'],
     })
-    const undone = await executePlan(back.plan, setup.world, {
+    const undone = await executePlan(back.plan, setup.runtime, {
       runId: 'back',
       observed: { facts: new Map(), refs: [] },
       width: 1,

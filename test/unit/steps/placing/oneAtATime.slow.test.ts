@@ -11,7 +11,7 @@ import type { Plan } from '../../../../src/plan/step.ts'
 import { hasErrors } from '../../../../src/playbook/diagnostic.ts'
 import { createRedact } from '../../../../src/run/redact.ts'
 import { planRollback } from '../../../../src/run/undo.ts'
-import { openSessions } from '../../../../src/run/world.ts'
+import { openSessions } from '../../../../src/run/runtime.ts'
 import { getMutableSimulatedHostState } from '../../../../src/steps/kinds/simulatedState.ts'
 import { createVirtualClock } from '../../../../src/twin/clock.ts'
 import { connectTwin } from '../../../../src/twin/connect.ts'
@@ -52,12 +52,12 @@ async function planSteps(name: string, steps: readonly object[], options: Option
   const clock = createVirtualClock(simulation.clockMs)
   const connect = connectTwin(structuredClone(simulation), base.models, clock, {})
   const ask = (): Promise<never> => Promise.reject(new Error('planning asks nobody'))
-  const world = { ...base, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }
+  const runtime = { ...base, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }
   const observation = await observeHosts(
     topology,
     '',
     products,
-    world,
+    runtime,
     openSessions(topology.hosts, connect),
     {
       without,

@@ -5,7 +5,7 @@ import { ensureEngineState, findNodeOfHost } from '../../../../src/models/state/
 import { createBareSimulation } from '../../../../src/os/bareHost.ts'
 import { checkPlaybookRules } from '../../../../src/procedures/catalog/rules.ts'
 import { getSimulatedUcp } from '../../../../src/models/state/ucp.ts'
-import { adoptCluster, type WorldFactory } from '../../../../src/workflow/adopt/adopt.ts'
+import { adoptCluster, type RuntimeFactory } from '../../../../src/workflow/adopt/adopt.ts'
 import type { Io } from '../../../../src/adapters/terminal/io.ts'
 import { observeHosts } from '../../../../src/workflow/observe/observation.ts'
 import { connectReadOnly } from '../../../../src/hosts/readonly.ts'
@@ -15,7 +15,7 @@ import { readPlaybook } from '../../../../src/playbook/read.ts'
 import { createLocalFileReader } from '../../../../src/playbook/read.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import { createRedact } from '../../../../src/run/redact.ts'
-import { openSessions } from '../../../../src/run/world.ts'
+import { openSessions } from '../../../../src/run/runtime.ts'
 import { createVirtualClock } from '../../../../src/twin/clock.ts'
 import { connectTwin } from '../../../../src/twin/connect.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
@@ -28,7 +28,7 @@ import { example, installExample } from '../../../simulation/sweep/examples.ts'
 const io = { env: { UCP_ADMIN_PASSWORD: 'x', MKE_ADMIN_PASSWORD: 'x' } } as unknown as Io
 
 /** The twin as hosts that can only be looked at. A host that is named by its address is the one that has it. */
-function looking(simulation: Simulation, setup: SimulationSetup): WorldFactory {
+function looking(simulation: Simulation, setup: SimulationSetup): RuntimeFactory {
   const clock = createVirtualClock(simulation.clockMs)
   const twin = connectTwin(simulation, setup.models, clock, { guardProbes: true })
   const addresses = new Map<string, string>()
@@ -95,13 +95,13 @@ async function adopted(
   const output = diagnostics.map(({ severity, code, message }) => `${severity} ${code} ${message}`).join('\n')
   const todo = draft.remarks.filter(one => one.todo).map(one => `${one.path.join('.')}: ${one.text}`)
   if (!topology || digest === undefined) return { draft, text, topology, todo, run: [], output }
-  const world = make(topology, setup.secret)
+  const runtime = make(topology, setup.secret)
   const observation = await observeHosts(
     topology,
     digest,
     products,
-    world,
-    openSessions(topology.hosts, world.connect),
+    runtime,
+    openSessions(topology.hosts, runtime.connect),
   )
   expect(serializeSimulationWithoutJobsAndTimestamps(simulation) === before).toBe(true)
   return {

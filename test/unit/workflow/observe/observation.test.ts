@@ -18,8 +18,8 @@ test.each(['dtr-ha', 'minimal', 'dtr-5-s3', 'multi-site'])(
     const clock = createVirtualClock(simulation.clockMs)
     const connect = connectTwin(simulation, setup.models, clock)
     const ask = () => Promise.reject(new Error('nobody is there'))
-    const world = { ...setup, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }
-    const { done, asked } = await secondRun(topology, digest, world)
+    const runtime = { ...setup, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }
+    const { done, asked } = await secondRun(topology, digest, runtime)
     expect(done).toEqual([])
     expect(asked).toEqual(Object.fromEntries(usedHosts(topology).map(host => [host, 1])))
   },

@@ -7,7 +7,7 @@ import { forecastPlan } from '../../../../src/plan/preview.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import type { Event } from '../../../../src/run/event.ts'
 import { createRedact } from '../../../../src/run/redact.ts'
-import { openSessions } from '../../../../src/run/world.ts'
+import { openSessions } from '../../../../src/run/runtime.ts'
 import { createVirtualClock } from '../../../../src/twin/clock.ts'
 import { connectTwin } from '../../../../src/twin/connect.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
@@ -35,8 +35,8 @@ async function planned(of: Topology) {
   const clock = createVirtualClock(setup.simulation.clockMs)
   const connect = connectTwin(structuredClone(setup.simulation), setup.models, clock, { guardProbes: true })
   const ask = (): Promise<never> => Promise.reject(new Error('planning asks nobody'))
-  const world = { ...setup, hosts: of.hosts, connect, clock, ask, redact: createRedact() }
-  const observation = await observeHosts(of, 'playbook', products, world, openSessions(of.hosts, connect), {
+  const runtime = { ...setup, hosts: of.hosts, connect, clock, ask, redact: createRedact() }
+  const observation = await observeHosts(of, 'playbook', products, runtime, openSessions(of.hosts, connect), {
     without: ['m3'],
   })
   return addSafetyFindings(observation, ['m3'], of)

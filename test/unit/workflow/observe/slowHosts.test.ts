@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { reportSlowHostsDuring } from '../../../../src/workflow/observe/slowHosts.ts'
 import { type Session, Unreachable } from '../../../../src/hosts/session.ts'
-import type { Sessions } from '../../../../src/run/world.ts'
+import type { Sessions } from '../../../../src/run/runtime.ts'
 
 const answers = { probe: () => Promise.resolve([]) } as unknown as Session
 const silent = { probe: () => new Promise(() => undefined) } as unknown as Session

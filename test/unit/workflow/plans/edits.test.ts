@@ -1,6 +1,6 @@
 import { beforeAll, expect, it } from 'vitest'
 import { loadStepTools } from '../../../../src/steps/language/interpreters.ts'
-import { openSessions } from '../../../../src/run/world.ts'
+import { openSessions } from '../../../../src/run/runtime.ts'
 import { listFileChanges } from '../../../../src/views/fileChange.ts'
 import { listChangeDetails } from '../../../../src/views/stepDetails.ts'
 import { readCurrentFiles } from '../../../../src/workflow/plans/currentFiles.ts'
@@ -19,8 +19,8 @@ it.each<[string, string, string]>([
   const host = setup.simulation.hosts['m1']
   if (host) host.files['/etc/a'] = { content: 'a\npassword hunter3\nold\nb\n', mode }
   const { plan, facts } = await setup.plan()
-  const sessions = openSessions(topology.hosts, setup.world.connect)
-  const present = await readCurrentFiles({ plan, facts, findings: [] } as never, setup.world, sessions)
+  const sessions = openSessions(topology.hosts, setup.runtime.connect)
+  const present = await readCurrentFiles({ plan, facts, findings: [] } as never, setup.runtime, sessions)
   const [change] = plan.steps.flatMap(one => listFileChanges(one, new Map(Object.entries(present))))
   expect(change).toMatchObject({ path: '/etc/a', added: 1, removed: 1 })
   expect(change?.diff.split('\n').slice(3).join('\n')).toBe(expected)
@@ -33,8 +33,8 @@ it('a plan shows the commit that a checkout leaves', async () => {
   const host = setup.simulation.hosts['m1']
   if (host) host.files['/srv/a/.git/HEAD'] = { content: `/srv/origin ${'ab'.repeat(20)}\n`, mode: '0644' }
   const { plan, facts } = await setup.plan()
-  const sessions = openSessions(topology.hosts, setup.world.connect)
-  const present = await readCurrentFiles({ plan, facts, findings: [] } as never, setup.world, sessions)
+  const sessions = openSessions(topology.hosts, setup.runtime.connect)
+  const present = await readCurrentFiles({ plan, facts, findings: [] } as never, setup.runtime, sessions)
   const report = { plan, facts, present: new Map(Object.entries(present)) }
   expect(plan.steps.flatMap(planned => listChangeDetails(report as never, planned, false))).toEqual([
     { type: 'note', text: 'from commit abababababab to v2' },

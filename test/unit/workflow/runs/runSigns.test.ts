@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import type { Holder } from '../../../../src/run/leaseState.ts'
-import type { Sessions } from '../../../../src/run/world.ts'
+import type { Sessions } from '../../../../src/run/runtime.ts'
 import { findLaterRun } from '../../../../src/workflow/runs/runSigns.ts'
 import type { StoredRun } from '../../../../src/workflow/runs/runFolder.ts'
 

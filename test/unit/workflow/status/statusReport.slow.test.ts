@@ -9,7 +9,7 @@ import { getOsState } from '../../../../src/os/bareHost.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
 import { createRedact } from '../../../../src/run/redact.ts'
-import { openSessions } from '../../../../src/run/world.ts'
+import { openSessions } from '../../../../src/run/runtime.ts'
 import { createVirtualClock } from '../../../../src/twin/clock.ts'
 import { connectTwin } from '../../../../src/twin/connect.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
@@ -50,15 +50,15 @@ async function reported(
     }
   }
   const ask = (): Promise<never> => Promise.reject(new Error('status asks nobody'))
-  const world = { ...setup, hosts: of.hosts, connect, clock, ask, redact: createRedact() }
+  const runtime = { ...setup, hosts: of.hosts, connect, clock, ask, redact: createRedact() }
   const sessions = openSessions(of.hosts, connect)
-  const observation = await observeHosts(of, 'x', products, world, sessions, { prefetch })
+  const observation = await observeHosts(of, 'x', products, runtime, sessions, { prefetch })
   const loaded = { file: 'site.yml', path: '/site.yml', folder: '/', digest: 'x', set: [], without: [] }
   const { io } = captureIo('/')
   const look = await observeCluster(
     { ...loaded, topology: of, place: () => [] },
     observation,
-    { world, sessions },
+    { runtime, sessions },
     io,
   )
   return await reportStatus(look, { overdue })

@@ -29,7 +29,7 @@ export interface FileRange {
 }
 
 /** External dependencies of a run, injected so that they can be simulated. */
-export interface World {
+export interface Runtime {
   readonly hosts: { readonly [name: HostName]: Host }
   readonly run?: string
   /** Who has started the run, as `USER@MACHINE`, followed by the URL of the CI job if there is one. */
@@ -73,7 +73,7 @@ export interface Sessions {
   closeAll(): Promise<void>
 }
 
-export function openSessions(hosts: World['hosts'], connect: Connect): Sessions {
+export function openSessions(hosts: Runtime['hosts'], connect: Connect): Sessions {
   const open = new Map<HostName, Promise<Session>>()
   return {
     to(name) {
