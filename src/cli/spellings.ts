@@ -83,9 +83,9 @@ function convertDryRunToPlan({
     .flatMap(([flag, { preferred }]) => [flag, `--${preferred}`])
   const hasPlanOnlyFlag = parts.some(part => planOnlyFlags.includes(part.flag ?? '') && !isJsonFlag(part))
   if (!hasPlanOnlyFlag) return undefined
-  const kept = parts.filter(({ flag }) => flag !== 'dry-run' && flag !== 'yes')
+  const otherParts = parts.filter(({ flag }) => flag !== 'dry-run' && flag !== 'yes')
   const wordsBeforeCommand = head.slice(0, -1)
-  return [...wordsBeforeCommand, 'plan', ...kept.flatMap(({ words }) => words), ...tail]
+  return [...wordsBeforeCommand, 'plan', ...otherParts.flatMap(({ words }) => words), ...tail]
 }
 
 function isJsonFlag({ flag, value }: Part): boolean {

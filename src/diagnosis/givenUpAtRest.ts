@@ -104,12 +104,13 @@ export function findSupersededReplicaHosts(topology: Topology, facts: Facts): re
       lookUpAnswer(stoppedEngineQuery(replica.host), facts)?.writtenSeconds
     return typeof seconds === 'number' ? { host: replica.host, seconds } : []
   })
-  const kept = lastWrites.filter(({ host }) => !givenUp.includes(host))
-  const candidates = kept.length > 0 ? kept : lastWrites
-  const newestKept = Math.max(...candidates.map(({ seconds }) => seconds))
+  const remaining = lastWrites.filter(({ host }) => !givenUp.includes(host))
+  const candidates = remaining.length > 0 ? remaining : lastWrites
+  const newestRemaining = Math.max(...candidates.map(({ seconds }) => seconds))
   return lastWrites
     .filter(
-      ({ host, seconds }) => givenUp.includes(host) && seconds + LAST_WRITE_PRECISION_SECONDS < newestKept,
+      ({ host, seconds }) =>
+        givenUp.includes(host) && seconds + LAST_WRITE_PRECISION_SECONDS < newestRemaining,
     )
     .map(({ host }) => host)
 }

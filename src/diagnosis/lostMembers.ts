@@ -72,12 +72,12 @@ export function withoutUnjoinedMembers(context: RecoveryContext): Topology {
     !membership.members.some(member => member.id === id) &&
     !membership.installed.some(replica => replica.host === host) &&
     lookUpAnswer(dtrReplicaQuery({ host }), facts) !== undefined
-  const keepJoined = (hosts: readonly HostName[]) => hosts.filter(host => !isNewManager(host))
+  const filterJoined = (hosts: readonly HostName[]) => hosts.filter(host => !isNewManager(host))
   const replicas = dtr?.replicas.filter(replica => !isNewReplica(replica)) ?? []
   return {
     ...topology,
-    ...(ucp && { ucp: { ...ucp, managers: keepJoined(ucp.managers) } }),
-    ...(swarm && { swarm: { ...swarm, managers: keepJoined(swarm.managers) } }),
+    ...(ucp && { ucp: { ...ucp, managers: filterJoined(ucp.managers) } }),
+    ...(swarm && { swarm: { ...swarm, managers: filterJoined(swarm.managers) } }),
     ...(dtr && { dtr: { ...dtr, replicas } }),
   }
 }

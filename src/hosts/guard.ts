@@ -9,7 +9,7 @@ export interface EffectGuard {
 }
 
 /** Session methods that only read from the host or store run records. */
-type UnguardedMethod = 'probe' | 'hold' | 'lease' | 'keep' | 'audit' | 'hostKey' | 'read' | 'close'
+type UnguardedMethod = 'probe' | 'hold' | 'lease' | 'runStore' | 'audit' | 'hostKey' | 'read' | 'close'
 /**
  * The session methods that change the host.
  * Derived from `Session`, so that a new method causes a compile error until it is either guarded or listed as unguarded.

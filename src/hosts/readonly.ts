@@ -14,7 +14,7 @@ export function connectReadOnly(connect: Connect): Connect {
         `${action} on ${host.name} in a read-only session; this is a bug in runbook`,
       )
     }
-    const [lease, keep] = [session.lease?.bind(session), session.keep?.bind(session)]
+    const [lease, runStore] = [session.lease?.bind(session), session.runStore?.bind(session)]
     return {
       probe: (lines, options) => session.probe(lines, options),
       exec: line => Promise.resolve().then(() => refuse(`"${line.argv[0] ?? ''}"`)),
@@ -25,9 +25,11 @@ export function connectReadOnly(connect: Connect): Connect {
       ...(lease && {
         lease: async action => (action.verb === 'look' ? lease(action) : refuse(`lease ${action.verb}`)),
       }),
-      ...(keep && {
-        keep: async action =>
-          action.verb === 'get' || action.verb === 'list' ? keep(action) : refuse(`writing ${action.path}`),
+      ...(runStore && {
+        runStore: async action =>
+          action.verb === 'get' || action.verb === 'list'
+            ? runStore(action)
+            : refuse(`writing ${action.path}`),
       }),
       ...(session.hostKey && { hostKey: session.hostKey.bind(session) }),
       close: () => session.close(),

@@ -48,7 +48,7 @@ export interface Session {
   /** Reads, takes, renews or ends the host's lease. Absent if the session does not support leases. */
   lease?(act: LeaseAction): Promise<LeaseStatus>
   /** Reads or writes run records stored on the host. Returns undefined if the file is missing or not writable. */
-  keep?(act: RunStoreAction): Promise<Uint8Array | undefined>
+  runStore?(act: RunStoreAction): Promise<Uint8Array | undefined>
   audit?(lines: number): Promise<string>
   /** Returns the host key as 'ssh-ed25519 SHA256:…', or undefined if the transport has no host key. */
   hostKey?(): Promise<string | undefined>

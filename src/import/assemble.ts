@@ -120,7 +120,7 @@ export function assemblePlaybook(state: LaunchpadState): Playbook {
       ...(ucp.sans.length > 0 && { sans: [...new Set(ucp.sans)] }),
       ...(Number(ucp.controllerPort) > 0 && { controllerPort: Number(ucp.controllerPort) }),
       ...(ucp.podCidr !== undefined && { podCidr: ucp.podCidr }),
-      ...keepCompleteCertificates(ucp.certificates),
+      ...filterCompleteCertificates(ucp.certificates),
       ...(ucp.config !== undefined && Object.keys(ucp.config).length > 0 && { config: ucp.config }),
       ...(ucp.flags.length > 0 && { extraFlags: ucp.flags }),
     },
@@ -136,7 +136,7 @@ export function assemblePlaybook(state: LaunchpadState): Playbook {
           ...(dtr.httpPort !== undefined && { httpPort: dtr.httpPort }),
           ...(dtr.httpsPort !== undefined && { httpsPort: dtr.httpsPort }),
         })),
-        ...keepCompleteCertificates(dtr.certificates),
+        ...filterCompleteCertificates(dtr.certificates),
         ...(dtr.flags.length > 0 && { extraFlags: dtr.flags }),
       },
       storage: convertDtrStorage(dtr),
@@ -150,7 +150,7 @@ function convertDtrStorage({ nfsUrl, nfsOptions, path }: LaunchpadState['dtr']):
   return path?.startsWith('/') ? { kind: 'path', path } : { kind: 'local' }
 }
 
-function keepCompleteCertificates(certificates: Certificates | undefined): {
+function filterCompleteCertificates(certificates: Certificates | undefined): {
   certificates?: Required<Certificates>
 } {
   const { ca, cert, key } = certificates ?? {}

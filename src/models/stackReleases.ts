@@ -1,7 +1,7 @@
 // The records of a stack's releases, on simulated hosts.
 import { gzipSync } from 'node:zlib'
 import type { ServiceSpec } from '../products/stacks/compose/spec.ts'
-import { KEPT_RELEASES, RUN_LABEL } from '../products/stacks/scripts.ts'
+import { RETAINED_RELEASES, RUN_LABEL } from '../products/stacks/scripts.ts'
 import type { SimulatedStack } from './state/stacks.ts'
 
 type Record = NonNullable<SimulatedStack['records']>[string]
@@ -14,11 +14,11 @@ const hasRecordOfRun = ({ records = {} }: SimulatedStack, run: string): boolean 
 export function beginRelease(stack: SimulatedStack, record: Record, spared: number): void {
   if (hasRecordOfRun(stack, record.run)) return
   const next = findLastNumber(stack) + 1
-  const kept = Object.entries(stack.records ?? {}).filter(([suffix]) => {
+  const retained = Object.entries(stack.records ?? {}).filter(([suffix]) => {
     const number = Number.parseInt(suffix, 10)
-    return next - number < KEPT_RELEASES || number === spared
+    return next - number < RETAINED_RELEASES || number === spared
   })
-  stack.records = { ...Object.fromEntries(kept), [next]: record }
+  stack.records = { ...Object.fromEntries(retained), [next]: record }
 }
 
 export function endRelease(
@@ -43,7 +43,7 @@ export function listRecordConfigs(name: string, { records = {} }: SimulatedStack
   }))
 }
 
-export function readKeptSpecs({ records }: SimulatedStack, release = ''): readonly ServiceSpec[] {
+export function readRetainedSpecs({ records }: SimulatedStack, release = ''): readonly ServiceSpec[] {
   const lines = records?.[`${release}_done`]?.text.split('\n') ?? []
   return lines.map(line => JSON.parse(line) as ServiceSpec)
 }

@@ -19,7 +19,7 @@ import { commandNotFound } from './docker/model.ts'
 import { rejectUnlessActiveManager } from './docker/swarm.ts'
 import { withTodaysInput } from './releasedScripts.ts'
 import { getVersion, sendRequests, splitLines } from './serviceRequests.ts'
-import { beginRelease, endRelease, listRecordConfigs, readKeptSpecs } from './stackReleases.ts'
+import { beginRelease, endRelease, listRecordConfigs, readRetainedSpecs } from './stackReleases.ts'
 import { getImages, listTasks, updateService } from './stackTasks.ts'
 import {
   findSwarmOfHost,
@@ -146,7 +146,7 @@ const scripts: { readonly [name: string]: (call: Call) => Exit } = {
     )
     return exit(0)
   },
-  kept: describeKeptRelease,
+  kept: describeRetainedRelease,
   return: call => {
     ensureStackState(call.swarm, call.args[0]).deployedMs = call.simulation.clockMs
     return send(call)
@@ -246,9 +246,9 @@ function printSavedSpecs({
 }
 
 /** A simulated swarm has whatever a stack declares as external, so only runbook's own secrets and configs can be gone. */
-function describeKeptRelease({ swarm, args: [name = '', release = ''] }: Call): Exit {
+function describeRetainedRelease({ swarm, args: [name = '', release = ''] }: Call): Exit {
   const stack = readStackState(swarm, name)
-  const templates = readKeptSpecs(stack, release).map(spec => spec.TaskTemplate)
+  const templates = readRetainedSpecs(stack, release).map(spec => spec.TaskTemplate)
   const networks = templates.flatMap(({ Networks = [] }) =>
     Networks.map(({ Target }) => ({ Id: Target, Name: Target })),
   )

@@ -6,9 +6,9 @@ const ACCEPT_EXITS_SCRIPT =
 const ACCEPT_EXITS_SCRIPT_NAME = 'runbook-step-exits'
 
 /** Runs a command, and keeps its output and exit code in the folder $1. */
-const KEEP_RESULT_SCRIPT =
+const SAVE_RESULT_SCRIPT =
   'in=$1; shift; mkdir -p -m 700 "$in" || exit; "$@" >"$in/stdout" 2>"$in/stderr"; code=$?; echo $code >"$in/rc"; cat "$in/stdout"; cat "$in/stderr" >&2; exit $code'
-const KEEP_RESULT_SCRIPT_NAME = 'runbook-keep-result'
+const SAVE_RESULT_SCRIPT_NAME = 'runbook-keep-result'
 
 /** Wraps a command to run as another user. Requires root. */
 export function runAsUser(argv: readonly Value[], user: string): readonly Value[] {
@@ -20,13 +20,13 @@ export function acceptExitCodes(argv: readonly Value[], codes: readonly number[]
 }
 
 /** Wraps a command so that it leaves the files `stdout`, `stderr` and `rc` in a folder, for facts to read. */
-export function keepResult(argv: readonly string[], folder: string): string[] {
-  return ['sh', '-c', KEEP_RESULT_SCRIPT, KEEP_RESULT_SCRIPT_NAME, folder, ...argv]
+export function saveResult(argv: readonly string[], folder: string): string[] {
+  return ['sh', '-c', SAVE_RESULT_SCRIPT, SAVE_RESULT_SCRIPT_NAME, folder, ...argv]
 }
 
 export function unwrapCommand<Word extends Value>(argv: readonly Word[]): readonly Word[] {
   if (argv[0] === 'runuser' && argv[1] === '-u' && argv[3] === '--') return unwrapCommand(argv.slice(4))
-  const isWrapped = argv[3] === ACCEPT_EXITS_SCRIPT_NAME || argv[3] === KEEP_RESULT_SCRIPT_NAME
+  const isWrapped = argv[3] === ACCEPT_EXITS_SCRIPT_NAME || argv[3] === SAVE_RESULT_SCRIPT_NAME
   return isWrapped ? unwrapCommand(argv.slice(5)) : argv
 }
 

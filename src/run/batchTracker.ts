@@ -97,7 +97,7 @@ export class BatchTracker {
 
   private recordOutput({ step, lastLines }: TrackedStep, stream: 'out' | 'err', text: string): void {
     for (const line of maskAndSplitLine(text, this.context.runtime.redact)) {
-      keepLastLine(lastLines, line)
+      recordLastLine(lastLines, line)
       this.context.record({ kind: 'output', step: step.id, host: step.host, stream, line })
     }
   }
@@ -123,7 +123,7 @@ export class BatchTracker {
     }
     if ('write' in planned)
       for (const line of exit.stderr.split('\n'))
-        if (line !== '') keepLastLine(lastLines, runtime.redact.text(line))
+        if (line !== '') recordLastLine(lastLines, runtime.redact.text(line))
     this.failure = { why: 'exit', ...location, code: exit.code, lastLines }
   }
 
@@ -141,7 +141,7 @@ export class BatchTracker {
   }
 }
 
-function keepLastLine(lastLines: string[], line: string): void {
+function recordLastLine(lastLines: string[], line: string): void {
   lastLines.push(line)
   if (lastLines.length > LAST_LINES) lastLines.shift()
 }

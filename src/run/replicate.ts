@@ -118,7 +118,7 @@ function trackRemoteCopies(
     if (isKnown) positions.set(file, { bytes: offset + bytes.length, kept: expectedSize })
     try {
       const session = await sessions.to(host)
-      if (session.keep === undefined) {
+      if (session.runStore === undefined) {
         failures = MAX_FAILURES
         return
       }
@@ -126,7 +126,7 @@ function trackRemoteCopies(
         positions.set(file, await findUploadPosition(host, path, files.get(file), sessions))
         return
       }
-      const size = await session.keep({ verb: 'put', path, offset: from, bytes: line })
+      const size = await session.runStore({ verb: 'put', path, offset: from, bytes: line })
       const actualSize = size === undefined ? Number.NaN : Number(Buffer.from(size).toString().trim())
       if (size === undefined) failures = MAX_FAILURES
       else if (actualSize !== expectedSize) {
@@ -228,7 +228,7 @@ async function findUploadPosition(
     // Reset a damaged copy too.
   }
   const session = await sessions.to(host)
-  await session.keep?.({ verb: 'new', path })
+  await session.runStore?.({ verb: 'new', path })
   return nothing
 }
 
@@ -263,7 +263,7 @@ async function downloadEncodedJournalCopy(
   const session = await sessions.to(host)
   const chunks: Uint8Array[] = []
   for (let offset = 0; ;) {
-    const chunk = await session.keep?.({ verb: 'get', path, offset })
+    const chunk = await session.runStore?.({ verb: 'get', path, offset })
     if (chunk === undefined) return undefined
     if (chunk.length === 0) return Buffer.concat(chunks)
     chunks.push(chunk)
@@ -274,7 +274,7 @@ async function downloadEncodedJournalCopy(
 /** Lists the runs that a host has copies of, oldest first. */
 export async function listRunsStoredOnHost(host: HostName, sessions: Sessions): Promise<readonly string[]> {
   const session = await sessions.to(host)
-  const names = Buffer.from((await session.keep?.({ verb: 'list' })) ?? '').toString()
+  const names = Buffer.from((await session.runStore?.({ verb: 'list' })) ?? '').toString()
   const isRunId = (name: string): boolean => /^\w[\w.-]*$/.test(name)
   return names.split('\n').filter(isRunId).sort()
 }

@@ -165,7 +165,7 @@ export function connectTwin(
       },
       batch: batch => runBatchSequentially(session, batch),
       lease: act => runAsync(() => lease(act)),
-      keep: act => runAsync(() => applyRunStoreAction(ensureLeaseState(hostOf(name)), act)),
+      runStore: act => runAsync(() => applyRunStoreAction(ensureLeaseState(hostOf(name)), act)),
       audit: lines =>
         runAsync(() => {
           const { audit } = ensureLeaseState(hostOf(name))

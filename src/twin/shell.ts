@@ -238,7 +238,7 @@ async function replyToStatelessCall(
     case 'audit':
       return { stdout: (await session.audit?.(call.lines)) ?? '', status: ['0'] }
     case 'keep': {
-      const stdout = await session.keep?.(call.act)
+      const stdout = await session.runStore?.(call.act)
       return stdout === undefined ? { status: ['1'] } : { stdout, status: ['0'] }
     }
     case 'read': {

@@ -114,14 +114,14 @@ export function applyForgeFlags({ forge: name, repo, pr, commit }: ForgeFlags, i
     throw new Quit('usage', `--repo is not the URL of a repository at ${name}`, `expected ${forge.example}`)
   if (pr !== undefined && !(Number.isInteger(pr) && pr > 0))
     throw new Quit('usage', '--pr takes the number of a pull request, such as 7')
-  const kept = Object.entries(io.env).filter(([key]) => !CI_VARIABLE.test(key) || forge.token.test(key))
+  const allowedEnv = Object.entries(io.env).filter(([key]) => !CI_VARIABLE.test(key) || forge.token.test(key))
   const variables = forge.getVariables({
     origin,
     parts,
     pr: String(pr ?? ''),
     commit: pr === undefined ? '' : resolveFullCommit(commit ?? 'HEAD', io),
   })
-  return { ...io, env: { ...Object.fromEntries(kept), ...variables } }
+  return { ...io, env: { ...Object.fromEntries(allowedEnv), ...variables } }
 }
 
 function resolveFullCommit(name: string, io: Io): string {

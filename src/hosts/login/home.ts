@@ -5,7 +5,7 @@ import { isAbsolute, join } from 'node:path'
 /** Returns the home folder from the passwd file, or undefined if the user has no entry (common in containers). */
 function getAccountHomeFolder(): string | undefined {
   try {
-    return keepIfAbsolute(userInfo().homedir)
+    return ignoreIfRelative(userInfo().homedir)
   } catch {
     return undefined
   }
@@ -15,7 +15,7 @@ export function getHomeFolder(
   env: NodeJS.ProcessEnv,
   getAccountHome = getAccountHomeFolder,
 ): string | undefined {
-  return keepIfAbsolute(env['HOME']) ?? getAccountHome()
+  return ignoreIfRelative(env['HOME']) ?? getAccountHome()
 }
 
 /**
@@ -27,17 +27,17 @@ export function getXdgUserFolder(
   env: NodeJS.ProcessEnv,
   getAccountHome = getAccountHomeFolder,
 ): string | undefined {
-  const configured = keepIfAbsolute(env[kind === 'cache' ? 'XDG_CACHE_HOME' : 'XDG_CONFIG_HOME'])
+  const configured = ignoreIfRelative(env[kind === 'cache' ? 'XDG_CACHE_HOME' : 'XDG_CONFIG_HOME'])
   const home = getHomeFolder(env, getAccountHome)
   return configured ?? (home && join(home, `.${kind}`))
 }
 
 /** Returns the home folder for SSH. Like OpenSSH, prefers the passwd entry: $HOME differs in GitHub containers. */
 export function sshHome(env: NodeJS.ProcessEnv, getAccountHome = getAccountHomeFolder): string {
-  const homes = [getAccountHome(), keepIfAbsolute(env['HOME'])].filter(home => home !== undefined)
+  const homes = [getAccountHome(), ignoreIfRelative(env['HOME'])].filter(home => home !== undefined)
   return homes.find(home => existsSync(join(home, '.ssh'))) ?? homes[0] ?? '/'
 }
 
-function keepIfAbsolute(path: string | undefined): string | undefined {
+function ignoreIfRelative(path: string | undefined): string | undefined {
   return path !== undefined && isAbsolute(path) ? path : undefined
 }

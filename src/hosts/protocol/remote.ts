@@ -36,7 +36,7 @@ export function createRemoteSession(
       const status = parseLease(out.toString('utf8'), code === 0 ? undefined : err.trim())
       return wasResent ? { ...status, again: true } : status
     },
-    async keep(action) {
+    async runStore(action) {
       const { out, code } = await sendCallOnSharedShell(link, { call: 'keep', id: 0, act: action })
       return code === 0 ? out : undefined
     },

@@ -180,12 +180,12 @@ export function dropLoneBackslashes(text: string): string {
   let quote = ''
   return text.replaceAll(/.*\n?/g, line => {
     const words = line.replace(/\n$/, '').split(' ')
-    const kept = words.filter(word => {
+    const remainingWords = words.filter(word => {
       for (const [mark] of word.matchAll(/(?<!\\)["']/g))
         quote = quote === '' ? mark : quote === mark ? '' : quote
       return word !== '\\' || quote !== ''
     })
-    return kept.length === words.length ? line : `${kept.join(' ')} `
+    return remainingWords.length === words.length ? line : `${remainingWords.join(' ')} `
   })
 }
 

@@ -1,4 +1,4 @@
-import { keepResult } from '../../plan/wrapped.ts'
+import { saveResult } from '../../plan/wrapped.ts'
 import type { CustomStep, Playbook } from '../../playbook/generated/schema.gen.ts'
 import { omitUndefined, listAllSteps } from './task.ts'
 import { UnsupportedError } from './unsupported.ts'
@@ -28,7 +28,7 @@ const READ_BEFORE_THE_RUN =
 const READ_BEFORE_EACH_USE =
   'the result is read again before each step that uses it, so it changes if one of those steps changes it'
 
-export const KEPT_ON_HOST =
+export const SAVED_ON_HOST =
   'the step runs every time, and keeps its output for later steps under /var/lib/runbook/results, where only root can read it'
 
 /** Host names may hold any of `-`, `.` and `_`, and must not give the same name. */
@@ -54,7 +54,7 @@ export class PlaybookFacts {
   }
 
   /** True if the text mentions the result of a step, which is known only during the run. */
-  usesKeptResult(text: string): boolean {
+  usesSavedResult(text: string): boolean {
     return [...text.matchAll(/\bfacts\.(\w+)/g)].some(
       ([, name = '']) => this.#readings.get(name)?.keep !== undefined,
     )
@@ -62,7 +62,7 @@ export class PlaybookFacts {
 
   /** Throws if the plan would need the result of a step to build this one. */
   rejectEarlyUse(step: CustomStep | string): void {
-    if (this.usesKeptResult(typeof step === 'string' ? step : serializePartsNeededForPlanning(step)))
+    if (this.usesSavedResult(typeof step === 'string' ? step : serializePartsNeededForPlanning(step)))
       throw new UnsupportedError(
         "an earlier step's output is known only during the run: it can stand in a condition, and unchanged in a command or a file's content",
       )
@@ -132,10 +132,10 @@ export class PlaybookFacts {
         facts[name] = {
           ...fact,
           argv: ['cat', `${folder}/stdout`],
-          after: addStep(keepResult(argv, folder)),
+          after: addStep(saveResult(argv, folder)),
           ...keptDefault,
         }
-        remark(KEPT_ON_HOST)
+        remark(SAVED_ON_HOST)
       } else {
         if (isLate && (hasSeveralUses || !isNextUser(leaves, after ?? '', users[0])))
           remark(READ_BEFORE_EACH_USE)

@@ -137,7 +137,7 @@ function storeAsPlaybookVariable(
   // Playbook variables cannot refer to a loop's `item` or to the result of a step, so values that do are inlined instead.
   if (
     usesLoopItem(value.cel) ||
-    store.facts.usesKeptResult(value.cel) ||
+    store.facts.usesSavedResult(value.cel) ||
     value.isSecret ||
     value.mayBeOmitted ||
     value.member !== undefined

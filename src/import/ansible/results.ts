@@ -12,7 +12,7 @@ import {
   negate,
 } from './celValue.ts'
 import { rejectValuesOfEachHost } from './delegation.ts'
-import { type Reading, KEPT_ON_HOST } from './facts.ts'
+import { type Reading, SAVED_ON_HOST } from './facts.ts'
 import type { Scope } from './scope.ts'
 import { shellScript, omitUndefined } from './task.ts'
 import { UnsupportedError } from './unsupported.ts'
@@ -200,7 +200,7 @@ export function defineCommandFacts(
  * Defines facts for the result of a command that may change something.
  * @param wrap makes the step keep its result in a folder. It is called only if a later step uses the result.
  */
-export function defineKeptResultFacts(
+export function defineSavedResultFacts(
   context: ResultContext,
   step: string,
   wrap: (folder: string) => void,
@@ -210,7 +210,7 @@ export function defineKeptResultFacts(
   const folder = facts.takeFolder(name)
   const keep = (): void => {
     wrap(folder)
-    remark(KEPT_ON_HOST)
+    remark(SAVED_ON_HOST)
   }
   const [stdout = '', stderr = '', exitCode = ''] = ['stdout', 'stderr', 'rc'].map(file =>
     facts.define(`${name}_${file}`, {

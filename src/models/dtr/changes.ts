@@ -6,7 +6,7 @@ import type { Simulation, PendingCommand } from '../../twin/simulation.ts'
 import { ensureEngineState } from '../state/docker.ts'
 import { isReplicaRunning, getSimulatedDtr } from '../state/dtr.ts'
 import { readTomlSetting, getSimulatedUcp, splitImageTag, deleteKeysWhere } from '../state/ucp.ts'
-import { keepFormerMember } from './repair.ts'
+import { recordFormerMember } from './repair.ts'
 import {
   readMountOptions,
   createNfsVolume,
@@ -49,7 +49,7 @@ export function simulateRemoval(
         deleteKeysWhere(containers, belongsToReplica)
         deleteKeysWhere(volumes, belongsToReplica)
       }
-      keepFormerMember(current, id)
+      recordFormerMember(current, id)
       if (verb === 'remove') Reflect.deleteProperty(getSimulatedDtr(current)?.members ?? {}, id)
       const heading = `Beginning Docker Trusted Registry replica ${verb}`
       return successExit(heading, 'Force removing replica', 'Replica removed.')

@@ -49,7 +49,7 @@ export function simulateEmergencyRepair(
         if (flags.has('--prune')) deleteKeysWhere(volumes, belongsToOtherReplica)
       }
       for (const otherId of Object.keys(repairedDtr.members))
-        if (otherId !== id) keepFormerMember(current, otherId)
+        if (otherId !== id) recordFormerMember(current, otherId)
       createReplicaContainers(current, survivor.host, id, image, installerVersion)
       Reflect.deleteProperty(survivor, 'downFromMs')
       Reflect.deleteProperty(survivor, 'unwrittenFromMs')
@@ -63,7 +63,7 @@ export function simulateEmergencyRepair(
 }
 
 /** Notes what a replica that leaves DTR keeps in its database volume, if that volume stays on its host. */
-export function keepFormerMember(simulation: Simulation, id: string): void {
+export function recordFormerMember(simulation: Simulation, id: string): void {
   const member = getSimulatedDtr(simulation)?.members[id]
   const volume = member && readEngineState(simulation, member.host).volumes[`dtr-rethink-${id}`]
   if (volume)

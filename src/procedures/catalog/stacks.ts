@@ -5,7 +5,7 @@ import { allServicesFact } from '../../products/stacks/allServices.ts'
 import { stackRequestsFact } from '../../products/stacks/changes.ts'
 import { absentFact } from '../../products/stacks/external.ts'
 import { imagesFact } from '../../products/stacks/images.ts'
-import { keptReleaseFact } from '../../products/stacks/keptRelease.ts'
+import { retainedReleaseFact } from '../../products/stacks/retainedRelease.ts'
 import { stackStepKinds } from '../../products/stacks/kinds.ts'
 import { nodesFact } from '../../products/stacks/nodes.ts'
 import { otherValuesFact, releasesFact } from '../../products/stacks/releases.ts'
@@ -37,7 +37,7 @@ export const stacks: Product = {
     allServicesFact,
     releasesFact,
     otherValuesFact,
-    keptReleaseFact,
+    retainedReleaseFact,
     stackRequestsFact,
   ],
   listPlanningQueries: listStackQueries,

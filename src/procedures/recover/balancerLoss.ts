@@ -71,7 +71,7 @@ export const balancerLoss: Recipe = defineRecoveryRecipe({
       withDownServers,
     ).map(part => ({
       ...part,
-      play: context => part.play({ ...context, topology: keepLostPools(context.topology, lostHosts) }),
+      play: context => part.play({ ...context, topology: withOnlyLostPools(context.topology, lostHosts) }),
       listQueries: (topology, facts = new Map()) => [
         ...(part.listQueries?.(topology) ?? []),
         ...listMemberQueries(topology),
@@ -81,14 +81,14 @@ export const balancerLoss: Recipe = defineRecoveryRecipe({
 })
 
 /** Keeps a pool in the configuration if all its servers are lost, so that clients are served as soon as one returns. */
-function keepLostPools(topology: Topology, lostHosts: readonly HostName[]): Topology {
+function withOnlyLostPools(topology: Topology, lostHosts: readonly HostName[]): Topology {
   const { loadBalancer } = topology
-  const kept = listPools(topology)
+  const pools = listPools(topology)
     .map(({ servers }) => servers.map(({ host }) => host))
     .filter(hosts => hosts.every(host => lostHosts.includes(host)))
     .flat()
-  if (!loadBalancer || loadBalancer.kind === 'external' || kept.length === 0) return topology
-  const leftOut = lostHosts.filter(host => !kept.includes(host))
+  if (!loadBalancer || loadBalancer.kind === 'external' || pools.length === 0) return topology
+  const leftOut = lostHosts.filter(host => !pools.includes(host))
   const configuredFrom = withoutLostHosts(withoutMove(topology), leftOut)
   return { ...topology, loadBalancer: { ...loadBalancer, configuredFrom } }
 }

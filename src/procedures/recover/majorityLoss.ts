@@ -61,9 +61,12 @@ export function planDtrRepair(lostHosts: readonly HostName[]): StepPlanner {
         (!reportsNoSwarm(facts, replica.host) && !isEngineStopped(facts, replica.host)),
     )
     // The survivor keeps its port, which the playbook may have changed. The others join with the playbook's.
-    const kept = withCurrentPort(createDtrContext(dtrTopology, facts), survivor)
-    const dtrSpec = { ...dtrTopology.dtr, replicas: replicas.map(one => (one === survivor ? kept : one)) }
-    const context = createDtrContext({ ...dtrTopology, dtr: dtrSpec }, facts, kept)
+    const survivorContext = withCurrentPort(createDtrContext(dtrTopology, facts), survivor)
+    const dtrSpec = {
+      ...dtrTopology.dtr,
+      replicas: replicas.map(one => (one === survivor ? survivorContext : one)),
+    }
+    const context = createDtrContext({ ...dtrTopology, dtr: dtrSpec }, facts, survivorContext)
     const hostsWithHelper = usedHosts(dtrTopology.topology)
       .sort()
       .filter(host => lookUpAnswer(dtrHelperContainerQuery({ host }), facts)?.left)

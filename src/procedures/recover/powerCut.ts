@@ -172,7 +172,7 @@ function withoutGivenUpReplicas(
 }
 
 /** Keeps the quorums of a swarm with a leader. The plan then locks its managers, and so excludes other runs on the cluster. */
-function keepHeldQuorums({ quorums }: RecipePart): NonNullable<RecipePart['quorums']> {
+function filterHeldQuorums({ quorums }: RecipePart): NonNullable<RecipePart['quorums']> {
   return (topology, facts) =>
     quorums && diagnoseSwarm(topology, facts).quorum === 'held' ? quorums(topology, facts) : []
 }
@@ -219,7 +219,7 @@ export const powerCut: Recipe = defineRecoveryRecipe({
     ...reuseApplySteps({ os: [], docker: [], ucp: [], swarm: [] }, lostHosts).map(part => ({
       ...part,
       // Skip the preflight checks: they need a running cluster.
-      ...(part.productName !== 'os' && { findings: () => [], quorums: keepHeldQuorums(part) }),
+      ...(part.productName !== 'os' && { findings: () => [], quorums: filterHeldQuorums(part) }),
       ...(part.productName === 'docker' && { play: withoutGivenUpReplicas(startEngines, lostHosts) }),
     })),
     {

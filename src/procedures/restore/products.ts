@@ -81,7 +81,7 @@ export function productsForRestore(source: RestoreSource): readonly Product[] {
       product === volumes ? adaptVolumesToRestore(product, source) : disableProduct(product),
     )
   return withServiceRestore(products, source)
-    .map(keepFindingsForRestore)
+    .map(withOnlyRestoreFindings)
     .map(spareNodesWithData)
     .map(product => ADAPTERS.get(product.name)?.(product, source) ?? product)
     .map(product => leaveOutOutdatedManagers(product, source.set))
@@ -127,7 +127,7 @@ function adaptBackupToRestore(product: Product, source: RestoreSource): Product 
 }
 
 /** The playbook's custom steps run in a restore as they do in `apply`, so all their findings stay. */
-function keepFindingsForRestore(product: Product): Product {
+function withOnlyRestoreFindings(product: Product): Product {
   if (product.place) return product
   return {
     ...product,

@@ -205,8 +205,8 @@ function findSurvivingHome(
   { only, keptAt }: RestoreSource,
 ): HostName | undefined {
   if (only || readVolumeUses(topology, facts) !== null) return undefined
-  const keptSeconds = keptAt === undefined ? Infinity : Date.parse(keptAt) / 1000
-  const backedUpAt = Math.max(born ?? 0, keptSeconds - CLOCK_SKEW_SECONDS)
+  const uploadedAtSeconds = keptAt === undefined ? Infinity : Date.parse(keptAt) / 1000
+  const backedUpAt = Math.max(born ?? 0, uploadedAtSeconds - CLOCK_SKEW_SECONDS)
   const moved = findCopyRestoredSince(topology, facts, volume, backedUpAt)
   if (moved) return moved.host
   const copy = findCopy(topology, facts, volume, host)

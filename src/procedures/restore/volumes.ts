@@ -19,7 +19,7 @@ import { isFolder } from '../../products/volumes/folders.ts'
 import { buildHeldLabel, volumeScriptOp } from '../../products/volumes/ops.ts'
 import { barScript } from '../../products/volumes/scripts.ts'
 import { convergeStacks } from '../apply/stacks/converge.ts'
-import { listKeptVariables } from '../apply/stacks/keptValues.ts'
+import { listPreservedVariables } from '../apply/stacks/preservedValues.ts'
 import { listPlannedNodes } from '../apply/stacks/placement.ts'
 import { pickStackManager, observeStacks } from '../apply/stacks/observation.ts'
 import { listAnonymousQueries } from '../backup/anonymousVolumes.ts'
@@ -153,11 +153,11 @@ function checkRedeployedServicesReachVolumes(topology: Topology, facts: Facts): 
  */
 export function planStacksOfRestore(context: Context, source: RestoreSource) {
   const { topology, facts } = context
-  const kept = listStacksUnsafeToRedeploy(topology, facts, source)
+  const unsafeStacks = listStacksUnsafeToRedeploy(topology, facts, source)
   const targets = isBeforeFirstQuery(facts) ? [] : chooseVolumeTargets(topology, facts, source).targets
   const stacks = (topology.stacks ?? []).map((stack): StackSpec => {
     const held = listStoppedServices(targets).filter(service => service.stack.name === stack.name)
-    if (held.length === 0 || kept.includes(stack)) return stack
+    if (held.length === 0 || unsafeStacks.includes(stack)) return stack
     return { ...stack, stopped: Object.fromEntries(held.map(one => [one.key, buildHeldLabel(one)])) }
   })
   const steps = withRecordOfVolumes(convergeStacks)({ ...context, topology: { ...topology, stacks } })
@@ -166,13 +166,13 @@ export function planStacksOfRestore(context: Context, source: RestoreSource) {
     step => step.kind === 'stack.wait' && stacks.some(stack => stack.stopped && belongsTo(step, stack)),
   )
   const isDeployment = (step: Step): boolean =>
-    !finishes.includes(step) && !kept.some(stack => belongsTo(step, stack))
+    !finishes.includes(step) && !unsafeStacks.some(stack => belongsTo(step, stack))
   return { deployments: filterStepsKeepingDependencies(steps, isDeployment), finishes }
 }
 
 /** True if the swarm knows values of the stack that a deployment must keep. */
 const hasKeptValues = (stack: StackSpec): boolean =>
-  listKeptVariables(stack).length > 0 || (stack.keep?.replicas ?? []).length > 0
+  listPreservedVariables(stack).length > 0 || (stack.keep?.replicas ?? []).length > 0
 
 /**
  * Lists the stacks that a restore does not deploy. That would start them before their data is back, or on a node without it,

@@ -7,7 +7,7 @@ import { changeReplicas } from './comparable.ts'
 import { PIN, type ServiceSpec } from './compose/spec.ts'
 import { stackScriptOp } from './deployOps.ts'
 import type { Task } from './judge.ts'
-import { keepPin } from './pin.ts'
+import { preservePin } from './pin.ts'
 import { type ApiConfig, splitSavedSpecs, unzipConfigData } from './releases.ts'
 import { END_OF_SAVED, OUTDATED_CODE, specsScript } from './scripts.ts'
 import {
@@ -77,13 +77,17 @@ function withSafeUpdateConfig(spec: ServiceSpec, mustStopFirst = true): ServiceS
 function findSpecToRevertTo({ Spec, PreviousSpec = Spec }: StoredService, { tasks, list }: StackNow) {
   const healthyTaskId = list('reverts').get(Spec.Name)
   const healthyTask = tasks.find(({ ID }) => ID === healthyTaskId)
-  return healthyTask && keepPin(Spec, { ...PreviousSpec, TaskTemplate: healthyTask.Spec })
+  return healthyTask && preservePin(Spec, { ...PreviousSpec, TaskTemplate: healthyTask.Spec })
 }
 
 /** Gives a saved spec the pin of the live service, and the replicas if an autoscaler sets them. */
-function keepLiveSettings({ Spec }: StoredService, saved: ServiceSpec, { scaled }: StackChange): ServiceSpec {
+function preserveLiveSettings(
+  { Spec }: StoredService,
+  saved: ServiceSpec,
+  { scaled }: StackChange,
+): ServiceSpec {
   const replicas = scaled?.includes(Spec.Name) ? Spec.Mode.Replicated?.Replicas : undefined
-  return keepPin(Spec, changeReplicas(saved, replicas))
+  return preservePin(Spec, changeReplicas(saved, replicas))
 }
 
 /** Services with the label count too, since an attempt that met a newer version halfway may have changed them. */
@@ -167,7 +171,7 @@ const CHANGES = {
         const live = services.get(spec.Name)
         if (!live) return requestSpec(live, spec)
         const TaskTemplate = { ForceUpdate: live.Spec.TaskTemplate.ForceUpdate ?? null }
-        return requestSpec(live, applyPatch(keepLiveSettings(live, spec, change), { TaskTemplate }))
+        return requestSpec(live, applyPatch(preserveLiveSettings(live, spec, change), { TaskTemplate }))
       }),
   ],
 
@@ -178,7 +182,7 @@ const CHANGES = {
     ),
     ...saved.flatMap(earlier => {
       const live = services.get(earlier.Name)
-      const spec = live ? keepLiveSettings(live, earlier, change) : earlier
+      const spec = live ? preserveLiveSettings(live, earlier, change) : earlier
       const isPaused = live?.UpdateStatus?.State === 'paused'
       if (isPaused && omitUpdateConfig(live.Spec) === omitUpdateConfig(spec)) return []
       return requestSpec(live, withSafeUpdateConfig(spec, list('crowded').has(spec.Name)))

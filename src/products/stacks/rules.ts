@@ -29,7 +29,7 @@ export function checkStacks(topology: Topology): readonly Finding[] {
           ...checkSecrets(spec, reading.stack),
           ...checkFiles(spec, reading.stack),
           ...checkSize(spec, reading.stack),
-          ...checkKeptNames(spec, reading.stack),
+          ...checkPreservedNames(spec, reading.stack),
           ...warnOfSurprises(spec, reading.stack),
         ]
       : reading.problems.map(problem => reportInFile('RB1302', spec, problem))
@@ -114,7 +114,7 @@ function checkSize(spec: StackSpec, { services }: Stack): readonly Finding[] {
   })
 }
 
-function checkKeptNames(
+function checkPreservedNames(
   { name: stack, keep = {}, variables }: StackSpec,
   { services }: Stack,
 ): readonly Finding[] {

@@ -11,12 +11,12 @@ export const OWNER_LABEL = 'runbook.playbook'
 /** The label of the configs in which a swarm keeps a stack's releases. Its value is the stack's name. */
 export const RELEASE_LABEL = 'runbook.release'
 export const RUN_LABEL = 'runbook.run'
-export const KEPT_RELEASES = 10
+export const RETAINED_RELEASES = 10
 /** A script ends with this code if a service has changed since its request was made. */
 export const OUTDATED_CODE = 75
 
 export const STACK_CONSTANTS = {
-  ...{ SOCKET_CURL, BINARY_MARK, KEPT_RELEASES, OUTDATED_CODE },
+  ...{ SOCKET_CURL, BINARY_MARK, KEPT_RELEASES: RETAINED_RELEASES, OUTDATED_CODE },
   ...{ STACK_LABEL, OWNER_LABEL, RELEASE_LABEL, RUN_LABEL },
   UPDATE_CONFLICT: getMessagePattern('updateConflict').source,
   NO_NETWORK: getMessagePattern('noNetwork').source,
@@ -86,7 +86,7 @@ export const beginScript = embedScript('products/stacks/beginRelease.sh', STACK_
  * Arguments: stack, release. Prints one line each: the services, the networks, the swarm's own two networks, and the record of
  * the release's specs. Then `ID NAME` for each secret and config.
  */
-export const keptScript = `${API}
+export const retainedReleaseScript = `${API}
 api "http://localhost/services?$(filter "${STACK_LABEL}=$1")" http://localhost/networks \\
   'http://localhost/networks/host?scope=swarm' 'http://localhost/networks/bridge?scope=swarm' \\
   "http://localhost/configs/$1_release_$2_done" || exit

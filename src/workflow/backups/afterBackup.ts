@@ -143,7 +143,7 @@ async function reportInventory(store: Store, created: BackupSummary, io: Io): Pr
 }
 
 /**
- * Deletes the backup sets that are older than the newest `keptCount` sound sets, except the last that passed a trial.
+ * Deletes the backup sets that are older than the newest `retentionCount` sound sets, except the last that passed a trial.
  * Other clusters may share the store, so only sets of the same cluster as the new set are deleted.
  * A set under a name that runbook would not give is neither counted nor deleted.
  */
@@ -151,7 +151,7 @@ async function pruneOlderBackups(
   store: Store,
   backupSets: readonly BackupSummary[],
   { set: created, data }: BackupSummary,
-  keptCount: number,
+  retentionCount: number,
   io: Io,
 ): Promise<void> {
   if (!created || identifyCluster(created) === '') return
@@ -161,13 +161,13 @@ async function pruneOlderBackups(
       ({ set: backupSet }) =>
         backupSet?.cluster === created.cluster && identifyCluster(backupSet) === identifyCluster(created),
     )
-  const oldestKept = clusterBackups.filter(isSoundBackup)[keptCount - 1]
-  if (oldestKept === undefined) return
+  const oldestRetained = clusterBackups.filter(isSoundBackup)[retentionCount - 1]
+  if (oldestRetained === undefined) return
   const provedBackups = listLastProvedBackups(
     clusterBackups,
     data.map(({ name }) => name),
   )
-  const olderBackups = clusterBackups.slice(clusterBackups.indexOf(oldestKept) + 1)
+  const olderBackups = clusterBackups.slice(clusterBackups.indexOf(oldestRetained) + 1)
   for (const { name } of olderBackups.filter(backupSet => !provedBackups.includes(backupSet))) {
     try {
       await store.remove(name)
@@ -180,7 +180,7 @@ async function pruneOlderBackups(
       return
     }
     io.err(
-      `removed the old backup set ${name}: only the newest ${formatCount(keptCount)} complete sets are kept\n`,
+      `removed the old backup set ${name}: only the newest ${formatCount(retentionCount)} complete sets are kept\n`,
     )
   }
 }

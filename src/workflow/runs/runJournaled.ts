@@ -65,7 +65,7 @@ async function executeJournaled(job: JournaledRun): Promise<number> {
   const startedOps: Event[] = past?.events.filter(event => event.kind === 'op-started') ?? []
   const printingSteps = new Set(plan.steps.filter(printsResult).map(({ id }) => id))
   const results = new Map<string, string[]>()
-  const keepForSummary = ({ step, stream, line }: Extract<Event, { kind: 'output' }>): void => {
+  const recordForSummary = ({ step, stream, line }: Extract<Event, { kind: 'output' }>): void => {
     const isResult = stream === 'out' && printingSteps.has(step)
     if (!isResult && findWarningCode(line) === undefined) return
     const lines = getOrCompute(results, step, () => [])
@@ -75,7 +75,7 @@ async function executeJournaled(job: JournaledRun): Promise<number> {
   const emit = (event: Event): void => {
     const record = journal.append(event)
     if (event.kind === 'op-started') startedOps.push(event)
-    if (event.kind === 'output') keepForSummary(event)
+    if (event.kind === 'output') recordForSummary(event)
     job.guard?.replicateRecord(record, event.kind === 'op-started' || event.kind === 'sent-ahead')
     display.show(event)
   }

@@ -1,6 +1,6 @@
 // `status` plans with the values of the present releases, but a plain `apply` would deploy those of the playbook.
 import { getOwn } from '../../plan/collections.ts'
-import { listReleasedVariables } from '../../procedures/apply/stacks/keptValues.ts'
+import { listReleasedVariables } from '../../procedures/apply/stacks/preservedValues.ts'
 import { fingerprintSpecs } from '../../procedures/apply/stacks/rollout.ts'
 import { observeStacks } from '../../procedures/apply/stacks/observation.ts'
 import type { StatusContext } from './observeCluster.ts'

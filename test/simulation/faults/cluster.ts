@@ -131,7 +131,7 @@ export function controller(where: Cluster, skewMs = 0): Controller {
         exec: (line, options) => guard(() => session.exec(line, options)),
         write: (path, content, mode, fence) => guard(() => session.write(path, content, mode, fence)),
         lease: act => guard(async () => session.lease?.(act) ?? Promise.reject(new Error('no leases'))),
-        keep: act => guard(async () => session.keep?.(act)),
+        runStore: act => guard(async () => session.runStore?.(act)),
         close: () => session.close(),
       }
     },

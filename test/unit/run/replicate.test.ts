@@ -18,11 +18,11 @@ function host(kept: { readonly [path: string]: string } = {}): {
   const custody = ensureLeaseState({ up: true, files: {}, jobs: {}, state: {} })
   Object.assign(custody.kept, kept)
   const asked: string[] = []
-  const keep = (act: RunStoreAction): Promise<Uint8Array | undefined> => {
+  const runStore = (act: RunStoreAction): Promise<Uint8Array | undefined> => {
     asked.push(act.verb)
     return Promise.resolve(applyRunStoreAction(custody, act))
   }
-  const sessions = { to: () => Promise.resolve({ keep } as never), closeAll: () => Promise.resolve() }
+  const sessions = { to: () => Promise.resolve({ runStore } as never), closeAll: () => Promise.resolve() }
   const text = (file: string): string =>
     file
       .split('\n')

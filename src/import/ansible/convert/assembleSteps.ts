@@ -47,7 +47,7 @@ export function checkStep(
   const { facts } = scope.fields.store
   const { shell = '', ...command } = typeof step.command === 'object' ? step.command : {}
   // An earlier step's output can stand in `argv`, but not in `shell`.
-  const checked = facts.usesKeptResult(shell)
+  const checked = facts.usesSavedResult(shell)
     ? { ...step, command: { argv: shellScript(shell), ...command } }
     : step
   facts.rejectEarlyUse(checked)

@@ -1,4 +1,4 @@
-import { keepResult } from '../../../plan/wrapped.ts'
+import { saveResult } from '../../../plan/wrapped.ts'
 import type { CustomStep } from '../../../playbook/generated/schema.gen.ts'
 import { createFieldOnlyValue, requireName } from '../builtins.ts'
 import { translateCondition } from '../cel.ts'
@@ -7,7 +7,7 @@ import type { InheritedContext, ModuleCall } from '../keywords.ts'
 import { findLoopKey } from '../loops.ts'
 import { MODULES } from '../modules/moduleTable.ts'
 import { isReadOnlyCommand } from '../readOnly.ts'
-import { defineCommandFacts, type ResultContext, defineKeptResultFacts } from '../results.ts'
+import { defineCommandFacts, type ResultContext, defineSavedResultFacts } from '../results.ts'
 import type { VariableMap } from '../samples.ts'
 import { type ConvertedStep, shellScript, type TaskContext } from '../task.ts'
 import { FailsByOutputError, UnsupportedError } from '../unsupported.ts'
@@ -94,10 +94,10 @@ export function keepCommandOutput(
   const mayFail = result.afterFailure !== undefined || task['failed_when'] !== undefined
   const commandLine = mayFail ? mimicMissingProgramCode(call, argv) : argv
   const wrap = (folder: string): void => {
-    const { command } = finish({ command: { argv: keepResult(runAs(user, commandLine), folder), ...rest } })
+    const { command } = finish({ command: { argv: saveResult(runAs(user, commandLine), folder), ...rest } })
     Object.assign(step, { command })
   }
-  return applyFailedWhen(defineKeptResultFacts(result, step.name ?? '', wrap), task, result)
+  return applyFailedWhen(defineSavedResultFacts(result, step.name ?? '', wrap), task, result)
 }
 
 export function applyFailedWhen(

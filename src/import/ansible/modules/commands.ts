@@ -130,7 +130,7 @@ function splitCommandLine(written: string, { scope }: TaskContext): readonly str
         !part.isQuoted && (valuesOf(part).length === 0 || valuesOf(part).some(value => /^$|\s/.test(value))),
     )
     if (!mayBeSplit) return text
-    if (scope.fields.store.facts.usesKeptResult(text)) {
+    if (scope.fields.store.facts.usesSavedResult(text)) {
       scope.warn("an earlier step's output is one argument here, and Ansible splits it at blanks")
       return text
     }

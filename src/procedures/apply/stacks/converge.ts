@@ -8,9 +8,9 @@ import type { Topology } from '../../../playbook/topology.ts'
 import { buildDeployOps, stackScriptOp } from '../../../products/stacks/deployOps.ts'
 import { buildObjectsGoneCheck, formerStacksQuery } from '../../../products/stacks/liveStack.ts'
 import { otherValuesFact } from '../../../products/stacks/releases.ts'
-import { KEPT_RELEASES, removeScript, removeStacksScript } from '../../../products/stacks/scripts.ts'
+import { RETAINED_RELEASES, removeScript, removeStacksScript } from '../../../products/stacks/scripts.ts'
 import { stackStepDefaults as defaults } from '../../../products/stacks/wait.ts'
-import { listKeptVariables, mergeValues } from './keptValues.ts'
+import { listPreservedVariables, mergeValues } from './preservedValues.ts'
 import { describeDeployment, describeService } from './notes.ts'
 import { planReturn } from './returning.ts'
 import { buildRolloutSteps, identifySpecs, type Rollout } from './rollout.ts'
@@ -65,7 +65,7 @@ function planDeployment(topology: Topology, stack: StackObservation): Rollout {
       live !== undefined && describeService(service).length > 0 ? service.name : [],
     ),
     notes: describeDeployment(stack, isPruning),
-    requires: [...imagesFound, ...requireKeptValues(stack)],
+    requires: [...imagesFound, ...requirePreservedValues(stack)],
     goal: [...imagesGoal, { ...queries.services, is: asWanted }],
     isGoalMet: isAsWanted && imagesGoal.length === 0,
     ops: buildDeployOps(topology.name, spec, declared, {
@@ -80,12 +80,14 @@ function planDeployment(topology: Topology, stack: StackObservation): Rollout {
 }
 
 /** A plan that could not read the releases, as before a restore, must not deploy the playbook's value over a kept one. */
-function requireKeptValues({ spec, manager, releases }: StackObservation): readonly Check[] {
-  const kept = Object.entries(spec.variables).filter(([name]) => listKeptVariables(spec).includes(name))
-  if (releases || kept.length === 0) return []
+function requirePreservedValues({ spec, manager, releases }: StackObservation): readonly Check[] {
+  const preserved = Object.entries(spec.variables).filter(([name]) =>
+    listPreservedVariables(spec).includes(name),
+  )
+  if (releases || preserved.length === 0) return []
   return [
     {
-      ...factQuery(otherValuesFact, manager, { stack: spec.name, values: Object.fromEntries(kept) }),
+      ...factQuery(otherValuesFact, manager, { stack: spec.name, values: Object.fromEntries(preserved) }),
       is: [],
     },
   ]
@@ -94,7 +96,7 @@ function requireKeptValues({ spec, manager, releases }: StackObservation): reado
 /** Lists the old secrets and configs that no kept release has. Until a release has come up, the one before it needs its own. */
 function listRemovable({ spec, live, tasks, releases }: StackObservation): readonly string[] {
   if (!live || !releases || !tasks?.ready || spec.selected) return []
-  const needed = releases.slice(0, KEPT_RELEASES - 1).flatMap(({ objects = [] }) => objects)
+  const needed = releases.slice(0, RETAINED_RELEASES - 1).flatMap(({ objects = [] }) => objects)
   return live.unused.filter(object => !needed.includes(object))
 }
 

@@ -6,7 +6,7 @@ import { allServicesQuery } from '../../../products/stacks/allServices.ts'
 import { absentQuery } from '../../../products/stacks/external.ts'
 import { formerStacksQuery } from '../../../products/stacks/liveStack.ts'
 import { checkClient } from './client.ts'
-import { checkRevertedOverrides, noteReleasedValues } from './keptValues.ts'
+import { checkRevertedOverrides, noteReleasedValues } from './preservedValues.ts'
 import {
   checkHostPorts,
   checkIgnoredChanges,

@@ -20,7 +20,7 @@ import { servicesQuery } from '../../../products/stacks/liveStack.ts'
 import { findPresentRelease, releasesQuery } from '../../../products/stacks/releases.ts'
 import { type Progress, tasksQuery } from '../../../products/stacks/tasks.ts'
 import { adaptToClient } from './client.ts'
-import { resolveStack } from './keptValues.ts'
+import { resolveStack } from './preservedValues.ts'
 import { listPlannedNodes } from './placement.ts'
 
 export type StackObservation = ReturnType<typeof buildStackObservation>

@@ -8,7 +8,7 @@ import type { Topology } from '../../../playbook/topology.ts'
 import { buildChangeOp } from '../../../products/stacks/changes.ts'
 import { getStackFolder } from '../../../products/stacks/declared.ts'
 import { isJob } from '../../../products/stacks/judge.ts'
-import { keptReleaseQuery } from '../../../products/stacks/keptRelease.ts'
+import { retainedReleaseQuery } from '../../../products/stacks/retainedRelease.ts'
 import { findPreviousRelease, releasesQuery } from '../../../products/stacks/releases.ts'
 import { returnScript } from '../../../products/stacks/scripts.ts'
 import { tasksQuery } from '../../../products/stacks/tasks.ts'
@@ -26,7 +26,7 @@ function lookUpRollbackTarget(topology: Topology, facts: Facts, spec: StackSpec,
     target === 'previous'
       ? findPreviousRelease(releases ?? [])
       : releases?.find(({ number }) => number === target)
-  const query = release?.objects && keptReleaseQuery(spec, release.number, manager)
+  const query = release?.objects && retainedReleaseQuery(spec, release.number, manager)
   return { spec, target, manager, releases, release, query, answer: query && lookUpAnswer(query, facts) }
 }
 

@@ -40,11 +40,11 @@ const choosePins = cacheByPair((topology: Topology, facts: Facts) => {
       const own = outlooks.filter(({ located }) =>
         located.volume.users.some(one => one.spec.Name === spec.Name),
       )
-      const kept = own.filter(({ isGivenUp }) => !isGivenUp).map(({ located }) => located)
-      const homes = new Set(kept.flatMap(one => listHomes(topology, facts, one)))
-      const isOpen = own.length > 0 && homes.size === 0 && kept.every(({ is }) => is === 'none')
+      const inUse = own.filter(({ isGivenUp }) => !isGivenUp).map(({ located }) => located)
+      const homes = new Set(inUse.flatMap(one => listHomes(topology, facts, one)))
+      const isOpen = own.length > 0 && homes.size === 0 && inUse.every(({ is }) => is === 'none')
       const [home] = homes.size === 1 && canBePinned(spec) ? homes : []
-      const wanted = home ?? (kept.length > 0 && !namesNode(spec) ? live : undefined)
+      const wanted = home ?? (inUse.length > 0 && !namesNode(spec) ? live : undefined)
       const host = wanted !== undefined && fitsNode({ spec }, { name: wanted }) ? wanted : undefined
       // The deployment of a changed service brings its pin along.
       const isDue = live !== host && difference?.changes.length === 0

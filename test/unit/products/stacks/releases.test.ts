@@ -1,6 +1,6 @@
 import { gzipSync } from 'node:zlib'
 import { expect, it } from 'vitest'
-import { keptReleaseFact } from '../../../../src/products/stacks/keptRelease.ts'
+import { retainedReleaseFact } from '../../../../src/products/stacks/retainedRelease.ts'
 import {
   findPresentRelease,
   findPreviousRelease,
@@ -61,7 +61,7 @@ function service(Replicas: number, password: string, more = {}) {
 
 function compare(kept: object, live: object, scaled: string[] = [], objectIds = '') {
   const exit = print([{ Spec: live }], [], [], [], config('', JSON.stringify(kept)), objectIds)
-  return keptReleaseFact.parse(exit, { stack: 'shop', release: 1, scaled })
+  return retainedReleaseFact.parse(exit, { stack: 'shop', release: 1, scaled })
 }
 
 it.each([

@@ -12,12 +12,16 @@ import { compareValues } from './compose/service.ts'
 import type { ServiceSpec, Texts } from './compose/spec.ts'
 import { parseApiLines, readNetworkNames } from './liveStack.ts'
 import { type ApiConfig, splitSavedSpecs, unzipConfigData } from './releases.ts'
-import { keptScript } from './scripts.ts'
+import { retainedReleaseScript } from './scripts.ts'
 
 type Services = { readonly [name: string]: ComparableService }
-type KeptArgs = { readonly stack: string; readonly release: number; readonly scaled: readonly string[] }
+type RetainedReleaseArgs = {
+  readonly stack: string
+  readonly release: number
+  readonly scaled: readonly string[]
+}
 
-type KeptRelease = Json & {
+type RetainedRelease = Json & {
   readonly kept: Services
   readonly live: Services
   readonly isDeployed: boolean
@@ -25,21 +29,21 @@ type KeptRelease = Json & {
   readonly gone: readonly string[]
 }
 
-export const keptReleaseFact: Fact<KeptRelease> = {
+export const retainedReleaseFact: Fact<RetainedRelease> = {
   name: 'stack.keptRelease',
   about:
     "The services of a kept release and those that run, read on a manager, args {stack, release, scaled}: null if the swarm does not keep the release's specs, or {kept, live, isDeployed, gone}. Values that may be passwords are replaced by numbers, and the replicas of the `scaled` services by 1. gone: the networks, secrets and configs that the swarm no longer has.",
   scope: 'cluster',
   probe(args) {
-    const { stack, release } = args as KeptArgs
-    return scriptCommand(keptScript, 'runbook-stack-kept', [stack, String(release)])
+    const { stack, release } = args as RetainedReleaseArgs
+    return scriptCommand(retainedReleaseScript, 'runbook-stack-kept', [stack, String(release)])
   },
   parse(exit, args, _masked, report) {
     const answers = parseApiLines(exit, 2)
     if (!answers) return answers
     const [services = [], networks = []] = answers
     const lines = exit.stdout.split('\n')
-    // `keptScript` prints four lines of services and networks first.
+    // `retainedReleaseScript` prints four lines of services and networks first.
     const [recordLine = '', ...objectLines] = lines.slice(4)
     const record = parseJson(recordLine)
     if (getProperty(record, 'Spec') === undefined)
@@ -48,7 +52,7 @@ export const keptReleaseFact: Fact<KeptRelease> = {
     const specLines = splitSavedSpecs(unzipConfigData(config, report), `config ${config.Spec.Name}`, report)
     const specs = specLines.map(parseJson) as unknown as ServiceSpec[]
     const networkNames = readNetworkNames(networks, lines)
-    const toComparable = createComparableConverter(args as KeptArgs, networkNames)
+    const toComparable = createComparableConverter(args as RetainedReleaseArgs, networkNames)
     const kept = toComparable(specs)
     const live = toComparable(services.map(service => getProperty(service, 'Spec') as unknown as ServiceSpec))
     const existingIds = new Set([
@@ -59,12 +63,12 @@ export const keptReleaseFact: Fact<KeptRelease> = {
       .flatMap(listNeededObjects)
       .flatMap(({ id, title }) => (existingIds.has(id) ? [] : title))
     const isDeployed = canonicalJson(kept) === canonicalJson(live)
-    return { kept, live, isDeployed, gone: [...new Set(gone)].sort() } as unknown as KeptRelease
+    return { kept, live, isDeployed, gone: [...new Set(gone)].sort() } as unknown as RetainedRelease
   },
 }
 
 /** Returns a function that makes services comparable. It numbers their values, since a digest could betray a weak password. */
-function createComparableConverter({ stack, scaled }: KeptArgs, networkNames: Texts) {
+function createComparableConverter({ stack, scaled }: RetainedReleaseArgs, networkNames: Texts) {
   const numbers = new Map<string, string>()
   const mark = (value: unknown): string =>
     getOrCompute(numbers, canonicalJson([value]), () => `#${numbers.size}`)
@@ -95,6 +99,6 @@ function listNeededObjects({ Name, TaskTemplate: { ContainerSpec, Networks = [] 
   ]
 }
 
-export function keptReleaseQuery({ name, keep }: StackSpec, release: number, manager: HostName) {
-  return factQuery(keptReleaseFact, manager, { stack: name, release, scaled: keep?.replicas ?? [] })
+export function retainedReleaseQuery({ name, keep }: StackSpec, release: number, manager: HostName) {
+  return factQuery(retainedReleaseFact, manager, { stack: name, release, scaled: keep?.replicas ?? [] })
 }

@@ -9,7 +9,7 @@ import { type DeclaredStack, readComposeFiles } from '../../../products/stacks/d
 import type { Release, ReleaseContent } from '../../../products/stacks/releases.ts'
 
 /** Lists the variables for which the present release's value counts. A value from `--set` comes first. */
-export function listKeptVariables(spec: StackSpec, currentRelease?: Release): readonly string[] {
+export function listPreservedVariables(spec: StackSpec, currentRelease?: Release): readonly string[] {
   const { keep, given: setOnCommandLine = {}, variables } = spec
   const names = [...(keep?.variables ?? [])]
   if (spec.keepsReleasedValues && currentRelease) {
@@ -27,9 +27,9 @@ export function listReleasedVariables(
 ): readonly string[] {
   const differsFromPlaybook = (name: string): boolean =>
     currentRelease?.variables[name] !== spec.variables[name]
-  const keptByApply = spec.keep?.variables ?? []
-  return listKeptVariables(spec, currentRelease).filter(
-    name => differsFromPlaybook(name) && !keptByApply.includes(name),
+  const preservedByApply = spec.keep?.variables ?? []
+  return listPreservedVariables(spec, currentRelease).filter(
+    name => differsFromPlaybook(name) && !preservedByApply.includes(name),
   )
 }
 
@@ -51,21 +51,21 @@ export function resolveStack(
   currentRelease: Release | undefined,
 ): StackSpec {
   const selected = topology.only?.stacks?.find(({ name }) => name === spec.name)?.services
-  const keptValues = Object.entries(currentRelease?.variables ?? {}).filter(
+  const preservedValues = Object.entries(currentRelease?.variables ?? {}).filter(
     ([name, value]) =>
-      listKeptVariables(spec, currentRelease).includes(name) && value !== spec.variables[name],
+      listPreservedVariables(spec, currentRelease).includes(name) && value !== spec.variables[name],
   )
-  if (selected === undefined && keptValues.length === 0) return spec
+  if (selected === undefined && preservedValues.length === 0) return spec
   const cache = getOrCompute(variants, spec, () => new Map())
-  return getOrCompute(cache, JSON.stringify([selected, keptValues]), () => {
+  return getOrCompute(cache, JSON.stringify([selected, preservedValues]), () => {
     const withSelection = { ...spec, ...(selected && { selected }) }
-    const withKeptValues = {
+    const withPreservedValues = {
       ...withSelection,
-      variables: { ...spec.variables, ...Object.fromEntries(keptValues) },
+      variables: { ...spec.variables, ...Object.fromEntries(preservedValues) },
     }
     // The Compose files may have changed so that they refuse a kept value. The plan then names the step back.
-    const areKeptValuesValid = 'stack' in readComposeFiles(topology, withKeptValues)
-    return areKeptValuesValid ? withKeptValues : withSelection
+    const arePreservedValuesValid = 'stack' in readComposeFiles(topology, withPreservedValues)
+    return arePreservedValuesValid ? withPreservedValues : withSelection
   })
 }
 
@@ -81,7 +81,7 @@ export function mergeValues(
   const variables = { ...Object.fromEntries(previousValues), ...declared.variables }
   const setFlagsByVariable = Object.keys(variables).flatMap(name => {
     const keepsPreviousValue =
-      !Object.hasOwn(declared.variables, name) || listKeptVariables(spec).includes(name)
+      !Object.hasOwn(declared.variables, name) || listPreservedVariables(spec).includes(name)
     const setFlags = keepsPreviousValue ? currentRelease?.given : spec.given
     const assignments = getOwn(setFlags ?? {}, name)
     return assignments ? [[name, assignments] as const] : []
