@@ -19,7 +19,7 @@ import { hostname, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createTwoFilesPatch } from 'diff'
 import { makeUpSecret } from '../src/adapters/secrets/madeUp.ts'
-import { exits, Quit } from '../src/adapters/terminal/exit.ts'
+import { exits, CommandError } from '../src/adapters/terminal/exit.ts'
 import type { Io } from '../src/adapters/terminal/io.ts'
 import { findPackageRoot } from '../src/adapters/terminal/package.ts'
 import { extractSetOptions } from '../src/cli/setOptions.ts'
@@ -65,7 +65,7 @@ async function runCommand(line: string, hosts: SandboxHosts): Promise<{ code: nu
     },
   }
   const code = await typed(words, io).catch((error: unknown) => {
-    if (!(error instanceof Quit)) throw error
+    if (!(error instanceof CommandError)) throw error
     print(`runbook: ${error.message}\n${error.help === undefined ? '' : `  = help: ${error.help}\n`}`)
     return exits[error.exit]
   })

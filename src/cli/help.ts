@@ -38,7 +38,7 @@ const MORE_HELP: readonly Row[] = [
   ['runbook explain TOPIC', 'an error code, an exit code, or a key of a playbook'],
 ]
 
-/** Returns the help that a command line asks for, or undefined if `help` is only one of its values. @throws Quit */
+/** Returns the help that a command line asks for, or undefined if `help` is only one of its values. @throws CommandError */
 export function answerHelpRequest(argv: readonly string[], columns: number): string | undefined {
   const width = Math.min(Math.max(columns, 60), 100) - 1
   const words = argv.filter(word => word !== '--help' && word !== '-h')

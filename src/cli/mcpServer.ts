@@ -1,7 +1,7 @@
 import { McpServer } from '@modelcontextprotocol/sdk/server/mcp.js'
 import type { Transport } from '@modelcontextprotocol/sdk/shared/transport.js'
 import { CallToolRequestSchema, ListToolsRequestSchema } from '@modelcontextprotocol/sdk/types.js'
-import { exits, Quit } from '../adapters/terminal/exit.ts'
+import { exits, CommandError } from '../adapters/terminal/exit.ts'
 import type { Io } from '../adapters/terminal/io.ts'
 import { packageVersion } from '../adapters/terminal/package.ts'
 import { maskKnownSecrets } from '../run/redact.ts'
@@ -82,7 +82,7 @@ async function callTool(
     coloured: { out: false, err: false },
     terminal: undefined,
     interactive: false,
-    question: text => Promise.reject(new Quit('unanswered', `an assistant cannot answer: ${text}`)),
+    question: text => Promise.reject(new CommandError('unanswered', `an assistant cannot answer: ${text}`)),
     admit: playbook => requirePlaybookUnchangedSinceStart(playbook, served),
   }
   let code: number = exits.ok
@@ -91,8 +91,8 @@ async function callTool(
     if (!tool) throw createUnknownToolError(name)
     code = await tool.answer(validateToolArguments(tool, args, served), capturingIo)
   } catch (error) {
-    code = error instanceof Quit ? exits[error.exit] : exits.bug
-    const help = error instanceof Quit && error.help !== undefined ? `\n  = help: ${error.help}` : ''
+    code = error instanceof CommandError ? exits[error.exit] : exits.bug
+    const help = error instanceof CommandError && error.help !== undefined ? `\n  = help: ${error.help}` : ''
     write(
       `${output === '' || output.endsWith('\n') ? '' : '\n'}${error instanceof Error ? error.message : String(error)}${help}\n`,
     )
@@ -102,15 +102,15 @@ async function callTool(
   return { content: [{ type: 'text', text }], ...(isFailure && { isError: true }) }
 }
 
-function createUnknownToolError(name: string): Quit {
+function createUnknownToolError(name: string): CommandError {
   if (commandTable.some(command => getCommandName(command) === name))
-    return new Quit(
+    return new CommandError(
       'refused',
       `this MCP server is read-only, so it has no tool ${name}`,
       `plan the change here, then ask a person to run runbook ${name}`,
     )
   const toolNames = mcpTools.map(tool => tool.name).join(', ')
-  return new Quit('usage', `this MCP server has no tool named '${name}'`, toolNames)
+  return new CommandError('usage', `this MCP server has no tool named '${name}'`, toolNames)
 }
 
 function validateToolArguments(
@@ -122,24 +122,24 @@ function validateToolArguments(
     ([key, value]) => !(key in parameters) || typeof value !== 'string',
   )
   if (invalidArgument)
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `${name} takes no such '${invalidArgument[0]}'`,
       Object.keys(parameters).join(', '),
     )
   const given = args as ToolArguments
   const missing = requiredParameters.find(key => given[key] === undefined)
-  if (missing !== undefined) throw new Quit('usage', `${name} needs '${missing}'`)
+  if (missing !== undefined) throw new CommandError('usage', `${name} needs '${missing}'`)
   const { playbook, text } = given
   const names = served.map(({ file }) => file).join(', ')
   if ('text' in parameters && (playbook === undefined) === (text === undefined))
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `the tool ${name} needs exactly one of the arguments 'playbook' and 'text'`,
       `playbooks: ${names}`,
     )
   if (playbook !== undefined && !served.some(({ file }) => file === playbook))
-    throw new Quit(
+    throw new CommandError(
       'refused',
       `${playbook} is not served here`,
       `playbooks: ${names}; any other is given as 'text'`,
@@ -157,7 +157,7 @@ function requirePlaybookUnchangedSinceStart(
 ): void {
   const servedPlaybook = served.find(playbook => playbook.path === path)
   if (servedPlaybook?.digest === digest) return
-  throw new Quit(
+  throw new CommandError(
     'refused',
     servedPlaybook
       ? `${servedPlaybook.file} has changed since this server was started`

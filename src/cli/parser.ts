@@ -33,7 +33,7 @@ interface MatchedCommand {
   readonly args: { readonly [name: string]: unknown }
 }
 
-/** Returns undefined if yargs has answered by itself, as for --version. @throws Quit if the line is wrong */
+/** Returns undefined if yargs has answered by itself, as for --version. @throws CommandError if the line is wrong */
 export async function parseCommandLine(
   typedWords: readonly string[],
   version: string,

@@ -1,7 +1,7 @@
 import { fstatSync } from 'node:fs'
 import type { Interface } from 'node:readline/promises'
 import { createColors } from 'picocolors'
-import { Quit } from '../adapters/terminal/exit.ts'
+import { CommandError } from '../adapters/terminal/exit.ts'
 import { isInputDisabled, canPrompt } from '../adapters/terminal/interactive.ts'
 import type { Io } from '../adapters/terminal/io.ts'
 import { loadReadline } from '../adapters/terminal/nodeModules.ts'
@@ -70,7 +70,7 @@ function createStreamIo(colour: boolean | undefined, noInput: boolean): Io {
     clock: createSteadyClock(),
     async question(text, signal) {
       if (!interactive)
-        throw new Quit(
+        throw new CommandError(
           'unanswered',
           isInputDisabled(env)
             ? `--no-input was given, and this would be asked: ${text}`
@@ -87,7 +87,7 @@ function createStreamIo(colour: boolean | undefined, noInput: boolean): Io {
         return await reader.question(escapeControlsExceptColours(text), { signal: promptSignal })
       } catch {
         stderr.write('\n')
-        throw new Quit('interrupted', 'no answer')
+        throw new CommandError('interrupted', 'no answer')
       } finally {
         openPrompt = undefined
         reader.close()

@@ -1,5 +1,5 @@
 import { resolve } from 'node:path'
-import { Quit } from '../adapters/terminal/exit.ts'
+import { CommandError } from '../adapters/terminal/exit.ts'
 import { COMMANDS_WITH_SET_FLAG, rememberSetValues } from '../adapters/terminal/setValues.ts'
 import { splitCommandLine } from './typedCommand.ts'
 
@@ -35,7 +35,7 @@ export function extractSetOptions(argv: readonly string[]): {
       continue
     }
     if (!/^[A-Za-z_]\w*=/.test(value))
-      throw new Quit('usage', `--set cannot be '${value}'`, 'a name and its value: --set release=r4')
+      throw new CommandError('usage', `--set cannot be '${value}'`, 'a name and its value: --set release=r4')
     set.push(value)
     if (!isJoined) i += 1
   }

@@ -1,4 +1,4 @@
-import { exits, Quit } from '../adapters/terminal/exit.ts'
+import { exits, CommandError } from '../adapters/terminal/exit.ts'
 import { describeVersion } from '../adapters/terminal/package.ts'
 import { handleSignalsAsPid1 } from '../hosts/signals.ts'
 import { joinRepeatedListFlags } from './flags.ts'
@@ -72,17 +72,18 @@ async function reportFatalError(thrown: unknown, argv: readonly string[]): Promi
     import('../hosts/session.ts'),
     import('../plan/visible.ts'),
   ])
-  const error = thrown instanceof Unreachable ? new Quit('unreachable', thrown.message, thrown.help) : thrown
+  const error =
+    thrown instanceof Unreachable ? new CommandError('unreachable', thrown.message, thrown.help) : thrown
   const printMasked = (text: string): void =>
     void process.stderr.write(escapeForDisplay(maskKnownSecrets(text)))
-  if (error instanceof Quit && argv[0] === 'status' && argv.includes('--check')) {
+  if (error instanceof CommandError && argv[0] === 'status' && argv.includes('--check')) {
     const { renderPluginResult } = await import('../views/statusMonitoring.ts')
     const { line, code } = renderPluginResult('cannot tell', maskKnownSecrets(error.message))
     process.stdout.write(line)
     return code
   }
   const debug = argv.includes('--debug')
-  if (error instanceof Quit) {
+  if (error instanceof CommandError) {
     printMasked(`runbook: ${error.message}\n${error.help === undefined ? '' : `  = help: ${error.help}\n`}`)
     return exits[error.exit]
   }

@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs'
-import { Quit } from '../adapters/terminal/exit.ts'
+import { CommandError } from '../adapters/terminal/exit.ts'
 import { findClosestMatch } from '../plan/nearest.ts'
 import { helpForAnsibleFlag } from './ansibleFlags.ts'
 import { flags, findRepeatedListFlag } from './flags.ts'
@@ -34,7 +34,7 @@ function findCommandInArgs(argv: readonly string[]): Command | undefined {
   )
 }
 
-export function toUsageError(message: string, typed: readonly string[]): Quit {
+export function toUsageError(message: string, typed: readonly string[]): CommandError {
   const argv = argsBeforeSeparator(typed)
   const command = findCommandInArgs(argv)
   const help = `runbook ${command === undefined ? '' : `${command.name} `}--help`
@@ -42,7 +42,7 @@ export function toUsageError(message: string, typed: readonly string[]): Quit {
   if (flag !== undefined) return flag
   const [, word] = /^Unknown (?:argument|command)s?: ([^,\n]+)/.exec(message) ?? []
   if (word !== undefined && command !== undefined)
-    return new Quit(
+    return new CommandError(
       'usage',
       `${command.name} takes no '${word}'`,
       command.name === 'exec' ? 'the command stands behind --: runbook exec m1 -- docker ps' : help,
@@ -54,7 +54,7 @@ export function toUsageError(message: string, typed: readonly string[]): Quit {
       file === undefined || existsSync(file)
         ? ''
         : `there is no ${file} here, and \`runbook new\` writes one; see `
-    return new Quit(
+    return new CommandError(
       'usage',
       `${command.name} needs ${command.entry.requiredArguments ?? 'more'}`,
       hint + help,
@@ -63,11 +63,11 @@ export function toUsageError(message: string, typed: readonly string[]): Quit {
   const [, name = '', given = '', choices = ''] =
     /Argument: ([^,]+), Given: (.*), Choices: (.*)/.exec(message) ?? []
   const subject = name === 'what' && command?.entry.actions ? `the subcommand of ${command.name}` : name
-  if (name !== '') return new Quit('usage', `${subject} cannot be ${given}`, `one of ${choices}`)
-  return new Quit('usage', message.replaceAll(/\s*\n\s*/g, ' '), help)
+  if (name !== '') return new CommandError('usage', `${subject} cannot be ${given}`, `one of ${choices}`)
+  return new CommandError('usage', message.replaceAll(/\s*\n\s*/g, ' '), help)
 }
 
-export function createUnknownCommandError(word: string): Quit {
+export function createUnknownCommandError(word: string): CommandError {
   const closestMatch = findClosestMatch(word, [
     ...commands,
     ...commandTable.flatMap(({ alias }) => alias ?? []),
@@ -77,7 +77,7 @@ export function createUnknownCommandError(word: string): Quit {
     closestMatch === undefined
       ? `commands: ${commands.join(', ')}`
       : `did you mean \`runbook ${closestMatch}\`?`
-  return new Quit('usage', `unknown command '${word}'`, help)
+  return new CommandError('usage', `unknown command '${word}'`, help)
 }
 
 /** Lists the spellings of a command's flags, with their dashes. */
@@ -97,7 +97,7 @@ const BOOLEAN_FLAGS = Object.entries(flags).flatMap(([name, flag]) =>
 export function rejectAmbiguousFlags(argv: readonly string[]): void {
   const repeatedFlag = findRepeatedListFlag(argsBeforeSeparator(argv))
   if (repeatedFlag !== undefined)
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `--${repeatedFlag} was given twice`,
       `list all values in one flag: --${repeatedFlag} ONE,OTHER`,
@@ -107,7 +107,7 @@ export function rejectAmbiguousFlags(argv: readonly string[]): void {
     const kebabCaseName = flag.replace(/^no-/, '').replaceAll(/[A-Z]/g, letter => `-${letter.toLowerCase()}`)
     if (![...BOOLEAN_FLAGS, ...GLOBAL_FLAGS].includes(kebabCaseName) || ['true', 'false'].includes(value))
       continue
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `${dashes}${flag} does not accept the value '${value}'`,
       `to enable it, write just ${dashes}${flag}`,
@@ -115,7 +115,10 @@ export function rejectAmbiguousFlags(argv: readonly string[]): void {
   }
 }
 
-function findUnknownFlagError(argv: readonly string[], command: Command | undefined): Quit | undefined {
+function findUnknownFlagError(
+  argv: readonly string[],
+  command: Command | undefined,
+): CommandError | undefined {
   const validFlags = [...listFlagSpellings(command), ...GLOBAL_FLAGS.map(name => `--${name}`), '-h', '-V']
   if (command !== undefined && takesFileFlag(command.entry)) validFlags.push('-f')
   const typed = argv.flatMap(word => /^--[^=]+|^-[a-z]/i.exec(word.replace(/^--no-/, '--'))?.[0] ?? [])
@@ -124,7 +127,7 @@ function findUnknownFlagError(argv: readonly string[], command: Command | undefi
   const ansibleHelp = helpForAnsibleFlag(unknown)
   const commandsWithFlag = allCommands.filter(other => listFlagSpellings(other).includes(unknown))
   if (ansibleHelp === undefined && commandsWithFlag.length > 0)
-    return new Quit(
+    return new CommandError(
       'usage',
       `${command?.name ?? 'runbook'} has no flag ${unknown}`,
       ['--yes', '-y'].includes(unknown) && validFlags.includes('--yes-name')
@@ -138,5 +141,5 @@ function findUnknownFlagError(argv: readonly string[], command: Command | undefi
   )
   const help =
     closestMatch === undefined ? `flags: ${longFlags.join(' ')}` : `did you mean --${closestMatch}?`
-  return new Quit('usage', `unknown flag ${unknown}`, ansibleHelp ?? help)
+  return new CommandError('usage', `unknown flag ${unknown}`, ansibleHelp ?? help)
 }

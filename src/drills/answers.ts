@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { Quit } from '../adapters/terminal/exit.ts'
+import { CommandError } from '../adapters/terminal/exit.ts'
 import type { Io } from '../adapters/terminal/io.ts'
 import { localUserName } from '../hosts/login/localUser.ts'
 import { isObject } from '../plan/check.ts'
@@ -18,8 +18,12 @@ export type Answers = ReadonlyMap<string, Answer>
 
 export function readAnswers(file: string | undefined, io: Io): Answers {
   if (file === undefined) return new Map()
-  const invalidFile = (problem: string): Quit =>
-    new Quit('invalid', `${file}: ${problem}`, 'as in `declare: { by: alice, answer: true, after: 5m }`')
+  const invalidFile = (problem: string): CommandError =>
+    new CommandError(
+      'invalid',
+      `${file}: ${problem}`,
+      'as in `declare: { by: alice, answer: true, after: 5m }`',
+    )
   let text: string
   try {
     text = decodeText(readFileSync(resolve(io.cwd, file)))
@@ -74,7 +78,7 @@ export function buildSimulatedOperatorAnswers(drill: Drill): Answers {
 
 /**
  * Checks that every prompt of a drill can be answered, so that the drill cannot get stuck with faults active.
- * @throws Quit if the answers file lacks an answer and there is no terminal to ask on
+ * @throws CommandError if the answers file lacks an answer and there is no terminal to ask on
  */
 export function requireAnswers(drill: Drill, answers: Answers, io: Io, extra: readonly string[] = []): void {
   const requiredIds = [
@@ -85,12 +89,12 @@ export function requireAnswers(drill: Drill, answers: Answers, io: Io, extra: re
   for (const phase of drill.phases) {
     const prepared = answers.get(phase.id)
     const problem = prepared === undefined ? undefined : describeAnswerTypeMismatch(phase, prepared.answer)
-    if (problem !== undefined) throw new Quit('invalid', `the answer to '${phase.id}' ${problem}`)
+    if (problem !== undefined) throw new CommandError('invalid', `the answer to '${phase.id}' ${problem}`)
     const exclusionMessage = prepared === undefined ? undefined : checkExcludedPerson(drill, prepared.by)
-    if (exclusionMessage !== undefined) throw new Quit('refused', exclusionMessage)
+    if (exclusionMessage !== undefined) throw new CommandError('refused', exclusionMessage)
   }
   if (missing.length === 0 || io.interactive) return
-  throw new Quit(
+  throw new CommandError(
     'unanswered',
     `these phases need an answer, but the terminal is not interactive: ${missing.join(', ')}`,
     'give the answers beforehand, with --answers FILE; nothing was done',
@@ -130,7 +134,7 @@ async function promptLine(question: string, io: Io): Promise<string> {
   try {
     return (await io.question(question)).trim()
   } catch (error) {
-    throw error instanceof Quit ? new Unanswered(error.message) : error
+    throw error instanceof CommandError ? new Unanswered(error.message) : error
   }
 }
 

@@ -1,6 +1,6 @@
 import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { Quit } from '../adapters/terminal/exit.ts'
+import { CommandError } from '../adapters/terminal/exit.ts'
 import { packageVersion } from '../adapters/terminal/package.ts'
 import type { ClusterOverview } from '../plan/clusterOverview.ts'
 import type { Drill, DrillIdentity } from '../plan/drill.ts'
@@ -54,7 +54,7 @@ export function createDrillFolder(
   return locateDrillFolder(drillsDir, id)
 }
 
-/** Returns the ids of the recorded drills, oldest first. @throws Quit if the folder cannot be read */
+/** Returns the ids of the recorded drills, oldest first. @throws CommandError if the folder cannot be read */
 export function listDrillIds(drillsDir: string): readonly string[] {
   if (!existsSync(drillsDir)) return []
   try {
@@ -62,22 +62,22 @@ export function listDrillIds(drillsDir: string): readonly string[] {
       .filter(name => existsSync(join(drillsDir, name, 'journal.jsonl')))
       .sort()
   } catch (error) {
-    throw new Quit('usage', `the drills in ${drillsDir} cannot be read: ${(error as Error).message}`)
+    throw new CommandError('usage', `the drills in ${drillsDir} cannot be read: ${(error as Error).message}`)
   }
 }
 
-/** Reads the drill with this id, or the newest drill. @throws Quit if it is missing or unreadable */
+/** Reads the drill with this id, or the newest drill. @throws CommandError if it is missing or unreadable */
 export function readSavedDrill(drillsDir: string, id: string | undefined): SavedDrill {
   const ids = listDrillIds(drillsDir)
   const drillId = id ?? ids.at(-1)
   if (drillId === undefined)
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `no drill has been recorded in ${drillsDir}`,
       'start one with: runbook drill run FILE',
     )
   if (!ids.includes(drillId))
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `there is no drill '${drillId}' in ${drillsDir}`,
       ids.length === 0 ? undefined : `drills, the newest first: ${ids.slice(-5).reverse().join(', ')}`,
@@ -90,7 +90,7 @@ export function readSavedDrill(drillsDir: string, id: string | undefined): Saved
       throw new Error('drill.json has a format that this version does not know')
     return { at: location, record, journal: readJournal(location.journal) }
   } catch (error) {
-    throw new Quit(
+    throw new CommandError(
       'refused',
       `the drill ${drillId} cannot be read: ${(error as Error).message}`,
       'runbook drill stop FILE undoes what it may have left broken, and needs no journal',

@@ -1,4 +1,4 @@
-import { exits, Quit } from '../adapters/terminal/exit.ts'
+import { exits, CommandError } from '../adapters/terminal/exit.ts'
 import type { Io } from '../adapters/terminal/io.ts'
 import { parseDurationFlag } from '../adapters/terminal/seconds.ts'
 import { compilePlan } from '../compile/compile.ts'
@@ -21,12 +21,12 @@ const HEARTBEAT_MS = 20_000
 
 /**
  * Runs a drill on real hosts, which stay locked for its whole duration, even while a fault makes one unreachable.
- * @throws Quit if a host is locked by another run, or is unreachable at the start
+ * @throws CommandError if a host is locked by another run, or is unreachable at the start
  */
 export async function runDrillWithLocks(
   job: DrillSegment & {
     readonly lockTimeout?: string
-    /** Called once all hosts are locked. May throw Quit to prevent the drill from starting. */
+    /** Called once all hosts are locked. May throw CommandError to prevent the drill from starting. */
     readonly onHeld: () => void
   },
   io: Io,
@@ -46,7 +46,7 @@ export async function runDrillWithLocks(
   try {
     const unreachable = [...observation.unreachable.keys()]
     if (unreachable.length > 0 && job.past.length === 0)
-      throw new Quit(
+      throw new CommandError(
         'unreachable',
         `${unreachable.join(', ')} cannot be reached`,
         'all hosts must be reachable when a drill starts; nothing was done',
@@ -95,7 +95,7 @@ export async function runDrillWithLocks(
       code = outcome === 'done' ? exits.ok : exits.failed
       return outcome
     } catch (error) {
-      if (error instanceof Quit) code = exits[error.exit]
+      if (error instanceof CommandError) code = exits[error.exit]
       throw error
     } finally {
       clearInterval(heartbeat)

@@ -1,5 +1,5 @@
 import { dirname, isAbsolute, join, resolve } from 'node:path'
-import { Quit } from '../adapters/terminal/exit.ts'
+import { CommandError } from '../adapters/terminal/exit.ts'
 import type { Io } from '../adapters/terminal/io.ts'
 import { getSandbox } from '../adapters/terminal/sandbox.ts'
 import { rememberSetValues } from '../adapters/terminal/setValues.ts'
@@ -59,7 +59,7 @@ export async function checkDrill(
 /**
  * Reads and validates a drill file and its playbook.
  * @param mode overrides the mode in the file
- * @throws Quit if there are errors, after printing all problems
+ * @throws CommandError if there are errors, after printing all problems
  */
 export async function loadValidDrill(file: string, io: Io, mode?: string): Promise<ValidDrill> {
   const path = resolve(io.cwd, file)
@@ -69,11 +69,14 @@ export async function loadValidDrill(file: string, io: Io, mode?: string): Promi
     const fileDiagnostics = diagnostics.map(diagnostic => ({ ...diagnostic, file }))
     io.err(`${renderDiagnostics(fileDiagnostics, io.coloured.err)}\n`)
     if (hasErrors(fileDiagnostics))
-      throw new Quit('invalid', `${file}: ${formatDiagnosticCounts(fileDiagnostics)}; nothing was done`)
+      throw new CommandError(
+        'invalid',
+        `${file}: ${formatDiagnosticCounts(fileDiagnostics)}; nothing was done`,
+      )
   }
   if (parsed.file === undefined || hasErrors(parsed.diagnostics)) {
     printAndCheck(parsed.diagnostics)
-    throw new Quit('invalid', `${file} is not a valid drill file; nothing was done`)
+    throw new CommandError('invalid', `${file} is not a valid drill file; nothing was done`)
   }
   const playbook = resolve(dirname(path), parsed.file.cluster)
   const validPlaybook = await loadValidPlaybook(playbook, io)
@@ -82,7 +85,7 @@ export async function loadValidDrill(file: string, io: Io, mode?: string): Promi
   printAndCheck([...parsed.diagnostics, ...parsed.locateFindings(findings)])
   if (doesDrillUseBackups(drill)) requireBackupSpec(validPlaybook)
   if (mode !== undefined && !drillModes.some(validMode => validMode === mode))
-    throw new Quit('usage', `'${mode}' is not a drill mode`, `one of ${drillModes.join(', ')}`)
+    throw new CommandError('usage', `'${mode}' is not a drill mode`, `one of ${drillModes.join(', ')}`)
   return {
     file,
     path,

@@ -10,7 +10,7 @@ import { findRecipeByName } from '../procedures/recover/recipes.ts'
 import { productsForRestore } from '../procedures/restore/products.ts'
 import { monotonicMs, type Sessions, type Runtime } from '../run/runtime.ts'
 import {
-  quitOnStoreError,
+  failOnStoreError,
   createBackupProducts,
   requireBackupSpec,
   verifyBackupForRestore,
@@ -87,7 +87,7 @@ export async function buildPhasePlan(
   const spec = requireBackupSpec(playbook)
   const store = runtime.openStore?.(spec.store, sessions)
   if (store === undefined) throw new Error('no backup store is available')
-  const ownBackup = (await quitOnStoreError(store.folders())).find(name => name === drillId)
+  const ownBackup = (await failOnStoreError(store.folders())).find(name => name === drillId)
   return planRecovery(
     productsForRestore(
       await verifyBackupForRestore({ store, spec, secret: runtime.secret, playbook }, ownBackup),

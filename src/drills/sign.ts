@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { exits, Quit } from '../adapters/terminal/exit.ts'
+import { exits, CommandError } from '../adapters/terminal/exit.ts'
 import type { Io } from '../adapters/terminal/io.ts'
 import { signText } from '../workflow/approvals/approvals.ts'
 import { runSshKeygen } from '../workflow/approvals/sshKeygen.ts'
@@ -28,7 +28,7 @@ export function signDrillFiles(drill: DrillFolder, key: string, io: Io): number 
 export function verifyReport(drill: DrillFolder, allowedSignersFile: string, io: Io): number {
   const [manifest, signaturePath] = [join(drill.folder, MANIFEST), join(drill.folder, `${MANIFEST}.sig`)]
   if (!existsSync(manifest) || !existsSync(signaturePath))
-    throw new Quit(
+    throw new CommandError(
       'refused',
       `${drill.id} is not signed`,
       `runbook drill report ${drill.id} --sign --key KEY`,
@@ -38,10 +38,10 @@ export function verifyReport(drill: DrillFolder, allowedSignersFile: string, io:
   const principals = runSshKeygen(['-Y', 'find-principals', '-f', signersPath, '-s', signaturePath], '')
   const [name] = principals.stdout.trim().split('\n')
   if (!principals.ok || name === undefined || name === '')
-    throw new Quit('refused', `nobody in ${allowedSignersFile} has signed ${drill.id}`)
+    throw new CommandError('refused', `nobody in ${allowedSignersFile} has signed ${drill.id}`)
   const verifyArgs = ['-Y', 'verify', '-f', signersPath, '-I', name, '-n', NAMESPACE, '-s', signaturePath]
   if (!runSshKeygen(verifyArgs, text).ok)
-    throw new Quit(
+    throw new CommandError(
       'refused',
       `the signature of ${drill.id} is not valid`,
       'the manifest was changed after it was signed',
@@ -49,7 +49,7 @@ export function verifyReport(drill: DrillFolder, allowedSignersFile: string, io:
   const currentManifest = buildChecksumManifest(drill)
   if (currentManifest !== text) {
     const changed = text.split('\n').filter(line => !currentManifest.includes(line))
-    throw new Quit(
+    throw new CommandError(
       'refused',
       `the record of drill ${drill.id} was changed after ${name} signed it:\n${changed.join('\n')}`,
     )

@@ -1,6 +1,6 @@
 import { createPrivateKey, createPublicKey, type KeyObject, sign } from 'node:crypto'
 import { readFileSync } from 'node:fs'
-import { Quit } from '../adapters/terminal/exit.ts'
+import { CommandError } from '../adapters/terminal/exit.ts'
 import { sha256Hex } from '../plan/canonical.ts'
 import { pickDrillComplianceFields } from '../plan/drill.ts'
 import { toUtf8 } from '../plan/encoding.ts'
@@ -57,7 +57,7 @@ function readPrivateKey(file: string): KeyObject {
   try {
     return createPrivateKey(toUtf8(readFileSync(file)))
   } catch (error) {
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `${file} is not a readable private key in PEM format: ${error instanceof Error ? error.message : String(error)}`,
       'create a key with `openssl genpkey -algorithm ed25519 -out drill.pem`, or use --sign to sign with an SSH key',

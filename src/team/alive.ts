@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Quit } from '../adapters/terminal/exit.ts'
+import { CommandError } from '../adapters/terminal/exit.ts'
 import { createDatabaseConnection, type Database, databaseUnreachableError, type Dbos } from './dbos.ts'
 import { isPermanentFailure } from './tables.ts'
 
@@ -14,8 +14,8 @@ interface WorkerLock {
   readonly backendPid: unknown
 }
 
-const sharedSessionsError = (): Quit =>
-  new Quit(
+const sharedSessionsError = (): CommandError =>
+  new CommandError(
     'usage',
     'the team database is behind a pooler that shares sessions, such as PgBouncer in transaction mode. A worker shows that it lives by a lock of its session, so dead workers would count as alive and live ones as dead',
     'connect the workers to PostgreSQL itself, or set pool_mode=session for this database',
@@ -23,7 +23,7 @@ const sharedSessionsError = (): Quit =>
 
 /**
  * Detects a connection pooler, which would break advisory locks.
- * @throws Quit unless each connection keeps its own PostgreSQL session
+ * @throws CommandError unless each connection keeps its own PostgreSQL session
  */
 export async function requireNoConnectionPooler(url: string): Promise<void> {
   const connections = [createDatabaseConnection(url), createDatabaseConnection(url)]
@@ -97,7 +97,7 @@ export async function watchWorkers(
       if ((await readBackendPid(lock.connection)) !== lock.backendPid) throw sharedSessionsError()
       await checkOtherWorkers(lock.connection, workerId, missedPolls, DBOS, log)
     } catch (error) {
-      if (error instanceof Quit || isPermanentFailure(error)) throw error
+      if (error instanceof CommandError || isPermanentFailure(error)) throw error
       // The database is unreachable, which the workflow engine already logs. Close the connection so that it is reopened.
       await lock?.connection.end().catch(() => undefined)
       lock = undefined

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { join } from 'node:path'
 import { fetchSecrets } from '../adapters/secrets/secrets.ts'
-import { Quit } from '../adapters/terminal/exit.ts'
+import { CommandError } from '../adapters/terminal/exit.ts'
 import type { Io } from '../adapters/terminal/io.ts'
 import { readLocalPostgresUrl, startLocalPostgres } from './postgres.ts'
 import { TEAM_DIR } from './stages.ts'
@@ -11,7 +11,7 @@ const DATABASE_VARIABLE = 'RUNBOOK_TEAM_DATABASE'
 /**
  * Returns the URL of the team's database. Defaults to the local PostgreSQL server of the current folder.
  * @param databaseFlag the value of `--database`: a URL, or a secret reference such as `env:NAME`
- * @throws Quit if there is no database, or if the flag contains a password
+ * @throws CommandError if there is no database, or if the flag contains a password
  */
 export async function resolveDatabaseUrl(databaseFlag: string | undefined, io: Io): Promise<string> {
   return (await configuredDatabaseUrl(databaseFlag, io)) ?? requireLocalDatabaseUrl(io)
@@ -36,7 +36,7 @@ function localPostgresFolder({ cwd }: Io): string {
 function requireLocalDatabaseUrl(io: Io): string {
   const url = readLocalPostgresUrl(localPostgresFolder(io))
   if (url !== undefined) return url
-  throw new Quit(
+  throw new CommandError(
     'usage',
     'no team database is set up for this folder',
     `create one with runbook team start, or name an existing database with --database env:NAME, or in ${DATABASE_VARIABLE}`,
@@ -52,13 +52,13 @@ async function configuredDatabaseUrl(databaseFlag: string | undefined, io: Io): 
     ? reference
     : (await fetchSecrets([reference], { env: io.env, folder: io.cwd }))(reference)
   if (!URL.canParse(url) || !/^postgres(ql)?:$/.test(new URL(url).protocol))
-    throw new Quit(
+    throw new CommandError(
       'usage',
       'the team database setting must be a URL like postgresql://user@host/name',
       'pass the variable or file that contains the URL: --database env:NAME',
     )
   if (isUrl && hasPassword(new URL(url)))
-    throw new Quit(
+    throw new CommandError(
       'usage',
       'a password on the command line can be seen by everybody on this machine',
       `put the URL into a variable: --database env:${DATABASE_VARIABLE}`,

@@ -3,7 +3,7 @@ import { isSea } from 'node:sea'
 import { compileFunction } from 'node:vm'
 import type * as Sdk from '@dbos-inc/dbos-sdk'
 import { findPackageRoot, readShippedFile } from '../adapters/terminal/package.ts'
-import { Quit } from '../adapters/terminal/exit.ts'
+import { CommandError } from '../adapters/terminal/exit.ts'
 
 /** The DBOS workflow engine, an optional dependency that only team mode needs. */
 export type Dbos = typeof Sdk
@@ -29,7 +29,7 @@ function loadOptionalPackage(name: typeof DBOS_PACKAGE | 'pg'): unknown {
   return embeddedPackages[name]
 }
 
-/** @throws Quit with installation instructions if DBOS is not installed */
+/** @throws CommandError with installation instructions if DBOS is not installed */
 export function loadDbos(): Dbos {
   // Silence deprecation warnings that DBOS triggers in its PostgreSQL driver.
   process.noDeprecation = true
@@ -37,7 +37,7 @@ export function loadDbos(): Dbos {
     return loadOptionalPackage(DBOS_PACKAGE) as Dbos
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'MODULE_NOT_FOUND') throw error
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `team mode needs ${DBOS_PACKAGE}, which is not installed`,
       `run npm install --no-save ${DBOS_PACKAGE}@5.3 in ${findPackageRoot()}, or in the npm project where you installed runbook`,
@@ -78,8 +78,8 @@ function createPostgresClient(kind: 'Client' | 'Pool', url: string): DatabaseCon
   return client
 }
 
-export function databaseUnreachableError(message: string): Quit {
-  return new Quit(
+export function databaseUnreachableError(message: string): CommandError {
+  return new CommandError(
     'unreachable',
     `the team database does not answer: ${message}`,
     'only `runbook team` commands need the database; runbook team start starts the local database of this folder',

@@ -1,6 +1,6 @@
 import { createProxyFetch } from '../adapters/http/proxy.ts'
 import { fetchSecrets } from '../adapters/secrets/secrets.ts'
-import { Quit } from '../adapters/terminal/exit.ts'
+import { CommandError } from '../adapters/terminal/exit.ts'
 import type { Io } from '../adapters/terminal/io.ts'
 import { escapeForDisplay, escapeToOneLine } from '../plan/visible.ts'
 import { formatOutputTail, spawnProgram } from './child.ts'
@@ -48,7 +48,7 @@ export async function openNoticeTargets(
 async function readSecretUrl(reference: string, scheme: string, { env, cwd }: TargetIo): Promise<string> {
   const url = (await fetchSecrets([reference], { env, folder: cwd }))(reference)
   if (URL.canParse(url) && [`${scheme}:`, `${scheme}s:`].includes(new URL(url).protocol)) return url
-  throw new Quit(
+  throw new CommandError(
     'invalid',
     `${TEAM_FILE}: the value of ${reference} must be a URL that begins with ${scheme}:// or ${scheme}s://`,
   )

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import type { DBOSClient } from '@dbos-inc/dbos-sdk'
-import { exits, Quit } from '../adapters/terminal/exit.ts'
+import { exits, CommandError } from '../adapters/terminal/exit.ts'
 import { countLiveWorkers } from './alive.ts'
 import type { StageResult, ChangeMessage, PlanResult, ChangeRequest } from './change.ts'
 import { createDatabasePool, type Database, databaseUnreachableError, loadDbos } from './dbos.ts'
@@ -56,7 +56,7 @@ export class TeamClient {
     this.#database = database
   }
 
-  /** @throws Quit if the database is unreachable or no worker has initialized it */
+  /** @throws CommandError if the database is unreachable or no worker has initialized it */
   static async open(url: string): Promise<TeamClient> {
     const { DBOSClient } = loadDbos()
     const database = createDatabasePool(url)
@@ -161,7 +161,7 @@ export class TeamClient {
       workflowName: workflowNames.change,
     })
     if (workflow === undefined)
-      throw new Quit('usage', `no change request has the id '${id}'`, 'runbook team list shows them')
+      throw new CommandError('usage', `no change request has the id '${id}'`, 'runbook team list shows them')
     return this.#change(workflow)
   }
 
@@ -225,7 +225,7 @@ async function requireSetUp(query: Promise<unknown>, close: () => Promise<void>)
   } catch (error) {
     await close()
     if (!isMissingTable(error)) throw databaseUnreachableError((error as Error).message)
-    throw new Quit(
+    throw new CommandError(
       'usage',
       'no team worker has set up this database yet',
       'start a worker with runbook team start',

@@ -1,6 +1,6 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { exits, Quit } from '../adapters/terminal/exit.ts'
+import { exits, CommandError } from '../adapters/terminal/exit.ts'
 import type { Io } from '../adapters/terminal/io.ts'
 import type { DrillReport } from '../drills/report/report.ts'
 import { forecastPlan } from '../plan/preview.ts'
@@ -24,7 +24,7 @@ export async function runScheduledTask(
   try {
     target = toPathArgument(file, io.cwd)
   } catch (error) {
-    if (!(error instanceof Quit)) throw error
+    if (!(error instanceof CommandError)) throw error
     return { code: exits[error.exit], wrong: [error.message], said: '' }
   }
   const folder = ensureWorkflowFolder('schedules', id, io.cwd)

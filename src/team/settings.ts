@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { join } from 'node:path'
-import { Quit } from '../adapters/terminal/exit.ts'
+import { CommandError } from '../adapters/terminal/exit.ts'
 import type { Io } from '../adapters/terminal/io.ts'
 import { getFindingDoc } from '../findings/registry.ts'
 import { createDiagnostic, sortDiagnostics } from '../playbook/diagnostic.ts'
@@ -57,7 +57,7 @@ type SettingsIo = Pick<Io, 'cwd' | 'err' | 'coloured'>
 
 /**
  * Reads the team's settings (team.yml) from the Git branch, falling back to the working folder.
- * @throws Quit if the file is invalid, after printing all errors
+ * @throws CommandError if the file is invalid, after printing all errors
  */
 export function readTeamSettings(branch: string, io: SettingsIo): TeamSettings | undefined {
   const path = join(io.cwd, TEAM_FILE)
@@ -81,7 +81,7 @@ export function readTeamSettings(branch: string, io: SettingsIo): TeamSettings |
     }
   }
   if (localText === undefined) return undefined
-  if (typeof localText !== 'string') throw new Quit('invalid', localText.message, localText.help)
+  if (typeof localText !== 'string') throw new CommandError('invalid', localText.message, localText.help)
   return { ...parseTeamFile(localText, TEAM_FILE, io), source: { folder } }
 }
 
@@ -94,7 +94,7 @@ function listAddedSchedules(localText: string, hash: string, io: SettingsIo): re
     try {
       return text === undefined ? [] : parseTeamFile(text, TEAM_FILE, { ...io, err }).schedules
     } catch (error) {
-      if (!(error instanceof Quit)) throw error
+      if (!(error instanceof CommandError)) throw error
       err(`${error.message}\n`)
       return []
     }
@@ -112,8 +112,8 @@ export function findBranchCommit(branch: string, folder: string): string | undef
   try {
     return resolveCommit(folder, branch)
   } catch (error) {
-    const isUnsafeRepository = error instanceof Quit && error.message.includes('dubious ownership')
-    if (error instanceof Quit && !isUnsafeRepository) return undefined
+    const isUnsafeRepository = error instanceof CommandError && error.message.includes('dubious ownership')
+    if (error instanceof CommandError && !isUnsafeRepository) return undefined
     throw error
   }
 }
@@ -148,7 +148,7 @@ function parseTeamFile(source: string, file: string, io: SettingsIo): Omit<TeamS
       ),
     )
     io.err(`${renderDiagnostics(diagnostics, io.coloured.err)}\n`)
-    throw new Quit('invalid', `${file}: ${formatDiagnosticCounts(diagnostics)}; nothing was done`)
+    throw new CommandError('invalid', `${file}: ${formatDiagnosticCounts(diagnostics)}; nothing was done`)
   }
   const { tell, link, metrics, schedules = {} } = root.value
   return {
@@ -167,7 +167,7 @@ function requireValidCron(expression: string, settingName: string): void {
   try {
     parseCron(expression)
   } catch (error) {
-    throw new Quit(
+    throw new CommandError(
       'invalid',
       `${settingName}, '${expression}', is not a valid cron expression: ${(error as Error).message}`,
       "as in a crontab: '*/15 * * * *' is every quarter of an hour",

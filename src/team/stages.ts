@@ -1,7 +1,7 @@
 import { accessSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { isAbsolute, join, relative, resolve, sep } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { exits, Quit } from '../adapters/terminal/exit.ts'
+import { exits, CommandError } from '../adapters/terminal/exit.ts'
 import type { Io } from '../adapters/terminal/io.ts'
 import { readSavedPlan } from '../plan/saved.ts'
 import type { HostLease } from '../run/leaseState.ts'
@@ -42,7 +42,7 @@ export function createChangeStages(io: Io, rulesBranch: string): ChangeStages {
       try {
         file = toPathArgument(request.file, io.cwd)
       } catch (error) {
-        return quitToResult(error)
+        return errorToResult(error)
       }
       const path = join(folderOf(id), 'planned.json')
       rmSync(path, { force: true })
@@ -112,13 +112,13 @@ function checkApprovals(
       ? null
       : { code: exits.unanswered, said: `${describeUnapprovedPlan(saved, unmet)}\n` }
   } catch (error) {
-    return quitToResult(error)
+    return errorToResult(error)
   }
 }
 
 /** Converts a user error into the failed result of a change request's stage. Any other error is a bug and is rethrown. */
-function quitToResult(error: unknown): StageResult {
-  if (!(error instanceof Quit)) throw error
+function errorToResult(error: unknown): StageResult {
+  if (!(error instanceof CommandError)) throw error
   return { code: exits[error.exit], said: `${error.message}\n` }
 }
 
@@ -130,7 +130,7 @@ export function toPathArgument(file: string, cwd: string): string {
 export function toRelativePathInsideFolder(file: string, cwd: string): string {
   const relativePath = relative(cwd, resolve(cwd, file))
   if (relativePath.split(sep)[0] === '..' || isAbsolute(relativePath))
-    throw new Quit(
+    throw new CommandError(
       'refused',
       `${file} is not in ${cwd}`,
       'a team worker only runs playbooks inside its working folder',

@@ -3,7 +3,7 @@ import { hostname } from 'node:os'
 import { join, resolve } from 'node:path'
 import { isSea } from 'node:sea'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { exits, Quit } from '../adapters/terminal/exit.ts'
+import { exits, CommandError } from '../adapters/terminal/exit.ts'
 import type { Io } from '../adapters/terminal/io.ts'
 import { holdWorkerLock, requireNoConnectionPooler, watchWorkers } from './alive.ts'
 import { createChangeWorkflow } from './change.ts'
@@ -43,7 +43,7 @@ export async function runWorker(url: string, branch: string, io: Io): Promise<ne
   requireUsableWorkerFolder(io.cwd)
   const configuration = await readWorkerConfiguration(branch, io)
   if (configuration.commit === undefined && branch !== 'HEAD')
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `the branch '${branch}' is not in this checkout`,
       'fetch it first, with `git fetch`',
@@ -57,9 +57,9 @@ export async function runWorker(url: string, branch: string, io: Io): Promise<ne
     stopped,
     processChangesAndSchedules(sdk, url, branch, configuration, io),
   ]).catch((error: unknown) =>
-    error instanceof Quit
+    error instanceof CommandError
       ? error
-      : new Quit('unreachable', `the team worker process has to stop: ${(error as Error).message}`),
+      : new CommandError('unreachable', `the team worker process has to stop: ${(error as Error).message}`),
   )
   if (failure)
     io.err(`runbook: ${failure.message}\n${failure.help === undefined ? '' : `  = help: ${failure.help}\n`}`)
@@ -126,7 +126,7 @@ async function repeatUntilFatalError(intervalMs: number, task: () => Promise<voi
       await task()
     } catch (error) {
       // Rethrow permanent errors. Retry the others silently, since the workflow engine already logs database outages.
-      if (error instanceof Quit || isPermanentFailure(error)) throw error
+      if (error instanceof CommandError || isPermanentFailure(error)) throw error
     }
     await sleep(intervalMs)
   }
@@ -140,7 +140,7 @@ function requireUsableWorkerFolder(cwd: string): void {
     mkdirSync(join(cwd, TEAM_DIR), { recursive: true, mode: 0o700 })
     accessSync(join(cwd, TEAM_DIR), constants.W_OK)
   } catch (error) {
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `a team worker cannot use the folder ${cwd}: ${(error as Error).message}`,
       `start it again in the folder of the playbooks, as a user who may write to ${TEAM_DIR}`,
@@ -166,7 +166,7 @@ async function reloadSettingsOnNewCommit(
   try {
     return await readWorkerConfiguration(branch, io)
   } catch (error) {
-    if (!(error instanceof Quit)) throw error
+    if (!(error instanceof CommandError)) throw error
     const subject = `${TEAM_FILE} of commit ${commit.slice(0, 12)} is refused; the earlier settings stay`
     io.err(`${subject}: ${error.message}\n`)
     await post({ id: `settings ${commit}`, event: 'settings', subject, body: error.message })

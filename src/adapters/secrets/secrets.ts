@@ -4,7 +4,7 @@ import { isAbsolute, join } from 'node:path'
 import { toUtf8 } from '../../plan/encoding.ts'
 import { BINARY_MARK, EXACT_FILE } from '../../plan/exactFile.ts'
 import { noteResolvedSecret } from '../../run/redact.ts'
-import { Quit } from '../terminal/exit.ts'
+import { CommandError } from '../terminal/exit.ts'
 import { requireSameSandbox } from '../terminal/sandbox.ts'
 import { readSecretAge } from './age.ts'
 import { readSecretCommand, promptForSecret } from './command.ts'
@@ -57,7 +57,7 @@ export async function readSecretsToMask(
     try {
       await fetchSecrets([reference], sources)
     } catch (error) {
-      if (!(error instanceof Quit)) throw error
+      if (!(error instanceof CommandError)) throw error
       unread.push(reference)
     }
   }
@@ -90,7 +90,7 @@ export function readSecrets(
   }
   if (problems.length > 0) {
     const headline = problems.length === 1 ? 'a secret is missing' : `${problems.length} secrets are missing`
-    throw new Quit(
+    throw new CommandError(
       'unanswered',
       `${headline}\n${problems.map(problem => `  ${problem}`).join('\n')}`,
       'set them, then run the same command again; nothing was changed',
@@ -98,7 +98,8 @@ export function readSecrets(
   }
   return reference => {
     const result = resolve(reference)
-    if ('error' in result) throw new Quit('unanswered', `a secret is missing: ${reference}: ${result.error}`)
+    if ('error' in result)
+      throw new CommandError('unanswered', `a secret is missing: ${reference}: ${result.error}`)
     return result.value
   }
 }

@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import type { StoreAddress } from '../../plan/step.ts'
-import { Quit } from '../terminal/exit.ts'
+import { CommandError } from '../terminal/exit.ts'
 import { getSandbox } from '../terminal/sandbox.ts'
 import { createAgeCipher } from './age.ts'
 
@@ -17,8 +17,8 @@ export async function requireWorkingDecryptionKey(
     const ciphertext = await buffer(cipher.sealed(Readable.from([Uint8Array.of(0)])))
     await buffer(cipher.opened(Readable.from([ciphertext])))
   } catch (error) {
-    if (error instanceof Quit || !(error instanceof Error)) throw error
-    throw new Quit(
+    if (error instanceof CommandError || !(error instanceof Error)) throw error
+    throw new CommandError(
       'refused',
       `the identity ${identity.secret} cannot read a backup for ${recipients.join(', ')}: a test of encrypting and decrypting one byte failed: ${error.message}`,
       'add the public key of the identity (`age-keygen -y KEYFILE` prints it) to backup.encrypt.recipients; nothing was changed',

@@ -2,7 +2,7 @@ import { cannotBeUndone } from '../../plan/reversible.ts'
 import { pluralize } from '../../views/layout.ts'
 import type { PlanReport } from '../../views/planReport.ts'
 import { countStepsByForecast, renderPlanSummary, renderPlanText } from '../../views/text.ts'
-import { Quit } from './exit.ts'
+import { CommandError } from './exit.ts'
 import type { Io } from './io.ts'
 import { listPendingSteps } from '../../views/overview.ts'
 
@@ -25,7 +25,7 @@ export function describeIrreversible(report: PlanReport): string {
 export async function confirmPlan(report: PlanReport, io: Io): Promise<void> {
   if (countPendingSteps(report) === 0) return
   if (!io.interactive)
-    throw new Quit(
+    throw new CommandError(
       'unanswered',
       'the plan needs confirmation, but this session is not interactive; nothing was changed',
       'confirm in advance with --yes',
@@ -53,10 +53,12 @@ export async function requireTypedPlanConfirmation(
     io.err(`\n${renderPlanSummary(report, io.errPaint)}\n${io.errPaint.yellow(warningNote)}`)
   }
   const answer = await io.question(question).catch((error: unknown) => {
-    throw error instanceof Quit && error.exit === 'interrupted' ? new Quit('interrupted', NOT_AGREED) : error
+    throw error instanceof CommandError && error.exit === 'interrupted'
+      ? new CommandError('interrupted', NOT_AGREED)
+      : error
   })
   if (expected === 'y' ? /^\s*y(es)?\s*$/i.test(answer) : answer.trim() === expected) return
-  throw new Quit('unanswered', NOT_AGREED)
+  throw new CommandError('unanswered', NOT_AGREED)
 }
 
 /**
@@ -76,12 +78,12 @@ export async function requireClusterName(
   const { name } = report.plan
   if (countPendingSteps(report) === 0 || givenName === name) return
   if (givenName !== undefined)
-    throw new Quit(
+    throw new CommandError(
       'unanswered',
       `--yes-name is ${givenName}, but the playbook's cluster is named ${name}; nothing was changed`,
     )
   if (!io.interactive)
-    throw new Quit(
+    throw new CommandError(
       'unanswered',
       'the cluster name must be typed to confirm, but this session is not interactive; nothing was changed',
       `confirm in advance with ${continues === undefined ? `--yes-name ${name}` : '--yes'}`,

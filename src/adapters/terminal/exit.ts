@@ -48,7 +48,7 @@ export const exitMeanings: { readonly [name in ExitName]: string } = {
 export type ExitName = keyof typeof exits
 
 /** An expected error that ends the command with a message and an exit code, without a stack trace. */
-export class Quit extends Error {
+export class CommandError extends Error {
   override readonly name = 'Quit'
   readonly exit: ExitName
   readonly help: string | undefined
@@ -59,9 +59,9 @@ export class Quit extends Error {
   }
 }
 
-/** Replaces the placeholder FILE with the playbook's path in the help text of a `Quit` error. */
+/** Replaces the placeholder FILE with the playbook's path in the help text of a `CommandError`. */
 export function withPlaybookPath(error: unknown, file: string): unknown {
-  if (!(error instanceof Quit) || !error.help?.includes('FILE')) return error
+  if (!(error instanceof CommandError) || !error.help?.includes('FILE')) return error
   return Object.assign(error, { help: insertPlaybookPath(error.help, file) })
 }
 

@@ -52,8 +52,8 @@ export interface Io {
   readonly set?: readonly string[]
   /** Command to suggest instead of `resume` when the run's folder is temporary. */
   readonly insteadOfResume?: string
-  /** Called for each playbook before its hosts are contacted. @throws Quit if the playbook is not allowed */
+  /** Called for each playbook before its hosts are contacted. @throws CommandError if the playbook is not allowed */
   readonly admit?: (playbook: { readonly path: string; readonly digest: string }) => void
-  /** Prompts the operator. @throws Quit if the session is not interactive, or if `signal` cancels the prompt */
+  /** Prompts the operator. @throws CommandError if the session is not interactive, or if `signal` cancels the prompt */
   readonly question: (text: string, signal?: AbortSignal) => Promise<string>
 }

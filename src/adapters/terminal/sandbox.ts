@@ -7,7 +7,7 @@ import { Socket } from 'node:net'
 import { dirname, join, resolve } from 'node:path'
 import { escapeForDisplay } from '../../plan/visible.ts'
 import { loadChildProcess } from './nodeModules.ts'
-import { exits, Quit } from './exit.ts'
+import { exits, CommandError } from './exit.ts'
 
 export const SANDBOX_NOTE = 'runbook-sandbox.txt'
 export const SANDBOX_STATE = '.runbook-sandbox'
@@ -33,18 +33,18 @@ export function getSandbox(): string | undefined {
 
 /**
  * Keeps a playbook, with its runs and drills, on its own side of the wall. Returns the sandbox, if there is one.
- * @throws Quit if only one of this process and the playbook's folder is in the sandbox
+ * @throws CommandError if only one of this process and the playbook's folder is in the sandbox
  */
 export function requireSameSandbox(playbookFolder: string): string | undefined {
   const sandbox = findSandbox(playbookFolder)
   if (sandbox === sealedFolder) return sandbox
   throw sandbox === undefined
-    ? new Quit(
+    ? new CommandError(
         'refused',
         `the playbook is in ${playbookFolder}, outside of this sandbox`,
         'copy it into the sandbox to try it; leave the sandbox to use its real hosts',
       )
-    : new Quit('refused', 'the playbook belongs to a sandbox', `run the command there: cd ${sandbox}`)
+    : new CommandError('refused', 'the playbook belongs to a sandbox', `run the command there: cd ${sandbox}`)
 }
 
 /** Cuts this process off from the network and from other programs, for good. */

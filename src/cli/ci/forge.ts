@@ -1,6 +1,6 @@
 import { createProxyFetch } from '../../adapters/http/proxy.ts'
 import { isRateLimited, sendWithRetries } from '../../adapters/http/retry.ts'
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import { digest } from '../../plan/canonical.ts'
 import type { Clock } from '../../run/runtime.ts'
 import type { AccountName, ReviewingForge } from '../../workflow/approvals/approvalRules.ts'
@@ -94,9 +94,9 @@ export type CallApi = (
 ) => Promise<unknown>
 
 /** Thrown if the CI job has no API token or the token lacks permission, as in pull requests from forks. */
-export class NotAllowed extends Quit {}
+export class NotAllowed extends CommandError {}
 /** Thrown if a request got no verdict: after a timeout, a server error, or a rate limit that has outlasted the retries. */
-export class Unanswered extends Quit {}
+export class Unanswered extends CommandError {}
 
 const TIMEOUT_MS = 30_000
 /** Total time to wait between retries of an API request. Longer than the minute that GitHub asks for when rate limiting. */
@@ -110,7 +110,7 @@ export function createApiClient(
 ): CallApi {
   const fetch = createProxyFetch(env)
   return async (method, url, body, isRepeatable = method !== 'POST') => {
-    const createError = (detail: string, kind = Quit): Quit =>
+    const createError = (detail: string, kind = CommandError): CommandError =>
       new kind(
         'unreachable',
         `${method} ${url}: ${detail}`,
@@ -147,7 +147,7 @@ export function createApiClient(
         'run the job again later; until then the pull request may show an earlier plan',
       )
     if (status < 200 || status > 299) {
-      const kind = status === 403 ? NotAllowed : status >= 500 ? Unanswered : Quit
+      const kind = status === 403 ? NotAllowed : status >= 500 ? Unanswered : CommandError
       throw createError(`${status} ${text.slice(0, 300)}`, kind)
     }
     try {
@@ -180,7 +180,7 @@ export function createIsTokenOwnerCheck(
   }
 }
 
-/** Yields the items of a list whose pages are numbered from 1. @throws Quit if the list is too long to read */
+/** Yields the items of a list whose pages are numbered from 1. @throws CommandError if the list is too long to read */
 export async function* readPages(
   readPage: (page: number) => Promise<unknown>,
 ): AsyncGenerator<JsonObject, void> {
@@ -193,7 +193,7 @@ export async function* readPages(
     yield* items
   }
   // Fail rather than return a partial list, because an unread page of reviews might withdraw an approval.
-  throw new Quit(
+  throw new CommandError(
     'refused',
     `a list of the forge has more than ${MAX_PAGES} pages and was not read to its end`,
   )
@@ -272,7 +272,7 @@ export function requireEnvVars<const Names extends readonly string[]>(
 ) {
   const missing = names.filter(name => (env[name] ?? '') === '')
   if (missing.length === 0) return names.map(name => env[name]) as { readonly [index in keyof Names]: string }
-  const ErrorClass = missing.every(name => name.endsWith('TOKEN')) ? NotAllowed : Quit
+  const ErrorClass = missing.every(name => name.endsWith('TOKEN')) ? NotAllowed : CommandError
   throw new ErrorClass(
     'usage',
     `${missing.join(', ')} ${missing.length === 1 ? 'is' : 'are'} not set`,

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs'
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import {
   createIsTokenOwnerCheck,
   type CallApi,
@@ -184,7 +184,7 @@ function requirePullNumber(env: NodeJS.ProcessEnv): string {
     /^refs\/pull\/(\d+)\//.exec(env['GITHUB_REF'] ?? '')?.[1] ??
     getStringField(readPullRequestEvent(env), 'number')
   if (number !== '') return number
-  throw new Quit(
+  throw new CommandError(
     'usage',
     'this CI job was not triggered by a pull request',
     'trigger the workflow with the pull_request event',

@@ -1,5 +1,5 @@
 import { unescape } from 'node:querystring'
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import type { ReviewingForge } from '../../workflow/approvals/approvalRules.ts'
 import { resolveCommit } from '../../workflow/approvals/git.ts'
@@ -105,15 +105,23 @@ const CI_VARIABLE = /^(GITHUB|GITEA|FORGEJO|GITLAB|CI|BITBUCKET|SYSTEM|BUILD|TF)
 export function applyForgeFlags({ forge: name, repo, pr, commit }: ForgeFlags, io: Io): Io {
   if ([name, repo, pr, commit].every(flag => flag === undefined)) return io
   if (name === undefined || repo === undefined)
-    throw new Quit('usage', 'name both the forge and the repository', `--forge gitea --repo ${gitea.example}`)
+    throw new CommandError(
+      'usage',
+      'name both the forge and the repository',
+      `--forge gitea --repo ${gitea.example}`,
+    )
   const forge = forges[name]
   const { origin, pathname } = new URL(/^https?:/.test(repo) && URL.canParse(repo) ? repo : 'about:blank')
   const [, ...parts] = forge.url.exec(origin + pathname.replace(/(\.git)?\/*$/, '')) ?? []
   // The URL is not repeated, since it may contain a password.
   if (parts.length === 0)
-    throw new Quit('usage', `--repo is not the URL of a repository at ${name}`, `expected ${forge.example}`)
+    throw new CommandError(
+      'usage',
+      `--repo is not the URL of a repository at ${name}`,
+      `expected ${forge.example}`,
+    )
   if (pr !== undefined && !(Number.isInteger(pr) && pr > 0))
-    throw new Quit('usage', '--pr takes the number of a pull request, such as 7')
+    throw new CommandError('usage', '--pr takes the number of a pull request, such as 7')
   const allowedEnv = Object.entries(io.env).filter(([key]) => !CI_VARIABLE.test(key) || forge.token.test(key))
   const variables = forge.getVariables({
     origin,
@@ -127,5 +135,9 @@ export function applyForgeFlags({ forge: name, repo, pr, commit }: ForgeFlags, i
 function resolveFullCommit(name: string, io: Io): string {
   const commit = /^[0-9a-f]{40,64}$/.test(name) ? name : resolveCommit(io.cwd, name)
   if (commit !== undefined) return commit
-  throw new Quit('usage', `${name} is not a commit of this checkout`, 'give the full hash with --commit')
+  throw new CommandError(
+    'usage',
+    `${name} is not a commit of this checkout`,
+    'give the full hash with --commit',
+  )
 }

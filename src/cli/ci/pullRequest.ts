@@ -1,4 +1,4 @@
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import { createAzureForge } from './azure.ts'
 import { createBitbucketForge } from './bitbucket.ts'
 import type { Forge, CiJob } from './forge.ts'
@@ -18,7 +18,7 @@ export function detectForge(job: CiJob): Forge {
   if (isEnvFlagSet(env, 'GITLAB_CI')) return createGitlabForge(job)
   if (isEnvFlagSet(env, 'BITBUCKET_BUILD_NUMBER')) return createBitbucketForge(job)
   if (isEnvFlagSet(env, 'TF_BUILD')) return detectAzurePipelinesForge(job)
-  throw new Quit(
+  throw new CommandError(
     'usage',
     'runbook is not running in a CI job of GitHub, GitLab, Bitbucket, Azure DevOps or Gitea',
     'in another CI service, add --forge NAME --repo URL --pr NUMBER; runbook show PLAN --format md prints the comment',

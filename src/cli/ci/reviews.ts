@@ -1,5 +1,5 @@
 import { dirname, resolve } from 'node:path'
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import type { SavedPlan } from '../../plan/saved.ts'
 import { listPendingSteps } from '../../views/overview.ts'
@@ -45,7 +45,7 @@ interface ReviewedChange {
 
 /**
  * Checks that a plan is approved, by signatures or by reviews of the pull request that the checked-out commit belongs to.
- * @throws Quit 'unanswered' with the reason for each review that does not count
+ * @throws CommandError 'unanswered' with the reason for each review that does not count
  */
 export async function requireReviewsOrSignatures(
   required: RequiredApprovals,
@@ -58,7 +58,7 @@ export async function requireReviewsOrSignatures(
     // Ignore a rejected API request if the approval rules name no account on the code hosting service. Such a team
     // approves plans with SSH signatures, so it does not need the pull request's reviews.
     if (
-      !(error instanceof Quit) ||
+      !(error instanceof CommandError) ||
       error.exit !== 'unreachable' ||
       error instanceof Unanswered ||
       hasAnyGitHostingAccount(required.rules)
@@ -85,7 +85,7 @@ export async function requireReviewsOrSignatures(
     })
     const where = `pull request ${change.pull.number}, ${RULES_FILE} of ${source}`
     if (unmet.length > 0)
-      throw new Quit(
+      throw new CommandError(
         'unanswered',
         describeUnapprovedPlan(saved, [...unmet, `${where}:`, ...ignored.map(reason => `  ${reason}`)]),
         `have the current plan reviewed in a pull request, or signed: runbook approve ${required.planFile ?? 'PLAN'}; nothing was changed`,
@@ -142,7 +142,7 @@ async function readReviewedChange(
   try {
     forge = detectForge(io)
   } catch (error) {
-    if (!(error instanceof Quit)) throw error
+    if (!(error instanceof CommandError)) throw error
     return { noReviews: error.message }
   }
   const folder = resolve(io.cwd, dirname(playbook))
@@ -176,7 +176,7 @@ async function askBranchTip(forge: Forge, branch: string, io: Io): Promise<strin
   try {
     return await forge.readBranchTip(branch)
   } catch (error) {
-    if (!(error instanceof Quit) || error instanceof Unanswered) throw error
+    if (!(error instanceof CommandError) || error instanceof Unanswered) throw error
     io.err(
       `warning: later changes of ${branch} are seen only as far as this checkout has them: ${error.message}\n`,
     )
@@ -203,7 +203,7 @@ async function findOutdatedJobProblem(
 
 /**
  * Reads the versions of the approval rules from before the pull request was merged.
- * @throws Quit if the checkout lacks the history, or if the pull request itself added the rules
+ * @throws CommandError if the checkout lacks the history, or if the pull request itself added the rules
  */
 function readEarlierRules(
   pull: PullRequest,
@@ -216,7 +216,7 @@ function readEarlierRules(
   const folder = resolve(io.cwd, dirname(playbook))
   const base = resolveCommit(folder, pull.base)
   if (base === undefined || isAncestor(folder, commit, base))
-    throw new Quit(
+    throw new CommandError(
       'unanswered',
       `the rules from before pull request ${pull.number} cannot be read: its base '${pull.base}' is not an earlier commit of this checkout`,
       'check out the whole history (fetch-depth: 0, GIT_DEPTH: 0, or git fetch --unshallow); nothing was changed',
@@ -237,7 +237,7 @@ function readEarlierRules(
     commits.map(version => {
       const rules = readApprovalRules(version, playbook, io)
       if (rules !== undefined) return [version.slice(0, 12), rules]
-      throw new Quit(
+      throw new CommandError(
         'unanswered',
         `commit ${version.slice(0, 12)}, from before pull request ${pull.number} was merged, has no ${RULES_FILE} beside ${playbook}`,
         `merge ${RULES_FILE} first, and the change in a later pull request; nothing was changed`,

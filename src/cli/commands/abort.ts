@@ -1,5 +1,5 @@
 import { resolve } from 'node:path'
-import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { exits, CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { abortJob } from '../../hosts/protocol/abort.ts'
 import { Unreachable } from '../../hosts/session.ts'
@@ -23,7 +23,7 @@ export async function abort(args: AbortArgs, io: Io): Promise<number> {
   const storedRun = loadRun(resolve(io.cwd, args.runsDir), args.run)
   const { at, plan, origin } = storedRun
   if (args.step !== undefined && !plan.steps.some(({ id }) => id === args.step))
-    throw new Quit('usage', `run ${at.id} has no step '${args.step}'`, `runbook abort ${at.id}`)
+    throw new CommandError('usage', `run ${at.id} has no step '${args.step}'`, `runbook abort ${at.id}`)
   const commands =
     args.step === undefined
       ? listOpenCommands(storedRun)

@@ -1,6 +1,6 @@
 import { resolve } from 'node:path'
 import { confirmPlan, requireTypedPlanConfirmation } from '../../adapters/terminal/consent.ts'
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { rememberSetValues } from '../../adapters/terminal/setValues.ts'
@@ -34,7 +34,7 @@ export interface ApplyArgs extends RunArgs, PlanScopeFlags, ForgeFlags {
 export async function apply(typed: ApplyArgs, io: Io): Promise<number> {
   const args = mergeSelectionFlags(typed, io.cwd)
   if (!args.dryRun && !args.yes && !io.interactive) {
-    throw new Quit(
+    throw new CommandError(
       'usage',
       'cannot ask for confirmation without a terminal, or while CI is set',
       `${formatCommand({ verb: 'apply', file: args.file, flags: pickScopeFlags(args) })} --yes, or --dry-run to see the plan`,
@@ -86,7 +86,7 @@ export async function apply(typed: ApplyArgs, io: Io): Promise<number> {
 /** Asks the user to confirm a plan that differs from the saved one, even if `--yes` was given. */
 async function confirmChangedPlan(report: PlanReport, io: Io): Promise<void> {
   if (!io.interactive) {
-    throw new Quit(
+    throw new CommandError(
       'unanswered',
       'the current plan differs from the saved one, and there is no terminal to confirm it on',
       'make a new plan and have it reviewed; nothing was changed',

@@ -7,7 +7,7 @@ import {
   readBackupSummary,
 } from '../../adapters/stores/backupSets.ts'
 import { confirmPlan } from '../../adapters/terminal/consent.ts'
-import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { exits, CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { formatBackupLocation } from '../../plan/show.ts'
@@ -24,7 +24,7 @@ import type { RunArgs, PlanRequest } from '../../workflow/apply/planRequest.ts'
 import {
   findNamedOrBestBackup,
   openBackups,
-  quitOnStoreError,
+  failOnStoreError,
   createBackupProducts,
   requireBackupSpec,
   findBackupProblems,
@@ -60,7 +60,7 @@ async function createBackupSet(args: BackupArgs, io: Io): Promise<number> {
   requireBackupSpec(playbook)
   const backupName = await chooseBackupName(args, io)
   if (!SET_NAME.test(backupName))
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `'${backupName}' is not a valid name for a backup set`,
       'letters, digits, dots and dashes, 64 at most',
@@ -91,7 +91,7 @@ async function createBackupSet(args: BackupArgs, io: Io): Promise<number> {
     return planAndRun({ ...request, products }, { ...args, continues: [dead.run] }, io)
   })
   const { code, steps } = await attempt.catch(async (error: unknown) => {
-    if (error instanceof Quit) await noteRefusal(exits[error.exit])
+    if (error instanceof CommandError) await noteRefusal(exits[error.exit])
     throw error
   })
   await (code === exits.failed ? noteFailedBackup(playbook, backupName, true, io) : noteRefusal(code))
@@ -108,7 +108,7 @@ async function hasRegistryLogin({ topology: { registry }, folder }: ValidPlayboo
     await fetchSecrets(references, { env: io.env, folder })
     return true
   } catch (error) {
-    if (!(error instanceof Quit) || error.exit !== 'unanswered') throw error
+    if (!(error instanceof CommandError) || error.exit !== 'unanswered') throw error
     io.err(
       `warning[RB1124] the set gets no list of tags, because the secret ${references.join(', ')} is missing\n`,
     )
@@ -122,7 +122,7 @@ async function chooseBackupName({ set: backupName, file, continues }: BackupArgs
     return backupName ?? generateBackupName(io.clock.now())
   const { store, sessions } = await openBackups(file, io)
   try {
-    const { missing } = await quitOnStoreError(readBackupSummary(store, backupName))
+    const { missing } = await failOnStoreError(readBackupSummary(store, backupName))
     if (missing.length > 0) return backupName
     io.err(`set ${backupName} is complete and stays as it is; this plan makes a new set\n`)
     return generateBackupName(io.clock.now())
@@ -141,15 +141,15 @@ function generateBackupName(nowMs: number): string {
 async function requireUnusedBackupName(backupName: string, file: string, io: Io): Promise<void> {
   const { store, sessions } = await openBackups(file, io)
   try {
-    if ((await quitOnStoreError(store.folders())).includes(backupName))
+    if ((await failOnStoreError(store.folders())).includes(backupName))
       throw createBackupNameTakenError(backupName, 'already exists')
   } finally {
     await sessions.closeAll()
   }
 }
 
-function createBackupNameTakenError(backupName: string, conflict: string): Quit {
-  return new Quit(
+function createBackupNameTakenError(backupName: string, conflict: string): CommandError {
+  return new CommandError(
     'usage',
     `backup set ${backupName} ${conflict}; no backup was made`,
     'choose another name, or omit it; continue an unfinished backup with `runbook resume`',
@@ -159,7 +159,7 @@ function createBackupNameTakenError(backupName: string, conflict: string): Quit 
 async function listBackupSets(args: BackupArgs, io: Io): Promise<number> {
   const opened = await openBackups(args.file, io)
   try {
-    const backupSets = await quitOnStoreError(listBackupSummaries(opened.store))
+    const backupSets = await failOnStoreError(listBackupSummaries(opened.store))
     if (args.json) {
       const sets = backupSets.map(
         ({ name, keptAt: storedAt, bytes, missing, parts, data, assessment, damage, trials }) => ({
@@ -253,10 +253,10 @@ async function verifyBackupSet(args: BackupArgs, io: Io): Promise<number> {
   const opened = await openBackups(args.file, io)
   try {
     const log = (text: string): void => io.err(`${text}\n`)
-    const backupSet = await quitOnStoreError(
+    const backupSet = await failOnStoreError(
       findNamedOrBestBackup(opened, args.set, log, { retriesDamaged: true }),
     )
-    const fileProblems = await quitOnStoreError(findBackupProblems(opened, backupSet, log))
+    const fileProblems = await failOnStoreError(findBackupProblems(opened, backupSet, log))
     await rememberCheck(opened, backupSet, fileProblems, io)
     const problems = fileProblems.map(({ text }) => text)
     const without = listDataOutsideBackups(opened.playbook.topology, backupSet.set)
@@ -272,7 +272,7 @@ async function verifyBackupSet(args: BackupArgs, io: Io): Promise<number> {
         `set ${backupSet.name} is complete, and what must be in it is in it\n${describeDataOutsideBackups(opened.playbook.topology, backupSet.set)}`,
       )
     if (problems.length === 0) return exits.ok
-    throw new Quit(
+    throw new CommandError(
       'refused',
       `set ${backupSet.name} is refused\n${problems.map(problem => `  ${problem}`).join('\n')}`,
       `take another: ${formatCommand({ verb: 'backup create', file: args.file })}`,

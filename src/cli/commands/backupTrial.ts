@@ -1,5 +1,5 @@
 import { confirmPlan } from '../../adapters/terminal/consent.ts'
-import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { exits, CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import type { RestoreSource } from '../../procedures/restore/steps.ts'
@@ -13,7 +13,7 @@ import {
   describeRestoreSource,
   findNamedOrBestBackup,
   openBackups,
-  quitOnStoreError,
+  failOnStoreError,
 } from '../../workflow/backups/backups.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../../workflow/observe/load.ts'
 import { parseVolumeFlags } from './restore.ts'
@@ -47,7 +47,7 @@ export async function tryBackupSet(args: TrialArgs, io: Io): Promise<number> {
   if (isEmpty(chosen) || missing.length > 0) {
     io.err(describeUntried(playbook.topology, source.set, []))
     const help = `${formatCommand({ verb: 'backup list', file: args.file })} shows what each set has`
-    throw new Quit(
+    throw new CommandError(
       'refused',
       `set ${source.set.set} has no ${missing.join(', ') || 'volume or service'} to try`,
       help,
@@ -61,11 +61,15 @@ export async function tryNewBackupSet(args: TrialArgs & { readonly set: string }
   try {
     return await tryIfWanted(args, io)
   } catch (error) {
-    if (!(error instanceof Quit) || error.exit === 'failed') throw error
+    if (!(error instanceof CommandError) || error.exit === 'failed') throw error
     const message = `backup set ${args.set} is complete, but its trial could not be made: ${error.message}`
     const help = error.help?.replace(/^nothing was changed;?\s*/, '')
     const retry = formatCommand({ verb: 'backup trial', file: args.file, flags: { backup: args.set } })
-    throw new Quit(error.exit, message, [`\`${retry}\` tries it later`, help].filter(Boolean).join('\n'))
+    throw new CommandError(
+      error.exit,
+      message,
+      [`\`${retry}\` tries it later`, help].filter(Boolean).join('\n'),
+    )
   }
 }
 
@@ -91,13 +95,17 @@ async function openBackupSet({ file, set: name }: TrialArgs, io: Io) {
   const backups = await openBackups(file, io)
   try {
     const log = (text: string): void => io.err(`${text}\n`)
-    const summary = await quitOnStoreError(
+    const summary = await failOnStoreError(
       findNamedOrBestBackup(backups, name, log, { retriesDamaged: true }),
     )
     if (summary.set && summary.missing.length === 0)
       return { playbook: backups.playbook, source: describeRestoreSource(backups.spec, summary, summary.set) }
     const help = `${formatCommand({ verb: 'backup create', file })} makes another`
-    throw new Quit('refused', `set ${summary.name} is incomplete: ${summary.missing.join('; ')}`, help)
+    throw new CommandError(
+      'refused',
+      `set ${summary.name} is incomplete: ${summary.missing.join('; ')}`,
+      help,
+    )
   } finally {
     await backups.sessions.closeAll()
   }

@@ -1,5 +1,5 @@
 import { dirname, join, relative, resolve } from 'node:path'
-import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { exits, CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import type { Facts } from '../../plan/fact.ts'
@@ -30,7 +30,7 @@ export interface BundleArgs {
 /** Builds an offline bundle for installing and upgrading hosts without internet access. Contacts no host. */
 export async function bundle(args: BundleArgs, io: Io): Promise<number> {
   if (args.after !== undefined && args.from !== undefined)
-    throw new Quit(
+    throw new CommandError(
       'usage',
       '--after and --from cannot be combined: both describe the current state of the hosts',
       'leave one of them out',
@@ -42,7 +42,7 @@ export async function bundle(args: BundleArgs, io: Io): Promise<number> {
   const { topology } = playbook
   const hasInstallers = topology.ucp !== undefined || topology.docker.install !== undefined
   if (!hasInstallers && pins.length === 0)
-    throw new Quit(
+    throw new CommandError(
       'refused',
       `${args.file} has neither UCP nor an engine to install, so there is nothing to bundle`,
       'name a playbook with `ucp:` or `docker.install`',

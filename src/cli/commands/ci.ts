@@ -1,6 +1,6 @@
 import { appendFileSync, existsSync, readFileSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
-import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { exits, CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { digest } from '../../plan/canonical.ts'
 import { decodeText } from '../../plan/encoding.ts'
@@ -55,7 +55,11 @@ const MAX_ANNOTATIONS = 10
 export async function ci(args: CiArgs, jobIo: Io): Promise<number> {
   const io = applyForgeFlags(args, jobIo)
   if (args.forge !== undefined && args.pr === undefined && args.what !== 'summary')
-    throw new Quit('usage', `ci ${args.what} --forge needs the number of the pull request`, 'add --pr NUMBER')
+    throw new CommandError(
+      'usage',
+      `ci ${args.what} --forge needs the number of the pull request`,
+      'add --pr NUMBER',
+    )
   const loadedPlan = loadSavedPlan(args.plan, io)
   const baseFindings =
     args.base === undefined ? [] : loadSavedPlan(args.base, io).findings.map(({ finding }) => finding)
@@ -189,7 +193,7 @@ function writeJobSummary(args: CiArgs, saved: SavedPlan, io: Io): number {
     try {
       appendFileSync(resolve(io.cwd, path), text)
     } catch (error) {
-      throw new Quit('usage', `the job summary cannot be written: ${(error as Error).message}`)
+      throw new CommandError('usage', `the job summary cannot be written: ${(error as Error).message}`)
     }
     writeAnnotations(buildAnnotations(report, saved.playbook, saved.places), io)
   }

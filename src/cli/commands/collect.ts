@@ -1,5 +1,5 @@
 import { confirmPlan } from '../../adapters/terminal/consent.ts'
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { collectProducts } from '../../procedures/catalog/forCollect.ts'
 import { planAndRun, requireRunnable } from '../../workflow/apply/planAndRun.ts'
@@ -19,13 +19,13 @@ export async function collect(args: CollectArgs, io: Io): Promise<number> {
   requireRunnable(args, io)
   const playbook = await loadValidPlaybook(args.file, io)
   if (playbook.topology.registry === undefined)
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `${args.file} has no 'registry'`,
       'DTR collects garbage by itself, at the times of its own settings',
     )
   if (playbook.topology.registry.mirrorOf !== undefined)
-    throw new Quit(
+    throw new CommandError(
       'usage',
       'a mirror needs no garbage collection: it deletes cached images itself after a week',
     )

@@ -1,4 +1,4 @@
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { explainWhyRestIsOutdated } from '../../diagnosis/restOfRun.ts'
@@ -37,7 +37,7 @@ export function createRemedyConsultant(io: Io): ConsultRemedies {
       }
     }
     return consult().catch((error: unknown) => {
-      if (!(error instanceof Quit)) throw error
+      if (!(error instanceof CommandError)) throw error
       return undefined
     })
   }

@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, relative, resolve } from 'node:path'
-import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { exits, CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import type { OutputKind } from '../../adapters/terminal/options.ts'
@@ -121,7 +121,7 @@ async function waitForReader(io: Io): Promise<void> {
 
 function requireDemoExitCode(actual: number, expected: number): void {
   if (actual === exits.interrupted || actual === exits.terminated)
-    throw new Quit('interrupted', 'the demonstration was stopped')
+    throw new CommandError('interrupted', 'the demonstration was stopped')
   if (actual !== expected)
     throw new Error(`a command of the demonstration ended unexpectedly: exit ${actual}, expected ${expected}`)
 }

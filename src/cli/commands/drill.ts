@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
-import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { exits, CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { rememberSetValues } from '../../adapters/terminal/setValues.ts'
@@ -60,7 +60,7 @@ export async function drillRun(args: DrillRunArgs, io: Io): Promise<number> {
   requireAnswers(written.drill, answers, io, asksOnCall ? ['on-call'] : [])
   const needsConfirmation = isOnRealHosts && !args.yes
   if (needsConfirmation && !io.interactive)
-    throw new Quit(
+    throw new CommandError(
       'usage',
       'the drill needs confirmation, but there is no terminal to ask on',
       `${formatCommand({ verb: 'drill run', file: written.path })} --yes, or --mode rehearse`,
@@ -95,7 +95,7 @@ export async function drillResume(args: DrillArgs & { readonly drill?: string },
   const state = computeDrillState(past.events)
   if (state.ended === 'done') {
     const freed = await releaseLocksOfDrill({ at, record }, io).catch((error: unknown) => {
-      if (!(error instanceof Quit)) throw error
+      if (!(error instanceof CommandError)) throw error
       io.err(`could not look for locks that the drill still has: ${error.message}\n`)
       return 0
     })
@@ -110,17 +110,21 @@ export async function drillResume(args: DrillArgs & { readonly drill?: string },
   const stop = formatCommand({ verb: 'drill stop', file: record.file })
   const runAnew = `${formatCommand({ verb: 'drill run', file: record.file })} begins anew`
   if (past.events.some(event => event.kind === 'aborted'))
-    throw new Quit(
+    throw new CommandError(
       'refused',
       `${at.id} was aborted on purpose, so it cannot be resumed`,
       // If injected faults may still be active on the hosts, first suggest `runbook drill stop` to undo them.
       `${state.ended === undefined || state.faults.length > 0 ? `${stop} undoes the active faults; then ` : ''}${formatCommand({ verb: 'recover', file: record.playbook })} says what is left to repair; ${runAnew}`,
     )
   if (record.drill.mode === 'rehearse' || record.drill.mode === 'tabletop')
-    throw new Quit('usage', `${at.id} was a ${record.drill.mode}, so there is nothing to resume`, runAnew)
+    throw new CommandError(
+      'usage',
+      `${at.id} was a ${record.drill.mode}, so there is nothing to resume`,
+      runAnew,
+    )
   const loaded = await loadValidDrill(record.file, io, record.drill.mode)
   if (loaded.identity.file !== record.identity.file)
-    throw new Quit(
+    throw new CommandError(
       'stale',
       `${record.file} was changed since the drill began`,
       `restore the file; or run ${stop}, and start the drill again`,
@@ -150,7 +154,7 @@ async function releaseLocksOfDrill(
 }
 
 /** Thrown if another process continued the drill while this process was waiting for the host locks. */
-class DrillContinuedElsewhere extends Quit {
+class DrillContinuedElsewhere extends CommandError {
   constructor(id: string) {
     super('stale', `${id} was gone on with by another process`, `runbook drill resume ${id}`)
   }
@@ -166,7 +170,7 @@ function requireNoUnfinishedDrillOfOtherPlaybook(
     return other.record.playbook !== newest.record.playbook && ended === 'stopped'
   })
   if (otherStoppedDrills.length === 0) return
-  throw new Quit(
+  throw new CommandError(
     'usage',
     `cannot tell which drill is meant: ${newest.at.id} is the newest, but drills of other playbooks are unfinished too: ${otherStoppedDrills.map(other => other.at.id).join(', ')}`,
     'nothing was done; give the id of the drill',
@@ -182,7 +186,7 @@ function rethrowWithHelpIfJournalUnwritable(
   const help = affectsRealHosts(drill)
     ? `${formatCommand({ verb: 'drill stop', file: path })} undoes the active faults; or free some disk space, then runbook drill resume ${drillId}`
     : 'free some disk space, and start the drill again'
-  throw new Quit('inDoubt', error.message, help)
+  throw new CommandError('inDoubt', error.message, help)
 }
 
 async function executeDrill(
@@ -321,7 +325,7 @@ async function confirmDrill({ drill, playbook }: ValidDrill, io: Io): Promise<vo
   io.err(wrapForTerminal(warning, io))
   const answer = (await io.question(`Type ${playbook.topology.name} to begin: `)).trim()
   if (answer !== playbook.topology.name)
-    throw new Quit('unanswered', 'the drill was not confirmed; nothing was done')
+    throw new CommandError('unanswered', 'the drill was not confirmed; nothing was done')
 }
 
 function affectsRealHosts({ mode }: ValidDrill['drill']): boolean {

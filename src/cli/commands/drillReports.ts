@@ -1,6 +1,6 @@
 import { readdirSync, statSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { exits, CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { rememberSetValues } from '../../adapters/terminal/setValues.ts'
@@ -84,13 +84,13 @@ export interface DrillReportArgs extends DrillsDirArgs {
 export function drillReportCommand(args: DrillReportArgs, io: Io): number {
   const savedDrill = readSavedDrill(resolve(io.cwd, args.drillsDir), args.drill)
   if (savedDrill.journal.events.length === 0)
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `there is nothing to report: ${savedDrill.at.journal} has no whole record`,
       `runbook drill status ${savedDrill.at.id} says what to do next`,
     )
   if (args.out !== undefined && (args.sign || args.verify !== undefined))
-    throw new Quit(
+    throw new CommandError(
       'usage',
       '--out cannot be combined with --sign or --verify',
       'they work on the files in the folder of the drill',
@@ -98,13 +98,14 @@ export function drillReportCommand(args: DrillReportArgs, io: Io): number {
   if (args.verify !== undefined) return verifyReport(savedDrill.at, args.verify, io)
   if (args.sign) {
     if (args.key === undefined)
-      throw new Quit('usage', 'name the SSH key to sign with: --key ~/.ssh/id_ed25519')
+      throw new CommandError('usage', 'name the SSH key to sign with: --key ~/.ssh/id_ed25519')
     writeDrillReports(savedDrill.at, io)
     return signDrillFiles(savedDrill.at, args.key, io)
   }
   const { out, outPaint } = redirectResult(args.out, io)
   if (args.format === 'in-toto') {
-    if (args.key === undefined) throw new Quit('usage', 'name the private key to sign with: --key drill.pem')
+    if (args.key === undefined)
+      throw new CommandError('usage', 'name the private key to sign with: --key drill.pem')
     const statement = buildInTotoStatement(
       buildSavedDrillReport(savedDrill),
       renderSavedDrill(savedDrill, 'json'),
@@ -204,7 +205,7 @@ export async function drillCheck(
         .sort()
     : [args.file]
   if (files.length === 0)
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `no drill file was found in ${args.file}`,
       'name a drill, or a folder of them (*.yml)',
@@ -212,7 +213,7 @@ export async function drillCheck(
   const countedModes = (args.count ?? 'isolated,live').split(',').map(mode => mode.trim())
   const unknown = countedModes.find(mode => !drillModes.some(validMode => validMode === mode))
   if (unknown !== undefined)
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `--count takes a list of drill modes, and '${unknown}' is not one`,
       `modes: ${drillModes.join(', ')}`,

@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto'
 import { existsSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join, relative, resolve } from 'node:path'
-import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { exits, CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { copyShippedFiles, listShippedFiles, readShippedFile } from '../../adapters/terminal/package.ts'
@@ -31,7 +31,7 @@ export function examples({ folder = '.' }: { readonly folder?: string }, io: Io)
   const paths = [...shipped, ...keys]
   const existing = [...paths, INDEX].find(path => existsSync(join(target, path)))
   if (existing !== undefined)
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `${join(folder, existing)} exists already, so nothing was written`,
       'name a new folder: runbook examples FOLDER',

@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer'
 import { createHash } from 'node:crypto'
 import { fetchSecrets, listSecretReferences } from '../../adapters/secrets/secrets.ts'
-import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { exits, CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { parseDurationFlag } from '../../adapters/terminal/seconds.ts'
 import type { CommandLine } from '../../hosts/commandLine.ts'
@@ -47,13 +47,13 @@ type HostResult = Exit | Unreachable
 export async function exec(args: ExecArgs, io: Io): Promise<number> {
   const command = args['--'] ?? []
   if (command.length === 0)
-    throw new Quit(
+    throw new CommandError(
       'usage',
       'exec needs a command to run, given after --',
       `runbook exec ${args.where} -- docker ps`,
     )
   if (args.write && !args.yes && !io.interactive)
-    throw new Quit(
+    throw new CommandError(
       'usage',
       '--write needs your confirmation, but there is no terminal to ask for it',
       'add --yes',
@@ -67,7 +67,7 @@ export async function exec(args: ExecArgs, io: Io): Promise<number> {
   await maskPlaybookSecrets(topology, runtime)
   const line = command.map(quote).join(' ')
   if (runtime.redact.text(line) !== line)
-    throw new Quit(
+    throw new CommandError(
       'usage',
       'the command contains a secret, which every user of the host could read',
       'let the command read the secret from a file on the host',
@@ -109,10 +109,10 @@ async function readPipedText({ readInput }: Io): Promise<string> {
     chunks.push(chunk)
     size += chunk.length
     if (size > MAX_INPUT_MIB * 2 ** 20)
-      throw new Quit('usage', `standard input has more than ${MAX_INPUT_MIB} MiB`, help)
+      throw new CommandError('usage', `standard input has more than ${MAX_INPUT_MIB} MiB`, help)
   }
   const input = Buffer.concat(chunks)
-  if (!isUtf8(input)) throw new Quit('usage', 'standard input is not UTF-8 text', help)
+  if (!isUtf8(input)) throw new CommandError('usage', 'standard input is not UTF-8 text', help)
   return input.toString()
 }
 
@@ -129,7 +129,7 @@ function selectMatchingHosts(where: string, { hosts, roles }: Topology): readonl
         ...Object.keys(hosts),
       ]
       const closestMatch = findClosestMatch(name, validNames)
-      throw new Quit(
+      throw new CommandError(
         'usage',
         `'${name}' is neither a role nor a host of this playbook`,
         closestMatch === undefined ? `one of ${validNames.join(', ')}` : `did you mean ${closestMatch}?`,
@@ -137,7 +137,7 @@ function selectMatchingHosts(where: string, { hosts, roles }: Topology): readonl
     }
     for (const host of matchingHosts) selected.add(host)
   }
-  if (selected.size === 0) throw new Quit('usage', 'no host was named', 'a role, a host, or all')
+  if (selected.size === 0) throw new CommandError('usage', 'no host was named', 'a role, a host, or all')
   return Object.keys(hosts).filter(host => selected.has(host))
 }
 

@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { exitMeanings, type ExitName, exits, Quit } from '../../adapters/terminal/exit.ts'
+import { exitMeanings, type ExitName, exits, CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { findOrUnpackExamplesFolder } from '../../adapters/terminal/package.ts'
 import type { RuleDoc } from '../../findings/registry.ts'
@@ -123,8 +123,8 @@ const planExampleSteps = cacheByText((file): readonly Step[] => {
   return compilePlanOffline(topology, digest, products).plan.steps
 })
 
-function createUnknownTopicError(topic: string): Quit {
-  return new Quit('usage', `there is no help page for '${topic}'`, suggestTopic(topic))
+function createUnknownTopicError(topic: string): CommandError {
+  return new CommandError('usage', `there is no help page for '${topic}'`, suggestTopic(topic))
 }
 
 function suggestTopic(topic: string): string {

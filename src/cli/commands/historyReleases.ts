@@ -1,4 +1,4 @@
-import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { exits, CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import { lookUpAnswer } from '../../plan/fact.ts'
@@ -19,7 +19,11 @@ export async function printReleases(
 ): Promise<number> {
   const names = (topology.stacks ?? []).map(({ name }) => name)
   if (!names.includes(stack))
-    throw new Quit('usage', `the playbook has no stack '${stack}'`, suggestName(stack, names, 'stacks'))
+    throw new CommandError(
+      'usage',
+      `the playbook has no stack '${stack}'`,
+      suggestName(stack, names, 'stacks'),
+    )
   for (const manager of getClusterSpec(topology)?.managers ?? []) {
     const query = releasesQuery(stack, manager)
     const releases = lookUpAnswer(query, (await readFactsFromHosts([query], runtime, sessions)).facts)

@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs'
 import { basename, dirname, relative, resolve } from 'node:path'
 import { stringify } from 'yaml'
-import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { exits, CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { DEFAULT_PLAYBOOK } from '../../adapters/terminal/options.ts'
@@ -19,7 +19,7 @@ import { loadStepTools } from '../../steps/language/interpreters.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { writeOutputFile } from '../../workflow/plans/planFile.ts'
 import { checkPlaybook } from '../../workflow/observe/load.ts'
-import { importAnsibleInventoryFile, isInventory, readTextOrQuit } from './importInventory.ts'
+import { importAnsibleInventoryFile, isInventory, readTextOrFail } from './importInventory.ts'
 import {
   isAnsiblePlaybook,
   importAnsiblePlaybook,
@@ -44,12 +44,12 @@ export interface ImportArgs {
 
 /** Converts another tool's file into a playbook or drill, and reports what happened to each line. Contacts no host. */
 export async function importFile(args: ImportArgs, io: Io): Promise<number> {
-  const text = readTextOrQuit(
+  const text = readTextOrFail(
     resolve(io.cwd, args.file),
     'name a launchpad.yaml, a playbook or an inventory of Ansible, or an experiment of Chaos Toolkit',
   )
   if (text.startsWith('$ANSIBLE_VAULT'))
-    throw new Quit(
+    throw new CommandError(
       'invalid',
       `${args.file} is encrypted, and is not opened`,
       'ansible-vault view shows its text',
@@ -60,7 +60,10 @@ export async function importFile(args: ImportArgs, io: Io): Promise<number> {
   const out = args.out ?? DEFAULT_PLAYBOOK
   requireNewFile(out, args.force, io)
   if (args.inventory !== undefined && !isAnsiblePlaybook(text))
-    throw new Quit('usage', `--inventory only applies to an Ansible playbook, and ${args.file} is not one`)
+    throw new CommandError(
+      'usage',
+      `--inventory only applies to an Ansible playbook, and ${args.file} is not one`,
+    )
   const from = `Translated from ${basename(args.file)} by runbook import. Lines with TODO say what has to be seen to.`
   await loadStepTools()
   if (isAnsiblePlaybook(text)) return importPlaysFile(text, { ...args, out, from }, io)
@@ -90,7 +93,7 @@ export async function importFile(args: ImportArgs, io: Io): Promise<number> {
 
 function requireParsed<Result extends object>(file: string, result: Result | ParseError): Result {
   if ('message' in result)
-    throw new Quit('invalid', `${file}:${result.line}: ${sanitizeOutput(result.message)}`)
+    throw new CommandError('invalid', `${file}:${result.line}: ${sanitizeOutput(result.message)}`)
   return result
 }
 

@@ -1,6 +1,6 @@
 import { existsSync, readdirSync, statSync } from 'node:fs'
 import { basename, dirname, extname, join, relative, resolve } from 'node:path'
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import { type NamedGroups, createExampleInventory } from '../../import/ansible/exampleInventory.ts'
 import { importInventory } from '../../import/ansible/importInventory.ts'
 import { parseIniInventory } from '../../import/ansible/ini.ts'
@@ -30,10 +30,10 @@ export function isInventory(text: string): boolean {
   return YAML_START.test(text) ? YAML_INVENTORY_KEY.test(text) : INI_GROUP_OR_HOST_LINE.test(text)
 }
 
-export function readTextOrQuit(path: string, helpIfMissing: string): string {
+export function readTextOrFail(path: string, helpIfMissing: string): string {
   const text = readText(path, helpIfMissing)
   if (typeof text === 'string') return text
-  throw new Quit('usage', text.message, text.help)
+  throw new CommandError('usage', text.message, text.help)
 }
 
 /** Imports an Ansible inventory together with the `group_vars` and `host_vars` next to it. */
@@ -99,18 +99,18 @@ export function readInventoryWithVars(sources: readonly string[], cwd: string): 
     listInventoryFiles(path).map(file => [file, join(sources[i] ?? '', relative(path, file))] as const),
   )
   for (const [file, shown] of files) {
-    const text = readTextOrQuit(file, 'name the inventory that the playbook is for')
+    const text = readTextOrFail(file, 'name the inventory that the playbook is for')
     if (isEncrypted(text)) {
       encrypted.push(readVarsFile(file, shown))
       continue
     }
     const parsed = parseInventory(text)
     if ('message' in parsed)
-      throw new Quit('invalid', `${shown}:${parsed.line}: ${sanitizeOutput(parsed.message)}`)
+      throw new CommandError('invalid', `${shown}:${parsed.line}: ${sanitizeOutput(parsed.message)}`)
     mergeInventory(inventory, parsed, file === paths[0] ? undefined : shown)
   }
   if (inventory.hosts.size === 0)
-    throw new Quit(
+    throw new CommandError(
       'invalid',
       `the inventory ${sources.join(', ')} names no host in a file that runbook reads`,
       'encrypted files are not opened, and in a folder Ansible passes over *.ini; name a readable file with --inventory',
@@ -213,8 +213,9 @@ function listVarsFiles(folder: string): readonly string[] {
 }
 
 function readVarsFile(path: string, displayPath: string): InventoryValues {
-  const text = readTextOrQuit(path, 'make the file readable, or remove it')
+  const text = readTextOrFail(path, 'make the file readable, or remove it')
   const values = parseVarsFile(text, displayPath)
-  if ('message' in values) throw new Quit('invalid', `${displayPath}:${values.line}: ${values.message}`)
+  if ('message' in values)
+    throw new CommandError('invalid', `${displayPath}:${values.line}: ${values.message}`)
   return values
 }

@@ -1,6 +1,6 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, isAbsolute, join, relative, resolve } from 'node:path'
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import {
   importPlays,
@@ -20,7 +20,7 @@ import {
   listInventoryFiles,
   readInventoryWithVars,
   playbookNameFromPath,
-  readTextOrQuit,
+  readTextOrFail,
   makeUpInventory,
   type InventoryWithVars,
 } from './importInventory.ts'
@@ -98,7 +98,7 @@ export function importAnsiblePlaybook(
     existsWithOtherContent(join(outputFolder, name), content),
   )
   if (conflict !== undefined && !options.force)
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `${conflict[0]} is there already`,
       'say --force, or name a playbook in another folder with --out',
@@ -119,7 +119,7 @@ export function findSettings(playbookFolder: string, { cwd, env }: Io): Settings
     ...(env['HOME'] ? [join(env['HOME'], '.ansible.cfg'), '/etc/ansible/ansible.cfg'] : []),
   ].find(candidate => existsSync(candidate) && statSync(candidate).isFile())
   if (path === undefined) return NO_SETTINGS
-  return parseSettings(readTextOrQuit(path, 'make the file readable'), relative(cwd, path))
+  return parseSettings(readTextOrFail(path, 'make the file readable'), relative(cwd, path))
 }
 
 /** Returns the paths of a setting, which are relative to its file. */
@@ -181,7 +181,7 @@ function convertHosts(
     ...options,
   })
   if ('message' in imported)
-    throw new Quit('invalid', `${file ?? ''}:${imported.line}: ${sanitizeOutput(imported.message)}`)
+    throw new CommandError('invalid', `${file ?? ''}:${imported.line}: ${sanitizeOutput(imported.message)}`)
   return {
     ...imported,
     reportEntries: imported.reportEntries.map(reportEntry => ({ ...(file && { file }), ...reportEntry })),

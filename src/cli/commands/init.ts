@@ -1,6 +1,6 @@
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
-import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { exits, CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { DEFAULT_PLAYBOOK } from '../../adapters/terminal/options.ts'
@@ -33,7 +33,7 @@ export interface InitArgs {
 /** Generates a playbook from a running cluster, then checks that its plan is empty. Changes nothing on the hosts. */
 export async function init(args: InitArgs, io: Io): Promise<number> {
   if (args.from === undefined)
-    throw new Quit(
+    throw new CommandError(
       'usage',
       'init needs --from with the address of a running cluster',
       'runbook init --from ssh://USER@MANAGER; without a cluster, `runbook new` writes a first playbook',
@@ -41,7 +41,7 @@ export async function init(args: InitArgs, io: Io): Promise<number> {
   const out = args.out ?? DEFAULT_PLAYBOOK
   requireNewFile(out, args.force, io)
   if (!/^(env|file|age|cmd|prompt):./.test(args.adminPassword))
-    throw new Quit(
+    throw new CommandError(
       'usage',
       '--admin-password takes a reference and no password',
       'env:NAME, file:PATH, cmd:COMMAND or prompt:QUESTION',
@@ -70,7 +70,7 @@ export async function init(args: InitArgs, io: Io): Promise<number> {
 
 export function requireNewFile(out: string, force: boolean, io: Io): void {
   if (!force && existsSync(resolve(io.cwd, out)))
-    throw new Quit('usage', `${out} is there already`, 'name another one with --out, or say --force')
+    throw new CommandError('usage', `${out} is there already`, 'name another one with --out, or say --force')
 }
 
 /** Writes a generated file, plus a local copy of its JSON schema for editors that cannot download the schema. */
@@ -87,7 +87,7 @@ export function writeWithSchema(
     writeFileSync(join(dirname(path), schema), readShippedFile(`schemas/${kind}.schema.json`))
     writeFileSync(path, render((kind === 'playbook' ? findSchemaUrl() : undefined) ?? schema))
   } catch (error) {
-    throw new Quit('usage', `${out} cannot be written: ${(error as Error).message}`)
+    throw new CommandError('usage', `${out} cannot be written: ${(error as Error).message}`)
   }
 }
 
@@ -134,7 +134,7 @@ function parseManagerUrl(
     /^ssh:\/\/(?:([^@:/]+)@)?(\[[0-9A-Fa-f:]+\]|[A-Za-z0-9][A-Za-z0-9.-]*)(?::(\d{1,5}))?\/?$/.exec(from)
   const [, user = 'root', address, port] = match ?? []
   if (address === undefined || Number(port ?? 22) > 65_535)
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `'${from}' is not a valid SSH address of a manager`,
       'ssh://USER@MANAGER or ssh://USER@MANAGER:PORT',
@@ -156,7 +156,7 @@ function parseBalancerList(text: string): { readonly [name: string]: string } {
   const pairs = text.split(',').map((part): [string, string] => {
     const [, name, address] = /^([A-Za-z0-9][A-Za-z0-9.-]*)=([A-Za-z0-9][A-Za-z0-9.:-]*)$/.exec(part) ?? []
     if (name === undefined || address === undefined)
-      throw new Quit(
+      throw new CommandError(
         'usage',
         `'${part}' is not a load balancer in the form NAME=ADDRESS`,
         '--balancer lb1=198.51.100.10,lb2=198.51.100.11',

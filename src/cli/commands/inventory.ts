@@ -1,5 +1,5 @@
 import { resolve } from 'node:path'
-import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { exits, CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { readHostSshConfig } from '../../hosts/login/route.ts'
 import type { SshOptions } from '../../hosts/login/options.ts'
@@ -29,16 +29,16 @@ interface InventoryArgs {
 export async function inventory({ file, format, list, host: only }: InventoryArgs, io: Io): Promise<number> {
   const isScript = list || only !== undefined
   if (isScript && format === 'ssh')
-    throw new Quit('usage', '--list and --host answer Ansible, in JSON', 'leave out --format')
+    throw new CommandError('usage', '--list and --host answer Ansible, in JSON', 'leave out --format')
   const { topology } = await loadValidPlaybook(file, io)
   if (topology.isInSandbox) {
     const message =
       'other tools cannot reach the hosts of a sandbox, and might reach real ones at their addresses'
-    throw new Quit('usage', message, 'run the command outside of the sandbox')
+    throw new CommandError('usage', message, 'run the command outside of the sandbox')
   }
   const names = Object.keys(topology.hosts)
   if (only !== undefined && !names.includes(only))
-    throw new Quit('usage', `${file} has no host '${only}'`, suggestName(only, names, 'hosts'))
+    throw new CommandError('usage', `${file} has no host '${only}'`, suggestName(only, names, 'hosts'))
   const options = buildSshOptions(topology.hosts, topology.ssh, () => '', io)
   const hosts = await Promise.all(Object.values(topology.hosts).map(host => describeHost(host, options, io)))
   if (isScript) io.out(renderScriptAnswer(hosts, only))
@@ -113,5 +113,5 @@ function requireFitForSshConfig(host: InventoryHost): InventoryHost {
   )
   if (unfit === undefined) return host
   const message = `${host.name}: an ssh_config cannot contain ${JSON.stringify(unfit)}, which has a line break or another control character`
-  throw new Quit('invalid', message, 'correct the value in the playbook')
+  throw new CommandError('invalid', message, 'correct the value in the playbook')
 }

@@ -1,4 +1,4 @@
-import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { exits, CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { parseDurationFlag } from '../../adapters/terminal/seconds.ts'
@@ -29,7 +29,7 @@ interface LockArgs {
 export async function lock(args: LockArgs, io: Io): Promise<number> {
   const { what, reason } = args
   if ((what === 'freeze' || what === 'break') && reason === undefined)
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `lock ${what} needs --reason`,
       formatCommand({ verb: `lock ${what}`, file: args.file, flags: { reason: '…' } }),
@@ -91,7 +91,7 @@ async function freezeHosts(
     clock: io.clock,
   })
   if ('blocked' in taken)
-    throw new Quit(
+    throw new CommandError(
       'locked',
       `${formatLease(taken.blocked)}\nnothing was frozen`,
       'wait until the run ends, or break its lock',
@@ -113,7 +113,7 @@ async function endLocks(
   )
   const runLease = leases.find(lease => lease.state !== 'free' && !leasesToEnd.includes(lease))
   if (runLease)
-    throw new Quit(
+    throw new CommandError(
       'locked',
       `${formatLease(runLease)}\nonly what is frozen is released`,
       'runbook lock break FILE --reason ends it by force',
@@ -148,7 +148,7 @@ async function endLocks(
       onWait: () => undefined,
       clock: io.clock,
     })
-    if ('blocked' in taken) throw new Quit('locked', formatLease(taken.blocked), 'look again')
+    if ('blocked' in taken) throw new CommandError('locked', formatLease(taken.blocked), 'look again')
     await taken.lease.end(how, audit)
   }
   io.out(`${leasesToEnd.length} hosts are free again\n`)

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { exits, CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { parseDurationFlag } from '../../adapters/terminal/seconds.ts'
@@ -43,7 +43,7 @@ export async function logs(args: LogsArgs, io: Io): Promise<number> {
   const backSeconds = args.since === undefined ? 0 : parseDurationFlag(args.since, '--since')
   const mostLines = args.tail ?? (args.since === undefined ? DEFAULT_LINES : MAX_LOG_LINES)
   if (!Number.isInteger(mostLines) || mostLines < 1)
-    throw new Quit('usage', '--tail takes a whole number of 1 or more')
+    throw new CommandError('usage', '--tail takes a whole number of 1 or more')
   requirePlaybookLast(args, io)
   const { topology, folder } = await loadValidPlaybook(args.file, io)
   const { source, hosts } = selectTarget(args, topology)
@@ -87,7 +87,7 @@ export async function logs(args: LogsArgs, io: Io): Promise<number> {
 /** Refuses `logs FILE WHAT`. A stack's name may also be that of a folder, so the file's ending decides. */
 function requirePlaybookLast({ what, file }: LogsArgs, { cwd }: Io): void {
   if (!/\.(ya?ml|json)$/.test(what) || !existsSync(resolve(cwd, what))) return
-  throw new Quit(
+  throw new CommandError(
     'invalid',
     `logs takes the service, stack or product first, and then the playbook ${what}`,
     formatCommand({ verb: 'logs', subject: file, file: what }),
@@ -98,7 +98,7 @@ function selectTarget({ what, limit }: LogsArgs, topology: Topology): LogTarget 
   const targets = listLogTargets(topology)
   const target = targets.get(what)
   if (target === undefined)
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `the playbook has no service, stack or product '${what}'`,
       suggestName(what, [...targets.keys()], 'logs'),
@@ -106,7 +106,11 @@ function selectTarget({ what, limit }: LogsArgs, topology: Topology): LogTarget 
   const allowed = limit === undefined ? target.hosts : resolveHostPattern(limit, topology)
   const hosts = target.hosts.filter(host => allowed.includes(host))
   if (hosts.length > 0) return { ...target, hosts }
-  throw new Quit('usage', `--limit leaves no host of ${what}`, `its hosts are ${target.hosts.join(', ')}`)
+  throw new CommandError(
+    'usage',
+    `--limit leaves no host of ${what}`,
+    `its hosts are ${target.hosts.join(', ')}`,
+  )
 }
 
 /** Collects lines until `flush` prints them by time. A host's problems are printed when they change. */

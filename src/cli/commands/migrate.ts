@@ -1,4 +1,4 @@
-import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { exits, CommandError } from '../../adapters/terminal/exit.ts'
 import { formatFlagName, formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { quote } from '../../plan/quote.ts'
@@ -9,7 +9,7 @@ import type { RunArgs } from '../../workflow/apply/planRequest.ts'
 import {
   loadDtrAccess,
   loadRegistryCredentials,
-  quitOnRegistryError,
+  failOnRegistryError,
   requireDtr,
 } from '../../workflow/migrate/access.ts'
 import { type ClientsArgs, reportClients } from '../../workflow/migrate/clients.ts'
@@ -64,7 +64,7 @@ export async function migrate(args: MigrateArgs, io: Io): Promise<number> {
   if (to === undefined) {
     if (args.clients === true) return reportClients(playbook, undefined, args, io)
     const example = `${formatCommand({ verb: 'migrate', file })} --to https://HOST, or --to REGISTRY.yml for the open registry`
-    throw new Quit('usage', '--to is missing: it must name the registry to migrate to', example)
+    throw new CommandError('usage', '--to is missing: it must name the registry to migrate to', example)
   }
   const destination = await loadDestination(playbook, to, args, io)
   const command = formatCommand({ verb: 'migrate', file, flags: { to, ...pickRepeatedOptions(args) } })
@@ -93,11 +93,11 @@ function requireCompatibleMigrateFlags(args: MigrateArgs): void {
   for (const group of EXCLUSIVE_FLAGS) {
     const given = group.filter(name => args[name] !== undefined && args[name] !== false).map(formatFlagName)
     if (given.length > 1)
-      throw new Quit('usage', `${given.join(' and ')} cannot be combined`, 'give only one of them')
+      throw new CommandError('usage', `${given.join(' and ')} cannot be combined`, 'give only one of them')
   }
   const clientsOnlyFlag = (['out', 'since', 'kubectlOn'] as const).find(name => args[name] !== undefined)
   if (clientsOnlyFlag !== undefined && args.clients !== true)
-    throw new Quit('usage', `${formatFlagName(clientsOnlyFlag)} needs --clients`)
+    throw new CommandError('usage', `${formatFlagName(clientsOnlyFlag)} needs --clients`)
 }
 
 async function copyImagesFromDtr(
@@ -109,7 +109,7 @@ async function copyImagesFromDtr(
   const { dtrPlaybook, target, selection, openRegistry } = destination
   const targetRegistry = await loadRegistryCredentials(target, dtrPlaybook, io)
   const { dtr, used: imagesInUse } = await loadDtrAccess(dtrPlaybook, destination.products('copy'), io)
-  const unmigratedData = await quitOnRegistryError(listUnmigratedData(dtr, io.clock))
+  const unmigratedData = await failOnRegistryError(listUnmigratedData(dtr, io.clock))
   const text = describeUnmigratedData(unmigratedData, imagesInUse, openRegistry?.spec)
   return compareAndCopy(
     { copy: dtr, into: targetRegistry, also: imagesInUse ?? [], ...selection },

@@ -1,5 +1,5 @@
 import { dirname, relative, resolve } from 'node:path'
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import { formatFlagName } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { DEFAULT_PLAYBOOK } from '../../adapters/terminal/options.ts'
@@ -56,7 +56,7 @@ function requireFlagsOfKind(kind: keyof typeof KINDS, args: NewArgs): void {
     .find(name => args[name] !== undefined && !KINDS[kind].flags.includes(name))
   if (flag === undefined) return
   const kinds = Object.entries(KINDS).flatMap(([name, { flags }]) => (flags.includes(flag) ? name : []))
-  throw new Quit(
+  throw new CommandError(
     'usage',
     `new ${kind} has no flag ${formatFlagName(flag)}`,
     `it belongs to ${kinds.map(name => `new ${name}`).join(', ')}`,

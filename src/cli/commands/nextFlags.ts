@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 
 export interface PlanScopeFlags {
   /** If true, the plan also removes cluster members that are no longer in the playbook. */
@@ -27,7 +27,7 @@ export function mergeSelectionFlags<Args extends PlanScopeFlags>(args: Args, cwd
   const split = (flag: string, list: string | undefined): readonly string[] => {
     const words = (list ?? '').split(/[,\n]/).flatMap(word => word.trim() || [])
     if (list === undefined || words.length > 0) return words
-    throw new Quit('usage', `--${flag} is empty`, 'list at least one name, or leave the flag out')
+    throw new CommandError('usage', `--${flag} is empty`, 'list at least one name, or leave the flag out')
   }
   const limit = split(
     'limit',
@@ -45,7 +45,7 @@ function readHostList(file: string, cwd: string): string {
   try {
     return readFileSync(resolve(cwd, file), 'utf8')
   } catch {
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `--limit: the file '${file}' cannot be read`,
       'name a file with one host on each line',

@@ -1,5 +1,5 @@
 import { resolve } from 'node:path'
-import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { exits, CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import type { AdvisedCommand } from '../../plan/advisedCommand.ts'
@@ -83,7 +83,7 @@ export async function plan(typed: PlanArgs, io: Io): Promise<number> {
     io.err(describeDeclaredSupportEnds(playbook.topology, io.clock.now()))
   requireNoErrorFindings(observation)
   if (saved.rehearsed !== undefined && !isRehearsalClean(saved.rehearsed))
-    throw new Quit(
+    throw new CommandError(
       'refused',
       `the plan did not pass its rehearsal: ${summarizeRehearsal(saved.rehearsed)}`,
       'nothing was changed; this is a fault of runbook itself, please report it with the playbook',
@@ -117,7 +117,7 @@ async function buildPlan(
 ): Promise<{ readonly saved: SavedPlan; readonly observation: Observation }> {
   if (args.from !== undefined) {
     if (!args.offline)
-      throw new Quit(
+      throw new CommandError(
         'usage',
         '--from has no effect when planning against the real hosts',
         'add --offline, or leave it out',
@@ -193,18 +193,18 @@ async function addRehearsalResults(
 
 function validatePlanFlags({ after, offline, from, rehearse, faults, pairs, seed }: PlanArgs): void {
   if (after !== undefined && from !== undefined)
-    throw new Quit(
+    throw new CommandError(
       'usage',
       '--after and --from cannot be combined: both describe the current state of the hosts',
       'leave one of them out',
     )
   if (after !== undefined && !offline && rehearse !== true)
-    throw new Quit(
+    throw new CommandError(
       'usage',
       '--after has no effect when planning against the real hosts',
       'add --offline or --rehearse',
     )
   for (const [name, value] of Object.entries({ faults, pairs, seed }))
     if (value !== undefined && (!Number.isInteger(value) || value < 0))
-      throw new Quit('usage', `the option --${name} must be a whole number, 0 or more`)
+      throw new CommandError('usage', `the option --${name} must be a whole number, 0 or more`)
 }

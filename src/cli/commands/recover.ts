@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { confirmPlan, describeIrreversible, requireClusterName } from '../../adapters/terminal/consent.ts'
-import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { exits, CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { DEFAULT_PLAYBOOK } from '../../adapters/terminal/options.ts'
@@ -53,12 +53,12 @@ export async function recover(typed: RecoverArgs, io: Io): Promise<number> {
   const recipe = findRecipeByName(args.scenario)
   if (args.file === undefined) {
     if (recipe === undefined) return listRecipes(args, io)
-    throw new Quit('usage', 'recover needs a playbook', `runbook recover ${recipe.name} FILE`)
+    throw new CommandError('usage', 'recover needs a playbook', `runbook recover ${recipe.name} FILE`)
   }
   if (recipe === undefined) {
     const names = recipes.map(({ name }) => name)
     const closestMatch = findClosestMatch(args.scenario, names)
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `there is no recipe '${args.scenario}'`,
       closestMatch === undefined ? `one of ${names.join(', ')}` : `did you mean ${closestMatch}?`,
@@ -84,7 +84,7 @@ function normalizeRecipeAndFileArguments(args: RecoverArgs, io: Io): RecoverArgs
 async function recoverFromBackup(recipe: Recipe, file: string, args: RecoverArgs, io: Io): Promise<number> {
   for (const flag of ['without', 'out', 'plan', 'approvalsFrom'] as const)
     if (args[flag] !== undefined)
-      throw new Quit(
+      throw new CommandError(
         'usage',
         `${recipe.name} restores the whole cluster from a backup set, and takes no --${flag === 'approvalsFrom' ? 'approvals-from' : flag}`,
         formatCommand({ verb: 'recover', subject: recipe.name, file }),
@@ -142,7 +142,7 @@ async function requirePlaybookWithManager(
   if (!lacksManager(recipe, { topology: current.topology, lost })) return current
   const lastApplied = await readAppliedPlaybook(current, io, Object.keys(current.topology.hosts))
   if (lastApplied && !lacksManager(recipe, { topology: lastApplied.topology, lost })) return lastApplied
-  throw new Quit(
+  throw new CommandError(
     'refused',
     `${recipe.name} needs a swarm manager, and --without leaves out all managers of the playbook`,
     `bring a manager back. If all are gone for good, put new machines in their place and run ${formatCommand({ verb: 'status', file })}`,
@@ -151,7 +151,7 @@ async function requirePlaybookWithManager(
 
 async function runRecipe(recipe: Recipe, file: string, args: RecoverArgs, io: Io): Promise<number> {
   if (!args.dryRun && !args.yes && args.yesName === undefined && !io.interactive) {
-    throw new Quit(
+    throw new CommandError(
       'usage',
       'the recovery needs confirmation, but stdin or stderr is not a terminal, or CI is set',
       `${formatCommand({ verb: 'recover', subject: recipe.name, file })} --yes, or --dry-run to see the plan`,

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import { resolve } from 'node:path'
-import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { exits, CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { packageVersion } from '../../adapters/terminal/package.ts'
@@ -41,7 +41,7 @@ export async function rehearsePlaybookOrDrill(args: RehearseArgs, io: Io): Promi
 async function runDrillRehearsal(args: RehearseArgs, io: Io): Promise<number> {
   for (const flag of ['after', 'out'] as const)
     if (args[flag] !== undefined)
-      throw new Quit(
+      throw new CommandError(
         'usage',
         `a drill takes no --${flag}`,
         'its hosts are as its playbook wants them, and it has several plans',
@@ -63,13 +63,13 @@ async function runDrillRehearsal(args: RehearseArgs, io: Io): Promise<number> {
     io.out(`${renderDrillMarkdown(report)}\n${formatRehearsalMarkdown(rehearsed)}`)
   else io.out(`${renderDrillSummary(report, io.outPaint)}${formatRehearsalText(rehearsed)}`)
   if (!isRehearsalClean(rehearsed))
-    throw new Quit(
+    throw new CommandError(
       'refused',
       `the drill did not pass its rehearsal: ${rehearsed.stuck.length} times a fault stayed on`,
       'this is a fault of runbook itself, please report it with the drill',
     )
   if (report.outcome !== 'done')
-    throw new Quit('failed', `the drill did not finish: ${report.outcomeDetail ?? report.outcome}`)
+    throw new CommandError('failed', `the drill did not finish: ${report.outcomeDetail ?? report.outcome}`)
   io.err(`next: ${formatCommand({ verb: 'drill plan', file: args.file })}\n`)
   return report.objectives.some(({ met }) => met === false) ? exits.unsteady : exits.ok
 }

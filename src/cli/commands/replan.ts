@@ -1,5 +1,5 @@
 import { dirname } from 'node:path'
-import { Quit, exits } from '../../adapters/terminal/exit.ts'
+import { CommandError, exits } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import type { NewPlan } from '../../diagnosis/restOfRun.ts'
 import { means } from '../../findings/finding.ts'
@@ -19,7 +19,7 @@ export async function replanRun(args: ReplanArgs, run: StoredRun, io: Io): Promi
   const runArgument = formatRunArgument(at, io.cwd)
   // The new plan needs confirmation. Without a terminal to ask on, stop and tell the user to run `resume --yes`.
   if (args.yes !== true && !io.interactive && origin.by?.verb !== 'backup')
-    throw new Quit(
+    throw new CommandError(
       'usage',
       'cannot ask for confirmation without a terminal, or while CI is set',
       `runbook resume ${runArgument}${replan === true ? ' --replan' : ''} --yes`,
@@ -27,9 +27,9 @@ export async function replanRun(args: ReplanArgs, run: StoredRun, io: Io): Promi
   return repeatCommand({ ...flags, dryRun: false }, run, io).catch((error: unknown) => {
     // A migration has `--back` for giving up, and a reset is left to its own advice.
     const hasOwnAdvice = origin.by?.verb === 'migrate' || origin.by?.verb === 'reset'
-    if (!(error instanceof Quit) || error.exit !== 'refused' || hasOwnAdvice) throw error
+    if (!(error instanceof CommandError) || error.exit !== 'refused' || hasOwnAdvice) throw error
     const help = `nothing was changed. Abandon the run, which frees its hosts for the repair:\nnext: runbook abandon ${runArgument}`
-    throw new Quit('refused', error.message, help)
+    throw new CommandError('refused', error.message, help)
   })
 }
 
@@ -60,7 +60,7 @@ export function createNewPlanTrial(io: Io): TryNewPlan {
       code => code === exits.ok,
       (error: unknown) => {
         if (error instanceof Unreachable) return false
-        if (!(error instanceof Quit)) throw error
+        if (!(error instanceof CommandError)) throw error
         return error.exit === 'unanswered' ? undefined : false
       },
     )

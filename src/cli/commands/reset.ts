@@ -1,5 +1,5 @@
 import { requireClusterName } from '../../adapters/terminal/consent.ts'
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { canReset, resetProducts } from '../../procedures/reset/index.ts'
 import { planAndRun, requireRunnable } from '../../workflow/apply/planAndRun.ts'
@@ -18,7 +18,7 @@ export async function reset(args: ResetArgs, io: Io): Promise<number> {
   const playbook = await loadValidPlaybook(args.file, io)
   const { name } = playbook.topology
   if (!canReset(playbook.topology))
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `${args.file} declares no UCP, swarm or registry, so there is nothing to uninstall`,
     )

@@ -1,5 +1,5 @@
 import { requireClusterName } from '../../adapters/terminal/consent.ts'
-import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { exits, CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import { listSwarmIds } from '../../diagnosis/backupFreshness.ts'
@@ -134,10 +134,14 @@ function parseServiceFlag(
 ): RestoreSource['only'] {
   if (service === undefined) return undefined
   if (volume ?? to)
-    throw new Quit('usage', '--service does not go with --volume or --to', 'restore one after the other')
+    throw new CommandError(
+      'usage',
+      '--service does not go with --volume or --to',
+      'restore one after the other',
+    )
   const names = listBackedUpServices(topology).map(({ name }) => name)
   if (names.includes(service)) return { volumes: [], service }
-  throw new Quit(
+  throw new CommandError(
     'usage',
     `--service: no backup has a service '${service}'`,
     suggestName(service, names, 'services with data'),
@@ -150,7 +154,7 @@ export function parseVolumeFlags(
   { topology }: ValidPlaybook,
 ): RestoreSource['only'] {
   if (volume === undefined && to !== undefined)
-    throw new Quit('usage', '--to says where a volume goes', 'name the volume with --volume')
+    throw new CommandError('usage', '--to says where a volume goes', 'name the volume with --volume')
   if (volume === undefined) return undefined
   const known = listTrackedVolumes(topology)
   const volumes = volume.split(',').map(wanted => {
@@ -158,7 +162,7 @@ export function parseVolumeFlags(
     const found = known.find(({ name }) => name === wanted) ?? (byKey.length === 1 ? byKey[0] : undefined)
     if (found) return found.name
     const names = known.map(({ name }) => name)
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `--volume: the stacks keep no volume '${wanted}'`,
       suggestName(wanted, names, 'volumes'),

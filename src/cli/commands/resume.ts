@@ -1,5 +1,5 @@
 import { resolve as resolvePath } from 'node:path'
-import { exits, Quit, withPlaybookPath } from '../../adapters/terminal/exit.ts'
+import { exits, CommandError, withPlaybookPath } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import type { OnFailure } from '../../adapters/terminal/options.ts'
@@ -66,7 +66,7 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
   const { at, plan, origin, past } = storedRun
   rememberSetValues(origin.playbook, origin.named, origin.set)
   if (args.replan === true && args.answer !== undefined)
-    throw new Quit(
+    throw new CommandError(
       'usage',
       '--answer does not go with --replan: a new plan asks its own questions',
       'remove one of them',
@@ -212,12 +212,16 @@ async function selectRunToResume(
     return { storedRun: await loadOrFetchRun('resume', { run, fromHost }, runsDir, io) }
   const [, stepInFlag, ending] = /^(?:(.+)=)?(done|not-done)$/.exec(assume) ?? []
   if (ending === undefined)
-    throw new Quit('usage', `--assume cannot be '${assume}'`, '--assume STEP=done or --assume STEP=not-done')
+    throw new CommandError(
+      'usage',
+      `--assume cannot be '${assume}'`,
+      '--assume STEP=done or --assume STEP=not-done',
+    )
   const [id, stepId] =
     stepInFlag !== undefined ? [run, stepInFlag] : step === undefined ? [undefined, run] : [run, step]
   const storedRun = loadRun(runsDir, id)
   if (stepId === undefined || !storedRun.plan.steps.some(candidate => candidate.id === stepId))
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `--assume needs a step of run ${storedRun.at.id}${stepId === undefined ? '' : `, and '${stepId}' is none`}`,
       `runbook resume ${formatRunArgument(storedRun.at, io.cwd)} --assume STEP=${ending}`,

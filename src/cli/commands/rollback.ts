@@ -1,5 +1,5 @@
 import { resolve } from 'node:path'
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { DEFAULT_PLAYBOOK } from '../../adapters/terminal/options.ts'
 import { releaseRun } from '../../workflow/runs/lock.ts'
@@ -19,9 +19,13 @@ export async function rollback(args: RollbackArgs & StackFlags, io: Io): Promise
   const { stack, to, playbook = DEFAULT_PLAYBOOK, dryRun = false, ...flags } = args
   if (stack !== undefined) {
     if (args.run !== undefined)
-      throw new Quit('usage', 'rollback takes a run or --stack, but not both', 'name the playbook with -f')
+      throw new CommandError(
+        'usage',
+        'rollback takes a run or --stack, but not both',
+        'name the playbook with -f',
+      )
     if (to !== undefined && !/^[1-9]\d*$/.test(to))
-      throw new Quit(
+      throw new CommandError(
         'usage',
         `--to cannot be '${to}'`,
         'it takes the number of a release, as history --stack lists them',
@@ -30,7 +34,7 @@ export async function rollback(args: RollbackArgs & StackFlags, io: Io): Promise
     return apply({ ...flags, file: playbook, dryRun, only: `${stack}@${to ?? 'previous'}` }, io)
   }
   if (to !== undefined || dryRun || playbook !== DEFAULT_PLAYBOOK || io.set?.length)
-    throw new Quit(
+    throw new CommandError(
       'usage',
       '--to, --playbook, --set and --dry-run need --stack',
       'a run is rolled back as it was planned',

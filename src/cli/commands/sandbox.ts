@@ -1,7 +1,7 @@
 import { sanitizeOutput } from '../../views/clean.ts'
 import { existsSync, readdirSync, rmSync } from 'node:fs'
 import { join, relative, resolve } from 'node:path'
-import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { exits, CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { findOrUnpackExamplesFolder } from '../../adapters/terminal/package.ts'
@@ -24,7 +24,7 @@ function openSandbox(io: Io) {
   const folder = findNearestSandbox(io)
   const settings = folder === undefined ? undefined : readState(folder, 'settings')
   if (folder === undefined || settings === undefined)
-    throw new Quit('usage', 'there is no sandbox with hosts here', 'runbook sandbox up [PLAYBOOK]')
+    throw new CommandError('usage', 'there is no sandbox with hosts here', 'runbook sandbox up [PLAYBOOK]')
   const isInside = findSandbox(io.cwd) === folder
   const advise = (verb: string, playbook = settings.playbook): string => {
     const file = relative(isInside ? io.cwd : folder, join(folder, playbook))
@@ -63,10 +63,14 @@ async function createSandbox(
   const path =
     file !== undefined || existsSync(given) ? given : join(findOrUnpackExamplesFolder(), 'dtr-ha.yml')
   if (!existsSync(path))
-    throw new Quit('usage', `there is no file '${file ?? ''}'`, 'runbook new writes a playbook')
+    throw new CommandError('usage', `there is no file '${file ?? ''}'`, 'runbook new writes a playbook')
   if (findSandbox(path) === folder) return createSandboxHosts(folder, relative(folder, path), bare, io)
   if (existsSync(folder) && readdirSync(folder).length > 0)
-    throw new Quit('usage', `${folder} is in the way`, 'move it, or name a playbook in it if it is a sandbox')
+    throw new CommandError(
+      'usage',
+      `${folder} is in the way`,
+      'move it, or name a playbook in it if it is a sandbox',
+    )
   try {
     await createSandboxHosts(folder, await copyPlaybook(path, folder, io.set), bare, io)
   } catch (error) {

@@ -1,5 +1,5 @@
 import { resolve } from 'node:path'
-import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { exits, CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import type { PlanFormat } from '../../views/planFormats.ts'
 import {
@@ -17,7 +17,7 @@ export async function show(
 ): Promise<number> {
   const savedPlan = loadSavedPlan(args.plan, io)
   if (args.out !== undefined && resolve(io.cwd, args.out) === resolve(io.cwd, args.plan))
-    throw new Quit('usage', `--out would overwrite the saved plan ${args.plan}`, 'name another file')
+    throw new CommandError('usage', `--out would overwrite the saved plan ${args.plan}`, 'name another file')
   const { out, page = out, outPaint } = redirectResult(args.out, io)
   page(await renderPlan(savedPlan, args.format, outPaint, { ...args, folds: true, savedFileName: args.plan }))
   if (savedPlan.seen !== undefined)

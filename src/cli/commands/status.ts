@@ -1,4 +1,4 @@
-import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { exits, CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { parseDurationFlag } from '../../adapters/terminal/seconds.ts'
@@ -39,7 +39,7 @@ export interface StatusArgs {
 export async function status(args: StatusArgs, io: Io): Promise<number> {
   const format = args.json ? 'json' : (args.format ?? 'text')
   if ((args.check && format !== 'text') || (args.watch && (args.check || format === 'prometheus')))
-    throw new Quit(
+    throw new CommandError(
       'usage',
       '--check and --format prometheus go neither with --watch, nor with another format',
     )

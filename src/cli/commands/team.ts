@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { exits, CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { localUserName } from '../../hosts/login/localUser.ts'
 import { readSavedPlan } from '../../plan/saved.ts'
@@ -61,7 +61,7 @@ export async function withdraw(args: ChangeArgs & { readonly as?: string }, io: 
   return withTeamClient(args, io, async client => {
     const { stage } = await client.find(args.change)
     if (stage === 'applying' || stage === 'over')
-      throw new Quit(
+      throw new CommandError(
         'usage',
         `${args.change} cannot be withdrawn any more: it is ${stage}`,
         'to stop its run, use runbook abort; to undo it, use runbook rollback',
@@ -123,7 +123,7 @@ export async function show(
     const { plan, plans: _plans, said: output, ...change } = await client.find(args.change)
     if (args.out !== undefined) {
       if (plan === undefined)
-        throw new Quit('usage', `${args.change} has no plan: ${describeChangeStage(change)}`)
+        throw new CommandError('usage', `${args.change} has no plan: ${describeChangeStage(change)}`)
       savePlanOrSnapshot(args.out, plan, io)
     }
     if (change.stage === 'to approve' && change.digest !== undefined)

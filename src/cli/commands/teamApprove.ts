@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { exits, CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { sshHome } from '../../hosts/login/home.ts'
 import { localUserName } from '../../hosts/login/localUser.ts'
@@ -27,7 +27,7 @@ const APPROVAL_WAIT_MS = 10_000
 
 export async function approve(args: ApproveArgs, io: Io): Promise<number> {
   if (args.digest !== undefined && !/^[0-9a-f]{12,64}$/.test(args.digest))
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `--digest ${args.digest} is not at least 12 digits of a plan's digest`,
       `runbook team show ${args.change} shows it`,
@@ -35,7 +35,7 @@ export async function approve(args: ApproveArgs, io: Io): Promise<number> {
   return TeamClient.use(await resolveDatabaseUrl(args.database, io), async client => {
     const change = await client.find(args.change)
     if (change.stage !== 'to approve' || change.plan === undefined)
-      throw new Quit('usage', `${args.change} waits for no approval: ${describeChangeStage(change)}`)
+      throw new CommandError('usage', `${args.change} waits for no approval: ${describeChangeStage(change)}`)
     const saved = readSavedPlan(change.plan)
     const by = args.as ?? localUserName()
     const shownDigest = await client.findShownPlan(change.id, localUserName())
@@ -89,10 +89,10 @@ export async function requirePlanSeen(
     )
   if (givenDigest === undefined && io.interactive) {
     if (/^\s*y(es)?\s*$/i.test(await io.question(`\nSign plan ${shortDigest} as ${by}? [y/N] `))) return
-    throw new Quit('unanswered', 'the plan was not confirmed; nothing was signed')
+    throw new CommandError('unanswered', 'the plan was not confirmed; nothing was signed')
   }
   if (givenDigest === undefined && (replacedPlan === undefined || shownDigest === current.digest)) return
-  throw new Quit(
+  throw new CommandError(
     'stale',
     givenDigest === undefined
       ? `${id} has had more than one plan, and neither --digest nor your last team show says that you have read this one; nothing was signed`

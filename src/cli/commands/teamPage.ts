@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import type { AddressInfo } from 'node:net'
 import { resolve } from 'node:path'
-import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { exits, CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { resolveDatabaseUrl } from '../../team/database.ts'
 import { type PageFolders, readTeamPage } from '../../team/page/content.ts'
@@ -20,13 +20,13 @@ interface PageArgs extends PageFolders {
 export async function page(args: PageArgs, io: Io): Promise<number> {
   const { out, listen: port } = args
   if (out !== undefined && !/\.html?$/.test(out))
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `the file ${out}, given with --out, would be overwritten with an HTML page`,
       'name a file that ends in .html',
     )
   if (port !== undefined && (out !== undefined || !Number.isInteger(port) || port < 0 || port > 65_535))
-    throw new Quit(
+    throw new CommandError(
       'usage',
       'the option --listen takes a port from 0 to 65535, and cannot be combined with --out',
     )

@@ -1,6 +1,6 @@
 import { readdirSync, statSync } from 'node:fs'
 import { dirname, join, relative, resolve } from 'node:path'
-import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { exits, CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { readText } from '../../playbook/read.ts'
@@ -35,13 +35,13 @@ export interface UpdateArgs {
 /** Downloads the step files that playbooks include from git, and records their commits in runbook.lock. */
 export async function update({ file = '.', dryRun, locked }: UpdateArgs, io: Io): Promise<number> {
   if (dryRun && locked)
-    throw new Quit('usage', '--dry-run and --locked cannot be combined', 'leave one of them out')
+    throw new CommandError('usage', '--dry-run and --locked cannot be combined', 'leave one of them out')
   const target = resolve(io.cwd, file)
   const isFolder = statSync(target, { throwIfNoEntry: false })?.isDirectory() === true
   const folder = isFolder ? target : dirname(target)
   const playbooks = isFolder ? listPlaybooks(folder) : [target]
   if (playbooks.length === 0)
-    throw new Quit('usage', `there is no playbook in ${folder}`, 'name one: runbook update FILE')
+    throw new CommandError('usage', `there is no playbook in ${folder}`, 'name one: runbook update FILE')
   // Load each playbook the normal way first, so that syntax errors are reported as in every other command.
   for (const path of playbooks)
     if (listGitSources(path, []) === undefined) await loadValidPlaybook(relative(io.cwd, path), io)
@@ -135,7 +135,7 @@ function checkOutPinnedCommitOrWarn(folder: string, pin: Pin, io: Io): void {
   try {
     refetchGitCheckoutIfModified(folder, pin, io)
   } catch (error) {
-    if (!(error instanceof Quit)) throw error
+    if (!(error instanceof CommandError)) throw error
     io.err(`${error.message}\n`)
   }
 }

@@ -1,6 +1,6 @@
 import { readdirSync, statSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { exits, CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { rememberSetValues } from '../../adapters/terminal/setValues.ts'
@@ -63,7 +63,11 @@ function listFiles(name: string, io: Io): readonly string[] {
   const yamlFiles = listYamlFiles(name, io.cwd)
   const files = yamlFiles.filter(file => readFileKind(resolve(io.cwd, file)) !== undefined)
   if (files.length === 0)
-    throw new Quit('invalid', `the folder ${name} has no playbook and no drill`, '`runbook new` writes one')
+    throw new CommandError(
+      'invalid',
+      `the folder ${name} has no playbook and no drill`,
+      '`runbook new` writes one',
+    )
   const skipped = yamlFiles.filter(file => !files.includes(file))
   if (skipped.length > 0)
     io.err(`skipped, since they have no key 'runbook' or 'drill': ${skipped.join(', ')}\n`)

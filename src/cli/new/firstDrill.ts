@@ -1,4 +1,4 @@
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import { formatInlineYaml } from '../../playbook/inlineYaml.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { writeDeclarePhase, writeDrillHead, writeFaultAndDetectPhases } from './drillParts.ts'
@@ -70,7 +70,7 @@ export async function askDrill(topology: Topology, cluster: string, ask: Ask): P
   const toStop = findServiceForMemberStopDrill(topology)
   const toFail = service && service.members.length > service.needed ? service : undefined
   if (scenarios.length === 0 && !volume && !service && !toStop)
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `${topology.name} has no registry with a spare replica, a spare manager or a load balancer, and no backed-up volume that is tied to a worker, nor a service with a client and a backed-up folder or a spare member, so there is no failure to practise`,
       'add replicas to the playbook, or name another one with --playbook',

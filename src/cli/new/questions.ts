@@ -1,5 +1,5 @@
 import { isIP } from 'node:net'
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import { formatFlagName } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { findSchemaAt } from '../../playbook/schemaAt.ts'
@@ -24,7 +24,7 @@ export function createAsk(flags: { readonly [flag: string]: unknown }, isAsking:
     const given = flags[flag]
     if (typeof given === 'string') {
       if (accepts(given)) return given
-      throw new Quit('usage', `${formatFlagName(flag)} cannot be '${given}'`, `give ${expected}`)
+      throw new CommandError('usage', `${formatFlagName(flag)} cannot be '${given}'`, `give ${expected}`)
     }
     if (isAsking && intro !== undefined) io.err(intro)
     while (isAsking) {

@@ -4,7 +4,7 @@ import { relative } from 'node:path'
 import { isSea } from 'node:sea'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { loadChildProcess } from '../../adapters/terminal/nodeModules.ts'
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { describeVersion } from '../../adapters/terminal/package.ts'
 import { bypassSeal, sealProcess } from '../../adapters/terminal/sandbox.ts'
@@ -32,7 +32,7 @@ interface Server {
 }
 
 interface SandboxIo extends Io {
-  /** Calls the sandbox's server, and starts one if none runs. @throws Quit if the sandbox is down */
+  /** Calls the sandbox's server, and starts one if none runs. @throws CommandError if the sandbox is down */
   readonly callServer: Call<ServerCalls>
 }
 
@@ -112,11 +112,11 @@ export function enterSandbox(folder: string, io: Io): SandboxIo {
 
 async function openServer(folder: string, tick: CommandCalls['tick']): Promise<Server> {
   if (readState(folder, 'settings')?.isUp !== true)
-    throw new Quit('unreachable', 'the sandbox is down', 'runbook sandbox up')
+    throw new CommandError('unreachable', 'the sandbox is down', 'runbook sandbox up')
   const socket = (await connectToServer(folder)) ?? (await startServer(folder))
   const call = exchangeCalls<ServerCalls>(socket, { tick })
   const onClose = (): never => {
-    throw new Quit(SERVER_ENDED.exit, SERVER_ENDED.message, SERVER_ENDED.help)
+    throw new CommandError(SERVER_ENDED.exit, SERVER_ENDED.message, SERVER_ENDED.help)
   }
   socket.on('close', onClose)
   const { version, aheadMs } = await call('hello')
@@ -143,7 +143,7 @@ async function startServer(folder: string): Promise<Socket> {
   child.unref()
   const socket = await connectToServer(folder)
   if (socket !== undefined) return socket
-  throw new Quit(
+  throw new CommandError(
     'unreachable',
     `the sandbox's server did not start\n${errors.trim()}`,
     'runbook sandbox serve',

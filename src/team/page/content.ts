@@ -1,4 +1,4 @@
-import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { exits, CommandError } from '../../adapters/terminal/exit.ts'
 import { readAllDrills } from '../../drills/folder.ts'
 import { describeDrillResult } from '../../drills/report/content.ts'
 import { buildSavedDrillReport } from '../../drills/reports.ts'
@@ -165,7 +165,7 @@ function describeRuns(runsDir: string): readonly Entry[] {
           texts: [{ title: 'Plan', text: steps.join('\n') }],
         }
       } catch (error) {
-        if (!(error instanceof Quit)) throw error
+        if (!(error instanceof CommandError)) throw error
         return {
           ...entry,
           title: id,

@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import { createServer, type Server } from 'node:http'
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import { CONTENT_POLICY } from './html.ts'
 
 /** How long the rendered status page is cached, to limit database queries. */
@@ -9,7 +9,7 @@ const CACHE_MS = 5000
 /**
  * Serves the team's status page on localhost only, because the page has no login.
  * @param publicUrl the page's URL on a reverse proxy, if there is one
- * @throws Quit if the port cannot be used
+ * @throws CommandError if the port cannot be used
  */
 export async function servePage(
   port: number,
@@ -46,7 +46,7 @@ export async function servePage(
     )
   })
   await once(server.listen(port, '127.0.0.1'), 'listening').catch((error: unknown) => {
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `port ${port} cannot be used: ${(error as Error).message}`,
       'choose another with --listen',

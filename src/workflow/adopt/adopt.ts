@@ -1,5 +1,5 @@
 import { fetchSecrets } from '../../adapters/secrets/secrets.ts'
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { listAdviceForSwarmOutages } from '../../diagnosis/swarmHealth.ts'
 import { getProperty } from '../../os/text.ts'
@@ -57,7 +57,7 @@ export function createReadOnlyRuntimeFactory(folder: string, io: Io): RuntimeFac
 
 /**
  * Discovers a running cluster from one manager and drafts a playbook for it. Only reads from the hosts.
- * @throws Quit if the host is unreachable or is not a manager
+ * @throws CommandError if the host is unreachable or is not a manager
  */
 export async function adoptCluster(
   options: AdoptOptions,
@@ -80,13 +80,17 @@ export async function adoptCluster(
   )
   const [unreachable] = first.unreachable.values()
   if (unreachable !== undefined)
-    throw new Quit('unreachable', sanitizeOutput(unreachable.message), sanitizeOutput(unreachable.help))
+    throw new CommandError(
+      'unreachable',
+      sanitizeOutput(unreachable.message),
+      sanitizeOutput(unreachable.help),
+    )
   const nodes = listSwarmNodes(options.address, first.facts)
   if (nodes === undefined) {
     const hasRegistry = hasOpenRegistry(options.address, first.facts)
     if (hasRegistry === true) return adoptRegistry(options, first, createRuntime, login.secret)
     if (hasRegistry === undefined)
-      throw new Quit(
+      throw new CommandError(
         'refused',
         `${options.address} has a registry, and how it is set up could not be read`,
         'the SSH user must be able to read /etc/docker/registry/config.yml (try --sudo nopasswd), and the file must be valid YAML',
@@ -200,7 +204,7 @@ async function tryReadAdminPassword(
   try {
     return { secret: await fetchSecrets([admin.password.secret], { env: io.env, folder }) }
   } catch (error) {
-    if (!(error instanceof Quit)) throw error
+    if (!(error instanceof CommandError)) throw error
     const loginSkipReason = `the login was skipped, because ${admin.password.secret} could not be read`
     return { secret: await fetchSecrets([], { env: io.env, folder }), why: loginSkipReason }
   }
@@ -244,10 +248,10 @@ function findNameInAuditLog(log = ''): string | undefined {
   return clusterNames.findLast(name => name !== undefined)
 }
 
-function createNotManagerError(address: string, facts: Facts): Quit {
+function createNotManagerError(address: string, facts: Facts): CommandError {
   const swarm = facts.get(factKey({ fact: 'docker.swarm', host: address }))
   if (getProperty(swarm, 'manager') === true)
-    return new Quit(
+    return new CommandError(
       'refused',
       `${address} is a manager, and its swarm has no leader: the list of nodes cannot be read`,
       'bring managers back first',
@@ -255,12 +259,12 @@ function createNotManagerError(address: string, facts: Facts): Quit {
   const state = getProperty(swarm, 'state')
   const [advice] = listAdviceForSwarmOutages(facts, [address])
   if (advice !== undefined)
-    return new Quit(
+    return new CommandError(
       'refused',
       `the swarm on ${address} is ${state === 'locked' || state === 'pending' ? state : 'in error'}: the list of nodes cannot be read`,
       `${advice}; or name another manager: --from ssh://USER@MANAGER`,
     )
-  return new Quit(
+  return new CommandError(
     'usage',
     `${address} is no manager of a swarm${typeof state === 'string' ? ` (its engine says: ${state === 'active' ? 'a worker' : state})` : ''}`,
     'name a manager: --from ssh://USER@MANAGER',

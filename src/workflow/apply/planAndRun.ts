@@ -1,6 +1,6 @@
 import { resolve } from 'node:path'
 import { countPendingSteps } from '../../adapters/terminal/consent.ts'
-import { exits, Quit, withPlaybookPath } from '../../adapters/terminal/exit.ts'
+import { exits, CommandError, withPlaybookPath } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { refusePullRequestTargetJob } from '../../adapters/terminal/trusted.ts'
 import { RETIRE_NODE } from '../../diagnosis/remedies.ts'
@@ -36,7 +36,7 @@ const GONE_HOST_HELP = `; if a host is gone for good, ${RETIRE_NODE}`
 /** Refuses to begin with a wrong `--parallel`, or in a CI job that must not change hosts. */
 export function requireRunnable({ dryRun, parallel }: RunArgs, io: Io): void {
   if (!Number.isInteger(parallel) || parallel < 1)
-    throw new Quit('usage', '--parallel takes a whole number of 1 or more')
+    throw new CommandError('usage', '--parallel takes a whole number of 1 or more')
   if (!dryRun) refusePullRequestTargetJob(io.env)
 }
 

@@ -2,7 +2,7 @@
 import { fetchSecrets } from '../../adapters/secrets/secrets.ts'
 import { requireWorkingDecryptionKey } from '../../adapters/stores/tryIdentity.ts'
 import { countPendingSteps } from '../../adapters/terminal/consent.ts'
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { parseDurationFlag } from '../../adapters/terminal/seconds.ts'
@@ -66,7 +66,7 @@ async function requirePlanWithoutErrors(planned: PlannedRun): Promise<void> {
 function requireClusterSeen(report: PlanReport, file: string): void {
   if (!report.unseen) return
   const help = `nothing was changed\nnext: ${formatCommand({ verb: 'status', file })}`
-  throw new Quit('unreachable', 'no plan is run for a cluster that could not be seen', help)
+  throw new CommandError('unreachable', 'no plan is run for a cluster that could not be seen', help)
 }
 
 /** Throws if the plan makes an encrypted backup that the playbook's decryption key could not decrypt. */
@@ -83,7 +83,7 @@ async function requireReadableBackups({ request, hosts, report, args, io }: Plan
     await requireWorkingDecryptionKey(age, secret)
   } catch (error) {
     // A dry run must work even if the decryption key is not on this machine, so a missing secret is only a warning.
-    if (!dryRun || !(error instanceof Quit) || error.exit !== 'unanswered') throw error
+    if (!dryRun || !(error instanceof CommandError) || error.exit !== 'unanswered') throw error
     io.err(
       `the decryption key ${age.identity.secret} cannot be read on this machine, so decrypting backups was not tested\n`,
     )
@@ -96,7 +96,7 @@ function requireNoPlaceholders(report: PlanReport): void {
     run.some(op => 'exec' in op && isPlaceholderCommand(op.exec.argv)),
   )
   if (first === undefined) return
-  throw new Quit(
+  throw new CommandError(
     'invalid',
     `the plan has tasks that were not translated from Ansible, first '${first.title}'; nothing was done`,
     `write these steps anew (RB0965), or leave them out with --skip-tags ${PLACEHOLDER_TAG}`,

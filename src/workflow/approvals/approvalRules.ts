@@ -1,5 +1,5 @@
 import { dirname, resolve } from 'node:path'
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { isObject } from '../../plan/check.ts'
 import { parseNonPlaybookYaml } from '../../playbook/yaml.ts'
@@ -35,10 +35,10 @@ export function readApprovalRules(
   playbook: string,
   io: Pick<Io, 'cwd'>,
 ): ApprovalRules | undefined {
-  if (base.startsWith('-')) throw new Quit('usage', `'${base}' is not a valid branch name`)
+  if (base.startsWith('-')) throw new CommandError('usage', `'${base}' is not a valid branch name`)
   const folder = resolve(io.cwd, dirname(playbook))
   if (resolveCommit(folder, base) === undefined)
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `the base branch '${base}' is not in this checkout`,
       'fetch the branch first, with `git fetch`',
@@ -50,11 +50,15 @@ export function readApprovalRules(
 /** Parses approvals.yml strictly, so that a typo cannot silently disable a rule. */
 export function parseApprovalRules(text: string, fileName: string): ApprovalRules {
   const parsed = parseNonPlaybookYaml(text)
-  if ('message' in parsed) throw new Quit('invalid', `${fileName}:${parsed.line}: ${parsed.message}`)
+  if ('message' in parsed) throw new CommandError('invalid', `${fileName}:${parsed.line}: ${parsed.message}`)
   const content: unknown = parsed.root?.value
   const problem = explainInvalidApprovalFile(content)
   if (problem === undefined) return { people: {}, ...(content as Omit<ApprovalRules, 'people'>) }
-  throw new Quit('invalid', `${fileName}: ${problem}`, 'docs/approvals.md has an example of approvals.yml')
+  throw new CommandError(
+    'invalid',
+    `${fileName}: ${problem}`,
+    'docs/approvals.md has an example of approvals.yml',
+  )
 }
 
 export function listPublicKeys(rules: ApprovalRules, person: string): readonly string[] {

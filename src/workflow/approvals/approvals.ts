@@ -1,7 +1,7 @@
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import { isCi } from '../../adapters/terminal/interactive.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { isObject } from '../../plan/check.ts'
@@ -61,7 +61,11 @@ export function signText(text: string, key: string, namespace: string, io: Pick<
   const signed = runSshKeygen(['-Y', 'sign', '-f', key, '-n', namespace], text, io.cwd)
   if (signed.ok) return signed.stdout
   const reason = signed.stderr.trim()
-  throw new Quit('unanswered', `not signed: ${reason}`, 'pass your SSH key with --key; nothing was written')
+  throw new CommandError(
+    'unanswered',
+    `not signed: ${reason}`,
+    'pass your SSH key with --key; nothing was written',
+  )
 }
 
 export interface ApprovalContext {
@@ -138,10 +142,10 @@ function readApprovals(path: string, digest: Digest): Approvals['approvals'] {
   try {
     content = JSON.parse(decodeText(readFileSync(path))) as Partial<Approvals>
   } catch (error) {
-    throw new Quit('unanswered', `${path} cannot be read: ${(error as Error).message}`)
+    throw new CommandError('unanswered', `${path} cannot be read: ${(error as Error).message}`)
   }
   if (content.format !== 'runbook.approvals/1' || !Array.isArray(content.approvals))
-    throw new Quit('unanswered', `${path} is not an approvals file (format runbook.approvals/1)`)
+    throw new CommandError('unanswered', `${path} is not an approvals file (format runbook.approvals/1)`)
   // Signatures for a different plan do not count.
   if (content.digest !== digest) return []
   const entries: readonly unknown[] = content.approvals
@@ -166,8 +170,8 @@ export interface RequiredApprovals {
 /**
  * Reads the approval rules (approvals.yml) from the git branch given by `--approvals-from`. Returns undefined if no branch
  * is given.
- * @throws Quit if that branch has no approvals.yml
- * @throws Quit if a CI job gives no branch although the playbook has an approvals.yml beside it
+ * @throws CommandError if that branch has no approvals.yml
+ * @throws CommandError if a CI job gives no branch although the playbook has an approvals.yml beside it
  */
 export function findRequiredApprovals(
   args: ApprovalArgs,
@@ -177,7 +181,7 @@ export function findRequiredApprovals(
   const branch = args.approvalsFrom ?? (io.env['RUNBOOK_APPROVALS_FROM'] || undefined)
   if (branch === undefined) {
     if (!isCi(io.env) || !existsSync(join(dirname(resolve(io.cwd, playbook)), RULES_FILE))) return undefined
-    throw new Quit(
+    throw new CommandError(
       'unanswered',
       `there are rules in ${RULES_FILE}, and nobody said of which branch they apply`,
       '--approvals-from origin/main, or RUNBOOK_APPROVALS_FROM; nothing was changed',
@@ -185,7 +189,11 @@ export function findRequiredApprovals(
   }
   const rules = readApprovalRules(branch, playbook, io)
   if (rules === undefined)
-    throw new Quit('unanswered', `${branch} has no ${RULES_FILE} beside ${playbook}`, 'nothing was changed')
+    throw new CommandError(
+      'unanswered',
+      `${branch} has no ${RULES_FILE} beside ${playbook}`,
+      'nothing was changed',
+    )
   const planFile = readFileTextIfSavedPlan(resolve(io.cwd, args.file)) === undefined ? args.plan : args.file
   return { rules, branch, planFile }
 }
@@ -198,7 +206,7 @@ export function requireApprovals(args: ApprovalArgs, playbook: string, currentPl
 export function requireSignatures({ rules, planFile }: RequiredApprovals, saved: SavedPlan, io: Io): void {
   const { unmet } = countApprovals(rules, planFile, saved, io)
   if (unmet.length === 0) return
-  throw new Quit(
+  throw new CommandError(
     'unanswered',
     describeUnapprovedPlan(saved, unmet),
     `runbook approve ${planFile ?? 'PLAN'}, run by each missing approver; nothing was changed`,

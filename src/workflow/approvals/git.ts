@@ -1,27 +1,28 @@
 import { spawnSync } from 'node:child_process'
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import { decodeText } from '../../plan/encoding.ts'
 
 function runGit(folder: string, argv: readonly string[]) {
   const result = spawnSync('git', argv, { cwd: folder })
-  if (result.error !== undefined) throw new Quit('usage', `git cannot be run: ${result.error.message}`)
+  if (result.error !== undefined)
+    throw new CommandError('usage', `git cannot be run: ${result.error.message}`)
   const errorText = result.stderr.toString().trim()
   // Pass on git's own error, which explains the fix, if the folder is not a repository or belongs to another user.
   if (/dubious ownership|not a git repository/.test(errorText))
-    throw new Quit('usage', `git cannot read ${folder}: ${errorText}`)
+    throw new CommandError('usage', `git cannot read ${folder}: ${errorText}`)
   return { output: result.status === 0 ? decodeText(result.stdout) : undefined, complaint: errorText }
 }
 
-/** Runs git in a folder. Returns its output, or undefined if it fails. @throws Quit if git cannot read the folder */
+/** Runs git in a folder. Returns its output, or undefined if it fails. @throws CommandError if git cannot read the folder */
 export function tryGitCommand(folder: string, argv: readonly string[]): string | undefined {
   return runGit(folder, argv).output
 }
 
-/** Runs git in a folder and returns its output. @throws Quit if git fails */
+/** Runs git in a folder and returns its output. @throws CommandError if git fails */
 export function requireGitOutput(folder: string, argv: readonly string[]): string {
   const { output, complaint: errorText } = runGit(folder, argv)
   if (output !== undefined) return output
-  throw new Quit(
+  throw new CommandError(
     'usage',
     `git ${argv.join(' ')} failed in ${folder}: ${errorText}`,
     'the checkout may be partial or damaged: clone it again, with its whole history',

@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process'
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 
 export interface KeygenResult {
   readonly ok: boolean
@@ -21,7 +21,7 @@ export function runSshKeygen(args: readonly string[], input: string, cwd?: strin
   const hasRun = error === undefined || (error as NodeJS.ErrnoException).code === 'EPIPE'
   if (hasRun && (status === 0 || !UNUSABLE_PATTERN.test(stderr))) return { ok: status === 0, stdout, stderr }
   const failure = hasRun ? stderr.trim() : error.message
-  throw new Quit(
+  throw new CommandError(
     'unanswered',
     `ssh-keygen cannot run here, so signatures can be neither made nor checked: ${failure.split('\n')[0] ?? ''}`,
     /no user exists|you don't exist/i.test(failure)

@@ -21,7 +21,7 @@ import { joinFirstNames } from '../../views/lists.ts'
 import type { Connection } from '../observe/hostSessions.ts'
 import { createLoss, readNotedLoss, writeLossNote } from '../observe/knownLoss.ts'
 import { type AssessedBackup, listAssessedBackups, readInventory, saveAssessment } from './assessedBackups.ts'
-import { openBackups, type OpenBackups, quitOnStoreError } from './backups.ts'
+import { openBackups, type OpenBackups, failOnStoreError } from './backups.ts'
 import { noteAssessment } from './hostRecords.ts'
 import { withHostsAfterRun } from './registryHosts.ts'
 
@@ -40,11 +40,11 @@ export async function concludeBackup(
   const { store, spec, playbook, sessions } = backups
   try {
     const backupSets = await withHostsAfterRun({ ...playbook, without: excludedHosts }, [], io, connection =>
-      quitOnStoreError(assessNewBackups(backups, connection, io)),
+      failOnStoreError(assessNewBackups(backups, connection, io)),
     )
     const created = backupSets.find(({ name }) => name === createdName)
     if (!created) return
-    const mayReplaceOlderBackups = await quitOnStoreError(reportInventory(store, created, io))
+    const mayReplaceOlderBackups = await failOnStoreError(reportInventory(store, created, io))
     if (mayReplaceOlderBackups && spec.keep !== undefined)
       await pruneOlderBackups(store, backupSets, created, spec.keep, io)
     const wrap = (text: string): string => wrapText(text, io.errPaint.columns, '  ').join('\n')

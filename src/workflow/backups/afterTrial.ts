@@ -1,5 +1,5 @@
 import { readBackupSummary } from '../../adapters/stores/backupSets.ts'
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { TRIAL_FAILED } from '../../findings/volumes.ts'
@@ -11,7 +11,7 @@ import { parseVerdict } from '../../products/volumes/trialScripts.ts'
 import type { Event } from '../../run/event.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { formatDuration } from '../../views/layout.ts'
-import { openBackups, quitOnStoreError } from './backups.ts'
+import { openBackups, failOnStoreError } from './backups.ts'
 import { rememberTrials } from './rememberTrials.ts'
 
 const MAX_CAUSE_LENGTH = 600
@@ -24,7 +24,7 @@ type Result = Trial & { readonly count: string | undefined }
 
 /**
  * Reads the verdicts of a trial from its journal, remembers them, and says what they show.
- * @throws Quit 'failed' if a volume or service did not come back
+ * @throws CommandError 'failed' if a volume or service did not come back
  */
 export async function concludeTrial(
   file: string,
@@ -38,7 +38,7 @@ export async function concludeTrial(
     const trials = Object.fromEntries([...results].map(([part, { count: _, ...trial }]) => [part, trial]))
     await rememberTrials(backups, backupName, trials, io)
     io.err(describePasses(results))
-    const { set: backupSet } = await quitOnStoreError(readBackupSummary(backups.store, backupName))
+    const { set: backupSet } = await failOnStoreError(readBackupSummary(backups.store, backupName))
     if (backupSet) io.err(describeUntried(backups.playbook.topology, backupSet, [...results.keys()]))
   } finally {
     await backups.sessions.closeAll()
@@ -47,7 +47,7 @@ export async function concludeTrial(
     failure ? describeFailedTrial(part, failure) : [],
   )
   if (failures.length > 0)
-    throw new Quit(
+    throw new CommandError(
       'failed',
       [`set ${backupName} would not restore`, ...failures].join('\n  '),
       `the live data is untouched. Remove the cause, and make a new backup\nnext: runbook explain ${TRIAL_FAILED}`,

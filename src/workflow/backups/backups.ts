@@ -2,7 +2,7 @@ import { basename } from 'node:path'
 import { fetchSecrets, listSecretReferences } from '../../adapters/secrets/secrets.ts'
 import { openStore } from '../../adapters/stores/open.ts'
 import { type BackupSummary, readBackupSummary, parseChecksumFile } from '../../adapters/stores/backupSets.ts'
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
@@ -73,13 +73,13 @@ export function requireBackupSpec({ topology, file }: Pick<ValidPlaybook, 'topol
   const hasSwarm = getClusterSpec(topology) !== undefined
   const hasServiceData = topology.services?.some(({ data }) => data?.copy ?? data?.dump) === true
   if (!hasSwarm && registry === undefined && !hasServiceData)
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `${basename(file)} declares neither UCP nor a swarm nor a registry nor a service with 'data': there is nothing to back up`,
       'a backup has only the data of these; `runbook explain services` shows how to declare a service of your own',
     )
   if (!hasSwarm && registry?.mirrorOf !== undefined && !hasServiceData)
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `a registry mirror cannot be backed up: it only caches the images of ${registry.mirrorOf.url}`,
       'back up that registry',
@@ -87,7 +87,7 @@ export function requireBackupSpec({ topology, file }: Pick<ValidPlaybook, 'topol
   if (backup !== undefined) return backup
   const imagesSetting = ['local', 'nfs', 'path'].includes(storage.kind) ? 'copy: true' : 'elsewhere: WHERE'
   const images = (dtr ?? registry) === undefined ? '' : `, images: { ${imagesSetting} }`
-  throw new Quit(
+  throw new CommandError(
     'usage',
     `${basename(file)} has no 'backup' section`,
     `add a line such as:\n  backup: { to: { directory: backups }${images} }\n\`runbook explain backup\` shows other stores, and encryption`,
@@ -201,13 +201,13 @@ export async function verifyBackupForRestore(
   wanted?: WantedParts,
 ): Promise<RestoreSource> {
   const { spec, store, playbook } = opened
-  const summary = await quitOnStoreError(findNamedOrBestBackup(opened, name, log, { wanted }))
+  const summary = await failOnStoreError(findNamedOrBestBackup(opened, name, log, { wanted }))
   const { set: backupSet, assessment } = summary
   if (!trustsArchives && summary.bytes >= LARGE_BACKUP_BYTES)
     log?.(`reading set ${summary.name} (${formatBytes(summary.bytes)}) to verify it`)
   const isChecked = !trustsArchives || summary.missing.length > 0
   const allProblems = isChecked
-    ? await quitOnStoreError(findBackupProblems(opened, summary, log, verbose))
+    ? await failOnStoreError(findBackupProblems(opened, summary, log, verbose))
     : []
   if (isChecked) await remember?.(summary, allProblems)
   if (assessment?.marked !== undefined)
@@ -223,7 +223,7 @@ export async function verifyBackupForRestore(
   )
   const nextBest = chooseBackup(playbook.topology, usableBackups, wanted)
   const choice = nextBest ? `the next best with --backup ${nextBest.name}` : 'one with --backup NAME'
-  throw new Quit(
+  throw new CommandError(
     'refused',
     `set ${summary.name} is refused, and nothing was touched\n${problems.map(({ text }) => `  ${text}`).join('\n')}`,
     `${formatCommand({ verb: 'backup list', file: playbook.file })} lists the other sets; choose ${choice}`,
@@ -241,14 +241,18 @@ function chooseBackup(
   )
 }
 
-/** @throws Quit if the backup set's name is not safe in paths on hosts, and in a snapshot's command */
+/** @throws CommandError if the backup set's name is not safe in paths on hosts, and in a snapshot's command */
 export function describeRestoreSource(
   spec: BackupSpec,
   summary: BackupSummary,
   backupSet: BackupSet,
 ): RestoreSource {
   if (!isSetName(backupSet.set))
-    throw new Quit('refused', `set '${sanitizeOutput(backupSet.set)}' has an unsafe name`, RENAME_HELP)
+    throw new CommandError(
+      'refused',
+      `set '${sanitizeOutput(backupSet.set)}' has an unsafe name`,
+      RENAME_HELP,
+    )
   const imagesBytes = summary.parts.find(({ part }) => part === 'images')?.record?.bytes ?? 0
   return {
     set: backupSet,
@@ -280,9 +284,13 @@ export async function findNamedOrBestBackup(
   const listCommand = formatCommand({ verb: 'backup list', file })
   if (name !== undefined) {
     if (!isSetName(name))
-      throw new Quit('usage', `'${name}' is not a valid name for a backup set`, RENAME_HELP)
+      throw new CommandError('usage', `'${name}' is not a valid name for a backup set`, RENAME_HELP)
     if ((await store.folders()).includes(name)) return readBackupSummary(store, name)
-    throw new Quit('usage', `there is no backup set ${name}`, `${listCommand} shows the existing sets`)
+    throw new CommandError(
+      'usage',
+      `there is no backup set ${name}`,
+      `${listCommand} shows the existing sets`,
+    )
   }
   const listed = await listAssessedBackups(store, topology)
   const allBackups = retriesDamaged
@@ -302,7 +310,7 @@ export async function findNamedOrBestBackup(
   const found = listed.find(backupSet => backupSet.name === best?.name)
   if (found) return found
   const help = `${formatCommand({ verb: 'backup create', file })} makes one`
-  throw new Quit('refused', 'the backup store contains no backup set', help)
+  throw new CommandError('refused', 'the backup store contains no backup set', help)
 }
 
 /**
@@ -316,7 +324,8 @@ export async function requireBackupInStore(
 ): Promise<void> {
   const { store } = requireBackupSpec(playbook)
   const missing = await findMissingBackupParts(backupName, playbook, io).catch((error: unknown) => {
-    if (!(error instanceof StoreError || (error instanceof Quit && error.exit === 'unanswered'))) throw error
+    if (!(error instanceof StoreError || (error instanceof CommandError && error.exit === 'unanswered')))
+      throw error
     return { unreadable: error.message }
   })
   if ('unreadable' in missing) {
@@ -325,7 +334,7 @@ export async function requireBackupInStore(
     return
   }
   if (missing.length === 0) return
-  throw new Quit(
+  throw new CommandError(
     'refused',
     `the plan has irreversible steps, and backup ${backupName}, which the managers have on record, is incomplete in ${formatBackupLocation(store)}: ${missing.join('; ')}`,
     `${formatCommand({ verb: 'backup create', file: playbook.file })}, then run this command again; or accept the finding that names this backup, with the reason why no backup is needed; nothing was changed`,
@@ -350,11 +359,11 @@ async function findMissingBackupParts(
   }
 }
 
-export async function quitOnStoreError<T>(operation: Promise<T>): Promise<T> {
+export async function failOnStoreError<T>(operation: Promise<T>): Promise<T> {
   try {
     return await operation
   } catch (error) {
     if (!(error instanceof StoreError)) throw error
-    throw new Quit('refused', error.message, error.help)
+    throw new CommandError('refused', error.message, error.help)
   }
 }

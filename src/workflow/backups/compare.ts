@@ -1,5 +1,5 @@
 import { readBackupSummary } from '../../adapters/stores/backupSets.ts'
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { isAccepted } from '../../compile/accept.ts'
@@ -55,7 +55,7 @@ interface Expectation {
  * @param restoredBackup the set that was restored. After a recovery, the newest set without a mark counts.
  * @param isDtrPostponed true if the restore has left DTR to later commands
  * @returns the result, such as '4,812 of 4,812 tags can be pulled'
- * @throws Quit 'failed' if tags are missing, or if the registry does not list them
+ * @throws CommandError 'failed' if tags are missing, or if the registry does not list them
  */
 export function compareRegistryWithBackup(
   playbook: ValidPlaybook,
@@ -91,7 +91,7 @@ async function judgeRegistry(
   const expected = await readExpectation(playbook, restoredBackup, io)
   if (restoredBackup !== undefined) await noteFormerStorage(topology, expected.set, connection, io)
   const createUncheckedError = (reason: string) =>
-    new Quit(
+    new CommandError(
       'failed',
       `the images could not be checked: ${reason}`,
       `every step has ended, but clients may not be served yet\nnext: ${formatCommand({ verb: 'status', file })}`,
@@ -145,7 +145,7 @@ async function judgeRegistry(
   const headline = hasOnlyOtherBrokenTags
     ? `${result}, but images of other tags are missing`
     : `images are missing: ${result}`
-  throw new Quit(
+  throw new CommandError(
     'failed',
     [headline, ...details.map(line => `  ${line}`)].join('\n'),
     sanitizeOutput(adviseOnLostTags(backupSet, restoredBackup !== undefined, file)) +
@@ -219,7 +219,7 @@ async function readExpectation(
     }
   } catch (error) {
     // A recovery needs neither the store nor its key, so it must not fail for the lack of them.
-    if (!(error instanceof StoreError || error instanceof Quit)) throw error
+    if (!(error instanceof StoreError || error instanceof CommandError)) throw error
     io.err(
       `the inventory of the backup cannot be read here, so tags that are gone go unnoticed: ${sanitizeOutput(error.message)}\n`,
     )

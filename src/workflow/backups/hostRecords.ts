@@ -1,6 +1,6 @@
 // `status` may run where the store cannot be read. So marks, damage, trials and failures are added to the hosts' records of the backup sets.
 import { basename } from 'node:path'
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { listBackupRecordQueries } from '../../diagnosis/backupFreshness.ts'
 import { lookUpAnswer } from '../../plan/fact.ts'
@@ -107,7 +107,7 @@ async function tryToChangeRecords(playbook: ValidPlaybook, io: Io, change: Recor
       changeRecords(playbook.topology, connection, io, change),
     )
   } catch (error) {
-    if (!(error instanceof Quit)) throw error
+    if (!(error instanceof CommandError)) throw error
     io.err(`warning: the hosts' record of the backup was not updated: ${error.message}\n`)
   }
 }

@@ -1,5 +1,5 @@
 import type { BackupSummary } from '../../adapters/stores/backupSets.ts'
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { listSwarmIds } from '../../diagnosis/backupFreshness.ts'
@@ -227,7 +227,7 @@ async function readPullableTags(
     const inventory = await readInventory(store, backupSet).finally(() => sessions.closeAll())
     return inventory?.tags && listPullableTags(inventory)
   } catch (error) {
-    if (error instanceof StoreError || error instanceof Quit) return undefined
+    if (error instanceof StoreError || error instanceof CommandError) return undefined
     throw error
   }
 }

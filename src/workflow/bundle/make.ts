@@ -14,7 +14,7 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { pipeline } from 'node:stream/promises'
 import { createGzip } from 'node:zlib'
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { formatBytes } from '../../plan/size.ts'
 import { BUNDLE_LIST, type BundleList, parseBundleManifest } from '../../playbook/resolveBundle.ts'
@@ -30,7 +30,7 @@ type Package = BundleList['packages'][number]
 /**
  * Builds an offline bundle: a folder with one image archive per release, and a list of checksums. Archives that are not in
  * the folder yet are pulled with the local Docker Engine.
- * @throws Quit if an archive cannot be fetched
+ * @throws CommandError if an archive cannot be fetched
  */
 export async function makeBundle(
   folder: string,
@@ -97,7 +97,7 @@ function createArchiveFinder(
     for (const file of files) {
       const saved = imagesByFile.get(file) ?? (await readImageArchive(join(folder, file)))
       if (!saved)
-        throw new Quit(
+        throw new CommandError(
           'refused',
           `${join(folder, file)} is damaged, or no archive of images`,
           'delete it and run this again; what is missing is then pulled',
@@ -187,8 +187,8 @@ async function runImageFetchCommand(
     throw createFetchFailedError(release, errorLines.slice(-3).join('; ') || `exit code ${String(code)}`)
 }
 
-function createFetchFailedError({ product, version }: Release, reason: string): Quit {
-  return new Quit(
+function createFetchFailedError({ product, version }: Release, reason: string): CommandError {
+  return new CommandError(
     'failed',
     `the images of ${productDisplayNames[product]} ${version} could not be fetched: ${reason}`,
     `use a Docker Engine that can reach the registry, or put the vendor's archive into the folder as ${product}_images_${version}.tar.gz; then try again`,

@@ -4,7 +4,7 @@ import { dirname, join, resolve } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { fetchSecrets, listSecretReferences } from '../../adapters/secrets/secrets.ts'
 import { openStore } from '../../adapters/stores/open.ts'
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { currentProcessId } from '../../adapters/terminal/thisProcess.ts'
 import { formatBackupLocation } from '../../plan/show.ts'
@@ -14,7 +14,7 @@ import { BUNDLE_LIST, parseBundleManifest } from '../../playbook/resolveBundle.t
 import type { BundledFile, BundleSpec } from '../../playbook/topology.ts'
 import type { Bytes } from '../../run/store.ts'
 import { openSessions } from '../../run/runtime.ts'
-import { quitOnStoreError } from '../backups/backups.ts'
+import { failOnStoreError } from '../backups/backups.ts'
 
 /** Downloads the offline bundle's missing files from its store, and verifies each file's checksum. */
 export async function fetchMissingBundleFiles(
@@ -41,10 +41,10 @@ export async function fetchMissingBundleFiles(
     }
     try {
       const name = file.slice(bundle.folder.replace(/\/+$/, '').length + 1)
-      await quitOnStoreError(pipeline(store.get(name), hashChunks, createWriteStream(tempPath)))
+      await failOnStoreError(pipeline(store.get(name), hashChunks, createWriteStream(tempPath)))
       const actualDigest = hash.digest('hex')
       if (actualDigest !== sha256)
-        throw new Quit(
+        throw new CommandError(
           'refused',
           `${name} in ${location} is damaged, or another one: its sha256 is ${actualDigest.slice(0, 12)}, and ${sha256.slice(0, 12)} is listed`,
           `run \`runbook bundle\` again where there is internet, and bring its ${BUNDLE_LIST} here; nothing was changed`,
@@ -67,16 +67,16 @@ export async function openBucket(
 ): Promise<(files: readonly Omit<BundledFile, 'wrong'>[], from: string) => Promise<void>> {
   const location = formatBackupLocation(address)
   const store = await openBundleStore(address, folder, io)
-  const remoteList = parseBundleManifest((await quitOnStoreError(store.text(BUNDLE_LIST))) ?? '')
+  const remoteList = parseBundleManifest((await failOnStoreError(store.text(BUNDLE_LIST))) ?? '')
   const remoteFiles = [...(remoteList?.archives ?? []), ...(remoteList?.packages ?? [])]
   const remoteDigests = new Map(remoteFiles.map(({ file, sha256 }) => [file, sha256]))
   return async (files, from) => {
     for (const { file, sha256, bytes } of files) {
       if (remoteDigests.get(file) === sha256) continue
       io.err(`${file}: putting ${formatBytes(bytes)} into ${location}\n`)
-      await quitOnStoreError(store.put(file, createReadStream(join(from, file)), () => bytes))
+      await failOnStoreError(store.put(file, createReadStream(join(from, file)), () => bytes))
     }
-    await quitOnStoreError(store.put(BUNDLE_LIST, createReadStream(join(from, BUNDLE_LIST))))
+    await failOnStoreError(store.put(BUNDLE_LIST, createReadStream(join(from, BUNDLE_LIST))))
   }
 }
 

@@ -1,5 +1,5 @@
 import { resolve } from 'node:path'
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { formatBytes } from '../../plan/size.ts'
@@ -33,7 +33,7 @@ export async function verifyBundleFiles(
       )
   }
   if (damaged.length === 0) return
-  throw new Quit(
+  throw new CommandError(
     'refused',
     damaged.join('; '),
     `copy it anew, or make it anew with \`${formatCommand({ verb: 'bundle', file })}\` where there is internet; nothing was changed`,

@@ -1,5 +1,5 @@
 import { fetchSecrets, listSecretReferences } from '../../adapters/secrets/secrets.ts'
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import type { Product } from '../../compile/product.ts'
 import { lookUpAnswer, factKey, type Facts } from '../../plan/fact.ts'
@@ -18,7 +18,7 @@ import { readHosts, requireNoErrorFindings, requireReachable } from '../observe/
 export function requireDtr({ file, topology }: ValidPlaybook): DtrTopology {
   const dtrTopology = asDtrTopology(topology)
   if (dtrTopology) return dtrTopology
-  throw new Quit(
+  throw new CommandError(
     'usage',
     `${file} has no 'dtr' section`,
     'give the playbook that declares DTR; `runbook init` generates one from a running cluster',
@@ -28,7 +28,7 @@ export function requireDtr({ file, topology }: ValidPlaybook): DtrTopology {
 /**
  * Queries the hosts for the connection details of Docker Trusted Registry (DTR). Changes nothing.
  * @returns those details, and the images that swarm services reference by digest (if a manager could list them)
- * @throws Quit if a safety rule fails, for example because clients already push to the new registry
+ * @throws CommandError if a safety rule fails, for example because clients already push to the new registry
  */
 export async function loadDtrAccess(
   playbook: ValidPlaybook,
@@ -48,7 +48,7 @@ export async function loadDtrAccess(
   requireNoErrorFindings(observation)
   const endpoint = buildDtrEndpoint(dtrTopology, chooseContactReplica(dtrTopology, observation.facts))
   return {
-    dtr: await quitOnRegistryError(
+    dtr: await failOnRegistryError(
       resolveRegistryCredentials(endpoint, runtime, createFactReader(observation.facts)),
     ),
     used: lookUpAnswer(queryImagesUsedBySwarmServices(dtrTopology), observation.facts) ?? undefined,
@@ -77,18 +77,18 @@ export async function loadRegistryCredentials(
   return resolveRegistryCredentials(registry, runtime, createFactReader(new Map()))
 }
 
-export async function quitOnRegistryError<T>(operation: Promise<T>): Promise<T> {
+export async function failOnRegistryError<T>(operation: Promise<T>): Promise<T> {
   try {
     return await operation
   } catch (error) {
     if (error instanceof RegistryError)
-      throw new Quit(
+      throw new CommandError(
         error instanceof EmptySelectionError ? 'usage' : 'unreachable',
         sanitizeOutput(error.message),
         error.help,
       )
     if (error instanceof UnboundValueError)
-      throw new Quit(
+      throw new CommandError(
         'unreachable',
         error.message,
         'at least one DTR replica must be running; check with `runbook status FILE`',

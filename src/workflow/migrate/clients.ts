@@ -1,6 +1,6 @@
 import { dirname, resolve } from 'node:path'
 import { Document } from 'yaml'
-import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { exits, CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { parseDurationFlag } from '../../adapters/terminal/seconds.ts'
@@ -47,16 +47,19 @@ export async function reportClients(
   const { since = '7d', kubectlOn = dtrTopology.ucp.managers[0] ?? '', out } = args
   const hostNames = Object.keys(playbook.topology.hosts)
   if (!hostNames.includes(kubectlOn))
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `--kubectl-on '${kubectlOn}' is not a host of ${playbook.file}`,
       `the playbook's hosts are ${hostNames.join(', ')}`,
     )
   if (out !== undefined) {
     if (destination === undefined)
-      throw new Quit('usage', '--out also requires --to, which names the registry that clients switch to')
+      throw new CommandError(
+        'usage',
+        '--out also requires --to, which names the registry that clients switch to',
+      )
     if (dirname(resolve(io.cwd, out)) !== playbook.folder)
-      throw new Quit(
+      throw new CommandError(
         'usage',
         `${out} has to be in the folder of ${playbook.file}, because it names the same keys and files`,
       )

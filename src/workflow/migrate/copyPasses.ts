@@ -1,6 +1,6 @@
 import { resolve } from 'node:path'
 import { createImageCopier } from '../../adapters/imageCopy/copyImages.ts'
-import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { exits, CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { exitNow, handleInterrupts } from '../../adapters/terminal/signals.ts'
 import { formatCopyProgress } from '../../run/copyOp.ts'
@@ -13,7 +13,7 @@ import {
 } from '../../run/images.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { pluralize } from '../../views/layout.ts'
-import { quitOnRegistryError } from './access.ts'
+import { failOnRegistryError } from './access.ts'
 import { formatRegistryComparison, formatCopyResult } from './copyText.ts'
 import type { UnmigratedData } from './leftBehind.ts'
 import { confirmAction } from './options.ts'
@@ -40,7 +40,7 @@ export interface CopyArgs {
  * Compares two registries, asks for confirmation, and copies the missing images.
  * @param unmigrated a report of the data that will not be migrated, to show to the user
  * @param next the advice to print after a copy that has found images
- * @throws Quit if an image could not be copied, or if the last push of a tag is unknown
+ * @throws CommandError if an image could not be copied, or if the last push of a tag is unknown
  */
 export async function compareAndCopy(
   request: OpenImageCopy,
@@ -99,7 +99,7 @@ export async function compareAndCopy(
   }
   const message = `${failure.message}; nothing was changed in ${names.from}${isSwitch && !mayHaveSwitched ? '. Leave the clients where they are' : ''}`
   const help = sanitizeOutput(failure.help)
-  if (!args.dryRun) throw new Quit('failed', message, help)
+  if (!args.dryRun) throw new CommandError('failed', message, help)
   if (result.failed.length === 0) io.err(`${message}\n  = help: ${help}\n`)
   return exits.failed
 }
@@ -126,13 +126,13 @@ async function runPassWithProgress(
     else io.err(`${line}\n`)
   }
   try {
-    return await quitOnRegistryError(
+    return await failOnRegistryError(
       createImageCopier(io.clock)(request, { ...options, signal: interrupt.signal, onState }),
     )
   } catch (error) {
     const stopSignal = interrupt.stoppedBy()
     if (stopSignal === undefined) throw error
-    throw new Quit(
+    throw new CommandError(
       stopSignal === 'SIGTERM' ? 'terminated' : 'interrupted',
       `stopped while ${activity}; no image is half copied`,
       'run the same command again; copied images are kept',

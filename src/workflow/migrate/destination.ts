@@ -1,4 +1,4 @@
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import { formatFlagName } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { parseDurationFlag } from '../../adapters/terminal/seconds.ts'
@@ -46,7 +46,7 @@ export async function loadDestination(
     : await loadPlaybookDestination(dtr, to, options, io)
   const { dtrPlaybook, target, selection, servers, openRegistry } = details
   if (options.keepName === true && selection.map !== undefined)
-    throw new Quit(
+    throw new CommandError(
       'usage',
       'with --keep-name clients keep their image names, so repositories cannot be renamed',
       'leave out --map and the path of the URL, or leave out --keep-name',
@@ -72,7 +72,7 @@ function parseMigrationTargetFromUrl(
   const { registry: target, prefix } = parseRemoteRegistry('--to', to, options, io.cwd)
   const { hostname, port, protocol } = new URL(target.url)
   if (options.keepName === true && protocol !== 'https:')
-    throw new Quit('usage', "--keep-name needs an https URL, because DTR's clients use TLS")
+    throw new CommandError('usage', "--keep-name needs an https URL, because DTR's clients use TLS")
   return {
     dtrPlaybook,
     target,
@@ -89,7 +89,7 @@ async function loadPlaybookDestination(
 ): Promise<DestinationDetails> {
   const loginOption = LOGIN_OPTIONS.find(name => options[name] !== undefined)
   if (loginOption !== undefined)
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `${formatFlagName(loginOption)} needs a URL after --to, and '${to}' is read as a playbook`,
       'begin the URL with https://',

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import type { ImageRegistry } from '../../plan/step.ts'
 import { readText } from '../../playbook/read.ts'
@@ -55,7 +55,7 @@ export function parseRemoteRegistry(
 ): RemoteRegistry {
   const url = URL.canParse(text) ? new URL(text) : undefined
   if (text.includes('@'))
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `${flag} must not contain a login or a digest`,
       'use --username NAME --password env:NAME',
@@ -67,7 +67,7 @@ export function parseRemoteRegistry(
     url.search !== '' ||
     (prefix !== '' && !isRepositoryName(prefix))
   )
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `${flag} '${text}' is not a registry URL`,
       'write https://HOST, or https://HOST/PROJECT in lower case',
@@ -85,15 +85,15 @@ function parseLogin(
 ): Pick<ImageRegistry, 'login' | 'token' | 'helper'> {
   const { username, password, token, credentialHelper: helper } = options
   if ([username ?? password, token, helper].filter(value => value !== undefined).length > 1)
-    throw new Quit('usage', 'give only one of --username, --token and --credential-helper')
+    throw new CommandError('usage', 'give only one of --username, --token and --credential-helper')
   if ((username === undefined) !== (password === undefined))
-    throw new Quit(
+    throw new CommandError(
       'usage',
       '--username and --password must be given together',
       '--username NAME --password env:NAME',
     )
   if (helper !== undefined && !/^\w[\w.-]*$/.test(helper))
-    throw new Quit(
+    throw new CommandError(
       'usage',
       "--credential-helper takes the part of the program's name after 'docker-credential-'",
       'for example: ecr-login, gcr, acr-env',
@@ -114,7 +114,7 @@ function parseLogin(
 function parseSecretFlag(flag: string, text: string, cwd: string): { readonly secret: string } {
   const [, kind, rest = ''] = /^(env|file|age|cmd|prompt):(.+)$/s.exec(text) ?? []
   if (kind === undefined)
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `${flag} takes a reference to a secret, never the secret itself`,
       `${flag} env:NAME, or file:PATH, age:PATH, cmd:COMMAND, prompt:QUESTION`,
@@ -126,11 +126,11 @@ function parseSecretFlag(flag: string, text: string, cwd: string): { readonly se
 export function readCaCertificatesFromPemFile(file: string, cwd: string): string {
   const text = readText(resolve(cwd, file))
   const help = "give the certificate of the registry's authority in PEM form"
-  if (typeof text !== 'string') throw new Quit('usage', `--ca: ${text.message}`, help)
+  if (typeof text !== 'string') throw new CommandError('usage', `--ca: ${text.message}`, help)
   const certificates = text
     .replaceAll('\r', '')
     .match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g)
-  if (certificates === null) throw new Quit('usage', `--ca: ${file} contains no certificate`, help)
+  if (certificates === null) throw new CommandError('usage', `--ca: ${file} contains no certificate`, help)
   return `${certificates.join('\n')}\n`
 }
 
@@ -149,14 +149,14 @@ export function parseSelection(options: MigrationOptions, lastRule?: string): Se
   const [rules, only] = [splitList(options.map), splitList(options.only)]
   const wrongRule = rules.find(rule => !isValidRepositoryRenameRule(rule))
   if (wrongRule !== undefined)
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `--map '${wrongRule}' is not a valid renaming rule`,
       "write OLD=NEW in lower case, with the same number of * on both sides: --map 'a/*=team/a-*'",
     )
   const wrongName = only.find(name => !isRepositoryName(stripDigest(name).replaceAll('*', 'x')))
   if (wrongName !== undefined)
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `--only '${wrongName}' is not a repository name`,
       "for example: --only 'team/app,ops/*', or --only team/app@sha256:DIGEST",
@@ -174,16 +174,20 @@ export function parseSelection(options: MigrationOptions, lastRule?: string): Se
 /** Refuses to overwrite a file that someone may have reviewed and edited. */
 export function requireNewFile(file: string, force: boolean, io: Io): void {
   if (!force && existsSync(resolve(io.cwd, file)))
-    throw new Quit('usage', `${file} exists already`, 'name another file, or add --force to overwrite it')
+    throw new CommandError(
+      'usage',
+      `${file} exists already`,
+      'name another file, or add --force to overwrite it',
+    )
 }
 
 export async function confirmAction(action: string, io: Io): Promise<void> {
   if (!io.interactive)
-    throw new Quit(
+    throw new CommandError(
       'unanswered',
       'this needs confirmation, but there is no terminal to ask on; nothing was changed',
       'add --yes to confirm in advance',
     )
   if (!/^\s*y(es)?\s*$/i.test(await io.question(`\n${action}? [y/N] `)))
-    throw new Quit('unanswered', 'the action was not confirmed; nothing was changed')
+    throw new CommandError('unanswered', 'the action was not confirmed; nothing was changed')
 }

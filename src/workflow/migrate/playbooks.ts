@@ -1,5 +1,5 @@
 import { isAbsolute, join, relative } from 'node:path'
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Host } from '../../plan/step.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
@@ -45,13 +45,13 @@ export function requireNonMirrorRegistrySection({
   topology: { registry: spec },
 }: ValidPlaybook): RegistrySpec {
   if (spec === undefined)
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `${file} has no 'registry' section`,
       'write a playbook for the open-source registry, and apply it; see docs/registry.md',
     )
   if (spec.mirrorOf !== undefined)
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `${file} declares a registry mirror, and images cannot be pushed to a mirror`,
       "remove 'mirrorOf' from the playbook",
@@ -65,7 +65,7 @@ function mergeHosts(source: ValidPlaybook, target: ValidPlaybook): Topology['hos
     name => sourceHosts[name] !== undefined && !hasSameAddress(sourceHosts[name], targetHosts[name]),
   )
   if (conflicting === undefined) return { ...targetHosts, ...sourceHosts }
-  throw new Quit(
+  throw new CommandError(
     'usage',
     `host '${conflicting}' has the address ${sourceHosts[conflicting]?.address ?? '?'} in ${source.file}, but ${targetHosts[conflicting]?.address ?? '?'} in ${target.file}`,
     'rename the host in one of the two playbooks',
@@ -85,7 +85,7 @@ function requireSeparateBalancers(source: ValidPlaybook, target: ValidPlaybook):
   const sourceAddresses = balancerAddresses(source)
   const shared = balancerAddresses(target).find(address => sourceAddresses.includes(address))
   if (shared === undefined) return
-  throw new Quit(
+  throw new CommandError(
     'usage',
     `both playbooks configure the balancer on ${shared}: applying one would disconnect the clients of the other`,
     `remove 'loadBalancer' from ${target.file}, or give it separate balancers; the balancer of ${source.file} redirects the clients`,

@@ -1,14 +1,14 @@
 import { requireHarborApiLogin } from '../../adapters/imageCopy/harborApi.ts'
 import { withRegistry } from '../../adapters/imageCopy/registry.ts'
 import { hasStatus } from '../../adapters/imageCopy/requests.ts'
-import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { exits, CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { convertSettings, type HarborProjects } from '../../procedures/migrate/harborSettings.ts'
 import { matchesAny, type Selection, stripDigest } from '../../products/repositoryNames.ts'
 import { type OpenImageRegistry, RegistryError } from '../../run/images.ts'
 import { pluralize } from '../../views/layout.ts'
 import { writeOutputFile } from '../plans/planFile.ts'
-import { quitOnRegistryError } from './access.ts'
+import { failOnRegistryError } from './access.ts'
 import { formatLines } from './copyText.ts'
 import { type HarborChange, planHarborChanges } from './harborChanges.ts'
 import { confirmAction } from './options.ts'
@@ -24,7 +24,7 @@ export async function exportSettings(
   file: string,
   io: Io,
 ): Promise<void> {
-  const settings = await quitOnRegistryError(
+  const settings = await failOnRegistryError(
     withRegistry(dtr, { clock: io.clock, maxConnections: CONNECTIONS }, ({ request }) =>
       readDtrSettings(request),
     ),
@@ -33,7 +33,7 @@ export async function exportSettings(
   const unmatched =
     selection.only?.filter(pattern => !names.some(name => matchesAny([stripDigest(pattern)], name))) ?? []
   if (unmatched.length > 0)
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `DTR has no repository for --only ${unmatched.join(',')}; ${file} was not written`,
       "give the repositories' full names in DTR, such as team/app",
@@ -59,7 +59,7 @@ export function importSettings(
     { clock: io.clock, maxConnections: CONNECTIONS, otherUrl: dtrUrl },
     async ({ host, repositories, request }) => {
       if (repositories.vendor !== 'Harbor')
-        throw new Quit(
+        throw new CommandError(
           'usage',
           `${host} is not Harbor: it does not answer /api/v2.0/ping`,
           "create the settings of the file with that registry's own tools",
@@ -91,14 +91,14 @@ export function importSettings(
       }
       const help =
         'fix these errors or remove the entries from the file, then run the same command again; the other changes are kept'
-      throw new Quit(
+      throw new CommandError(
         'failed',
         `${pluralize(failures.length, 'change')} failed\n${formatLines(failures).trimEnd()}`,
         help,
       )
     },
   )
-  return quitOnRegistryError(work)
+  return failOnRegistryError(work)
 }
 
 function explainRefusal(error: RegistryError, help: string | undefined): string {

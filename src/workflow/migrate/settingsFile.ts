@@ -1,6 +1,6 @@
 import { resolve } from 'node:path'
 import { Document, isScalar, visit } from 'yaml'
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import { escapeToOneLine } from '../../plan/visible.ts'
 import { findLineStarts, offsetToPosition } from '../../playbook/lines.ts'
 import type { LocatedNode, Range } from '../../playbook/placed.ts'
@@ -140,15 +140,16 @@ function readNode(node: LocatedNode, shape: Shape, report: Report): unknown {
 export function loadSettingsFile(file: string, cwd: string): HarborProjects {
   const help = 'nothing was changed; --export-settings FILE writes a valid file'
   const source = readText(resolve(cwd, file))
-  if (typeof source !== 'string') throw new Quit('invalid', source.message, help)
+  if (typeof source !== 'string') throw new CommandError('invalid', source.message, help)
   const parsed = parseNonPlaybookYaml(source)
-  if ('line' in parsed) throw new Quit('invalid', `${file}:${String(parsed.line)}: ${parsed.message}`, help)
-  if (parsed.root === undefined) throw new Quit('invalid', `${file} is empty`, help)
+  if ('line' in parsed)
+    throw new CommandError('invalid', `${file}:${String(parsed.line)}: ${parsed.message}`, help)
+  if (parsed.root === undefined) throw new CommandError('invalid', `${file} is empty`, help)
   const lineStarts = findLineStarts(source)
   const problems: string[] = []
   const settings = readNode(parsed.root, FILE, ({ start }, message) =>
     problems.push(`${file}:${String(offsetToPosition(lineStarts, start).line)}: ${escapeToOneLine(message)}`),
   )
-  if (problems.length > 0) throw new Quit('invalid', problems.join('\n'), help)
+  if (problems.length > 0) throw new CommandError('invalid', problems.join('\n'), help)
   return (settings as { readonly projects: HarborProjects }).projects
 }

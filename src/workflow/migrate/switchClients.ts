@@ -1,7 +1,7 @@
 import { connectToRegistry } from '../../adapters/imageCopy/connection.ts'
 import { discardBody } from '../../adapters/imageCopy/requests.ts'
 import { confirmPlan } from '../../adapters/terminal/consent.ts'
-import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { exits, CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { RegistryError } from '../../run/images.ts'
@@ -95,7 +95,7 @@ async function requireServesDtrName(
     .finally(connection.close)
   if (problem === undefined) return
   const { hostname } = new URL(url)
-  throw new Quit(
+  throw new CommandError(
     'refused',
     `${new URL(target.url).host} cannot serve clients under the name ${hostname}: ${problem}`,
     `add ${hostname} to its certificate and to the names of its proxy, or leave out --keep-name`,
@@ -110,7 +110,7 @@ function requireCertificateForDtrName(
   const url = dtrPlaybook.topology.dtr?.externalUrl ?? ''
   const name = new URL(url).host
   if (spec.certificates === undefined)
-    throw new Quit(
+    throw new CommandError(
       'refused',
       `the clients of ${name} speak TLS, and the open registry has no certificate`,
       `give it 'certificates' in ${to} for ${name}, and apply that`,
@@ -121,7 +121,7 @@ function requireCertificateForDtrName(
     dtrPlaybook.folder,
   ).filter(({ severity, path }) => severity === 'error' && path[0] === 'registry')
   if (errors.length === 0) return
-  throw new Quit(
+  throw new CommandError(
     'refused',
     `the clients of ${name} would not trust the open registry\n${errors.map(({ code, message }) => `  ${code}: ${message}`).join('\n')}`,
     `have a certificate issued for both names, write it into ${to}, and apply that`,

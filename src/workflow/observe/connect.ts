@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import { isAbsolute, join } from 'node:path'
 import { readSecretsToMask } from '../../adapters/secrets/secrets.ts'
 import { openStore } from '../../adapters/stores/open.ts'
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { requireSameSandbox } from '../../adapters/terminal/sandbox.ts'
 import { refusePullRequestTargetJob } from '../../adapters/terminal/trusted.ts'
@@ -40,7 +40,7 @@ export interface RuntimeOptions {
 
 /**
  * Creates a run's real environment: SSH connections, the clock, and this machine's secrets and files.
- * @throws Quit if changes are requested from an untrusted CI job
+ * @throws CommandError if changes are requested from an untrusted CI job
  */
 export function connectRuntime(options: RuntimeOptions): Runtime {
   const { hosts, without = [], ssh, folder, products, secret, may, io } = options
@@ -100,7 +100,7 @@ function readFileIfChecksumMatches(path: string, displayName: string, sha256: Di
   const text = decodeIfDigestMatches(content, sha256)
   if (text !== undefined) return text
   const actualSha256 = createHash('sha256').update(content).digest('hex')
-  throw new Quit(
+  throw new CommandError(
     'stale',
     `${displayName} was changed since the plan was made (sha256 ${actualSha256.slice(0, 12)}, was ${sha256.slice(0, 12)})`,
     'restore the original file, or make a new plan',

@@ -1,4 +1,4 @@
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import { type Finding, means } from '../../findings/finding.ts'
 import { listInvolvedHosts } from '../../plan/namedHosts.ts'
 import { findClosestMatch } from '../../plan/nearest.ts'
@@ -11,7 +11,7 @@ import type { Observation } from './observation.ts'
 /** Number of left-out steps that a warning names. The plan's `without.left` has them all. */
 const MOST_NAMED_STEPS = 6
 
-/** Resolves `--without` (hosts or sites, separated by commas) to host names. @throws Quit for an unknown name */
+/** Resolves `--without` (hosts or sites, separated by commas) to host names. @throws CommandError for an unknown name */
 export function parseWithoutFlag(text: string | undefined, { hosts }: Topology): readonly HostName[] {
   if (text === undefined) return []
   const sites = new Set(Object.values(hosts).flatMap(host => host.site ?? []))
@@ -25,10 +25,10 @@ export function parseWithoutFlag(text: string | undefined, { hosts }: Topology):
       suggestion === undefined
         ? `known hosts: ${Object.keys(hosts).join(', ')}`
         : `did you mean ${suggestion}?`
-    throw new Quit('usage', `--without: the playbook has no host or site named '${name}'`, help)
+    throw new CommandError('usage', `--without: the playbook has no host or site named '${name}'`, help)
   })
   if (Object.keys(hosts).every(name => excluded.includes(name)))
-    throw new Quit(
+    throw new CommandError(
       'usage',
       '--without excludes every host',
       'remove at least one host or site from --without',

@@ -1,4 +1,4 @@
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import { suggestName } from '../../plan/nearest.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
@@ -21,7 +21,7 @@ export function resolveHostPattern(pattern: string, topology: Topology): readonl
     )
   })
   if (parts.length > 0 && hosts.length > 0) return hosts
-  throw new Quit(
+  throw new CommandError(
     'usage',
     `--limit '${pattern}' leaves no host`,
     'for example: --limit web,db1 or --limit web:!w3',
@@ -46,7 +46,7 @@ function resolvePart(part: string, { hosts, roles }: Topology): readonly HostNam
   )
   const found = [...new Set(matching.flatMap(([, members]) => members))]
   if (found.length === 0)
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `--limit: no host and no role matches '${name}'`,
       suggestName(

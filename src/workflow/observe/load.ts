@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { basename, dirname, join, relative, resolve } from 'node:path'
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import { insertPlaybookPath } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { getSandbox } from '../../adapters/terminal/sandbox.ts'
@@ -90,7 +90,7 @@ export async function loadValidPlaybook(
   if (hasErrors(diagnostics) || topology === undefined || digest === undefined || written === undefined) {
     const named = diagnostics.map(diagnostic => ({ ...diagnostic, file: displayName(diagnostic.file) }))
     io.err(`${renderDiagnostics(named, io.coloured.err)}\n`)
-    throw new Quit('invalid', `the playbook ${file} cannot be used; nothing was done`)
+    throw new CommandError('invalid', `the playbook ${file} cannot be used; nothing was done`)
   }
   const place = (findings: readonly Finding[]): readonly PlacedFinding[] =>
     findings.map(original => {
@@ -123,7 +123,7 @@ export async function loadValidPlaybook(
   const allExcluded = [...new Set([...excluded, ...chosen.out])].sort()
   const flags = nameSelectingFlags(chosen.only.chosen)
   if (chosen.only.hosts.every(host => allExcluded.includes(host)))
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `--without leaves none of the hosts of ${flags}`,
       `remove either --without or ${flags}`,

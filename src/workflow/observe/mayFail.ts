@@ -1,4 +1,4 @@
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import { checkHolds } from '../../plan/check.ts'
 import { FailedHosts } from '../../plan/failing.ts'
 import type { HostName } from '../../plan/step.ts'
@@ -10,7 +10,10 @@ import type { Observation } from './observation.ts'
 export function applyMayFailFlag(playbook: ValidPlaybook, mayFail: number | undefined): ValidPlaybook {
   if (mayFail === undefined) return playbook
   if (!Number.isInteger(mayFail) || mayFail < 0)
-    throw new Quit('usage', '--may-fail must be the number of hosts that are allowed to fail: 0 or more')
+    throw new CommandError(
+      'usage',
+      '--may-fail must be the number of hosts that are allowed to fail: 0 or more',
+    )
   return { ...playbook, topology: { ...playbook.topology, mayFail } }
 }
 

@@ -1,4 +1,4 @@
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import { listInvolvedHosts } from '../../plan/namedHosts.ts'
 import { findClosestMatch, suggestName } from '../../plan/nearest.ts'
 import { keepsProducts, listMissingHosts } from '../../plan/only.ts'
@@ -31,7 +31,7 @@ const FLAG_TERM = /^(tag|skip-tag|limit):(.*)$/
 export async function parseOnlyFlag(text: string, topology: Topology): Promise<OnlySelection> {
   const terms = splitOnlyFlagIntoTerms(text, topology).map(word => resolveOnlyTerm(word, topology))
   if (terms.length === 0)
-    throw new Quit('usage', '--only is empty', 'list hosts, roles or step names, separated by commas')
+    throw new CommandError('usage', '--only is empty', 'list hosts, roles or step names, separated by commas')
   const named = new Set(terms.flatMap(term => ('hosts' in term ? term.hosts : [])))
   const steps = [...new Set(terms.flatMap(term => ('step' in term ? [term.step] : [])))].sort()
   const all = Object.keys(topology.hosts)
@@ -55,7 +55,7 @@ export async function parseOnlyFlag(text: string, topology: Topology): Promise<O
   const stacks = terms.flatMap(term => ('stack' in term ? term.stack : []))
   if (stacks.length > 0) {
     if (Object.keys(selection).length > 0)
-      throw new Quit(
+      throw new CommandError(
         'usage',
         '--only takes stacks, or steps and tags, but not both',
         'apply one after the other',
@@ -65,13 +65,13 @@ export async function parseOnlyFlag(text: string, topology: Topology): Promise<O
   }
   const hosts = wanted.filter(host => stepHosts.has(host))
   if (stepHosts.size === 0)
-    throw new Quit(
+    throw new CommandError(
       'usage',
       'the selection leaves no step',
       'a step needs one of --tags, and none of --skip-tags',
     )
   if (hosts.length === 0)
-    throw new Quit(
+    throw new CommandError(
       'usage',
       wanted.length === 0
         ? '--only and --limit have no host in common'
@@ -103,7 +103,7 @@ function requireKnownTags(tags: readonly string[], { steps = [] }: Topology): vo
   const unknown = tags.find(tag => !known.includes(tag) && !SPECIAL_TAGS.includes(tag))
   if (unknown === undefined) return
   const help = known.length === 0 ? "write 'tags' on a step or group" : suggestName(unknown, known, 'tags')
-  throw new Quit('usage', `no step has the tag '${unknown}'`, help)
+  throw new CommandError('usage', `no step has the tag '${unknown}'`, help)
 }
 
 function listProducts(topology: Topology): readonly string[] {
@@ -205,7 +205,7 @@ function resolveOnlyTerm(word: string, topology: Topology): OnlyTerm {
     const matchingHosts = kind === 'step' ? undefined : resolveHostOrRole(name, topology)
     const isStep = kind !== 'host' && names.has(name)
     if (matchingHosts !== undefined && isStep)
-      throw new Quit(
+      throw new CommandError(
         'usage',
         `--only: '${name}' is a ${Object.hasOwn(hosts, name) ? 'host' : 'role'} and a step`,
         `write host:${name} or step:${name}`,
@@ -230,7 +230,7 @@ function resolveOnlyTerm(word: string, topology: Topology): OnlyTerm {
   // Also suggest a step whose name is a prefix of the input, in case the user pasted a full title such as 'Reload on w1'.
   const suggestion =
     findClosestMatch(name, candidates) ?? candidates.find(candidate => name.startsWith(`${candidate} `))
-  throw new Quit(
+  throw new CommandError(
     'usage',
     `--only: ${subject} called '${name}'`,
     suggestion === undefined ? `there are ${candidates.join(', ')}` : `did you mean '${suggestion}'?`,

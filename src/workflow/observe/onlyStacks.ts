@@ -1,5 +1,5 @@
 // The terms of `--only` that name stacks: `shop`, its service `shop_web`, or its kept release `shop@7`.
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import { groupByKey } from '../../plan/collections.ts'
 import type { HostName } from '../../plan/step.ts'
@@ -26,7 +26,11 @@ export function resolveStackTerm(term: string, topology: Topology): StackSelecti
   const selection = listStackTerms(topology).get(name)
   if (selection === undefined || release === undefined) return selection
   if (selection.services)
-    throw new Quit('usage', `${term}: only a whole stack returns to a release`, `name ${selection.name}`)
+    throw new CommandError(
+      'usage',
+      `${term}: only a whole stack returns to a release`,
+      `name ${selection.name}`,
+    )
   return { ...selection, release: release === 'previous' ? release : Number(release) }
 }
 
@@ -39,21 +43,25 @@ export function selectStacks(
   const managers = getClusterSpec(topology)?.managers ?? []
   const hosts = allowedHosts.filter(host => managers.includes(host))
   if (hosts.length === 0)
-    throw new Quit(
+    throw new CommandError(
       'usage',
       'a stack is deployed on a manager, and none is selected',
       `the managers are ${managers.join(', ')}`,
     )
   const stacks = [...groupByKey(terms, ({ name }) => name)].map(([name, termsOfStack]): StackSelection => {
     if (termsOfStack.length > 1 && termsOfStack.some(({ release }) => release))
-      throw new Quit(
+      throw new CommandError(
         'usage',
         `--only names a release of stack ${name}, and more of it`,
         'leave one of them out',
       )
     const wholeStack = termsOfStack.find(({ services }) => !services)
     if (!wholeStack && topology.prune)
-      throw new Quit('usage', '--prune needs a whole stack', `write --only ${name}, or leave --prune out`)
+      throw new CommandError(
+        'usage',
+        '--prune needs a whole stack',
+        `write --only ${name}, or leave --prune out`,
+      )
     return (
       wholeStack ?? {
         name,

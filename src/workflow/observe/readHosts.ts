@@ -1,5 +1,5 @@
 import { fetchSecrets, listSecretReferences } from '../../adapters/secrets/secrets.ts'
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import { insertPlaybookPath } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import type { Product } from '../../compile/product.ts'
@@ -201,7 +201,7 @@ export function requireReachable(
   const subject = errors.length === 1 ? 'a host' : `${errors.length} hosts`
   const pronoun = suggested.length === 1 ? 'it' : 'them'
   const withoutHelp = `; --without ${suggested.join(',')} goes on with what does not need ${pronoun}`
-  throw new Quit(
+  throw new CommandError(
     'unreachable',
     `${subject} could not be asked\n${formatConnectionFailures(failures)}`,
     `nothing was changed${hasHostsLeft ? withoutHelp : fallbackHelp}`,
@@ -237,7 +237,7 @@ export function requireNoErrorFindings(observed: Pick<Observation, 'findings'>):
   }
   const omittedCount = errors.length - MAX_REPEATED_FINDINGS
   if (omittedCount > 0) lines.push(`  and ${omittedCount} more, among the findings of the plan`)
-  throw new Quit(
+  throw new CommandError(
     'refused',
     lines.join('\n'),
     `nothing was changed; \`runbook explain ${codes[0] ?? ''}\` says why`,

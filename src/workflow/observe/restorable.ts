@@ -1,7 +1,7 @@
 import { fetchSecrets, listSecretReferences } from '../../adapters/secrets/secrets.ts'
 import { openStore } from '../../adapters/stores/open.ts'
 import { type BackupSummary, listBackupSummaries } from '../../adapters/stores/backupSets.ts'
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { downgradeAcceptedFindings, isRefusal, isAccepted } from '../../compile/accept.ts'
@@ -134,8 +134,9 @@ export async function listBackups(
     const secret = await fetchSecrets(references, { env, folder })
     return await listBackupSummaries(openStore(address, { folder, secret, sessions, env, reportBadFile }))
   } catch (error) {
-    if (error instanceof Quit && error.exit !== 'unanswered') throw error
-    if (!(error instanceof StoreError || error instanceof Unreachable || error instanceof Quit)) throw error
+    if (error instanceof CommandError && error.exit !== 'unanswered') throw error
+    if (!(error instanceof StoreError || error instanceof Unreachable || error instanceof CommandError))
+      throw error
     return { unreadable: error.message.replaceAll(/\n\s*/g, ': ') }
   }
 }

@@ -19,7 +19,7 @@ import { createSimulatedHosts, createSimulatedPlanningEnvironment } from './rehe
 
 /**
  * Applies an earlier playbook to simulated hosts, then plans the current playbook against those hosts.
- * @throws Quit if the earlier playbook cannot be applied to simulated hosts
+ * @throws CommandError if the earlier playbook cannot be applied to simulated hosts
  */
 export async function planAfter(
   playbook: ValidPlaybook,

@@ -1,6 +1,6 @@
 import { readFileSync, statSync, writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { describeVersion, packageVersion } from '../../adapters/terminal/package.ts'
 import { withoutVolatileOrSecretFacts } from '../../compile/compile.ts'
@@ -159,13 +159,13 @@ export async function renderPlan(
 
 function requireStepNumber({ plan }: SavedPlan, step: number, format: PlanFormat): number {
   if (format !== 'text')
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `--step cannot be combined with --format ${format}`,
       'leave out --format, or use --commands',
     )
   if (Number.isInteger(step) && step >= 1 && step <= plan.steps.length) return step
-  throw new Quit(
+  throw new CommandError(
     'usage',
     `--step takes the number of a step, and this plan has steps 1 to ${plan.steps.length}`,
     'the plan shows the number at the start of each line',
@@ -186,7 +186,7 @@ export function loadSavedPlan(file: string, io: Io): SavedPlan {
   try {
     text = decodeText(readFileSync(resolve(io.cwd, file)))
   } catch (error) {
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `the saved plan cannot be read: ${(error as Error).message}`,
       'create a saved plan with: runbook plan FILE -o PLAN',
@@ -196,7 +196,11 @@ export function loadSavedPlan(file: string, io: Io): SavedPlan {
     return readSavedPlan(text)
   } catch (error) {
     if (!(error instanceof InvalidSavedPlanError)) throw error
-    throw new Quit('refused', `${file} is refused: ${error.message}`, 'nothing was changed; make a new plan')
+    throw new CommandError(
+      'refused',
+      `${file} is refused: ${error.message}`,
+      'nothing was changed; make a new plan',
+    )
   }
 }
 
@@ -204,7 +208,7 @@ export function writeOutputFile(file: string, text: string, io: Io, mode = 0o666
   try {
     writeFileSync(resolve(io.cwd, file), text, { mode })
   } catch (error) {
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `${file} cannot be written: ${(error as Error).message}`,
       'choose a path in a folder that you can write to',
@@ -223,7 +227,7 @@ export function redirectResult(file: string | undefined, io: Io): Io {
 export function savePlanOrSnapshot(file: string, text: string, io: Io): void {
   const firstCharacter = readFirstCharacter(resolve(io.cwd, file))
   if (firstCharacter !== '' && firstCharacter !== '{')
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `${file} already exists, and is neither a saved plan nor a snapshot`,
       'name another file',

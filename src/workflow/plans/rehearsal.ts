@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { isAbsolute, join } from 'node:path'
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { means } from '../../findings/finding.ts'
 import { createBareSimulation } from '../../os/bareHost.ts'
@@ -123,7 +123,11 @@ async function applyEarlierPlaybook(
         : `the run ${ended.run.outcome ?? 'did not end'}`
       const help =
         'plan without --after, or against a snapshot of the real hosts: runbook inspect, then --from'
-      throw new Quit('refused', `${playbook.file} could not be applied to simulated hosts: ${reason}`, help)
+      throw new CommandError(
+        'refused',
+        `${playbook.file} could not be applied to simulated hosts: ${reason}`,
+        help,
+      )
     }
     for (const step of failed) skipped.add(withoutHost(step))
   }
@@ -151,7 +155,7 @@ export async function planAgainstSimulatedHosts(
 
 /**
  * Runs the plan on simulated hosts: once normally, then once for each injected failure.
- * @throws Quit if the plan does not match these hosts, or if the normal run fails
+ * @throws CommandError if the plan does not match these hosts, or if the normal run fails
  */
 export async function rehearsePlan(
   playbook: ValidPlaybook,
@@ -168,7 +172,7 @@ export async function rehearsePlan(
   // those steps in `held`, and tolerate them. Any other difference between the two plans is an error.
   const held = planned.level === 'offline' && extraIds.length === 0 ? missingIds.length : 0
   if (held === 0 && extraIds.length + missingIds.length > 0)
-    throw new Quit(
+    throw new CommandError(
       'refused',
       `this plan cannot be rehearsed from ${from}: there, ${describeStepDifference(extraIds, missingIds)}`,
       'name the playbook that was last applied to these hosts: --after OLD.yml',
@@ -217,7 +221,7 @@ export async function rehearsePlan(
     }
   } catch (error) {
     if (!(error instanceof UndisturbedRunError)) throw error
-    throw new Quit('refused', `the rehearsal failed: ${error.message}`, 'nothing was changed')
+    throw new CommandError('refused', `the rehearsal failed: ${error.message}`, 'nothing was changed')
   }
 }
 
@@ -258,7 +262,7 @@ export function addCustomCommandModel(plan: Plan, setup: SimulationSetup) {
 function readFileIfChecksumMatches(path: string, sha256: Digest): string {
   const text = decodeIfDigestMatches(readFileSync(path), sha256)
   if (text !== undefined) return text
-  throw new Quit(
+  throw new CommandError(
     'stale',
     `the file ${path} was changed while the plan was being rehearsed`,
     'run the same command again',

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import {
   compilePlan,
@@ -53,8 +53,12 @@ export function serializeSnapshot(observation: Observation, at: string): string 
 }
 
 export function readSnapshot(file: string, io: Io): Snapshot {
-  const usageError = (problem: string): Quit =>
-    new Quit('usage', `${file} ${problem}`, 'create a snapshot with: runbook inspect FILE --out SNAPSHOT')
+  const usageError = (problem: string): CommandError =>
+    new CommandError(
+      'usage',
+      `${file} ${problem}`,
+      'create a snapshot with: runbook inspect FILE --out SNAPSHOT',
+    )
   let parsed: Partial<Snapshot>
   try {
     parsed = JSON.parse(decodeText(readFileSync(resolve(io.cwd, file)))) as Partial<Snapshot>
@@ -64,7 +68,7 @@ export function readSnapshot(file: string, io: Io): Snapshot {
   if (parsed.format !== 'runbook.facts/1' || typeof parsed.facts !== 'object' || parsed.seen === undefined)
     throw usageError('is not a snapshot (format runbook.facts/1)')
   if (digest(parsed.facts) !== parsed.digest)
-    throw new Quit(
+    throw new CommandError(
       'refused',
       `the snapshot ${file} was modified after it was created: its checksum does not match`,
     )

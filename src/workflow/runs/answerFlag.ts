@@ -1,4 +1,4 @@
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { localUserName } from '../../hosts/login/localUser.ts'
 import { getProperty } from '../../os/text.ts'
@@ -15,7 +15,7 @@ export function answerOpenQuestions(runtime: Runtime, run: StoredRun, answer: 'y
     failure?.why === 'interrupted' ? (failure.unanswered ?? []) : [],
   )
   if (open.length === 0)
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `run ${run.at.id} has no open question to answer`,
       `runbook resume ${formatRunArgument(run.at, io.cwd)}`,

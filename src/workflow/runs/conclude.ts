@@ -1,5 +1,5 @@
 import { resolve } from 'node:path'
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { RECIPES_THAT_MAY_LOSE_IMAGES } from '../../diagnosis/recipeName.ts'
@@ -31,7 +31,7 @@ export function suggestCommandInSummary(origin: RunOrigin, plan: Plan): string {
 
 /**
  * Looks at the result of a run whose steps have all ended well: the images after a restore or recovery, each new backup, and a trial.
- * @throws Quit 'failed' if images are missing, or a trial has failed
+ * @throws CommandError 'failed' if images are missing, or a trial has failed
  */
 export async function concludeRun(
   { at, origin, plan }: Pick<StoredRun, 'at' | 'origin' | 'plan'>,
@@ -54,7 +54,7 @@ export async function concludeRun(
   const playbook = await loadValidPlaybook(file, { ...io, err: () => undefined }, false, without).catch(
     (error: unknown) => {
       // A resumed run needs no playbook, so it has not failed if that is gone.
-      if (!(error instanceof Quit) || error.exit !== 'invalid') throw error
+      if (!(error instanceof CommandError) || error.exit !== 'invalid') throw error
       io.err(`the result was not checked, because the playbook ${file} is now missing or invalid\n`)
       return undefined
     },
@@ -89,7 +89,7 @@ export async function concludeRun(
 async function findLaterBackup(file: string, restoredBackup: string, io: Io): Promise<string | undefined> {
   const { findLaterImageBackup } = await import('../backups/laterBackups.ts')
   return findLaterImageBackup(file, restoredBackup, io).catch((error: unknown) => {
-    if (error instanceof Quit || error instanceof Unreachable) return undefined
+    if (error instanceof CommandError || error instanceof Unreachable) return undefined
     throw error
   })
 }

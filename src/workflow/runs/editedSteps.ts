@@ -1,4 +1,4 @@
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { compilePlan } from '../../compile/compile.ts'
 import { serializeWork } from '../../plan/pendingWork.ts'
@@ -36,7 +36,7 @@ async function compileEditedPlaybook({ at, plan, origin }: StoredRun, io: Io): P
     const facts = readPlanningFacts(at) ?? compilePlanOffline(topology, digest, products).facts
     return planWithoutHosts(compilePlan(topology, digest, products, facts), without, facts).plan
   } catch (error) {
-    if (error instanceof Quit) return undefined
+    if (error instanceof CommandError) return undefined
     throw error
   }
 }

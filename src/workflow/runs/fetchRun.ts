@@ -1,4 +1,4 @@
-import { type ExitName, Quit } from '../../adapters/terminal/exit.ts'
+import { type ExitName, CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { lockableHosts } from '../../compile/usedHosts.ts'
@@ -59,7 +59,11 @@ export async function loadOrFetchRun(
 ): Promise<StoredRun> {
   if (fromHost === undefined) return loadRun(runsDir, run)
   if (run === undefined)
-    throw new Quit('usage', '--from-host needs the playbook', `runbook ${command} --from-host HOST FILE`)
+    throw new CommandError(
+      'usage',
+      '--from-host needs the playbook',
+      `runbook ${command} --from-host HOST FILE`,
+    )
   const { playbook, sessions } = await connectToPlaybookHosts(run, io)
   const { id, host } = await fetchRun(fromHost, playbook, sessions, runsDir).finally(() =>
     sessions.closeAll(),
@@ -111,7 +115,11 @@ export async function fetchRun(
   const { file } = playbook
   const { hosts, name } = playbook.topology
   if (!Object.hasOwn(hosts, named))
-    throw new Quit('usage', `${file} has no host '${named}'`, `its hosts: ${Object.keys(hosts).join(', ')}`)
+    throw new CommandError(
+      'usage',
+      `${file} has no host '${named}'`,
+      `its hosts: ${Object.keys(hosts).join(', ')}`,
+    )
   const otherNames = new Set<string>()
   let damaged: { readonly id: string; readonly exit: ExitName; readonly message: string } | undefined
   try {
@@ -146,22 +154,22 @@ export async function fetchRun(
     }
   } catch (error) {
     if (!(error instanceof Unreachable)) throw error
-    throw new Quit('unreachable', sanitizeOutput(error.message), sanitizeOutput(error.help))
+    throw new CommandError('unreachable', sanitizeOutput(error.message), sanitizeOutput(error.help))
   }
   const withoutCopy = `If no copy is left: check with ps that no host still runs its commands, then ${formatCommand({ verb: 'lock break', file })} --reason WHY, and ${formatCommand({ verb: 'plan', file })}`
   if (damaged)
-    throw new Quit(
+    throw new CommandError(
       damaged.exit,
       damaged.message,
       `two hosts have a copy of each run: try --from-host with the other host. ${withoutCopy}`,
     )
   if (otherNames.size > 0)
-    throw new Quit(
+    throw new CommandError(
       'usage',
       sanitizeOutput(`${named} keeps no run of ${name}, only runs of ${[...otherNames].join(', ')}`),
       'if you changed `name:` in the playbook, restore the old name and try again; otherwise this playbook belongs to another cluster',
     )
-  throw new Quit(
+  throw new CommandError(
     'usage',
     `${named} keeps no run of ${name}`,
     `two hosts have a copy of each run: the first host by name, and the next host (in another site, if there is one); try the other one. ${withoutCopy}`,

@@ -1,5 +1,5 @@
 // A run that was fetched from a host is the one place where commands come from a host. So they are shown before they run.
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { canonicalJson } from '../../plan/canonical.ts'
 import { groupByKey } from '../../plan/collections.ts'
@@ -45,5 +45,5 @@ export async function confirmFetchedWork(run: StoredRun, steps: Work, isConfirme
   io.err(`These commands come from the copy of run ${run.at.id} on ${from}, not from the playbook.\n`)
   if (isConfirmed || !io.interactive) return
   if (!/^y(es)?$/i.test((await io.question('Run them? [y/N] ')).trim()))
-    throw new Quit('unanswered', 'the commands were not confirmed; nothing was changed')
+    throw new CommandError('unanswered', 'the commands were not confirmed; nothing was changed')
 }

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { hostname } from 'node:os'
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { createSteadyClock } from '../../adapters/terminal/steadyClock.ts'
 import { hasProcessExited, currentProcessId } from '../../adapters/terminal/thisProcess.ts'
@@ -207,7 +207,7 @@ export function isExecId(run: string): boolean {
   return run.startsWith('exec-')
 }
 
-export class HostLocked extends Quit {
+export class HostLocked extends CommandError {
   readonly lease: HostLease
   constructor(lease: HostLease) {
     super('locked', `${formatLease(lease)}\nnothing was changed`, suggestHowToUnlockHost(lease))
@@ -289,7 +289,11 @@ export async function releaseLocks(
   )
   if (alive) {
     const help = 'stop that run first, or wait until its lock expires'
-    throw new Quit('locked', `${formatLease(alive)}\nthe run that has this lock is still active`, help)
+    throw new CommandError(
+      'locked',
+      `${formatLease(alive)}\nthe run that has this lock is still active`,
+      help,
+    )
   }
   // To release the locks of an interrupted run, this process must first acquire them.
   const lockedHosts = runLeases.map(lease => lease.host)

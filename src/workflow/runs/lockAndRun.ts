@@ -1,5 +1,5 @@
 import { countPendingSteps } from '../../adapters/terminal/consent.ts'
-import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { exits, CommandError } from '../../adapters/terminal/exit.ts'
 import { compilePlan, withoutVolatileOrSecretFacts } from '../../compile/compile.ts'
 import type { Product } from '../../compile/product.ts'
 import { withRunBegun, withRunDone } from '../../diagnosis/record.ts'
@@ -89,7 +89,7 @@ async function listChangedWork(
   return comparePendingWork(plan, outlooks, currentPlan, new Map([...facts, ...more.facts]))
 }
 
-function createStalePlanError(changes: readonly WorkChange[], before: Facts, current: Facts): Quit {
+function createStalePlanError(changes: readonly WorkChange[], before: Facts, current: Facts): CommandError {
   // Compare only the facts that were read both before and after locking.
   const after = new Map([...current].filter(([key]) => before.has(key)))
   const hosts = [...new Set(diffFacts(before, after).map(({ host }) => host))]
@@ -99,7 +99,7 @@ function createStalePlanError(changes: readonly WorkChange[], before: Facts, cur
     ...limitLines(changes.map(({ how, step }) => `  ${WORK_CHANGES[how]}: ${step.title} (${step.id})`)),
   ]
   const help = 'nothing was changed by this run; run the same command again to see the new plan'
-  return new Quit('stale', lines.join('\n'), help)
+  return new CommandError('stale', lines.join('\n'), help)
 }
 
 /** Records an `apply` that had nothing to do, and so took no lock. The record is left to any run that has one. */

@@ -1,4 +1,4 @@
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { means } from '../../findings/finding.ts'
 import { listInvolvedHosts } from '../../plan/namedHosts.ts'
@@ -76,7 +76,7 @@ async function loadPlaybookOfRun({ plan, origin }: StoredRun, io: Io): Promise<V
   try {
     return await loadValidPlaybook(origin.playbook, quietIo, prune, without)
   } catch (error) {
-    if (error instanceof Quit) return undefined
+    if (error instanceof CommandError) return undefined
     throw error
   }
 }

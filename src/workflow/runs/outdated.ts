@@ -1,5 +1,5 @@
 import { dirname, resolve } from 'node:path'
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { RUNS_DIR } from '../../adapters/terminal/options.ts'
@@ -44,7 +44,7 @@ export async function hasPlaybookChanged({ origin }: StoredRun, io: Io): Promise
     const current = await loadValidPlaybook(origin.playbook, { ...io, err: () => undefined })
     return current.digest !== origin.inputs.playbook
   } catch (error) {
-    if (!(error instanceof Quit) || error.exit !== 'invalid') throw error
+    if (!(error instanceof CommandError) || error.exit !== 'invalid') throw error
     io.err(
       `the playbook ${origin.named} is now missing or invalid; the run continues with its original plan\n`,
     )

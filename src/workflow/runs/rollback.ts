@@ -1,6 +1,6 @@
 import { resolve } from 'node:path'
 import { requireTypedPlanConfirmation } from '../../adapters/terminal/consent.ts'
-import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { exits, CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import type { OnFailure } from '../../adapters/terminal/options.ts'
 import { rememberSetValues } from '../../adapters/terminal/setValues.ts'
@@ -64,7 +64,7 @@ export async function rollBackIfRequested(
     }
     return rollback.code === exits.ok ? exits.rolledBack : rollback.code
   } catch (error) {
-    if (!(error instanceof Quit) || error.exit !== 'refused') throw error
+    if (!(error instanceof CommandError) || error.exit !== 'refused') throw error
     await releaseRun(loadRun(args.runsDir, run), 'failed', io)
     io.err(
       `${error.message}; it was left as it is\n${error.help === undefined ? '' : `  = help: ${error.help}\n`}`,
@@ -90,7 +90,7 @@ export interface RollbackArgs extends DisplayFlags {
 
 /**
  * Rolls a run back. Returns the exit code and the number of undo steps.
- * @throws Quit 'refused' if the run's last change cannot be undone
+ * @throws CommandError 'refused' if the run's last change cannot be undone
  */
 export async function undoRun(
   args: RollbackArgs,
@@ -114,7 +114,7 @@ export async function undoRun(
     return { code: exits.ok, undone: 0 }
   }
   if (!args.yes && !io.interactive)
-    throw new Quit(
+    throw new CommandError(
       'usage',
       'a rollback needs confirmation, but this session is not interactive',
       `runbook rollback ${formatRunArgument(old, io.cwd)} --yes`,
@@ -165,7 +165,7 @@ export async function undoRun(
         const { lost: lostNow } = limit(facts)
         if (lostNow && lostNow !== lost) refuseLostRecord(lostNow, 'nothing was undone')
         if (readRunJournal(latestRun.at).last === latestRun.past.last) return
-        throw new Quit(
+        throw new CommandError(
           'stale',
           `run ${latestRun.at.id} was resumed before this rollback could lock its hosts`,
           `nothing was undone; runbook rollback ${old.id} shows what there is to undo now`,
@@ -188,7 +188,7 @@ function requireJournalValid(run: StoredRun, signs: RunSigns, io: Io): void {
 }
 
 function refuseRollback({ at }: StoredRun, { outcome }: Run, io: Io): never {
-  throw new Quit(
+  throw new CommandError(
     'refused',
     `run ${at.id} cannot be rolled back`,
     outcome === 'done'
@@ -202,7 +202,7 @@ function describeLostRecord({ title, id, host }: Step): string {
 }
 
 function refuseLostRecord(step: Step, result: string): never {
-  throw new Quit(
+  throw new CommandError(
     'refused',
     `${result}: ${describeLostRecord(step)}`,
     'a host keeps the record only until a later run changes the same thing. Describe the state that you want in the playbook, and apply it',

@@ -1,4 +1,4 @@
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import type { Finding } from '../../findings/finding.ts'
@@ -33,7 +33,7 @@ export async function requireNoWaitForRebuiltHost(
   const { leases } = await readLeases([...new Set(steps.map(({ host }) => host))], connection.sessions)
   const [lost] = await listStepsLostWithDisk(steps, leases, connection)
   if (lost)
-    throw new Quit(
+    throw new CommandError(
       'refused',
       `run ${at.id} cannot be rolled back: ${lost.host} seems to be reinstalled, and has lost the work of "${lost.title}" (${lost.id})`,
       `nothing was changed\nnext: ${formatCommand({ verb: 'status', file: origin.named })}`,
@@ -54,7 +54,7 @@ export async function guardRollback(plan: Plan, facts: Facts, origin: RunOrigin,
   const { without } = getWithoutAndOnlyFlagValues(plan)
   // A playbook that no longer loads must not keep anybody from undoing its run.
   const playbook = await loadValidPlaybook(origin.playbook, quiet, false, without).catch((error: unknown) => {
-    if (!(error instanceof Quit)) throw error
+    if (!(error instanceof CommandError)) throw error
   })
   if (!playbook && stopsVoter)
     io.err(
@@ -63,12 +63,12 @@ export async function guardRollback(plan: Plan, facts: Facts, origin: RunOrigin,
   if (!playbook) return
   const findings = await checkRollback(plan, facts, playbook, quiet).catch((error: unknown) => {
     // An observation that could only have warned must not stop the rollback.
-    if (stopsVoter || !(error instanceof Quit)) throw error
+    if (stopsVoter || !(error instanceof CommandError)) throw error
     return []
   })
   const errors = findings.filter(({ severity }) => severity === 'error')
   const refusal = errors.find(({ code }) => code === MAJORITY_LOSS_CODE)
-  if (refusal) throw new Quit('refused', `${refusal.code}: ${refusal.message}`, refusal.help)
+  if (refusal) throw new CommandError('refused', `${refusal.code}: ${refusal.message}`, refusal.help)
   for (const { code, message, help } of errors) {
     io.err(`warning[${code}] ${sanitizeOutput(message)}\n`)
     if (help !== undefined) io.err(`  = help: ${sanitizeOutput(help)}\n`)

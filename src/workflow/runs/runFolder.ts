@@ -11,7 +11,7 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import { RUNS_DIR } from '../../adapters/terminal/options.ts'
 import { describeVersion, packageVersion } from '../../adapters/terminal/package.ts'
@@ -152,8 +152,8 @@ export function readPlanningFacts({ folder }: RunFolder): Facts | undefined {
   }
 }
 
-function createSaveError(runsDir: string, error: unknown): Quit {
-  return new Quit(
+function createSaveError(runsDir: string, error: unknown): CommandError {
+  return new CommandError(
     'usage',
     `cannot save the run in ${runsDir}: ${(error as Error).message}`,
     'nothing was changed; free some disk space or fix the permissions, or choose another folder with --runs-dir',
@@ -171,7 +171,7 @@ export function discardRun({ folder, journal }: RunFolder): void {
 
 /**
  * Saves a run that was downloaded from a host. If this machine already has a longer journal of that run, keeps that journal.
- * @throws Quit if the two journals diverge, or if writing fails
+ * @throws CommandError if the two journals diverge, or if writing fails
  */
 export function storeFetchedRun(
   runsDir: string,
@@ -184,7 +184,7 @@ export function storeFetchedRun(
   const localJournal = isNew ? Buffer.alloc(0) : readFileSync(runFolder.journal)
   const shorter = Math.min(localJournal.length, journal.length)
   if (!localJournal.subarray(0, shorter).equals(journal.subarray(0, shorter)))
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `run ${id} exists on this machine too, and its journal differs from the host's copy`,
       `runbook resume ${id} continues the local run; to use the host's copy, choose another --runs-dir`,
@@ -210,7 +210,7 @@ export function listRunIds(runsDir: string): readonly string[] {
       .filter(name => existsSync(join(runsDir, name, 'journal.jsonl')))
       .sort()
   } catch (error) {
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `the runs in ${runsDir} cannot be read: ${(error as Error).message}`,
       'run this as the user who started those runs, or choose another folder with --runs-dir',
@@ -222,7 +222,7 @@ export function listRunIds(runsDir: string): readonly string[] {
 export function loadRun(runsDir: string, id: string | undefined): StoredRun {
   const chosen = id ?? findDefaultRunId(runsDir)
   if (chosen === undefined)
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `there is no run in ${runsDir}`,
       'runs are stored under the directory where apply was started: change to that directory, or pass --runs-dir',
@@ -230,7 +230,7 @@ export function loadRun(runsDir: string, id: string | undefined): StoredRun {
   const runFolder = locateRunFolder(runsDir, chosen)
   if (!existsSync(runFolder.journal) && !existsSync(join(runFolder.folder, 'plan.json'))) {
     const recentIds = listRunIds(runsDir).slice(-5).reverse().join(', ')
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `there is no run '${chosen}' in ${runsDir}`,
       `${recentIds === '' ? '' : `runs, the newest first: ${recentIds}; `}if the run began on another machine or in another folder, fetch it from a host: runbook resume --from-host HOST FILE`,
@@ -241,7 +241,7 @@ export function loadRun(runsDir: string, id: string | undefined): StoredRun {
   const past = existsSync(runFolder.journal) ? readRunJournal(runFolder) : { events: [], bytes: 0, last: '' }
   const firstEvent = past.events[0]
   if (firstEvent?.kind === 'run-started' && firstEvent.plan !== digest(plan))
-    throw new Quit(
+    throw new CommandError(
       'refused',
       `${join(runFolder.folder, 'plan.json')} was changed after run ${chosen} began: its digest does not match the journal`,
       'restore the original file, or fetch the run from a host: runbook resume --from-host HOST FILE --runs-dir elsewhere',
@@ -266,7 +266,7 @@ export function requireWritableJournal({ id, folder, journal }: RunFolder): void
   try {
     accessSync(journal, constants.W_OK)
   } catch (error) {
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `run ${id} cannot be resumed in ${folder}: ${(error as Error).message}`,
       'nothing was changed; resume as the user who started the run, or fetch a copy: runbook resume --from-host HOST FILE --runs-dir elsewhere',
@@ -297,7 +297,7 @@ function findDefaultRunId(runsDir: string): string | undefined {
   )
   if (chosen === undefined || others.length === 0) return chosen
   const named = others.map(([playbook, id]) => `${id} (${basename(playbook)})`).reverse()
-  throw new Quit(
+  throw new CommandError(
     'usage',
     `which run is meant? ${chosen} is the newest, but other playbooks have unfinished runs: ${named.join(', ')}`,
     'nothing was done; pass the id of the run; `runbook abandon RUN` discards a run that you no longer need',
@@ -335,7 +335,7 @@ export function readRunJournal({ id, journal }: RunFolder): JournalContents {
   try {
     return readJournal(journal)
   } catch (error) {
-    throw new Quit(
+    throw new CommandError(
       'refused',
       `the journal of run ${id} cannot be trusted: ${(error as Error).message}`,
       'fetch the run from a host: runbook resume --from-host HOST FILE --runs-dir elsewhere',
@@ -365,14 +365,14 @@ export function readJsonObject(path: string): { readonly format?: unknown } {
     throw new Error('it is not a JSON object')
   } catch (error) {
     const help = 'fetch the run from a host: runbook resume --from-host HOST FILE --runs-dir elsewhere'
-    throw new Quit('refused', `${path} cannot be read: ${(error as Error).message}`, help)
+    throw new CommandError('refused', `${path} cannot be read: ${(error as Error).message}`, help)
   }
 }
 
 function readJsonOfFormat(path: string, format: string): unknown {
   const content = readJsonObject(path)
   if (content.format !== format)
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `${path} has the format ${String(content.format)}, but this version reads ${format}`,
       'use the version of runbook that wrote it',

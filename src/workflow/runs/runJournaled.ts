@@ -1,7 +1,7 @@
 import { dirname } from 'node:path'
 import { stripVTControlCharacters } from 'node:util'
 import { listSecretReferences } from '../../adapters/secrets/secrets.ts'
-import { exitCodeOfRun, exits, Quit } from '../../adapters/terminal/exit.ts'
+import { exitCodeOfRun, exits, CommandError } from '../../adapters/terminal/exit.ts'
 import { exitNow, type Interrupt, emitSigint, handleInterrupts } from '../../adapters/terminal/signals.ts'
 import { localUserName } from '../../hosts/login/localUser.ts'
 import { getOrCompute } from '../../plan/cached.ts'
@@ -43,14 +43,14 @@ const HEARTBEAT_MS = 20_000
 
 /**
  * Executes a plan with a journal, a progress display and a summary. Returns the exit code.
- * @throws Quit 'inDoubt' if the journal becomes unwritable, because commands may still be running
+ * @throws CommandError 'inDoubt' if the journal becomes unwritable, because commands may still be running
  */
 export async function runPlanWithJournal(job: JournaledRun): Promise<number> {
   try {
     return await executeJournaled(job)
   } catch (error) {
     if (!(error instanceof JournalWriteError)) throw error
-    throw new Quit('inDoubt', error.message, `free some disk space, then ${job.next.resume}`)
+    throw new CommandError('inDoubt', error.message, `free some disk space, then ${job.next.resume}`)
   }
 }
 
@@ -189,7 +189,11 @@ function wrapRuntime(
         )
       } catch (error) {
         // The prompt consumes Ctrl-C, so forward the signal to the run.
-        if (error instanceof Quit && error.exit === 'interrupted' && interrupt.stoppedBy() === undefined)
+        if (
+          error instanceof CommandError &&
+          error.exit === 'interrupted' &&
+          interrupt.stoppedBy() === undefined
+        )
           emitSigint()
         throw error
       } finally {

@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { exits, CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { parseDurationFlag } from '../../adapters/terminal/seconds.ts'
 import {
@@ -114,7 +114,7 @@ export async function runLocked(job: LockedRun): Promise<number> {
       [replica, ...markEarlierRunsAsReplacedOnHosts(job)].map(copy => copy.settle(SETTLE_MS)),
     )
   } catch (error) {
-    if (error instanceof Quit) code = exits[error.exit]
+    if (error instanceof CommandError) code = exits[error.exit]
     throw error
   } finally {
     ;[ended] = await Promise.all([releaseHosts(held, code, job), replicated])

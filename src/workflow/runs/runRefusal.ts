@@ -1,4 +1,4 @@
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { adviseOnRun, type RunState } from '../../diagnosis/run.ts'
@@ -11,14 +11,14 @@ import type { StoredRun } from './runFolder.ts'
  * @param state the reason for the refusal
  * @param outlook the state once a new plan was tried, which chooses the advice
  */
-export function createRunRefusal(run: StoredRun, state: RunState, outlook: RunState, io: Io): Quit {
+export function createRunRefusal(run: StoredRun, state: RunState, outlook: RunState, io: Io): CommandError {
   const address = getRunAddress(run, io.cwd)
   // The locks of an edited run have been released, so a plain `apply` makes its new plan.
   const isEdited = state.is === 'outdated' && state.cause === 'edited'
   const afterEdit = outlook.is === 'outdated' ? adviseApply(run, io.cwd) : undefined
   const advised = isEdited ? afterEdit : outlook.is !== 'replaced' && adviseOnRun(outlook, address)
   const next = formatCommand(advised || { verb: 'status', file: address.file })
-  return new Quit(
+  return new CommandError(
     state.is === 'toAbandon' ? 'refused' : 'stale',
     sanitizeOutput(outlook.is === 'toAbandon' ? outlook.why : state.why),
     `nothing was changed${isEdited ? '. To resume the old plan, undo the edit' : ''}\nnext: ${next}`,

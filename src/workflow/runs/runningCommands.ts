@@ -1,4 +1,4 @@
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import { errorMessage } from '../../hosts/errors.ts'
 import { ReadOnlyViolation } from '../../hosts/readonly.ts'
 import type { HostName, StepId } from '../../plan/step.ts'
@@ -13,7 +13,7 @@ export function requireUnknownStepOutcome(run: Pick<StoredRun, 'at' | 'plan' | '
   if (state === 'in-doubt' || state === 'running' || wasSentToHost === true) return
   const unfinishedStatus = state === 'failed' ? 'failed, and a resume runs it again' : 'never started'
   const status = state === 'done' ? 'is done' : unfinishedStatus
-  throw new Quit(
+  throw new CommandError(
     'usage',
     `the outcome of step ${step} is already known: it ${status}`,
     `runbook resume ${run.at.id}`,
@@ -50,7 +50,7 @@ export async function requireNoRunningCommands(
     } catch (error) {
       // A dry run's read-only session cannot check the command. That is safe, because a dry run starts no commands.
       if (error instanceof ReadOnlyViolation) return false
-      throw new Quit(
+      throw new CommandError(
         'unreachable',
         sanitizeOutput(
           `cannot tell whether ${host} is still running a command of run ${at.id} (${shown}): ${errorMessage(error)}`,
@@ -74,7 +74,7 @@ export async function requireNoRunningCommands(
   const running = await Promise.all(Object.keys(plan.hosts).map(findRunningOn))
   const first = running.find(command => command !== undefined)
   if (first === undefined) return
-  throw new Quit(
+  throw new CommandError(
     'locked',
     sanitizeOutput(`${first.host} is still running a command of run ${at.id}: ${first.shown}`),
     `wait until the command ends, or kill it: runbook abort ${at.id} ${first.step.id}; nothing was changed`,

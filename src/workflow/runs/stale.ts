@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { comparePlans, arePlansEqual } from '../../plan/difference.ts'
@@ -23,7 +23,7 @@ export function resolveApplyInput(
   if (readFileTextIfSavedPlan(resolve(io.cwd, args.file)) !== undefined) {
     const saved = loadSavedPlan(args.file, io)
     if (args.plan !== undefined)
-      throw new Quit(
+      throw new CommandError(
         'usage',
         'two saved plans were given, as the file and with --plan; give only one',
         formatCommand({ verb: 'apply', file: args.file }),
@@ -32,7 +32,7 @@ export function resolveApplyInput(
     const besidePlan = join(dirname(args.file), saved.playbook)
     const playbook = [saved.playbook, besidePlan].find(path => existsSync(resolve(io.cwd, path)))
     if (playbook !== undefined) return { playbook, saved }
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `the playbook of the saved plan, ${saved.playbook}, is not there`,
       `runbook apply PLAYBOOK --plan ${args.file} says where it is`,
@@ -45,13 +45,13 @@ export function resolveApplyInput(
 export function requireSamePlan(saved: SavedPlan, current: SavedPlan): void {
   if (saved.digest === current.digest) return
   if (saved.level === 'offline') {
-    throw new Quit(
+    throw new CommandError(
       'stale',
       `the saved plan was made offline, from assumptions about the hosts, and can only be reviewed\n${describePlanChanges(saved, current, noPaint).trimEnd()}`,
       `nothing was changed; make a plan that can be applied with: ${formatCommand({ verb: 'plan', file: saved.playbook })} -o plan.json`,
     )
   }
-  throw new Quit(
+  throw new CommandError(
     'stale',
     `the saved plan is stale\n${describePlanChanges(saved, current, noPaint).trimEnd()}`,
     'nothing was changed; make a new plan and have it reviewed, or review the changes with --replan',

@@ -1,6 +1,6 @@
 // Calls between a command and the sandbox's server, in both directions, as lines of JSON on a Unix socket.
 import { connect, type Socket } from 'node:net'
-import { type ExitName, Quit } from '../../adapters/terminal/exit.ts'
+import { type ExitName, CommandError } from '../../adapters/terminal/exit.ts'
 import { loadReadline } from '../../adapters/terminal/nodeModules.ts'
 import { withControlSocket } from '../../adapters/terminal/sandbox.ts'
 import { errorMessage } from '../../hosts/errors.ts'
@@ -41,7 +41,7 @@ export function exchangeCalls<Remote extends Handlers>(socket: Socket, handlers:
     try {
       send({ id, value: await handlers[name]?.(value as never) })
     } catch (error) {
-      const { exit, help } = error instanceof Quit ? error : new Quit('bug', '')
+      const { exit, help } = error instanceof CommandError ? error : new CommandError('bug', '')
       send({ id, error: { exit, help, message: errorMessage(error) } })
     }
   }
@@ -61,7 +61,7 @@ export function exchangeCalls<Remote extends Handlers>(socket: Socket, handlers:
   return (name, ...[value]) =>
     new Promise((resolve, reject) => {
       waiting.set(++lastId, ({ error, value: result }) =>
-        error ? reject(new Quit(error.exit, error.message, error.help)) : resolve(result as never),
+        error ? reject(new CommandError(error.exit, error.message, error.help)) : resolve(result as never),
       )
       send({ id: lastId, name, value })
     })

@@ -2,7 +2,7 @@ import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'no
 import { isIPv4 } from 'node:net'
 import { dirname, isAbsolute, join, relative, resolve } from 'node:path'
 import { getSandboxSecretsPath, makeUpSecret } from '../../adapters/secrets/madeUp.ts'
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { SANDBOX_NOTE } from '../../adapters/terminal/sandbox.ts'
 import { loadPlaybook } from '../../playbook/read.ts'
@@ -105,8 +105,12 @@ export async function createSandboxHosts(
   const playbook = { ...loaded, secret: (reference: string) => makeUpSecret(folder, reference) }
   const { simulation } = await createSimulatedHosts(playbook, isBare ? undefined : playbook).catch(
     (error: unknown) => {
-      if (!(error instanceof Quit)) throw error
-      throw new Quit(error.exit, error.message, 'add --bare, then watch `runbook apply` in the sandbox')
+      if (!(error instanceof CommandError)) throw error
+      throw new CommandError(
+        error.exit,
+        error.message,
+        'add --bare, then watch `runbook apply` in the sandbox',
+      )
     },
   )
   if (!isBare) addRecord(simulation, playbook, io)

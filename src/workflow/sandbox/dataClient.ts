@@ -1,11 +1,12 @@
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import { openVolumeAsClient } from '../../models/volumeUses.ts'
 import type { Simulation } from '../../twin/simulation.ts'
 
-/** @throws Quit if no task serves with the volume */
+/** @throws CommandError if no task serves with the volume */
 function openVolume(simulation: Simulation, volume: string) {
   const files = openVolumeAsClient(simulation, volume)
-  if (!files) throw new Quit('failed', `no service runs with volume ${volume}`, '`runbook status` says why')
+  if (!files)
+    throw new CommandError('failed', `no service runs with volume ${volume}`, '`runbook status` says why')
   return files
 }
 

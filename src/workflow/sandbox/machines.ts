@@ -1,4 +1,4 @@
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import * as damage from '../../models/faults/damage.ts'
 import { getSimulatedStore } from '../../models/state/storage.ts'
 import { createBareSimulation, getOsState } from '../../os/bareHost.ts'
@@ -42,7 +42,7 @@ function findMachines({ machines }: SandboxHosts, names: readonly string[]): rea
     const found = named.length > 0 ? named : all.filter(({ site }) => site === wanted)
     if (found.length > 0) return found
     const sites = [...new Set(all.flatMap(({ site }) => site ?? []))]
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `the sandbox has no host or site '${wanted}'`,
       `hosts: ${all.map(({ name }) => name).join(', ')}; sites: ${sites.join(', ') || 'none'}`,
@@ -67,19 +67,27 @@ export function breakPart(hosts: SandboxHosts, part: Part, names: readonly strin
   const { simulation } = hosts
   if (part === 'storage' || part === 'images') {
     if (names.length > 0)
-      throw new Quit('usage', `all hosts share the ${part}`, `runbook sandbox break ${part}`)
+      throw new CommandError('usage', `all hosts share the ${part}`, `runbook sandbox break ${part}`)
     if (damage.listStores(simulation).length === 0)
-      throw new Quit('usage', 'the cluster has no shared storage', 'apply a playbook with `storage:` first')
+      throw new CommandError(
+        'usage',
+        'the cluster has no shared storage',
+        'apply a playbook with `storage:` first',
+      )
     if (part === 'images') damage.emptyStores(simulation)
     else damage.changeStores(simulation, { down: true })
     return part === 'images' ? 'storage: wiped, with all images' : 'storage: switched off'
   }
   if (names.length === 0)
-    throw new Quit('usage', 'name the hosts or sites to break', `runbook sandbox break ${part} NAME…`)
+    throw new CommandError('usage', 'name the hosts or sites to break', `runbook sandbox break ${part} NAME…`)
   const machines = findMachines(hosts, names)
   const idle = machines.find(({ id }) => !getOsState(simulation, id).services['docker'])
   if (part === 'engine' && idle)
-    throw new Quit('usage', `${idle.name} has no Docker Engine`, `runbook sandbox break host ${idle.name}`)
+    throw new CommandError(
+      'usage',
+      `${idle.name} has no Docker Engine`,
+      `runbook sandbox break host ${idle.name}`,
+    )
   const [outcome, strike] = hostDamage[part]
   for (const machine of machines) strike(simulation, machine)
   return `${machines.map(({ name }) => name).join(', ')}: ${outcome}`

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import { makeUpSecret } from '../../adapters/secrets/madeUp.ts'
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import { simulateDtrCanary } from '../../models/faults/dtrCanary.ts'
 import { simulateRegistryCanary } from '../../models/faults/registryCanary.ts'
 import { getSimulatedBalancer } from '../../models/state/balancer.ts'
@@ -12,7 +12,7 @@ const NOT_FOUND_CODE = 3
 
 /**
  * Pushes or pulls an image through the balancers, as the clients of a drill do. Returns its digest.
- * @throws Quit with the registry's answer
+ * @throws CommandError with the registry's answer
  */
 export function requestImage(
   folder: string,
@@ -23,8 +23,9 @@ export function requestImage(
   const [, repository, tag = 'latest'] =
     /^([a-z\d][a-z\d._-]*\/[a-z\d._/-]+)(?::([\w.-]+))?$/.exec(image) ?? []
   if (repository === undefined)
-    throw new Quit('usage', `'${image}' is not the name of an image`, 'write it like team/app:1.0')
-  const fail = (reason: string) => new Quit('failed', `the ${verb} of ${repository}:${tag} failed: ${reason}`)
+    throw new CommandError('usage', `'${image}' is not the name of an image`, 'write it like team/app:1.0')
+  const fail = (reason: string) =>
+    new CommandError('failed', `the ${verb} of ${repository}:${tag} failed: ${reason}`)
   // Without any balancer, the simulated clients would go straight to the registry.
   if (isBalanced && !Object.keys(simulation.hosts).some(host => getSimulatedBalancer(simulation, host)))
     throw fail('no balancer is set up')

@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { rmSync, statSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises'
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import { describeVersion } from '../../adapters/terminal/package.ts'
 import { withControlSocket } from '../../adapters/terminal/sandbox.ts'
 import { createSteadyClock } from '../../adapters/terminal/steadyClock.ts'
@@ -51,10 +51,10 @@ export async function serveSandbox(
   await loadStepTools()
   const other = await connectToServer(folder)
   other?.destroy()
-  if (other !== undefined) throw new Quit('usage', "the sandbox's server is running already")
+  if (other !== undefined) throw new CommandError('usage', "the sandbox's server is running already")
   const hosts = readState(folder, 'hosts')
   if (hosts === undefined)
-    throw new Quit('usage', 'the sandbox has lost its hosts', 'delete it, and make a new one')
+    throw new CommandError('usage', 'the sandbox has lost its hosts', 'delete it, and make a new one')
   const clock = createSkippingClock(createSteadyClock(), readState(folder, 'clock')?.aheadMs ?? 0)
   const activity = { count: 0, saved: 0, lastMs: performance.now() }
   const commands = new Map<Call<CommandCalls>, { answer?: ReturnType<CommandCalls['tick']> }>()

@@ -1,6 +1,6 @@
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import { SANDBOX_STATE } from '../../adapters/terminal/sandbox.ts'
 import type { Host, Step } from '../../plan/step.ts'
 import type { SimulatedHost, Simulation } from '../../twin/simulation.ts'
@@ -52,7 +52,7 @@ export function readState<Name extends keyof StateFiles>(
     return JSON.parse(readFileSync(path, 'utf8')) as StateFiles[Name]
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error
-    throw new Quit(
+    throw new CommandError(
       'usage',
       `${path} is damaged`,
       `delete ${SANDBOX_STATE}, then: runbook sandbox up PLAYBOOK`,

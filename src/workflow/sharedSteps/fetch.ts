@@ -10,7 +10,7 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { dirname, join, sep } from 'node:path'
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { quote } from '../../plan/quote.ts'
 import { createLocalFileReader } from '../../playbook/read.ts'
@@ -33,7 +33,7 @@ export function refetchGitCheckoutIfModified(folder: string, pin: Pin, io: Io): 
   if (hashFolderContents(`${CHECKOUTS_FOLDER}/${pin.commit}`, createLocalFileReader(folder)) === pin.sha256)
     return
   if (fetchGitRevisionIntoCheckoutFolder(folder, pin, pin.commit, io).sha256 !== pin.sha256)
-    throw new Quit(
+    throw new CommandError(
       'refused',
       `the files of commit ${pin.commit} of ${pin.git} do not match the checksum in ${LOCK_FILE}`,
       `find out who changed ${LOCK_FILE}; to pin the repository as it is now: runbook update`,
@@ -72,7 +72,7 @@ function createGit(repository: string, { git: url, version }: GitSource, { env, 
     })
     if (status === 0) return stdout
     const reason = error?.message ?? stderr.toString().trim().split('\n').slice(0, 3).join('; ')
-    throw new Quit(
+    throw new CommandError(
       'failed',
       `${version} of ${url} could not be fetched: ${reason}`,
       `this needs git and access to the repository; list its versions with: git ls-remote ${quote(url)}`,
@@ -97,8 +97,8 @@ function fetchRevision(git: Git, url: string, revision: string): string {
 
 /** Writes a commit's files byte for byte. `git checkout` would apply local line endings and filters, and change the checksum. */
 function writeFiles(git: Git, commit: string, target: string, source: GitSource): void {
-  const refuse = (reason: string): Quit =>
-    new Quit(
+  const refuse = (reason: string): CommandError =>
+    new CommandError(
       'refused',
       `${source.version} of ${source.git} cannot be used: ${reason}`,
       'name another version',

@@ -1,6 +1,6 @@
 import { cpSync, existsSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import type { ReadLocal } from '../../playbook/localFile.ts'
 import { createLocalFileReader, readPlaybook, readText } from '../../playbook/read.ts'
@@ -19,7 +19,7 @@ import { refetchGitCheckoutIfModified } from './fetch.ts'
 export function loadPinnedCommitsFromLockFile(folder: string): readonly Pin[] {
   const pins = readLockFileEntries(createLocalFileReader(folder))
   if (pins !== undefined) return pins
-  throw new Quit(
+  throw new CommandError(
     'invalid',
     `${join(folder, LOCK_FILE)} is damaged`,
     'restore it from version control, or delete it and run: runbook update',
@@ -78,7 +78,7 @@ export function restorePinnedCheckouts(folder: string, playbooks: readonly strin
   return pinGitSourcesTransitively(playbooks, source => {
     const pin = loadPinnedCommitsFromLockFile(folder).find(candidate => isSameSource(candidate, source))
     if (pin === undefined)
-      throw new Quit(
+      throw new CommandError(
         'invalid',
         `${source.version} of ${source.git} is not in ${LOCK_FILE}`,
         "to add it, run this in the playbook's folder: runbook update",

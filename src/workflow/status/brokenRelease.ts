@@ -1,5 +1,5 @@
 import { resolve } from 'node:path'
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import { RUNS_DIR } from '../../adapters/terminal/options.ts'
 import { lookUpAnswer } from '../../plan/fact.ts'
@@ -46,7 +46,7 @@ function findRunWithFailedRelease({ playbook, io }: StatusContext): string | und
     const isApplyUseless = isPlaybookUnchanged || hadSetFlags
     return isApplyUseless && isRollbackAdvised(lastRun, replayJournal(lastRun)) ? lastRun.at.id : undefined
   } catch (error) {
-    if (error instanceof Quit) return undefined
+    if (error instanceof CommandError) return undefined
     throw error
   }
 }

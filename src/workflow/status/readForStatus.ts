@@ -1,5 +1,5 @@
 import { listSecretReferences } from '../../adapters/secrets/secrets.ts'
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { StackSpec } from '../../playbook/stacks.ts'
 import { readDeclaredStack } from '../../products/stacks/declared.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
@@ -24,7 +24,8 @@ export async function readForStatus(
     return { playbook, hosts: await readHosts(playbook) }
   }
   return readStacks(() => false).catch((error: unknown) => {
-    const missingSecretsMessage = error instanceof Quit && error.exit === 'unanswered' ? error.message : ''
+    const missingSecretsMessage =
+      error instanceof CommandError && error.exit === 'unanswered' ? error.message : ''
     const lacksSecrets = (stack: StackSpec): boolean =>
       listSecretReferences([stack, readDeclaredStack(topology, stack).secrets]).some(reference =>
         missingSecretsMessage.includes(`${reference}: `),

@@ -2,7 +2,7 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { RUNS_DIR } from '../../adapters/terminal/options.ts'
@@ -89,7 +89,7 @@ export async function readRunState(context: RunContext, io: Io): Promise<Unfinis
       : fetchAndInspectRunFromHost(fromHost, context, io)
   }
   const signs = await readSigns().catch((error: unknown): RunSigns => {
-    if (!(error instanceof Quit || error instanceof Unreachable)) throw error
+    if (!(error instanceof CommandError || error instanceof Unreachable)) throw error
     return { unreadable: `${error.message}${error.help === undefined ? '' : `; ${error.help}`}` }
   })
   const isRecoveryDue = judgeRun(signs).is === 'waiting' && (await context.isRecoveryDue(signs))
@@ -125,7 +125,7 @@ export async function adviseOnStoppedRun(context: StoppedRunContext, io: Io): Pr
       ? { say: `resume run ${run.at.id}, which was stopped`, next: [formatCommand(next)] }
       : undefined
   } catch (error) {
-    if (error instanceof Quit || error instanceof Unreachable) return undefined
+    if (error instanceof CommandError || error instanceof Unreachable) return undefined
     throw error
   }
 }
@@ -179,11 +179,12 @@ async function fetchAndInspectRunFromHost(host: string, context: RunContext, io:
   try {
     const runOrError = await fetchRun(host, context.playbook, context.sessions, tempDir).catch(
       (error: unknown) => {
-        if (!(error instanceof Quit) || !['usage', 'invalid', 'refused'].includes(error.exit)) throw error
+        if (!(error instanceof CommandError) || !['usage', 'invalid', 'refused'].includes(error.exit))
+          throw error
         return error
       },
     )
-    if (runOrError instanceof Quit)
+    if (runOrError instanceof CommandError)
       return { withoutCopy: runOrError.message, silentHosts: [...context.observation.unreachable.keys()] }
     return await readSignsOfRun(loadRun(tempDir, runOrError.id), context, io)
   } finally {

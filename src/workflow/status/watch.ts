@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Quit } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { getSandbox } from '../../adapters/terminal/sandbox.ts'
 import { renderStatusJson, type StatusReport } from '../../views/status.ts'
@@ -35,7 +35,10 @@ export async function watchStatus(
       // Ctrl-C was pressed during a poll; do not wait for the hosts.
       if (report === undefined) {
         if (last !== undefined) return last
-        throw new Quit('interrupted', "runbook was interrupted before it had read the cluster's status")
+        throw new CommandError(
+          'interrupted',
+          "runbook was interrupted before it had read the cluster's status",
+        )
       }
       last = report
       if (json) io.out(renderStatusJson(report))

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { Quit } from '../../../src/adapters/terminal/exit.ts'
+import { CommandError } from '../../../src/adapters/terminal/exit.ts'
 import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
 import { createSimulatedHosts, planAgainstSimulatedHosts } from '../../../src/workflow/plans/rehearsal.ts'
 import { forecastPlan } from '../../../src/plan/preview.ts'
@@ -38,7 +38,7 @@ describe.each(Object.entries(clusters))('on a cluster that stands, %s', (_, { as
       const kinds = plan.steps.filter(({ id }) => !idle.has(id)).map(({ kind }) => kind)
       return [...kinds, ...findings.map(({ code }) => code)]
     } catch (error) {
-      if (!(error instanceof Quit)) throw error
+      if (!(error instanceof CommandError)) throw error
       return [...output.matchAll(/^error\[(RB\d{4})\]/gm)].map(([, code = '']) => code)
     }
   }

@@ -2,7 +2,7 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
-import { Quit } from '../../../src/adapters/terminal/exit.ts'
+import { CommandError } from '../../../src/adapters/terminal/exit.ts'
 import { createSteadyClock } from '../../../src/adapters/terminal/steadyClock.ts'
 import { missing, RealRegistry } from '../../unit/adapters/imageCopy/real.ts'
 import { captureIo } from './captureIo.ts'
@@ -43,7 +43,7 @@ it.each([
   ['--clients --kubectl-on nobody', 'is not a host'],
 ])('refuses %s', async (flags, message) => {
   const error: unknown = await migrate(`dtr.yml ${flags}`.trim()).catch((thrown: unknown) => thrown)
-  expect(error).toBeInstanceOf(Quit)
+  expect(error).toBeInstanceOf(CommandError)
   expect(error).toMatchObject({ exit: 'usage', message: expect.stringContaining(message) as string })
   expect(String(error)).not.toContain('hunter2')
 })

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 // The command is loaded here, so that loading does not count towards the first test's time limit.
 import '../../../src/cli/commands/migrate.ts'
-import { exits, Quit } from '../../../src/adapters/terminal/exit.ts'
+import { exits, CommandError } from '../../../src/adapters/terminal/exit.ts'
 import { createSteadyClock } from '../../../src/adapters/terminal/steadyClock.ts'
 import { IMAGE, LIST, missing, RealRegistry } from '../../unit/adapters/imageCopy/real.ts'
 import { TokenFront } from '../../unit/adapters/imageCopy/tokenFront.ts'
@@ -35,7 +35,7 @@ describe.skipIf(missing !== undefined)('migrate --from', () => {
     captured.clear()
     const line = `migrate own.yml --from ${from} --yes --quiet-time 0 ${flags}`.trim()
     const code = await typed(line.split(' '), captured.io).catch((error: unknown) => {
-      if (!(error instanceof Quit)) throw error
+      if (!(error instanceof CommandError)) throw error
       captured.err += `${error.message}\n${error.help ?? ''}`
       return exits[error.exit]
     })

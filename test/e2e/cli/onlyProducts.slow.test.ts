@@ -7,7 +7,7 @@ import { plan } from '../../../src/cli/commands/plan.ts'
 import { readSimulatedHostState } from '../../../src/steps/kinds/simulatedState.ts'
 import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
 import { simulateCluster, type DirectCluster } from '../../support/simulatedCluster.ts'
-import type { Quit } from '../../../src/adapters/terminal/exit.ts'
+import type { CommandError } from '../../../src/adapters/terminal/exit.ts'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import { captureIo } from './captureIo.ts'
 
@@ -111,7 +111,9 @@ async function planNewMembers(from: string, to: string, flags: object): Promise<
   writeFileSync(join(folder, 'grown.yml'), text.replace(from, to))
   out = ''
   const args = { file: 'grown.yml', format: 'text' as const, offline: false, detailedExitcode: false }
-  const exit = await plan({ ...args, ...flags }, cluster.io).catch((error: unknown) => (error as Quit).exit)
+  const exit = await plan({ ...args, ...flags }, cluster.io).catch(
+    (error: unknown) => (error as CommandError).exit,
+  )
   return [exit, out.replaceAll(/\s+/g, ' ')]
 }
 

@@ -8,7 +8,7 @@ import type { Topology } from '../../../src/playbook/topology.ts'
 import type { Simulation } from '../../../src/twin/simulation.ts'
 import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
 import { connectSimulatedCluster, type SimulationOptions } from '../../support/simulatedCluster.ts'
-import { exits, Quit } from '../../../src/adapters/terminal/exit.ts'
+import { exits, CommandError } from '../../../src/adapters/terminal/exit.ts'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import { captureIo } from './captureIo.ts'
 import { typed } from './readLine.ts'
@@ -100,7 +100,7 @@ async function openSite(
       const { words, set } = extractSetOptions(command.split(' ').slice(1))
       const question = answer === undefined ? io.question : () => Promise.resolve(answer)
       const code = await typed(words, { ...io, set, question }).catch((error: unknown) => {
-        if (!(error instanceof Quit)) throw error
+        if (!(error instanceof CommandError)) throw error
         captured.err += `${error.message}\n${error.help ?? ''}\n`
         return exits[error.exit]
       })

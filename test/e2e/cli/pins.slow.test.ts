@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir, userInfo } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { Quit } from '../../../src/adapters/terminal/exit.ts'
+import { CommandError } from '../../../src/adapters/terminal/exit.ts'
 import type { Io } from '../../../src/adapters/terminal/io.ts'
 import { apply } from '../../../src/cli/commands/apply.ts'
 import { plan } from '../../../src/cli/commands/plan.ts'
@@ -60,7 +60,7 @@ docker: { version: '19.03' }
       detailedExitcode: false,
     } as const
     await plan(args, io()).catch((error: unknown) => {
-      if (!(error instanceof Quit)) throw error
+      if (!(error instanceof CommandError)) throw error
     })
     const saved = JSON.parse(readFileSync(join(folder, 'plan.json'), 'utf8')) as SavedPlan
     const [was, is] = [print(join(first.folder, 'host.pub')), print(join(second.folder, 'host.pub'))]
@@ -81,9 +81,9 @@ docker: { version: '19.03' }
       io(),
     )
     const refused: unknown = await applied.catch((error: unknown) => error)
-    expect(refused).toBeInstanceOf(Quit)
-    expect((refused as Quit).exit).toBe('unreachable')
-    expect((refused as Quit).message).toContain(was)
-    expect((refused as Quit).message).toContain(is)
+    expect(refused).toBeInstanceOf(CommandError)
+    expect((refused as CommandError).exit).toBe('unreachable')
+    expect((refused as CommandError).message).toContain(was)
+    expect((refused as CommandError).message).toContain(is)
   },
 )

@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { Quit } from '../../../src/adapters/terminal/exit.ts'
+import { CommandError } from '../../../src/adapters/terminal/exit.ts'
 import type { Io } from '../../../src/adapters/terminal/io.ts'
 import { joinRepeatedListFlags } from '../../../src/cli/flags.ts'
 import { apply, type ApplyArgs } from '../../../src/cli/commands/apply.ts'
@@ -171,7 +171,7 @@ steps:
 `)
   const nobody: Partial<Io> = {
     interactive: false,
-    question: text => Promise.reject(new Quit('unanswered', `nobody is there to answer: ${text}`)),
+    question: text => Promise.reject(new CommandError('unanswered', `nobody is there to answer: ${text}`)),
   }
   const answering = (answer: 'yes' | 'no') => resume({ ...running, answer }, { ...cluster.io, ...nobody })
 
@@ -209,7 +209,7 @@ steps:
     pauses('four')
     const question: Io['question'] = (_, signal) =>
       new Promise((_, reject) => {
-        signal?.addEventListener('abort', () => reject(new Quit('interrupted', 'no answer')))
+        signal?.addEventListener('abort', () => reject(new CommandError('interrupted', 'no answer')))
         process.emit('SIGTERM', 'SIGTERM')
         setTimeout(() => reject(new Error('the prompt went on')), 0)
       })

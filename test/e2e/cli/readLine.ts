@@ -5,7 +5,7 @@ import type { Io } from '../../../src/adapters/terminal/io.ts'
 
 export type Args = { readonly [name: string]: unknown }
 
-/** What yargs makes of a line: the command that it calls and with what. @throws Quit when it refuses the line */
+/** What yargs makes of a line: the command that it calls and with what. @throws CommandError when it refuses the line */
 export async function readLine(argv: readonly string[]): Promise<{ entry: CommandEntry; args: Args }> {
   const called = await parseCommandLine(argv, '1')
   if (called === undefined) throw new Error(`no verb was called: ${argv.join(' ')}`)

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { join } from 'node:path'
 import { products } from '../../../src/procedures/catalog/products.ts'
-import { exits, Quit } from '../../../src/adapters/terminal/exit.ts'
+import { exits, CommandError } from '../../../src/adapters/terminal/exit.ts'
 import { runCommand } from '../../../src/cli/parser.ts'
 import type { Io } from '../../../src/adapters/terminal/io.ts'
 import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
@@ -227,7 +227,7 @@ const rows: readonly (() => Promise<Row>)[] = [
     ])
       ends.push(
         await runCommand(argv, '0').then(String, (error: unknown) =>
-          error instanceof Quit ? `exit ${exits[error.exit]}` : '?',
+          error instanceof CommandError ? `exit ${exits[error.exit]}` : '?',
         ),
       )
     return {

@@ -5,7 +5,7 @@ import { appendFileSync, mkdtempSync, readFileSync, renameSync, writeFileSync } 
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parse } from 'yaml'
-import { exits, Quit } from '../../../src/adapters/terminal/exit.ts'
+import { exits, CommandError } from '../../../src/adapters/terminal/exit.ts'
 import { parseSimpleArgs } from '../../../src/cli/plainArgs.ts'
 import { standing } from '../../e2e/cli/standing.ts'
 import { whyMissing } from '../../support/programs.ts'
@@ -40,7 +40,7 @@ async function runJob(script: string, commit: string, variables: NodeJS.ProcessE
     const result = await cluster
       .run(io => handler(args as never, { ...io, cwd, env: { ...io.env, ...variables } }))
       .catch((error: unknown) => {
-        if (!(error instanceof Quit)) throw error
+        if (!(error instanceof CommandError)) throw error
         return { code: exits[error.exit], err: error.message }
       })
     text += result.err

@@ -3,7 +3,7 @@ import { connect as dialTcp, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createDemoClock } from '../../support/demoClock.ts'
-import { exits, Quit } from '../../../src/adapters/terminal/exit.ts'
+import { exits, CommandError } from '../../../src/adapters/terminal/exit.ts'
 import type { Io } from '../../../src/adapters/terminal/io.ts'
 import { loadRun, createRunFolder, type RunFolder } from '../../../src/workflow/runs/runFolder.ts'
 import { runLocked } from '../../../src/workflow/runs/runLocked.ts'
@@ -164,7 +164,7 @@ export function controller(where: Cluster, skewMs = 0): Controller {
       env: {},
       cwd: where.folder,
       clock: { now: () => alive(where.clock.now() + skewMs), sleep: ms => where.clock.sleep(ms) },
-      question: () => Promise.reject(new Quit('unanswered', 'nobody is there')),
+      question: () => Promise.reject(new CommandError('unanswered', 'nobody is there')),
     },
   }
   return self
@@ -216,7 +216,7 @@ export async function go(
     return { code, at, runsDir }
   } catch (error) {
     if (by.dead()) return { code: 'killed', at, runsDir }
-    if (error instanceof Quit) return { code: exits[error.exit], at, runsDir }
+    if (error instanceof CommandError) return { code: exits[error.exit], at, runsDir }
     throw error
   } finally {
     await sessions.closeAll().catch(() => undefined)

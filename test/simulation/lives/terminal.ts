@@ -2,7 +2,7 @@ import { runCommand } from '../../../src/cli/parser.ts'
 import { parseSimpleArgs } from '../../../src/cli/plainArgs.ts'
 import { commandTable } from '../../../src/cli/commandTable.ts'
 import { Unreachable } from '../../../src/hosts/session.ts'
-import { exits, Quit } from '../../../src/adapters/terminal/exit.ts'
+import { exits, CommandError } from '../../../src/adapters/terminal/exit.ts'
 import type { Io } from '../../../src/adapters/terminal/io.ts'
 import type { PlanReport } from '../../../src/views/planReport.ts'
 import { captureIo } from '../../e2e/cli/captureIo.ts'
@@ -118,8 +118,9 @@ export class Terminal {
     let refusal = ''
     const code = await runLine(command, captured.io).catch((error: unknown) => {
       if (controller.isDead) return KILLED
-      const quit = error instanceof Unreachable ? new Quit('unreachable', error.message, error.help) : error
-      if (!(quit instanceof Quit)) throw quit
+      const quit =
+        error instanceof Unreachable ? new CommandError('unreachable', error.message, error.help) : error
+      if (!(quit instanceof CommandError)) throw quit
       refusal = `runbook: ${quit.message}\n  = help: ${quit.help ?? ''}\n`
       return exits[quit.exit]
     })

@@ -22,7 +22,7 @@ import {
 import { readSavedDrill } from '../../../src/drills/folder.ts'
 import { findOverdueDrills } from '../../../src/drills/overdue.ts'
 import { openJournal } from '../../../src/run/journal.ts'
-import { exits, Quit } from '../../../src/adapters/terminal/exit.ts'
+import { exits, CommandError } from '../../../src/adapters/terminal/exit.ts'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'runbook-drill-verbs-'))
@@ -299,7 +299,7 @@ phases:
       const { code, events } = await run(
         (_, signal) =>
           new Promise((_, reject) => {
-            signal?.addEventListener('abort', () => reject(new Quit('interrupted', 'no answer')))
+            signal?.addEventListener('abort', () => reject(new CommandError('interrupted', 'no answer')))
           }),
       )
       expect(code).toBe(exits.unsteady)
@@ -308,7 +308,7 @@ phases:
     })
 
     it('Ctrl-C in place of an answer stops it, so that it can be resumed', async () => {
-      const { code, events } = await run(() => Promise.reject(new Quit('interrupted', 'no answer')))
+      const { code, events } = await run(() => Promise.reject(new CommandError('interrupted', 'no answer')))
       expect(code).toBe(exits.unanswered)
       expect(events.at(-1)).toMatchObject({ outcome: 'stopped', detail: 'no answer' })
     })

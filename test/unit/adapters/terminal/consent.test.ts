@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { confirmPlan, requireClusterName } from '../../../../src/adapters/terminal/consent.ts'
 import { loadStepTools } from '../../../../src/steps/language/interpreters.ts'
 import { forecastPlan } from '../../../../src/plan/preview.ts'
-import { Quit } from '../../../../src/adapters/terminal/exit.ts'
+import { CommandError } from '../../../../src/adapters/terminal/exit.ts'
 import type { Io } from '../../../../src/adapters/terminal/io.ts'
 import { noPaint } from '../../../../src/views/layout.ts'
 import { bare, half, report } from '../../views/sample.ts'
@@ -47,7 +47,7 @@ it('asks for the name where what cannot be undone runs only because of an earlie
 })
 
 it('says that nothing was changed when Ctrl-C is the answer', async () => {
-  const question = (): Promise<string> => Promise.reject(new Quit('interrupted', 'no answer'))
+  const question = (): Promise<string> => Promise.reject(new CommandError('interrupted', 'no answer'))
   await expect(asked('', 200, { question })).rejects.toMatchObject({
     exit: 'interrupted',
     message: 'not agreed to; nothing was changed',
@@ -63,7 +63,7 @@ it('asks nothing about a plan in which nothing is to run', async () => {
 it('advises to name the cluster by a flag that the command knows', async () => {
   const help = async (args: Parameters<typeof requireClusterName>[2]): Promise<unknown> =>
     requireClusterName(report(half), 'All goes', args, captureIo('/').io).catch(
-      (error: unknown) => (error as Quit).help,
+      (error: unknown) => (error as CommandError).help,
     )
   expect(await help({})).toBe('confirm in advance with --yes-name site')
   // `resume --replan` of a reset or a restore.

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { exitCodeOfRun, exits, Quit } from '../../../../src/adapters/terminal/exit.ts'
+import { exitCodeOfRun, exits, CommandError } from '../../../../src/adapters/terminal/exit.ts'
 
 describe('exit codes', () => {
   it('are what scripts rely on', () => {
@@ -38,6 +38,10 @@ describe('exit codes', () => {
   )
 
   it('carry a message and a way on', () => {
-    expect(new Quit('refused', 'no', 'ask')).toMatchObject({ exit: 'refused', message: 'no', help: 'ask' })
+    expect(new CommandError('refused', 'no', 'ask')).toMatchObject({
+      exit: 'refused',
+      message: 'no',
+      help: 'ask',
+    })
   })
 })

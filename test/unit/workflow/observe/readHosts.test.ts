@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import type { Quit } from '../../../../src/adapters/terminal/exit.ts'
+import type { CommandError } from '../../../../src/adapters/terminal/exit.ts'
 import type { Finding } from '../../../../src/findings/finding.ts'
 import type { Code } from '../../../../src/findings/registry.ts'
 import { loginRefusedError } from '../../../../src/hosts/login/refusal.ts'
@@ -19,7 +19,7 @@ function refusal(findings: readonly Finding[]): string {
   try {
     requireNoErrorFindings({ findings })
   } catch (error) {
-    return (error as Quit).message
+    return (error as CommandError).message
   }
   return 'allowed'
 }
@@ -58,7 +58,7 @@ it('says once what keeps us from all hosts behind a bastion that wants a code be
   try {
     requireReachable({ unreachable: new Map(behind()) })
   } catch (error) {
-    output = (error as Quit).message
+    output = (error as CommandError).message
   }
   expect(output.match(/requires a second one \(keyboard-interactive\)/g)).toHaveLength(1)
   expect(output).toContain('the same applies to m1, m2, d1\n')

@@ -14,7 +14,7 @@ import {
   createSimulatedHosts,
   planAgainstSimulatedHosts,
 } from '../../../../src/workflow/plans/rehearsal.ts'
-import { Quit } from '../../../../src/adapters/terminal/exit.ts'
+import { CommandError } from '../../../../src/adapters/terminal/exit.ts'
 import type { Io } from '../../../../src/adapters/terminal/io.ts'
 import { findPackageRoot } from '../../../../src/adapters/terminal/package.ts'
 
@@ -83,7 +83,7 @@ describe('plan --rehearse', () => {
     const observation = await planAgainstSimulatedHosts(playbook, built.simulation)
     const bare = await createSimulatedHosts(playbook)
     const refused = rehearsePlan(playbook, { ...observation, level: 'live' }, bare, { most: 1, seed: 1 })
-    await expect(refused).rejects.toThrow(Quit)
+    await expect(refused).rejects.toThrow(CommandError)
     await expect(refused).rejects.toThrow(/cannot be rehearsed from bare hosts: there, .* would run too/)
   })
 

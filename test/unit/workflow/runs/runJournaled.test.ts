@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, expect, it } from 'vitest'
 import { stringify } from 'yaml'
-import { Quit } from '../../../../src/adapters/terminal/exit.ts'
+import { CommandError } from '../../../../src/adapters/terminal/exit.ts'
 import { loadValidPlaybook } from '../../../../src/workflow/observe/load.ts'
 import { serveSimulatedClusterOverSsh, type SimulationOptions } from '../../../support/simulatedCluster.ts'
 import { apply } from '../../../../src/cli/commands/apply.ts'
@@ -94,7 +94,7 @@ it('Ctrl-C at a question stops the run as it does anywhere else: nothing more is
     { name: 'Later', hosts: ['h1'], command: { argv: ['later'], ...long } },
   ]
   const { person, io } = await site({}, steps, undefined)
-  const question = () => Promise.reject(new Quit('interrupted', 'no answer'))
+  const question = () => Promise.reject(new CommandError('interrupted', 'no answer'))
   const args = { ...running, file: 'site.yml', dryRun: false, yes: true }
   expect(await apply(args, { ...io, interactive: true, question })).toBe(130)
   expect(person.err).toContain('Ctrl-C: stops once the running steps end')

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, describe, expect, it } from 'vitest'
 import { stringify } from 'yaml'
-import { exits, Quit } from '../../../../src/adapters/terminal/exit.ts'
+import { exits, CommandError } from '../../../../src/adapters/terminal/exit.ts'
 import { loadValidPlaybook } from '../../../../src/workflow/observe/load.ts'
 import { serveSimulatedClusterOverSsh } from '../../../support/simulatedCluster.ts'
 import { apply } from '../../../../src/cli/commands/apply.ts'
@@ -77,7 +77,7 @@ async function applied(
   } as const
   const code = await apply(args, cluster.io).catch((error: unknown) => {
     person.io.err(String(error))
-    return error instanceof Quit ? exits[error.exit] : exits.bug
+    return error instanceof CommandError ? exits[error.exit] : exits.bug
   })
   return { code, asked, output: person.out + person.err }
 }
@@ -177,7 +177,7 @@ it('a run whose host is gone is not resumed, and the host is named', async () =>
   const host = cluster.simulation.hosts['h1']
   if (host !== undefined) host.up = false
   const error: unknown = await resume(running, cluster.io).catch((thrown: unknown) => thrown)
-  expect(error).toBeInstanceOf(Quit)
+  expect(error).toBeInstanceOf(CommandError)
   expect(error).toMatchObject({ exit: 'unreachable', help: 'nothing was changed' })
 })
 
@@ -203,7 +203,7 @@ it('one that was killed before its first record is begun by the resume that appl
 
   const refused: unknown = await apply(args, cluster.io).catch((thrown: unknown) => thrown)
   expect(refused).toMatchObject({ exit: 'locked' })
-  expect((refused as Quit).help).toContain(`runbook resume ${id} |`)
+  expect((refused as CommandError).help).toContain(`runbook resume ${id} |`)
   expect(await resume({ ...running, run: id, yes: true }, cluster.io)).toBe(exits.ok)
   expect(host.files['/srv/one']).toBeDefined()
   expect(await apply(args, cluster.io)).toBe(exits.ok)
