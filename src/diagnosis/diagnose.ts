@@ -43,7 +43,7 @@ import { hasEvenManagerCount } from './swarmHealth.ts'
 import { listStoppedUcpContainers } from './ucpNodes.ts'
 import {
   listHiddenDataBesideBackups,
-  listHomesOfBackedUpVolumes,
+  listHostsOfBackedUpVolumes,
   listUncountedVolumes,
   locateVolumes,
   warnOfFormerCopies,
@@ -78,14 +78,14 @@ export function diagnose(
   const [formerCopy] = isAccepted(topology, FORMER_COPY)
     ? []
     : warnOfFormerCopies(givenContext.topology, facts)
-  const silentHomes = listHomesOfBackedUpVolumes(givenContext.topology, facts).filter(host =>
+  const silentVolumeHosts = listHostsOfBackedUpVolumes(givenContext.topology, facts).filter(host =>
     lost.includes(host),
   )
   return {
     ...surroundings,
     silent: lost,
     unlisted: [...managers, ...workers].filter(host => lost.includes(host) && isUnlisted(host)),
-    areSilentHomesUnlisted: silentHomes.length > 0 && silentHomes.every(isUnlisted),
+    areSilentHomesUnlisted: silentVolumeHosts.length > 0 && silentVolumeHosts.every(isUnlisted),
     givenUp: hostsWithoutReplica.filter(host => lost.includes(host)),
     areAllSilent: lost.length > 0 && usedHosts(givenContext.topology).every(host => lost.includes(host)),
     fullDisks: topology.docker.hosts.filter(host => describeFullDataRoot(host, facts) !== undefined),

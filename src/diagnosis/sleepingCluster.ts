@@ -22,7 +22,7 @@ import { withoutLostHosts } from './remainingTopology.ts'
 import { type SleepingHost, diagnoseSwarm } from './swarm.ts'
 import { listSwarmNodes } from './swarmNodes.ts'
 import { getUcpVersion } from './ucpNodes.ts'
-import { listHomesOfBackedUpVolumes } from './volumes.ts'
+import { listHostsOfBackedUpVolumes } from './volumes.ts'
 
 /** A DTR replica that has containers on a host, whether or not the playbook lists it. */
 export interface FoundReplica {
@@ -44,11 +44,11 @@ export function isClusterAsleep(context: RecoveryContext): boolean {
 /** Returns the stopped Docker Engines that must start before the swarm and DTR can list their members. */
 export function findEnginesToStart(topology: Topology, facts: Facts): readonly SleepingHost[] {
   // Only a running engine shows whether a node still has an application's data, also if it is in no swarm.
-  const homes = listHomesOfBackedUpVolumes(topology, facts)
-  const emptyHomes = topology.docker.hosts.filter(
-    host => homes.includes(host) && isStoppedAndEmpty(facts, host),
+  const volumeHosts = listHostsOfBackedUpVolumes(topology, facts)
+  const emptyVolumeHosts = topology.docker.hosts.filter(
+    host => volumeHosts.includes(host) && isStoppedAndEmpty(facts, host),
   )
-  const emptyHosts = [...new Set([...emptyHomes, ...listRebuiltNodesBeforeUpgrade(topology, facts)])]
+  const emptyHosts = [...new Set([...emptyVolumeHosts, ...listRebuiltNodesBeforeUpgrade(topology, facts)])]
   if (emptyHosts.length > 0)
     return emptyHosts.map(host => ({ host, manager: false, readable: true, containers: {} }))
   const spec = getClusterSpec(topology)
@@ -98,7 +98,7 @@ export function findEnginesToStart(topology: Topology, facts: Facts): readonly S
     engine => !engine.readable || findReplicasOnStoppedHost(engine).length > 0 || mayHoldVolumes(engine.host),
   )
   if (databaseState !== undefined && databaseState !== 'listed' && mayHoldReplica) return stoppedSwarmHosts
-  return stoppedSwarmHosts.filter(({ host }) => homes.includes(host))
+  return stoppedSwarmHosts.filter(({ host }) => volumeHosts.includes(host))
 }
 
 function isUcpOutdated({ ucp }: Topology, facts: Facts): boolean {

@@ -13,7 +13,7 @@ import {
   anonymousQuery,
   volumeCopiesQuery,
   type Copy,
-  type Home,
+  type VolumeHostRecord,
   usesQuery,
 } from '../products/volumes/facts.ts'
 import { nameMount } from '../products/volumes/folders.ts'
@@ -22,10 +22,10 @@ import { findNodesToRemove } from './nodesToRemove.ts'
 import { areManagersEmpty } from './swarm.ts'
 import { listSwarmNodes } from './swarmNodes.ts'
 
-export type Whereabouts = {
+export type VolumeLocation = {
   /** The hosts on which a task has the volume. */
   readonly runsOn: readonly HostName[]
-  readonly record?: Home
+  readonly record?: VolumeHostRecord
 } & (
   | /** No manager answers. */ { readonly is: 'unknown' }
   /** There is no swarm, or the volume was never used. */
@@ -66,7 +66,7 @@ export function readVolumeUses(topology: Topology, facts: Facts) {
   return hasNoSwarm ? null : undefined
 }
 
-export function locateVolume(topology: Topology, facts: Facts, volume: Volume): Whereabouts {
+export function locateVolume(topology: Topology, facts: Facts, volume: Volume): VolumeLocation {
   const uses = readVolumeUses(topology, facts)
   if (!uses) return { is: uses === null ? 'none' : 'unknown', runsOn: [] }
   const { home: record, runsOn = [] } = uses.volumes[volume.name] ?? {}
@@ -108,7 +108,7 @@ export function continuesCopy(copy: Copy, born: number): boolean {
 
 function explainVolumeLoss(
   { decision }: Volume,
-  record: Home,
+  record: VolumeHostRecord,
   copy: Copy | null | undefined,
 ): string | undefined {
   const { host, born: recordedCreationTime, since: recordedAt, wasFilled } = record
@@ -135,7 +135,7 @@ export function listUncountedVolumes(topology: Topology, facts: Facts): readonly
   return databases.map(({ volume }) => volume.name)
 }
 
-export function listHomesOfBackedUpVolumes(topology: Topology, facts: Facts): readonly HostName[] {
+export function listHostsOfBackedUpVolumes(topology: Topology, facts: Facts): readonly HostName[] {
   const backedUp = locateVolumes(topology, facts).filter(({ volume }) => isBackedUp(volume.decision))
   return backedUp.filter(located => 'copy' in located).map(located => located.host)
 }

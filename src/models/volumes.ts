@@ -5,7 +5,7 @@ import { parseScriptCall } from '../os/scriptCall.ts'
 import { digest } from '../plan/canonical.ts'
 import type { Exit } from '../plan/exit.ts'
 import { NO_STACK } from '../products/volumes/declared.ts'
-import { HOME_LABEL } from '../products/volumes/scripts.ts'
+import { VOLUME_RECORD_LABEL } from '../products/volumes/scripts.ts'
 import type { CommandModel, Simulation } from '../twin/simulation.ts'
 import { daemonUnreachable } from './docker/errors.ts'
 import { commandNotFound } from './docker/model.ts'
@@ -185,13 +185,13 @@ const managerScripts: { readonly [name: string]: (call: Call, swarm: SimulatedSw
       Status: { State: isNodeUp(simulation, node) ? 'ready' : 'down' },
       Description: { Hostname: node.hostname },
     }))
-    const configs = [swarm, ...Object.values(swarm.stacks ?? {})].flatMap(({ homes = {} }) =>
-      Object.entries(homes).map(([name, { host, bornMs, rest, createdMs }]) => ({
+    const configs = [swarm, ...Object.values(swarm.stacks ?? {})].flatMap(({ homes: volumeHosts = {} }) =>
+      Object.entries(volumeHosts).map(([name, { host, bornMs, rest, createdMs }]) => ({
         Version: { Index: 1 },
         CreatedAt: new Date(createdMs ?? simulation.clockMs).toISOString(),
         Spec: {
           Name: `runbook_volume_${createdMs ?? 0}`,
-          Labels: { [HOME_LABEL]: name },
+          Labels: { [VOLUME_RECORD_LABEL]: name },
           Data: btoa(bornMs === undefined ? host : `${host} ${bornMs / 1000} ${rest}`),
         },
       })),
@@ -213,16 +213,17 @@ const managerScripts: { readonly [name: string]: (call: Call, swarm: SimulatedSw
     for (const [name = '', stackName = '', host = '', born, ...rest] of stdin
       .split('\n')
       .map(line => line.split(' '))) {
-      for (const { homes = {} } of [swarm, ...Object.values(stacks)]) Reflect.deleteProperty(homes, name)
+      for (const { homes: volumeHosts = {} } of [swarm, ...Object.values(stacks)])
+        Reflect.deleteProperty(volumeHosts, name)
       const owner =
         stackName === NO_STACK ? swarm : stackName && (stacks[stackName] ??= { services: {}, objects: {} })
-      const home = {
+      const hostRecord = {
         host,
         rest: rest.join(' '),
         createdMs: simulation.clockMs,
         ...(born && { bornMs: Number(born) * 1000 }),
       }
-      if (owner) (owner.homes ??= {})[name] = home
+      if (owner) (owner.homes ??= {})[name] = hostRecord
     }
     return exit(0)
   },

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 import { getOsState } from '../../os/bareHost.ts'
 import { cacheByText, getOrCompute } from '../../plan/cached.ts'
 import type { Simulation } from '../../twin/simulation.ts'
-import { endTasksOnNode, type SimulatedHomes, type SimulatedStack } from './stacks.ts'
+import { endTasksOnNode, type SimulatedVolumeHosts, type SimulatedStack } from './stacks.ts'
 
 export interface SimulatedContainer {
   image: string
@@ -96,7 +96,7 @@ export interface SimulatedSwarm {
   services?: string[]
   stacks?: { [name: string]: SimulatedStack }
   /** The records of volumes that belong to no stack. */
-  homes?: SimulatedHomes
+  homes?: SimulatedVolumeHosts
   /** Ids of the nodes that were removed from the swarm, kept so that no id is reused. */
   struck?: string[]
 }

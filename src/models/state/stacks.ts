@@ -19,7 +19,7 @@ export interface SimulatedService {
 }
 
 /** The records of where volumes lie. `rest` is what follows the birth time. */
-export interface SimulatedHomes {
+export interface SimulatedVolumeHosts {
   [volume: string]: { host: string; bornMs?: number; rest: string; createdMs?: number }
 }
 
@@ -27,7 +27,7 @@ export interface SimulatedStack {
   services: { [name: string]: SimulatedService }
   networks?: { [name: string]: ApiNetwork }
   deployedMs?: number
-  homes?: SimulatedHomes
+  homes?: SimulatedVolumeHosts
   /** The records of releases, by the number and the outcome that end their names, such as `7` and `7_done`. */
   records?: { [suffix: string]: { text: string; run: string; createdMs?: number } }
   /** The secrets and configs that runbook has created, by `secret NAME` or `config NAME`. */

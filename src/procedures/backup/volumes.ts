@@ -21,7 +21,12 @@ import {
   nameVolumeData,
   type Volume,
 } from '../../products/volumes/declared.ts'
-import { type Copy, formatFormerHosts, type Home, usesQuery } from '../../products/volumes/facts.ts'
+import {
+  type Copy,
+  formatFormerHosts,
+  type VolumeHostRecord,
+  usesQuery,
+} from '../../products/volumes/facts.ts'
 import { toPlainName } from '../../products/volumes/folders.ts'
 import {
   buildRecordOp,
@@ -40,7 +45,7 @@ interface Source {
   readonly volume: Volume
   readonly host: HostName
   readonly copy: Copy
-  readonly record: Home | undefined
+  readonly record: VolumeHostRecord | undefined
   readonly doubt?: string
 }
 
@@ -156,7 +161,7 @@ function buildRecordStep(topology: Topology, manager: HostName, sources: readonl
     ({ volume, host, copy, record }) =>
       `${volume.name} ${getRecordOwner(volume)} ${host} ${copy.born} ${copy.isFilled ? 'filled' : 'empty'}${formatFormerHosts(record?.formerHosts)}\n`,
   )
-  const homes = due.map(
+  const volumeHosts = due.map(
     ({ volume, host, copy }) =>
       [volume.name, { home: { host, born: copy.born, wasFilled: copy.isFilled } }] as const,
   )
@@ -170,7 +175,7 @@ function buildRecordStep(topology: Topology, manager: HostName, sources: readonl
       host: manager,
       needs: [],
       run: lines.map(line => buildRecordOp(manager, line)),
-      goal: [{ ...usesQuery(topology, manager), is: { volumes: Object.fromEntries(homes) } }],
+      goal: [{ ...usesQuery(topology, manager), is: { volumes: Object.fromEntries(volumeHosts) } }],
       withinSeconds: 10,
       takes: { p50Seconds: 1, p90Seconds: 30 },
     },

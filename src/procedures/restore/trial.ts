@@ -89,8 +89,9 @@ function listFillings(
     const part = data.find(({ name }) => name === nameVolumeData(volume))
     if (!part || !only?.volumes.includes(volume.name)) return []
     const nodes = [...runsOn, 'host' in located ? located.host : '', part.host]
-    const home = nodes.find(node => topology.docker.hosts.includes(node)) ?? pickStackManager(topology, facts)
-    const host = chooseTrialNode(topology, facts, volume, home)
+    const volumeHost =
+      nodes.find(node => topology.docker.hosts.includes(node)) ?? pickStackManager(topology, facts)
+    const host = chooseTrialNode(topology, facts, volume, volumeHost)
     const staging = `${toPlainName(volume.name)}.trial`
     return { volume, part, host, staging, archive: `${spool}/${staging}/${part.file}`, isTrial: true }
   })

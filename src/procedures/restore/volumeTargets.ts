@@ -89,7 +89,7 @@ function chooseTarget(
   const unread =
     !only && located.is === 'none' && findHostWithUnreadCopy(topology, facts, located, part, places)
   if (unread) return describeUnreadCopy(facts, located, unread)
-  const survivor = findSurvivingHome(topology, facts, located, part, source)
+  const survivor = findSurvivingHost(topology, facts, located, part, source)
   if (survivor === part.host && listNodeHosts(topology).includes(survivor)) return undefined
   if (survivor && places.includes(survivor))
     return { located, volume, part, host: survivor, hasMovedHere: true }
@@ -106,8 +106,8 @@ function chooseTarget(
       why: `service ${dumper}, which loads its dump, is not deployed`,
       help: '`runbook status FILE` says how to bring it back',
     }
-  const home = 'host' in located ? [located.host] : []
-  const preferred = only?.to ? [only.to] : [...home, ...located.runsOn, part.host, ...places]
+  const volumeHost = 'host' in located ? [located.host] : []
+  const preferred = only?.to ? [only.to] : [...volumeHost, ...located.runsOn, part.host, ...places]
   const assumed = isBeforeFirstQuery(facts) ? topology.docker.hosts[0] : undefined
   const host = preferred.find(name => places.includes(name)) ?? assumed
   if (host === undefined) return describeLackOfNode(topology, facts, located, places, only?.to)
@@ -186,9 +186,9 @@ function findHostWithUnreadCopy(
   places: readonly HostName[],
 ): HostName | undefined {
   const isSwarmLost = readVolumeUses(topology, facts) === null
-  const laterHomes = isSwarmLost ? places.filter(host => diagnoseHost(facts, host).is !== 'empty') : []
+  const laterHosts = isSwarmLost ? places.filter(host => diagnoseHost(facts, host).is !== 'empty') : []
   const answering = listAnsweringHosts(facts)
-  const asked = [oldHome, ...laterHomes].filter(
+  const asked = [oldHome, ...laterHosts].filter(
     host => topology.docker.hosts.includes(host) && answering.has(host),
   )
   return asked.find(
@@ -196,8 +196,8 @@ function findHostWithUnreadCopy(
   )
 }
 
-/** Finds the host that has outlived the swarm with newer data than the backup set: the volume's home then, or where it has moved since. */
-function findSurvivingHome(
+/** Finds the host that has outlived the swarm with newer data than the backup set: the volume's host then, or where it has moved since. */
+function findSurvivingHost(
   topology: Topology,
   facts: Facts,
   { volume }: Located,

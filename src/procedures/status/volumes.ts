@@ -62,7 +62,7 @@ export function listVolumeStatusRows(topology: Topology, facts: Facts): readonly
     state: 'degraded',
     detail: 'was restored, but its service has not shown the data of the backup',
   }))
-  const ofHomes = locateVolumes(topology, facts)
+  const ofVolumeHosts = locateVolumes(topology, facts)
     .filter(located => 'copy' in located)
     .filter(
       ({ volume }) => judgeVolume(topology, facts, volume) === 'there' && !uncounted.includes(volume.name),
@@ -73,7 +73,7 @@ export function listVolumeStatusRows(topology: Topology, facts: Facts): readonly
       state: 'ok',
       detail: 'present',
     }))
-  return [...ofHomes, ...ofHiddenData, ...ofRestores]
+  return [...ofVolumeHosts, ...ofHiddenData, ...ofRestores]
 }
 
 export function listVolumeProblems(topology: Topology, facts: Facts): readonly Problem[] {

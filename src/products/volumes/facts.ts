@@ -15,7 +15,7 @@ import { formatListPath, listTaskPaths, printAnswersShortcut } from '../stacks/s
 import { findDumpingUser, getRecordOwner, listTrackedVolumes, type Volume } from './declared.ts'
 import { mayHoldData, nameMount } from './folders.ts'
 import { listLoaderMounts, type LoaderVolumes } from './loaderMounts.ts'
-import { anonymousScript, copiesScript, HELD_LABEL, HOME_LABEL, usesScript } from './scripts.ts'
+import { anonymousScript, copiesScript, HELD_LABEL, VOLUME_RECORD_LABEL, usesScript } from './scripts.ts'
 
 /** A volume on one node. `born`: when it was created or replaced there, in Unix seconds. */
 export type Copy = {
@@ -97,7 +97,7 @@ export function anonymousQuery({ stacks = [] }: Topology, host: HostName) {
 }
 
 /** The swarm's record of where a volume lies. A deployment knows only the host; a backup or restore has seen the copy. */
-export type Home = {
+export type VolumeHostRecord = {
   readonly host: HostName
   /** The time of the record, in Unix seconds. */
   readonly since: number
@@ -109,14 +109,14 @@ export type Home = {
   readonly formerHosts?: readonly HostName[]
 }
 
-/** Formats the end of a record's line, which `parseHome` reads. */
+/** Formats the end of a record's line, which `parseHostRecord` reads. */
 export const formatFormerHosts = (hosts: readonly HostName[] = []): string =>
   hosts.map(host => ` former=${host}`).join('')
 
 type VolumeUses = {
   /** `runsOn`: the hosts on which a task runs or starts with the volume. */
   readonly volumes: {
-    readonly [name: string]: { readonly home: Home | null; readonly runsOn: readonly HostName[] }
+    readonly [name: string]: { readonly home: VolumeHostRecord | null; readonly runsOn: readonly HostName[] }
   }
   /** The services that runbook has stopped, and not yet released. */
   readonly held: readonly string[]
@@ -124,7 +124,7 @@ type VolumeUses = {
   readonly services?: {
     readonly [name: string]: { readonly constraints: readonly string[]; readonly mounts: Texts }
   }
-  /** For the script: the homes of the volumes that are in use on one node, and have no record. */
+  /** For the script: the hosts of the volumes that are in use on one node, and have no record. */
   readonly unrecorded: string
 }
 
@@ -169,7 +169,7 @@ const HOME_RECORD = /^(\w[\w.-]*)(?: (\d{1,15})(?: (\w+)(?: (\S+)(?: .*)?)?)?)?$
 const FORMER_HOSTS = /(?<= former=)\w[\w.-]*/g
 
 /** @throws Error if the record is bad, since a volume without one may be placed anywhere */
-function parseHome({ CreatedAt, Spec }: ApiConfig, report?: ReportBadFile): Home {
+function parseHostRecord({ CreatedAt, Spec }: ApiConfig, report?: ReportBadFile): VolumeHostRecord {
   const line = Buffer.from(Spec.Data, 'base64').toString().trim()
   const formerHosts = line.match(FORMER_HOSTS) ?? []
   const [, host, born, state, restore] = HOME_RECORD.exec(line.split(' former=')[0] ?? '') ?? []
@@ -203,7 +203,7 @@ export const usesFact: Fact<VolumeUses> = {
   scope: 'cluster',
   probe(args) {
     const { stacks } = args as UsesArgs
-    const paths = ['nodes', formatListPath('configs', HOME_LABEL), ...stacks.flatMap(listTaskPaths)]
+    const paths = ['nodes', formatListPath('configs', VOLUME_RECORD_LABEL), ...stacks.flatMap(listTaskPaths)]
     return {
       ...scriptCommand(usesScript, 'runbook-volume-uses', stacks),
       shortcut: printAnswersShortcut(paths),
@@ -213,20 +213,22 @@ export const usesFact: Fact<VolumeUses> = {
     const swarm = parseSwarm(exit, args)
     if (!swarm) return swarm
     const volumes = Object.entries((args as UsesArgs).volumes).map(([name, stack]) => {
-      const record = swarm.configs.find(({ Spec }) => Spec.Labels[HOME_LABEL] === name)
+      const record = swarm.configs.find(({ Spec }) => Spec.Labels[VOLUME_RECORD_LABEL] === name)
       const mountingTasks = swarm.tasks.filter(({ Spec }) =>
         Spec.ContainerSpec.Mounts?.some(mount => nameMount(mount) === name),
       )
       const runsOn = [...new Set(mountingTasks.map(({ host }) => host))].sort()
-      return { name, stack, home: record ? parseHome(record, report) : null, runsOn }
+      return { name, stack, home: record ? parseHostRecord(record, report) : null, runsOn }
     })
     return {
-      volumes: Object.fromEntries(volumes.map(({ name, home, runsOn }) => [name, { home, runsOn }])),
+      volumes: Object.fromEntries(
+        volumes.map(({ name, home: volumeHost, runsOn }) => [name, { home: volumeHost, runsOn }]),
+      ),
       held: swarm.services.flatMap(({ Spec }) => (isHeld(Spec) ? Spec.Name : [])).sort(),
       services: Object.fromEntries(swarm.services.map(({ Spec }) => [Spec.Name, describeService(Spec)])),
       unrecorded: volumes
-        .map(({ name, stack, home, runsOn }) =>
-          !home && runsOn.length === 1 ? `${name} ${stack} ${runsOn.join()}\n` : '',
+        .map(({ name, stack, home: volumeHost, runsOn }) =>
+          !volumeHost && runsOn.length === 1 ? `${name} ${stack} ${runsOn.join()}\n` : '',
         )
         .join(''),
     }
@@ -259,18 +261,18 @@ export const straysFact: Fact<readonly string[]> = {
   parse(exit, args) {
     const uses = usesFact.parse(exit, args)
     if (!uses) return uses
-    return Object.entries((args as { readonly homes: Texts }).homes).flatMap(([name, home]) => {
+    return Object.entries((args as { readonly homes: Texts }).homes).flatMap(([name, volumeHost]) => {
       const { runsOn = [] } = uses.volumes[name] ?? {}
-      if (runsOn.length === 0 || runsOn.includes(home)) return []
-      return `the data of volume ${name} lies on ${home}, but its service now runs on ${runsOn.join(', ')}. Give it the constraint node.hostname == ${home}, and apply`
+      if (runsOn.length === 0 || runsOn.includes(volumeHost)) return []
+      return `the data of volume ${name} lies on ${volumeHost}, but its service now runs on ${runsOn.join(', ')}. Give it the constraint node.hostname == ${volumeHost}, and apply`
     })
   },
   reason: answer => answer?.[0],
   findDeadEnd: (check, facts) => (facts.get(factKey(check)) as readonly string[] | null | undefined)?.[0],
 }
 
-export function strayServicesQuery(topology: Topology, manager: HostName, homes: Texts) {
-  return factQuery(straysFact, manager, { ...buildUsesArgs(topology), homes })
+export function strayServicesQuery(topology: Topology, manager: HostName, volumeHosts: Texts) {
+  return factQuery(straysFact, manager, { ...buildUsesArgs(topology), homes: volumeHosts })
 }
 
 export const heldFact: Fact<{ readonly isStopped: boolean; readonly isReleased: boolean }> = {

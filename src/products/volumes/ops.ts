@@ -1,4 +1,4 @@
-// The ops and steps that backup and restore share: recording a volume's home, and stopping its services for a while.
+// The ops and steps that backup and restore share: recording a volume's host, and stopping its services for a while.
 import { scriptCommand } from '../../os/scriptCall.ts'
 import { NO_UNDO, stepDefaults } from '../../os/steps.ts'
 import { groupByKey } from '../../plan/collections.ts'
@@ -74,7 +74,7 @@ export function buildHoldOp(manager: HostName, services: readonly ServiceToStop[
   return buildChangeOp(manager, 'hold', services.map(toStopChange))
 }
 
-/** Records a volume's new home, and leads its stopped services there, with the constraints of the Compose files. */
+/** Records a volume's new host, and leads its stopped services there, with the constraints of the Compose files. */
 export function buildMoveToVolumeHostOp(
   manager: HostName,
   services: readonly ServiceToStop[],

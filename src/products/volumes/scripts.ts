@@ -10,7 +10,7 @@ import { NO_STACK } from './declared.ts'
 import { VOLUME_MB } from './room.ts'
 
 /** The label of the configs in which a swarm records where a volume lies. Its value is the volume's name. */
-export const HOME_LABEL = 'runbook.volume'
+export const VOLUME_RECORD_LABEL = 'runbook.volume'
 /** The label of a service that runbook has stopped. Its value is `REPLICAS HOST`: how it starts again. */
 export const HELD_LABEL = 'runbook.held'
 
@@ -18,7 +18,7 @@ export const SERVICE_LABEL = 'com.docker.swarm.service.name'
 
 export const VOLUME_CONSTANTS = {
   ...{ SOCKET_CURL, RUN_USER_COMMAND, SPARE_MB, VOLUME_MB },
-  ...{ STACK_LABEL, SERVICE_LABEL, HOME_LABEL, NO_STACK },
+  ...{ STACK_LABEL, SERVICE_LABEL, HOME_LABEL: VOLUME_RECORD_LABEL, NO_STACK },
   ...{ CHANGED_DURING_COPY, COPY_HAS_LESS, COUNT_FAILED, LOAD_COMPLAINED },
 }
 
@@ -43,7 +43,7 @@ for stack; do
   shift
   set -- "$@" "http://localhost/services?$(filter "${STACK_LABEL}=$stack")" "http://localhost/tasks?$(filter "${STACK_LABEL}=$stack")"
 done
-api http://localhost/nodes "http://localhost/configs?$(filter ${HOME_LABEL})" "$@"`
+api http://localhost/nodes "http://localhost/configs?$(filter ${VOLUME_RECORD_LABEL})" "$@"`
 
 export const recordScript = embedScript('products/volumes/recordHome.sh', VOLUME_CONSTANTS)
 

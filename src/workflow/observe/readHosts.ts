@@ -14,7 +14,7 @@ import { groupBy } from '../../views/lists.ts'
 import { checkRecord } from './checkRecord.ts'
 import { connectRuntime, indexFactDefinitions } from './connect.ts'
 import { excludeHosts } from './excludeHosts.ts'
-import { checkJoiningHomes } from './emptyHomes.ts'
+import { checkJoiningVolumeHosts } from './emptyVolumeHosts.ts'
 import { warnOfGivenUpVolumes } from './givenUpVolumes.ts'
 import type { Connection } from './hostSessions.ts'
 import { readKnownLoss } from './knownLoss.ts'
@@ -144,12 +144,13 @@ export async function guardPlan(
     purpose === 'apply' || purpose === 'recover'
       ? await warnOfGivenUpVolumes(playbook, checked, purpose === 'recover', connection)
       : []
-  const emptyHomes = purpose === 'recover' ? await checkJoiningHomes(playbook, checked, connection, io) : []
+  const emptyVolumeHosts =
+    purpose === 'recover' ? await checkJoiningVolumeHosts(playbook, checked, connection, io) : []
   // Insert the playbook's path into the commands that the help texts suggest, so that they can be copied and run.
   const findings = [
     ...givenUpVolumes,
     ...checked.findings,
-    ...emptyHomes,
+    ...emptyVolumeHosts,
     ...checkRecord(playbook, observation),
   ].map(finding =>
     finding.help === undefined

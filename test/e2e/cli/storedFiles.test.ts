@@ -248,7 +248,7 @@ describe('a marker in a stored file reaches no command, and stands beside no sec
     expect(listMarked(site.sent)).not.toEqual([])
   })
 
-  it("a volume's home", async () => {
+  it("a volume's host", async () => {
     const site = await openBackedUp('volumes', '')
     const write = (marked: unknown): void => {
       const swarm = findSwarmOfHost(site.simulation, 'm1')?.swarm
@@ -356,7 +356,7 @@ describe('a bad file is named with its host or store', () => {
     expect((await site.type('backup create --yes')).code).toBe(0)
   })
 
-  it("a release, and a volume's home", async () => {
+  it("a release, and a volume's host", async () => {
     const site = await openBackedUp('volumes', '')
     const swarm = findSwarmOfHost(site.simulation, 'm1')?.swarm
     const stack = swarm?.stacks?.['shop']

@@ -500,8 +500,8 @@ describe('a restore', () => {
     await moveDatabaseAfterBackup()
     const [swarm] = Object.values(getSwarms(site.simulation))
     const { bornMs = 0 } = readEngineState(site.simulation, 'w1').volumes['shop_orders'] ?? {}
-    const homeInBackup = { host: 'w1', createdMs: bornMs }
-    Object.assign(swarm?.homes ?? {}, { shop_orders: homeInBackup })
+    const hostInBackup = { host: 'w1', createdMs: bornMs }
+    Object.assign(swarm?.homes ?? {}, { shop_orders: hostInBackup })
     const service = getService('shop_db')
     if (service) Object.assign(service, { spec: withPin(service.spec, 'w1'), firstOn: 'w1' })
     expect((await run('status FILE')).text).toMatch(

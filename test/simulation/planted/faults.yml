@@ -819,8 +819,8 @@
 - name: a volume's restore prefers the node where the backup was made over the node where the volume now lives
   area: restore
   blind: true
-  right: '[...home, ...located.runsOn, part.host, ...places]'
-  wrong: '[part.host, ...home, ...located.runsOn, ...places]'
+  right: '[...volumeHost, ...located.runsOn, part.host, ...places]'
+  wrong: '[part.host, ...volumeHost, ...located.runsOn, ...places]'
   test: volumeTargets.test.ts
   title: has moved since the backup
 

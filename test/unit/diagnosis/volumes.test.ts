@@ -3,7 +3,12 @@ import { listMissingData } from '../../../src/diagnosis/holdings.ts'
 import { locateVolumes } from '../../../src/diagnosis/volumes.ts'
 import { factKey } from '../../../src/plan/fact.ts'
 import type { Json } from '../../../src/plan/step.ts'
-import { type Copy, type Home, usesQuery, volumeCopiesQuery } from '../../../src/products/volumes/facts.ts'
+import {
+  type Copy,
+  type VolumeHostRecord,
+  usesQuery,
+  volumeCopiesQuery,
+} from '../../../src/products/volumes/facts.ts'
 import { example } from '../products/dtr/onTwin.ts'
 
 /** By host. A host that is not named has no copy. */
@@ -15,7 +20,7 @@ const deployed = { host: 'w1', since: 100 }
 const backedUp = { ...deployed, born: 100, wasFilled: true }
 const restoredAt = (born: number) => ({ born, isRestored: true as const })
 
-function observe(home: Home | null, copies: Copies, runsOn: readonly string[] = []) {
+function observe(home: VolumeHostRecord | null, copies: Copies, runsOn: readonly string[] = []) {
   const facts = new Map<string, Json>()
   facts.set(factKey(usesQuery(topology, 'm1')), { volumes: { [name]: { home, runsOn } }, held: [] })
   for (const host of Object.keys(topology.hosts)) {
@@ -26,7 +31,7 @@ function observe(home: Home | null, copies: Copies, runsOn: readonly string[] = 
   return facts
 }
 
-it.each<[string, string, Home | null, Copies, string[]?]>([
+it.each<[string, string, VolumeHostRecord | null, Copies, string[]?]>([
   ['born a minute after its record', 'home', deployed, { w1: { born: 160 } }],
   ['born later still', 'lost', deployed, { w1: { born: 161 } }],
   ['restored after its record', 'home', deployed, { w1: { born: 161, isRestored: true } }],
@@ -47,7 +52,7 @@ it.each<[string, string, Home | null, Copies, string[]?]>([
   expect(located.find(({ volume }) => volume.name === name)?.is).toBe(state)
 })
 
-it.each<[string, Home | null, Copies, object[]]>([
+it.each<[string, VolumeHostRecord | null, Copies, object[]]>([
   ['is gone from its host', backedUp, {}, [{ needsStore: true, canComeAlone: false }]],
   ['may be new', null, {}, [{ needsStore: false }]],
   ['may lie on a silent host', null, { w2: 'silent' }, []],

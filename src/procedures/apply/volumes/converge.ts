@@ -39,7 +39,7 @@ export const convergeVolumes: StepPlanner = ({ topology, facts, after }) => {
   const host = pickStackManager(topology, facts)
   const common = { ...stackStepDefaults, host, takes: { p50Seconds: 1, p90Seconds: 5 } }
   const givenUp = outlooks.flatMap(({ located, isGivenUp }) => (isGivenUp ? located.volume.name : []))
-  const homes = outlooks.flatMap(({ located, staysOn }) =>
+  const volumeHosts = outlooks.flatMap(({ located, staysOn }) =>
     staysOn ? [[located.volume.name, staysOn] as const] : [],
   )
   const forget: Step = {
@@ -55,18 +55,18 @@ export const convergeVolumes: StepPlanner = ({ topology, facts, after }) => {
       },
     ],
   }
-  const atHome = { ...strayServicesQuery(topology, host, Object.fromEntries(homes)), is: [] }
+  const onVolumeHosts = { ...strayServicesQuery(topology, host, Object.fromEntries(volumeHosts)), is: [] }
   const check: Step = {
     ...common,
     id: `volume.check@${host}`,
     kind: 'volume.check',
     title: 'Check that the services run where their data lies',
-    run: [{ await: [atHome], withinSeconds: 30 }],
-    goal: [atHome],
+    run: [{ await: [onVolumeHosts], withinSeconds: 30 }],
+    goal: [onVolumeHosts],
   }
   return chainSteps(after, [
     ...(givenUp.length > 0 ? [forget] : []),
-    ...(homes.length > 0 ? [check] : []),
+    ...(volumeHosts.length > 0 ? [check] : []),
     ...buildLatePinStep(topology, facts),
   ])
 }

@@ -25,14 +25,19 @@ export function listVolumesOnHosts(topology: Topology, facts: Facts, hosts: read
 }
 
 /**
- * Returns `home`, or if that is silent, a node that can try the volume in its place. A dump whose service has further mounts
+ * Returns `volumeHost`, or if that is silent, a node that can try the volume in its place. A dump whose service has further mounts
  * stays: without them, a sound set might fail its trial.
  */
-export function chooseTrialNode(topology: Topology, facts: Facts, volume: Volume, home: HostName): HostName {
+export function chooseTrialNode(
+  topology: Topology,
+  facts: Facts,
+  volume: Volume,
+  volumeHost: HostName,
+): HostName {
   const isAnswering = (host: HostName): boolean => findCopy(topology, facts, volume, host) !== undefined
   const loader = volume.decision?.copy ? undefined : findDumpingUser(volume)
   const mounts = loader?.spec.TaskTemplate.ContainerSpec.Mounts?.filter(({ Source }) => Source) ?? []
-  if (isAnswering(home) || mounts.length > 1) return home
+  if (isAnswering(volumeHost) || mounts.length > 1) return volumeHost
   const nodes = lookUpAnswer(nodesQuery(pickStackManager(topology, facts)), facts) ?? []
   const active = nodes.filter(
     ({ hostname, availability }) => availability === 'active' && isAnswering(hostname),
@@ -40,7 +45,7 @@ export function chooseTrialNode(topology: Topology, facts: Facts, volume: Volume
   const fitting = active.find(node =>
     volume.users.every(user => fitsNode(user, { ...node, name: node.hostname })),
   )
-  return fitting?.hostname ?? home
+  return fitting?.hostname ?? volumeHost
 }
 
 /** Words the edit that lets a working node take a volume's services. Returns undefined if one can already, or none works. */

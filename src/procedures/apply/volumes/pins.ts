@@ -20,7 +20,7 @@ import { canBePinned, fitsNode, foreseeVolumes, type Located } from './placement
 type Pin = ReturnType<typeof choosePins>[number]
 
 /** Without a record, a worker may have outlived its managers. And a task starts only where its bind mount's folder exists. */
-function listHomes(topology: Topology, facts: Facts, located: Located): readonly HostName[] {
+function listVolumeHosts(topology: Topology, facts: Facts, located: Located): readonly HostName[] {
   const { volume } = located
   if (located.is !== 'none') return located.is === 'home' ? [located.host] : []
   const withData = listHostsWithData(topology, facts, volume)
@@ -41,10 +41,10 @@ const choosePins = cacheByPair((topology: Topology, facts: Facts) => {
         located.volume.users.some(one => one.spec.Name === spec.Name),
       )
       const inUse = own.filter(({ isGivenUp }) => !isGivenUp).map(({ located }) => located)
-      const homes = new Set(inUse.flatMap(one => listHomes(topology, facts, one)))
-      const isOpen = own.length > 0 && homes.size === 0 && inUse.every(({ is }) => is === 'none')
-      const [home] = homes.size === 1 && canBePinned(spec) ? homes : []
-      const wanted = home ?? (inUse.length > 0 && !namesNode(spec) ? live : undefined)
+      const volumeHosts = new Set(inUse.flatMap(one => listVolumeHosts(topology, facts, one)))
+      const isOpen = own.length > 0 && volumeHosts.size === 0 && inUse.every(({ is }) => is === 'none')
+      const [volumeHost] = volumeHosts.size === 1 && canBePinned(spec) ? volumeHosts : []
+      const wanted = volumeHost ?? (inUse.length > 0 && !namesNode(spec) ? live : undefined)
       const host = wanted !== undefined && fitsNode({ spec }, { name: wanted }) ? wanted : undefined
       // The deployment of a changed service brings its pin along.
       const isDue = live !== host && difference?.changes.length === 0

@@ -66,7 +66,7 @@ export function foreseeVolumes(topology: Topology, facts: Facts): readonly Volum
   const uses = readVolumeUses(topology, facts)
   return volumes.map(located => {
     const { volume } = located
-    const home = 'copy' in located ? located.host : undefined
+    const volumeHost = 'copy' in located ? located.host : undefined
     const listPlaces = (user: VolumeUser) =>
       sortWorkersFirst(nodes).filter(node => !node.closed && fitsNode(user, node))
     const getsPin = (user: VolumeUser): boolean =>
@@ -74,10 +74,12 @@ export function foreseeVolumes(topology: Topology, facts: Facts): readonly Volum
       canBePinned(user.spec) &&
       located.is !== 'stranded' &&
       // If the playbook drains the node and accepts the loss, the service goes on elsewhere.
-      topology.swarm?.nodes?.[home ?? '']?.availability !== 'drain' &&
-      nodes.every(node => node.name !== home || fitsNode(user, node))
+      topology.swarm?.nodes?.[volumeHost ?? '']?.availability !== 'drain' &&
+      nodes.every(node => node.name !== volumeHost || fitsNode(user, node))
     const roamer = volume.users.find(
-      user => !getsPin(user) && listPlaces(user).filter(({ name }) => name !== home).length > (home ? 0 : 1),
+      user =>
+        !getsPin(user) &&
+        listPlaces(user).filter(({ name }) => name !== volumeHost).length > (volumeHost ? 0 : 1),
     )
     const places = roamer ? listPlaces(roamer).map(({ name }) => name) : []
     const loss =
@@ -91,7 +93,7 @@ export function foreseeVolumes(topology: Topology, facts: Facts): readonly Volum
       reportStoppedServiceWithUnseenVolume(located, uses) ??
       (roamer && warnOfMove(located, roamer, places, listHostsWithData(topology, facts, volume)))
     const isGivenUp = loss !== undefined && isAccepted(topology, loss.code, loss.data)
-    const staysOn = isGivenUp || (located.is === 'stranded' && roamer) ? undefined : home
+    const staysOn = isGivenUp || (located.is === 'stranded' && roamer) ? undefined : volumeHost
     return { located, finding, staysOn, isGivenUp }
   })
 }
@@ -249,14 +251,14 @@ function warnOfMove(
 ): Finding | undefined {
   if (located.is === 'spread' || located.is === 'unknown') return undefined
   const { volume, record } = located
-  const home = 'host' in located ? located.host : undefined
-  const others = record ? [] : hostsWithData.filter(host => host !== home)
+  const volumeHost = 'host' in located ? located.host : undefined
+  const others = record ? [] : hostsWithData.filter(host => host !== volumeHost)
   const otherCopies = others.length > 0 ? `, with another copy on ${others.join(', ')}` : ''
-  const place = home ? `lies on ${home}${otherCopies}` : 'will lie on one node'
+  const place = volumeHost ? `lies on ${volumeHost}${otherCopies}` : 'will lie on one node'
   return createFinding(
     'RB1441',
     getVolumePath(volume),
     `volume ${volume.name} ${place}, and any restart may put service ${key} on a node without its data`,
-    `${adviseConstraint(home ?? places[0] ?? '')}${home ? ', since its data lies there' : ''}; or declare the volume \`disposable\``,
+    `${adviseConstraint(volumeHost ?? places[0] ?? '')}${volumeHost ? ', since its data lies there' : ''}; or declare the volume \`disposable\``,
   )
 }

@@ -14,7 +14,7 @@ import { addLostHoldings } from './lostHoldings.ts'
 import type { Observation } from './observation.ts'
 
 /** A pin names its node, so a wiped host that a recovery lets join would start the service empty. Reports such a loss as `apply` does. */
-export async function checkJoiningHomes(
+export async function checkJoiningVolumeHosts(
   playbook: ValidPlaybook,
   observation: Observation,
   connection: Connection,
