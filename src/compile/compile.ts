@@ -107,7 +107,7 @@ export function buildProductSteps(
   const allSteps: Step[] = []
   let after: readonly StepId[] = []
   return selectProducts(topology, products).map(product => {
-    const productSteps = product.plays.converge({ topology, facts, after })
+    const productSteps = product.planners.converge({ topology, facts, after })
     allSteps.push(...productSteps)
     // Products run in sequence: the next product depends on the final steps of all earlier products.
     const dependencyIds = new Set(allSteps.flatMap(step => step.needs))

@@ -4,7 +4,7 @@ import type { Product } from './product.ts'
 export const emptyProduct: Omit<Product, 'name' | 'wanted'> = {
   facts: [],
   listPlanningQueries: () => [],
-  plays: { converge: () => [] },
+  planners: { converge: () => [] },
   quorums: () => [],
   healthy: () => [],
   status: () => [],

@@ -54,7 +54,7 @@ export interface Product {
   listPlanningQueries(topology: Topology, facts?: Facts): readonly FactRef[]
   /** Returns queries whose answers only `findings` sees. They may go to hosts without a role, which need not answer. */
   readonly listFindingQueries?: (topology: Topology, facts: Facts) => readonly FactRef[]
-  readonly plays: { readonly converge: StepPlanner; readonly [name: string]: StepPlanner }
+  readonly planners: { readonly converge: StepPlanner; readonly [name: string]: StepPlanner }
   /** Returns the groups that must keep a quorum, such as swarm managers. Includes members that the playbook does not list. */
   quorums(topology: Topology, facts: Facts): readonly Quorum[]
   /** Returns groups of redundant members that need no majority, such as load balancers. Drills check that all of them are up. */

@@ -3,7 +3,7 @@ import type { Plan } from '../plan/step.ts'
 import { type Fault, faultKinds } from './faults.ts'
 import type { TimeoutFault } from './timeouts.ts'
 import { findSecretLeaks } from './leaks.ts'
-import type { SimulationSetup } from './play.ts'
+import type { SimulationSetup } from './simulateRun.ts'
 import type { Rehearsal } from './rehearse.ts'
 import { type FaultCase, createTrials } from './trials.ts'
 
@@ -39,20 +39,20 @@ export interface CaseSummary extends Pick<Rehearsal, 'calls' | 'cases' | 'inDoub
 }
 
 /** Simulates the plan once for each set of faults that `selectCases` returns, and summarizes the outcomes. */
-export async function playFaultCases(
+export async function simulateFaultCases(
   plan: Plan,
   setup: SimulationSetup,
   selectCases: (callCount: number) => readonly FaultCase[],
   onCase?: () => void,
 ): Promise<CaseSummary> {
-  const { whole, play } = await createTrials(plan, setup, {})
+  const { whole, simulate } = await createTrials(plan, setup, {})
   const cases = selectCases(whole.calls.count)
   const [stuck, diverged]: [string[], string[]] = [[], []]
   const leaking = new Set(findSecretLeaks(whole.secrets, [], [canonicalJson(plan)]).map(() => 'the plan'))
   let inDoubt = 0
   for (const faults of cases) {
     onCase?.()
-    const { end, leaks } = await play(faults)
+    const { end, leaks } = await simulate(faults)
     for (const leak of leaks) leaking.add(leak)
     if (end.kind === 'diverged') diverged.push(`${describeFaults(faults)}: ended elsewhere: ${end.where}`)
     else if (end.kind === 'stuck') stuck.push(`${describeFaults(faults)}: stuck at ${end.step}: ${end.why}`)

@@ -2,7 +2,7 @@ import { canonicalJson } from '../plan/canonical.ts'
 import { mapValues } from '../plan/collections.ts'
 import type { Plan, StepId } from '../plan/step.ts'
 import type { Simulation } from './simulation.ts'
-import type { SimulatedRun } from './play.ts'
+import type { SimulatedRun } from './simulateRun.ts'
 
 /** The outcome of a simulated run with an injected fault, after resuming. */
 export type CaseOutcome =

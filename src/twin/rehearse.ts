@@ -13,7 +13,7 @@ import { connectTwin } from './connect.ts'
 import type { Simulation } from './simulation.ts'
 import { type Fault, faultKinds, canonicalizeFaultOnReadOnlyCall } from './faults.ts'
 import { findSecretLeaks } from './leaks.ts'
-import type { SimulatedRun, SimulationSetup } from './play.ts'
+import type { SimulatedRun, SimulationSetup } from './simulateRun.ts'
 import { createTrials } from './trials.ts'
 
 export interface Rehearsal {
@@ -44,7 +44,7 @@ export async function rehearse(
   shouldPlay: (fault: Fault, calls: number) => boolean = () => true,
   onCase?: () => void,
 ): Promise<Rehearsal> {
-  const { whole, play } = await createTrials(plan, setup, { guardProbes: true })
+  const { whole, simulate } = await createTrials(plan, setup, { guardProbes: true })
   const stuck: { fault: Fault; step: StepId; why: string }[] = []
   const diverged: { fault: Fault; where: string }[] = []
   const leaking = new Set(whole.leaks)
@@ -65,7 +65,7 @@ export async function rehearse(
       )
         continue
       played += 1
-      const { end, leaks } = await play([fault])
+      const { end, leaks } = await simulate([fault])
       for (const leak of leaks) leaking.add(leak)
       if (end.kind === 'diverged') diverged.push({ fault, where: end.where })
       else if (end.kind === 'stuck') stuck.push({ fault, step: end.step, why: end.why })

@@ -10,7 +10,7 @@ import {
 import type { Fault } from './faults.ts'
 import type { TimeoutFault } from './timeouts.ts'
 import { findSecretLeaks } from './leaks.ts'
-import { type SimulatedRun, simulateFromCheckpoint, type SimulationSetup } from './play.ts'
+import { type SimulatedRun, simulateFromCheckpoint, type SimulationSetup } from './simulateRun.ts'
 import { hashIdleState, type Checkpoint, createSimulationCheckpoint } from './checkpoints.ts'
 
 /** The faults of one test case. The first fault hits the initial run, and the second hits the resume. */
@@ -20,7 +20,7 @@ export interface Trials {
   /** The run without any injected fault. */
   readonly whole: SimulatedRun
   /** Simulates a run with the given faults, starting at the last checkpoint before the first fault. */
-  readonly play: (
+  readonly simulate: (
     faults: FaultCase,
   ) => Promise<{ readonly end: CaseOutcome; readonly leaks: readonly string[] }>
 }
@@ -61,7 +61,7 @@ export async function createTrials(plan: Plan, setup: SimulationSetup, twin: Twi
   )
   return {
     whole,
-    async play(faults) {
+    async simulate(faults) {
       const at = faults[0]?.at ?? 0
       const from = checkpoints.findLast(checkpoint => checkpoint.calls <= at)
       const visited: { readonly stateHash: string; readonly part: number }[] = []

@@ -73,7 +73,7 @@ const alsoMay: { readonly [path: string]: readonly string[] } = {
   'src/steps/language/actionFromValue.ts': ['playbook/wholeAction.ts'],
   'src/twin/rehearse.ts': ['run'],
   'src/twin/leaks.ts': ['run'],
-  'src/twin/play.ts': ['run'],
+  'src/twin/simulateRun.ts': ['run'],
   'src/twin/checkpoints.ts': ['run'],
 }
 

@@ -1,6 +1,6 @@
 import type { Fact } from '../../src/plan/fact.ts'
 import type { Host, Json, Plan, Step } from '../../src/plan/step.ts'
-import type { SimulationSetup } from '../../src/twin/play.ts'
+import type { SimulationSetup } from '../../src/twin/simulateRun.ts'
 import type { Simulation, CommandModel } from '../../src/twin/simulation.ts'
 
 /**

@@ -50,7 +50,7 @@ export async function demo(args: DemoArgs, io: Io): Promise<number> {
   })
   const restartHint = args.keep === undefined ? { insteadOfResume: 'runbook demo' } : {}
   try {
-    await playScenes(args.output, enterSandbox(folder, { ...io, ...restartHint, cwd: folder }), io)
+    await runScenes(args.output, enterSandbox(folder, { ...io, ...restartHint, cwd: folder }), io)
   } finally {
     await server.stop()
     if (kept !== undefined) copyOutOfSandbox(folder, kept)
@@ -75,7 +75,7 @@ To lose a quorum yourself, and be told the way back:${install}
   return exits.ok
 }
 
-async function playScenes(output: OutputKind, sandbox: Io, io: Io): Promise<void> {
+async function runScenes(output: OutputKind, sandbox: Io, io: Io): Promise<void> {
   const printHeading = (text: string): void => io.out(`\n${io.outPaint.bold(`== ${text}`)}\n`)
   const printLines = (name: string, from: RegExp): void =>
     io.out(`${from.exec(readFileSync(join(sandbox.cwd, name), 'utf8'))?.[0].trimEnd() ?? ''}\n`)

@@ -29,7 +29,7 @@ export const acceptance: Product = {
   wanted: topology => asDtrTopology(topology) !== undefined,
   facts: [...acceptanceFacts, clientPullFact],
   listPlanningQueries: ({ ucp }) => (ucp && !ucp.license ? ucp.managers.map(buildLicenseStoredCheck) : []),
-  plays: { converge: planAcceptanceTest },
+  planners: { converge: planAcceptanceTest },
   // DTR accepts no push without a licence, so there is no test image to check then.
   healthy: topology => (topology.ucp?.license === undefined ? [] : buildTestImageChecks(topology)),
   status: (topology, facts) =>

@@ -15,7 +15,7 @@ export const backup: Product = {
     ...listBackupRecordQueries(topology),
     ...listFormerManagerRecordQueries(topology),
   ],
-  plays: { converge: () => [] },
+  planners: { converge: () => [] },
   quorums: () => [],
   healthy: () => [],
   status: buildBackupStatusRows,

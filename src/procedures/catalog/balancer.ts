@@ -36,7 +36,7 @@ export const loadBalancer: Product = {
     ]
   },
   listFindingQueries: listAddressHolderQueries,
-  plays: { converge: convergeBalancer },
+  planners: { converge: convergeBalancer },
   quorums: () => [],
   listMembers: listBalancerMembers,
   serves: listBalancerOffers,

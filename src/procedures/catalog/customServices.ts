@@ -55,7 +55,7 @@ export const customServices: Product = {
   facts: [healthFact, replyFact, dataFact, identityFact, rosterFact],
   listPlanningQueries: (topology, facts = new Map()) =>
     listCustomServices(topology).flatMap(service => listServiceQueries(topology, service, facts)),
-  plays: { converge: convergeServices },
+  planners: { converge: convergeServices },
   quorums: (topology, facts) =>
     listCustomServices(topology).map(service => buildServiceQuorum(service, facts)),
   listMembers: listServiceMembers,
@@ -83,5 +83,5 @@ export const serviceClients: Product = {
   name: 'service clients',
   wanted: ({ services = [] }) => services.some(({ commands }) => commands['client.read'] !== undefined),
   followsCustomSteps: true,
-  plays: { converge: awaitServiceClients },
+  planners: { converge: awaitServiceClients },
 }

@@ -8,5 +8,5 @@ export const departure: Product = {
   ...emptyProduct,
   name: 'departure',
   wanted: topology => getClusterSpec(topology) !== undefined,
-  plays: { converge: removeLiveNodes },
+  planners: { converge: removeLiveNodes },
 }

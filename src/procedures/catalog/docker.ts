@@ -50,7 +50,7 @@ export const docker: Product = {
     ...listDockerPreflightQueries(topology),
     ...listQueriesToDetectFormerManagers(topology),
   ],
-  plays: { converge: convergeEngines, present: ensureEnginesRunning },
+  planners: { converge: convergeEngines, present: ensureEnginesRunning },
   quorums: getSwarmQuorums,
   listMembers: listEngineMembers,
   listProblems: listNodeProblems,

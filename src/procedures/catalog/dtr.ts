@@ -63,7 +63,7 @@ export const dtr: Product = {
     routeCaFact,
   ],
   listPlanningQueries: listDtrQueries,
-  plays: { converge: convergeDtr, present: context => recoverDtr(context) },
+  planners: { converge: convergeDtr, present: context => recoverDtr(context) },
   quorums: getDtrQuorums,
   serves: listDtrOffers,
   holds: listDtrHoldings,

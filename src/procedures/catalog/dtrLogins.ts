@@ -13,7 +13,7 @@ export const dtrLogins: Product = {
     const dtrTopology = asDtrTopology(topology)
     return dtrTopology ? listWeakPointQueries(dtrTopology) : []
   },
-  plays: { converge: planBalancedLogins },
+  planners: { converge: planBalancedLogins },
   findings(topology, facts) {
     const dtrTopology = asDtrTopology(topology)
     return dtrTopology ? checkLoginWeakPoint(dtrTopology, facts) : []

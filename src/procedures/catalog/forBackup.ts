@@ -84,7 +84,7 @@ export function productsForBackup(
         ...checkManagersCanBeBackedUp(topology, facts, backupName),
         ...checkDtrReplicaCanBeBackedUp(topology, facts, backupName),
       ],
-      plays: {
+      planners: {
         converge: ({ topology, facts, after }) => {
           const backup = createBackupContext(topology, facts, backupName, hasLogin)
           return backup ? buildBackupSteps(backup, args, after) : []

@@ -24,7 +24,7 @@ export const collectProducts: readonly Product[] = products.map(product => {
         ...(topology.registry?.hosts ?? []).map(host => belongsQuery(topology, host)),
       ],
       listFindingQueries: listFormerRegistryQueries,
-      plays: { converge: planGarbageCollection },
+      planners: { converge: planGarbageCollection },
       findings: (topology, facts) => [
         ...reportHostsBlockingGarbageCollection(topology, facts),
         ...reportGarbage(topology, facts),
@@ -37,7 +37,7 @@ export const collectProducts: readonly Product[] = products.map(product => {
     product.findings(topology, facts).some(finding => isRefusal(topology, finding))
   return {
     ...product,
-    plays: { converge: context => (isRefused(context) ? [] : product.plays.converge(context)) },
+    planners: { converge: context => (isRefused(context) ? [] : product.planners.converge(context)) },
     findings: () => [],
   }
 })

@@ -18,7 +18,7 @@ import {
   listDtrMigrationQueries,
   switchesBalancerToNewRegistry,
 } from '../migrate/handover.ts'
-import { createMigrationPlanner, type Migration } from '../migrate/plays.ts'
+import { createMigrationPlanner, type Migration } from '../migrate/planners.ts'
 import { buildRegistryEndpoint } from '../migrate/registries.ts'
 import { products } from './products.ts'
 
@@ -41,7 +41,7 @@ export function productsForOpenRegistryCutover(migration: Migration): readonly P
       ...listDtrMigrationQueries(dtrTopology, asCopy),
       ...[dtrTopology.topology, registryTopology].flatMap(playbook => listBalancerQueries(playbook)),
     ],
-    play: createMigrationPlanner(migration),
+    planner: createMigrationPlanner(migration),
     findings: (dtrTopology, facts) => [
       ...checkActiveBackend(way, dtrTopology.topology, registryTopology, spec, facts),
       ...checkCutoverMarkers(dtrTopology, asCopy, facts),
@@ -60,7 +60,7 @@ export function productsForHandover(handover: Handover): readonly Product[] {
         ? listBalancerQueries(dtrTopology.topology)
         : []),
     ],
-    play(context) {
+    planner(context) {
       const dtrTopology = asDtrTopology(context.topology)
       if (!dtrTopology || way === 'copy') return []
       return (way === 'cutover' ? buildHandoverSteps : buildReturnSteps)(context, dtrTopology, handover)
@@ -80,7 +80,7 @@ export function buildProductsThatOnlyQueryDtr(search?: ClientSearch): readonly P
 /** Disables all product plugins except DTR's, whose steps are replaced by the migration's steps. */
 function replaceProductsByDtrMigration(parts: {
   readonly listQueries: (dtrTopology: DtrTopology) => readonly FactRef[]
-  readonly play?: StepPlanner
+  readonly planner?: StepPlanner
   readonly findings?: (dtrTopology: DtrTopology, facts: Facts) => readonly Finding[]
 }): readonly Product[] {
   return products.map(product => {
@@ -92,7 +92,7 @@ function replaceProductsByDtrMigration(parts: {
         const dtrTopology = asDtrTopology(topology)
         return dtrTopology ? parts.listQueries(dtrTopology) : []
       },
-      plays: { converge: parts.play ?? (() => []) },
+      planners: { converge: parts.planner ?? (() => []) },
       findings(topology, facts) {
         const dtrTopology = asDtrTopology(topology)
         return (dtrTopology && parts.findings?.(dtrTopology, facts)) ?? []

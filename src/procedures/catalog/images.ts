@@ -14,7 +14,7 @@ export const images: Product = {
   // This module also checks the Docker packages in an offline bundle, so a playbook with a bundle needs it even without UCP.
   wanted: ({ ucp, bundle }) => ucp !== undefined || bundle !== undefined,
   facts: [releaseImagesFact],
-  plays: { converge: fetchImagesAfterEngines },
+  planners: { converge: fetchImagesAfterEngines },
   rules: checkBundleHasReleases,
   findings: checkBundleAgainstHosts,
   kinds: imageStepKinds,
@@ -29,5 +29,5 @@ export const imagesAhead: Product = {
   ...emptyProduct,
   name: 'imagesAhead',
   wanted: topology => images.wanted(topology),
-  plays: { converge: fetchImagesBeforeEngines },
+  planners: { converge: fetchImagesBeforeEngines },
 }

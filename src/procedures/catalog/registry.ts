@@ -62,7 +62,7 @@ export const registry: Product = {
       ...listUpstreamQueries(topology),
     ]
   },
-  plays: { converge: convergeRegistry },
+  planners: { converge: convergeRegistry },
   quorums: () => [],
   listMembers: listRegistryMembers,
   listRedundantGroups({ registry: spec }) {

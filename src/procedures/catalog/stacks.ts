@@ -41,7 +41,7 @@ export const stacks: Product = {
     stackRequestsFact,
   ],
   listPlanningQueries: listStackQueries,
-  plays: { converge: withPinsFirst(withRecordOfVolumes(convergeStacks)) },
+  planners: { converge: withPinsFirst(withRecordOfVolumes(convergeStacks)) },
   serves: listStackOffers,
   listProblems: listStackProblems,
   healthy: topology =>

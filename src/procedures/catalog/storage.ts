@@ -18,7 +18,7 @@ export const storage: Product = {
   facts: storageFacts,
   listPlanningQueries: topology =>
     ['s3', 'nfs'].includes(topology.storage.kind) ? replicaHosts(topology).map(storageToolsQuery) : [],
-  plays: { converge: convergeStorage },
+  planners: { converge: convergeStorage },
   healthy: topology => {
     const target = toDirectlyAccessibleStorage(topology.storage)
     // S3 storage gets no health check. The check needs a curl that can sign S3 requests, and the hosts' curl

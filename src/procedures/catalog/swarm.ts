@@ -18,7 +18,7 @@ export const swarm: Product = {
   wanted: topology => topology.swarm !== undefined,
   facts: [swarmSettingsFact],
   listPlanningQueries: listSwarmPreflightQueries,
-  plays: { converge: convergeSwarm },
+  planners: { converge: convergeSwarm },
   serves: listSwarmOffers,
   holds: listSwarmHoldings,
   healthy: ({ swarm: spec }) => {

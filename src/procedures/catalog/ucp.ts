@@ -26,7 +26,7 @@ export const ucp: Product = {
   wanted: topology => topology.ucp !== undefined,
   facts: [...ucpFacts, etcdHealthFact],
   listPlanningQueries: listUcpPreflightQueries,
-  plays: { converge: convergeUcp },
+  planners: { converge: convergeUcp },
   quorums: getUcpQuorums,
   serves: listUcpOffers,
   holds: listSwarmHoldings,

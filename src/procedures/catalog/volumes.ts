@@ -29,7 +29,7 @@ export const volumes: Product = {
     ...listVolumeQueries(topology, facts),
     ...listAnonymousQueries(topology),
   ],
-  plays: { converge: convergeVolumes },
+  planners: { converge: convergeVolumes },
   holds: listVolumeHoldings,
   status: listVolumeStatusRows,
   listProblems: listVolumeProblems,

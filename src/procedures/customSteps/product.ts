@@ -43,7 +43,7 @@ export function createPlaybookStepsProduct(products: readonly Product[]): Produc
       ...listPendingHandlerQueries(topology),
       ...listCaveatQueries(topology),
     ],
-    plays: { converge: () => [] },
+    planners: { converge: () => [] },
     quorums: () => [],
     healthy: () => [],
     status: () => [],

@@ -23,7 +23,7 @@ import {
   listLeafStepIds,
   SECTIONS,
   buildTrustRegistrySteps,
-} from './plays.ts'
+} from './planners.ts'
 import { buildDtrEndpoint, TEST_IMAGE_REPOSITORY } from './registries.ts'
 
 /** Time that the operator has to point DNS or the load balancer at the other registry. */

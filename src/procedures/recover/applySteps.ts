@@ -52,18 +52,18 @@ export function reuseApplySteps(
     if (allowedKinds.some(kind => MANAGER_JOIN_KINDS.includes(kind))) work.push('joinManager')
     const isWanted = (topology: Topology): boolean => product.wanted(topology)
     // A recovery must not upgrade Docker, nor leave a replica drained, so prefer a product's planner 'present'.
-    const play = product.plays['present'] ?? product.plays.converge
+    const planner = product.planners['present'] ?? product.planners.converge
     return [
       {
         productName: product.name,
         listQueries: topology =>
           isWanted(withoutLost(topology)) ? product.listPlanningQueries(withoutLost(topology)) : [],
-        play: context => {
+        planner: context => {
           const topology = effectiveTopology(context.topology, context.facts)
           const facts = markLostNodesDown(context.facts, lostHosts)
           const givenUp = findGivenUpHostsAtRest(context.topology, facts)
           return filterStepsKeepingDependencies(
-            isWanted(topology) ? play({ ...context, topology, facts }) : [],
+            isWanted(topology) ? planner({ ...context, topology, facts }) : [],
             ({ kind, host }) => allowedKinds.includes(kind) && !givenUp.includes(host),
           )
         },

@@ -71,7 +71,8 @@ export const balancerLoss: Recipe = defineRecoveryRecipe({
       withDownServers,
     ).map(part => ({
       ...part,
-      play: context => part.play({ ...context, topology: withOnlyLostPools(context.topology, lostHosts) }),
+      planner: context =>
+        part.planner({ ...context, topology: withOnlyLostPools(context.topology, lostHosts) }),
       listQueries: (topology, facts = new Map()) => [
         ...(part.listQueries?.(topology) ?? []),
         ...listMemberQueries(topology),

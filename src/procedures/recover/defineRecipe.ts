@@ -23,7 +23,7 @@ function removeEngineVersionChecks(step: Step): Step {
 /** The steps and checks that one product contributes to a recovery procedure. */
 export interface RecipePart {
   readonly productName: string
-  readonly play: StepPlanner
+  readonly planner: StepPlanner
   readonly listQueries?: Product['listPlanningQueries']
   readonly quorums?: (topology: Topology, facts: Facts) => readonly Quorum[]
   readonly findings?: (topology: Topology, facts: Facts) => readonly Finding[]
@@ -58,7 +58,7 @@ function buildRecoveryProducts(
       ...disableProduct(product),
       wanted: () => true,
       listPlanningQueries: part.listQueries ?? (() => []),
-      plays: { converge: context => part.play(context).map(removeEngineVersionChecks) },
+      planners: { converge: context => part.planner(context).map(removeEngineVersionChecks) },
       quorums: part.quorums ?? (() => []),
       findings: (topology, facts) => [
         ...(part.findings?.(topology, facts) ?? []),

@@ -77,7 +77,7 @@ function lockedManagersRecipe(section: ClusterSection): Recipe {
         ...part,
         // Unlocking harms nothing, and most other errors can be mended only afterwards.
         findings: () => [],
-        ...(part.productName === 'docker' && { play: planUnlockManagers(lostHosts) }),
+        ...(part.productName === 'docker' && { planner: planUnlockManagers(lostHosts) }),
       })),
   })
 }

@@ -24,7 +24,7 @@ export function buildDtrLoginRecoveryPart(lostHosts: readonly HostName[]): Recip
       const settings = ucp?.managers.slice(0, 1).map(manager => buildAdminSchedulingCheck(ucp, manager))
       return [...(listQueries?.(topology) ?? []), ...(settings ?? [])]
     },
-    play: ({ topology, facts, after }) => {
+    planner: ({ topology, facts, after }) => {
       const dtrTopology = asDtrTopology(withoutLostHosts(topology, lostHosts))
       const dtrContext = dtrTopology && createDtrContext(dtrTopology, facts)
       if (!dtrContext) return []

@@ -91,7 +91,7 @@ export function buildDtrRepairPart(
 ): RecipePart {
   return {
     productName: 'dtr',
-    play: planDtrRepair(lostHosts),
+    planner: planDtrRepair(lostHosts),
     listQueries: (topology, facts) => {
       const dtrTopology = asDtrTopology(withoutLostHosts(topology, lostHosts))
       if (!dtrTopology) return []

@@ -51,10 +51,10 @@ function repairUnhealthyMembers(
       ...(part.listQueries?.(topology) ?? []),
       ...(part.productName === 'storage' ? listStorageMarkerQueries(withoutLostHosts(topology, lost)) : []),
     ],
-    play: context => {
+    planner: context => {
       const { topology, facts } = context
       const members = groupRegistryHostsByState({ topology, facts, lost })
-      const steps = part.play(context)
+      const steps = part.planner(context)
       if (part.productName !== 'registry' || !members || isBeforeFirstQuery(facts)) return steps
       const unhealthy = [...members.uninstalled, ...members.unresponsive, ...members.withoutStorage]
       const needed = [
@@ -73,7 +73,7 @@ function withBalancerUpdateOnSchemeChange(leaveBalancers: RecipePart, lost: read
     doBalancersNeedNewScheme(withoutLostHosts(topology, lost), facts) ? updateBalancers : leaveBalancers
   return {
     ...leaveBalancers,
-    play: context => choose(context.topology, context.facts).play(context),
+    planner: context => choose(context.topology, context.facts).planner(context),
     findings: (topology, facts) => choose(topology, facts).findings?.(topology, facts) ?? [],
   }
 }

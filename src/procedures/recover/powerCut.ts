@@ -220,16 +220,16 @@ export const powerCut: Recipe = defineRecoveryRecipe({
       ...part,
       // Skip the preflight checks: they need a running cluster.
       ...(part.productName !== 'os' && { findings: () => [], quorums: filterHeldQuorums(part) }),
-      ...(part.productName === 'docker' && { play: withoutGivenUpReplicas(startEngines, lostHosts) }),
+      ...(part.productName === 'docker' && { planner: withoutGivenUpReplicas(startEngines, lostHosts) }),
     })),
     {
       productName: 'dtr',
-      play: withoutGivenUpReplicas(startReplicas, lostHosts),
+      planner: withoutGivenUpReplicas(startReplicas, lostHosts),
       listQueries: (topology, facts) => listDtrQueries(withoutLostHosts(topology, lostHosts), facts),
     },
     {
       productName: 'volumes',
-      play: () => [],
+      planner: () => [],
       listQueries: (topology, facts) => listVolumeQueries(withoutLostHosts(topology, lostHosts), facts),
     },
   ],

@@ -122,7 +122,7 @@ export function buildSwarmQuorumRecoveryParts(
     if (part.productName === section)
       return {
         ...part,
-        play: planNewManagerCluster(lostHosts),
+        planner: planNewManagerCluster(lostHosts),
         findings: noFindings,
         listQueries: topology => [
           ...(part.listQueries?.(topology) ?? []),

@@ -24,7 +24,7 @@ export const serviceLoss: Recipe = defineRecoveryRecipe({
   parts: () => [
     {
       productName: customServices.name,
-      play: () => [],
+      planner: () => [],
       listQueries: topology => customServices.listPlanningQueries(topology),
     },
   ],

@@ -105,8 +105,8 @@ export const siteLoss: Recipe = defineRecoveryRecipe({
   },
   parts: lostHosts => [
     ...buildSwarmQuorumRecoveryParts(lostHosts).map(part =>
-      part.productName === 'ucp' ? { ...part, play: planManagerRecovery(lostHosts) } : part,
+      part.productName === 'ucp' ? { ...part, planner: planManagerRecovery(lostHosts) } : part,
     ),
-    { ...buildDtrRepairPart(lostHosts), play: planDtrRecovery(lostHosts) },
+    { ...buildDtrRepairPart(lostHosts), planner: planDtrRecovery(lostHosts) },
   ],
 })

@@ -162,7 +162,7 @@ function planReplicaRejoin(lostHosts: readonly HostName[]): StepPlanner {
 function adaptRecoveryPartToSiteRejoin(part: RecipePart, lost: readonly HostName[]): RecipePart {
   const planRejoin: StepPlanner = context =>
     getClusterSectionName(context.topology) === part.productName ? planNodeRejoin(lost)(context) : []
-  if (part.productName === 'docker') return { ...part, play: planEngineStarts(lost) }
+  if (part.productName === 'docker') return { ...part, planner: planEngineStarts(lost) }
   if (part.productName !== 'ucp' && part.productName !== 'swarm') return part
   const getClusterSection = (topology: Topology) =>
     getClusterSectionName(topology) === part.productName
@@ -170,7 +170,7 @@ function adaptRecoveryPartToSiteRejoin(part: RecipePart, lost: readonly HostName
       : undefined
   return {
     ...part,
-    play: planRejoin,
+    planner: planRejoin,
     listQueries: (topology, facts) => [
       ...(part.listQueries?.(topology) ?? []),
       ...(getClusterSection(topology) ? listVolumeQueries(withoutLostHosts(topology, lost), facts) : []),
@@ -229,6 +229,6 @@ export const siteRejoin: Recipe = defineRecoveryRecipe({
       adaptRecoveryPartToSiteRejoin(part, lost),
     ),
     ...reuseApplySteps({ storage: ['storage.client'] }, lost).map(part => ({ ...part, findings: () => [] })),
-    { ...buildDtrRepairPart(lost), play: planReplicaRejoin(lost) },
+    { ...buildDtrRepairPart(lost), planner: planReplicaRejoin(lost) },
   ],
 })

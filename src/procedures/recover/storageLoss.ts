@@ -71,6 +71,9 @@ export const storageLoss: Recipe = defineRecoveryRecipe({
       lostHosts,
     ),
     // A test of the playbook's storage says nothing if DTR uses another one.
-    { ...buildDtrRepairPart(lostHosts, ['repairStorage']), play: planRestartsOfUnhealthyReplicas(lostHosts) },
+    {
+      ...buildDtrRepairPart(lostHosts, ['repairStorage']),
+      planner: planRestartsOfUnhealthyReplicas(lostHosts),
+    },
   ],
 })

@@ -47,7 +47,7 @@ export const dtrTotalLoss: Recipe = defineRecoveryRecipe({
     ...reuseApplySteps({ os: [], docker: [], ucp: [] }, lostHosts),
     {
       ...buildDtrRepairPart(lostHosts),
-      play: () => [],
+      planner: () => [],
       findings: () => [],
     },
   ],
@@ -79,7 +79,7 @@ export const openRegistryTotalLoss: Recipe = defineRecoveryRecipe({
   parts: lostHosts => [
     {
       productName: 'backup',
-      play: () => [],
+      planner: () => [],
       listQueries: topology => {
         const imagesQuery = storedImagesQuery(withoutLostHosts(topology, lostHosts))
         return imagesQuery === undefined ? [] : [imagesQuery]

@@ -23,6 +23,6 @@ export const volumeLoss: Recipe = defineRecoveryRecipe({
       : refuseRecovery('volume-loss', 'no volume is known to be lost', ['stacks']),
   parts: lostHosts => [
     ...reuseApplySteps({ docker: [] }, lostHosts),
-    { productName: 'volumes', play: () => [], listQueries: listVolumeQueries },
+    { productName: 'volumes', planner: () => [], listQueries: listVolumeQueries },
   ],
 })

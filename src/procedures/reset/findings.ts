@@ -12,7 +12,7 @@ import {
 import { ucpNodeQuery, ucpPingQuery } from '../../products/ucp/facts.ts'
 import { checkForeignSwarms } from '../apply/swarm/foreign.ts'
 import { checkDuplicateNodeNames } from '../apply/swarm/identity.ts'
-import { listSwarmHosts, pickActiveManager, listUnknownManagersBlockingUninstall } from './plays.ts'
+import { listSwarmHosts, pickActiveManager, listUnknownManagersBlockingUninstall } from './planners.ts'
 
 /** Lists the queries that tell a reset how to uninstall UCP, and whether the hosts belong to this cluster. */
 export function listResetQueries(topology: Topology): readonly FactRef[] {

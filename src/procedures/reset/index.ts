@@ -6,10 +6,16 @@ import { removeMembers } from '../apply/registry/remove.ts'
 import { noteResetInBackupRecords } from '../backup/resetNote.ts'
 import { products } from '../catalog/products.ts'
 import { checkReset, listResetQueries } from './findings.ts'
-import { listAddressQueries, removeSharedAddress, removeDtr, dissolveSwarm, uninstallUcp } from './plays.ts'
+import {
+  listAddressQueries,
+  removeSharedAddress,
+  removeDtr,
+  dissolveSwarm,
+  uninstallUcp,
+} from './planners.ts'
 
 /** The order in which a reset removes the software. Registries go first, because DTR needs UCP. */
-const removalPlays: readonly (readonly [string, StepPlanner])[] = [
+const removalPlanners: readonly (readonly [string, StepPlanner])[] = [
   ['registry', removeMembers],
   ['dtr', removeDtr],
   ['ucp', uninstallUcp],
@@ -20,15 +26,15 @@ const removalPlays: readonly (readonly [string, StepPlanner])[] = [
 
 /** The modules that plan `runbook reset`. They skip the usual quorum checks, because the whole cluster is being removed. */
 export const resetProducts: readonly Product[] = [
-  ...removalPlays.flatMap(([name, converge]) =>
+  ...removalPlanners.flatMap(([name, converge]) =>
     products.filter(product => product.name === name).map(product => adaptProductForReset(product, converge)),
   ),
   // The other modules add no steps to a reset. They are still included, because the reset needs the facts that they gather.
-  ...products.filter(product => !removalPlays.some(([name]) => name === product.name)).map(disableProduct),
+  ...products.filter(product => !removalPlanners.some(([name]) => name === product.name)).map(disableProduct),
 ]
 
 function adaptProductForReset(product: Product, planRemoval: StepPlanner): Product {
-  const adapted = { ...disableProduct(product), wanted: canReset, plays: { converge: planRemoval } }
+  const adapted = { ...disableProduct(product), wanted: canReset, planners: { converge: planRemoval } }
   if (product.name === 'docker')
     return { ...adapted, listPlanningQueries: listResetQueries, findings: checkReset }
   return product.name === 'loadBalancer' ? { ...adapted, listPlanningQueries: listAddressQueries } : adapted

@@ -33,7 +33,7 @@ export function withServiceRestore(products: readonly Product[], source: Restore
     name: `service data, ${when}`,
     wanted: topology => listBackedUpServices(topology).length > 0,
     listPlanningQueries: topology => customServices.listPlanningQueries(topology),
-    plays: {
+    planners: {
       converge: ({ topology, facts, after }) =>
         chainSteps(
           after,

@@ -88,7 +88,7 @@ export function productsForRestore(source: RestoreSource): readonly Product[] {
 }
 
 function adaptRegistryToRestore(product: Product, source: RestoreSource): Product {
-  const { converge } = product.plays
+  const { converge } = product.planners
   const plan = source.set.registry ? withImageRestoreStep(source, converge) : converge
   return withPlanner(product, context =>
     keepMembersThatBalancersRelyOn(context, plan({ ...context, topology: withoutMove(context.topology) })),
@@ -99,7 +99,7 @@ function adaptLoginsToRestore(product: Product, { set: backupSet }: RestoreSourc
   return withPlanner(product, context => {
     if (mustPostponeDtr(context.topology, context.facts, backupSet)) return []
     // Unlike in a first installation, clients are waiting, and are served before this step.
-    return product.plays.converge(context).map(step => ({ ...step, risk: 'interrupts' }))
+    return product.planners.converge(context).map(step => ({ ...step, risk: 'interrupts' }))
   })
 }
 
@@ -137,11 +137,11 @@ function withOnlyRestoreFindings(product: Product): Product {
 }
 
 function withPlanner(product: Product, converge: StepPlanner): Product {
-  return { ...product, plays: { ...product.plays, converge } }
+  return { ...product, planners: { ...product.planners, converge } }
 }
 
 function adaptClusterToRestore(product: Product, source: RestoreSource): Product {
-  const { converge } = product.plays
+  const { converge } = product.planners
   const restore = replaceSteps(source, converge, replaceClusterInstall)
   return {
     ...withPlanner(product, context =>
@@ -165,7 +165,7 @@ function adaptClusterToRestore(product: Product, source: RestoreSource): Product
 }
 
 function adaptDtrToRestore(product: Product, source: RestoreSource): Product {
-  const restore = replaceSteps(source, product.plays.converge, replaceDtrInstall)
+  const restore = replaceSteps(source, product.planners.converge, replaceDtrInstall)
   return {
     ...withPlanner(product, context => {
       const { topology, facts, after } = context
@@ -271,7 +271,7 @@ function adaptBalancersToRestore(product: Product, source: RestoreSource): Produ
     ...withPlanner(product, context =>
       mustPostponeBalancers(context) || wouldAwaitStoppedReplica(context, source)
         ? []
-        : product.plays.converge(context),
+        : product.planners.converge(context),
     ),
     findings: (topology, facts) =>
       product
@@ -315,7 +315,7 @@ function adaptAcceptanceToRestore(product: Product, { set: backupSet }: RestoreS
   return withPlanner(product, context =>
     mustPostponeDtr(context.topology, context.facts, backupSet) || mustPostponeBalancers(context)
       ? []
-      : product.plays.converge(context).map(step => ({
+      : product.planners.converge(context).map(step => ({
           ...step,
           mayFollow: { checks: step.goal, hosts: [backupSet.swarm.host] },
         })),

@@ -62,8 +62,8 @@ export function buildRejoinSteps(
 ): readonly Step[] {
   if (workers.length === 0) return []
   const context = { topology: withRunningUcpVersion(topology, facts), facts, after: [] }
-  const steps = listNodeProducts(topology).flatMap(({ plays }) =>
-    (plays['present'] ?? plays.converge)(context),
+  const steps = listNodeProducts(topology).flatMap(({ planners }) =>
+    (planners['present'] ?? planners.converge)(context),
   )
   const oldNodes = findNodesToRemove(topology, facts).filter(({ name }) => workers.includes(name))
   const removesOldNode = (step: Step): boolean => oldNodes.some(node => step.id.endsWith(`:${node.id}`))

@@ -43,11 +43,15 @@ const RESTORED_SETTING_KINDS: readonly KindName[] = [
 type StepReplacer = (context: Context, source: RestoreSource, step: Step) => readonly Step[] | undefined
 
 /** Wraps a step planner so that installation steps are replaced by restore steps, and updates the dependencies between the steps. */
-export function replaceSteps(source: RestoreSource, play: StepPlanner, replace: StepReplacer): StepPlanner {
+export function replaceSteps(
+  source: RestoreSource,
+  planner: StepPlanner,
+  replace: StepReplacer,
+): StepPlanner {
   return original => {
     const context = { ...original, topology: putBackedUpManagerAndReplicaFirst(original.topology, source) }
     const replacementIds = new Map<StepId, StepId>()
-    const steps = play(context).flatMap(step => {
+    const steps = planner(context).flatMap(step => {
       const replacements = replace(context, source, step)
       const last = replacements?.at(-1)
       if (replacements === undefined || last === undefined) return [step]

@@ -55,10 +55,10 @@ export function leaveOutOutdatedManagers(product: Product, backupSet: BackupSet)
   }
   return {
     ...product,
-    plays: {
+    planners: {
       converge(context) {
         const [topology, facts] = reduce(context.topology, context.facts)
-        return product.plays.converge({ ...context, topology, facts })
+        return product.planners.converge({ ...context, topology, facts })
       },
     },
     quorums: (topology, facts) => product.quorums(...reduce(topology, facts)),

@@ -27,7 +27,7 @@ export function buildServiceTrial(source: RestoreSource, names: readonly string[
     ...disableProduct(customServices),
     wanted: () => names.length > 0,
     listPlanningQueries: topology => customServices.listPlanningQueries(topology),
-    plays: {
+    planners: {
       converge: ({ topology, facts, after }) =>
         chainSteps(
           after,

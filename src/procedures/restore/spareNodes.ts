@@ -9,11 +9,11 @@ import type { Topology } from '../../playbook/topology.ts'
 export function spareNodesWithData(product: Product): Product {
   const converge = (context: Context) => {
     const hosts = listNodesWithData(context)
-    const steps = product.plays.converge({ ...context, topology: withoutDrains(context.topology, hosts) })
+    const steps = product.planners.converge({ ...context, topology: withoutDrains(context.topology, hosts) })
     const isKept = ({ kind, host }: Step): boolean => kind !== 'docker.upgrade' || !hosts.includes(host)
     return steps.every(isKept) ? steps : filterStepsKeepingDependencies(steps, isKept)
   }
-  return { ...product, plays: { ...product.plays, converge } }
+  return { ...product, planners: { ...product.planners, converge } }
 }
 
 function listNodesWithData({ topology, facts }: Context): readonly HostName[] {

@@ -62,7 +62,7 @@ export function productsForTrial(
     ],
     findings: (topology, facts) =>
       listFillings(topology, facts, source).flatMap(filling => checkCanBeTried(topology, facts, filling)),
-    plays: {
+    planners: {
       converge({ topology, facts, after }) {
         const fillings = listFillings(topology, facts, source)
         return chainSteps(

@@ -54,7 +54,7 @@ export function adaptVolumesToRestore(product: Product, source: RestoreSource): 
         ...listRejoinQueries(topology, facts, source),
       ]
     },
-    plays: {
+    planners: {
       converge(context) {
         const { topology, facts, after } = context
         const steps = buildVolumeRestoreSteps(topology, facts, source)

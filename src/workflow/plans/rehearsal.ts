@@ -14,11 +14,11 @@ import type { Check, Digest, Json, Plan, Step } from '../../plan/step.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import { createRedact } from '../../run/redact.ts'
 import { openSessions, type Runtime } from '../../run/runtime.ts'
-import { generateRandomFaultPairs, playFaultCases } from '../../twin/cases.ts'
+import { generateRandomFaultPairs, simulateFaultCases } from '../../twin/cases.ts'
 import { createVirtualClock } from '../../twin/clock.ts'
 import { connectTwin } from '../../twin/connect.ts'
 import { type Fault, faultKinds } from '../../twin/faults.ts'
-import { simulateRun, type SimulationSetup } from '../../twin/play.ts'
+import { simulateRun, type SimulationSetup } from '../../twin/simulateRun.ts'
 import { rehearse } from '../../twin/rehearse.ts'
 import type { Simulation } from '../../twin/simulation.ts'
 import { UndisturbedRunError } from '../../twin/trials.ts'
@@ -191,9 +191,9 @@ export async function rehearsePlan(
     const reportProgress = (): void => sampling.tell?.(++finished, total)
     const result = await rehearse(plan, setup, wanted, reportProgress)
     const { calls } = result
-    const drawPairs: Parameters<typeof playFaultCases>[2] = all =>
+    const drawPairs: Parameters<typeof simulateFaultCases>[2] = all =>
       generateRandomFaultPairs(all, pairs, createSeededRandom(sampling.seed))
-    const twice = pairs === 0 ? undefined : await playFaultCases(plan, setup, drawPairs, reportProgress)
+    const twice = pairs === 0 ? undefined : await simulateFaultCases(plan, setup, drawPairs, reportProgress)
     const at = ({ at: call, kind }: Fault): string => `${kind} at call ${call + 1} of ${calls}`
     return {
       from,

@@ -1,6 +1,6 @@
 import { readdirSync } from 'node:fs'
 import { expect, it } from 'vitest'
-import { simulateRun } from '../../../src/twin/play.ts'
+import { simulateRun } from '../../../src/twin/simulateRun.ts'
 import type { Simulation } from '../../../src/twin/simulation.ts'
 import { estimatePlanDuration } from '../../../src/views/overview.ts'
 import { buildSavedPlan, getPlanReport } from '../../../src/workflow/plans/planFile.ts'

@@ -18,7 +18,7 @@ import { getVendorImageRepository } from '../../../src/playbook/images.ts'
 import { loadPlaybook } from '../../../src/playbook/read.ts'
 import { playbookSchema } from '../../../src/playbook/schemaAt.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
-import { simulateRun } from '../../../src/twin/play.ts'
+import { simulateRun } from '../../../src/twin/simulateRun.ts'
 import { observe, PASSWORD, planOf, products, createSetup, standing } from '../../unit/products/ucp/onTwin.ts'
 import { platform } from '../../unit/products/ucp/topology.ts'
 

@@ -154,7 +154,7 @@
   area: cutover
   right: 'const last = buildCopyImagesStep(replica.host, { ...transfer, last: true }, [closed.id])'
   wrong: 'const last = buildCopyImagesStep(replica.host, { ...transfer, last: true }, [first.id])'
-  test: migrate/plays.test.ts
+  test: migrate/planners.test.ts
   title: comes through failures of its calls
 
 - name: the way back to DTR overwrites tags that were pushed to DTR meanwhile

@@ -7,7 +7,7 @@ import {
   type CaseSummary,
   buildTimeoutCases,
   generateRandomFaultPairs,
-  playFaultCases,
+  simulateFaultCases,
 } from '../../../src/twin/cases.ts'
 import { random } from '../faults/random.ts'
 
@@ -39,7 +39,7 @@ async function work(share: string): Promise<void> {
   for (const name of names) {
     try {
       const { plan, setup } = await example(name)
-      const found = await playFaultCases(plan, setup, calls =>
+      const found = await simulateFaultCases(plan, setup, calls =>
         [
           ...buildTimeoutCases(calls),
           ...generateRandomFaultPairs(calls, Number(values.pairs), random(Number(values.seed))),

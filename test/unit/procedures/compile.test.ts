@@ -18,7 +18,7 @@ const product = (name: string, changes: Partial<Product> = {}): Product => ({
   wanted: () => true,
   facts: [],
   listPlanningQueries: () => [],
-  plays: { converge: ({ after }) => [step(`${name}.1`, ...after), step(`${name}.2`, `${name}.1`)] },
+  planners: { converge: ({ after }) => [step(`${name}.1`, ...after), step(`${name}.2`, `${name}.1`)] },
   quorums: () => [],
   healthy: () => [],
   status: () => [],
@@ -32,9 +32,9 @@ const plan = (products: readonly Product[], facts = new Map<string, Json>()) =>
   compilePlan(topology, 'pb', products, facts)
 const needs = (products: readonly Product[]): { readonly [id: string]: readonly string[] } =>
   Object.fromEntries(plan(products).steps.map(one => [one.id, one.needs]))
-const silent = product('silent', { plays: { converge: () => [] } })
+const silent = product('silent', { planners: { converge: () => [] } })
 /** Its first step waits for nobody. */
-const hasty = product('hasty', { plays: { converge: () => [step('hasty.1')] } })
+const hasty = product('hasty', { planners: { converge: () => [step('hasty.1')] } })
 
 describe('the order of products', () => {
   it('makes each product wait for the last steps of all earlier ones, also past an empty or independent product', () => {
@@ -59,7 +59,7 @@ describe('the order of products', () => {
   it.each([
     [
       'a need of nobody',
-      [product('a', { plays: { converge: () => [step('x', 'nobody')] } })],
+      [product('a', { planners: { converge: () => [step('x', 'nobody')] } })],
       'which is no step',
     ],
     ['one id in two products', [hasty, hasty], 'two steps have the id hasty.1'],

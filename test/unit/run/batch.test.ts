@@ -14,7 +14,7 @@ import { createVirtualClock } from '../../../src/twin/clock.ts'
 import { connectTwin } from '../../../src/twin/connect.ts'
 import type { Simulation, CommandModel } from '../../../src/twin/simulation.ts'
 import { type Fault, faultKinds } from '../../../src/twin/faults.ts'
-import { simulateRun, type SimulationSetup } from '../../../src/twin/play.ts'
+import { simulateRun, type SimulationSetup } from '../../../src/twin/simulateRun.ts'
 import { rehearse } from '../../../src/twin/rehearse.ts'
 import { toySimulation, toyHost } from '../../support/toy.ts'
 

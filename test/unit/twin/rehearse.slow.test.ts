@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { forecastPlan } from '../../../src/plan/preview.ts'
-import { simulateRun } from '../../../src/twin/play.ts'
+import { simulateRun } from '../../../src/twin/simulateRun.ts'
 import { rehearse } from '../../../src/twin/rehearse.ts'
 import type { CommandModel } from '../../../src/twin/simulation.ts'
 import { join, short, toyModel, toyPlan, toySetup } from '../../support/toy.ts'

@@ -2,9 +2,9 @@ import { expect, test } from 'vitest'
 import type { Session } from '../../../src/hosts/session.ts'
 import type { Exit } from '../../../src/plan/exit.ts'
 import { injectTimeout } from '../../../src/twin/timeouts.ts'
-import { simulateRun } from '../../../src/twin/play.ts'
+import { simulateRun } from '../../../src/twin/simulateRun.ts'
 import { random } from '../../simulation/faults/random.ts'
-import { buildTimeoutCases, generateRandomFaultPairs, playFaultCases } from '../../../src/twin/cases.ts'
+import { buildTimeoutCases, generateRandomFaultPairs, simulateFaultCases } from '../../../src/twin/cases.ts'
 import { toyHost, toyPlan, toySetup } from '../../support/toy.ts'
 
 const line = { argv: ['x'], env: {} }
@@ -40,7 +40,7 @@ test('the call that is due runs into its time limit, and no other; a file is not
 })
 
 test('every call of a small plan beyond its time, and pairs of faults: whole after the resume', async () => {
-  const found = await playFaultCases(toyPlan(['a', 'b', 'c']), toySetup(['a', 'b', 'c']), calls => [
+  const found = await simulateFaultCases(toyPlan(['a', 'b', 'c']), toySetup(['a', 'b', 'c']), calls => [
     ...buildTimeoutCases(calls),
     ...generateRandomFaultPairs(calls, 60, random(1)),
   ])

@@ -11,7 +11,7 @@ import {
 } from '../../../src/twin/outcomes.ts'
 import { type Simulation, type CommandModel, SETTLED_MS } from '../../../src/twin/simulation.ts'
 import { type Fault, faultKinds, canonicalizeFaultOnReadOnlyCall } from '../../../src/twin/faults.ts'
-import { simulateRun, simulateFromCheckpoint, type SimulationSetup } from '../../../src/twin/play.ts'
+import { simulateRun, simulateFromCheckpoint, type SimulationSetup } from '../../../src/twin/simulateRun.ts'
 import { createTrials } from '../../../src/twin/trials.ts'
 import type { Plan } from '../../../src/plan/step.ts'
 import { example } from '../../simulation/sweep/examples.ts'
@@ -35,7 +35,7 @@ async function compared(
   const told = new Set(trials.whole.leaks)
   const unlike: unknown[] = []
   for (const fault of faults) {
-    const short = await trials.play([fault])
+    const short = await trials.simulate([fault])
     const long = await simulateRun(plan, setup, {}, fault)
     const end = classifySimulatedRunOutcome(plan, final, long)
     ends[end.kind] = (ends[end.kind] ?? 0) + 1

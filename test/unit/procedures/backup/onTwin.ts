@@ -17,7 +17,7 @@ import { openSessions } from '../../../../src/run/runtime.ts'
 import { createVirtualClock } from '../../../../src/twin/clock.ts'
 import { connectTwin } from '../../../../src/twin/connect.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
-import type { SimulationSetup } from '../../../../src/twin/play.ts'
+import type { SimulationSetup } from '../../../../src/twin/simulateRun.ts'
 
 const NOW_MS = Date.UTC(2026, 0, 1)
 export const store: StoreAddress = { directory: 'backups' }

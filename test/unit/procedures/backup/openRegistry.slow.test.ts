@@ -8,7 +8,7 @@ import { setSimulatedStore, getSimulatedStore } from '../../../../src/models/sta
 import { forecastPlan } from '../../../../src/plan/preview.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
-import { simulateRun, type SimulationSetup } from '../../../../src/twin/play.ts'
+import { simulateRun, type SimulationSetup } from '../../../../src/twin/simulateRun.ts'
 import { checkPlaybook } from '../../../../src/workflow/observe/load.ts'
 import { example, installExample } from '../../../simulation/sweep/examples.ts'
 import * as twin from '../../products/dtr/onTwin.ts'

@@ -5,7 +5,7 @@ import { productsForHandover } from '../../../../src/procedures/catalog/forMigra
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import { planRollback } from '../../../../src/run/undo.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
-import { simulateRun, type SimulationSetup } from '../../../../src/twin/play.ts'
+import { simulateRun, type SimulationSetup } from '../../../../src/twin/simulateRun.ts'
 import { rehearse } from '../../../../src/twin/rehearse.ts'
 import { checkPlaybook } from '../../../../src/workflow/observe/load.ts'
 import { createFaultSampler } from '../../../../src/workflow/plans/rehearsal.ts'

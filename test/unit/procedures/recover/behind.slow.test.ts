@@ -5,7 +5,7 @@ import { createBareSimulation, getOsState } from '../../../../src/os/bareHost.ts
 import { findRecipeByName } from '../../../../src/procedures/recover/recipes.ts'
 import type { RecipeName } from '../../../../src/diagnosis/recipeName.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
-import { simulateRun } from '../../../../src/twin/play.ts'
+import { simulateRun } from '../../../../src/twin/simulateRun.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
 import { type Built, built, errors } from './onTwin.ts'
 

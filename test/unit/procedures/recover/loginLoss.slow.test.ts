@@ -13,7 +13,7 @@ import { quorumLoss } from '../../../../src/procedures/recover/quorumLoss.ts'
 import { siteLoss } from '../../../../src/procedures/recover/siteLoss.ts'
 import { factKey } from '../../../../src/plan/fact.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
-import { simulateRun } from '../../../../src/twin/play.ts'
+import { simulateRun } from '../../../../src/twin/simulateRun.ts'
 import { findRecipes, sayRemedies } from '../../../support/remedies.ts'
 import { type Built, built, errors, recovered } from './onTwin.ts'
 

@@ -15,7 +15,7 @@ import { getOsState } from '../../../../src/os/bareHost.ts'
 import { majorityLoss } from '../../../../src/procedures/recover/majorityLoss.ts'
 import { forecastPlan } from '../../../../src/plan/preview.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
-import { simulateRun } from '../../../../src/twin/play.ts'
+import { simulateRun } from '../../../../src/twin/simulateRun.ts'
 import { findRecipes } from '../../../support/remedies.ts'
 import { type Built, built, errors, recovered } from './onTwin.ts'
 

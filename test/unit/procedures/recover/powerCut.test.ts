@@ -7,7 +7,7 @@ import { createBareSimulation, getOsState } from '../../../../src/os/bareHost.ts
 import { powerCut } from '../../../../src/procedures/recover/powerCut.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
-import { simulateRun } from '../../../../src/twin/play.ts'
+import { simulateRun } from '../../../../src/twin/simulateRun.ts'
 import { type Built, built, errors } from './onTwin.ts'
 
 let cluster: Built

@@ -11,7 +11,7 @@ import { replicaLoss } from '../../../../src/procedures/recover/registryMembers.
 import { factKey } from '../../../../src/plan/fact.ts'
 import { forecastPlan } from '../../../../src/plan/preview.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
-import { simulateRun } from '../../../../src/twin/play.ts'
+import { simulateRun } from '../../../../src/twin/simulateRun.ts'
 import { findRecipes } from '../../../support/remedies.ts'
 import { LOCKED } from '../../products/ucp/onTwin.ts'
 import { losses } from './losses.ts'

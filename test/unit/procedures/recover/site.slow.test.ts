@@ -11,7 +11,7 @@ import { siteLoss } from '../../../../src/procedures/recover/siteLoss.ts'
 import { siteRejoin } from '../../../../src/procedures/recover/siteRejoin.ts'
 import { forecastPlan } from '../../../../src/plan/preview.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
-import { simulateRun } from '../../../../src/twin/play.ts'
+import { simulateRun } from '../../../../src/twin/simulateRun.ts'
 import { findRecipes } from '../../../support/remedies.ts'
 import { type Built, built, errors, recovered } from './onTwin.ts'
 

@@ -44,8 +44,8 @@ it.each([
   ['leader up silent', 1],
   ['bare bare leader', 2],
 ])('of the members `%s`, a trial runs on the one at index %i', (members, index) => {
-  const { plays } = buildServiceTrial(source as never, ['etcd'])
-  const steps = plays.converge({ topology, facts: observe(members), after: [] })
+  const { planners } = buildServiceTrial(source as never, ['etcd'])
+  const steps = planners.converge({ topology, facts: observe(members), after: [] })
   const host = service.members[index]?.host
   expect(steps).toMatchObject([
     { kind: 'service.trial', host },

@@ -32,7 +32,7 @@ import type { VirtualAddress } from '../../../../src/playbook/generated/schema.g
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import { buildVirtualIpSpec } from '../../../../src/playbook/virtualAddress.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
-import { simulateRun } from '../../../../src/twin/play.ts'
+import { simulateRun } from '../../../../src/twin/simulateRun.ts'
 import { bench } from '../../procedures/sh.ts'
 import { example, observe, planOf, createSetup } from '../dtr/onTwin.ts'
 

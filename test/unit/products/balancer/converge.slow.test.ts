@@ -13,7 +13,7 @@ import { stepDefaults } from '../../../../src/os/steps.ts'
 import type { Op, Plan, Step } from '../../../../src/plan/step.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
-import { simulateRun } from '../../../../src/twin/play.ts'
+import { simulateRun } from '../../../../src/twin/simulateRun.ts'
 import { example, observe, planOf, createSetup } from '../dtr/onTwin.ts'
 
 /** A plan of one step with these ops, run on the simulation. */

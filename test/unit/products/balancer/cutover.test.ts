@@ -3,7 +3,7 @@ import { machineQuery } from '../../../../src/os/facts.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
 import { withDtrFrontendServers } from '../../../../src/procedures/migrate/activeBackend.ts'
 import { planCutover } from '../../../../src/products/balancer/cutover.ts'
-import { simulateRun } from '../../../../src/twin/play.ts'
+import { simulateRun } from '../../../../src/twin/simulateRun.ts'
 import { planOf, createSetup } from '../ucp/onTwin.ts'
 import { platform } from '../ucp/topology.ts'
 

@@ -5,7 +5,7 @@ import { getSimulatedBalancer } from '../../../../src/models/state/balancer.ts'
 import { getOsState } from '../../../../src/os/bareHost.ts'
 import { exit } from '../../../../src/os/exit.ts'
 import type { Plan } from '../../../../src/plan/step.ts'
-import { simulateRun } from '../../../../src/twin/play.ts'
+import { simulateRun } from '../../../../src/twin/simulateRun.ts'
 import type { Simulation, CommandModel } from '../../../../src/twin/simulation.ts'
 import { type Built, built } from '../../procedures/recover/onTwin.ts'
 

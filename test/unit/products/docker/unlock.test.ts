@@ -6,7 +6,7 @@ import { withSwarmUnlock, unlockKeyFact } from '../../../../src/products/docker/
 import { getOsState } from '../../../../src/os/bareHost.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
-import { simulateRun } from '../../../../src/twin/play.ts'
+import { simulateRun } from '../../../../src/twin/simulateRun.ts'
 import { bench } from '../../procedures/sh.ts'
 import { observe, planOf, createSetup, standing } from '../ucp/onTwin.ts'
 import { platform } from '../ucp/topology.ts'

@@ -9,7 +9,7 @@ import { classifyVersionChange } from '../../../../src/products/docker/versions.
 import { getOsState } from '../../../../src/os/bareHost.ts'
 import { showOp } from '../../../../src/plan/show.ts'
 import { forecastPlan } from '../../../../src/plan/preview.ts'
-import { simulateRun } from '../../../../src/twin/play.ts'
+import { simulateRun } from '../../../../src/twin/simulateRun.ts'
 import { rehearse } from '../../../../src/twin/rehearse.ts'
 import { observe, planOf, createSetup, standing } from '../ucp/onTwin.ts'
 import { platform } from '../ucp/topology.ts'

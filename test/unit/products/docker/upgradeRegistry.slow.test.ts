@@ -5,7 +5,7 @@ import { forecastPlan } from '../../../../src/plan/preview.ts'
 import { showOp } from '../../../../src/plan/show.ts'
 import type { Plan } from '../../../../src/plan/step.ts'
 import type { Simulation, CommandModel } from '../../../../src/twin/simulation.ts'
-import { simulateRun } from '../../../../src/twin/play.ts'
+import { simulateRun } from '../../../../src/twin/simulateRun.ts'
 import { built, observe, playbook, createSetup, watched } from '../../../simulation/matrix/pairs.ts'
 
 const topology = playbook(['d1', 'd2', 'd3'])

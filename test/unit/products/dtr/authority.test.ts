@@ -8,7 +8,7 @@ import { customCertificateQuery } from '../../../../src/products/ucp/customCerti
 import { factKey } from '../../../../src/plan/fact.ts'
 import type { Json, Step } from '../../../../src/plan/step.ts'
 import type { CommandModel } from '../../../../src/twin/simulation.ts'
-import { simulateRun } from '../../../../src/twin/play.ts'
+import { simulateRun } from '../../../../src/twin/simulateRun.ts'
 import { example } from '../../../simulation/sweep/examples.ts'
 import { platform } from '../ucp/topology.ts'
 

@@ -5,7 +5,7 @@ import { getSimulatedDtr } from '../../../../src/models/state/dtr.ts'
 import type { Plan } from '../../../../src/plan/step.ts'
 import { computeQuorumMargins } from '../../../../src/plan/quorum.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
-import { type SimulatedRun, simulateRun } from '../../../../src/twin/play.ts'
+import { type SimulatedRun, simulateRun } from '../../../../src/twin/simulateRun.ts'
 import { example, observe, planOf, createSetup } from './onTwin.ts'
 
 const topology = example('dtr-ha')

@@ -12,7 +12,7 @@ import type { Facts } from '../../../../src/plan/fact.ts'
 import type { Plan, Step } from '../../../../src/plan/step.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
-import { type SimulatedRun, simulateRun } from '../../../../src/twin/play.ts'
+import { type SimulatedRun, simulateRun } from '../../../../src/twin/simulateRun.ts'
 import { CANARY, example, observe, planOf, createSetup } from './onTwin.ts'
 
 const topology = example('dtr-ha')

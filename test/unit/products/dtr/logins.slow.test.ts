@@ -13,7 +13,7 @@ import { withDtrVersion } from '../../../../src/products/dtr/upgradePath.ts'
 import { factKey } from '../../../../src/plan/fact.ts'
 import { forecastPlan } from '../../../../src/plan/preview.ts'
 import type { Frontend, Topology } from '../../../../src/playbook/topology.ts'
-import { simulateRun } from '../../../../src/twin/play.ts'
+import { simulateRun } from '../../../../src/twin/simulateRun.ts'
 import type { CommandModel, Simulation } from '../../../../src/twin/simulation.ts'
 import { findRecipes } from '../../../support/remedies.ts'
 import { example } from '../../../simulation/sweep/examples.ts'
@@ -224,7 +224,7 @@ describe('where DTR cannot use a balanced name, a warning names the weak point',
     const query = { fact: 'dtr.routeca', host: 'd1', args: { address: 'ucp.example.com:8443' } }
     facts.set(factKey(query), { pem: 'another CA' })
     const product = products.find(({ name }) => name === 'dtrLogins') ?? expect.fail()
-    expect(product.plays.converge({ topology, facts, after: [] })).toEqual([])
+    expect(product.planners.converge({ topology, facts, after: [] })).toEqual([])
     expect(product.findings(topology, facts)[0]?.message).toContain('leads to another UCP')
   })
 

@@ -12,7 +12,7 @@ import type { Topology } from '../../../../src/playbook/topology.ts'
 import { createVirtualClock } from '../../../../src/twin/clock.ts'
 import { connectTwin } from '../../../../src/twin/connect.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
-import type { SimulationSetup } from '../../../../src/twin/play.ts'
+import type { SimulationSetup } from '../../../../src/twin/simulateRun.ts'
 
 /** Every secret reference of a playbook gets a value that is easy to look for. */
 export const CANARY = 'k4n4ry'

@@ -4,7 +4,7 @@ import { getSimulatedDtr, type SimulatedDtr } from '../../../../src/models/state
 import { forecastPlan } from '../../../../src/plan/preview.ts'
 import type { Plan } from '../../../../src/plan/step.ts'
 import { registrationFact } from '../../../../src/products/dtr/registration.ts'
-import { simulateRun } from '../../../../src/twin/play.ts'
+import { simulateRun } from '../../../../src/twin/simulateRun.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
 import { example, observe, planOf, createSetup } from './onTwin.ts'
 

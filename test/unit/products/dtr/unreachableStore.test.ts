@@ -8,7 +8,7 @@ import { getSimulatedDtr } from '../../../../src/models/state/dtr.ts'
 import { computeQuorumMargins } from '../../../../src/plan/quorum.ts'
 import type { Plan } from '../../../../src/plan/step.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
-import { type SimulatedRun, simulateRun } from '../../../../src/twin/play.ts'
+import { type SimulatedRun, simulateRun } from '../../../../src/twin/simulateRun.ts'
 import { bench } from '../../procedures/sh.ts'
 import { example, observe, planOf, createSetup } from './onTwin.ts'
 

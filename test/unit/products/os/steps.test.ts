@@ -3,7 +3,7 @@ import { createBareHost, getOsState } from '../../../../src/os/bareHost.ts'
 import { os } from '../../../../src/procedures/catalog/os.ts'
 import { startServiceStep } from '../../../../src/os/steps.ts'
 import type { Plan, Step } from '../../../../src/plan/step.ts'
-import { simulateRun } from '../../../../src/twin/play.ts'
+import { simulateRun } from '../../../../src/twin/simulateRun.ts'
 
 const host = { name: 'h1', address: '10.0.0.1', port: 22, user: 'root', roles: [], sudo: 'no' } as const
 const place = { kind: 'web.setUp', host: 'h1', section: 'Files', needs: [] } as const

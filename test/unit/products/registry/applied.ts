@@ -3,7 +3,7 @@ import { registryHealth, buildRegistryStatusRows } from '../../../../src/procedu
 import { forecastPlan } from '../../../../src/plan/preview.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
-import { simulateRun } from '../../../../src/twin/play.ts'
+import { simulateRun } from '../../../../src/twin/simulateRun.ts'
 import { secret as canary, example, observe, planOf, createSetup } from '../dtr/onTwin.ts'
 
 /** The worked example as it is, and in containers on engines that the playbook installs. */

@@ -3,7 +3,7 @@ import { findNodeOfHost, findSwarmOfHost } from '../../../../src/models/state/do
 import { checkSwarmRestore } from '../../../../src/procedures/restore/findings.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
 import { forecastPlan } from '../../../../src/plan/preview.ts'
-import { simulateRun, type SimulationSetup } from '../../../../src/twin/play.ts'
+import { simulateRun, type SimulationSetup } from '../../../../src/twin/simulateRun.ts'
 import { checkPlaybook } from '../../../../src/workflow/observe/load.ts'
 import { example } from '../../../simulation/sweep/examples.ts'
 import { backedUp, creating, planned, restoring, SET, wiped } from '../../procedures/backup/onTwin.ts'

@@ -3,7 +3,7 @@ import { createBareSimulation } from '../../../../src/os/bareHost.ts'
 import { forecastPlan } from '../../../../src/plan/preview.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
-import { simulateRun } from '../../../../src/twin/play.ts'
+import { simulateRun } from '../../../../src/twin/simulateRun.ts'
 import { observe, planOf, products, createSetup } from '../ucp/onTwin.ts'
 
 /** Plan, run, and look again: what would run, what failed, and what a second apply would do. */

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { simulateRun } from '../../../../src/twin/play.ts'
+import { simulateRun } from '../../../../src/twin/simulateRun.ts'
 import { example, observe, planOf, createSetup } from '../dtr/onTwin.ts'
 
 it('waits for an installation that goes on without its bootstrapper, and begins no second one', async () => {

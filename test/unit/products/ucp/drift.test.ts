@@ -6,7 +6,7 @@ import { getSimulatedUcp } from '../../../../src/models/state/ucp.ts'
 import { factKey, type Facts } from '../../../../src/plan/fact.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
-import { simulateRun } from '../../../../src/twin/play.ts'
+import { simulateRun } from '../../../../src/twin/simulateRun.ts'
 import { observe, planOf, products, createSetup, standing } from './onTwin.ts'
 import { platform } from './topology.ts'
 

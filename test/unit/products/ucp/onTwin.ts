@@ -16,7 +16,7 @@ import { openSessions, type Runtime } from '../../../../src/run/runtime.ts'
 import { createVirtualClock } from '../../../../src/twin/clock.ts'
 import { connectTwin } from '../../../../src/twin/connect.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
-import { simulateRun, type SimulationSetup } from '../../../../src/twin/play.ts'
+import { simulateRun, type SimulationSetup } from '../../../../src/twin/simulateRun.ts'
 import { installOnce } from '../../../support/installOnce.ts'
 
 export const products: readonly Product[] = [os, imagesAhead, docker, images, ucp, swarm, departure]

@@ -8,7 +8,7 @@ import {
   findSwarmOfHost,
 } from '../../../../src/models/state/docker.ts'
 import { createBareSimulation, type BareHostOptions, getOsState } from '../../../../src/os/bareHost.ts'
-import { simulateRun } from '../../../../src/twin/play.ts'
+import { simulateRun } from '../../../../src/twin/simulateRun.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import { observe, planOf, products, createSetup } from './onTwin.ts'

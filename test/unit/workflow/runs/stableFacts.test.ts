@@ -3,7 +3,7 @@ import { products } from '../../../../src/procedures/catalog/products.ts'
 import { factKey } from '../../../../src/plan/fact.ts'
 import { listRequiredFacts } from '../../../../src/compile/compile.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
-import { simulateRun } from '../../../../src/twin/play.ts'
+import { simulateRun } from '../../../../src/twin/simulateRun.ts'
 import { areAllFactsHostLocalOrEmpty } from '../../../../src/workflow/runs/stableFacts.ts'
 import { example, observe, planOf, createSetup } from '../../products/dtr/onTwin.ts'
 
