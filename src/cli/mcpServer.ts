@@ -6,7 +6,7 @@ import type { Io } from '../adapters/terminal/io.ts'
 import { packageVersion } from '../adapters/terminal/package.ts'
 import { maskKnownSecrets } from '../run/redact.ts'
 import { escapeControlsExceptColours } from '../views/escapeControls.ts'
-import { noPaint } from '../views/layout.ts'
+import { plainStyle } from '../views/layout.ts'
 import { type ToolArguments, type Tool, mcpTools } from './mcpTools.ts'
 import { getCommandName, commandTable } from './commandTable.ts'
 
@@ -77,8 +77,8 @@ async function callTool(
     ...ioWithoutPager,
     out: write,
     err: write,
-    outPaint: noPaint,
-    errPaint: noPaint,
+    outStyle: plainStyle,
+    errStyle: plainStyle,
     coloured: { out: false, err: false },
     terminal: undefined,
     interactive: false,

@@ -4,7 +4,7 @@ import { RUNS_DIR } from '../adapters/terminal/options.ts'
 import { diagnosticsToJson, hasErrors } from '../playbook/diagnostic.ts'
 import { formatDiagnosticCounts, renderDiagnostics } from '../playbook/renderDiagnostics.ts'
 import { products } from '../procedures/catalog/products.ts'
-import { noPaint } from '../views/layout.ts'
+import { plainStyle } from '../views/layout.ts'
 import { renderPlan, buildSavedPlan } from '../workflow/plans/planFile.ts'
 import { checkPlaybookText } from '../workflow/observe/load.ts'
 import { compilePlanOffline } from '../workflow/observe/observation.ts'
@@ -75,7 +75,7 @@ export const mcpTools: readonly Tool[] = [
         compilePlanOffline(topology, digest, products),
         'offline',
       )
-      io.out(await renderPlan(saved, view.format, noPaint, view))
+      io.out(await renderPlan(saved, view.format, plainStyle, view))
       return exits.ok
     },
   },

@@ -9,7 +9,7 @@ import { choosePager, showInPager } from '../adapters/terminal/pager.ts'
 import { findSandbox } from '../adapters/terminal/sandbox.ts'
 import { createSteadyClock } from '../adapters/terminal/steadyClock.ts'
 import { escapeControlsExceptColours } from '../views/escapeControls.ts'
-import { noPaint, type Paint } from '../views/layout.ts'
+import { plainStyle, type Style } from '../views/layout.ts'
 import { formatWorkflowCommand } from '../views/workflowCommand.ts'
 import { enterSandbox } from './sandbox/io.ts'
 import { labelScreens } from './sandbox/label.ts'
@@ -34,14 +34,14 @@ function createStreamIo(colour: boolean | undefined, noInput: boolean): Io {
     out: colour ?? (stdout.isTTY && isColourAllowed),
     err: colour ?? (stderr.isTTY && isColourAllowed),
   }
-  const paint = (isColoured: boolean, stream: NodeJS.WriteStream): Paint => ({
-    ...(isColoured ? createColors(true) : noPaint),
+  const style = (isColoured: boolean, stream: NodeJS.WriteStream): Style => ({
+    ...(isColoured ? createColors(true) : plainStyle),
     // Read the width on every access, because the terminal can be resized.
     get columns() {
       return getWrapWidth(stream)
     },
   })
-  const errPaint = paint(coloured.err, stderr)
+  const errStyle = style(coloured.err, stderr)
   const canRedraw = stderr.isTTY && !isDumb && !isCi
   const interactive = canPrompt(env)
   let openPrompt: Interface | undefined
@@ -59,10 +59,10 @@ function createStreamIo(colour: boolean | undefined, noInput: boolean): Io {
     },
     annotate: (command, stream = 'out') =>
       void (stream === 'out' ? stdout : stderr).write(formatWorkflowCommand(command)),
-    outPaint: paint(coloured.out, stdout),
-    errPaint,
+    outStyle: style(coloured.out, stdout),
+    errStyle,
     coloured,
-    terminal: canRedraw ? { stream: stderr, paint: errPaint, unicode: supportsUnicode(env) } : undefined,
+    terminal: canRedraw ? { stream: stderr, style: errStyle, unicode: supportsUnicode(env) } : undefined,
     interactive,
     ...(mayHavePipedInput() && { readInput: () => process.stdin }),
     env,
@@ -116,7 +116,7 @@ export function writeAbovePrompt(
 }
 
 function getWrapWidth({ isTTY, columns }: NodeJS.WriteStream): number {
-  return isTTY && columns > 0 ? Math.min(noPaint.columns, Math.max(40, columns)) : noPaint.columns
+  return isTTY && columns > 0 ? Math.min(plainStyle.columns, Math.max(40, columns)) : plainStyle.columns
 }
 
 function supportsUnicode(env: NodeJS.ProcessEnv): boolean {

@@ -59,7 +59,7 @@ export function renderSavedDrill(saved: SavedDrill, format: ReportFormat): strin
 
 export function writeDrillReports(
   { folder, id }: DrillFolder,
-  io: Pick<Io, 'outPaint' | 'cwd'>,
+  io: Pick<Io, 'outStyle' | 'cwd'>,
 ): { readonly location: string; readonly summary: string } {
   const saved = readSavedDrill(dirname(folder), id)
   const report = buildSavedDrillReport(saved)
@@ -68,5 +68,5 @@ export function writeDrillReports(
   const [page] = reportFormats.html
   const others = Object.values(reportFormats).flatMap(([name]) => (name === page ? [] : name))
   const location = `${relative(io.cwd, join(folder, page))}\n  beside it: ${others.join(', ')}`
-  return { location, summary: renderDrillSummary(report, io.outPaint) }
+  return { location, summary: renderDrillSummary(report, io.outStyle) }
 }

@@ -5,18 +5,18 @@ import { type Diagnostic, MAX_DIAGNOSTICS_SHOWN } from './diagnostic.ts'
 /** Renders a diagnostic in the style of a compiler error: message, file position, underlined source line, and help. */
 export function renderDiagnostic(diagnostic: Diagnostic, isColoured: boolean): string {
   const { bold, cyan, red, yellow } = createColors(isColoured)
-  const paint = { error: red, warning: yellow, note: cyan }[diagnostic.severity]
+  const style = { error: red, warning: yellow, note: cyan }[diagnostic.severity]
   const { severity, code, message, file, line, column, help, excerpt } = diagnostic
   const gutter = ' '.repeat(Math.max(2, String(line).length))
   const place = line === 0 ? file : `${file}:${line}:${column}`
   const out = [
-    `${bold(paint(`${severity}[${code}]`))}${bold(`: ${message}`)}`,
+    `${bold(style(`${severity}[${code}]`))}${bold(`: ${message}`)}`,
     `${gutter}${cyan('┌─')} ${place}`,
   ]
   if (excerpt !== '') {
     const { text, from, length } = locateHighlightInExcerpt(diagnostic)
     out.push(`${cyan(`${String(line).padStart(gutter.length)}│`)} ${text}`)
-    out.push(`${gutter}${cyan('│')} ${' '.repeat(from)}${paint('^'.repeat(length))}`)
+    out.push(`${gutter}${cyan('│')} ${' '.repeat(from)}${style('^'.repeat(length))}`)
   }
   if (help !== undefined) out.push(`${gutter}${cyan('=')} help: ${help}`)
   out.push(`${gutter}${cyan('=')} docs: runbook explain ${code}`)

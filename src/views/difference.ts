@@ -2,22 +2,22 @@ import { structuredPatch } from 'diff'
 import { canonicalJson } from '../plan/canonical.ts'
 import { escapeInvisibleInJson } from '../plan/visible.ts'
 import { type ChangedStep, arePlansEqual, type PlanDifference } from '../plan/difference.ts'
-import { noPaint, type Paint } from './layout.ts'
+import { plainStyle, type Style } from './layout.ts'
 import { chooseFence } from './markdownText.ts'
 
-export function renderPlanDiffText(diff: PlanDifference, paint: Paint = noPaint): string {
+export function renderPlanDiffText(diff: PlanDifference, style: Style = plainStyle): string {
   if (arePlansEqual(diff)) return `the same plan ${diff.to.slice(0, 12)}\n`
   const { added, removed, changed, unchanged, inputs } = diff
   return [
-    paint.bold(
+    style.bold(
       `plan ${diff.from.slice(0, 12)} -> ${diff.to.slice(0, 12)}: ${formatChangeCounts(diff)}, ${unchanged} the same`,
     ),
     ...(inputs.length === 0 ? [] : [`changed inputs: ${inputs.join(', ')}`]),
-    ...removed.map(id => paint.red(`- ${id}`)),
-    ...added.map(id => paint.green(`+ ${id}`)),
+    ...removed.map(id => style.red(`- ${id}`)),
+    ...added.map(id => style.green(`+ ${id}`)),
     ...changed.flatMap(change => [
-      paint.yellow(`~ ${change.step}: ${change.members.join(', ')}`),
-      ...renderCommandDiffLines(change.commands).map(line => `    ${colourDiffLine(line, paint)}`),
+      style.yellow(`~ ${change.step}: ${change.members.join(', ')}`),
+      ...renderCommandDiffLines(change.commands).map(line => `    ${colourDiffLine(line, style)}`),
     ]),
     '',
   ].join('\n')
@@ -64,7 +64,7 @@ function renderCommandDiffLines({ removed, added }: ChangedStep['commands']): re
   ])
 }
 
-function colourDiffLine(line: string, paint: Paint): string {
-  if (line.startsWith('-')) return paint.red(line)
-  return line.startsWith('+') ? paint.green(line) : line
+function colourDiffLine(line: string, style: Style): string {
+  if (line.startsWith('-')) return style.red(line)
+  return line.startsWith('+') ? style.green(line) : line
 }

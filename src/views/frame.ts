@@ -1,4 +1,4 @@
-import { pluralize, truncate, formatDuration, type Paint, wrapText } from './layout.ts'
+import { pluralize, truncate, formatDuration, type Style, wrapText } from './layout.ts'
 
 export interface ProgressRow {
   readonly title: string
@@ -53,12 +53,12 @@ export interface FrameOptions {
   /** A notice for the last lines, next to the cursor. */
   readonly notice?: string
   readonly glyphs: Glyphs
-  readonly paint: Paint
+  readonly style: Style
 }
 
 export function renderProgressFrame(rows: readonly ProgressRow[], options: FrameOptions): readonly string[] {
-  const { notice, paint, columns } = options
-  const noticeLines = notice === undefined ? [] : wrapText(notice, columns - 1, '  ').map(paint.yellow)
+  const { notice, style, columns } = options
+  const noticeLines = notice === undefined ? [] : wrapText(notice, columns - 1, '  ').map(style.yellow)
   return [...renderSteps(rows, Math.max(3, options.rows - 1 - noticeLines.length), options), ...noticeLines]
 }
 
@@ -76,7 +76,7 @@ function renderSteps(rows: readonly ProgressRow[], height: number, options: Fram
     if (lines.length <= height) return lines
   }
   const lines = renderAtDetailLevel(rows, { outputLines: 0, sections: 'none' }, options)
-  return [...lines.slice(0, height - 1), options.paint.dim(`  and ${lines.length - height + 1} more`)]
+  return [...lines.slice(0, height - 1), options.style.dim(`  and ${lines.length - height + 1} more`)]
 }
 
 interface DetailLevel {
@@ -89,7 +89,7 @@ function renderAtDetailLevel(
   level: DetailLevel,
   options: FrameOptions,
 ): readonly string[] {
-  const { glyphs, paint, columns } = options
+  const { glyphs, style, columns } = options
   const sections = [...new Set(rows.map(row => row.section))].map(name => ({
     name,
     sectionRows: rows.filter(row => row.section === name),
@@ -106,7 +106,7 @@ function renderAtDetailLevel(
     )
   const lines: string[] = [renderProgressBar(rows, options)]
   if (level.sections !== 'all' && finishedSections.length > 0)
-    lines.push(paint.green(`${glyphs.done} ${pluralize(finishedSections.length, 'section')} done`))
+    lines.push(style.green(`${glyphs.done} ${pluralize(finishedSections.length, 'section')} done`))
   for (const section of sections) {
     const { name, sectionRows } = section
     const isPast = finishedSections.includes(section)
@@ -115,19 +115,19 @@ function renderAtDetailLevel(
     const failed = sectionRows.some(row => row.state === 'failed')
     if (level.sections !== 'none') {
       const sign = failed ? glyphs.failed : isPast ? glyphs.done : isFuture ? glyphs.waiting : ' '
-      const colour = failed ? paint.red : isPast ? paint.green : isFuture ? paint.dim : paint.bold
+      const colour = failed ? style.red : isPast ? style.green : isFuture ? style.dim : style.bold
       lines.push(colour(renderSectionLine(sign, name, sectionRows)))
     }
     for (const row of sectionRows)
       if (row.state === 'running' || row.state === 'failed') lines.push(...renderStepRow(row, level, options))
   }
   if (level.sections !== 'all' && waitingSections.length > 0)
-    lines.push(paint.dim(`${glyphs.waiting} ${pluralize(waitingSections.length, 'section')} to come`))
+    lines.push(style.dim(`${glyphs.waiting} ${pluralize(waitingSections.length, 'section')} to come`))
   return lines
 }
 
 function renderProgressBar(rows: readonly ProgressRow[], options: FrameOptions): string {
-  const { glyphs, paint, columns } = options
+  const { glyphs, style, columns } = options
   const finished = rows.filter(isFinished).length
   const barWidth = Math.max(0, Math.min(20, columns - 50))
   const filled = rows.length === 0 ? barWidth : Math.floor((finished / rows.length) * barWidth)
@@ -138,11 +138,11 @@ function renderProgressBar(rows: readonly ProgressRow[], options: FrameOptions):
       : `, about ${formatDuration(Math.round(options.remainingSeconds))} left`
   const elapsed = formatDuration(wholeSecondsBetween(options.sinceMs, options.nowMs))
   const line = `${bar}${finished}/${rows.length} ${options.name}, ${elapsed}${timeLeft}`
-  return paint.bold(truncate(line, columns - 1))
+  return style.bold(truncate(line, columns - 1))
 }
 
 function renderStepRow(row: ProgressRow, level: DetailLevel, options: FrameOptions): readonly string[] {
-  const { glyphs, paint, columns, nowMs } = options
+  const { glyphs, style, columns, nowMs } = options
   const spinner = glyphs.spin[Math.floor(nowMs / 100) % glyphs.spin.length] ?? ''
   const failed = row.state === 'failed'
   const elapsed =
@@ -157,8 +157,8 @@ function renderStepRow(row: ProgressRow, level: DetailLevel, options: FrameOptio
       ? []
       : outputLines
           .slice(-level.outputLines)
-          .map(text => paint.dim(truncate(`    ${glyphs.bar} ${text}`, columns - 1)))
-  return [(failed ? paint.red : paint.cyan)(truncate(titleLine, columns - 1)), ...tail]
+          .map(text => style.dim(truncate(`    ${glyphs.bar} ${text}`, columns - 1)))
+  return [(failed ? style.red : style.cyan)(truncate(titleLine, columns - 1)), ...tail]
 }
 
 function isFinished(row: ProgressRow): boolean {

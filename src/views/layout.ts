@@ -1,5 +1,5 @@
 /** Colour functions and line width of an output stream. */
-export interface Paint {
+export interface Style {
   readonly columns: number
   readonly bold: (text: string) => string
   readonly dim: (text: string) => string
@@ -11,7 +11,7 @@ export interface Paint {
 
 const identity = (text: string): string => text
 
-export const noPaint: Paint = {
+export const plainStyle: Style = {
   columns: 80,
   bold: identity,
   dim: identity,

@@ -65,7 +65,7 @@ export function createProgressView(
         ...(!isOver && estimateTimeLeft([...progressByStep.values()], nowMs)),
         ...(notice !== undefined && { notice }),
         glyphs: terminal.unicode ? unicodeGlyphs : asciiGlyphs,
-        paint: terminal.paint,
+        style: terminal.style,
       }),
     )
   }

@@ -1,10 +1,10 @@
-import { alignColumns, type Paint, truncate, wrapText } from './layout.ts'
+import { alignColumns, type Style, truncate, wrapText } from './layout.ts'
 import { buildQuorumTimeline } from './overview.ts'
 import type { PlanReport } from './planReport.ts'
 import { formatQuorumTableCell } from './quorumText.ts'
 
 /** Shows one row per quorum change. Splits the columns into several tables if the terminal is too narrow. */
-export function renderQuorumTimeline(report: PlanReport, paint: Paint): readonly string[] {
+export function renderQuorumTimeline(report: PlanReport, style: Style): readonly string[] {
   const names = report.plan.quorums.map(quorum => quorum.name)
   const rows = buildQuorumTimeline(report)
   if (rows.length <= 1) return []
@@ -17,7 +17,7 @@ export function renderQuorumTimeline(report: PlanReport, paint: Paint): readonly
       Math.max(name.length, ...rows.map(row => formatQuorumTableCell(row.low[name], row.after[name]).length))
     if (tables.length === 0 || columnWidth > widthLeft) {
       tables.push([])
-      widthLeft = paint.columns - 2 - labelWidth
+      widthLeft = style.columns - 2 - labelWidth
     }
     tables.at(-1)?.push(name)
     widthLeft -= columnWidth
@@ -34,5 +34,5 @@ export function renderQuorumTimeline(report: PlanReport, paint: Paint): readonly
     blocks.push(...(i === 0 ? [] : ['']), ...lines)
   }
   const heading = 'Quorums: members up (how many more can be lost; "low": while the step runs)'
-  return [...wrapText(heading, paint.columns, '  ').map(paint.bold), ...blocks]
+  return [...wrapText(heading, style.columns, '  ').map(style.bold), ...blocks]
 }

@@ -1,4 +1,4 @@
-import { noPaint, prefixWithHost, type Paint, wrapText } from './layout.ts'
+import { plainStyle, prefixWithHost, type Style, wrapText } from './layout.ts'
 
 export interface RecipeList {
   readonly name: string
@@ -17,29 +17,29 @@ export interface RecipeList {
 /** Lists all recovery procedures, and prints the instructions of those that apply to the cluster's current state. */
 export function renderRecipeList(
   { name, recipes, fits, silent }: RecipeList,
-  paint: Paint = noPaint,
+  style: Style = plainStyle,
 ): string {
   const longest = Math.max(...recipes.map(recipe => recipe.name.length))
   const unreachableLines = silent.flatMap(({ host, message }) =>
-    wrapText(`  ${prefixWithHost(host, message)}`, paint.columns, '    '),
+    wrapText(`  ${prefixWithHost(host, message)}`, style.columns, '    '),
   )
   return [
-    `${paint.bold(name)}: ${fits.length === 0 ? 'the hosts point to no recipe' : `the hosts point to ${fits.join(', ')}`}`,
+    `${style.bold(name)}: ${fits.length === 0 ? 'the hosts point to no recipe' : `the hosts point to ${fits.join(', ')}`}`,
     '',
     ...recipes.flatMap(recipe => {
       const text = `${fits.includes(recipe.name) ? '->' : '  '} ${recipe.name.padEnd(longest)}  ${recipe.title}`
-      const lines = wrapText(text, paint.columns, ' '.repeat(longest + 5))
-      return fits.includes(recipe.name) ? lines.map(line => paint.yellow(line)) : lines
+      const lines = wrapText(text, style.columns, ' '.repeat(longest + 5))
+      return fits.includes(recipe.name) ? lines.map(line => style.yellow(line)) : lines
     }),
     ...recipes
       .filter(recipe => fits.includes(recipe.name))
       .flatMap(recipe => [
         '',
-        paint.bold(recipe.title),
-        ...wrapText(`  ${recipe.when}`, paint.columns, '  '),
-        ...recipe.ladder.flatMap((rung, i) => wrapText(`  ${i + 1}. ${rung}`, paint.columns, '     ')),
+        style.bold(recipe.title),
+        ...wrapText(`  ${recipe.when}`, style.columns, '  '),
+        ...recipe.ladder.flatMap((rung, i) => wrapText(`  ${i + 1}. ${rung}`, style.columns, '     ')),
       ]),
-    ...(silent.length === 0 ? [] : ['', paint.bold('Could not be asked')]),
+    ...(silent.length === 0 ? [] : ['', style.bold('Could not be asked')]),
     ...unreachableLines,
     '',
   ].join('\n')

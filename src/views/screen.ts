@@ -1,9 +1,9 @@
 import { ProcessOutput } from 'listr2'
-import type { Paint } from './layout.ts'
+import type { Style } from './layout.ts'
 
 export interface Terminal {
   readonly stream: NodeJS.WriteStream
-  readonly paint: Paint
+  readonly style: Style
   readonly unicode: boolean
 }
 

@@ -2,7 +2,15 @@
 import type { DataReport, Members, ServiceReport, Verdict } from '../compile/offer.ts'
 import { escapeStringsDeep, escapeToOneLine } from '../plan/visible.ts'
 import { formatHostRanges } from './hostRanges.ts'
-import { formatMinutes, formatUtcTime, noPaint, type Paint, pluralize, truncate, wrapText } from './layout.ts'
+import {
+  formatMinutes,
+  formatUtcTime,
+  plainStyle,
+  type Style,
+  pluralize,
+  truncate,
+  wrapText,
+} from './layout.ts'
 import { joinFirstNames } from './lists.ts'
 import { type Advice, type Cause, chooseAdvice, type StatusReport } from './status.ts'
 import { renderStatusTables } from './statusTables.ts'
@@ -30,16 +38,16 @@ type RowPart = readonly [text: string, names?: readonly string[]]
 export function renderStatusScreen(
   raw: StatusReport,
   options: ScreenOptions,
-  paint: Paint = noPaint,
+  style: Style = plainStyle,
 ): readonly string[] {
   const report = escapeStringsDeep(raw)
-  const { columns } = paint
+  const { columns } = style
   const clip = (text: string, lines: number): readonly string[] =>
     clipLines(wrapText(text, columns, '  '), options.verbose ? Infinity : lines, columns)
-  const verdict = paintVerdict(
+  const verdict = styleVerdict(
     clip(formatVerdict(report, options.verbose ? Infinity : MAX_NAMES_IN_VERDICT), 2),
     report,
-    paint,
+    style,
   )
   const notices = listNotices(report).flatMap(text => clip(text, 2))
   const advice = addGap(renderAdvice(raw, options, columns))
@@ -49,15 +57,15 @@ export function renderStatusScreen(
   const gaps = report.causes.length + notices.length > 0 ? 2 : 1
   const free = limit - verdict.length - notices.length - adviceHeight - gaps
   const tail = options.verbose
-    ? renderStatusTables(report, paint)
-    : renderFooter(report, options, paint, free - SHORTEST_TABLE_LINES)
+    ? renderStatusTables(report, style)
+    : renderFooter(report, options, style, free - SHORTEST_TABLE_LINES)
   const room = free - tail.length
   const causes = renderCauses(
     report.causes,
     options.verbose ? room : Math.min(MAX_CAUSE_LINES, room - MIN_ROW_LINES),
     columns,
   )
-  const rows = renderRows(report, room - causes.length, paint)
+  const rows = renderRows(report, room - causes.length, style)
   return [...verdict, ...addGap([...causes, ...notices]), ...addGap(rows), ...tail, ...advice]
 }
 
@@ -103,15 +111,15 @@ function describeClients(all: readonly ServiceReport[], verdict: Verdict): strin
   return scarce.length === 0 ? 'All is served.' : `All is served, with no ${scarce.join(' or ')} to spare.`
 }
 
-function paintVerdict(
+function styleVerdict(
   lines: readonly string[],
   { name, verdict }: StatusReport,
-  paint: Paint,
+  style: Style,
 ): readonly string[] {
   const word = verdict === 'ok' ? verdict : verdict.toUpperCase()
-  const colour = verdict === 'ok' ? paint.green : verdict === 'at risk' ? paint.yellow : paint.red
+  const colour = verdict === 'ok' ? style.green : verdict === 'at risk' ? style.yellow : style.red
   const [first = '', ...others] = lines
-  return [first.replace(`${name}: ${word}`, () => `${paint.bold(name)}: ${colour(word)}`), ...others]
+  return [first.replace(`${name}: ${word}`, () => `${style.bold(name)}: ${colour(word)}`), ...others]
 }
 
 export function formatCause({ problem, hosts, address, site, seconds }: Cause): string {
@@ -156,20 +164,20 @@ function listNotices({ run, freeze, unapplied, next }: StatusReport): readonly s
 }
 
 /** Renders a row for each service, then those for data and backup. If room is short, services that work give way first. */
-function renderRows(report: StatusReport, room: number, paint: Paint): readonly string[] {
+function renderRows(report: StatusReport, room: number, style: Style): readonly string[] {
   const rank = ({ state, hasClients }: ServiceReport): number =>
     (state === 'served' ? 2 : 0) + (hasClients ? 0 : 1)
   const ranked = report.services.toSorted((a, b) => rank(a) - rank(b))
   const width = Math.min(MAX_NAME_WIDTH, Math.max('backup'.length, ...ranked.map(({ name }) => name.length)))
   const indent = (name: string): string => `  ${truncate(name, width).padEnd(width)}  `
-  const dataLines = renderDataRows(report, indent, room, paint.columns)
+  const dataLines = renderDataRows(report, indent, room, style.columns)
   const free = Math.max(1, room - dataLines.length)
   const shown = ranked.length <= free ? ranked : ranked.slice(0, free - 1)
   const detailWidth = Math.max(...shown.map(({ detail }) => detail.length))
   const lines = shown.map(({ name, state, detail, members, runs }) => {
     const line = `${indent(name)}${detail.padEnd(detailWidth)}  ${runs ?? formatMembers(members, state === 'served')}`
-    const text = truncate(line.trimEnd(), paint.columns)
-    return state === 'served' ? text : (state === 'down' ? paint.red : paint.yellow)(text)
+    const text = truncate(line.trimEnd(), style.columns)
+    return state === 'served' ? text : (state === 'down' ? style.red : style.yellow)(text)
   })
   const hidden = ranked.slice(shown.length)
   const more = `${hidden.length} ${shown.length > 0 ? 'more' : 'services'}, ${hidden.filter(({ state }) => state === 'served').length} of them served`
@@ -278,7 +286,7 @@ function describeNewestBackup(backup: NonNullable<StatusReport['backup']>): stri
 function renderFooter(
   report: StatusReport,
   { command }: ScreenOptions,
-  paint: Paint,
+  style: Style,
   room: number,
 ): readonly string[] {
   const notes = report.findings.filter(({ severity }) => severity !== 'error')
@@ -298,8 +306,8 @@ function renderFooter(
     ...(showsDrift ? [`Drift: ${drift}`] : []),
     ...(report.verdict === 'ok' && ofNotes ? [ofNotes] : []),
   ]
-  const more = paint.dim(`more: ${command} --verbose`)
-  const footer = ['', ...summary.map(line => truncate(line, paint.columns)), more]
+  const more = style.dim(`more: ${command} --verbose`)
+  const footer = ['', ...summary.map(line => truncate(line, style.columns)), more]
   return footer.length <= room ? footer : ['', more]
 }
 

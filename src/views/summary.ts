@@ -7,7 +7,7 @@ import type { Run } from '../run/fold.ts'
 import { describeWhereRunSpentMostTime } from './criticalPath.ts'
 import { formatStepsRunVersusPlanned } from './fidelity.ts'
 import { listFailureDetails, describeFailure, getFailureOutputTail } from './failure.ts'
-import { pluralize, formatDuration, noPaint, type Paint, alignColumns, wrapText } from './layout.ts'
+import { pluralize, formatDuration, plainStyle, type Style, alignColumns, wrapText } from './layout.ts'
 import { describeUnselected } from './pendingHandlers.ts'
 import { isMajorityUnknown, formatQuorumRow } from './quorumText.ts'
 import { escapePlanForDisplay } from './escapedPlan.ts'
@@ -44,13 +44,13 @@ function countStepsByOutcome({
   return tally
 }
 
-export function renderRunSummary(rawReport: RunReport, paint: Paint = noPaint): string {
+export function renderRunSummary(rawReport: RunReport, style: Style = plainStyle): string {
   const report = { ...rawReport, plan: escapePlanForDisplay(rawReport.plan) }
   const { run, plan, fidelity } = report
   // Report how closely the run followed its plan. After a failure, report it only if unplanned commands were run.
   const showsFidelity = fidelity !== undefined && (run.outcome === 'done' || fidelity.unplanned.length > 0)
   const outcome = [
-    ...renderHeadline(report, paint),
+    ...renderHeadline(report, style),
     ...(showsFidelity ? [formatStepsRunVersusPlanned(fidelity)] : []),
   ]
   const remarks = [
@@ -60,23 +60,23 @@ export function renderRunSummary(rawReport: RunReport, paint: Paint = noPaint): 
         `held back: ${step} would take ${quorum} (${up} of ${members} up) below its quorum`,
     ),
     ...[...(report.cleanup ?? []), ...describeUnselected(plan)].flatMap(line =>
-      wrapText(line, paint.columns, '  '),
+      wrapText(line, style.columns, '  '),
     ),
-    ...renderExcludedHosts(plan, paint),
+    ...renderExcludedHosts(plan, style),
     ...renderReasonsForAllowingQuorumLoss(plan),
   ]
   // The reason for a failure comes last, because mails and CI systems show only the end of a log.
   const lines =
     run.outcome === 'done'
-      ? [...outcome, ...renderTimeSpent(report, paint), ...remarks]
+      ? [...outcome, ...renderTimeSpent(report, style), ...remarks]
       : [
           '',
           ...outcome,
           ...remarks,
-          ...renderWhetherClusterHasQuorum(report, paint),
-          ...listFailedSteps(report).flatMap(failed => renderFailure(failed, report, paint)),
+          ...renderWhetherClusterHasQuorum(report, style),
+          ...listFailedSteps(report).flatMap(failed => renderFailure(failed, report, style)),
         ]
-  return `${[...lines, ...(report.next === '' ? [] : [`next: ${paint.bold(report.next)}`])].join('\n')}\n`
+  return `${[...lines, ...(report.next === '' ? [] : [`next: ${style.bold(report.next)}`])].join('\n')}\n`
 }
 
 interface FailedStep {
@@ -113,9 +113,9 @@ function renderResults({ plan, results }: RunReport): readonly string[] {
   })
 }
 
-function renderTimeSpent({ plan, run, tookSeconds }: RunReport, paint: Paint): readonly string[] {
+function renderTimeSpent({ plan, run, tookSeconds }: RunReport, style: Style): readonly string[] {
   const line = describeWhereRunSpentMostTime(plan, run, tookSeconds)
-  return line === undefined ? [] : wrapText(line, paint.columns, '  ').map(paint.dim)
+  return line === undefined ? [] : wrapText(line, style.columns, '  ').map(style.dim)
 }
 
 function renderReasonsForAllowingQuorumLoss({ quorums }: Plan): readonly string[] {
@@ -126,7 +126,7 @@ function renderReasonsForAllowingQuorumLoss({ quorums }: Plan): readonly string[
   )
 }
 
-function renderExcludedHosts(plan: Plan, paint: Paint): readonly string[] {
+function renderExcludedHosts(plan: Plan, style: Style): readonly string[] {
   const hosts = listMissingHosts(plan)
   const skippedSteps = plan.without?.left ?? []
   if (hosts.length === 0) return []
@@ -134,10 +134,10 @@ function renderExcludedHosts(plan: Plan, paint: Paint): readonly string[] {
     skippedSteps.length === 0
       ? 'no step was skipped'
       : `${pluralize(skippedSteps.length, 'step')} skipped; to finish, apply again and omit --without`
-  return wrapText(`left out: ${hosts.join(', ')}; ${skippedNote}`, paint.columns, '  ').map(paint.yellow)
+  return wrapText(`left out: ${hosts.join(', ')}; ${skippedNote}`, style.columns, '  ').map(style.yellow)
 }
 
-function renderHeadline(report: RunReport, paint: Paint): readonly string[] {
+function renderHeadline(report: RunReport, style: Style): readonly string[] {
   const { changed, already, assumed, failed, left, 'in-doubt': doubt } = countStepsByOutcome(report)
   const opaque = report.plan.steps.filter(
     step => step.opaque && report.run.steps.get(step.id)?.how === 'changed',
@@ -151,35 +151,35 @@ function renderHeadline(report: RunReport, paint: Paint): readonly string[] {
     ...(left > 0 ? [`${left} not begun`] : []),
   ]
   const outcomeStyles = {
-    done: ['done', paint.green],
-    failed: ['failed', paint.red],
-    stopped: ['stopped', paint.yellow],
-    'in-doubt': ['in doubt', paint.red],
-    open: ['not ended', paint.yellow],
+    done: ['done', style.green],
+    failed: ['failed', style.red],
+    stopped: ['stopped', style.yellow],
+    'in-doubt': ['in doubt', style.red],
+    open: ['not ended', style.yellow],
   } as const
   const [outcome, colour] = outcomeStyles[report.run.outcome ?? 'open']
   const text = `${report.plan.name}: ${outcome}, ${parts.join(', ')}, ${formatDuration(report.tookSeconds)}`
-  return wrapText(text, paint.columns, '  ').map((line, i) =>
+  return wrapText(text, style.columns, '  ').map((line, i) =>
     i === 0 ? line.replace(`: ${outcome}`, `: ${colour(outcome)}`) : line,
   )
 }
 
-function renderFailure({ step, failure, isInDoubt }: FailedStep, report: RunReport, paint: Paint): string[] {
+function renderFailure({ step, failure, isInDoubt }: FailedStep, report: RunReport, style: Style): string[] {
   const likelyCause = report.meaning?.(failure, step)
   const output = getFailureOutputTail(failure)
   return [
     '',
-    paint.red(`${isInDoubt ? 'in doubt' : 'failed'}: ${step.title} (${step.id})`),
-    ...wrapText(`  ${describeFailure(failure)}`, paint.columns, '  '),
-    ...listFailureDetails(failure).flatMap(line => wrapText(`  ${line}`, paint.columns, '    ')),
+    style.red(`${isInDoubt ? 'in doubt' : 'failed'}: ${step.title} (${step.id})`),
+    ...wrapText(`  ${describeFailure(failure)}`, style.columns, '  '),
+    ...listFailureDetails(failure).flatMap(line => wrapText(`  ${line}`, style.columns, '    ')),
     ...(output.length === 0
       ? []
-      : [`  last ${pluralize(output.length, 'line')}:`, ...output.map(line => paint.dim(`  | ${line}`))]),
-    ...(likelyCause === undefined ? [] : wrapText(`  usually means: ${likelyCause}`, paint.columns, '    ')),
+      : [`  last ${pluralize(output.length, 'line')}:`, ...output.map(line => style.dim(`  | ${line}`))]),
+    ...(likelyCause === undefined ? [] : wrapText(`  usually means: ${likelyCause}`, style.columns, '    ')),
   ]
 }
 
-function renderWhetherClusterHasQuorum(report: RunReport, paint: Paint): readonly string[] {
+function renderWhetherClusterHasQuorum(report: RunReport, style: Style): readonly string[] {
   if (report.quorums === undefined)
     return ['Is the cluster safe? The hosts could not be asked; `runbook status` asks again.']
   const groups = Object.entries(report.quorums)
@@ -189,10 +189,10 @@ function renderWhetherClusterHasQuorum(report: RunReport, paint: Paint): readonl
   const namesWhere = (predicate: (margin: Margin) => boolean): string =>
     groups.flatMap(([name, margin]) => (predicate(margin) ? [name] : [])).join(', ')
   const [lost, unknown] = [namesWhere(isMajorityLost), namesWhere(isMajorityUnknown)]
-  let verdict = paint.green('yes, every group has its quorum')
+  let verdict = style.green('yes, every group has its quorum')
   if (unknown !== '')
-    verdict = paint.yellow(`The state of ${unknown} is unknown; check with \`runbook status\`.`)
-  if (lost !== '') verdict = paint.red(`NO, quorum lost: ${lost}`)
+    verdict = style.yellow(`The state of ${unknown} is unknown; check with \`runbook status\`.`)
+  if (lost !== '') verdict = style.red(`NO, quorum lost: ${lost}`)
   const degradedGroups = groups.filter(([, margin]) => margin.up < margin.members)
   return [`Is the cluster safe? ${verdict}`, ...alignColumns(degradedGroups.map(formatQuorumRow))]
 }

@@ -4,7 +4,7 @@ import { escapeReportForDisplay } from './escapedPlan.ts'
 import { FACT_COMMANDS_HEADING, listFactCommandsWithTheirHosts } from './factCommands.ts'
 import { summarizePreexistingFindings, type FindingEntry, foldFindings, listFindings } from './findings.ts'
 import { formatPlanHeadline, listPlanImpacts } from './impact.ts'
-import { noPaint, type Paint, pluralize, wrapCommand, wrapText } from './layout.ts'
+import { plainStyle, type Style, pluralize, wrapCommand, wrapText } from './layout.ts'
 import { getPlanOutline, listFoldedChanges } from './outline.ts'
 import {
   countQueriedHosts,
@@ -30,7 +30,7 @@ export interface TextOptions {
 /** Renders the plan for the terminal: its impact first, then a line for each change. */
 export function renderPlanText(
   rawReport: PlanReport,
-  paint: Paint = noPaint,
+  style: Style = plainStyle,
   { commands = false, folds = false, hint }: TextOptions = {},
 ): string {
   const report = escapeReportForDisplay(rawReport)
@@ -39,22 +39,22 @@ export function renderPlanText(
   const programs = new ShellPrograms()
   const listDetails = (step: Step): readonly Detail[] =>
     commands ? listCommandsAndDiffs(report, step, programs) : listChangeDetails(report, step, false)
-  const layout = { plan: report.plan, paint, listDetails, isExact: commands }
-  const wrap = (text: string): readonly string[] => (text === '' ? [] : wrapText(text, paint.columns, '  '))
+  const layout = { plan: report.plan, style, listDetails, isExact: commands }
+  const wrap = (text: string): readonly string[] => (text === '' ? [] : wrapText(text, style.columns, '  '))
   const problems = findings.filter(({ severity }) => severity !== 'note')
   const notes = findings.filter(({ severity }) => severity === 'note')
   return joinParagraphs([
-    renderPlanHeadlineAndImpacts(report, paint, { folds }),
-    renderFindings(problems, paint),
-    ...(commands ? [renderQuorumTimeline(report, paint), renderRuntimeValues(report, paint)] : []),
+    renderPlanHeadlineAndImpacts(report, style, { folds }),
+    renderFindings(problems, style),
+    ...(commands ? [renderQuorumTimeline(report, style), renderRuntimeValues(report, style)] : []),
     renderEntries(folds ? listFoldedChanges(report) : changes, layout),
     checks.length === 0
       ? []
-      : [paint.bold('Checked on the way'), ...renderEntries(checks, { ...layout, areChecks: true })],
-    renderFactCommands(report, paint),
-    describeDeferredHandlers(report).flatMap(wrap).map(paint.yellow),
-    renderFindings(notes, paint, commands),
-    ...renderShellPrograms(programs, paint),
+      : [style.bold('Checked on the way'), ...renderEntries(checks, { ...layout, areChecks: true })],
+    renderFactCommands(report, style),
+    describeDeferredHandlers(report).flatMap(wrap).map(style.yellow),
+    renderFindings(notes, style, commands),
+    ...renderShellPrograms(programs, style),
     [
       ...wrap(
         [describeOmittedStepCounts(report), commands ? '' : summarizePreexistingFindings(report)]
@@ -66,25 +66,25 @@ export function renderPlanText(
         `${formatPlanIdAndDataSource(report)}${report.level === 'live' ? ', nothing was changed' : ''}`,
       ),
       ...wrap(commands || changes.length === 0 ? '' : (hint ?? '')),
-    ].map(paint.dim),
+    ].map(style.dim),
   ])
 }
 
 /** Renders the top of a printed plan: the summary of its impact, its errors and warnings, and its digest. */
-export function renderPlanHeader(rawReport: PlanReport, paint: Paint = noPaint): string {
+export function renderPlanHeader(rawReport: PlanReport, style: Style = plainStyle): string {
   const report = escapeReportForDisplay(rawReport)
   return [
-    ...renderPlanHeadlineAndImpacts(report, paint, { folds: true }),
-    ...renderFindings(foldFindings(listFindings(report, false)), paint),
+    ...renderPlanHeadlineAndImpacts(report, style, { folds: true }),
+    ...renderFindings(foldFindings(listFindings(report, false)), style),
     ...describeDeferredHandlers(report).flatMap(line =>
-      wrapText(line, paint.columns, '  ').map(paint.yellow),
+      wrapText(line, style.columns, '  ').map(style.yellow),
     ),
-    ...wrapText(formatPlanIdAndDataSource(report), paint.columns, '  ').map(paint.dim),
+    ...wrapText(formatPlanIdAndDataSource(report), style.columns, '  ').map(style.dim),
   ].join('\n')
 }
 
-export function renderPlanSummary(report: PlanReport, paint: Paint = noPaint): string {
-  return renderPlanHeadlineAndImpacts(escapeReportForDisplay(report), paint).join('\n')
+export function renderPlanSummary(report: PlanReport, style: Style = plainStyle): string {
+  return renderPlanHeadlineAndImpacts(escapeReportForDisplay(report), style).join('\n')
 }
 
 /** Counts the steps that will run, are already satisfied (`hold`), or may run (`depend`). */
@@ -103,24 +103,24 @@ function joinParagraphs(paragraphs: readonly (readonly string[])[]): string {
 
 function renderPlanHeadlineAndImpacts(
   report: PlanReport,
-  paint: Paint,
+  style: Style,
   options?: TextOptions,
 ): readonly string[] {
-  const colours = { error: paint.red, warning: paint.yellow, note: (line: string) => line }
+  const colours = { error: style.red, warning: style.yellow, note: (line: string) => line }
   return [
-    ...wrapText(`${report.plan.name}: ${formatPlanHeadline(report)}`, paint.columns, '  ').map(paint.bold),
+    ...wrapText(`${report.plan.name}: ${formatPlanHeadline(report)}`, style.columns, '  ').map(style.bold),
     ...listPlanImpacts(report, options).flatMap(({ severity, label, text }) =>
-      wrapText(`  ${label}${text === '' ? '' : `: ${text}`}`, paint.columns, '    ').map(colours[severity]),
+      wrapText(`  ${label}${text === '' ? '' : `: ${text}`}`, style.columns, '    ').map(colours[severity]),
     ),
   ]
 }
 
-function renderFactCommands(report: PlanReport, paint: Paint): readonly string[] {
+function renderFactCommands(report: PlanReport, style: Style): readonly string[] {
   const lines = listFactCommandsWithTheirHosts(report).flatMap(({ hosts, command }) => [
-    ...wrapText(`  on ${hosts}:`, paint.columns, '  '),
-    ...wrapCommand(`$ ${command}`, paint.columns - 4).map(line => `    ${line}`),
+    ...wrapText(`  on ${hosts}:`, style.columns, '  '),
+    ...wrapCommand(`$ ${command}`, style.columns - 4).map(line => `    ${line}`),
   ])
-  return lines.length === 0 ? [] : [paint.bold(FACT_COMMANDS_HEADING), ...lines]
+  return lines.length === 0 ? [] : [style.bold(FACT_COMMANDS_HEADING), ...lines]
 }
 
 function formatPlanIdAndDataSource(report: PlanReport): string {
@@ -133,16 +133,16 @@ function formatPlanIdAndDataSource(report: PlanReport): string {
 
 function renderFindings(
   findings: readonly FindingEntry[],
-  paint: Paint,
+  style: Style,
   withHelpForNotes = false,
 ): readonly string[] {
-  const colours = { error: paint.red, warning: paint.yellow, note: paint.cyan }
+  const colours = { error: style.red, warning: style.yellow, note: style.cyan }
   return findings.flatMap(({ severity, code, message, where, help }) => {
     const head = `${severity}[${code}]`
     const text = `${head} ${message}${where === '' ? '' : ` (${where})`}`
-    const [firstLine = '', ...moreLines] = wrapText(text, paint.columns, '  ')
+    const [firstLine = '', ...moreLines] = wrapText(text, style.columns, '  ')
     const showsHelp = help !== undefined && (severity !== 'note' || withHelpForNotes)
-    const helpLines = showsHelp ? wrapText(`  = help: ${help}`, paint.columns, '          ') : []
+    const helpLines = showsHelp ? wrapText(`  = help: ${help}`, style.columns, '          ') : []
     return [firstLine.replace(head, colours[severity](head)), ...moreLines, ...helpLines]
   })
 }

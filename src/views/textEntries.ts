@@ -2,7 +2,7 @@ import { rateRisk } from '../plan/risk.ts'
 import { showCheck } from '../plan/show.ts'
 import type { Plan, Step } from '../plan/step.ts'
 import { escapeReportForDisplay } from './escapedPlan.ts'
-import { type Paint, wrapCommand, wrapText } from './layout.ts'
+import { type Style, wrapCommand, wrapText } from './layout.ts'
 import type { OutlineEntry } from './outline.ts'
 import { describeRunCondition, formatStepDependencies } from './overview.ts'
 import type { PlanReport } from './planReport.ts'
@@ -12,7 +12,7 @@ import { mergeStepDetails } from './variants.ts'
 
 interface EntryLayout {
   readonly plan: Plan
-  readonly paint: Paint
+  readonly style: Style
   readonly listDetails: (step: Step) => readonly Detail[]
   /** True to print each host's commands in full, instead of merging similar commands with placeholders. */
   readonly isExact: boolean
@@ -23,7 +23,7 @@ interface EntryLayout {
 const MIN_ENTRIES_FOR_HEADINGS = 12
 
 export function renderEntries(entries: readonly OutlineEntry[], layout: EntryLayout): readonly string[] {
-  const { plan, paint, listDetails, isExact, areChecks } = layout
+  const { plan, style, listDetails, isExact, areChecks } = layout
   const numberWidth = entries.reduce((width, { numbers }) => Math.max(width, numbers.length), 2)
   const margin = ' '.repeat(numberWidth + 4)
   const hasHeadings = !areChecks && entries.length >= MIN_ENTRIES_FOR_HEADINGS
@@ -32,23 +32,23 @@ export function renderEntries(entries: readonly OutlineEntry[], layout: EntryLay
     const variants = mergeStepDetails(plan, entry.steps, listDetails, isExact)
     const prefix = ` ${entry.numbers.padStart(numberWidth)} ${areChecks ? ' ' : entry.marker} `
     return [
-      ...(hasHeadings && section !== entries[i - 1]?.steps[0].section ? [paint.bold(section)] : []),
-      ...(entry.rolling === undefined ? [] : wrapText(`${entry.rolling}:`, paint.columns)),
-      ...renderStepTitleLines(entry, prefix, paint.columns).map(getRiskColour(entry, layout)),
+      ...(hasHeadings && section !== entries[i - 1]?.steps[0].section ? [style.bold(section)] : []),
+      ...(entry.rolling === undefined ? [] : wrapText(`${entry.rolling}:`, style.columns)),
+      ...renderStepTitleLines(entry, prefix, style.columns).map(getRiskColour(entry, layout)),
       ...variants.flatMap(({ scope, details }) => [
-        ...(scope === undefined ? [] : wrapText(`${margin}${scope}:`, paint.columns, margin)),
+        ...(scope === undefined ? [] : wrapText(`${margin}${scope}:`, style.columns, margin)),
         ...details.flatMap(detail =>
-          renderStepDetail(detail, scope === undefined ? margin : `${margin}  `, paint),
+          renderStepDetail(detail, scope === undefined ? margin : `${margin}  `, style),
         ),
       ]),
     ]
   })
 }
 
-function getRiskColour({ marker, risk }: OutlineEntry, { paint, areChecks }: EntryLayout): Paint['red'] {
+function getRiskColour({ marker, risk }: OutlineEntry, { style, areChecks }: EntryLayout): Style['red'] {
   if (areChecks || marker === '?') return line => line
-  if (risk === 'irreversible') return paint.red
-  return risk === 'interrupts' ? paint.yellow : paint.green
+  if (risk === 'irreversible') return style.red
+  return risk === 'interrupts' ? style.yellow : style.green
 }
 
 /** Wraps a step's title, and right-aligns its hosts and duration on the last line, or below if they do not fit. */
@@ -65,26 +65,26 @@ function renderStepTitleLines(entry: OutlineEntry, prefix: string, columns: numb
   return [...lines, ...wrapText(rightColumn, columns - margin.length).map(line => line.padStart(columns))]
 }
 
-function renderStepDetail({ type, text }: Detail, margin: string, paint: Paint): readonly string[] {
-  const width = paint.columns - margin.length
-  if (type === 'note') return wrapText(text, width, '  ').map(line => paint.dim(margin + line))
+function renderStepDetail({ type, text }: Detail, margin: string, style: Style): readonly string[] {
+  const width = style.columns - margin.length
+  if (type === 'note') return wrapText(text, width, '  ').map(line => style.dim(margin + line))
   if (type === 'command') return wrapCommand(text, width).map(line => margin + line)
   const colourLine = (line: string): string =>
-    (line.startsWith('+') ? paint.green : line.startsWith('-') ? paint.red : paint.dim)(margin + line)
+    (line.startsWith('+') ? style.green : line.startsWith('-') ? style.red : style.dim)(margin + line)
   return text.split('\n').map(colourLine)
 }
 
-export function renderShellPrograms(programs: ShellPrograms, paint: Paint): readonly (readonly string[])[] {
+export function renderShellPrograms(programs: ShellPrograms, style: Style): readonly (readonly string[])[] {
   return programs
     .list()
     .map(({ name, text }) => [
-      paint.bold(`${name} stands for this shell script (sh -c):`),
-      ...text.split('\n').map(line => paint.dim(`  ${line}`.trimEnd())),
+      style.bold(`${name} stands for this shell script (sh -c):`),
+      ...text.split('\n').map(line => style.dim(`  ${line}`.trimEnd())),
     ])
 }
 
 /** Renders one step with all its commands, files and conditions. `position` starts at 1. */
-export function renderStepText(rawReport: PlanReport, position: number, paint: Paint): string {
+export function renderStepText(rawReport: PlanReport, position: number, style: Style): string {
   const report = escapeReportForDisplay(rawReport)
   const step = report.plan.steps[position - 1]
   if (step === undefined) return ''
@@ -97,13 +97,13 @@ export function renderStepText(rawReport: PlanReport, position: number, paint: P
     risk === 'none' ? '' : risk,
   ]
   const field = (name: string, values: readonly string[]): readonly string[] =>
-    values.flatMap(value => (value === '' ? [] : wrapText(`  ${name}: ${value}`, paint.columns, '    ')))
+    values.flatMap(value => (value === '' ? [] : wrapText(`  ${name}: ${value}`, style.columns, '    ')))
   const operations = (run: Step['run']): readonly string[] =>
     listCommandsAndDiffs(report, { ...step, run }, programs).flatMap(detail =>
-      renderStepDetail(detail, '    ', paint),
+      renderStepDetail(detail, '    ', style),
     )
   const lines = [
-    ...wrapText(`${position} ${step.title}`, paint.columns, '  ').map(paint.bold),
+    ...wrapText(`${position} ${step.title}`, style.columns, '  ').map(style.bold),
     ...field(step.id, [status.filter(part => part !== '').join(', ')]),
     ...field('after', [formatStepDependencies(report, step)]),
     ...field('requires', step.requires.map(showCheck)),
@@ -113,5 +113,5 @@ export function renderStepText(rawReport: PlanReport, position: number, paint: P
     ...(step.undo === undefined ? [] : ['  rollback runs:', ...operations(step.undo.run)]),
     ...field('more about this kind of step', [`runbook explain ${step.kind}`]),
   ]
-  return `${[lines, ...renderShellPrograms(programs, paint)].map(paragraph => paragraph.join('\n')).join('\n\n')}\n`
+  return `${[lines, ...renderShellPrograms(programs, style)].map(paragraph => paragraph.join('\n')).join('\n\n')}\n`
 }

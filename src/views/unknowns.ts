@@ -1,5 +1,5 @@
 import { type RuntimeValue, findRuntimeValues } from '../plan/unknowns.ts'
-import { type Paint, alignColumns, wrapText } from './layout.ts'
+import { type Style, alignColumns, wrapText } from './layout.ts'
 import type { PlanReport } from './planReport.ts'
 import { getStepPosition } from './stepLookup.ts'
 
@@ -18,7 +18,7 @@ export function formatRuntimeValueName({ fact, host, pick }: RuntimeValue): stri
   return `${fact}@${host} ${pick}`
 }
 
-export function renderRuntimeValues(report: PlanReport, paint: Paint): readonly string[] {
+export function renderRuntimeValues(report: PlanReport, style: Style): readonly string[] {
   const values = listRuntimeValues(report)
   if (values.length === 0) return []
   const rows = values.map(value => [
@@ -27,9 +27,9 @@ export function renderRuntimeValues(report: PlanReport, paint: Paint): readonly 
     value.step,
   ])
   const lines = alignColumns(rows)
-  const shown = lines.every(line => line.length <= paint.columns)
+  const shown = lines.every(line => line.length <= style.columns)
     ? lines
-    : rows.flatMap(row => wrapText(row.join('  '), paint.columns, '    '))
+    : rows.flatMap(row => wrapText(row.join('  '), style.columns, '    '))
   const heading = `Values known only at run time (${values.length}): read just before use, never stored`
-  return [...wrapText(heading, paint.columns, '  ').map(paint.bold), ...shown]
+  return [...wrapText(heading, style.columns, '  ').map(style.bold), ...shown]
 }

@@ -50,7 +50,7 @@ export async function requireTypedPlanConfirmation(
   if (!brief && renderPlanText(report).split('\n').length > (io.terminal?.stream.rows ?? 24)) {
     const warnings = report.findings.filter(({ finding }) => finding.severity === 'warning').length
     const warningNote = warnings === 0 ? '' : `${pluralize(warnings, 'warning')}: see the top of the plan\n`
-    io.err(`\n${renderPlanSummary(report, io.errPaint)}\n${io.errPaint.yellow(warningNote)}`)
+    io.err(`\n${renderPlanSummary(report, io.errStyle)}\n${io.errStyle.yellow(warningNote)}`)
   }
   const answer = await io.question(question).catch((error: unknown) => {
     throw error instanceof CommandError && error.exit === 'interrupted'

@@ -3,7 +3,7 @@ import type { Connect } from '../../hosts/session.ts'
 import type { Host } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { Clock } from '../../run/runtime.ts'
-import type { Paint } from '../../views/layout.ts'
+import type { Style } from '../../views/layout.ts'
 import type { PlanReport } from '../../views/planReport.ts'
 import type { Terminal } from '../../views/screen.ts'
 import type { WorkflowCommand } from '../../views/workflowCommand.ts'
@@ -35,8 +35,8 @@ export interface Io {
   readonly page?: (text: string) => void
   /** Writes a GitHub Actions annotation. The normal output functions cannot, because they escape annotation syntax. */
   readonly annotate?: (command: WorkflowCommand, stream?: 'out' | 'err') => void
-  readonly outPaint: Paint
-  readonly errPaint: Paint
+  readonly outStyle: Style
+  readonly errStyle: Style
   readonly coloured: { readonly out: boolean; readonly err: boolean }
   /** Terminal for animated progress. Undefined if the output must be plain lines. */
   readonly terminal: Terminal | undefined

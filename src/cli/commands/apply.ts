@@ -51,7 +51,7 @@ export async function apply(typed: ApplyArgs, io: Io): Promise<number> {
   const validPlaybook = applyMayFailFlag(loaded, args.mayFail ?? saved?.mayFail)
   // The hosts must present the SSH host keys recorded in the saved plan, unless `--replan` was given.
   const pins = args.replan === true ? undefined : saved?.hostKeys
-  const paint = args.output === 'json' ? io.errPaint : io.outPaint
+  const style = args.output === 'json' ? io.errStyle : io.outStyle
   const isReplanned = (currentPlan: SavedPlan): boolean =>
     saved !== undefined && args.replan === true && saved.digest !== currentPlan.digest
   const optionalHosts = [...(validPlaybook.topology.absent?.nodes ?? []), ...validPlaybook.without]
@@ -64,7 +64,7 @@ export async function apply(typed: ApplyArgs, io: Io): Promise<number> {
     ...(args.brief !== undefined && { brief: args.brief }),
     compare(currentPlan, show) {
       if (saved === undefined) return
-      if (isReplanned(currentPlan)) show(describePlanChanges(saved, currentPlan, paint))
+      if (isReplanned(currentPlan)) show(describePlanChanges(saved, currentPlan, style))
       else requireSamePlan(saved, currentPlan)
     },
     async requireApproval(report, currentPlan) {

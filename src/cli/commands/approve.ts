@@ -15,7 +15,7 @@ export function approve(
 ): number {
   const savedPlan = loadSavedPlan(args.plan, io)
   const hint = `To see every command: runbook show ${quote(args.plan)} --commands`
-  io.err(renderPlanText(getPlanReport(savedPlan), io.errPaint, { hint }))
+  io.err(renderPlanText(getPlanReport(savedPlan), io.errStyle, { hint }))
   const approver = args.as ?? localUserName()
   approvePlan(args.plan, savedPlan, approver, args.key ?? `${sshHome(io.env)}/.ssh/id_ed25519`, io)
   io.out(`${approver} approves plan ${savedPlan.digest.slice(0, 12)}: ${approvalsPath(args.plan)}\n`)

@@ -31,7 +31,7 @@ export function createRemedyConsultant(io: Io): ConsultRemedies {
         if (report.next.length === 0 || report.next.some(line => line.startsWith('runbook plan ')))
           return undefined
         const command = formatCommand({ verb: 'status', file })
-        return renderShortStatus(report, { command, mayWatch: io.interactive }, io.errPaint.columns)
+        return renderShortStatus(report, { command, mayWatch: io.interactive }, io.errStyle.columns)
       } finally {
         await hosts.sessions.closeAll()
       }

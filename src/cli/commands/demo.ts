@@ -66,7 +66,7 @@ export async function demo(args: DemoArgs, io: Io): Promise<number> {
   const install =
     io.env.npm_lifecycle_event === 'demo' ? '\n  npm link    # installs the runbook command' : ''
   io.out(`
-${io.outPaint.bold(`== ${took}; ${where}`)}
+${io.outStyle.bold(`== ${took}; ${where}`)}
 To lose a quorum yourself, and be told the way back:${install}
   ${first}
   runbook sandbox break host d2 d3
@@ -76,7 +76,7 @@ To lose a quorum yourself, and be told the way back:${install}
 }
 
 async function runScenes(output: OutputKind, sandbox: Io, io: Io): Promise<void> {
-  const printHeading = (text: string): void => io.out(`\n${io.outPaint.bold(`== ${text}`)}\n`)
+  const printHeading = (text: string): void => io.out(`\n${io.outStyle.bold(`== ${text}`)}\n`)
   const printLines = (name: string, from: RegExp): void =>
     io.out(`${from.exec(readFileSync(join(sandbox.cwd, name), 'utf8'))?.[0].trimEnd() ?? ''}\n`)
   const runArgs = { output, parallel: 10, runsDir: '.runbook/runs' }

@@ -34,7 +34,7 @@ export async function drillPlan(
   io.out(
     args.json
       ? `${JSON.stringify(report, null, 1)}\n`
-      : wrapForTerminal(renderDrillPlan(report, io.outPaint), io),
+      : wrapForTerminal(renderDrillPlan(report, io.outStyle), io),
   )
   if (report.stopped !== undefined) return exits.refused
   const manualPhases = loaded.drill.phases.filter(phase => needsHumanAnswer(phase, loaded.drill.mode))

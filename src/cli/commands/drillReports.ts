@@ -102,7 +102,7 @@ export function drillReportCommand(args: DrillReportArgs, io: Io): number {
     writeDrillReports(savedDrill.at, io)
     return signDrillFiles(savedDrill.at, args.key, io)
   }
-  const { out, outPaint } = redirectResult(args.out, io)
+  const { out, outStyle } = redirectResult(args.out, io)
   if (args.format === 'in-toto') {
     if (args.key === undefined)
       throw new CommandError('usage', 'name the private key to sign with: --key drill.pem')
@@ -115,7 +115,7 @@ export function drillReportCommand(args: DrillReportArgs, io: Io): number {
   }
   out(
     args.format === 'text'
-      ? renderDrillSummary(buildSavedDrillReport(savedDrill), outPaint)
+      ? renderDrillSummary(buildSavedDrillReport(savedDrill), outStyle)
       : renderSavedDrill(savedDrill, args.format),
   )
   return exits.ok

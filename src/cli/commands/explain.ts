@@ -19,7 +19,7 @@ import { listKeyPaths, renderKeyDocs } from './explainKeys.ts'
 import { codeDocs, factDocs, kindDocs } from './explainDocs.ts'
 
 export function explain(args: { readonly what: string }, io: Io): number {
-  const { columns } = io.outPaint
+  const { columns } = io.outStyle
   const codeDoc = codeDocs.find(candidate => candidate.code === args.what.toUpperCase())
   const stepKindDoc = kindDocs.find(candidate => candidate.kind === args.what)
   const factDoc = factDocs.find(candidate => candidate.name === args.what)

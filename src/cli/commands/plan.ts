@@ -70,7 +70,7 @@ export async function plan(typed: PlanArgs, io: Io): Promise<number> {
   const report = getPlanReport(saved)
   const show = io.page ?? io.out
   const renderOptions = { ...args, folds: true, ...(args.out !== undefined && { savedFileName: args.out }) }
-  show(await renderPlan(saved, args.format, io.outPaint, renderOptions))
+  show(await renderPlan(saved, args.format, io.outStyle, renderOptions))
   if (args.out !== undefined && !args.out.endsWith('.json'))
     io.err(
       `${args.out} is the saved plan, which is always JSON; \`runbook show PLAN --format html -o page.html\` writes a file in another format\n`,

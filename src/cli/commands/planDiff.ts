@@ -14,6 +14,6 @@ interface DiffArgs {
 export function planDiff(args: DiffArgs, io: Io): number {
   const diff = comparePlans(loadSavedPlan(args.before, io).plan, loadSavedPlan(args.after, io).plan)
   const renderers = { json: renderPlanDiffJson, md: renderPlanDiffMarkdown, text: renderPlanDiffText }
-  io.out(renderers[args.format](diff, io.outPaint))
+  io.out(renderers[args.format](diff, io.outStyle))
   return args.detailedExitcode && !arePlansEqual(diff) ? exits.changes : exits.ok
 }

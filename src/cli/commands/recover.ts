@@ -121,12 +121,12 @@ async function listRecipes({ scenario: file, without, output }: RecoverArgs, io:
   const names = recipeList.recipes.map(recipe => recipe.name)
   if (output === 'json')
     io.out(`${JSON.stringify({ format: 'runbook.recipes/1', name, recipes: names, fits, unreachable })}\n`)
-  else io.out(renderRecipeList(recipeList, io.outPaint))
+  else io.out(renderRecipeList(recipeList, io.outStyle))
   const command = formatCommand({ verb: 'status', file })
   const lines = renderShortStatus(
     report,
     { command, verbose: true, mayWatch: io.interactive },
-    io.errPaint.columns,
+    io.errStyle.columns,
   )
   io.err(['', ...lines, ...(report.advice.length === 0 ? [`next: ${command}`] : []), ''].join('\n'))
   return exits.ok

@@ -61,7 +61,7 @@ async function runDrillRehearsal(args: RehearseArgs, io: Io): Promise<number> {
   if (args.format === 'json') io.out(`${JSON.stringify({ ...report, rehearsed }, null, 1)}\n`)
   else if (args.format === 'md')
     io.out(`${renderDrillMarkdown(report)}\n${formatRehearsalMarkdown(rehearsed)}`)
-  else io.out(`${renderDrillSummary(report, io.outPaint)}${formatRehearsalText(rehearsed)}`)
+  else io.out(`${renderDrillSummary(report, io.outStyle)}${formatRehearsalText(rehearsed)}`)
   if (!isRehearsalClean(rehearsed))
     throw new CommandError(
       'refused',

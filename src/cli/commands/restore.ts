@@ -92,7 +92,7 @@ function describeRestore(
     `Restore of set ${backupSet.set}, made ${keptAt === undefined ? 'at an unknown time' : formatUtcTime(keptAt)}`,
     ...summarizeRestore(topology, source, listPendingSteps(report)).map(line => `  ${line}`),
   ]
-  return `${lines.flatMap(line => wrapText(sanitizeOutput(line), io.outPaint.columns, '    ')).join('\n')}\n\n`
+  return `${lines.flatMap(line => wrapText(sanitizeOutput(line), io.outStyle.columns, '    ')).join('\n')}\n\n`
 }
 
 async function openVerifiedBackupSet(args: RestoreArgs, io: Io) {

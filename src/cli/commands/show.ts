@@ -18,8 +18,8 @@ export async function show(
   const savedPlan = loadSavedPlan(args.plan, io)
   if (args.out !== undefined && resolve(io.cwd, args.out) === resolve(io.cwd, args.plan))
     throw new CommandError('usage', `--out would overwrite the saved plan ${args.plan}`, 'name another file')
-  const { out, page = out, outPaint } = redirectResult(args.out, io)
-  page(await renderPlan(savedPlan, args.format, outPaint, { ...args, folds: true, savedFileName: args.plan }))
+  const { out, page = out, outStyle } = redirectResult(args.out, io)
+  page(await renderPlan(savedPlan, args.format, outStyle, { ...args, folds: true, savedFileName: args.plan }))
   if (savedPlan.seen !== undefined)
     io.err(
       `this plan was made from the state that the hosts had ${formatAge(savedPlan.seen.at, io.clock.now())} ago\n`,

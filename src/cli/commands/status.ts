@@ -65,7 +65,7 @@ export async function status(args: StatusArgs, io: Io): Promise<number> {
     }
     if (format === 'json') io.out(renderStatusJson(report))
     else
-      for (const line of renderStatusScreen(report, { ...screen, mayWatch: io.interactive }, io.outPaint))
+      for (const line of renderStatusScreen(report, { ...screen, mayWatch: io.interactive }, io.outStyle))
         io[line.startsWith('next: ') ? 'err' : 'out'](`${line}\n`)
     return statusExitCode(report)
   })

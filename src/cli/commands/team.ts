@@ -140,7 +140,7 @@ export async function show(
     ]
     const parts = [
       head.join('\n'),
-      ...(plan === undefined ? [] : [await renderPlan(readSavedPlan(plan), 'text', io.outPaint, args)]),
+      ...(plan === undefined ? [] : [await renderPlan(readSavedPlan(plan), 'text', io.outStyle, args)]),
       ...(change.stage === 'over' ? [output] : []),
     ]
     ;(io.page ?? io.out)(`${parts.map(part => part.trimEnd()).join('\n\n')}\n`)

@@ -75,7 +75,7 @@ export async function requirePlanSeen(
   io: Io,
 ): Promise<void> {
   const hint = `To see every command: runbook team show ${id} --commands`
-  io.err(renderPlanText(getPlanReport(current), io.errPaint, { hint }))
+  io.err(renderPlanText(getPlanReport(current), io.errStyle, { hint }))
   if (givenDigest !== undefined && current.digest.startsWith(givenDigest)) return
   const shortDigest = current.digest.slice(0, 12)
   const earlier = plans.map(readSavedPlan).filter(({ digest }) => digest !== current.digest)
@@ -85,7 +85,7 @@ export async function requirePlanSeen(
     earlier[0]
   if (replacedPlan !== undefined)
     io.err(
-      `\nThis plan has replaced plan ${replacedPlan.digest.slice(0, 12)}:\n${describePlanChanges(replacedPlan, current, io.errPaint)}`,
+      `\nThis plan has replaced plan ${replacedPlan.digest.slice(0, 12)}:\n${describePlanChanges(replacedPlan, current, io.errStyle)}`,
     )
   if (givenDigest === undefined && io.interactive) {
     if (/^\s*y(es)?\s*$/i.test(await io.question(`\nSign plan ${shortDigest} as ${by}? [y/N] `))) return

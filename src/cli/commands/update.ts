@@ -147,7 +147,7 @@ async function showPlanChange(
   pins: readonly Pin[],
   io: Io,
 ): Promise<boolean> {
-  io.out(`\n${io.outPaint.bold(relative(io.cwd, path))}\n`)
+  io.out(`\n${io.outStyle.bold(relative(io.cwd, path))}\n`)
   const loaded = await loadPlaybookWithPinnedCommits(path, pins, io.set ?? [])
   const after = await planOnSimulatedHosts(loaded)
   if (after === undefined) {
@@ -162,7 +162,7 @@ async function showPlanChange(
   io.out(
     before === undefined
       ? 'there is no earlier plan to compare with\n'
-      : renderPlanChange(before, after, io.outPaint),
+      : renderPlanChange(before, after, io.outStyle),
   )
   return true
 }

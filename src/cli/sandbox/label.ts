@@ -4,7 +4,7 @@ const LABEL = '[sandbox] simulated hosts; nothing real is reached'
 
 /** Says on every screen that it is the sandbox: first, at each question, in the pager, and again after long output. */
 export function labelScreens(io: Io): Io {
-  const printLabel = (): void => io.err(`${io.errPaint.yellow(LABEL)}\n`)
+  const printLabel = (): void => io.err(`${io.errStyle.yellow(LABEL)}\n`)
   let lines = 0
   const count = (write: Io['out']) => (text: string) => {
     lines += text.split('\n').length - 1

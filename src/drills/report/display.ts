@@ -56,7 +56,7 @@ export function openDrillDisplay(drill: Drill, past: readonly Event[], io: Io): 
         sinceMs: progress.startedMs ?? 0,
         ...progress.describeCluster(),
         glyphs: terminal.unicode ? unicodeGlyphs : asciiGlyphs,
-        paint: terminal.paint,
+        style: terminal.style,
       }),
     )
   }, REDRAW_MS)

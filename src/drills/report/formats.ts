@@ -9,19 +9,19 @@ import {
   formatDrillHeadline,
   pickDrillConditions,
 } from './content.ts'
-import { type Paint, wrapText } from '../../views/layout.ts'
+import { type Style, wrapText } from '../../views/layout.ts'
 import { countLostWrites, getRpoSeconds, getRtoSeconds } from '../engine/metrics.ts'
 import { escapeMarkup } from '../../views/markup.ts'
 
-export function renderDrillSummary(unescapedReport: DrillReport, paint: Paint): string {
+export function renderDrillSummary(unescapedReport: DrillReport, style: Style): string {
   const report = escapeStringsDeep(unescapedReport)
   const labelWidth = Math.max(...report.objectives.map(result => result.objective.length), 14)
   const objectives = report.objectives.map(result => {
     const label = result.objective.padEnd(labelWidth)
     const status = formatObjectiveStatus(result.met).padEnd(8)
     const line = `  ${label}  ${status}  ${formatSeconds(result.seconds)}, target ${formatSeconds(result.targetSeconds)}`
-    if (result.met === null) return paint.yellow(line)
-    return result.met ? paint.green(line) : paint.red(line)
+    if (result.met === null) return style.yellow(line)
+    return result.met ? style.green(line) : style.red(line)
   })
   const metrics = buildMetricRows(report)
   const valueWidth = Math.max(...metrics.map(([, value]) => value.length), 14)
@@ -31,8 +31,8 @@ export function renderDrillSummary(unescapedReport: DrillReport, paint: Paint): 
   )
   const findings = report.findings.map(finding => `  - ${finding}`)
   return [
-    `${paint.bold(formatDrillHeadline(report))}: ${describeDrillResult(report)} (${report.mode})`,
-    ...wrapText(describeDrillCircumstances(report), paint.columns),
+    `${style.bold(formatDrillHeadline(report))}: ${describeDrillResult(report)} (${report.mode})`,
+    ...wrapText(describeDrillCircumstances(report), style.columns),
     ...(objectives.length > 0 ? ['Objectives', ...objectives] : []),
     'Measured',
     ...figures,

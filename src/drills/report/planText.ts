@@ -6,7 +6,7 @@ import type { Event } from '../../run/event.ts'
 import { computeDrillMetrics, type DrillMetrics } from '../engine/metrics.ts'
 import { explainSeveralFaults, formatSeconds } from './phrases.ts'
 import { filterEventsOfPhase, filterByKind } from './report.ts'
-import { pluralize, formatDuration, type Paint, alignColumns } from '../../views/layout.ts'
+import { pluralize, formatDuration, type Style, alignColumns } from '../../views/layout.ts'
 
 /** Preview of a drill, based on a run on simulated hosts. */
 export interface DrillPlanReport {
@@ -171,11 +171,11 @@ function describeFault({ do: kind, hosts, undoAfterSeconds }: FaultSpec): string
   return `${kind} on ${hosts.join(', ')}; a timer there undoes it after ${formatDuration(undoAfterSeconds)}`
 }
 
-export function renderDrillPlan(unescapedReport: DrillPlanReport, paint: Paint): string {
+export function renderDrillPlan(unescapedReport: DrillPlanReport, style: Style): string {
   const report = escapeStringsDeep(unescapedReport)
   const planned = report.plannedSeconds > 0 ? `, ${formatDuration(report.plannedSeconds)} planned` : ''
   const lines = [
-    `${paint.bold(report.title)} (${report.name})`,
+    `${style.bold(report.title)} (${report.name})`,
     `${pluralize(report.actions, 'action')}, ${pluralize(report.checkpoints, 'checkpoint')}${planned}; this plan comes from a simulation, and no host was contacted`,
     '',
   ]
@@ -184,16 +184,16 @@ export function renderDrillPlan(unescapedReport: DrillPlanReport, paint: Paint):
     const plannedText =
       phase.plannedSeconds === undefined ? '' : `, ${formatDuration(phase.plannedSeconds)} planned`
     lines.push(
-      `${String(i + 1).padStart(2)}  ${paint.bold(`${phase.id}: ${phase.title}`)}  ${paint.dim(`${took}${plannedText}`)}`,
+      `${String(i + 1).padStart(2)}  ${style.bold(`${phase.id}: ${phase.title}`)}  ${style.dim(`${took}${plannedText}`)}`,
     )
     lines.push(...phase.words.map(words => `      ${words}`))
     const running = phase.steps.filter(step => step.runs)
-    lines.push(...running.map(step => `      - ${step.title}  ${paint.dim(step.id)}`))
+    lines.push(...running.map(step => `      - ${step.title}  ${style.dim(step.id)}`))
     const unchangedCount = phase.steps.length - running.length
-    if (unchangedCount > 0) lines.push(paint.dim(`      ${pluralize(unchangedCount, 'step')} already done`))
-    if (phase.checkpoint !== undefined) lines.push(paint.yellow(`    == checkpoint: ${phase.checkpoint}`))
+    if (unchangedCount > 0) lines.push(style.dim(`      ${pluralize(unchangedCount, 'step')} already done`))
+    if (phase.checkpoint !== undefined) lines.push(style.yellow(`    == checkpoint: ${phase.checkpoint}`))
     if (report.noReturn?.phase === phase.id)
-      lines.push(paint.red(`    == point of no return: ${report.noReturn.why}`))
+      lines.push(style.red(`    == point of no return: ${report.noReturn.why}`))
   }
   const names = [...new Set(report.phases.flatMap(phase => Object.keys(phase.groups)))]
   if (names.length > 0) {
@@ -215,10 +215,10 @@ export function renderDrillPlan(unescapedReport: DrillPlanReport, paint: Paint):
       `${metrics.service} ${metrics.rtoSeconds === 0 ? 'keeps working' : `down for ${formatSeconds(metrics.rtoSeconds)}`}`,
   )
   if (services.length > 0) lines.push('', `On simulated hosts: ${services.join(', ')}`)
-  lines.push(...explainSeveralFaults(report.phases).map(note => paint.yellow(`Note: ${note}`)))
+  lines.push(...explainSeveralFaults(report.phases).map(note => style.yellow(`Note: ${note}`)))
   if (report.stopped !== undefined)
     lines.push(
-      `${paint.red('error')}: the drill does not reach its end on simulated hosts: ${report.stopped}`,
+      `${style.red('error')}: the drill does not reach its end on simulated hosts: ${report.stopped}`,
       `  = help: ${report.help}`,
     )
   return `${lines.join('\n')}\n`

@@ -4,7 +4,7 @@ import { describeDrillResult } from '../../drills/report/content.ts'
 import { buildSavedDrillReport } from '../../drills/reports.ts'
 import { isMajorityLost } from '../../plan/quorum.ts'
 import { readSavedPlan } from '../../plan/saved.ts'
-import { noPaint, pluralize } from '../../views/layout.ts'
+import { plainStyle, pluralize } from '../../views/layout.ts'
 import { describeQuorumFailureTolerance, formatMembersUp } from '../../views/quorumText.ts'
 import { renderPlanText } from '../../views/text.ts'
 import { getPlanReport } from '../../workflow/plans/planFile.ts'
@@ -113,7 +113,7 @@ function describeChange(change: ChangeDetails): Entry {
   const isFailed = code !== undefined && code !== exits.ok && code !== exits.unanswered
   const saved = plan === undefined ? undefined : readSavedPlan(plan)
   const render = (commands: boolean): string =>
-    saved === undefined ? '' : renderPlanText(getPlanReport(saved), noPaint, { commands })
+    saved === undefined ? '' : renderPlanText(getPlanReport(saved), plainStyle, { commands })
   return {
     anchor: id,
     title: `${change.cluster}: ${change.file}`,

@@ -126,7 +126,7 @@ async function buildPlan(request: PlanRequest, hosts: HostsRead, args: RunArgs, 
 async function showPlan({ request, args, saved, report, io }: PlannedRun): Promise<void> {
   const show = choosePlanStream(args, io)
   if (request.introduce) show(request.introduce(report))
-  if (args.dryRun && args.output === 'json') io.out(await renderPlan(saved, 'json', io.outPaint))
+  if (args.dryRun && args.output === 'json') io.out(await renderPlan(saved, 'json', io.outStyle))
   else show(renderPlanBeforeRun(report, { ...args, brief: request.brief === true }, io))
   io.simulation?.onPlan(report)
   args.onPlan?.(report)

@@ -47,7 +47,7 @@ export async function concludeBackup(
     const mayReplaceOlderBackups = await failOnStoreError(reportInventory(store, created, io))
     if (mayReplaceOlderBackups && spec.keep !== undefined)
       await pruneOlderBackups(store, backupSets, created, spec.keep, io)
-    const wrap = (text: string): string => wrapText(text, io.errPaint.columns, '  ').join('\n')
+    const wrap = (text: string): string => wrapText(text, io.errStyle.columns, '  ').join('\n')
     if (created.data.length > 0) io.err(wrap(summarizeDataParts(created.data)))
     io.err(wrap(describeDataOutsideBackups(playbook.topology, created.set)))
     io.err(`next: ${formatCommand({ verb: isMarked(created) ? 'status' : 'backup list', file })}\n`)

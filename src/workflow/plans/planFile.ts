@@ -23,7 +23,7 @@ import { products } from '../../procedures/catalog/products.ts'
 import { escapeControlsExceptColours } from '../../views/escapeControls.ts'
 import { markPreexistingFindings } from '../../views/findings.ts'
 import { renderPlanJson } from '../../views/json.ts'
-import { type Paint, noPaint } from '../../views/layout.ts'
+import { type Style, plainStyle } from '../../views/layout.ts'
 import type { PlanFormat } from '../../views/planFormats.ts'
 import type { PlanReport } from '../../views/planReport.ts'
 import { renderPlanText, type TextOptions } from '../../views/text.ts'
@@ -118,15 +118,15 @@ interface RenderOptions extends PlanDetailFlags, Pick<TextOptions, 'folds'> {
 export async function renderPlan(
   saved: SavedPlan,
   format: PlanFormat,
-  paint: Paint,
+  style: Style,
   { commands = false, verbose, folds, step, savedFileName }: RenderOptions = {},
 ): Promise<string> {
   const report = getPlanReport(saved)
-  if (step !== undefined) return renderStepText(report, requireStepNumber(saved, step, format), paint)
+  if (step !== undefined) return renderStepText(report, requireStepNumber(saved, step, format), style)
   const origin = { playbook: saved.playbook, places: saved.places, tool: saved.tool }
   switch (format) {
     case 'text':
-      return renderPlanText(report, paint, {
+      return renderPlanText(report, style, {
         commands,
         folds: folds === true && !commands && !verbose,
         hint: 'To see commands, add --step N for one step or --commands for all.',
@@ -220,7 +220,7 @@ export function writeOutputFile(file: string, text: string, io: Io, mode = 0o666
 export function redirectResult(file: string | undefined, io: Io): Io {
   if (file === undefined) return io
   const write = (text: string): void => writeOutputFile(file, escapeControlsExceptColours(text), io)
-  return { ...io, out: write, page: write, outPaint: noPaint }
+  return { ...io, out: write, page: write, outStyle: plainStyle }
 }
 
 /** Writes a plan or snapshot. Refuses to overwrite a file that is not JSON, such as the playbook itself. */

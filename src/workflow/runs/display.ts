@@ -47,12 +47,12 @@ export function renderPlanBeforeRun(
   flags: DisplayFlags & { readonly brief?: boolean },
   io: Io,
 ): string {
-  const paint = flags.output === 'json' ? io.errPaint : io.outPaint
+  const style = flags.output === 'json' ? io.errStyle : io.outStyle
   const isLog = flags.output !== 'json' && (flags.output === 'plain' || io.terminal === undefined)
   const commands = flags.commands === true || flags.verbose === true
   const isUnattended = isLog && flags.dryRun !== true && (flags.yes === true || flags.yesName !== undefined)
-  if (flags.brief === true || (isUnattended && !commands)) return `${renderPlanHeader(report, paint)}\n`
-  return renderPlanText(report, paint, {
+  if (flags.brief === true || (isUnattended && !commands)) return `${renderPlanHeader(report, style)}\n`
+  return renderPlanText(report, style, {
     commands,
     folds: !commands,
     hint: 'To see every command, add --commands.',

@@ -231,10 +231,10 @@ async function printSummary(
   if (io.env['GITHUB_ACTIONS'] === 'true')
     for (const command of buildFailureAnnotations(report)) io.annotate?.(command, 'err')
   const remedy = await job.next.remedy?.(report)
-  const paint = job.output === 'json' ? io.errPaint : io.outPaint
+  const style = job.output === 'json' ? io.errStyle : io.outStyle
   const text = remedy
-    ? `${renderRunSummary({ ...report, next: '' }, paint)}\n${remedy.join('\n')}\n`
-    : renderRunSummary(report, paint)
+    ? `${renderRunSummary({ ...report, next: '' }, style)}\n${remedy.join('\n')}\n`
+    : renderRunSummary(report, style)
   if (job.output === 'json') io.err(text)
   else io.out(text)
   if (run.outcome === 'in-doubt') io.err(formatInDoubtAdvice(run, formatRunArgument(at, io.cwd)))

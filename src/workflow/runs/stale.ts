@@ -7,7 +7,7 @@ import { comparePlans, arePlansEqual } from '../../plan/difference.ts'
 import type { SavedPlan } from '../../plan/saved.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { renderPlanDiffText } from '../../views/difference.ts'
-import { noPaint, type Paint } from '../../views/layout.ts'
+import { plainStyle, type Style } from '../../views/layout.ts'
 import { loadSavedPlan, readFileTextIfSavedPlan } from '../plans/planFile.ts'
 import { formatChangedFacts } from './changedFacts.ts'
 
@@ -47,13 +47,13 @@ export function requireSamePlan(saved: SavedPlan, current: SavedPlan): void {
   if (saved.level === 'offline') {
     throw new CommandError(
       'stale',
-      `the saved plan was made offline, from assumptions about the hosts, and can only be reviewed\n${describePlanChanges(saved, current, noPaint).trimEnd()}`,
+      `the saved plan was made offline, from assumptions about the hosts, and can only be reviewed\n${describePlanChanges(saved, current, plainStyle).trimEnd()}`,
       `nothing was changed; make a plan that can be applied with: ${formatCommand({ verb: 'plan', file: saved.playbook })} -o plan.json`,
     )
   }
   throw new CommandError(
     'stale',
-    `the saved plan is stale\n${describePlanChanges(saved, current, noPaint).trimEnd()}`,
+    `the saved plan is stale\n${describePlanChanges(saved, current, plainStyle).trimEnd()}`,
     'nothing was changed; make a new plan and have it reviewed, or review the changes with --replan',
   )
 }
@@ -67,7 +67,7 @@ function describeBuild({ tool, build }: SavedPlan): string {
 }
 
 /** Describes how the hosts, the playbook and the steps have changed since the plan was saved. */
-export function describePlanChanges(saved: SavedPlan, current: SavedPlan, paint: Paint): string {
+export function describePlanChanges(saved: SavedPlan, current: SavedPlan, style: Style): string {
   const changedHosts = Object.keys({ ...saved.perHost, ...current.perHost })
     .filter(host => saved.perHost[host] !== current.perHost[host])
     .sort()
@@ -81,7 +81,7 @@ export function describePlanChanges(saved: SavedPlan, current: SavedPlan, paint:
       : [`--only changed from ${formatSelection(saved)} to ${formatSelection(current)}`]),
     ...(changedHosts.length === 0 ? [] : [`hosts that changed: ${changedHosts.join(', ')}`]),
     ...formatChangedFacts(new Map(Object.entries(saved.facts)), new Map(Object.entries(current.facts))),
-    ...(arePlansEqual(stepChanges) ? [] : [renderPlanDiffText(stepChanges, paint).trimEnd()]),
+    ...(arePlansEqual(stepChanges) ? [] : [renderPlanDiffText(stepChanges, style).trimEnd()]),
     ...(describeBuild(saved) === describeBuild(current)
       ? []
       : [

@@ -6,7 +6,7 @@ import { type LoadedPlaybook, readPlaybook, readText } from '../../playbook/read
 import type { Pin } from '../../playbook/stepLock.ts'
 import { renderPlanDiffText } from '../../views/difference.ts'
 import { diffFileWithSecretsMasked } from '../../views/fileChange.ts'
-import type { Paint } from '../../views/layout.ts'
+import type { Style } from '../../views/layout.ts'
 import { createSimulatedHosts, planAgainstSimulatedHosts } from '../plans/rehearsal.ts'
 import { loadWithAllRules } from '../observe/load.ts'
 import { createFileReaderWithVirtualLockFile } from './pins.ts'
@@ -65,13 +65,13 @@ export async function planOnSimulatedHosts(loaded: LoadedPlaybook): Promise<Pinn
 }
 
 /** Shows how two plans differ: the changed steps, the new irreversible steps, and the changes to file contents. */
-export function renderPlanChange(before: PinnedPlan, after: PinnedPlan, paint: Paint): string {
+export function renderPlanChange(before: PinnedPlan, after: PinnedPlan, style: Style): string {
   const difference = comparePlans(before.plan, after.plan)
   if (difference.from === difference.to) return 'no step changes\n'
   const touched = new Set([...difference.added, ...difference.changed.map(({ step }) => step)])
   const risks = after.plan.steps
     .filter(({ id, risk }) => touched.has(id) && risk === 'irreversible')
-    .map(({ id }) => paint.red(`irreversible: ${id}`))
+    .map(({ id }) => style.red(`irreversible: ${id}`))
   const diffs = [...after.files].map(([hostAndPath, text]) =>
     diffFileWithSecretsMasked(
       hostAndPath.slice(hostAndPath.indexOf(':') + 1),
@@ -81,5 +81,5 @@ export function renderPlanChange(before: PinnedPlan, after: PinnedPlan, paint: P
     ),
   )
   const details = [...risks, ...new Set(diffs)].filter(text => text !== '')
-  return renderPlanDiffText(difference, paint) + details.map(text => `${text}\n`).join('')
+  return renderPlanDiffText(difference, style) + details.map(text => `${text}\n`).join('')
 }

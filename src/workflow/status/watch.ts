@@ -50,21 +50,21 @@ export async function watchStatus(
   } finally {
     screen?.write(LEAVE_SCREEN)
     if (screen !== undefined && last !== undefined)
-      io.out(`${renderStatusScreen(last, options.screen, io.outPaint).join('\n')}\n`)
+      io.out(`${renderStatusScreen(last, options.screen, io.outStyle).join('\n')}\n`)
   }
 }
 
 function renderStatusWatchFrame(report: StatusReport, options: WatchOptions, rows: number, io: Io): string {
   const { everySeconds } = options
-  const paint = io.terminal?.paint ?? io.errPaint
+  const style = io.terminal?.style ?? io.errStyle
   const label = getSandbox() === undefined ? '' : '[sandbox] '
-  const head = paint.dim(`${label}${report.at.slice(0, 19)}Z, every ${everySeconds} s, Ctrl-C ends`)
-  const lines = [head, ...renderStatusScreen(report, options.screen, paint)]
+  const head = style.dim(`${label}${report.at.slice(0, 19)}Z, every ${everySeconds} s, Ctrl-C ends`)
+  const lines = [head, ...renderStatusScreen(report, options.screen, style)]
   const maxLines = Math.max(2, rows - 1)
   const shown =
     lines.length <= maxLines
       ? lines
-      : [...lines.slice(0, maxLines - 1), paint.dim(`... ${lines.length - maxLines + 1} more lines`)]
+      : [...lines.slice(0, maxLines - 1), style.dim(`... ${lines.length - maxLines + 1} more lines`)]
   return `${CURSOR_HOME}${shown.map(line => `${line}${ERASE_TO_LINE_END}\n`).join('')}${ERASE_BELOW}`
 }
 

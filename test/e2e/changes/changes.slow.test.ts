@@ -4,7 +4,7 @@ import { canonicalJson } from '../../../src/plan/canonical.ts'
 import { contradictsExpectedJson, matchesSubset } from '../../../src/plan/check.ts'
 import { factKey } from '../../../src/plan/fact.ts'
 import type { SavedPlan } from '../../../src/plan/saved.ts'
-import { noPaint } from '../../../src/views/layout.ts'
+import { plainStyle } from '../../../src/views/layout.ts'
 import { changes, planOf } from './changes.ts'
 import { findMissingParts } from '../../unit/views/complete.ts'
 
@@ -21,7 +21,7 @@ describe.each(changes)('$name', change => {
     ['text', 'txt'],
     ['json', 'json'],
   ] as const)('as %s is what the golden file says', async (format, ending) => {
-    const text = await renderPlan(await saved(), format, noPaint)
+    const text = await renderPlan(await saved(), format, plainStyle)
     await expect(text).toMatchFileSnapshot(`../../support/golden/changes/${change.name}.${ending}`)
   })
 

@@ -1,5 +1,5 @@
 import type { Io } from '../../../src/adapters/terminal/io.ts'
-import { noPaint } from '../../../src/views/layout.ts'
+import { plainStyle } from '../../../src/views/layout.ts'
 
 /** A non-interactive `Io`, and the text written to it. */
 export interface CapturedIo {
@@ -21,8 +21,8 @@ export function captureIo(cwd: string, more: Partial<Io> = {}): CapturedIo {
     io: {
       out: text => void (self.out += text),
       err: text => void (self.err += text),
-      outPaint: noPaint,
-      errPaint: noPaint,
+      outStyle: plainStyle,
+      errStyle: plainStyle,
       coloured: { out: false, err: false },
       terminal: undefined,
       interactive: false,

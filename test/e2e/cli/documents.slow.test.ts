@@ -17,7 +17,7 @@ import { serializeSavedPlan, type SavedPlan } from '../../../src/plan/saved.ts'
 import { diagnosticsToJson } from '../../../src/playbook/diagnostic.ts'
 import { loadPlaybook } from '../../../src/playbook/read.ts'
 import { checkPlaybookRules } from '../../../src/procedures/catalog/rules.ts'
-import { noPaint } from '../../../src/views/layout.ts'
+import { plainStyle } from '../../../src/views/layout.ts'
 import { shipped } from '../../support/shipped.ts'
 import { events } from '../../unit/views/sample.ts'
 import { findMissingParts } from '../../unit/views/complete.ts'
@@ -43,7 +43,7 @@ describe.each(examples)('playbooks/%s', name => {
     ['text', 'txt'],
     ['json', 'json'],
   ] as const)('as %s is what the golden file says', async (format, ending) => {
-    const text = await renderPlan(await saved(join('playbooks', name)), format, noPaint)
+    const text = await renderPlan(await saved(join('playbooks', name)), format, plainStyle)
     await expect(text).toMatchFileSnapshot(
       `../../support/golden/plans/${name.replace(/\.yml$/, '')}.${ending}`,
     )

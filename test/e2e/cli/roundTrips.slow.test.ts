@@ -7,7 +7,7 @@ import type { Io } from '../../../src/adapters/terminal/io.ts'
 import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
 import { serveSimulatedClusterOverSsh } from '../../support/simulatedCluster.ts'
 import { apply } from '../../../src/cli/commands/apply.ts'
-import { noPaint } from '../../../src/views/layout.ts'
+import { plainStyle } from '../../../src/views/layout.ts'
 import { slowLine } from '../../unit/hosts/flights.ts'
 
 /** What the bench measures in seconds, as a count: it is the same on every machine, busy or not. */
@@ -32,8 +32,8 @@ async function roundTrips(steps: readonly object[], runs: number): Promise<reado
   const io: Io = {
     out: text => (output += text),
     err: text => (output += text),
-    outPaint: noPaint,
-    errPaint: noPaint,
+    outStyle: plainStyle,
+    errStyle: plainStyle,
     coloured: { out: false, err: false },
     terminal: undefined,
     interactive: false,

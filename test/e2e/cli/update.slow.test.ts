@@ -16,7 +16,7 @@ import { dirname, join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
 import { bundle } from '../../../src/cli/commands/bundle.ts'
 import { update, type UpdateArgs } from '../../../src/cli/commands/update.ts'
-import { noPaint } from '../../../src/views/layout.ts'
+import { plainStyle } from '../../../src/views/layout.ts'
 import { checkPlaybook } from '../../../src/workflow/observe/load.ts'
 import type { Io } from '../../../src/adapters/terminal/io.ts'
 import { ioIn } from '../changes/changes.ts'
@@ -60,7 +60,7 @@ async function capture(run: (io: Io) => Promise<number>): Promise<string> {
   const code = await run({
     ...ioIn(site, print),
     out: print,
-    outPaint: noPaint,
+    outStyle: plainStyle,
     env: { PATH: process.env['PATH'] },
   })
   return `${text}exit ${code}`

@@ -15,7 +15,7 @@ import type { SavedPlan } from '../../../src/plan/saved.ts'
 import { createVirtualClock } from '../../../src/twin/clock.ts'
 import { connectTwin } from '../../../src/twin/connect.ts'
 import { serializeSimulationWithoutJobsAndTimestamps } from '../../../src/twin/outcomes.ts'
-import { noPaint } from '../../../src/views/layout.ts'
+import { plainStyle } from '../../../src/views/layout.ts'
 import { renderMarkdownWithinBudget } from '../../../src/views/markdown.ts'
 import { listPendingSteps } from '../../../src/views/overview.ts'
 import { type Change, changes, planOf, rehearsed, set } from '../../e2e/changes/changes.ts'
@@ -56,7 +56,12 @@ const comesTrue = async (change: Change): Promise<boolean> => {
 }
 /** How the plan verb ends. */
 async function exitOf(after?: string): Promise<number> {
-  const io = { ...silent, out: () => undefined, outPaint: noPaint, clock: { now: () => 0 } } as unknown as Io
+  const io = {
+    ...silent,
+    out: () => undefined,
+    outStyle: plainStyle,
+    clock: { now: () => 0 },
+  } as unknown as Io
   return planCommand(
     {
       file: minimal,
@@ -191,10 +196,10 @@ const rows: readonly (() => Promise<Row>)[] = [
     const saved = await planOf(change)
     const all = await Promise.all(
       (['text', 'md', 'json', 'html', 'bash'] as const).map(form =>
-        renderPlan(saved, form, noPaint, { commands: true }),
+        renderPlan(saved, form, plainStyle, { commands: true }),
       ),
     )
-    const shown = (await renderPlan(saved, 'md', noPaint)).match(/^\+(user|password)=.*$/gm) ?? []
+    const shown = (await renderPlan(saved, 'md', plainStyle)).match(/^\+(user|password)=.*$/gm) ?? []
     const { wrong } = await rehearsed(change, 1)
     return {
       number: 8,

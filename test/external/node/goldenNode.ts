@@ -10,7 +10,7 @@ import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import { renderPlan, buildSavedPlan } from '../../../src/workflow/plans/planFile.ts'
 import { compilePlanOffline } from '../../../src/workflow/observe/observation.ts'
 import type { SavedPlan } from '../../../src/plan/saved.ts'
-import { noPaint } from '../../../src/views/layout.ts'
+import { plainStyle } from '../../../src/views/layout.ts'
 import { changes, planOf } from '../../e2e/changes/changes.ts'
 import { reportMissing } from '../../support/programs.ts'
 
@@ -37,7 +37,7 @@ async function here(firstRun: string): Promise<number> {
   let [same, other] = [0, 0]
   const compare = async (saved: SavedPlan, folder: string, name: string): Promise<void> => {
     for (const [format, ending] of forms) {
-      const text = await renderPlan(saved, format, noPaint)
+      const text = await renderPlan(saved, format, plainStyle)
       const file =
         format === 'md' ? join(firstRun, `${folder}-${name}.md`) : join(golden, folder, `${name}.${ending}`)
       if (format === 'md' && !existsSync(file)) writeFileSync(file, text)

@@ -17,7 +17,7 @@ import { openSessions, type Runtime } from '../../../src/run/runtime.ts'
 import { connectTwin } from '../../../src/twin/connect.ts'
 import type { Simulation } from '../../../src/twin/simulation.ts'
 import { type TwinServers, serveTwin } from '../../../src/twin/server.ts'
-import { noPaint } from '../../../src/views/layout.ts'
+import { plainStyle } from '../../../src/views/layout.ts'
 import { toySimulation, toyFacts, toyModel, toyPlan } from '../../support/toy.ts'
 
 /** The process is gone: nothing after this happens in this controller, not even giving back what it held. */
@@ -156,8 +156,8 @@ export function controller(where: Cluster, skewMs = 0): Controller {
         if (text.startsWith('{')) self.onRecord()
       },
       err: text => void (output += text),
-      outPaint: noPaint,
-      errPaint: noPaint,
+      outStyle: plainStyle,
+      errStyle: plainStyle,
       coloured: { out: false, err: false },
       terminal: undefined,
       interactive: false,

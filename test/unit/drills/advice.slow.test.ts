@@ -7,7 +7,7 @@ import { drillPlan } from '../../../src/cli/commands/drillPlan.ts'
 import { readDrill } from '../../../src/drills/file/read.ts'
 import { wrapForTerminal } from '../../../src/drills/report/display.ts'
 import { recipes } from '../../../src/procedures/recover/recipes.ts'
-import { noPaint } from '../../../src/views/layout.ts'
+import { plainStyle } from '../../../src/views/layout.ts'
 import { renderRecipeList } from '../../../src/views/recipes.ts'
 import { drills, io } from './onTwin.ts'
 
@@ -45,12 +45,12 @@ it('an objective of 0 is told its unit', () => {
 
 it("a drill's lines are wrapped between words, on a terminal only", () => {
   const line = '12:00:00 the drill will inject faults\n'
-  const terminal = { stream: { columns: 27 } as NodeJS.WriteStream, paint: noPaint, unicode: false }
+  const terminal = { stream: { columns: 27 } as NodeJS.WriteStream, style: plainStyle, unicode: false }
   expect(wrapForTerminal(line, { terminal })).toBe('12:00:00 the drill will\n           inject faults\n')
   expect(wrapForTerminal(line, { terminal: undefined })).toBe(line)
 })
 
 it('the list of recipes fits the width', () => {
   const lines = renderRecipeList({ name: 'x', recipes, fits: [], silent: [] }).split('\n')
-  expect(lines.filter(line => line.length > noPaint.columns)).toEqual([])
+  expect(lines.filter(line => line.length > plainStyle.columns)).toEqual([])
 })

@@ -11,7 +11,7 @@ import { writeAbovePrompt } from '../../../src/cli/processIo.ts'
 import { drillRun } from '../../../src/cli/commands/drill.ts'
 import { readSavedDrill } from '../../../src/drills/folder.ts'
 import { buildSavedDrillReport, renderSavedDrill } from '../../../src/drills/reports.ts'
-import { noPaint } from '../../../src/views/layout.ts'
+import { plainStyle } from '../../../src/views/layout.ts'
 import { captureIo } from '../../e2e/cli/captureIo.ts'
 
 describe('a rehearsal at a terminal', () => {
@@ -22,7 +22,7 @@ describe('a rehearsal at a terminal', () => {
   stream.on('data', (chunk: Buffer) => (drawn += chunk.toString()))
   const captured = captureIo(folder, {
     interactive: true,
-    terminal: { stream: stream as unknown as NodeJS.WriteStream, paint: noPaint, unicode: false },
+    terminal: { stream: stream as unknown as NodeJS.WriteStream, style: plainStyle, unicode: false },
     clock: { now: () => Date.parse('2031-05-06T07:08:00Z'), sleep: ms => sleep(ms) },
     async question(text) {
       questions.push(text)

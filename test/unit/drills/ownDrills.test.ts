@@ -7,7 +7,7 @@ import { getAnswer } from '../../../src/drills/answers.ts'
 import { checkDrill, loadValidDrill } from '../../../src/drills/load.ts'
 import { buildDrillPlanReport, renderDrillPlan } from '../../../src/drills/report/planText.ts'
 import { buildDrillReport } from '../../../src/drills/report/report.ts'
-import { noPaint } from '../../../src/views/layout.ts'
+import { plainStyle } from '../../../src/views/layout.ts'
 import { captureIo } from '../../e2e/cli/captureIo.ts'
 import { drills, io, rehearse } from './onTwin.ts'
 
@@ -82,7 +82,7 @@ it('notices the second fault by its own effects, and says that the figures span 
   ])
   const source = { id: 'x', tool: '0', drill: of.drill, identity: of.identity, hosts: {}, journal: '' }
   expect(buildDrillReport(source, events).findings).toEqual([expect.stringContaining('span 2 fault phases')])
-  const plan = renderDrillPlan(buildDrillPlanReport(of.drill, events, new Map()), noPaint)
+  const plan = renderDrillPlan(buildDrillPlanReport(of.drill, events, new Map()), plainStyle)
   expect(plan).toContain('span 2 fault phases')
   const timedOut = events.map(event =>
     event.kind === 'fault' && event.state === 'undone' && event.host === 'm3'

@@ -13,7 +13,7 @@ import { buildInTotoStatement } from '../../../src/drills/statement.ts'
 import { loadPlaybook } from '../../../src/playbook/read.ts'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import type { Event } from '../../../src/run/event.ts'
-import { noPaint } from '../../../src/views/layout.ts'
+import { plainStyle } from '../../../src/views/layout.ts'
 
 const keys = `analysis: Impact analysis 2026, scenario 4
 suppliers: [Example Hosting Ltd, Example Storage Ltd]
@@ -80,7 +80,7 @@ it.each([
     for (const text of [
       JSON.stringify(report),
       JSON.stringify(statement),
-      renderDrillSummary(report, noPaint).replaceAll(/\s+/g, ' '),
+      renderDrillSummary(report, plainStyle).replaceAll(/\s+/g, ' '),
       renderDrillMarkdown(report),
       renderDrillHtml(report, []),
       renderDrillJunit(report),

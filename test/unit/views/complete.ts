@@ -2,7 +2,7 @@ import { quote } from '../../../src/plan/quote.ts'
 import type { SavedPlan } from '../../../src/plan/saved.ts'
 import { showValue } from '../../../src/plan/show.ts'
 import type { Op } from '../../../src/plan/step.ts'
-import { noPaint } from '../../../src/views/layout.ts'
+import { plainStyle } from '../../../src/views/layout.ts'
 import { listPendingSteps } from '../../../src/views/overview.ts'
 import { getPlanReport, renderPlan } from '../../../src/workflow/plans/planFile.ts'
 
@@ -16,7 +16,7 @@ export async function findMissingParts(saved: SavedPlan): Promise<readonly strin
   if (parts.size === 0) throw new Error('this plan runs nothing')
   const missing: string[] = []
   for (const format of ['text', 'md', 'html'] as const) {
-    const rendered = await renderPlan(saved, format, noPaint, { commands: true })
+    const rendered = await renderPlan(saved, format, plainStyle, { commands: true })
     const decoded =
       format === 'html'
         ? rendered.replaceAll(/&(\w+|#39);/g, (whole, name: string) => ENTITIES[name] ?? whole)

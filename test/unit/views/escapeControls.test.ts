@@ -5,8 +5,8 @@ import { escapeControlsExceptColours } from '../../../src/views/escapeControls.t
 const { bold, cyan, dim, green, red, yellow } = createColors(true)
 
 it('lets through our own colours and nothing else that steers a terminal', () => {
-  const painted = [red, green, yellow, cyan, dim].map(paint => bold(paint('step'))).join('\n')
-  expect(escapeControlsExceptColours(painted)).toBe(painted)
+  const styled = [red, green, yellow, cyan, dim].map(style => bold(style('step'))).join('\n')
+  expect(escapeControlsExceptColours(styled)).toBe(styled)
   expect(escapeControlsExceptColours(`${red('a\u001B[8mb')}\u001B]0;title\u0007\u202E`)).toBe(
     `${red('a\\x1b[8mb')}\\x1b]0;title\\x07<U+202E>`,
   )

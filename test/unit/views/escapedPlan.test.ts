@@ -10,7 +10,7 @@ import { buildDrillPlanReport, renderDrillPlan } from '../../../src/drills/repor
 import type { Plan } from '../../../src/plan/step.ts'
 import { applyEvent, createRunState } from '../../../src/run/fold.ts'
 import { createLogView } from '../../../src/views/lines.ts'
-import { noPaint } from '../../../src/views/layout.ts'
+import { plainStyle } from '../../../src/views/layout.ts'
 import type { StatusReport } from '../../../src/views/status.ts'
 import { renderStatusLine } from '../../../src/views/statusMonitoring.ts'
 import { emptyStatus, showStatus } from '../../support/statusReport.ts'
@@ -62,7 +62,7 @@ const saved = buildSavedPlan(site, compilePlanOffline(site.topology, site.digest
 
 describe('a plan with text that would show something else than what runs', () => {
   it.each(planFormats)('spells it out as %s', async format => {
-    const text = await renderPlan(saved, format, noPaint)
+    const text = await renderPlan(saved, format, plainStyle)
     expectSeen(text)
     if (['text', 'md', 'html', 'runbook.md'].includes(format)) {
       expect(text).toContain('sh #\\r\\x1b[K\\x1b[A\\x1b[K        echo hello\\x1b[8m')
@@ -76,20 +76,20 @@ describe('a plan with text that would show something else than what runs', () =>
   })
 
   it.each([{ commands: true }, { step: 2 }, { step: 3 }])('spells it out with %j', async flags => {
-    const text = await renderPlan(saved, 'text', noPaint, flags)
+    const text = await renderPlan(saved, 'text', plainStyle, flags)
     expectSeen(text)
     expect(text).toContain('\\x1b[8m')
-    if ('commands' in flags) expectSeen(await renderPlan(saved, 'md', noPaint, flags))
+    if ('commands' in flags) expectSeen(await renderPlan(saved, 'md', plainStyle, flags))
   })
 
   it('is the same data as JSON', async () => {
-    const { plan } = JSON.parse(await renderPlan(saved, 'json', noPaint)) as { plan: Plan }
+    const { plan } = JSON.parse(await renderPlan(saved, 'json', plainStyle)) as { plan: Plan }
     expect(plan).toEqual(saved.plan)
   })
 
   it('has bash run it as it was written', async () => {
     const word = /\nwords=\(sh -c (\$'(?:\\.|[^'\\])*')\)/.exec(
-      (await renderPlan(saved, 'bash', noPaint)).replaceAll('\n  words', '\nwords'),
+      (await renderPlan(saved, 'bash', plainStyle)).replaceAll('\n  words', '\nwords'),
     )?.[1]
     expect(execFileSync('bash', ['-c', `printf %s ${word ?? ''}`], { encoding: 'utf8' })).toBe(script)
   })
@@ -139,7 +139,7 @@ it('a drill spells out its names in its plan and in every form of its report', a
   writeFileSync(join(folder, 'answers.yml'), 'm-1: { by: "me\\u202E", answer: "done\\u001B[8m" }\n')
   const drillsDir = join(folder, 'kept')
   const of = await loadValidDrill(file, io, 'tabletop')
-  expectSeen(renderDrillPlan(buildDrillPlanReport(of.drill, [], new Map()), noPaint))
+  expectSeen(renderDrillPlan(buildDrillPlanReport(of.drill, [], new Map()), plainStyle))
   await drillRun({ file, mode: 'tabletop', answers: 'answers.yml', yes: false, drillsDir }, io)
   const [id = ''] = readdirSync(drillsDir)
   const reports = readdirSync(join(drillsDir, id)).filter(name => /^(report|chaos)/.test(name))

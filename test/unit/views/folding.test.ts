@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { forecastPlan } from '../../../src/plan/preview.ts'
 import type { Plan, Step } from '../../../src/plan/step.ts'
-import { noPaint } from '../../../src/views/layout.ts'
+import { plainStyle } from '../../../src/views/layout.ts'
 import type { PlacedFinding } from '../../../src/views/planReport.ts'
 import { createShortLogView } from '../../../src/views/shortLog.ts'
 import type { StatusReport } from '../../../src/views/status.ts'
@@ -26,7 +26,7 @@ describe('many findings with one code', () => {
 
   it('are counted after the first two, unless they are errors', () => {
     const many = report(built, { findings })
-    for (const text of [renderPlanText(many, noPaint, { folds: true }), renderPlanHeader(many)]) {
+    for (const text of [renderPlanText(many, plainStyle, { folds: true }), renderPlanHeader(many)]) {
       expect(countShown(text)).toEqual([2, 4, 6])
       expect(text).toContain('warning[RB1] and 28 more with this code; --verbose lists them')
     }
@@ -54,7 +54,7 @@ describe('many steps that do the same to different things', () => {
   const listCopies = (shown: Plan, folds: boolean) => {
     const text = renderPlanText(
       report(built, { plan: shown, outlooks: forecastPlan(shown, built) }),
-      noPaint,
+      plainStyle,
       { folds },
     )
     return text.match(/(?<=[+~] )Copy volume[^[\n]*\w/g)
@@ -75,7 +75,7 @@ describe('many steps that do the same to different things', () => {
     }))
     const many = { ...buildPlan(0), steps }
     const shown = report(built, { plan: many, outlooks: forecastPlan(many, built) })
-    expect(renderPlanText(shown, noPaint, { folds: true }).match(/Deploy stack.*: web|web: .*/g)).toEqual([
+    expect(renderPlanText(shown, plainStyle, { folds: true }).match(/Deploy stack.*: web|web: .*/g)).toEqual([
       'Deploy stack app1, app2 and 47 more: web',
       'web: tasks restart',
       'Deploy stack app21: web',

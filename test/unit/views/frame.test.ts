@@ -7,7 +7,7 @@ import {
   type ProgressRow,
   unicodeGlyphs,
 } from '../../../src/views/frame.ts'
-import { noPaint } from '../../../src/views/layout.ts'
+import { plainStyle } from '../../../src/views/layout.ts'
 
 const options: FrameOptions = {
   name: 'site',
@@ -17,7 +17,7 @@ const options: FrameOptions = {
   sinceMs: 0,
   remainingSeconds: 754,
   glyphs: unicodeGlyphs,
-  paint: noPaint,
+  style: plainStyle,
 }
 
 function rows(

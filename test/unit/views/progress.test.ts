@@ -1,6 +1,6 @@
 import { Writable } from 'node:stream'
 import { describe, expect, it } from 'vitest'
-import { noPaint } from '../../../src/views/layout.ts'
+import { plainStyle } from '../../../src/views/layout.ts'
 import { createProgressView } from '../../../src/views/progress.ts'
 import { events, plan, startMs } from './sample.ts'
 
@@ -28,7 +28,7 @@ function terminal(columns: number, rows: number) {
     }
     return lines
   }
-  return { stream, writes, screen, paint: noPaint, unicode: true }
+  return { stream, writes, screen, style: plainStyle, unicode: true }
 }
 
 const settle = (): Promise<void> => new Promise(resolve => setImmediate(resolve))

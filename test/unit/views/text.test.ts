@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { forecastPlan } from '../../../src/plan/preview.ts'
-import { noPaint } from '../../../src/views/layout.ts'
+import { plainStyle } from '../../../src/views/layout.ts'
 import { renderPlanText } from '../../../src/views/text.ts'
 import { bare, built, half, plan, report } from './sample.ts'
 
@@ -30,7 +30,7 @@ describe('planText', () => {
 
   it('keeps to 80 columns', () => {
     for (const facts of [bare, half, built]) {
-      for (const line of renderPlanText(report(facts, { findings: [finding] }), noPaint, everything).split(
+      for (const line of renderPlanText(report(facts, { findings: [finding] }), plainStyle, everything).split(
         '\n',
       ))
         expect(line.length).toBeLessThanOrEqual(80)
@@ -41,7 +41,7 @@ describe('planText', () => {
     for (const facts of [bare, half, built]) {
       const text = renderPlanText(
         report(facts, { findings: [finding] }),
-        { ...noPaint, columns: 50 },
+        { ...plainStyle, columns: 50 },
         everything,
       )
       for (const line of text.split('\n')) if (line.length > 50) expect(line).toMatch(/^ *\S+$/)
@@ -82,7 +82,7 @@ describe('planText', () => {
     const wide = { ...plan, quorums }
     const text = renderPlanText(
       report(half, { plan: wide, outlooks: forecastPlan(wide, half) }),
-      noPaint,
+      plainStyle,
       everything,
     )
     for (const line of text.split('\n')) expect(line.length).toBeLessThanOrEqual(80)
@@ -92,7 +92,11 @@ describe('planText', () => {
       quorums: quorums.slice(0, 2).map(one => ({ ...one, name: `${one.name}, a long name` })),
     }
     expect(
-      renderPlanText(report(half, { plan: long, outlooks: forecastPlan(long, half) }), noPaint, everything),
+      renderPlanText(
+        report(half, { plan: long, outlooks: forecastPlan(long, half) }),
+        plainStyle,
+        everything,
+      ),
     ).toContain('group nr 0, a long name  group nr 1, a long name')
   })
 
@@ -114,7 +118,7 @@ describe('planText', () => {
     const several = { ...plan, steps }
     const shown = { ...report(bare), plan: several, outlooks: forecastPlan(several, bare) }
     expect(renderPlanText(shown)).not.toContain('runbook-say')
-    const text = renderPlanText(shown, noPaint, everything)
+    const text = renderPlanText(shown, plainStyle, everything)
     expect(text.match(/set -u/g)).toHaveLength(1)
     expect(text).toMatch(
       /runbook-say a\n[^]*runbook-say b\n[^]*runbook-say\.2 c\n[^]*\nrunbook-say stands for this shell script/,
@@ -131,6 +135,6 @@ describe('planText', () => {
 
   it('is the same text every time and shows references, never values', () => {
     expect(renderPlanText(report(half))).toBe(renderPlanText(report(new Map([...half].reverse()))))
-    expect(renderPlanText(report(bare), noPaint, everything)).toContain('secret://env:GROUP_TOKEN')
+    expect(renderPlanText(report(bare), plainStyle, everything)).toContain('secret://env:GROUP_TOKEN')
   })
 })

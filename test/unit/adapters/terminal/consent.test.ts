@@ -4,14 +4,14 @@ import { loadStepTools } from '../../../../src/steps/language/interpreters.ts'
 import { forecastPlan } from '../../../../src/plan/preview.ts'
 import { CommandError } from '../../../../src/adapters/terminal/exit.ts'
 import type { Io } from '../../../../src/adapters/terminal/io.ts'
-import { noPaint } from '../../../../src/views/layout.ts'
+import { plainStyle } from '../../../../src/views/layout.ts'
 import { bare, half, report } from '../../views/sample.ts'
 import { converting } from '../../steps/converting.ts'
 import { captureIo } from '../../../e2e/cli/captureIo.ts'
 
 /** What is said on stderr when a plan is asked about on a terminal of so many lines. */
 async function asked(answer: string, rows: number, more: Partial<Io> = {}): Promise<string> {
-  const terminal = { stream: { rows }, paint: noPaint, unicode: false } as unknown as Io['terminal']
+  const terminal = { stream: { rows }, style: plainStyle, unicode: false } as unknown as Io['terminal']
   const question = (): Promise<string> => Promise.resolve(answer)
   const person = captureIo('/', { interactive: true, terminal, question, ...more })
   const finding = { code: 'RB0999', severity: 'warning', message: 'look', path: [] } as const

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { plan, type PlanArgs } from '../../../../src/cli/commands/plan.ts'
 import { readSavedPlan } from '../../../../src/plan/saved.ts'
-import { noPaint } from '../../../../src/views/layout.ts'
+import { plainStyle } from '../../../../src/views/layout.ts'
 import { loadValidPlaybook } from '../../../../src/workflow/observe/load.ts'
 import { renderPlan } from '../../../../src/workflow/plans/planFile.ts'
 import { planFormats } from '../../../../src/views/planFormats.ts'
@@ -33,8 +33,8 @@ async function planned(args: Partial<PlanArgs>): Promise<{ out: string; err: str
     env: {},
     out: (text: string) => (out += text),
     err: (text: string) => (err += text),
-    outPaint: noPaint,
-    errPaint: noPaint,
+    outStyle: plainStyle,
+    errStyle: plainStyle,
     coloured: { out: false, err: false },
     clock: { now: () => 0, sleep: () => Promise.resolve() },
   } as unknown as Io
@@ -60,7 +60,7 @@ describe('plan --rehearse', () => {
     const read = readSavedPlan(text)
     expect(read.rehearsed).toMatchObject({ injected: 25, seed: 3, stuck: [] })
     for (const format of planFormats) {
-      const form = (await renderPlan(read, format, noPaint)).replaceAll(/\s+/g, ' ')
+      const form = (await renderPlan(read, format, plainStyle)).replaceAll(/\s+/g, ' ')
       // GitLab's widget takes exactly three members and shows an error for any other.
       if (format === 'gitlab') expect(Object.keys(JSON.parse(form) as object)).toHaveLength(3)
       else if (format === 'json')
@@ -94,7 +94,7 @@ describe('plan --rehearse', () => {
     const { rehearsed } = read
     if (rehearsed === undefined) throw new Error('it was not rehearsed')
     const stuck = { ...read, rehearsed: { ...rehearsed, stuck: ['refused at call 3 of 9: stuck at x'] } }
-    const md = await renderPlan(stuck, 'md', noPaint)
+    const md = await renderPlan(stuck, 'md', plainStyle)
     expect(md).toMatch(/^### 🔴/)
     expect(md).toContain('**failed in the rehearsal**: refused at call 3 of 9: stuck at x')
     writeFileSync(saved, '')

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import type { Io } from '../../../../src/adapters/terminal/io.ts'
 import { watchStatus } from '../../../../src/workflow/status/watch.ts'
-import { noPaint } from '../../../../src/views/layout.ts'
+import { plainStyle } from '../../../../src/views/layout.ts'
 import type { StatusReport } from '../../../../src/views/status.ts'
 import { emptyStatus } from '../../../support/statusReport.ts'
 
@@ -21,12 +21,12 @@ async function watched(
   let observed = 0
   const io = {
     out: (text: string) => void (out += text),
-    outPaint: noPaint,
-    errPaint: noPaint,
+    outStyle: plainStyle,
+    errStyle: plainStyle,
     terminal: terminal
       ? {
           stream: { rows: 12, write: (text: string) => void (drawn += text) },
-          paint: noPaint,
+          style: plainStyle,
           unicode: false,
         }
       : undefined,
