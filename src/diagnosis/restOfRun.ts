@@ -7,7 +7,7 @@ import { checkHolds, contradictsExpectedJson } from '../plan/check.ts'
 import { factKey, type Facts } from '../plan/fact.ts'
 import { comesFromPlaybook } from '../plan/only.ts'
 import { listStepHosts } from '../plan/order.ts'
-import { forecastPlan } from '../plan/preview.ts'
+import { forecastPlan } from '../plan/forecast.ts'
 import type { Check, Plan, Step } from '../plan/step.ts'
 import type { Diagnosis } from './diagnosis.ts'
 

@@ -34,7 +34,7 @@ export const ruleDocs = {
 }
 /** Docs of the rules that evaluate expressions, and are loaded only for a playbook that has some. */
 export const expressionRuleDocs = { ...customStepsDocs, ...customServiceRulesDocs }
-/** Docs of the findings that depend on the state of the hosts, which offline validation cannot predict. */
+/** Docs of the findings that depend on the state of the hosts, which offline validation cannot forecast. */
 export const hostDocs = {
   ...hostsDocs,
   ...clusterDocs,

@@ -15,7 +15,7 @@ export interface Effects {
   readonly touches: Touches | undefined
   /** Paths whose state after the step is known: null if the path is removed, otherwise its expected status. */
   readonly knownPathStates: readonly { readonly path: string; readonly is: Json }[]
-  /** Paths that the step writes, with content that the plan cannot predict. */
+  /** Paths that the step writes, with content that the plan cannot forecast. */
   readonly writtenPaths: readonly string[]
   /** Every path that the step may change, directly or as a side effect. */
   readonly changedPaths: readonly string[]

@@ -7,11 +7,11 @@ import type { Check, Json, Step } from './step.ts'
 export type Influence = 'none' | 'may' | 'makes' | 'breaks'
 
 /**
- * Returns a function that predicts whether a step's changes alter the result of a check that a later step makes on the same host.
+ * Returns a function that forecasts whether a step's changes alter the result of a check that a later step makes on the same host.
  * The check is examined only once, because it is compared with every earlier step.
  */
-export function createEffectPredictor(check: Check, laterStep: Step): (effects: Effects) => Influence {
-  // Ignore a check for a pending `onChange` step, because other code predicts its result.
+export function createEffectForecaster(check: Check, laterStep: Step): (effects: Effects) => Influence {
+  // Ignore a check for a pending `onChange` step, because other code forecasts its result.
   // Ignore a precondition too: it can stop a step, but never makes a step necessary.
   if (check.fact === PENDING_MARKERS_FACT || laterStep.requires.some(({ fact }) => fact === check.fact))
     return () => 'none'
@@ -121,7 +121,7 @@ function mayStepChangeCheckedPackageOrAccount({ touches }: Effects, check: Check
   )
 }
 
-/** Predicts whether a check of `path` will pass after an earlier step has created, changed or removed `result.path`. */
+/** Forecasts whether a check of `path` will pass after an earlier step has created, changed or removed `result.path`. */
 function compareResult(result: Effects['knownPathStates'][number], path: string, check: Check): Influence {
   const isWanted = wantsPresence(check)
   const asksExistence = check.is === true

@@ -1,7 +1,7 @@
 import { factsAfterChecksPass, updateFactsAsIfChecksPass } from './assumeChecks.ts'
 import { checkHolds } from './check.ts'
 import { factKey, type Facts } from './fact.ts'
-import { forecastPlan } from './preview.ts'
+import { forecastPlan } from './forecast.ts'
 import { countQuorum } from './quorum.ts'
 import type { Plan, Quorum, Step, StepId } from './step.ts'
 
@@ -27,14 +27,14 @@ export function findBrokenQuorums(
   expected: Facts,
 ): readonly BrokenQuorum[] {
   if (step.during.length === 0) return []
-  const predictedKeys = new Set(
+  const expectedKeys = new Set(
     [...otherOutages, ...step.during].map(factKey).filter(key => !expected.has(key)),
   )
   const factsBefore = factsAfterChecksPass(expected, otherOutages)
   const factsDuring = factsAfterChecksPass(factsBefore, step.during)
   return quorums.flatMap((quorum): readonly BrokenQuorum[] => {
-    const marginBefore = countQuorum(quorum, factsBefore, predictedKeys)
-    const marginDuring = countQuorum(quorum, factsDuring, predictedKeys)
+    const marginBefore = countQuorum(quorum, factsBefore, expectedKeys)
+    const marginDuring = countQuorum(quorum, factsDuring, expectedKeys)
     if (marginBefore.members === 0 || marginDuring.spare >= 0 || marginDuring.spare >= marginBefore.spare)
       return []
     if (

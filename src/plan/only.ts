@@ -1,4 +1,4 @@
-import type { StepForecast } from './preview.ts'
+import type { StepForecast } from './forecast.ts'
 import type { ChangeHandler, HostName, Plan, Step } from './step.ts'
 
 /** True for a step from the playbook's `steps:` and its helper steps, such as drains and barriers. */

@@ -1,6 +1,6 @@
 import { canonicalJson, digest } from './canonical.ts'
 import type { Facts } from './fact.ts'
-import { forecastPlan, type StepForecast } from './preview.ts'
+import { forecastPlan, type StepForecast } from './forecast.ts'
 import type { Plan, Step, StepId } from './step.ts'
 
 /** Serializes what a step does and where. Its title and its place among other steps change when a step is added. */

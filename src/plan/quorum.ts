@@ -24,9 +24,9 @@ const NONE: ReadonlySet<string> = new Set()
 
 /**
  * Counts a quorum's members and how many are up. A host whose membership is unknown counts as a member that is down.
- * @param predictedKeys the host queries whose answers were predicted instead of read from a host. Such answers may lack fields.
+ * @param expectedKeys the host queries whose answers were predicted instead of read from a host. Such answers may lack fields.
  */
-export function countQuorum(quorum: Quorum, facts: Facts, predictedKeys = NONE): Margin {
+export function countQuorum(quorum: Quorum, facts: Facts, expectedKeys = NONE): Margin {
   let members = 0
   let up = 0
   let untold = 0
@@ -34,13 +34,13 @@ export function countQuorum(quorum: Quorum, facts: Facts, predictedKeys = NONE):
     const key = factKey(voter.member)
     const membership = facts.get(key)
     const isKnown = membership !== undefined
-    const isOutsider = predictedKeys.has(key)
+    const isOutsider = expectedKeys.has(key)
       ? contradictsExpectedJson(voter.member.is, membership)
       : isKnown && !matchesSubset(voter.member.is, membership)
     if (isOutsider) continue
     members += 1
     if (isKnown && checkHolds(voter.up, facts)) up += 1
-    else if (!isKnown || isPossiblyTrue(voter.up, facts, predictedKeys)) untold += 1
+    else if (!isKnown || isPossiblyTrue(voter.up, facts, expectedKeys)) untold += 1
     else if (voter.untold && checkHolds(voter.untold, facts)) untold += 1
   }
   const spare = members === 0 ? 0 : up - countNeededMembers(quorum, members)
@@ -48,9 +48,9 @@ export function countQuorum(quorum: Quorum, facts: Facts, predictedKeys = NONE):
   return { up, members, spare, ...(untold > 0 && { untold }), ...(needs !== undefined && { needs }) }
 }
 
-function isPossiblyTrue(check: Check, facts: Facts, predictedKeys: ReadonlySet<string>): boolean {
+function isPossiblyTrue(check: Check, facts: Facts, expectedKeys: ReadonlySet<string>): boolean {
   const key = factKey(check)
-  return !facts.has(key) || (predictedKeys.has(key) && !contradictsExpectedJson(check.is, facts.get(key)))
+  return !facts.has(key) || (expectedKeys.has(key) && !contradictsExpectedJson(check.is, facts.get(key)))
 }
 
 /** True if the majority is lost even if all members of unknown state are up. */
@@ -61,7 +61,7 @@ export function isMajorityLost({ spare, untold = 0 }: Margin): boolean {
 export function computeQuorumMargins(
   quorums: readonly Quorum[],
   facts: Facts,
-  predictedKeys = NONE,
+  expectedKeys = NONE,
 ): { readonly [quorum: string]: Margin } {
-  return Object.fromEntries(quorums.map(quorum => [quorum.name, countQuorum(quorum, facts, predictedKeys)]))
+  return Object.fromEntries(quorums.map(quorum => [quorum.name, countQuorum(quorum, facts, expectedKeys)]))
 }

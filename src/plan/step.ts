@@ -225,7 +225,7 @@ export type CleanupPart = 'rescue' | 'always'
 
 export type Risk = 'none' | 'interrupts' | 'irreversible'
 
-/** The changes that a step may make on its host, used to predict later steps. An empty object means no changes. */
+/** The changes that a step may make on its host, used to forecast later steps. An empty object means no changes. */
 export interface Touches {
   /** True if, after the step, every path that it checks is in exactly the expected state. */
   readonly goalPaths?: true

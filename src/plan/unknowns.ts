@@ -1,5 +1,5 @@
 import { visitNestedObjects } from './collections.ts'
-import type { StepForecast } from './preview.ts'
+import type { StepForecast } from './forecast.ts'
 import type { FactRef, Plan, Step, StepId } from './step.ts'
 
 /** A value that is read from a host during the run, because it is unknown during planning. It is never stored. */

@@ -1,4 +1,4 @@
-import type { StepForecast } from '../plan/preview.ts'
+import type { StepForecast } from '../plan/forecast.ts'
 import { showOp } from '../plan/show.ts'
 import type { HostName, Plan } from '../plan/step.ts'
 import type { Event } from './event.ts'

@@ -1,7 +1,7 @@
 import { canonicalJson } from '../plan/canonical.ts'
 import { checkHolds } from '../plan/check.ts'
 import { factKey } from '../plan/fact.ts'
-import { forecastPlan } from '../plan/preview.ts'
+import { forecastPlan } from '../plan/forecast.ts'
 import { listPlanQueries } from '../plan/refs.ts'
 import { showCheck, showOp } from '../plan/show.ts'
 import type { Check, Plan, StepId } from '../plan/step.ts'

@@ -30,7 +30,7 @@ export function estimateTotalDurationOfSteps(steps: readonly Step[], durations?:
   }
 }
 
-/** Predicts the chain of steps that will determine the plan's duration, using median step durations. */
+/** Forecasts the chain of steps that will determine the plan's duration, using median step durations. */
 export function estimateCriticalPath(steps: readonly Step[], durations?: Paces): readonly CriticalStep[] {
   const path: CriticalStep[] = []
   let scheduled = scheduleSteps(steps, step => estimateStepDuration(step, durations).p50Seconds)

@@ -173,11 +173,11 @@ function formatStepRefs({ plan }: PlanReport, steps: readonly Step[]): string {
 function listQuorumChanges(report: PlanReport): readonly ImpactLine[] {
   const now = computeQuorumMargins(report.plan.quorums, report.facts)
   const lines = Object.entries(now).flatMap(([name, before]): ImpactLine[] => {
-    const after = report.outlooks.at(-1)?.margins[name] ?? before
+    const after = report.forecasts.at(-1)?.margins[name] ?? before
     if (before.members === 0 && after.members === 0) return []
     if (before.members === 0)
       return [{ severity: 'note', label: name, text: `at the end ${describeQuorumState(after)}` }]
-    const lowest = report.outlooks
+    const lowest = report.forecasts
       .flatMap(({ will, lowest: margins }) => (will === 'hold' ? [] : (margins[name] ?? [])))
       .reduce((min, margin) => (margin.members > 0 && margin.spare < min.spare ? margin : min), before)
     const dips = lowest.spare < Math.min(before.spare, after.spare)

@@ -18,9 +18,9 @@ import { listRuntimeValues } from './unknowns.ts'
  */
 export function renderPlanJson(report: PlanReport): string {
   const unknown = listRuntimeValues(report)
-  const ifNeeded = report.outlooks.filter(forecast => forecast.after !== undefined).length
+  const ifNeeded = report.forecasts.filter(forecast => forecast.after !== undefined).length
   const learnt = countStepsWithHistory(report)
-  const { sure, may } = listPendingHandlers(report.plan, report.outlooks)
+  const { sure, may } = listPendingHandlers(report.plan, report.forecasts)
   const owed = [
     ...sure.map(({ name, host }) => ({ name, host })),
     ...may.map(({ name, host }) => ({ name, host, may: true })),
@@ -32,7 +32,7 @@ export function renderPlanJson(report: PlanReport): string {
     after: report.after,
     rehearsed: report.rehearsed,
     counts: {
-      ...countStepsByForecast(report.outlooks),
+      ...countStepsByForecast(report.forecasts),
       opaque: listPendingSteps(report).filter(step => step.opaque === true).length,
       ...(ifNeeded > 0 && { ifNeeded }),
     },
@@ -42,7 +42,7 @@ export function renderPlanJson(report: PlanReport): string {
       criticalPath: getPlanCriticalPath(report).map(({ step, seconds }) => ({ step: step.id, seconds })),
     },
     now: computeQuorumMargins(report.plan.quorums, report.facts),
-    outlook: report.outlooks,
+    outlook: report.forecasts,
     ...(unknown.length > 0 && { unknowns: unknown }),
     ...(owed.length > 0 && { owed }),
     findings: report.findings.map(({ finding, place }) => ({ ...finding, place })),

@@ -13,9 +13,9 @@ export function renderPlanJunit(rawReport: PlanReport, { playbook, places }: Rep
   const report = escapeReportForDisplay(rawReport)
   const findings = buildAnnotations(report, playbook, places).filter(finding => finding.step === undefined)
   const failed = findings.filter(finding => finding.severity === 'error').length
-  const skippedCount = report.outlooks.filter(outlook => outlook.will === 'hold').length
+  const skippedCount = report.forecasts.filter(forecast => forecast.will === 'hold').length
   const steps = report.plan.steps.map((step, i) => {
-    const will = report.outlooks[i]?.will ?? 'depend'
+    const will = report.forecasts[i]?.will ?? 'depend'
     const condition = describeRunCondition(report, step)
     const may = condition === '' ? 'may run' : `runs ${condition}`
     const details = `on ${step.host}, ${formatApproxDuration(estimateStepDuration(step, report.paces).p50Seconds)}, risk ${rateRisk(step, report.describer)}`

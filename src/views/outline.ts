@@ -99,8 +99,8 @@ function buildOutlineEntries(
   })
 }
 
-function getForecast({ outlooks }: PlanReport, { id }: Step): string {
-  return findStepForecast(outlooks, id)?.will ?? 'depend'
+function getForecast({ forecasts }: PlanReport, { id }: Step): string {
+  return findStepForecast(forecasts, id)?.will ?? 'depend'
 }
 
 function describePace(steps: number, turns: number): string {

@@ -7,7 +7,7 @@ import { isMajorityLost, type Margin, computeQuorumMargins } from '../plan/quoru
 import { summarizeRehearsal } from '../plan/rehearsed.ts'
 import { cannotBeUndone } from '../plan/reversible.ts'
 import type { Step, StepId } from '../plan/step.ts'
-import type { StepForecast } from '../plan/preview.ts'
+import type { StepForecast } from '../plan/forecast.ts'
 import { rateRisk } from '../plan/risk.ts'
 import {
   estimateCriticalPath,
@@ -44,8 +44,11 @@ const CRITICAL_PATH_MIN_SECONDS = 300
 const MAX_LISTED_STEPS = 3
 
 /** Returns the steps that will or may run: all steps except those whose work is already done on the hosts. */
-export function listPendingSteps({ plan, outlooks }: Pick<PlanReport, 'plan' | 'outlooks'>): readonly Step[] {
-  const satisfiedIds = new Set(outlooks.filter(({ will }) => will === 'hold').map(({ step }) => step))
+export function listPendingSteps({
+  plan,
+  forecasts,
+}: Pick<PlanReport, 'plan' | 'forecasts'>): readonly Step[] {
+  const satisfiedIds = new Set(forecasts.filter(({ will }) => will === 'hold').map(({ step }) => step))
   return plan.steps.filter(step => !satisfiedIds.has(step.id))
 }
 
@@ -128,9 +131,9 @@ export function describeRunCondition(report: PlanReport, step: Step, siblings: r
   return `only if its goal is no longer met after ${formatStepList(report, invalidatingSteps)}`
 }
 
-function mergeStepForecasts({ outlooks }: PlanReport, steps: readonly Step[]): Partial<StepForecast> {
+function mergeStepForecasts({ forecasts }: PlanReport, steps: readonly Step[]): Partial<StepForecast> {
   const [first = {}, ...others] = steps.map(
-    ({ id }) => findStepForecast(outlooks, id) ?? {},
+    ({ id }) => findStepForecast(forecasts, id) ?? {},
   ) as readonly Partial<StepForecast>[]
   if (others.length === 0) return first
   const unionOf = (key: 'after' | 'changedBy' | 'because' | 'knownAfter'): Partial<StepForecast> =>
@@ -250,9 +253,9 @@ function describeSafeguard({ requires, goal }: Step): string {
 
 function describeStepRiskToQuorum(report: PlanReport, step: Step): string | undefined {
   const index = getStepPosition(report.plan, step.id) - 1
-  const forecast = report.outlooks[index]
+  const forecast = report.forecasts[index]
   const marginsBefore =
-    report.outlooks[index - 1]?.margins ?? computeQuorumMargins(report.plan.quorums, report.facts)
+    report.forecasts[index - 1]?.margins ?? computeQuorumMargins(report.plan.quorums, report.facts)
   for (const [name, during] of Object.entries(forecast?.lowest ?? {})) {
     const before = marginsBefore[name]
     if (before === undefined || before.members === 0 || during.spare >= before.spare || during.spare > 0)
@@ -270,7 +273,7 @@ export function buildQuorumTimeline(report: PlanReport): readonly TimelineRow[] 
   if (names.length === 0) return []
   let before = computeQuorumMargins(report.plan.quorums, report.facts)
   const rows: TimelineRow[] = [{ label: 'now', low: before, after: before }]
-  for (const forecast of report.outlooks) {
+  for (const forecast of report.forecasts) {
     const changesQuorum = names.some(
       name =>
         haveDifferentCounts(before[name], forecast.margins[name]) ||

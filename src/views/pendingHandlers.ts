@@ -14,8 +14,8 @@ export function describeUnselected({ only }: Plan): readonly string[] {
 }
 
 /** Describes what a selection leaves out, and the onChange handlers that it triggers but leaves to the next full apply. */
-export function describeDeferredHandlers({ plan, outlooks }: PlanReport): readonly string[] {
-  const { sure: certain, may: possible } = listPendingHandlers(plan, outlooks)
+export function describeDeferredHandlers({ plan, forecasts }: PlanReport): readonly string[] {
+  const { sure: certain, may: possible } = listPendingHandlers(plan, forecasts)
   return [
     ...describeUnselected(plan),
     ...(certain.length === 0 ? [] : [`left for the next apply: ${formatHandlerNamesWithHosts(certain)}`]),

@@ -3,7 +3,7 @@ import type { Facts } from '../plan/fact.ts'
 import type { StoredFinding } from '../plan/finding.ts'
 import type { StepDescriber } from '../plan/kind.ts'
 import type { Paces } from '../plan/pace.ts'
-import type { StepForecast } from '../plan/preview.ts'
+import type { StepForecast } from '../plan/forecast.ts'
 import type { RehearsalResult } from '../plan/rehearsed.ts'
 import type { FactSource } from '../plan/saved.ts'
 import type { Digest, Plan } from '../plan/step.ts'
@@ -34,7 +34,7 @@ export interface PlanReport {
   readonly paces?: Paces
   /** Current contents of the managed files, used for diffs. */
   readonly present?: CurrentFiles
-  readonly outlooks: readonly StepForecast[]
+  readonly forecasts: readonly StepForecast[]
   readonly findings: readonly PlacedFinding[]
   /** The warning that the steps rest on queries without an answer. Views for people then show it in place of the steps. */
   readonly unseen?: StoredFinding

@@ -1,4 +1,4 @@
-import type { StepForecast } from '../plan/preview.ts'
+import type { StepForecast } from '../plan/forecast.ts'
 import type { Plan, Step, StepId } from '../plan/step.ts'
 import type { Event, StepResult } from '../run/event.ts'
 import { escapePlanForDisplay } from './escapedPlan.ts'

@@ -1,4 +1,4 @@
-import type { StepForecast } from '../plan/preview.ts'
+import type { StepForecast } from '../plan/forecast.ts'
 import type { Plan, StepId } from '../plan/step.ts'
 
 /** Caches for finding a step by its id. Searching the list for every step would make rendering take quadratic time. */
@@ -12,8 +12,9 @@ export function getStepPosition({ steps }: Pick<Plan, 'steps'>, id: StepId): num
   return index.get(id) ?? 0
 }
 
-export function findStepForecast(outlooks: readonly StepForecast[], id: StepId): StepForecast | undefined {
-  let index = forecastCache.get(outlooks)
-  if (!index) forecastCache.set(outlooks, (index = new Map(outlooks.map(outlook => [outlook.step, outlook]))))
+export function findStepForecast(forecasts: readonly StepForecast[], id: StepId): StepForecast | undefined {
+  let index = forecastCache.get(forecasts)
+  if (!index)
+    forecastCache.set(forecasts, (index = new Map(forecasts.map(forecast => [forecast.step, forecast]))))
   return index.get(id)
 }

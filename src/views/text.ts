@@ -1,4 +1,4 @@
-import type { StepForecast } from '../plan/preview.ts'
+import type { StepForecast } from '../plan/forecast.ts'
 import type { Step } from '../plan/step.ts'
 import { escapeReportForDisplay } from './escapedPlan.ts'
 import { FACT_COMMANDS_HEADING, listFactCommandsWithTheirHosts } from './factCommands.ts'
@@ -89,10 +89,10 @@ export function renderPlanSummary(report: PlanReport, style: Style = plainStyle)
 
 /** Counts the steps that will run, are already satisfied (`hold`), or may run (`depend`). */
 export function countStepsByForecast(
-  outlooks: readonly StepForecast[],
+  forecasts: readonly StepForecast[],
 ): Record<StepForecast['will'], number> {
   const countWith = (will: StepForecast['will']): number =>
-    outlooks.filter(outlook => outlook.will === will).length
+    forecasts.filter(forecast => forecast.will === will).length
   return { run: countWith('run'), hold: countWith('hold'), depend: countWith('depend') }
 }
 

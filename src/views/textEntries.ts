@@ -92,7 +92,7 @@ export function renderStepText(rawReport: PlanReport, position: number, style: S
   const forecasts = { run: 'will run', hold: 'already done', depend: 'may run' }
   const risk = rateRisk(step, report.describer)
   const status = [
-    forecasts[findStepForecast(report.outlooks, step.id)?.will ?? 'depend'],
+    forecasts[findStepForecast(report.forecasts, step.id)?.will ?? 'depend'],
     describeRunCondition(report, step),
     risk === 'none' ? '' : risk,
   ]

@@ -4,8 +4,8 @@ import type { PlanReport } from './planReport.ts'
 import { getStepPosition } from './stepLookup.ts'
 
 /** Lists the values that are only known at run time, each with the step that produces it. */
-export function listRuntimeValues({ plan, outlooks }: PlanReport): readonly RuntimeValue[] {
-  return findRuntimeValues(plan, outlooks)
+export function listRuntimeValues({ plan, forecasts }: PlanReport): readonly RuntimeValue[] {
+  return findRuntimeValues(plan, forecasts)
 }
 
 export function describeWhenKnown({ plan }: PlanReport, { step, when }: RuntimeValue): string {

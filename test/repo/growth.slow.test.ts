@@ -18,7 +18,7 @@ import {
 import { addMachines } from '../../src/workflow/sandbox/machines.ts'
 import { canonicalJson } from '../../src/plan/canonical.ts'
 import type { Fact } from '../../src/plan/fact.ts'
-import { forecastPlan } from '../../src/plan/preview.ts'
+import { forecastPlan } from '../../src/plan/forecast.ts'
 import type { Host, Plan, Step } from '../../src/plan/step.ts'
 import { readPlaybook } from '../../src/playbook/read.ts'
 import type { Event } from '../../src/run/event.ts'
@@ -131,7 +131,7 @@ const reportOf = (workers: number): PlanReport => {
     digest: 'd',
     facts,
     level: 'offline',
-    outlooks: forecastPlan(plan, facts),
+    forecasts: forecastPlan(plan, facts),
     findings: collectFindings(topology, products).map(finding => ({ finding })),
   }
 }
@@ -251,7 +251,7 @@ it('a Compose file is parsed once for each version of the client', async () => {
 
 it('a forecast is worked out once for the same plan and facts, and an outline once for the same report', async () => {
   const report = reportOf(64)
-  expect(forecastPlan(report.plan, report.facts)).toBe(report.outlooks)
+  expect(forecastPlan(report.plan, report.facts)).toBe(report.forecasts)
   const first = await operations(() => renderPlanHeader(report))
   expect(await operations(() => renderPlanHeader(report))).toBeLessThan(0.7 * first)
 })

@@ -8,8 +8,8 @@ import { listPendingSteps } from '../../views/overview.ts'
 
 const NOT_AGREED = 'not agreed to; nothing was changed'
 
-export function countPendingSteps({ outlooks }: Pick<PlanReport, 'outlooks'>): number {
-  const { run, depend } = countStepsByForecast(outlooks)
+export function countPendingSteps({ forecasts }: Pick<PlanReport, 'forecasts'>): number {
+  const { run, depend } = countStepsByForecast(forecasts)
   return run + depend
 }
 

@@ -95,7 +95,7 @@ async function upsertComment(args: CiArgs, saved: SavedPlan, io: Io): Promise<nu
   const legacyMarker = formatHiddenCommentMarker(forge, saved, 'plan', (_, sanitized) => sanitized)
   const existingComment =
     (await forge.find(marker)) ?? (legacyMarker === marker ? undefined : await forge.find(legacyMarker))
-  const { run, depend } = countStepsByForecast(getPlanReport(saved).outlooks)
+  const { run, depend } = countStepsByForecast(getPlanReport(saved).forecasts)
   if (run + depend === 0 && existingComment === undefined) {
     io.err('the plan has no changes, so no comment was posted to the pull request\n')
     return exits.ok

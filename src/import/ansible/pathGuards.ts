@@ -21,7 +21,7 @@ const REMOVING_PROGRAM = /^(\S*\/)?(mv|rm|rmdir|unlink)$/
 /**
  * Turns `creates` and `removes` into conditions where a step's goal would be too strict. Ansible only skips the command, while a
  * step also demands that its command makes or removes the path.
- * - A guard stays a goal, which a plan can foresee, if the command visibly reaches it and no later step is about the same path.
+ * - A guard stays a goal, which a plan can forecast, if the command visibly reaches it and no later step is about the same path.
  * - Any other guard becomes a condition. Where that is impossible, as in a loop, it stays a goal with a remark.
  */
 export function convertPathGuards(steps: readonly CustomStep[], scope: Scope, report: ImportReport): void {

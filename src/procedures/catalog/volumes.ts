@@ -15,7 +15,7 @@ import { volumeStepKinds } from '../../products/volumes/kinds.ts'
 import { checkVolumeDecisions } from '../../products/volumes/rules.ts'
 import { checkAnonymousVolumes, listAnonymousQueries } from '../backup/anonymousVolumes.ts'
 import { convergeVolumes, listVolumeQueries } from '../apply/volumes/converge.ts'
-import { foreseeVolumes } from '../apply/volumes/placement.ts'
+import { forecastVolumes } from '../apply/volumes/placement.ts'
 import { checkUpdateOrders } from '../apply/volumes/updateOrder.ts'
 import { listVolumeHoldings, listVolumeProblems, listVolumeStatusRows } from '../status/volumes.ts'
 
@@ -35,7 +35,7 @@ export const volumes: Product = {
   listProblems: listVolumeProblems,
   rules: checkVolumeDecisions,
   findings: (topology, facts) => [
-    ...foreseeVolumes(topology, facts).flatMap(({ finding }) => finding ?? []),
+    ...forecastVolumes(topology, facts).flatMap(({ finding }) => finding ?? []),
     ...warnOfFormerCopies(topology, facts),
     ...checkAnonymousVolumes(topology, facts),
     ...checkUpdateOrders(topology, facts),

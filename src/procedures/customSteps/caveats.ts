@@ -1,4 +1,4 @@
-/** Asks each step's kind what it foresees on its host, and reports that as findings. */
+/** Asks each step's kind what it forecasts on its host, and reports that as findings. */
 import { createFinding, type Finding } from '../../findings/finding.ts'
 import { groupByKey } from '../../plan/collections.ts'
 import { factQuery, type Facts } from '../../plan/fact.ts'
@@ -9,7 +9,7 @@ import { listActions, listStepEntries } from '../../steps/entries.ts'
 import { STEP_KINDS } from '../../steps/kinds/kindTable.ts'
 import type { StepKind } from '../../steps/kinds/stepKind.ts'
 import { expandSteps } from './expand.ts'
-import { foreseeFirewall, foreseeZone, listFirewallQueries } from './firewalls.ts'
+import { forecastFirewall, forecastZone, listFirewallQueries } from './firewalls.ts'
 import { listPendingSteps } from './pendingSteps.ts'
 
 export function listCaveatQueries(topology: Topology): readonly FactRef[] {
@@ -33,11 +33,11 @@ export function reportCaveats(topology: Topology, facts: Facts, steps: readonly 
       const action = actions?.get(step.id)
       if (action === undefined) return []
       const kind: StepKind<ActionSpec> = STEP_KINDS[action.kind]
-      const outlook = { step, facts, listPendingSteps: () => listPendingOn(step.host) }
+      const context = { step, facts, listPendingSteps: () => listPendingOn(step.host) }
       return [
-        ...(kind.foresee?.(action, outlook) ?? []),
-        ...foreseeZone(topology, outlook),
-        ...foreseeFirewall(topology, outlook),
+        ...(kind.forecast?.(action, context) ?? []),
+        ...forecastZone(topology, context),
+        ...forecastFirewall(topology, context),
       ].map(({ code, message, help, isMinor }): Finding => ({
         ...createFinding(code, path, message, help, step.host),
         ...(isMinor && { severity: 'note' }),

@@ -8,7 +8,7 @@ import type { Step, HostName, FactRef } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { isAddressInNetwork } from '../../products/firewall/rules.ts'
 import { findZone, zonesQuery } from '../../products/firewall/zones.ts'
-import { type Outlook, type Caveat, isPending } from '../../steps/kinds/caveat.ts'
+import { type ForecastContext, type Caveat, isPending } from '../../steps/kinds/caveat.ts'
 import { type FirewallState, firewallFact } from '../../steps/kinds/firewall.ts'
 import { type RemainingRulesArgs, remainingRulesFact, coversPort } from '../../steps/kinds/remainingRules.ts'
 import {
@@ -113,8 +113,8 @@ export function listFirewallQueries(topology: Topology): readonly FactRef[] {
 }
 
 /** Warns of a step that names no zone, and so opens its ports in another zone than that of the host's address. */
-export function foreseeZone(topology: Topology, outlook: Outlook): readonly Caveat[] {
-  const { step, facts } = outlook
+export function forecastZone(topology: Topology, context: ForecastContext): readonly Caveat[] {
+  const { step, facts } = context
   const rules = listRules([step]).filter(({ isOpen, zone }) => isOpen && zone === undefined)
   const zones = rules.length > 0 && lookUpAnswer(zonesQuery(step.host), facts)
   if (!zones) return []
@@ -127,10 +127,10 @@ export function foreseeZone(topology: Topology, outlook: Outlook): readonly Cave
 }
 
 /** Judges a host's firewall as it will be after the plan: which ports of the products it blocks, and which it cannot block. */
-export function foreseeFirewall(topology: Topology, outlook: Outlook): readonly Caveat[] {
-  const { step, facts, listPendingSteps } = outlook
+export function forecastFirewall(topology: Topology, context: ForecastContext): readonly Caveat[] {
+  const { step, facts, listPendingSteps } = context
   const tightening = findTightening(step)
-  if (!tightening || !isPending(outlook)) return []
+  if (!tightening || !isPending(context)) return []
   const { host } = step
   const { isEnabling, without } = tightening
   // A step whose ports depend on the host's answers was not known when the queries were sent.

@@ -60,7 +60,7 @@ export function takeMembersDownOneAtATime(
     const surroundings = (): Surroundings =>
       getOrCompute(surroundingsByPlace, place, () => {
         const ancestors = listAncestors(step.id)
-        return predictFactsAndMembersAfter(
+        return forecastFactsAndMembersAfter(
           sorted.filter(({ id }) => ancestors.has(id)),
           topology,
           facts,
@@ -215,7 +215,7 @@ function reportLockedOut({ members }: Outage, { path, name }: ExpandedEntry): re
 }
 
 /** With `--only`, built-in steps may be left out, and hosts that did not answer get none. Their goals are not counted on. */
-function predictFactsAndMembersAfter(
+function forecastFactsAndMembersAfter(
   earlierSteps: readonly Step[],
   topology: Topology,
   facts: Facts,

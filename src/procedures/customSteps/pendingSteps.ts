@@ -1,6 +1,6 @@
 import type { Facts } from '../../plan/fact.ts'
 import { sortByDependencies } from '../../plan/order.ts'
-import { forecastPlan } from '../../plan/preview.ts'
+import { forecastPlan } from '../../plan/forecast.ts'
 import type { Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 

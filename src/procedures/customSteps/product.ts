@@ -3,7 +3,7 @@
  * 1. `stepKind.ts` defines what a kind of step provides. `sysctl.ts` is a short example, and `kindTable.ts` lists all kinds.
  * 2. `expand.ts` turns each playbook entry into one step per host and loop item.
  * 3. `place.ts` orders those steps among the built-in steps, and `oneAtATime.ts` keeps their outages apart.
- * 4. `rules.ts` reports errors in the playbook, and `caveats.ts` what the kinds foresee on the hosts.
+ * 4. `rules.ts` reports errors in the playbook, and `caveats.ts` what the kinds forecast on the hosts.
  */
 import { buildProductSteps } from '../../compile/compile.ts'
 import type { Product, ProductSteps } from '../../compile/product.ts'

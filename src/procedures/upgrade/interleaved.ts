@@ -34,7 +34,7 @@ export function planInterleavedUpgrade(topology: Topology, facts: Facts): Interl
   return {
     upgrades: order.upgrades,
     facts: order.upgrades.reduce(
-      (predicted, upgrade) => predictFactsAfter(topology, predicted, upgrade),
+      (forecast, upgrade) => forecastFactsAfter(topology, forecast, upgrade),
       facts,
     ),
   }
@@ -82,15 +82,15 @@ function stripBuildSuffix(version: string): string {
 }
 
 /** Returns the hosts' facts as they are expected to be after Docker Engine, UCP or DTR has been upgraded. */
-export function predictFactsAfter(
+export function forecastFactsAfter(
   topology: Topology,
   facts: Facts,
   { component, to }: ComponentUpgrade,
 ): Facts {
-  const predicted = new Map<string, Json>(facts)
+  const forecast = new Map<string, Json>(facts)
   const updateFact = (query: FactRef, update: (answer: { readonly [key: string]: Json }) => Json) => {
     const answer = facts.get(factKey(query))
-    if (isObject(answer)) predicted.set(factKey(query), update(answer))
+    if (isObject(answer)) forecast.set(factKey(query), update(answer))
   }
   if (component === 'engine')
     for (const host of topology.docker.hosts)
@@ -111,5 +111,5 @@ export function predictFactsAfter(
             : replica,
         ),
       )
-  return predicted
+  return forecast
 }

@@ -2,42 +2,42 @@ import type { Finding } from '../../findings/finding.ts'
 import { getProperty, requireStringArg } from '../../os/text.ts'
 import { computeEffects } from '../../plan/effects.ts'
 import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
-import { createEffectPredictor } from '../../plan/influence.ts'
+import { createEffectForecaster } from '../../plan/influence.ts'
 import type { Check, Step } from '../../plan/step.ts'
 
 /** A way in which a step would fail, stay without effect, or do more than it says. The plan reports it as a finding. */
 export type Caveat = Pick<Finding, 'code' | 'message'> & { readonly help: string; readonly isMinor?: boolean }
 
 /** The state of a step's host, and what the plan does there. */
-export interface Outlook {
+export interface ForecastContext {
   readonly step: Step
   readonly facts: Facts
   /** Lists the steps that may run on the host, in order. This forecasts the whole plan, so call it last. */
   readonly listPendingSteps: () => readonly Step[]
 }
 
-export function isPending({ step, listPendingSteps }: Outlook): boolean {
+export function isPending({ step, listPendingSteps }: ForecastContext): boolean {
   return listPendingSteps().some(({ id }) => id === step.id)
 }
 
 /** True if the step may run, and no earlier step may change what the check looks at. */
-export function findsAsPlanned(check: Check, { step, listPendingSteps }: Outlook): boolean {
+export function findsAsPlanned(check: Check, { step, listPendingSteps }: ForecastContext): boolean {
   const pending = listPendingSteps()
   const position = pending.findIndex(({ id }) => id === step.id)
   const mayChange = (earlier: Step): boolean =>
     earlier.touches === undefined ||
     earlier.touches.addsUnknown === true ||
-    computeEffects(earlier).some(([, effects]) => createEffectPredictor(check, step)(effects) !== 'none')
+    computeEffects(earlier).some(([, effects]) => createEffectForecaster(check, step)(effects) !== 'none')
   return position >= 0 && !pending.slice(0, position).some(mayChange)
 }
 
 /** Reports that the file which the step's first check looks at does not exist, and that no earlier step may make it. */
-export function foreseeMissingFile(outlook: Outlook, help: string): readonly Caveat[] {
-  const [check] = outlook.step.goal
+export function forecastMissingFile(context: ForecastContext, help: string): readonly Caveat[] {
+  const [check] = context.step.goal
   if (getProperty(check?.args, 'path') === undefined || !check) return []
-  if (lookUpAnswer(check, outlook.facts) !== null) return []
+  if (lookUpAnswer(check, context.facts) !== null) return []
   const path = requireStringArg(check.args, 'path')
-  return findsAsPlanned({ ...check, args: { path }, is: true }, outlook)
+  return findsAsPlanned({ ...check, args: { path }, is: true }, context)
     ? [{ code: 'RB1270', message: `${path} does not exist, so the step will fail`, help }]
     : []
 }

@@ -5,7 +5,7 @@ import { type Fact, lookUpAnswer, factQuery } from '../../plan/fact.ts'
 import type { Check } from '../../plan/step.ts'
 import type { CronSpec } from '../../playbook/steps.ts'
 import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
-import type { Outlook, Caveat } from './caveat.ts'
+import type { ForecastContext, Caveat } from './caveat.ts'
 import { buildFileContentCheck, pathFact, readAccountName } from './paths.ts'
 import type { StepKind, StepDraft, HostContext } from './stepKind.ts'
 
@@ -154,7 +154,10 @@ const daemonFact: Fact<string> = {
   parse: ({ code, stdout }) => (code === 0 ? /^(running|stopped|missing)\n$/.exec(stdout)?.[1] : undefined),
 }
 
-function foreseeIdleJob(spec: CronSpec, { step, facts, listPendingSteps }: Outlook): readonly Caveat[] {
+function forecastIdleJob(
+  spec: CronSpec,
+  { step, facts, listPendingSteps }: ForecastContext,
+): readonly Caveat[] {
   const state = lookUpAnswer(factQuery(daemonFact, step.host), facts) ?? 'running'
   const namesCron = ({ args }: Check): boolean => /cron/.test(stringOrEmpty(getProperty(args, 'name')))
   if (spec.state === 'absent' || state === 'running') return []
@@ -170,7 +173,7 @@ export const cronKind: StepKind<CronSpec> = {
   care: 'The host needs cron: package cron on Debian, cronie on Red Hat. Commands get a short PATH, /usr/bin:/bin, so name programs by their whole path.',
   facts: [daemonFact],
   draft: draftCronStep,
-  foresee: foreseeIdleJob,
+  forecast: forecastIdleJob,
   caveatFact: daemonFact,
   simulate: line => (parseScriptCall(line)?.name === DAEMON_SCRIPT_NAME ? exit(0, 'running\n') : undefined),
   touches: () => ({ goalPaths: true }),

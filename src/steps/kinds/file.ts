@@ -14,7 +14,7 @@ import {
   type FileTargetSpec,
 } from './paths.ts'
 import { simulateExtraFiles, extraFilesFact, draftPruneStep, listPathsDeletedByCleanup } from './prune.ts'
-import { mountedFact, foreseeWrite, simulateMountedPaths } from './replacedFiles.ts'
+import { mountedFact, forecastWrite, simulateMountedPaths } from './replacedFiles.ts'
 import type { StepKind, StepDraft, HostContext } from './stepKind.ts'
 import { isSystemFolder } from './systemFolders.ts'
 import { validateArchiveMember, draftExtraction } from './unpack.ts'
@@ -168,7 +168,7 @@ export const fileKind: StepKind<FileSpec> = {
   care: 'An existing file is replaced atomically. Without `mode` it gets the default mode, whatever it had before (RB1271).',
   facts: [linkFact, extraFilesFact, mountedFact],
   draft: draftFileStep,
-  foresee: foreseeWrite,
+  forecast: forecastWrite,
   caveatFact: mountedFact,
   touches: draft => listPathsDeletedByCleanup(draft) ?? { goalPaths: true },
   deletesData: spec => spec.state === 'absent' || spec.keep !== undefined,

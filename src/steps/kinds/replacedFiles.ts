@@ -1,10 +1,10 @@
-/** Steps replace a file by renaming a new one. This file foresees what gets lost that way: the old mode, and mounts of the old file. */
+/** Steps replace a file by renaming a new one. This file forecasts what gets lost that way: the old mode, and mounts of the old file. */
 import { embedScript } from '../../embed/script.ts'
 import { exit } from '../../os/exit.ts'
 import { type CommandSimulator, parseScriptCall, scriptCommand } from '../../os/scriptCall.ts'
 import { getProperty, stringOrEmpty } from '../../os/text.ts'
 import { type Fact, factQuery, lookUpAnswer, isFact } from '../../plan/fact.ts'
-import { type Caveat, foreseeMissingFile, isPending, type Outlook } from './caveat.ts'
+import { type Caveat, forecastMissingFile, isPending, type ForecastContext } from './caveat.ts'
 
 const MOUNTED_SCRIPT_NAME = 'runbook-step-mounted'
 
@@ -26,14 +26,14 @@ export const mountedFact: Fact<{ readonly paths: readonly string[] }> = {
 export const simulateMountedPaths: CommandSimulator = line =>
   parseScriptCall(line)?.name === MOUNTED_SCRIPT_NAME ? exit(0) : undefined
 
-function foreseeStaleMount(outlook: Outlook): readonly Caveat[] {
-  const { step, facts } = outlook
+function forecastStaleMount(context: ForecastContext): readonly Caveat[] {
+  const { step, facts } = context
   const mounted = lookUpAnswer(factQuery(mountedFact, step.host), facts)?.paths ?? []
   const [check] = step.goal
   const path = stringOrEmpty(getProperty(check?.args, 'path'))
   const isFile =
     check?.is === 'same' ? isFact(check.fact, 'step.line') : getProperty(check?.is, 'kind') === 'file'
-  if (!isFile || !mounted.includes(path) || !isPending(outlook)) return []
+  if (!isFile || !mounted.includes(path) || !isPending(context)) return []
   const message = `${path} is mounted by itself, as into a container, which keeps reading the old file`
   const help =
     'restart the container in a step with onChange, since a reload is not enough; or mount the folder'
@@ -41,7 +41,7 @@ function foreseeStaleMount(outlook: Outlook): readonly Caveat[] {
 }
 
 /** Reports a default mode that lets more users in than the present one, or that keeps a program from running. */
-function foreseeDefaultMode({ step, facts }: Outlook): readonly Caveat[] {
+function forecastDefaultMode({ step, facts }: ForecastContext): readonly Caveat[] {
   return step.goal.flatMap((check): readonly Caveat[] => {
     const actual = lookUpAnswer(check, facts)
     const [from, to] = [getProperty(actual, 'mode'), getProperty(check.is, 'mode')]
@@ -54,11 +54,17 @@ function foreseeDefaultMode({ step, facts }: Outlook): readonly Caveat[] {
   })
 }
 
-export function foreseeWrite({ mode }: { readonly mode?: string }, outlook: Outlook): readonly Caveat[] {
-  return [...(mode === undefined ? foreseeDefaultMode(outlook) : []), ...foreseeStaleMount(outlook)]
+export function forecastWrite(
+  { mode }: { readonly mode?: string },
+  context: ForecastContext,
+): readonly Caveat[] {
+  return [...(mode === undefined ? forecastDefaultMode(context) : []), ...forecastStaleMount(context)]
 }
 
-export function foreseeEdit({ kind }: { readonly kind: string }, outlook: Outlook): readonly Caveat[] {
+export function forecastEdit(
+  { kind }: { readonly kind: string },
+  context: ForecastContext,
+): readonly Caveat[] {
   const help = `correct the path, or ${kind === 'replace' ? 'make the file in an earlier step' : "add 'create: true'"}`
-  return [...foreseeMissingFile(outlook, help), ...foreseeStaleMount(outlook)]
+  return [...forecastMissingFile(context, help), ...forecastStaleMount(context)]
 }

@@ -8,7 +8,7 @@ import type { Op } from '../../plan/step.ts'
 import type { ServiceSpec } from '../../playbook/steps.ts'
 import type { CommandModel } from '../../twin/simulation.ts'
 import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
-import { type Outlook, type Caveat, findsAsPlanned } from './caveat.ts'
+import { type ForecastContext, type Caveat, findsAsPlanned } from './caveat.ts'
 import { disruptUnit } from './disruptions.ts'
 import { draftRestartStep } from './restart.ts'
 import type { StepKind, StepDraft, HostContext } from './stepKind.ts'
@@ -78,16 +78,16 @@ function draftServiceStep(spec: ServiceSpec, context: HostContext, keyPath: KeyP
   }
 }
 
-function foreseeMissingUnit(_: ServiceSpec, outlook: Outlook): readonly Caveat[] {
-  const [check] = outlook.step.goal
+function forecastMissingUnit(_: ServiceSpec, context: ForecastContext): readonly Caveat[] {
+  const [check] = context.step.goal
   if (!check || !isFact(check.fact, 'os.service')) return []
-  const isUnitMissing = lookUpAnswer(check, outlook.facts) === null
+  const isUnitMissing = lookUpAnswer(check, context.facts) === null
   if (!isUnitMissing) return []
   const mayAnyStepWriteUnits = (): boolean =>
-    outlook
+    context
       .listPendingSteps()
       .some(({ goal }) => /systemd|init\.d|fstab|"step\.mount"/.test(JSON.stringify(goal)))
-  const willStillBeMissing = findsAsPlanned(check, outlook) && !mayAnyStepWriteUnits()
+  const willStillBeMissing = findsAsPlanned(check, context) && !mayAnyStepWriteUnits()
   if (!willStillBeMissing) return []
   const message = `the unit ${requireStringArg(check.args, 'name')} does not exist, so the step will fail`
   return [{ code: 'RB1270', message, help: 'correct the name, or install the unit in an earlier step' }]
@@ -106,7 +106,7 @@ export const serviceKind: StepKind<ServiceSpec> = {
   does: 'Starts, stops, enables or disables a systemd unit, and waits until it is in that state. A started service must stay up for 3 seconds; if it fails, its journal is shown. The states `restarted` and `reloaded` act only when a step named under `onChange` has changed something. Changed unit files are reloaded first.',
   care: 'Stopping or restarting a unit interrupts its users. Where a product lives on the unit, its members go one at a time. An alias, such as `sshd` on Debian, works as a name, except with `enabled: false`.',
   draft: draftServiceStep,
-  foresee: foreseeMissingUnit,
+  forecast: forecastMissingUnit,
   touches: () => ({
     programs: { spare: CONFIGURATION_FOLDERS },
     paths: ['/etc/systemd/system/multi-user.target.wants'],

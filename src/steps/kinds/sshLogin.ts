@@ -3,7 +3,7 @@ import { type CommandSimulator, parseScriptCall, scriptCommand } from '../../os/
 import { getProperty, objectOrEmpty, requireStringArg } from '../../os/text.ts'
 import { type Fact, factQuery, lookUpAnswer } from '../../plan/fact.ts'
 import type { UserSpec } from '../../playbook/steps.ts'
-import type { Caveat, Outlook } from './caveat.ts'
+import type { Caveat, ForecastContext } from './caveat.ts'
 
 const LOGIN_SCRIPT_NAME = 'runbook-step-login'
 
@@ -51,8 +51,8 @@ function mayAllow(list: readonly string[], names: readonly string[]): boolean {
 }
 
 /** Reports a user who gets SSH keys, but whom sshd refuses. A step that changes sshd's settings may put that right. */
-export function foreseeRefusedLogin(spec: UserSpec, outlook: Outlook): readonly Caveat[] {
-  const { step, facts, listPendingSteps } = outlook
+export function forecastRefusedLogin(spec: UserSpec, context: ForecastContext): readonly Caveat[] {
+  const { step, facts, listPendingSteps } = context
   const rules = lookUpAnswer(factQuery(loginFact, step.host), facts)
   const [check, account] = step.goal
   if (!rules || !check || spec.authorizedKeys === undefined || spec.state === 'absent') return []

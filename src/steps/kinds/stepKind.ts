@@ -6,7 +6,7 @@ import type { Change, HostName, Precondition, Risk, Step, Touches } from '../../
 import type { CommandModel } from '../../twin/simulation.ts'
 import type { KeyPath } from '../errors.ts'
 import type { ValueReader } from '../language/reader.ts'
-import type { Caveat, Outlook } from './caveat.ts'
+import type { Caveat, ForecastContext } from './caveat.ts'
 import type { CreatedPath } from './createdPaths.ts'
 import type { Disruption } from './disruptions.ts'
 
@@ -45,9 +45,9 @@ export interface StepKind<Spec> extends Pick<KindDoc, 'title' | 'does' | 'care'>
   touches(draft: StepDraft): Touches | undefined
   /** True if the step deletes data that nothing restores. Such a step is irreversible. */
   deletesData?(spec: Spec): boolean
-  /** Predicts how the step would fail on its host, stay without effect, or do more than it says. */
-  foresee?(spec: Spec, outlook: Outlook): readonly Caveat[]
-  /** A query without arguments that `foresee` needs, besides the step's checks. */
+  /** Forecasts how the step would fail on its host, stay without effect, or do more than it says. */
+  forecast?(spec: Spec, context: ForecastContext): readonly Caveat[]
+  /** A query without arguments that `forecast` needs, besides the step's checks. */
   readonly caveatFact?: Fact
   readonly simulate?: CommandModel
 }

@@ -18,7 +18,7 @@ import {
   LIST_UPGRADES_MINUTES,
   LIST_UPGRADES_SCRIPT_NAME,
 } from './availableUpgrades.ts'
-import type { Outlook, Caveat } from './caveat.ts'
+import type { ForecastContext, Caveat } from './caveat.ts'
 import { disruptPackage } from './disruptions.ts'
 import { type StepDraft, listCheckedValues } from './stepKind.ts'
 
@@ -114,9 +114,9 @@ export function draftUpgrade(
 }
 
 /** Names the packages that an upgrade leaves behind, and announces needrestart. */
-export function foreseeUpgrade(
+export function forecastUpgrade(
   spec: PackageSpec,
-  { step, facts, listPendingSteps }: Outlook,
+  { step, facts, listPendingSteps }: ForecastContext,
 ): readonly Caveat[] {
   const answer = lookUpAnswer(factQuery(upgradesFact, step.host), facts)
   if (!wantsUpgrade(spec) || !answer || 'error' in answer) return []

@@ -1,6 +1,6 @@
 import { usedHosts } from '../../compile/usedHosts.ts'
 import { listInvolvedHosts } from '../../plan/namedHosts.ts'
-import { forecastPlan } from '../../plan/preview.ts'
+import { forecastPlan } from '../../plan/forecast.ts'
 import { chooseBaseline, type Planned, readHostsAsApplied } from '../observe/appliedPlaybook.ts'
 import { getRecordCopies } from '../observe/checkRecord.ts'
 import type { ValidPlaybook } from '../observe/load.ts'

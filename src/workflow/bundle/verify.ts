@@ -11,7 +11,7 @@ import { hashFile } from './archive.ts'
 /** Verifies the checksum of every bundle file that the plan will upload, before any host is changed. */
 export async function verifyBundleFiles(
   { topology, folder, file }: ValidPlaybook,
-  report: Pick<PlanReport, 'plan' | 'outlooks'>,
+  report: Pick<PlanReport, 'plan' | 'forecasts'>,
   io: Pick<Io, 'err' | 'env'>,
 ): Promise<void> {
   const { bundle } = topology

@@ -1,7 +1,7 @@
 import { listSecretReferences } from '../../adapters/secrets/secrets.ts'
 import { withoutUnjoinedMembers } from '../../diagnosis/lostMembers.ts'
 import type { Facts } from '../../plan/fact.ts'
-import { forecastPlan } from '../../plan/preview.ts'
+import { forecastPlan } from '../../plan/forecast.ts'
 import type { Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { CERTIFICATE_SECTIONS, checkCustomCertificates } from './certificates.ts'

@@ -1,7 +1,7 @@
 import { getProperty, formatJsonValue } from '../../os/text.ts'
 import { canonicalJson } from '../../plan/canonical.ts'
 import { factKey } from '../../plan/fact.ts'
-import { forecastPlan } from '../../plan/preview.ts'
+import { forecastPlan } from '../../plan/forecast.ts'
 import type { SavedPlan } from '../../plan/saved.ts'
 import { showValue } from '../../plan/show.ts'
 import type { FactRef, Step, StepId, Value } from '../../plan/step.ts'
@@ -39,7 +39,7 @@ export async function readCurrentFiles(
   sessions: Sessions,
 ): Promise<SavedPlan['present']> {
   const { plan } = observation
-  const pendingSteps = listPendingSteps({ plan, outlooks: forecastPlan(plan, observation.facts) })
+  const pendingSteps = listPendingSteps({ plan, forecasts: forecastPlan(plan, observation.facts) })
   const files = pendingSteps.flatMap(step => listPlannedFiles(step, observation, runtime))
   const edits = pendingSteps.flatMap(step => {
     const check = findLineEditCheck(step)

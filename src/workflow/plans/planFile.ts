@@ -7,7 +7,7 @@ import { withoutVolatileOrSecretFacts } from '../../compile/compile.ts'
 import { type Finding, means } from '../../findings/finding.ts'
 import { decodeText } from '../../plan/encoding.ts'
 import type { Paces } from '../../plan/pace.ts'
-import { forecastPlan } from '../../plan/preview.ts'
+import { forecastPlan } from '../../plan/forecast.ts'
 import type { RehearsalResult } from '../../plan/rehearsed.ts'
 import {
   isSavedPlan,
@@ -98,7 +98,7 @@ function buildPlanReport(saved: SavedPlan): PlanReport {
     ...(saved.paces !== undefined && { paces: saved.paces }),
     ...(saved.overview !== undefined && { overview: saved.overview }),
     present: new Map(Object.entries(saved.present)),
-    outlooks: forecastPlan(saved.plan, facts),
+    forecasts: forecastPlan(saved.plan, facts),
     findings: saved.findings,
     ...(unseen && { unseen }),
     describer: stepDescriber,

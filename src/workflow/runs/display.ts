@@ -138,7 +138,7 @@ function openShortLog(
   const short = createShortLogView(plan, {
     write,
     subjects: runtime.facts,
-    forecasts: report?.outlooks ?? [],
+    forecasts: report?.forecasts ?? [],
     endedEarlier: new Set(listStepsThatStayDone(past?.events).map(({ step }) => step)),
     fullLog: relative(io.cwd, path).startsWith('..') ? path : relative(io.cwd, path),
   })

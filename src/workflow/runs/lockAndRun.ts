@@ -42,12 +42,12 @@ export type NewJob = JournaledRun & Pick<LockedRun, 'beforeSteps' | 'recording'>
 /** Locks the hosts, verifies that they still match the new plan, and runs it. Returns the exit code. */
 export async function lockAndRun(
   { topology, digest }: Pick<ValidPlaybook, 'topology' | 'digest'>,
-  { plan, outlooks }: Pick<PlanReport, 'plan' | 'outlooks'>,
+  { plan, forecasts }: Pick<PlanReport, 'plan' | 'forecasts'>,
   { lockTimeout, despiteFreeze, continues, onFailure, products }: LockAndRunOptions,
   job: NewJob,
 ): Promise<number> {
   // A plan that replaces an interrupted run must take over that run's locks in order to release them.
-  const needsLocks = countPendingSteps({ outlooks }) > 0 || continues !== undefined
+  const needsLocks = countPendingSteps({ forecasts }) > 0 || continues !== undefined
   if (!needsLocks) return runWithoutChanges(job)
   return runLocked({
     ...job,
@@ -60,7 +60,7 @@ export async function lockAndRun(
     async requireStillFits(current) {
       const facts = withUnstableFactsAsPlanned(current, job)
       const recompiled = compilePlan(topology, digest, products, facts)
-      const changes = await listChangedWork({ plan, outlooks }, recompiled, facts, job)
+      const changes = await listChangedWork({ plan, forecasts }, recompiled, facts, job)
       if (changes.length === 0) return
       throw createStalePlanError(changes, withoutVolatileOrSecretFacts(products, job.observed.facts), facts)
     },
@@ -76,7 +76,7 @@ async function runWithoutChanges(job: NewJob): Promise<number> {
 
 /** Lists how the work of a plan that was compiled under the lock differs from that of the approved plan. */
 async function listChangedWork(
-  { plan, outlooks }: Pick<PlanReport, 'plan' | 'outlooks'>,
+  { plan, forecasts }: Pick<PlanReport, 'plan' | 'forecasts'>,
   recompiled: Plan,
   facts: Facts,
   { observed, runtime, sessions }: NewJob,
@@ -86,7 +86,7 @@ async function listChangedWork(
   const asked = new Set([...observed.refs, ...listPlanQueries(plan)].map(factKey))
   const unasked = listPlanQueries(currentPlan).filter(ref => !asked.has(factKey(ref)))
   const more = await readFactsFromHosts(unasked, runtime, sessions)
-  return comparePendingWork(plan, outlooks, currentPlan, new Map([...facts, ...more.facts]))
+  return comparePendingWork(plan, forecasts, currentPlan, new Map([...facts, ...more.facts]))
 }
 
 function createStalePlanError(changes: readonly WorkChange[], before: Facts, current: Facts): CommandError {

@@ -7,7 +7,7 @@ import { rememberSetValues } from '../../adapters/terminal/setValues.ts'
 import { type RunSigns, judgeRun } from '../../diagnosis/run.ts'
 import { digest } from '../../plan/canonical.ts'
 import type { Facts } from '../../plan/fact.ts'
-import { forecastPlan } from '../../plan/preview.ts'
+import { forecastPlan } from '../../plan/forecast.ts'
 import type { Plan, Step } from '../../plan/step.ts'
 import { stepDescriber } from '../../procedures/catalog/describeStep.ts'
 import { withCurrentStackUndos } from '../../products/stacks/undoOps.ts'
@@ -215,7 +215,7 @@ async function showAndConfirmRollback(plan: Plan, facts: Facts, args: RollbackAr
     digest: digest(plan),
     facts,
     level: 'live',
-    outlooks: forecastPlan(plan, facts),
+    forecasts: forecastPlan(plan, facts),
     findings: [],
     describer: stepDescriber,
   }

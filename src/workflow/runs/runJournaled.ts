@@ -5,7 +5,7 @@ import { exitCodeOfRun, exits, CommandError } from '../../adapters/terminal/exit
 import { exitNow, type Interrupt, emitSigint, handleInterrupts } from '../../adapters/terminal/signals.ts'
 import { localUserName } from '../../hosts/login/localUser.ts'
 import { getOrCompute } from '../../plan/cached.ts'
-import { forecastPlan } from '../../plan/preview.ts'
+import { forecastPlan } from '../../plan/forecast.ts'
 import { computeQuorumMargins } from '../../plan/quorum.ts'
 import { uniqueQueries } from '../../plan/refs.ts'
 import type { Step } from '../../plan/step.ts'
@@ -217,7 +217,7 @@ async function printSummary(
     cleanup: describeCleanup(plan, run),
     tookSeconds: (runtime.clock.now() - startedMs) / 1000,
     ...(run.outcome === 'done' ? {} : await readQuorumMargins(job)),
-    // Compare the executed commands with the plan. The third argument predicts which steps had to run. A resumed run omits
+    // Compare the executed commands with the plan. The third argument forecasts which steps had to run. A resumed run omits
     // it, because the hosts' state from before the first attempt is no longer known.
     fidelity: compareRunWithPlan(
       plan,

@@ -9,18 +9,25 @@ import type { StoredRun } from './runFolder.ts'
 /**
  * Builds the error for a run that cannot go on as it is.
  * @param state the reason for the refusal
- * @param outlook the state once a new plan was tried, which chooses the advice
+ * @param expectedState the state once a new plan was tried, which chooses the advice
  */
-export function createRunRefusal(run: StoredRun, state: RunState, outlook: RunState, io: Io): CommandError {
+export function createRunRefusal(
+  run: StoredRun,
+  state: RunState,
+  expectedState: RunState,
+  io: Io,
+): CommandError {
   const address = getRunAddress(run, io.cwd)
   // The locks of an edited run have been released, so a plain `apply` makes its new plan.
   const isEdited = state.is === 'outdated' && state.cause === 'edited'
-  const afterEdit = outlook.is === 'outdated' ? adviseApply(run, io.cwd) : undefined
-  const advised = isEdited ? afterEdit : outlook.is !== 'replaced' && adviseOnRun(outlook, address)
+  const afterEdit = expectedState.is === 'outdated' ? adviseApply(run, io.cwd) : undefined
+  const advised = isEdited
+    ? afterEdit
+    : expectedState.is !== 'replaced' && adviseOnRun(expectedState, address)
   const next = formatCommand(advised || { verb: 'status', file: address.file })
   return new CommandError(
     state.is === 'toAbandon' ? 'refused' : 'stale',
-    sanitizeOutput(outlook.is === 'toAbandon' ? outlook.why : state.why),
+    sanitizeOutput(expectedState.is === 'toAbandon' ? expectedState.why : state.why),
     `nothing was changed${isEdited ? '. To resume the old plan, undo the edit' : ''}\nnext: ${next}`,
   )
 }

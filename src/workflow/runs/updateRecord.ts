@@ -13,7 +13,7 @@ import {
 } from '../../diagnosis/record.ts'
 import { localUserName } from '../../hosts/login/localUser.ts'
 import { canonicalJson } from '../../plan/canonical.ts'
-import { forecastPlan } from '../../plan/preview.ts'
+import { forecastPlan } from '../../plan/forecast.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { ClusterSections } from '../../diagnosis/clusterSections.ts'
 import type { Sessions } from '../../run/runtime.ts'

@@ -10,7 +10,7 @@ import { findApplicableRecoveryRecipes, findRecipeByName } from '../../procedure
 import { groupBy } from '../../views/lists.ts'
 import type { Advice, ReportedFinding } from '../../views/status.ts'
 import { adviseRollbackOfRelease } from './brokenRelease.ts'
-import { foreseeRepair, type Prospect } from './foresee.ts'
+import { forecastRepair, type RepairForecast } from './forecastRepair.ts'
 import type { StatusContext } from './observeCluster.ts'
 import { listSetFlagsThatKeepReleases, mayApplyUndoRelease } from './releasedValues.ts'
 import { adviseOnStoppedRun } from './unfinishedRun.ts'
@@ -35,14 +35,14 @@ export async function adviseOnCluster(
   knownErrors: readonly ReportedFinding[],
 ): Promise<ClusterAdvice> {
   const { playbook, facts } = statusContext
-  const applyProspect = statusContext.diagnosis.hasDrift
-    ? await foreseeRepair({ verb: 'apply' }, statusContext)
+  const applyForecast = statusContext.diagnosis.hasDrift
+    ? await forecastRepair({ verb: 'apply' }, statusContext)
     : undefined
-  const isBackupRequired = playbook.topology.backup !== undefined && lacksOnlyBackup(applyProspect)
+  const isBackupRequired = playbook.topology.backup !== undefined && lacksOnlyBackup(applyForecast)
   const diagnosis: Diagnosis = { ...statusContext.diagnosis, ...(isBackupRequired && { backup: 'required' }) }
   const { remedies, usefulRepairs, idleRepairs, refusals } = await tryRemedies(
     diagnosis,
-    applyProspect,
+    applyForecast,
     statusContext,
   )
   const idleRestores = idleRepairs.filter(repair => repair.verb === 'restore')
@@ -82,15 +82,15 @@ export async function adviseOnCluster(
   }
 }
 
-function lacksOnlyBackup(prospect: Prospect | undefined): boolean {
-  const errors = prospect?.errors ?? []
+function lacksOnlyBackup(forecast: RepairForecast | undefined): boolean {
+  const errors = forecast?.errors ?? []
   return errors.length > 0 && errors.every(finding => means(finding, 'backupRequired'))
 }
 
 /** Plans the repair of each remedy, and drops the remedies whose repair would be refused or has nothing to do. */
 async function tryRemedies(
   diagnosis: Diagnosis,
-  applyProspect: Prospect | undefined,
+  applyForecast: RepairForecast | undefined,
   context: StatusContext,
 ) {
   const remedies: Remedy[] = []
@@ -107,7 +107,7 @@ async function tryRemedies(
       // The next remedy starts the cluster too, and deploys nothing.
       if (repair.verb === 'apply' && diagnosis.isAsleep && mayApplyUndoRelease(context)) continue
       const { errors, hasWork } =
-        (repair.verb === 'apply' && !repair.prune && applyProspect) || (await foreseeRepair(repair, context))
+        (repair.verb === 'apply' && !repair.prune && applyForecast) || (await forecastRepair(repair, context))
       if (errors.length > 0 && usefulRepairs.length === 0) refusedRepairs.push({ repair, errors })
       if (errors.length === 0) (hasWork ? usefulRepairs : idleRepairs).push(repair)
       if (errors.length > 0 || !hasWork) continue

@@ -5,7 +5,7 @@ import { findAgreedRecord, listRecordKeepers, listRecordQueries } from '../../di
 import type { Repair } from '../../diagnosis/remedies.ts'
 import type { Unreachable } from '../../hosts/session.ts'
 import { factKey } from '../../plan/fact.ts'
-import { forecastPlan } from '../../plan/preview.ts'
+import { forecastPlan } from '../../plan/forecast.ts'
 import type { FactRef } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { products } from '../../procedures/catalog/products.ts'

@@ -216,7 +216,7 @@ it('a server that has ended is not healthy, and apply starts it', async () => {
   expect(listRunning()).toBe('good good')
 })
 
-it('a backup foresees a server that the swarm does not restart, and starts it', async () => {
+it('a backup forecasts a server that the swarm does not restart, and starts it', async () => {
   await deploy(SERVER)
   const { code, text } = await site.type('runbook backup create days.yml --yes')
   expect(code, text).toBe(0)

@@ -10,7 +10,7 @@ import {
 import { simulateReplicaCrash } from '../../../src/models/state/dtr.ts'
 import { readEngineState } from '../../../src/models/state/docker.ts'
 import { factKey } from '../../../src/plan/fact.ts'
-import { forecastPlan } from '../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../src/plan/forecast.ts'
 import type { Json } from '../../../src/plan/step.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import type { Simulation } from '../../../src/twin/simulation.ts'

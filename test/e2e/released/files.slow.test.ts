@@ -140,9 +140,9 @@ it.each(['backups/kept', 'backups-dtr/kept'].flatMap(listInventoried))(
 it.each(releasesWith('snapshot'))('a snapshot of %s shows its cluster as finished', async (_, released) => {
   const { io, run } = openFolder(join(released, 'snapshot'))
   await run('plan registry-ha.yml --offline --from snapshot.json --out plan.json')
-  const { outlooks } = getPlanReport(loadSavedPlan('plan.json', io))
-  expect(outlooks.length).toBeGreaterThan(0)
-  expect(outlooks.filter(({ will }) => will !== 'hold').map(({ step }) => step)).toEqual([])
+  const { forecasts } = getPlanReport(loadSavedPlan('plan.json', io))
+  expect(forecasts.length).toBeGreaterThan(0)
+  expect(forecasts.filter(({ will }) => will !== 'hold').map(({ step }) => step)).toEqual([])
 })
 
 it.each(releasesWith('backups-dtr'))(

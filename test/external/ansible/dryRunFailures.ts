@@ -279,8 +279,8 @@ const rows: readonly (() => Promise<Row>)[] = [
       hosts: Object.fromEntries(names.map(name => [name, { ...host, name }])),
       steps,
     }
-    const outlooks = steps.map(one => ({ step: one.id, will: 'run' as const, lowest: {}, margins: {} }))
-    const text = renderMarkdownWithinBudget({ ...report, plan, outlooks }, { playbook: 'site.yml' }, 60_000)
+    const forecasts = steps.map(one => ({ step: one.id, will: 'run' as const, lowest: {}, margins: {} }))
+    const text = renderMarkdownWithinBudget({ ...report, plan, forecasts }, { playbook: 'site.yml' }, 60_000)
     const firstLine = text.split('\n')[0] ?? ''
     return {
       number: 13,

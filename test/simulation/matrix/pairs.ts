@@ -6,7 +6,7 @@ import { type Observation, observeHosts } from '../../../src/workflow/observe/ob
 import { indexFactDefinitions } from '../../../src/workflow/observe/connect.ts'
 import { checkHolds } from '../../../src/plan/check.ts'
 import { canonicalJson } from '../../../src/plan/canonical.ts'
-import { forecastPlan } from '../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../src/plan/forecast.ts'
 import { showCheck } from '../../../src/plan/show.ts'
 import type { Plan } from '../../../src/plan/step.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
@@ -146,10 +146,10 @@ export async function pair(
     }
   }
   const printed = printedMargin(observation)
-  const outlooks = forecastPlan(observation.plan, observation.facts)
-  const kept = compareRunWithPlan(observation.plan, events, outlooks)
+  const forecasts = forecastPlan(observation.plan, observation.facts)
+  const kept = compareRunWithPlan(observation.plan, events, forecasts)
   const { planned, asPlanned, ifNeeded } = kept
-  const unseen = outlooks.filter(one => one.will === 'depend' && one.after === undefined).length
+  const unseen = forecasts.filter(one => one.will === 'depend' && one.after === undefined).length
   const strays = [
     ...new Set(kept.missing.map(deed => `planned and not needed: ${deed.step}`)),
     ...new Set(kept.unplanned.map(deed => `run and not planned: ${deed.step}`)),

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { getSimulatedDtr } from '../../../src/models/state/dtr.ts'
 import { createBareSimulation } from '../../../src/os/bareHost.ts'
-import { forecastPlan } from '../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../src/plan/forecast.ts'
 import type { Simulation } from '../../../src/twin/simulation.ts'
 import { observe, playbook, printedMargin, watched } from './pairs.ts'
 
@@ -23,8 +23,8 @@ it(
     for (const count of [1, 3, 5, 7, 5]) {
       const observation = await observe(of(count), simulation)
       expect(observation.findings.filter(one => one.severity === 'error')).toEqual([])
-      const outlooks = forecastPlan(observation.plan, observation.facts).filter(one => one.will !== 'hold')
-      const steps = observation.plan.steps.filter(step => outlooks.some(one => one.step === step.id))
+      const forecasts = forecastPlan(observation.plan, observation.facts).filter(one => one.will !== 'hold')
+      const steps = observation.plan.steps.filter(step => forecasts.some(one => one.step === step.id))
       const { performance, lowest } = await watched(observation.plan, simulation)
       expect(performance.run.outcome).toBe('done')
       // What a first replica costs itself on its way is no majority anybody had.

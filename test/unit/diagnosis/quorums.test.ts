@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, it } from 'vitest'
 import { createBareSimulation, getOsState } from '../../../src/os/bareHost.ts'
-import { forecastPlan } from '../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../src/plan/forecast.ts'
 import { computeQuorumMargins } from '../../../src/plan/quorum.ts'
 import type { Json } from '../../../src/plan/step.ts'
 import { dtr } from '../../../src/procedures/catalog/dtr.ts'

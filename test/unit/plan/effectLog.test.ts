@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { EffectLog } from '../../../src/plan/effectLog.ts'
 import { computeEffects } from '../../../src/plan/effects.ts'
-import { createEffectPredictor, findCheckedFile } from '../../../src/plan/influence.ts'
+import { createEffectForecaster, findCheckedFile } from '../../../src/plan/influence.ts'
 import type { Json, Step, Touches } from '../../../src/plan/step.ts'
 
 const PATHS = [
@@ -47,9 +47,9 @@ it('leaves out only changes that do not affect the file, and keeps the order of 
 
   for (const step of PATHS.flatMap(path => STATES.map(is => buildStep(path, is, { goalPaths: true }))))
     for (const check of step.goal) {
-      const predict = createEffectPredictor(check, step)
+      const forecast = createEffectForecaster(check, step)
       const listPositions = (list: typeof all) =>
-        list.filter(effects => predict(effects) !== 'none').map(effects => all.indexOf(effects))
+        list.filter(effects => forecast(effects) !== 'none').map(effects => all.indexOf(effects))
       const listed = log.listFrom(3, findCheckedFile(check, step))
       expect(listPositions([...listed])).toEqual(listPositions(all.slice(3)))
     }

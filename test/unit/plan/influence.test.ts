@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect, it } from 'vitest'
 import { loadStepTools } from '../../../src/steps/language/interpreters.ts'
 import { computeEffects } from '../../../src/plan/effects.ts'
-import { createEffectPredictor } from '../../../src/plan/influence.ts'
+import { createEffectForecaster } from '../../../src/plan/influence.ts'
 import type { Step } from '../../../src/plan/step.ts'
 import type { ActionSpec } from '../../../src/playbook/steps.ts'
 import { made } from '../steps/toy.ts'
@@ -74,7 +74,9 @@ function does(earlier: ActionSpec | Step, later: ActionSpec): string {
   const [, effects] = computeEffects('id' in earlier ? earlier : made(earlier))[0] ?? []
   const asking = made(later)
   const [check] = asking.goal
-  return effects === undefined || check === undefined ? 'none' : createEffectPredictor(check, asking)(effects)
+  return effects === undefined || check === undefined
+    ? 'none'
+    : createEffectForecaster(check, asking)(effects)
 }
 
 describe('what a step does to the answer of a later question', () => {
@@ -203,7 +205,7 @@ describe('what a step does to the answer of a later question', () => {
   it('a package source, to what can be upgraded', () => {
     const [, effects] = computeEffects(made(source))[0] ?? []
     const check = { fact: 'step.upgrades', host: 'm1', is: {} }
-    expect(effects && createEffectPredictor(check, made(pkg('a')))(effects)).toBe('may')
+    expect(effects && createEffectForecaster(check, made(pkg('a')))(effects)).toBe('may')
   })
 
   it('a step of a product, to what commands ask, but to no file of others', () => {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { forecastPlan } from '../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../src/plan/forecast.ts'
 import type { Check, Json, Op, Plan, Step, Value } from '../../../src/plan/step.ts'
 import { findRuntimeValues } from '../../../src/plan/unknowns.ts'
 import { join, toyPlan } from '../../support/toy.ts'

@@ -12,7 +12,7 @@ import {
 import { getSimulatedUcp } from '../../../src/models/state/ucp.ts'
 import { createBareSimulation, getOsState } from '../../../src/os/bareHost.ts'
 import { getOrCompute } from '../../../src/plan/cached.ts'
-import { forecastPlan } from '../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../src/plan/forecast.ts'
 import { cannotBeUndone, listDeletions } from '../../../src/plan/reversible.ts'
 import type { Plan } from '../../../src/plan/step.ts'
 import { collectProducts } from '../../../src/procedures/catalog/forCollect.ts'
@@ -272,8 +272,8 @@ describe('a step that loses data says so', () => {
 
 describe('the summary of a plan', () => {
   const summarize = ({ plan, facts }: Observation): readonly string[] => {
-    const outlooks = forecastPlan(plan, facts)
-    return listPlanImpacts({ plan, facts, outlooks, digest: '', level: 'live', findings: [] }).map(
+    const forecasts = forecastPlan(plan, facts)
+    return listPlanImpacts({ plan, facts, forecasts, digest: '', level: 'live', findings: [] }).map(
       ({ label, text }) => `${label}: ${text}`,
     )
   }

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { exit } from '../../../src/os/exit.ts'
 import { createBareSimulation } from '../../../src/os/bareHost.ts'
-import { forecastPlan } from '../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../src/plan/forecast.ts'
 import { listPlanQueries } from '../../../src/plan/refs.ts'
 import type { Event } from '../../../src/run/event.ts'
 import { executePlan } from '../../../src/run/execute.ts'

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import type { StepForecast } from '../../../src/plan/preview.ts'
+import type { StepForecast } from '../../../src/plan/forecast.ts'
 import { showOp } from '../../../src/plan/show.ts'
 import type { Event } from '../../../src/run/event.ts'
 import { compareRunWithPlan } from '../../../src/run/fidelity.ts'
@@ -19,8 +19,8 @@ const all: Event[] = plan.steps.flatMap(step =>
 )
 const will = (one: StepForecast['will']): StepForecast[] =>
   plan.steps.map(step => ({ step: step.id, will: one, lowest: {}, margins: {} }))
-const line = (events: readonly Event[], outlooks?: readonly StepForecast[]): string =>
-  formatStepsRunVersusPlanned(compareRunWithPlan(plan, events, outlooks))
+const line = (events: readonly Event[], forecasts?: readonly StepForecast[]): string =>
+  formatStepsRunVersusPlanned(compareRunWithPlan(plan, events, forecasts))
 
 describe('fidelity', () => {
   it('is whole when every command was run as it was planned', () => {

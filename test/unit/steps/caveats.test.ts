@@ -11,7 +11,7 @@ import { products, createSetup, step, topologyOf } from './toy.ts'
 beforeAll(loadStepTools)
 
 /** Lists the findings for a simulated host that gives these answers, by the name of the fact. */
-async function foresee(actions: readonly ActionSpec[], answers: Record<string, Json>): Promise<string> {
+async function forecast(actions: readonly ActionSpec[], answers: Record<string, Json>): Promise<string> {
   const topology = topologyOf(actions.map((action, i) => step(action, { name: `Step ${i}` })))
   const { facts } = await createSetup(topology).plan()
   const changed: Facts = new Map(
@@ -45,31 +45,31 @@ describe('a step whose subject is missing', () => {
     [permissions, 'step.permissions', '/etc/app.env does not exist'],
     [service, 'os.service', 'the unit app does not exist'],
   ])('is named, unless an earlier step may bring it: %j', async (action, fact, text) => {
-    expect(await foresee([{ ...file, path: '/etc/other' }, action], { [fact]: null })).toContain(text)
-    expect(await foresee([action, install('tools')], { [fact]: null })).toContain(text)
-    expect(await foresee([install('tools'), action], { [fact]: null })).toBe('')
+    expect(await forecast([{ ...file, path: '/etc/other' }, action], { [fact]: null })).toContain(text)
+    expect(await forecast([action, install('tools')], { [fact]: null })).toContain(text)
+    expect(await forecast([install('tools'), action], { [fact]: null })).toBe('')
   })
 
   it('is no trouble if an earlier step writes it', async () => {
-    expect(await foresee([file, permissions], {})).not.toContain('RB1270')
-    expect(await foresee([{ ...file, path: '/etc/systemd/system/app.service' }, service], {})).toBe('')
+    expect(await forecast([file, permissions], {})).not.toContain('RB1270')
+    expect(await forecast([{ ...file, path: '/etc/systemd/system/app.service' }, service], {})).toBe('')
   })
 })
 
 describe('a file that is replaced', () => {
   const old = (mode: string) => ({ 'step.file': { kind: 'file', mode, sha256: 'old' } })
   it.each(['0600', '0640', '0755'])('loses its mode %s only with a warning', async mode => {
-    expect(await foresee([file], old(mode))).toContain(`goes from ${mode} to the default, 0644`)
-    expect(await foresee([{ ...file, mode: '0644' }], old(mode))).toBe('')
+    expect(await forecast([file], old(mode))).toContain(`goes from ${mode} to the default, 0644`)
+    expect(await forecast([{ ...file, mode: '0644' }], old(mode))).toBe('')
   })
 
   it('may become stricter', async () => {
-    expect(await foresee([file], old('0664'))).toBe('')
+    expect(await forecast([file], old('0664'))).toBe('')
   })
 
   it.each([file, line])('stays the old one in a container: %j', async action => {
-    expect(await foresee([action], { 'step.mounted': { paths: ['/etc/app.env'] } })).toContain('RB1272')
-    expect(await foresee([action], { 'step.mounted': { paths: ['/etc'] } })).toBe('')
+    expect(await forecast([action], { 'step.mounted': { paths: ['/etc/app.env'] } })).toContain('RB1272')
+    expect(await forecast([action], { 'step.mounted': { paths: ['/etc'] } })).toBe('')
   })
 
   it("is looked for in this machine's mount tables", () => {
@@ -89,8 +89,8 @@ it.each([
     user: 'root',
     state: 'present',
   } as const
-  expect(await foresee([job], { 'step.cron': state })).toContain(`warning RB1273 cron is ${text}`)
-  expect(await foresee([job, install('cronie')], { 'step.cron': state })).toBe('')
+  expect(await forecast([job], { 'step.cron': state })).toContain(`warning RB1273 cron is ${text}`)
+  expect(await forecast([job, install('cronie')], { 'step.cron': state })).toBe('')
 })
 
 it.each([
@@ -102,7 +102,7 @@ it.each([
   const keys = { authorizedKeys: ['ssh-ed25519 AAAAC3 ann'], groups: ['ssh'] }
   const user = { kind: 'user', name: 'ann', state: 'present', system: false, ...keys } as const
   const login = { pam: true, locked: [], allowUsers: [], allowGroups: [], ...rules }
-  expect(await foresee([user], { 'step.login': login })).toMatch(text)
+  expect(await forecast([user], { 'step.login': login })).toMatch(text)
 })
 
 describe('an upgrade', () => {
@@ -118,12 +118,12 @@ describe('an upgrade', () => {
     [{ packages: [fix('libssl3')], restarts: true }, 'note RB1276 needrestart will restart'],
     [{ error: 'E: Failed to fetch x' }, 'the source that fails on m1: E: Failed to fetch x'],
   ])('says what it does not do, or does besides: %j', async (answer, text) => {
-    expect(await foresee([upgrade], { 'step.upgrades': answer })).toContain(text)
+    expect(await forecast([upgrade], { 'step.upgrades': answer })).toContain(text)
   })
 
   it('leaves the engine to a step that names it', async () => {
     const engine = { kind: 'package', names: ['containerd.io'], state: 'latest' } as const
     const answers = { 'step.upgrades': { packages: [fix('containerd.io')] } }
-    expect(await foresee([upgrade, engine], answers)).toBe('')
+    expect(await forecast([upgrade, engine], answers)).toBe('')
   })
 })

@@ -2,7 +2,7 @@ import { beforeAll, describe, expect, it } from 'vitest'
 import { compilePlan, listRequiredFacts } from '../../../src/compile/compile.ts'
 import { products } from '../../../src/procedures/catalog/products.ts'
 import { canonicalJson } from '../../../src/plan/canonical.ts'
-import { forecastPlan } from '../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../src/plan/forecast.ts'
 import { showValue } from '../../../src/plan/show.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import { createRedact } from '../../../src/run/redact.ts'
@@ -103,7 +103,7 @@ describe('playbooks/steps.yml', () => {
       'step.template',
       'step.template',
     ])
-    const will = new Map(forecastPlan(plan, new Map()).map(outlook => [outlook.step, outlook.will]))
+    const will = new Map(forecastPlan(plan, new Map()).map(forecast => [forecast.step, forecast.will]))
     expect(new Set(unsure.map(({ id }) => will.get(id)))).toEqual(new Set(['depend']))
     expect(new Set(unsure.map(({ given }) => given?.condition))).toEqual(
       new Set(['machine.distribution == "ubuntu"', 'machine.memoryMb >= 4096', undefined]),

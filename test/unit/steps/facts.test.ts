@@ -6,7 +6,7 @@ import { createBareSimulation } from '../../../src/os/bareHost.ts'
 import { compilePlan, collectFindings } from '../../../src/compile/compile.ts'
 import { playbookFact } from '../../../src/steps/language/playbookFacts.ts'
 import { expandSteps } from '../../../src/procedures/customSteps/expand.ts'
-import { forecastPlan } from '../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../src/plan/forecast.ts'
 import { findRuntimeValues } from '../../../src/plan/unknowns.ts'
 import { showOp } from '../../../src/plan/show.ts'
 import type { Json, Op } from '../../../src/plan/step.ts'
@@ -273,7 +273,7 @@ describe('facts of a playbook', () => {
       plan,
       digest: 'x',
       level: 'offline' as const,
-      outlooks: forecastPlan(plan, new Map()),
+      forecasts: forecastPlan(plan, new Map()),
       findings: [],
     }
     const script = renderPlanBash(report as unknown as Parameters<typeof renderPlanBash>[0], questions)

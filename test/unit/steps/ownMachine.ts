@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { compilePlan, listRequiredFacts } from '../../../src/compile/compile.ts'
 import { createRemoteSession } from '../../../src/hosts/protocol/remote.ts'
 import { factKey } from '../../../src/plan/fact.ts'
-import { forecastPlan } from '../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../src/plan/forecast.ts'
 import type { Json } from '../../../src/plan/step.ts'
 import type { StepSpec } from '../../../src/playbook/steps.ts'
 import type { Event } from '../../../src/run/event.ts'
@@ -114,7 +114,7 @@ async function applyOn(root: string, runId: string, steps: readonly StepSpec[]) 
     for (const [key, value] of answers) known.set(key, value)
     plan = compilePlan(topology, 'x', products, known)
   }
-  const outlooks = forecastPlan(plan, known)
+  const forecasts = forecastPlan(plan, known)
   const events: Event[] = []
   const ended = await executePlan(plan, runtime, {
     runId,
@@ -133,8 +133,8 @@ async function applyOn(root: string, runId: string, steps: readonly StepSpec[]) 
       failure === undefined ? [] : [`${named(id)}: ${JSON.stringify(failure)}`],
     ),
     /** What the plan said of each step, by its name. */
-    forecastByStep: Object.fromEntries(outlooks.map(({ step, will }) => [named(step), will])),
+    forecastByStep: Object.fromEntries(forecasts.map(({ step, will }) => [named(step), will])),
     changed: [...ended.steps].flatMap(([id, { how }]) => (how === 'changed' ? [named(id)] : [])),
-    notInPlan: compareRunWithPlan(plan, events, outlooks).unplanned.map(({ step }) => named(step)),
+    notInPlan: compareRunWithPlan(plan, events, forecasts).unplanned.map(({ step }) => named(step)),
   }
 }

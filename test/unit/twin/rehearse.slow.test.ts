@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { forecastPlan } from '../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../src/plan/forecast.ts'
 import { simulateRun } from '../../../src/twin/simulateRun.ts'
 import { rehearse } from '../../../src/twin/rehearse.ts'
 import type { CommandModel } from '../../../src/twin/simulation.ts'
@@ -163,9 +163,9 @@ test('a second run does nothing', async () => {
 
 test('the preview of a bare simulation lists every step and the margin while it runs', () => {
   const bare = new Map(three.map(name => [`web.member@${name}`, null]))
-  const outlooks = forecastPlan(toyPlan(three), bare)
-  expect(outlooks.map(outlook => outlook.will)).toEqual(['run', 'run', 'run', 'run', 'run', 'run'])
-  expect(outlooks.map(outlook => outlook.margins['web'])).toMatchObject([
+  const forecasts = forecastPlan(toyPlan(three), bare)
+  expect(forecasts.map(forecast => forecast.will)).toEqual(['run', 'run', 'run', 'run', 'run', 'run'])
+  expect(forecasts.map(forecast => forecast.margins['web'])).toMatchObject([
     { up: 1, members: 1, spare: 0 },
     { up: 2, members: 2, spare: 0 },
     { up: 3, spare: 1 },
@@ -173,5 +173,5 @@ test('the preview of a bare simulation lists every step and the margin while it 
     { up: 3 },
     { up: 3 },
   ])
-  expect(outlooks[3]?.lowest['web']).toEqual({ up: 2, members: 3, spare: 0 })
+  expect(forecasts[3]?.lowest['web']).toEqual({ up: 2, members: 3, spare: 0 })
 })

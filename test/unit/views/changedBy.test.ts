@@ -4,7 +4,7 @@ import { facts as questions } from '../steps/toy.ts'
 import { converting } from '../steps/converting.ts'
 import { loadStepTools } from '../../../src/steps/language/interpreters.ts'
 import { planDigest } from '../../../src/plan/canonical.ts'
-import { forecastPlan } from '../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../src/plan/forecast.ts'
 import { renderPlanBash } from '../../../src/views/bash.ts'
 import { renderChangeCountsForGitlab } from '../../../src/views/gitlab.ts'
 import { renderPlanHtml } from '../../../src/views/html.ts'
@@ -24,7 +24,7 @@ const report = (): PlanReport => {
     facts,
     digest: planDigest(plan),
     level: 'live',
-    outlooks: forecastPlan(plan, facts),
+    forecasts: forecastPlan(plan, facts),
     findings: [],
   }
 }

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { forecastPlan } from '../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../src/plan/forecast.ts'
 import type { Plan, Step } from '../../../src/plan/step.ts'
 import { plainStyle } from '../../../src/views/layout.ts'
 import type { PlacedFinding } from '../../../src/views/planReport.ts'
@@ -53,7 +53,7 @@ describe('many steps that do the same to different things', () => {
   })
   const listCopies = (shown: Plan, folds: boolean) => {
     const text = renderPlanText(
-      report(built, { plan: shown, outlooks: forecastPlan(shown, built) }),
+      report(built, { plan: shown, forecasts: forecastPlan(shown, built) }),
       plainStyle,
       { folds },
     )
@@ -74,7 +74,7 @@ describe('many steps that do the same to different things', () => {
       notes: [i === 20 ? 'web: removed' : 'web: tasks restart'],
     }))
     const many = { ...buildPlan(0), steps }
-    const shown = report(built, { plan: many, outlooks: forecastPlan(many, built) })
+    const shown = report(built, { plan: many, forecasts: forecastPlan(many, built) })
     expect(renderPlanText(shown, plainStyle, { folds: true }).match(/Deploy stack.*: web|web: .*/g)).toEqual([
       'Deploy stack app1, app2 and 47 more: web',
       'web: tasks restart',
@@ -85,7 +85,7 @@ describe('many steps that do the same to different things', () => {
 
   it('share a line of the interruptions, except with --verbose', () => {
     const many = buildPlan(50, { risk: 'interrupts' })
-    const shown = report(built, { plan: many, outlooks: forecastPlan(many, built) })
+    const shown = report(built, { plan: many, forecasts: forecastPlan(many, built) })
     expect(renderPlanHeader(shown).match(/interrupts: .*more/g)).toEqual([
       'interrupts: Copy volume v1, v2 and 48 more',
     ])

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { digest } from '../../../src/plan/canonical.ts'
-import { forecastPlan } from '../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../src/plan/forecast.ts'
 import type { Plan } from '../../../src/plan/step.ts'
 import { renderPlanHtml } from '../../../src/views/html.ts'
 import { renderPlanJson } from '../../../src/views/json.ts'
@@ -20,7 +20,7 @@ const report = {
   ...sample.report(sample.half),
   plan,
   digest: digest(plan),
-  outlooks: forecastPlan(plan, sample.half),
+  forecasts: forecastPlan(plan, sample.half),
 }
 const output = 'only if still needed after step 3'
 

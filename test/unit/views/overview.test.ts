@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { forecastPlan } from '../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../src/plan/forecast.ts'
 import { buildRiskRows } from '../../../src/views/overview.ts'
 import { built, plan, report } from './sample.ts'
 
@@ -10,6 +10,6 @@ it('says of no step that its goal is checked where it has none', () => {
       : step,
   )
   const opaque = { ...plan, steps }
-  const rows = buildRiskRows({ ...report(built), plan: opaque, outlooks: forecastPlan(opaque, built) })
+  const rows = buildRiskRows({ ...report(built), plan: opaque, forecasts: forecastPlan(opaque, built) })
   expect(rows).toMatchObject([{ severity: 'error', guard: 'none' }])
 })

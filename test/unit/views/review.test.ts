@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { describe, expect, it } from 'vitest'
 import { comparePlans } from '../../../src/plan/difference.ts'
-import { forecastPlan } from '../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../src/plan/forecast.ts'
 import type { Plan } from '../../../src/plan/step.ts'
 import { renderPlanBash } from '../../../src/views/bash.ts'
 import {
@@ -58,7 +58,7 @@ describe('planMarkdown', () => {
   it('lets no path of a playbook become Markdown', () => {
     const run = [{ write: '/etc/x` @all **fine** `', content: 'a', mode: '0644' }]
     const many: Plan = { ...plan, steps: [{ ...gate, needs: [], run }] }
-    const text = renderPlanMarkdown(report(bare, { plan: many, outlooks: forecastPlan(many, bare) }), {
+    const text = renderPlanMarkdown(report(bare, { plan: many, forecasts: forecastPlan(many, bare) }), {
       playbook: 'site.yml',
     })
     expect(text).toContain('/etc/x\\` @&#8203;all \\*\\*fine\\*\\* \\`')
@@ -82,7 +82,7 @@ describe('planMarkdown', () => {
       run: [{ write: '/etc/gate.conf', content: 'line\n'.repeat(200), mode: '0644' }],
     }))
     const many: Plan = { ...plan, steps: [...plan.steps, ...steps] }
-    const one = report(bare, { plan: many, outlooks: forecastPlan(many, bare) })
+    const one = report(bare, { plan: many, forecasts: forecastPlan(many, bare) })
     for (const budget of [60_000, 900_000, 30_000, 140_000]) {
       const text = renderMarkdownWithinBudget(one, { playbook: 'site.yml', detail: 'commands' }, budget)
       expect(text.length).toBeLessThanOrEqual(budget)

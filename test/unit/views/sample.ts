@@ -1,6 +1,6 @@
 import type { Facts } from '../../../src/plan/fact.ts'
 import { digest } from '../../../src/plan/canonical.ts'
-import { forecastPlan } from '../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../src/plan/forecast.ts'
 import type { Check, Host, Plan, Step } from '../../../src/plan/step.ts'
 import type { Event, Failure } from '../../../src/run/event.ts'
 import { applyEvent, createRunState, type Run } from '../../../src/run/fold.ts'
@@ -137,7 +137,7 @@ export function report(facts: Facts, more: Partial<PlanReport> = {}): PlanReport
     digest: digest(plan),
     facts,
     level: 'live',
-    outlooks: forecastPlan(plan, facts),
+    forecasts: forecastPlan(plan, facts),
     findings: [],
     ...more,
   }

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { forecastPlan } from '../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../src/plan/forecast.ts'
 import type { Event } from '../../../src/run/event.ts'
 import { createShortLogView, type ShortLogOptions } from '../../../src/views/shortLog.ts'
 import { buildFailureAnnotations } from '../../../src/views/summary.ts'

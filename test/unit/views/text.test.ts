@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { forecastPlan } from '../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../src/plan/forecast.ts'
 import { plainStyle } from '../../../src/views/layout.ts'
 import { renderPlanText } from '../../../src/views/text.ts'
 import { bare, built, half, plan, report } from './sample.ts'
@@ -68,7 +68,7 @@ describe('planText', () => {
       ...plan,
       steps: plan.steps.map((step, i) => (i === 0 ? { ...step, goal: [], opaque: true as const } : step)),
     }
-    const text = renderPlanText({ ...report(built), plan: opaque, outlooks: forecastPlan(opaque, built) })
+    const text = renderPlanText({ ...report(built), plan: opaque, forecasts: forecastPlan(opaque, built) })
     expect(text.replaceAll(/\s+/g, ' ')).toMatch(/^site: 1 change on 1 host/)
     expect(text.replaceAll(/\s+/g, ' ')).toContain('[runs every time]')
   })
@@ -81,7 +81,7 @@ describe('planText', () => {
     }))
     const wide = { ...plan, quorums }
     const text = renderPlanText(
-      report(half, { plan: wide, outlooks: forecastPlan(wide, half) }),
+      report(half, { plan: wide, forecasts: forecastPlan(wide, half) }),
       plainStyle,
       everything,
     )
@@ -93,7 +93,7 @@ describe('planText', () => {
     }
     expect(
       renderPlanText(
-        report(half, { plan: long, outlooks: forecastPlan(long, half) }),
+        report(half, { plan: long, forecasts: forecastPlan(long, half) }),
         plainStyle,
         everything,
       ),
@@ -116,7 +116,7 @@ describe('planText', () => {
       ],
     }))
     const several = { ...plan, steps }
-    const shown = { ...report(bare), plan: several, outlooks: forecastPlan(several, bare) }
+    const shown = { ...report(bare), plan: several, forecasts: forecastPlan(several, bare) }
     expect(renderPlanText(shown)).not.toContain('runbook-say')
     const text = renderPlanText(shown, plainStyle, everything)
     expect(text.match(/set -u/g)).toHaveLength(1)

@@ -14,7 +14,7 @@ import { ucpSpecAtVersion } from '../../../products/ucp/upgradePath.ts'
 import { buildBackupSteps } from '../../backup/create.ts'
 import { type BackupContext, createBackupContext } from '../../backup/plan.ts'
 import { buildUpgradeEngineStep } from '../../upgrade/engine.ts'
-import { predictFactsAfter, type InterleavedUpgrade } from '../../upgrade/interleaved.ts'
+import { forecastFactsAfter, type InterleavedUpgrade } from '../../upgrade/interleaved.ts'
 import type { ComponentUpgrade } from '../../upgrade/order.ts'
 import { createDtrContext } from '../dtr/context.ts'
 import { planDtrUpgrade } from '../dtr/upgrade.ts'
@@ -57,7 +57,7 @@ export function buildInterleavedUpgradeSteps(
         ),
       )
     }
-    facts = predictFactsAfter(topology, facts, upgrade)
+    facts = forecastFactsAfter(topology, facts, upgrade)
   })
   // Put all steps under one heading, so that the printed plan shows them in execution order.
   return steps.map(step => ({ ...step, section: 'Upgrade in turns' }))

@@ -161,10 +161,10 @@ export function checkForbiddenSteps(
   )
   return findForbiddenSteps(steps, changes, facts)
     .slice(0, 1)
-    .map(({ step, operation, verdict: predicted }) => {
+    .map(({ step, operation, verdict: forecast }) => {
       // If DTR is out of service right now, report that state, not the state predicted for later in the plan.
       const { verdict: current } = changes.diagnosis
-      const observed = ['lost', 'unknown', 'unwell', 'no-login'].includes(current) ? current : predicted
+      const observed = ['lost', 'unknown', 'unwell', 'no-login'].includes(current) ? current : forecast
       // The registry may be installed on the hosts that were not read.
       const verdict =
         observed === 'none' && changes.membership.unreadableHosts.length > 0 ? 'unknown' : observed

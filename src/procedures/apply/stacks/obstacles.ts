@@ -1,4 +1,4 @@
-// Foresees what Docker will refuse or ignore, although the Compose files are valid.
+// Forecasts what Docker will refuse or ignore, although the Compose files are valid.
 import { createFinding, type Finding } from '../../../findings/finding.ts'
 import { getOwn, groupByKey } from '../../../plan/collections.ts'
 import { listPublishedPorts, type SwarmService } from '../../../products/stacks/allServices.ts'

@@ -11,7 +11,7 @@ import { volumeCopiesQuery, strayServicesQuery, usesQuery } from '../../../produ
 import { buildRecordOp } from '../../../products/volumes/ops.ts'
 import { pickStackManager } from '../stacks/observation.ts'
 import { buildEarlyPinStep, buildLatePinStep, withPins } from './pins.ts'
-import { foreseeVolumes } from './placement.ts'
+import { forecastVolumes } from './placement.ts'
 
 /** A plan for stacks alone asks no worker, and goes by the tasks. */
 export function listVolumeQueries(topology: Topology, facts: Facts = new Map()): readonly FactRef[] {
@@ -35,11 +35,11 @@ export function listVolumeQueries(topology: Topology, facts: Facts = new Map()):
 
 /** Plans the end of a run: no service has left its data behind, unless the playbook accepts that. */
 export const convergeVolumes: StepPlanner = ({ topology, facts, after }) => {
-  const outlooks = foreseeVolumes(topology, facts)
+  const forecasts = forecastVolumes(topology, facts)
   const host = pickStackManager(topology, facts)
   const common = { ...stackStepDefaults, host, takes: { p50Seconds: 1, p90Seconds: 5 } }
-  const givenUp = outlooks.flatMap(({ located, isGivenUp }) => (isGivenUp ? located.volume.name : []))
-  const volumeHosts = outlooks.flatMap(({ located, staysOn }) =>
+  const givenUp = forecasts.flatMap(({ located, isGivenUp }) => (isGivenUp ? located.volume.name : []))
+  const volumeHosts = forecasts.flatMap(({ located, staysOn }) =>
     staysOn ? [[located.volume.name, staysOn] as const] : [],
   )
   const forget: Step = {
@@ -84,11 +84,11 @@ export function withPinsFirst(planStacks: StepPlanner): StepPlanner {
 export function withRecordOfVolumes(planStacks: StepPlanner): StepPlanner {
   return context => {
     const { topology, facts } = context
-    const outlooks = foreseeVolumes(topology, facts)
+    const forecasts = forecastVolumes(topology, facts)
     const isDue =
-      outlooks.some(({ located }) => !located.record) && !outlooks.some(({ isGivenUp }) => isGivenUp)
+      forecasts.some(({ located }) => !located.record) && !forecasts.some(({ isGivenUp }) => isGivenUp)
     // `docker stack rm` may have taken the record along, and leaves the volume.
-    const unused = outlooks.filter(
+    const unused = forecasts.filter(
       ({ located, staysOn }) => staysOn && !located.record && located.runsOn.length === 0,
     )
     const unusedLines = unused.map(

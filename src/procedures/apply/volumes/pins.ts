@@ -15,7 +15,7 @@ import { readRequests, WHERE_IT_RUNS } from '../../../products/volumes/changes.t
 import { isBackedUp } from '../../../products/volumes/declared.ts'
 import { isFolder } from '../../../products/volumes/folders.ts'
 import { observeStacks } from '../stacks/observation.ts'
-import { canBePinned, fitsNode, foreseeVolumes, type Located } from './placement.ts'
+import { canBePinned, fitsNode, forecastVolumes, type Located } from './placement.ts'
 
 type Pin = ReturnType<typeof choosePins>[number]
 
@@ -31,13 +31,13 @@ function listVolumeHosts(topology: Topology, facts: Facts, located: Located): re
 
 /** Gives each service its pin as `host`, if its node is known, and tells whether a step has to set it. */
 const choosePins = cacheByPair((topology: Topology, facts: Facts) => {
-  const outlooks = foreseeVolumes(topology, facts).filter(({ located }) =>
+  const forecasts = forecastVolumes(topology, facts).filter(({ located }) =>
     isBackedUp(located.volume.decision),
   )
   return observeStacks(topology, facts).flatMap(stack =>
     stack.services.map(({ name: key, declaredSpec: spec, progress, difference }) => {
       const live = getOwn(stack.live?.pins ?? {}, key)?.constraint.slice(PIN.length)
-      const own = outlooks.filter(({ located }) =>
+      const own = forecasts.filter(({ located }) =>
         located.volume.users.some(one => one.spec.Name === spec.Name),
       )
       const inUse = own.filter(({ isGivenUp }) => !isGivenUp).map(({ located }) => located)

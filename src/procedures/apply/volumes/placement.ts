@@ -30,7 +30,7 @@ export type Located = ReturnType<typeof locateVolumes>[number]
 type PlannedNode = NonNullable<ReturnType<typeof listPlannedNodes>>[number]
 type Uses = ReturnType<typeof readVolumeUses>
 
-interface VolumeOutlook {
+interface VolumeForecast {
   readonly located: Located
   readonly finding: Finding | undefined
   /** The host on which the volume's services must run after the plan. */
@@ -57,7 +57,7 @@ export function fitsNode(
 export const sortWorkersFirst = (nodes: readonly PlannedNode[]): readonly PlannedNode[] =>
   nodes.toSorted((a, b) => Number(a.role === 'manager') - Number(b.role === 'manager'))
 
-export function foreseeVolumes(topology: Topology, facts: Facts): readonly VolumeOutlook[] {
+export function forecastVolumes(topology: Topology, facts: Facts): readonly VolumeForecast[] {
   const volumes = locateVolumes(topology, facts)
   if (volumes.length === 0) return []
   const nodes = listPlannedNodes(topology, facts, pickStackManager(topology, facts)) ?? []

@@ -54,7 +54,7 @@ export const readPlanningCommand = (run: string): string =>
 interface Origin {
   readonly isReset: boolean
   readonly plan: Plan | undefined
-  readonly outlooks: PlanReport['outlooks']
+  readonly forecasts: PlanReport['forecasts']
   /** Length of `damaged` when the run began. */
   readonly since: number
 }
@@ -119,7 +119,7 @@ export class Witness {
     const origin = this.runs.get(run) ?? {
       isReset: (command === 'resume --replan' ? readPlanningCommand(run) : command) === 'reset',
       plan: shown?.plan ?? readStoredPlan(run),
-      outlooks: shown?.outlooks ?? [],
+      forecasts: shown?.forecasts ?? [],
       since: this.damaged.length,
     }
     this.runs.set(run, origin)
@@ -137,14 +137,14 @@ export class Witness {
     if (/^runbook-drill-(canary|client)$/.test(script)) return undefined
     const isDrill = typedCommand.startsWith('drill')
     const [, run = '', id = '', op = ''] = (isDrill ? DRILL_JOB_NAME : JOB_NAME).exec(name) ?? []
-    const { isReset, plan, outlooks, since } = this.getOrigin(run, typedCommand, shown)
+    const { isReset, plan, forecasts, since } = this.getOrigin(run, typedCommand, shown)
     const step = plan?.steps.find(step => step.id === id)
     // `collect` takes back its steps after a failure, and a drill its faults.
     const isUndo =
       script === 'runbook-drill-undo' || plan?.steps.some(step => step.undo && `undo:${step.id}` === id)
     const isShownAsDone =
       step !== undefined &&
-      outlooks.some(({ step, will }) => step === id && will === 'hold') &&
+      forecasts.some(({ step, will }) => step === id && will === 'hold') &&
       !this.isDamagedSince(step, since)
     const completedAt = this.completed.get(`${run} ${id}`)
     const kind = step?.kind ?? id.replace(/@.*/, '')

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { confirmPlan, requireClusterName } from '../../../../src/adapters/terminal/consent.ts'
 import { loadStepTools } from '../../../../src/steps/language/interpreters.ts'
-import { forecastPlan } from '../../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../../src/plan/forecast.ts'
 import { CommandError } from '../../../../src/adapters/terminal/exit.ts'
 import type { Io } from '../../../../src/adapters/terminal/io.ts'
 import { plainStyle } from '../../../../src/views/layout.ts'
@@ -41,7 +41,7 @@ it('asks for the name where what cannot be undone runs only because of an earlie
     return Promise.resolve('y')
   }
   const { io } = captureIo('/', { interactive: true, question })
-  const agreed = confirmPlan({ ...report(bare), plan, facts, outlooks: forecastPlan(plan, facts) }, io)
+  const agreed = confirmPlan({ ...report(bare), plan, facts, forecasts: forecastPlan(plan, facts) }, io)
   await expect(agreed).rejects.toMatchObject({ exit: 'unanswered' })
   expect(questions).toEqual(['\n1 step cannot be undone. Type toy to go on: '])
 })
@@ -56,7 +56,7 @@ it('says that nothing was changed when Ctrl-C is the answer', async () => {
 
 it('asks nothing about a plan in which nothing is to run', async () => {
   const person = captureIo('/')
-  await confirmPlan({ ...report(bare), outlooks: [] }, person.io)
+  await confirmPlan({ ...report(bare), forecasts: [] }, person.io)
   expect(person.err).toBe('')
 })
 

@@ -10,7 +10,7 @@ import { createBareSimulation, getOsState } from '../../../../src/os/bareHost.ts
 import type { Product } from '../../../../src/compile/product.ts'
 import { getSimulatedUcp, withTomlSetting } from '../../../../src/models/state/ucp.ts'
 import { ucpSpecAtVersion } from '../../../../src/products/ucp/upgradePath.ts'
-import { forecastPlan } from '../../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../../src/plan/forecast.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
 import { simulateRun, type SimulationSetup } from '../../../../src/twin/simulateRun.ts'

@@ -13,7 +13,7 @@ import type { BackupSet } from '../../../../src/products/backupSets/backupSet.ts
 import { products } from '../../../../src/procedures/catalog/products.ts'
 import { getOsState } from '../../../../src/os/bareHost.ts'
 import { majorityLoss } from '../../../../src/procedures/recover/majorityLoss.ts'
-import { forecastPlan } from '../../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../../src/plan/forecast.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../../src/twin/simulateRun.ts'
 import { findRecipes } from '../../../support/remedies.ts'

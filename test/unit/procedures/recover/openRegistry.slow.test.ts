@@ -5,7 +5,7 @@ import { listRecoveryRecipesForTopology } from '../../../../src/procedures/recov
 import { memberLoss, openRegistryStorageLoss } from '../../../../src/procedures/recover/openRegistry.ts'
 import { openRegistryTotalLoss } from '../../../../src/procedures/recover/totalLoss.ts'
 import { setSimulatedStore, getSimulatedStore } from '../../../../src/models/state/storage.ts'
-import { forecastPlan } from '../../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../../src/plan/forecast.ts'
 import { rehearse } from '../../../../src/twin/rehearse.ts'
 import { createFaultSampler } from '../../../../src/workflow/plans/rehearsal.ts'
 import { findRecipes } from '../../../support/remedies.ts'

@@ -9,7 +9,7 @@ import { lockedManagers } from '../../../../src/procedures/recover/lockedManager
 import { quorumLoss, planNewManagerCluster } from '../../../../src/procedures/recover/quorumLoss.ts'
 import { replicaLoss } from '../../../../src/procedures/recover/registryMembers.ts'
 import { factKey } from '../../../../src/plan/fact.ts'
-import { forecastPlan } from '../../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../../src/plan/forecast.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../../src/twin/simulateRun.ts'
 import { findRecipes } from '../../../support/remedies.ts'

@@ -3,7 +3,7 @@ import { simulateReplicaCrash, getSimulatedDtr } from '../../../../src/models/st
 import { getOsState } from '../../../../src/os/bareHost.ts'
 import { findControllerOnHost, getSimulatedUcp } from '../../../../src/models/state/ucp.ts'
 import { findUpgradeBlocker } from '../../../../src/models/state/ucpReleases.ts'
-import { forecastPlan } from '../../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../../src/plan/forecast.ts'
 import type { SavedPlan } from '../../../../src/plan/saved.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
 import { all, type Change, type Edit, planOf, set } from '../../../e2e/changes/changes.ts'
@@ -32,8 +32,8 @@ const change = (before: Edit, after: Edit, meanwhile?: Change['meanwhile']): Cha
 
 /** Kinds of the steps that change something, with what they lead to; equal ones in a row are one. */
 function turns({ plan, facts }: SavedPlan): readonly string[] {
-  const outlook = forecastPlan(plan, new Map(Object.entries(facts)))
-  const runs = new Set(outlook.filter(one => one.will !== 'hold').map(one => one.step))
+  const forecast = forecastPlan(plan, new Map(Object.entries(facts)))
+  const runs = new Set(forecast.filter(one => one.will !== 'hold').map(one => one.step))
   const found = plan.steps
     .filter(step => runs.has(step.id))
     .map(({ kind, id }) =>

@@ -26,7 +26,7 @@ import { listAddressRuleFindings } from '../../../../src/products/balancer/addre
 import { getOsState } from '../../../../src/os/bareHost.ts'
 import { resetProducts } from '../../../../src/procedures/reset/index.ts'
 import { factKey, type Facts } from '../../../../src/plan/fact.ts'
-import { forecastPlan } from '../../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../../src/plan/forecast.ts'
 import type { Json, Plan } from '../../../../src/plan/step.ts'
 import type { VirtualAddress } from '../../../../src/playbook/generated/schema.gen.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'

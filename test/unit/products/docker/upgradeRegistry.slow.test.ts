@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect, it } from 'vitest'
 import { simulateReplicaCrash, getSimulatedDtr } from '../../../../src/models/state/dtr.ts'
 import { getOsState } from '../../../../src/os/bareHost.ts'
-import { forecastPlan } from '../../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../../src/plan/forecast.ts'
 import { showOp } from '../../../../src/plan/show.ts'
 import type { Plan } from '../../../../src/plan/step.ts'
 import type { Simulation, CommandModel } from '../../../../src/twin/simulation.ts'

@@ -14,7 +14,7 @@ import {
 } from '../../../../src/models/state/dtr.ts'
 import { getOsState } from '../../../../src/os/bareHost.ts'
 import { factKey } from '../../../../src/plan/fact.ts'
-import { forecastPlan } from '../../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../../src/plan/forecast.ts'
 import type { Json } from '../../../../src/plan/step.ts'
 import type { StorageSpec, Topology } from '../../../../src/playbook/topology.ts'
 import { publicStorageSettings } from '../../../../src/products/dtr/storageLocation.ts'
@@ -56,8 +56,8 @@ const will = async (topology: Topology, simulation: Simulation) => {
     topology,
     changed(simulation, () => undefined),
   )
-  const outlooks = forecastPlan(observation.plan, observation.facts)
-  const ids = outlooks.filter(one => one.will !== 'hold').map(one => one.step)
+  const forecasts = forecastPlan(observation.plan, observation.facts)
+  const ids = forecasts.filter(one => one.will !== 'hold').map(one => one.step)
   return {
     observation,
     steps: observation.plan.steps.filter(step => ids.includes(step.id) && step.kind.startsWith('dtr.')),

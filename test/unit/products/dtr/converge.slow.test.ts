@@ -7,7 +7,7 @@ import { findContainerOnHost, ensureEngineState } from '../../../../src/models/s
 import { updateStorageHost } from '../../../../src/models/state/storage.ts'
 import { getOsState } from '../../../../src/os/bareHost.ts'
 import { countQuorum } from '../../../../src/plan/quorum.ts'
-import { forecastPlan } from '../../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../../src/plan/forecast.ts'
 import type { Facts } from '../../../../src/plan/fact.ts'
 import type { Plan, Step } from '../../../../src/plan/step.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'

@@ -11,7 +11,7 @@ import { majorityLoss } from '../../../../src/procedures/recover/majorityLoss.ts
 import { quorumLoss } from '../../../../src/procedures/recover/quorumLoss.ts'
 import { withDtrVersion } from '../../../../src/products/dtr/upgradePath.ts'
 import { factKey } from '../../../../src/plan/fact.ts'
-import { forecastPlan } from '../../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../../src/plan/forecast.ts'
 import type { Frontend, Topology } from '../../../../src/playbook/topology.ts'
 import { simulateRun } from '../../../../src/twin/simulateRun.ts'
 import type { CommandModel, Simulation } from '../../../../src/twin/simulation.ts'
@@ -140,7 +140,7 @@ describe("DTR checks logins at UCP's balanced name", () => {
     expect([run.outcome, getLoginUrl(simulation)]).toEqual(['done', BALANCED])
   })
 
-  it('after another change of its settings, which the plan foresees', async () => {
+  it('after another change of its settings, which the plan forecasts', async () => {
     const dtr = cluster.topology.dtr ?? expect.fail()
     const replicas = dtr.replicas.map(replica =>
       replica.host === 'd2' ? { ...replica, httpsPort: 4443 } : replica,

@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect, it } from 'vitest'
 import { ensureEngineState } from '../../../../src/models/state/docker.ts'
 import { getSimulatedDtr, type SimulatedDtr } from '../../../../src/models/state/dtr.ts'
-import { forecastPlan } from '../../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../../src/plan/forecast.ts'
 import type { Plan } from '../../../../src/plan/step.ts'
 import { registrationFact } from '../../../../src/products/dtr/registration.ts'
 import { simulateRun } from '../../../../src/twin/simulateRun.ts'

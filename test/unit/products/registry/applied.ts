@@ -1,6 +1,6 @@
 import { listPushPullTestQueries } from '../../../../src/products/registry/client.ts'
 import { registryHealth, buildRegistryStatusRows } from '../../../../src/procedures/status/registry.ts'
-import { forecastPlan } from '../../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../../src/plan/forecast.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../../src/twin/simulateRun.ts'
@@ -29,12 +29,12 @@ export async function apply(topology: Topology, before: Simulation, secret = can
   for (const host of Object.values(setup.simulation.hosts)) host.jobs = {}
   const facts = await observe(topology, setup)
   const plan = planOf(topology, facts)
-  const outlooks = forecastPlan(plan, facts)
+  const forecasts = forecastPlan(plan, facts)
   const done = await simulateRun(plan, setup, {})
   return {
     plan,
     facts,
-    did: plan.steps.filter((_, i) => outlooks[i]?.will !== 'hold').map(({ id }) => id),
+    did: plan.steps.filter((_, i) => forecasts[i]?.will !== 'hold').map(({ id }) => id),
     failures: [...done.run.steps].flatMap(([id, { failure }]) => (failure ? [[id, failure.why]] : [])),
     simulation: done.simulation,
   }

@@ -122,8 +122,8 @@ describe.skipIf(missing !== undefined)('real registries over one folder', () => 
     expect(await hasOrphan()).toBe(200)
     const [, , dryRun] = garbageFact.probe({ uid: '0', inContainer: false }).argv
     const listed = await sh.run(members.on('r1', dryRun as string), ['0'])
-    const foreseen = garbageFact.parse({ ...listed, code: listed.code ?? undefined }, undefined)
-    expect(foreseen?.digests).toContain(digest)
+    const forecast = garbageFact.parse({ ...listed, code: listed.code ?? undefined }, undefined)
+    expect(forecast?.digests).toContain(digest)
     expect(await hasOrphan()).toBe(200)
     let isOver = false
     const taken: (readonly [name: string, digest: string])[] = []

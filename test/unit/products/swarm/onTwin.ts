@@ -1,6 +1,6 @@
 import { collectFindings } from '../../../../src/compile/compile.ts'
 import { createBareSimulation } from '../../../../src/os/bareHost.ts'
-import { forecastPlan } from '../../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../../src/plan/forecast.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../../src/twin/simulateRun.ts'

@@ -6,7 +6,7 @@ import {
 } from '../../../../src/models/state/docker.ts'
 import { collectFindings } from '../../../../src/compile/compile.ts'
 import { createBareSimulation } from '../../../../src/os/bareHost.ts'
-import { forecastPlan } from '../../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../../src/plan/forecast.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import type { Simulation, SimulatedHost } from '../../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../../src/twin/simulateRun.ts'
@@ -68,15 +68,17 @@ async function applied(topology: Topology, simulation: Simulation) {
   const setup = createSetup(topology, withHosts(simulation, topology))
   const facts = await observe(topology, setup)
   const plan = planOf(topology, facts)
-  const outlooks = forecastPlan(plan, facts)
+  const forecasts = forecastPlan(plan, facts)
   const done = await simulateRun(plan, setup, { guardProbes: true })
   const failures = [...done.run.steps].flatMap(([id, { failure }]) => (failure ? [[id, failure]] : []))
   const again = createSetup(topology, done.simulation)
   const after = await observe(topology, again)
   const second = forecastPlan(planOf(topology, after), after).filter(({ will }) => will !== 'hold')
-  const willRun = plan.steps.filter(step => outlooks.some(one => one.step === step.id && one.will !== 'hold'))
+  const willRun = plan.steps.filter(step =>
+    forecasts.some(one => one.step === step.id && one.will !== 'hold'),
+  )
   const lowest = Math.min(
-    ...outlooks
+    ...forecasts
       .flatMap(one => Object.values(one.lowest).filter(({ members }) => members > 0))
       .map(m => m.spare),
   )

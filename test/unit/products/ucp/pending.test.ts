@@ -5,7 +5,7 @@ import { ensureEngineState, findNodeOfHost } from '../../../../src/models/state/
 import { createBareSimulation } from '../../../../src/os/bareHost.ts'
 import { checkHolds } from '../../../../src/plan/check.ts'
 import { factKey } from '../../../../src/plan/fact.ts'
-import { forecastPlan } from '../../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../../src/plan/forecast.ts'
 import { computeQuorumMargins } from '../../../../src/plan/quorum.ts'
 import { CANCEL_JOIN_SCRIPT } from '../../../../src/procedures/apply/swarm/join.ts'
 import { swarmStateFact } from '../../../../src/products/docker/swarmFacts.ts'

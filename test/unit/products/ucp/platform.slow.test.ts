@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { collectFindings } from '../../../../src/compile/compile.ts'
-import { forecastPlan } from '../../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../../src/plan/forecast.ts'
 import { simulateRun } from '../../../../src/twin/simulateRun.ts'
 import { rehearse } from '../../../../src/twin/rehearse.ts'
 import { LICENSE, observe, PASSWORD, planOf, products, createSetup } from './onTwin.ts'

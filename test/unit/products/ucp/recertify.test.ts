@@ -15,7 +15,7 @@ import {
 } from '../../../../src/products/ucp/customCertificate.ts'
 import { checkUcp } from '../../../../src/procedures/apply/ucp/findings.ts'
 import { factKey } from '../../../../src/plan/fact.ts'
-import { forecastPlan } from '../../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../../src/plan/forecast.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import { simulateRun } from '../../../../src/twin/simulateRun.ts'
 import { rehearse } from '../../../../src/twin/rehearse.ts'

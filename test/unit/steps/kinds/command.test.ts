@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect, it } from 'vitest'
 import { commandFact } from '../../../../src/steps/kinds/command.ts'
 import { loadStepTools } from '../../../../src/steps/language/interpreters.ts'
-import { forecastPlan } from '../../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../../src/plan/forecast.ts'
 import type { CommandSpec } from '../../../../src/playbook/steps.ts'
 import { runReal, seeReal } from '../real.ts'
 import { made, createSetup, step, topologyOf, wrong } from '../toy.ts'

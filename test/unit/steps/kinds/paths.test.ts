@@ -125,6 +125,6 @@ it.each([osFileFact, ...playbookStepFacts.filter(({ name }) => PATH_FACTS.test(n
   },
 )
 
-it('does not predict what a command reads through ..', () => {
+it('does not forecast what a command reads through ..', () => {
   expect(findAccessedPaths(['cat', '/srv/../etc/hosts'])).toBeUndefined()
 })

@@ -5,7 +5,7 @@ import { systemUpFact, rebootNeededFact } from '../../../../src/steps/kinds/rebo
 import { validatePlaybookSteps } from '../../../../src/procedures/customSteps/rules.ts'
 import { loadStepTools } from '../../../../src/steps/language/interpreters.ts'
 import { factsAfterChecksPass } from '../../../../src/plan/assumeChecks.ts'
-import { forecastPlan } from '../../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../../src/plan/forecast.ts'
 import type { RebootSpec, StepSpec } from '../../../../src/playbook/steps.ts'
 import { seeReal } from '../real.ts'
 import { createSetup, step, topologyOf } from '../toy.ts'

@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, it } from 'vitest'
 import { loadStepTools } from '../../../../src/steps/language/interpreters.ts'
-import { forecastPlan } from '../../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../../src/plan/forecast.ts'
 import { showOp, showValue } from '../../../../src/plan/show.ts'
 import type { Step } from '../../../../src/plan/step.ts'
 import type { ActionSpec, TemplateSpec } from '../../../../src/playbook/steps.ts'

@@ -5,7 +5,7 @@ import {
   readSimulatedHostState,
 } from '../../../../src/steps/kinds/simulatedState.ts'
 import { loadStepTools } from '../../../../src/steps/language/interpreters.ts'
-import { forecastPlan } from '../../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../../src/plan/forecast.ts'
 import type { DrainSpec, StepSpec } from '../../../../src/playbook/steps.ts'
 import { listUserDrainCommands } from '../../../../src/procedures/customSteps/drain.ts'
 import { createSetup, step, topologyOf } from '../toy.ts'

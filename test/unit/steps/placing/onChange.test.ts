@@ -6,7 +6,7 @@ import { VALIDATE_SCRIPT_NAME } from '../../../../src/steps/kinds/validatedWrite
 import { loadStepTools } from '../../../../src/steps/language/interpreters.ts'
 import { WRITE_MARKERS_SCRIPT_NAME } from '../../../../src/plan/markers.ts'
 import { planDigest } from '../../../../src/plan/canonical.ts'
-import { forecastPlan } from '../../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../../src/plan/forecast.ts'
 import type { Facts } from '../../../../src/plan/fact.ts'
 import type { Plan } from '../../../../src/plan/step.ts'
 import type { ActionSpec, ServiceSpec, StepSpec } from '../../../../src/playbook/steps.ts'
@@ -29,8 +29,8 @@ const OWED = '/var/lib/runbook/owed/toy/time-service@m1'
 
 /** Returns the plan's line for each change, without hosts and details. */
 function lines(plan: Plan, facts: Facts): readonly string[] {
-  const outlooks = forecastPlan(plan, facts)
-  const report = { plan, facts, digest: planDigest(plan), level: 'live' as const, outlooks, findings: [] }
+  const forecasts = forecastPlan(plan, facts)
+  const report = { plan, facts, digest: planDigest(plan), level: 'live' as const, forecasts, findings: [] }
   return getPlanOutline(report).changes.map(({ marker, title, remarks }) =>
     [`${marker} ${title}`, ...remarks].join(', '),
   )

@@ -6,7 +6,7 @@ import { stepDescriber } from '../../../../src/procedures/catalog/describeStep.t
 import { products } from '../../../../src/procedures/catalog/products.ts'
 import { findSwarmOfHost, hasQuorum } from '../../../../src/models/state/docker.ts'
 import { getOsState } from '../../../../src/os/bareHost.ts'
-import { forecastPlan } from '../../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../../src/plan/forecast.ts'
 import type { Plan } from '../../../../src/plan/step.ts'
 import { hasErrors } from '../../../../src/playbook/diagnostic.ts'
 import { createRedact } from '../../../../src/run/redact.ts'
@@ -66,13 +66,13 @@ async function planSteps(name: string, steps: readonly object[], options: Option
   const { plan, facts, findings } = addSafetyFindings(observation, without, topology, false)
   const { model } = simulateCustomCommands(plan, base.models, simulation)
   const setup = { ...base, simulation, models: [model, ...base.models] }
-  const outlooks = forecastPlan(plan, facts)
+  const forecasts = forecastPlan(plan, facts)
   const report = {
     plan,
     digest: '',
     facts,
     level: 'live',
-    outlooks,
+    forecasts,
     findings: [],
     describer: stepDescriber,
   } as const

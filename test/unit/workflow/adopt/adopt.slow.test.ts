@@ -9,7 +9,7 @@ import { adoptCluster, type RuntimeFactory } from '../../../../src/workflow/adop
 import type { Io } from '../../../../src/adapters/terminal/io.ts'
 import { observeHosts } from '../../../../src/workflow/observe/observation.ts'
 import { connectReadOnly } from '../../../../src/hosts/readonly.ts'
-import { forecastPlan } from '../../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../../src/plan/forecast.ts'
 import { type Draft, renderDraft } from '../../../../src/playbook/draft.ts'
 import { readPlaybook } from '../../../../src/playbook/read.ts'
 import { createLocalFileReader } from '../../../../src/playbook/read.ts'

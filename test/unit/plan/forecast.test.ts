@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { forecastPlan } from '../../../src/plan/preview.ts'
+import { forecastPlan } from '../../../src/plan/forecast.ts'
 import type { Check, Json, Plan, Step } from '../../../src/plan/step.ts'
 import { join, toyPlan, upgrade } from '../../support/toy.ts'
 
@@ -62,16 +62,16 @@ describe('preview: what could not be told is not absent', () => {
           ...(joins ? join(host, []) : upgrade(host, [])),
           id: String(i),
         }))
-        for (const [i, outlook] of forecastPlan(only(...steps), observed).entries()) {
+        for (const [i, forecast] of forecastPlan(only(...steps), observed).entries()) {
           const [host, joins] = picks[i] ?? ['a', true]
           const known = observed.get(`web.member@${host}`)
           const earlier = picks.slice(0, i).filter(([other]) => other === host)
           // Every join and upgrade leaves the host up; only an upgrade says which version.
           const done = earlier.some(([, joined]) => joined === joins)
-          if (done) expect(outlook.will).toBe('hold')
+          if (done) expect(forecast.will).toBe('hold')
           else if (known === undefined && !earlier.some(([, joined]) => !joined))
-            expect(outlook.will).toBe('depend')
-          else expect(outlook.will).not.toBe(known === undefined ? 'run' : 'depend')
+            expect(forecast.will).toBe('depend')
+          else expect(forecast.will).not.toBe(known === undefined ? 'run' : 'depend')
         }
       }),
     )
@@ -86,9 +86,9 @@ describe('preview', () => {
     const built = facts(
       Object.fromEntries(three.map(host => [host, { joined: true, version: '2', up: true }])),
     )
-    const outlooks = forecastPlan(toyPlan(three), built)
-    expect(new Set(outlooks.map(({ will }) => will))).toEqual(new Set(['hold']))
-    expect(new Set(outlooks.map(({ lowest }) => lowest['web']?.spare))).toEqual(new Set([1]))
+    const forecasts = forecastPlan(toyPlan(three), built)
+    expect(new Set(forecasts.map(({ will }) => will))).toEqual(new Set(['hold']))
+    expect(new Set(forecasts.map(({ lowest }) => lowest['web']?.spare))).toEqual(new Set([1]))
   })
 })
 
@@ -100,7 +100,7 @@ describe('preview: what may come true by itself', () => {
     goal: [part, check('seen', true)],
     mayFollow: { checks: [part], hosts: ['a'] },
   }
-  const outlook = (steps: readonly Step[], observed: { readonly [key: string]: Json }) =>
+  const forecast = (steps: readonly Step[], observed: { readonly [key: string]: Json }) =>
     forecastPlan(only(...steps), new Map(Object.entries(observed))).map(({ will, after }) => ({
       will,
       after,
@@ -108,20 +108,20 @@ describe('preview: what may come true by itself', () => {
 
   it('is needed only if it has not, when an earlier step has to do with such a host', () => {
     const observed = { 'web.member@a': null, 'web.member@b': null, 'seen@a': true }
-    expect(outlook([join('a', []), second], observed)).toEqual([
+    expect(forecast([join('a', []), second], observed)).toEqual([
       { will: 'run', after: undefined },
       { will: 'depend', after: ['web.join@a'] },
     ])
-    expect(outlook([second], observed)).toEqual([{ will: 'run', after: undefined }])
-    expect(outlook([join('c', []), second], { ...observed, 'web.member@c': null })[1]?.will).toBe('run')
+    expect(forecast([second], observed)).toEqual([{ will: 'run', after: undefined }])
+    expect(forecast([join('c', []), second], { ...observed, 'web.member@c': null })[1]?.will).toBe('run')
   })
   it('is needed for certain when anything else is missing too', () => {
     const observed = { 'web.member@a': null, 'web.member@b': null, 'seen@a': false }
-    expect(outlook([join('a', []), second], observed)[1]).toEqual({ will: 'run', after: undefined })
+    expect(forecast([join('a', []), second], observed)[1]).toEqual({ will: 'run', after: undefined })
   })
   it('is not needed because of a step that holds', () => {
     const observed = { 'web.member@a': up, 'web.member@b': null, 'seen@a': true }
-    expect(outlook([join('a', []), second], observed).map(({ will }) => will)).toEqual(['hold', 'run'])
+    expect(forecast([join('a', []), second], observed).map(({ will }) => will)).toEqual(['hold', 'run'])
   })
   it('counts a step that only touches such a host from elsewhere', () => {
     const from: Step = {
@@ -130,7 +130,7 @@ describe('preview: what may come true by itself', () => {
       run: [{ exec: { argv: ['x'] }, on: 'a', timeoutSeconds: 1 }],
     }
     const observed = { 'web.member@b': null, 'seen@a': false }
-    expect(outlook([from, second], observed)[1]).toEqual({ will: 'depend', after: ['web.join@c'] })
+    expect(forecast([from, second], observed)[1]).toEqual({ will: 'depend', after: ['web.join@c'] })
   })
 })
 

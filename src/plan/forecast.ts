@@ -4,7 +4,7 @@ import { contradictsExpectedJson, checkHolds } from './check.ts'
 import { EffectLog } from './effectLog.ts'
 import { computeEffects, isPlaybookAction } from './effects.ts'
 import { factKey, type Facts } from './fact.ts'
-import { createEffectPredictor, findCheckedFile } from './influence.ts'
+import { createEffectForecaster, findCheckedFile } from './influence.ts'
 import { factsAfterChecksPass, updateFactsAsIfChecksPass } from './assumeChecks.ts'
 import { type Margin, computeQuorumMargins } from './quorum.ts'
 import type { Check, HostName, Json, Plan, Step, StepId } from './step.ts'
@@ -30,7 +30,7 @@ export interface StepForecast {
 /** Caches forecasts, because one command needs the same one for its guards, its file diffs and its summary. */
 const forecastCache = new WeakMap<Plan, WeakMap<Facts, readonly StepForecast[]>>()
 
-/** Predicts which steps will run, by applying each step's expected result to a copy of the hosts' state, in order. */
+/** Forecasts which steps will run, by applying each step's expected result to a copy of the hosts' state, in order. */
 export function forecastPlan(plan: Plan, facts: Facts): readonly StepForecast[] {
   const forecasts = getOrCompute(forecastCache, plan, () => new WeakMap())
   return getOrCompute(forecasts, facts, () => forecastSteps(plan, facts))
@@ -38,15 +38,15 @@ export function forecastPlan(plan: Plan, facts: Facts): readonly StepForecast[] 
 
 function forecastSteps(plan: Plan, facts: Facts): readonly StepForecast[] {
   const expectedFacts = new Map(facts)
-  const predictedFactKeys = new Set<string>()
+  const expectedFactKeys = new Set<string>()
   const guess = (checks: readonly Check[]): void => {
-    for (const key of checks.map(factKey)) if (!facts.has(key)) predictedFactKeys.add(key)
+    for (const key of checks.map(factKey)) if (!facts.has(key)) expectedFactKeys.add(key)
   }
   const activeSteps: Step[] = []
   const activeIds = new Set<StepId>()
   const effectTracker = new EffectTracker()
   const triggerTracker = new TriggerTracker()
-  const countMargins = (at: Facts) => computeQuorumMargins(plan.quorums, at, predictedFactKeys)
+  const countMargins = (at: Facts) => computeQuorumMargins(plan.quorums, at, expectedFactKeys)
   let margins = countMargins(facts)
   const activeGroups = new Set<string>()
   return plan.steps.map((step): StepForecast => {
@@ -56,11 +56,11 @@ function forecastSteps(plan: Plan, facts: Facts): readonly StepForecast[] {
       return { step: step.id, will, lowest: margins, margins }
     }
     const knownAfter = (step.knownAfter ?? []).filter(id => activeIds.has(id))
-    if (knownAfter.length > 0) dropPredictionsThatDependOnRuntimeValues(step, expectedFacts)
+    if (knownAfter.length > 0) dropForecastsThatDependOnRuntimeValues(step, expectedFacts)
     const changedBy = effectTracker.applyEarlierEffects(step, expectedFacts)
     const because = triggerTracker.listTriggeringSteps(step, expectedFacts)
-    const { will: byGoal, failingChecks } = predictIfStepHasWork(step, expectedFacts, predictedFactKeys)
-    const byCondition = predictIfRunConditionMet(step, expectedFacts, predictedFactKeys, effectTracker)
+    const { will: byGoal, failingChecks } = forecastIfStepHasWork(step, expectedFacts, expectedFactKeys)
+    const byCondition = forecastIfRunConditionMet(step, expectedFacts, expectedFactKeys, effectTracker)
     const needed = byCondition === 'run' || byGoal === 'hold' ? byGoal : byCondition
     const after = needed === 'run' ? findStepsThatMayFixChecks(step, failingChecks, activeSteps) : []
     const isUnsure = after.length > 0 || (needed === 'run' && step.given !== undefined && !step.onlyFor)
@@ -95,7 +95,7 @@ function forecastSteps(plan: Plan, facts: Facts): readonly StepForecast[] {
  * Forgets the expected result of each check whose arguments are known only at run time, since the result depends on them.
  * Exception: if the thing that the step sets up is expected to be missing, that expectation is kept.
  */
-function dropPredictionsThatDependOnRuntimeValues(
+function dropForecastsThatDependOnRuntimeValues(
   { goal, onlyFor = [] }: Step,
   expectedFacts: Map<string, Json>,
 ): void {
@@ -129,10 +129,10 @@ class EffectTracker {
       const key = factKey(check)
       const start = this.#changeCountWhenVerified.get(key) ?? 0
       const effects = this.#effectsByHost.get(check.host)?.listFrom(start, findCheckedFile(check, step)) ?? []
-      const predictEffect = createEffectPredictor(check, step)
+      const forecastEffect = createEffectForecaster(check, step)
       let possibleCauses: StepId[] = []
       for (const effect of effects) {
-        const verdict = predictEffect(effect)
+        const verdict = forecastEffect(effect)
         if (verdict === 'may') possibleCauses.push(effect.step.id)
         if (verdict !== 'makes' && verdict !== 'breaks') continue
         possibleCauses = []
@@ -198,31 +198,31 @@ function listAffectedHosts({ host, run, goal }: Step): readonly HostName[] {
   return [host, ...run.flatMap(op => ('on' in op ? [op.on ?? host] : [])), ...goal.map(check => check.host)]
 }
 
-function predictIfRunConditionMet(
+function forecastIfRunConditionMet(
   step: Step,
   expectedFacts: Map<string, Json>,
-  predictedFactKeys: ReadonlySet<string>,
+  expectedFactKeys: ReadonlySet<string>,
   effectTracker: EffectTracker,
 ): StepForecast['will'] {
   if (step.onlyFor === undefined) return 'run'
-  // The step is skipped if all checks in `onlyFor` pass. To predict that, reuse the code that predicts a step's `goal` checks:
+  // The step is skipped if all checks in `onlyFor` pass. To forecast that, reuse the code that forecasts a step's `goal` checks:
   // give it a copy of the step with `onlyFor` as the goal.
   const conditionStep: Step = { ...step, kind: 'step.command', goal: step.onlyFor }
   const earlierStepMayChangeIt = effectTracker.applyEarlierEffects(conditionStep, expectedFacts).length > 0
-  const { will } = predictIfStepHasWork(conditionStep, expectedFacts, predictedFactKeys)
+  const { will } = forecastIfStepHasWork(conditionStep, expectedFacts, expectedFactKeys)
   return will === 'hold' && earlierStepMayChangeIt ? 'depend' : will
 }
 
-/** Predicts whether a step will run by comparing its desired state with the hosts' state. Also returns the checks known to fail. */
-function predictIfStepHasWork(
+/** Forecasts whether a step will run by comparing its desired state with the hosts' state. Also returns the checks known to fail. */
+function forecastIfStepHasWork(
   step: Step,
   expectedFacts: Facts,
-  predictedFactKeys: ReadonlySet<string>,
+  expectedFactKeys: ReadonlySet<string>,
 ): { readonly will: StepForecast['will']; readonly failingChecks: readonly Check[] } {
   const unmetChecks = step.goal.filter(check => !checkHolds(check, expectedFacts))
   const failingChecks = unmetChecks.filter(check => {
     const key = factKey(check)
-    return predictedFactKeys.has(key)
+    return expectedFactKeys.has(key)
       ? contradictsExpectedJson(check.is, expectedFacts.get(key))
       : expectedFacts.has(key)
   })

@@ -1,7 +1,7 @@
 import type { Product } from '../../compile/product.ts'
 import type { Repair } from '../../diagnosis/remedies.ts'
 import { type Finding, means } from '../../findings/finding.ts'
-import { forecastPlan } from '../../plan/preview.ts'
+import { forecastPlan } from '../../plan/forecast.ts'
 import type { HostName } from '../../plan/step.ts'
 import { productsForBackup } from '../../procedures/catalog/forBackup.ts'
 import { products } from '../../procedures/catalog/products.ts'
@@ -19,15 +19,15 @@ import { type Observation, observeHosts } from '../observe/observation.ts'
 import { listDrift, type StatusContext } from './observeCluster.ts'
 
 /** The outcome of planning a command. It is worth typing if it has work and no errors. */
-export interface Prospect {
+export interface RepairForecast {
   readonly errors: readonly Finding[]
   readonly hasWork: boolean
 }
 
-const NOTHING_TO_DO: Prospect = { errors: [], hasWork: false }
+const NOTHING_TO_DO: RepairForecast = { errors: [], hasWork: false }
 
 /** Plans a repair as its command would, so that none is advised that is then refused or has nothing to do. Changes nothing. */
-export async function foreseeRepair(repair: Repair, context: StatusContext): Promise<Prospect> {
+export async function forecastRepair(repair: Repair, context: StatusContext): Promise<RepairForecast> {
   const { playbook, observation, losses } = context
   const { topology } = playbook
   const { silent } = context.diagnosis
@@ -104,7 +104,7 @@ async function planAgain(
   return guardPlan(planned, { ...playbook, without: excludedHosts }, purpose, connection, io)
 }
 
-function judgePlan({ plan, facts, findings, refs, unreachable }: Observation): Prospect {
+function judgePlan({ plan, facts, findings, refs, unreachable }: Observation): RepairForecast {
   const excluded = plan.without?.hosts ?? []
   const needsUnreachableHost = refs.some(({ host }) => unreachable.has(host) && !excluded.includes(host))
   if (needsUnreachableHost) return NOTHING_TO_DO
