@@ -27,8 +27,8 @@ import { forgetSetValues } from '../src/adapters/terminal/setValues.ts'
 import { localUserName } from '../src/hosts/login/localUser.ts'
 import { getOrCompute } from '../src/plan/cached.ts'
 import { products } from '../src/procedures/catalog/products.ts'
-import { createVirtualClock } from '../src/twin/clock.ts'
-import { connectTwin } from '../src/twin/connect.ts'
+import { createVirtualClock } from '../src/simulator/clock.ts'
+import { connectSimulator } from '../src/simulator/connect.ts'
 import { createSimulatedHosts } from '../src/workflow/plans/rehearsal.ts'
 import { loadValidPlaybook } from '../src/workflow/observe/load.ts'
 import { addRows } from '../src/workflow/sandbox/dataClient.ts'
@@ -52,14 +52,14 @@ async function runCommand(line: string, hosts: SandboxHosts): Promise<{ code: nu
   let screen = ''
   const print = (text: string): void => void (screen += text)
   const clock = createVirtualClock(hosts.simulation.clockMs + PAUSE_MS)
-  const models = products.map(product => product.model)
+  const simulators = products.map(product => product.simulator)
   const quoted = line.match(/'[^']*'|\S+/g) ?? []
   const { words, set } = extractSetOptions(quoted.map(word => word.replaceAll("'", '')))
   const io: Io = {
     ...captureIo(process.cwd(), { out: print, err: print, clock, set }).io,
     env: Object.fromEntries(SECRETS.split(' ').map(name => [name, makeUpSecret('', `env:${name}`)])),
     simulation: {
-      connect: connectTwin(hosts.simulation, models, clock, { datesFiles: true }),
+      connect: connectSimulator(hosts.simulation, simulators, clock, { datesFiles: true }),
       onPlaybook: ({ topology }) => addMachines(hosts, topology),
       onPlan: () => undefined,
     },

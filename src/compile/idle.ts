@@ -11,11 +11,11 @@ export const emptyProduct: Omit<Product, 'name' | 'wanted'> = {
   rules: () => [],
   findings: () => [],
   kinds: [],
-  model: () => undefined,
+  simulator: () => undefined,
 }
 
 /** Returns a copy of a product plugin that plans no steps, but keeps its query definitions, help texts and simulator. */
-export function disableProduct(product: Pick<Product, 'name' | 'facts' | 'kinds' | 'model'>): Product {
-  const { name, facts, kinds, model } = product
-  return { ...emptyProduct, name, facts, kinds, model, wanted: () => false }
+export function disableProduct(product: Pick<Product, 'name' | 'facts' | 'kinds' | 'simulator'>): Product {
+  const { name, facts, kinds, simulator } = product
+  return { ...emptyProduct, name, facts, kinds, simulator, wanted: () => false }
 }

@@ -3,7 +3,7 @@ import type { Fact, Facts } from '../plan/fact.ts'
 import type { KindDoc } from '../plan/kind.ts'
 import type { Check, FactRef, ChangeHandler, Json, Quorum, Step, StepId } from '../plan/step.ts'
 import type { Topology } from '../playbook/topology.ts'
-import type { CommandModel } from '../twin/simulation.ts'
+import type { Simulator } from '../simulator/simulation.ts'
 import type { Member } from './member.ts'
 import type { DowntimeQuery, Holding, Offer, Problem } from './offer.ts'
 
@@ -83,7 +83,7 @@ export interface Product {
   findings(topology: Topology, facts: Facts): readonly Finding[]
   /** A help text for each kind of step that the product creates. */
   readonly kinds: readonly KindDoc[]
-  readonly model: CommandModel
+  readonly simulator: Simulator
   /** Inserts a playbook's user-defined steps between the steps of the built-in products. */
   readonly place?: (context: Context, products: readonly ProductSteps[]) => readonly Step[]
   /** Lists the `onChange` handlers that `--only` leaves out although a selected step could trigger them. */

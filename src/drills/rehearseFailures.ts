@@ -4,8 +4,14 @@ import type { Plan } from '../plan/step.ts'
 import type { DrillOutcome } from '../run/drillEvent.ts'
 import type { Event } from '../run/event.ts'
 import { openSessions, type Runtime } from '../run/runtime.ts'
-import { type CallCounter, type Fault, faultKinds, ControllerKilled, injectFault } from '../twin/faults.ts'
-import type { Simulation } from '../twin/simulation.ts'
+import {
+  type CallCounter,
+  type Fault,
+  faultKinds,
+  ControllerKilled,
+  injectFault,
+} from '../simulator/faults.ts'
+import type { Simulation } from '../simulator/simulation.ts'
 import {
   type FaultSampling,
   sampleIntegers,

@@ -9,10 +9,10 @@ import type { Event } from '../run/event.ts'
 import { createRedact } from '../run/redact.ts'
 import type { Store } from '../run/store.ts'
 import { openSessions, type Sessions, type Runtime } from '../run/runtime.ts'
-import { createVirtualClock } from '../twin/clock.ts'
-import { connectTwin } from '../twin/connect.ts'
-import type { Simulation } from '../twin/simulation.ts'
-import { createSimulatedStore } from '../twin/store.ts'
+import { createVirtualClock } from '../simulator/clock.ts'
+import { connectSimulator } from '../simulator/connect.ts'
+import type { Simulation } from '../simulator/simulation.ts'
+import { createSimulatedStore } from '../simulator/store.ts'
 import { createSimulatedHosts, createSimulationSetup } from '../workflow/plans/rehearsal.ts'
 import type { ValidPlaybook } from '../workflow/observe/load.ts'
 import { type Answers, getAnswer } from './answers.ts'
@@ -102,8 +102,8 @@ export function createSimulatedRuntime(
   simulation: Simulation,
   clock = createVirtualClock(simulation.clockMs),
 ): Runtime {
-  const { models, facts, secret, file } = createSimulationSetup(playbook, simulation)
-  const connect = connectTwin(simulation, models, clock)
+  const { simulators, facts, secret, file } = createSimulationSetup(playbook, simulation)
+  const connect = connectSimulator(simulation, simulators, clock)
   const ask = (question: string): Promise<never> =>
     Promise.reject(new Error(`cannot prompt during a simulation: ${question}`))
   const openStore = (): Store => createSimulatedStore(simulation)

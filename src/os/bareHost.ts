@@ -1,6 +1,6 @@
 import { isVersionAtLeast } from '../plan/version.ts'
 import type { Topology } from '../playbook/topology.ts'
-import type { Simulation, SimulatedHost } from '../twin/simulation.ts'
+import type { Simulation, SimulatedHost } from '../simulator/simulation.ts'
 import { listDeclaredUnits } from './declaredUnits.ts'
 
 /** Operating system state of a simulated host, stored in `state.os`. */

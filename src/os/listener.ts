@@ -1,6 +1,6 @@
 import { factQuery, type Fact, type TypedQuery } from '../plan/fact.ts'
 import type { HostName } from '../plan/step.ts'
-import type { Simulation, CommandModel } from '../twin/simulation.ts'
+import type { Simulation, Simulator } from '../simulator/simulation.ts'
 import { exit } from './exit.ts'
 import { parseKeyValueLines, getProperty, formatJsonValue, requireStringArg } from './text.ts'
 
@@ -58,7 +58,7 @@ export function occupyPort(simulation: Simulation, host: HostName, port: number,
 }
 
 /** Simulates the script that finds the process on a port. Reports only programs that a test added with `occupyPort`. */
-export const listenerModel: CommandModel = ({ argv }, host, simulation) => {
+export const listenerSimulator: Simulator = ({ argv }, host, simulation) => {
   const [, , , scriptName, port = ''] = argv
   if (scriptName !== 'runbook-os-listener') return undefined
   const listener = (simulation.hosts[host]?.state['listeners'] as Listeners | undefined)?.[port]

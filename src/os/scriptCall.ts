@@ -1,7 +1,7 @@
 import type { CommandLine } from '../hosts/commandLine.ts'
 import type { Exit } from '../plan/exit.ts'
 import type { Command, HostName, Json, Op, Value } from '../plan/step.ts'
-import type { Simulation } from '../twin/simulation.ts'
+import type { Simulation } from '../simulator/simulation.ts'
 import { exit } from './exit.ts'
 import { requireStringArg } from './text.ts'
 
@@ -31,7 +31,7 @@ export function parseComparisonScriptOutput({ code, stdout }: Exit): 'same' | 'o
 }
 
 /** Simulates a command that finishes immediately. Returns undefined for a command that it does not recognize. */
-export type CommandSimulator = (line: CommandLine, host: HostName, simulation: Simulation) => Exit | undefined
+export type InstantSimulator = (line: CommandLine, host: HostName, simulation: Simulation) => Exit | undefined
 
 export function parseScriptCall({
   argv,

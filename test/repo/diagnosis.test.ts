@@ -5,7 +5,7 @@ import { expect, it } from 'vitest'
 const source = join(import.meta.dirname, '../../src')
 /** Adoption has no playbook to diagnose hosts against. The others define the queries, or simulate their answers. */
 const mayReadRawAnswers =
-  /^(diagnosis|models|(procedures|workflow)\/adopt)\/|^products\/docker\/(facts|engineState)\.ts$/
+  /^(diagnosis|simulated|(procedures|workflow)\/adopt)\/|^products\/docker\/(facts|engineState)\.ts$/
 
 /** `getSwarmField` is not among these: its type admits only ids, addresses and settings. */
 const rawReadings = [

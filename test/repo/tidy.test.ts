@@ -41,7 +41,7 @@ const folder = (path: string): string => (path === 'src/main.ts' ? 'cli' : (path
 
 /** The floors of ARCHITECTURE.md, from the bottom. A folder may import itself and the folders before it, and always `embed`. */
 const floors =
-  'embed plan findings playbook hosts run twin os compile steps products models diagnosis procedures import views adapters workflow drills team cli'.split(
+  'embed plan findings playbook hosts run simulator os compile steps products simulated diagnosis procedures import views adapters workflow drills team cli'.split(
     ' ',
   )
 /** Folders that may import less than all below them; `type` entries only by `import type`. */
@@ -50,16 +50,16 @@ const onlyMay: {
 } = {
   hosts: { any: ['plan'] },
   run: { any: ['plan', 'hosts'] },
-  twin: { any: ['plan', 'hosts'] },
-  os: { any: ['plan', 'findings'], type: ['playbook', 'hosts', 'twin'] },
-  compile: { any: ['plan', 'findings'], type: ['playbook', 'twin'] },
-  steps: { any: ['plan', 'findings', 'os'], type: ['playbook', 'twin'] },
-  products: { any: ['plan', 'findings', 'os', 'compile', 'steps'], type: ['playbook', 'twin'] },
-  models: { any: ['plan', 'findings', 'os', 'steps', 'products'], type: ['hosts', 'twin'] },
+  simulator: { any: ['plan', 'hosts'] },
+  os: { any: ['plan', 'findings'], type: ['playbook', 'hosts', 'simulator'] },
+  compile: { any: ['plan', 'findings'], type: ['playbook', 'simulator'] },
+  steps: { any: ['plan', 'findings', 'os'], type: ['playbook', 'simulator'] },
+  products: { any: ['plan', 'findings', 'os', 'compile', 'steps'], type: ['playbook', 'simulator'] },
+  simulated: { any: ['plan', 'findings', 'os', 'steps', 'products'], type: ['hosts', 'simulator'] },
   diagnosis: { any: ['plan', 'findings', 'os', 'compile', 'products'], type: ['playbook'] },
   procedures: {
-    any: ['plan', 'findings', 'os', 'compile', 'steps', 'products', 'models', 'diagnosis'],
-    type: ['playbook', 'twin'],
+    any: ['plan', 'findings', 'os', 'compile', 'steps', 'products', 'simulated', 'diagnosis'],
+    type: ['playbook', 'simulator'],
   },
   import: { any: ['plan', 'findings', 'os', 'steps'], type: ['playbook'] },
   views: { any: ['plan', 'run/fold.ts'], type: ['run', 'compile'] },
@@ -71,10 +71,10 @@ const alsoMay: { readonly [path: string]: readonly string[] } = {
   'src/import/ansible/yamlValues.ts': ['playbook/yaml.ts', 'playbook/lines.ts', 'playbook/placed.ts'],
   // One schema and one set of defaults for actions, whether they are written out or come from a value.
   'src/steps/language/actionFromValue.ts': ['playbook/wholeAction.ts'],
-  'src/twin/rehearse.ts': ['run'],
-  'src/twin/leaks.ts': ['run'],
-  'src/twin/simulateRun.ts': ['run'],
-  'src/twin/checkpoints.ts': ['run'],
+  'src/simulator/rehearse.ts': ['run'],
+  'src/simulator/leaks.ts': ['run'],
+  'src/simulator/simulateRun.ts': ['run'],
+  'src/simulator/checkpoints.ts': ['run'],
 }
 
 function wrongDirections(observed: readonly Module[]): string[] {
@@ -125,7 +125,7 @@ function listCircles(observed: readonly Module[]): string[] {
 const outside = /^node:(fs|fs\/promises|child_process|net|dgram|tls|http|https)$|^ssh2$/
 const mayDoIo = (path: string): boolean =>
   /^src\/(hosts|adapters|workflow|drills|team|cli)\//.test(path) ||
-  ['src/main.ts', 'src/run/journal.ts', 'src/playbook/read.ts', 'src/twin/server.ts'].includes(path) ||
+  ['src/main.ts', 'src/run/journal.ts', 'src/playbook/read.ts', 'src/simulator/server.ts'].includes(path) ||
   // Reads only its own sources, and the build does that in its place.
   path === 'src/embed/script.ts'
 
@@ -210,7 +210,7 @@ describe('the shape of src', () => {
     const wrong = modules
       .filter(
         module =>
-          !/^src\/(hosts|adapters|workflow|drills|team|cli|twin)\//.test(module.path) &&
+          !/^src\/(hosts|adapters|workflow|drills|team|cli|simulator)\//.test(module.path) &&
           module.path !== 'src/run/journal.ts',
       )
       .filter(module => clock.test(without(module.text, comments)))
@@ -239,7 +239,7 @@ describe('the shape of src', () => {
         loaded.add(join(dirname(path), to))
     expect(loaded.size).toBeGreaterThan(10)
     const wrong = [...loaded].filter(path =>
-      /^src\/(products|procedures|hosts\/login|run|twin|drills)\//.test(path),
+      /^src\/(products|procedures|hosts\/login|run|simulator|drills)\//.test(path),
     )
     expect(wrong).toEqual([])
   })
@@ -247,7 +247,7 @@ describe('the shape of src', () => {
   it('keeps the products out of the engine', () => {
     const words = /(?<![A-Za-z])(?:docker|ucp|dtr)|(?:Docker|Ucp|Dtr|UCP|DTR)(?![a-z])/
     const engine = modules.filter(module =>
-      ['plan', 'run', 'hosts', 'twin', 'views'].includes(folder(module.path)),
+      ['plan', 'run', 'hosts', 'simulator', 'views'].includes(folder(module.path)),
     )
     expect(engine.length).toBeGreaterThan(20)
     const wrong = engine.flatMap(module =>

@@ -1,4 +1,4 @@
-import type { VirtualClock } from '../../src/twin/clock.ts'
+import type { VirtualClock } from '../../src/simulator/clock.ts'
 
 /** A demo clock that runs `factor` times faster than real time and stands still unless a sleep is pending. */
 export function createDemoClock(startMs: number, factor: number): VirtualClock {

@@ -1,5 +1,5 @@
 import { getOrCompute } from '../../src/plan/cached.ts'
-import type { Simulation } from '../../src/twin/simulation.ts'
+import type { Simulation } from '../../src/simulator/simulation.ts'
 
 const installed = new Map<string, Promise<Simulation>>()
 

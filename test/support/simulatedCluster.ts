@@ -4,9 +4,9 @@ import { createBareSimulation } from '../../src/os/bareHost.ts'
 import type { Host } from '../../src/plan/step.ts'
 import type { Topology } from '../../src/playbook/topology.ts'
 import { products } from '../../src/procedures/catalog/products.ts'
-import { connectTwin } from '../../src/twin/connect.ts'
-import { serveTwin } from '../../src/twin/server.ts'
-import type { Simulation } from '../../src/twin/simulation.ts'
+import { connectSimulator } from '../../src/simulator/connect.ts'
+import { serveSimulator } from '../../src/simulator/server.ts'
+import type { Simulation } from '../../src/simulator/simulation.ts'
 import { createDemoClock } from './demoClock.ts'
 
 /** A simulated cluster that is served over real SSH on this machine. */
@@ -29,8 +29,8 @@ export interface SimulationOptions {
 
 function simulateHosts(simulation: Simulation, { speedFactor, spoil }: SimulationOptions) {
   const clock = createDemoClock(simulation.clockMs, speedFactor)
-  const models = products.map(product => product.model)
-  const connect = connectTwin(simulation, models, clock)
+  const simulators = products.map(product => product.simulator)
+  const connect = connectSimulator(simulation, simulators, clock)
   return { clock, connect: spoil?.(connect) ?? connect }
 }
 
@@ -52,7 +52,7 @@ export async function serveSimulatedClusterOverSsh(
 ): Promise<SimulatedCluster> {
   const simulation = { ...createBareSimulation(topology), clockMs: Date.now() }
   const { clock, connect } = simulateHosts(simulation, options)
-  const served = await serveTwin(connect, Object.values(topology.hosts))
+  const served = await serveSimulator(connect, Object.values(topology.hosts))
   const detour = {
     // If the host's name is not in the playbook, find the simulated host by its address.
     at: (host: Host) =>

@@ -1,7 +1,7 @@
 import type { Fact } from '../../src/plan/fact.ts'
 import type { Host, Json, Plan, Step } from '../../src/plan/step.ts'
-import type { SimulationSetup } from '../../src/twin/simulateRun.ts'
-import type { Simulation, CommandModel } from '../../src/twin/simulation.ts'
+import type { SimulationSetup } from '../../src/simulator/simulateRun.ts'
+import type { Simulation, Simulator } from '../../src/simulator/simulation.ts'
 
 /**
  * A small product for tests of the engine: members join a group with a token, one upgrade restarts a member. A join is
@@ -27,7 +27,7 @@ export const token: Fact = {
 
 export const toyFacts = new Map([member, token].map(fact => [fact.name, fact]))
 
-export const toyModel: CommandModel = (line, host, simulation) => {
+export const toySimulator: Simulator = (line, host, simulation) => {
   const [program, verb, argument] = line.argv
   if (program !== 'web') return undefined
   const state = simulation.hosts[host]?.state as Record<string, Json>
@@ -149,7 +149,7 @@ export function toyPlan(names: readonly string[]): Plan {
 export function toySetup(names: readonly string[]): SimulationSetup {
   return {
     simulation: toySimulation(names),
-    models: [toyModel],
+    simulators: [toySimulator],
     facts: toyFacts,
     secret: reference => `the-secret-${reference}`,
     file: file => `text of ${file}`,

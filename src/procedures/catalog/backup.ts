@@ -1,6 +1,6 @@
 import type { Product } from '../../compile/product.ts'
 import { listBackupRecordQueries, listFormerManagerRecordQueries } from '../../diagnosis/backupFreshness.ts'
-import { backupModel } from '../../models/backup/model.ts'
+import { backupSimulator } from '../../simulated/backup/simulator.ts'
 import { backupFacts } from '../../products/backupSets/facts.ts'
 import { backupStepKinds } from '../backup/kinds.ts'
 import { checkBackupSpec } from '../backup/rules.ts'
@@ -23,5 +23,5 @@ export const backup: Product = {
   rules: checkBackupSpec,
   findings: () => [],
   kinds: backupStepKinds,
-  model: backupModel,
+  simulator: backupSimulator,
 }

@@ -1,5 +1,5 @@
 import type { Product } from '../../compile/product.ts'
-import { balancerModel } from '../../models/balancer/model.ts'
+import { balancerSimulator } from '../../simulated/balancer/simulator.ts'
 import { deliveryFact } from '../../products/balancer/addressDelivery.ts'
 import { sharedAddressFacts } from '../../products/balancer/addressFacts.ts'
 import { listSharedAddressQueries, hasSharedAddress } from '../../products/balancer/addressSteps.ts'
@@ -47,5 +47,5 @@ export const loadBalancer: Product = {
   rules: checkBalancerSpec,
   findings: checkBalancerState,
   kinds: balancerStepKinds,
-  model: balancerModel,
+  simulator: balancerSimulator,
 }

@@ -1,10 +1,10 @@
 import { emptyProduct } from '../../compile/idle.ts'
 import type { Product } from '../../compile/product.ts'
 import { buildServiceQuorum } from '../../diagnosis/customServices.ts'
-import { serviceClusterModel } from '../../models/serviceCluster.ts'
+import { serviceClusterSimulator } from '../../simulated/serviceCluster.ts'
 import { diagnoseMembership } from '../../diagnosis/serviceRoster.ts'
-import { customServicesModel } from '../../models/customServices.ts'
-import { serviceDataModel } from '../../models/serviceData.ts'
+import { customServicesSimulator } from '../../simulated/customServices.ts'
+import { serviceDataSimulator } from '../../simulated/serviceData.ts'
 import type { Facts } from '../../plan/fact.ts'
 import type { FactRef } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
@@ -71,10 +71,10 @@ export const customServices: Product = {
   rules: checkCustomServices,
   findings: checkServicesOnHosts,
   kinds: customServiceStepKinds,
-  model: (line, host, simulation) =>
-    customServicesModel(line, host, simulation) ??
-    serviceDataModel(line, host, simulation) ??
-    serviceClusterModel(line, host, simulation),
+  simulator: (line, host, simulation) =>
+    customServicesSimulator(line, host, simulation) ??
+    serviceDataSimulator(line, host, simulation) ??
+    serviceClusterSimulator(line, host, simulation),
 }
 
 /** The last wait for the services' clients. It is a product of its own, so that steps with `after: services` come before it. */

@@ -5,7 +5,7 @@ import {
   listDtrCauseQueries,
 } from '../../diagnosis/deadEnds.ts'
 import { getDtrQuorums } from '../../diagnosis/quorums.ts'
-import { dtrModel } from '../../models/dtr/model.ts'
+import { dtrSimulator } from '../../simulated/dtr/simulator.ts'
 import type { Fact } from '../../plan/fact.ts'
 import { routeCaFact, routeFact } from '../../products/balancer/ucpRoute.ts'
 import { blobLinksFact } from '../../products/dtr/blobLinks.ts'
@@ -83,5 +83,5 @@ export const dtr: Product = {
   rules: checkDtrSpec,
   findings: listDtrFindings,
   kinds: dtrStepKinds,
-  model: dtrModel,
+  simulator: dtrSimulator,
 }

@@ -1,5 +1,5 @@
 import { disableProduct } from '../../compile/idle.ts'
-import { drillModel } from '../../models/faults/model.ts'
+import { drillSimulator } from '../../simulated/faults/simulator.ts'
 import { drillFaultsFact } from '../faults/facts.ts'
 import { drillKindDocs } from '../faults/kinds.ts'
 
@@ -8,5 +8,5 @@ export const drillProduct = disableProduct({
   name: 'drill',
   facts: [drillFaultsFact],
   kinds: drillKindDocs,
-  model: drillModel,
+  simulator: drillSimulator,
 })

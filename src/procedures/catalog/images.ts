@@ -1,6 +1,6 @@
 import { emptyProduct } from '../../compile/idle.ts'
 import type { Product } from '../../compile/product.ts'
-import { imagesModel } from '../../models/images.ts'
+import { imagesSimulator } from '../../simulated/images.ts'
 import { releaseImagesFact } from '../../products/images/facts.ts'
 import { imageStepKinds } from '../../products/images/kinds.ts'
 import { checkBundleHasReleases } from '../../products/images/rules.ts'
@@ -18,7 +18,7 @@ export const images: Product = {
   rules: checkBundleHasReleases,
   findings: checkBundleAgainstHosts,
   kinds: imageStepKinds,
-  model: imagesModel,
+  simulator: imagesSimulator,
 }
 
 /**

@@ -1,7 +1,7 @@
 import { emptyProduct } from '../../compile/idle.ts'
 import type { Product } from '../../compile/product.ts'
 import { checkFormerStorage, listFormerStorageQueries } from '../../diagnosis/formerStorage.ts'
-import { inventoryModel } from '../../models/inventory.ts'
+import { inventorySimulator } from '../../simulated/inventory.ts'
 import { inventoryFacts, listSampleQueries } from '../../products/inventory/facts.ts'
 import { listLossNoteQueries, lossNoteFact } from '../../products/inventory/lossNote.ts'
 import { buildSampleRows, checkSample } from '../../products/inventory/status.ts'
@@ -22,5 +22,5 @@ export const inventory: Product = {
   holds: listImageHoldings,
   status: buildSampleRows,
   findings: (topology, facts) => [...checkSample(topology, facts), ...checkFormerStorage(topology, facts)],
-  model: inventoryModel,
+  simulator: inventorySimulator,
 }

@@ -3,7 +3,7 @@ import type { Product } from '../../compile/product.ts'
 import { exit } from '../../os/exit.ts'
 import type { KindDoc } from '../../plan/kind.ts'
 import { MIGRATED_POOL } from '../../products/balancer/pools.ts'
-import type { CommandModel } from '../../twin/simulation.ts'
+import type { Simulator } from '../../simulator/simulation.ts'
 import {
   balancerClientsFact,
   kubernetesFact,
@@ -37,7 +37,7 @@ const migrationKinds: readonly KindDoc[] = [
 ]
 
 /** Simulates the scripts of a registry migration. Tests set `shared.dtrNameMoved` to simulate pointing DTR's DNS name at the new registry. */
-const migrationModel: CommandModel = ({ argv }, host, simulation) => {
+const migrationSimulator: Simulator = ({ argv }, host, simulation) => {
   switch (argv[3]) {
     case 'runbook-migrate-note':
       return exit(0, simulation.hosts[host]?.files[CUTOVER_MARKER_PATH]?.content ?? '')
@@ -71,5 +71,5 @@ export const migration: Product = disableProduct({
     kubernetesFact,
   ],
   kinds: migrationKinds,
-  model: migrationModel,
+  simulator: migrationSimulator,
 })

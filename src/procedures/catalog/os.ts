@@ -1,9 +1,9 @@
 import { emptyProduct } from '../../compile/idle.ts'
 import type { Product } from '../../compile/product.ts'
-import { logsModel } from '../../models/logs.ts'
-import { osModel } from '../../models/os.ts'
+import { logsSimulator } from '../../simulated/logs.ts'
+import { osSimulator } from '../../simulated/os.ts'
 import { osFacts } from '../../os/facts.ts'
-import { listenerFact, listenerModel } from '../../os/listener.ts'
+import { listenerFact, listenerSimulator } from '../../os/listener.ts'
 import { firewallFact } from '../../products/firewall/fact.ts'
 import { zonesFact } from '../../products/firewall/zones.ts'
 import { cgroupsFact } from '../apply/os/cgroups.ts'
@@ -22,5 +22,5 @@ export const os: Product = {
     ...checkOperatingSystems(topology, facts),
     ...reportReplacedMachines(topology, facts),
   ],
-  model: (...call) => listenerModel(...call) ?? logsModel(...call) ?? osModel(...call),
+  simulator: (...call) => listenerSimulator(...call) ?? logsSimulator(...call) ?? osSimulator(...call),
 }

@@ -1,5 +1,5 @@
 import type { Product } from '../../compile/product.ts'
-import { registryModel } from '../../models/registry/model.ts'
+import { registrySimulator } from '../../simulated/registry/simulator.ts'
 import { listenerQuery } from '../../os/listener.ts'
 import { accountFact, accountQuery } from '../../products/registry/account.ts'
 import { clientFact, listPushPullTestQueries } from '../../products/registry/client.ts'
@@ -18,7 +18,7 @@ import { garbageFact } from '../../products/registry/garbage.ts'
 import { registryStepKinds } from '../../products/registry/kinds.ts'
 import {
   listUpstreamQueries,
-  mirrorModel,
+  mirrorSimulator,
   upstreamFact,
   listUpstreamFindings,
 } from '../../products/registry/mirror.ts'
@@ -91,5 +91,5 @@ export const registry: Product = {
     ...listUpstreamFindings(topology, facts),
   ],
   kinds: registryStepKinds,
-  model: (...call) => mirrorModel(...call) ?? registryModel(...call),
+  simulator: (...call) => mirrorSimulator(...call) ?? registrySimulator(...call),
 }

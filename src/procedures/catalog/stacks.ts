@@ -1,6 +1,6 @@
 import { emptyProduct } from '../../compile/idle.ts'
 import type { Product } from '../../compile/product.ts'
-import { stacksModel } from '../../models/stacks.ts'
+import { stacksSimulator } from '../../simulated/stacks.ts'
 import { allServicesFact } from '../../products/stacks/allServices.ts'
 import { stackRequestsFact } from '../../products/stacks/changes.ts'
 import { absentFact } from '../../products/stacks/external.ts'
@@ -50,5 +50,5 @@ export const stacks: Product = {
   rules: topology => [...checkStacks(topology), ...warnOfUnselectedSteps(topology)],
   findings: (topology, facts) => listStackFindings(withPins(topology, facts), facts),
   kinds: stackStepKinds,
-  model: stacksModel,
+  simulator: stacksSimulator,
 }

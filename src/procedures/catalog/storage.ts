@@ -1,6 +1,6 @@
 import { emptyProduct } from '../../compile/idle.ts'
 import type { Product } from '../../compile/product.ts'
-import { storageModel } from '../../models/storage.ts'
+import { storageSimulator } from '../../simulated/storage.ts'
 import { storageFacts, buildSharedStorageChecks, storageToolsQuery } from '../../products/storage/facts.ts'
 import { storageStepKinds } from '../../products/storage/kinds.ts'
 import { listStorageRuleFindings } from '../../products/storage/rules.ts'
@@ -30,5 +30,5 @@ export const storage: Product = {
   rules: listStorageRuleFindings,
   findings: checkSharedStorage,
   kinds: storageStepKinds,
-  model: storageModel,
+  simulator: storageSimulator,
 }

@@ -1,7 +1,7 @@
 import { emptyProduct } from '../../compile/idle.ts'
 import type { Product } from '../../compile/product.ts'
 import { warnOfFormerCopies } from '../../diagnosis/volumes.ts'
-import { volumesModel } from '../../models/volumes.ts'
+import { volumesSimulator } from '../../simulated/volumes.ts'
 import { volumeRequestsFact } from '../../products/volumes/changes.ts'
 import {
   anonymousFact,
@@ -41,5 +41,5 @@ export const volumes: Product = {
     ...checkUpdateOrders(topology, facts),
   ],
   kinds: volumeStepKinds,
-  model: volumesModel,
+  simulator: volumesSimulator,
 }

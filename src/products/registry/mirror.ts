@@ -7,7 +7,7 @@ import { lookUpAnswer, factQuery, type Fact, type Facts } from '../../plan/fact.
 import type { FactRef, HostName, Op } from '../../plan/step.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
-import type { CommandModel } from '../../twin/simulation.ts'
+import type { Simulator } from '../../simulator/simulation.ts'
 import { getUrlScheme, buildTestLoginCurlConfig } from './facts.ts'
 import { REGISTRY_UNIT } from './paths.ts'
 
@@ -104,7 +104,7 @@ export function buildMirrorTestPullOps(spec: RegistrySpec): readonly Op[] {
 }
 
 /** On simulated hosts every upstream is reachable, uses tokens and has the test image. */
-export const mirrorModel: CommandModel = ({ argv: [, , , name] }) => {
+export const mirrorSimulator: Simulator = ({ argv: [, , , name] }) => {
   if (name === 'runbook-mirror-upstream') return exit(0, 'bearer\n')
   return name === 'runbook-mirror-require' || name === 'runbook-mirror-pull' ? exit(0) : undefined
 }

@@ -5,7 +5,7 @@ import {
   scriptOp,
   parseComparisonScriptOutput,
   parseScriptCall,
-  type CommandSimulator,
+  type InstantSimulator,
 } from '../../os/scriptCall.ts'
 import { requireStringArg } from '../../os/text.ts'
 import type { Fact } from '../../plan/fact.ts'
@@ -52,7 +52,7 @@ export function draftAuthorizedKeys(
   }
 }
 
-export const simulateAuthorizedKeys: CommandSimulator = (line, host, simulation) => {
+export const simulateAuthorizedKeys: InstantSimulator = (line, host, simulation) => {
   const script = parseScriptCall(line)
   if (script?.name !== KEYS_SCRIPT_NAME) return undefined
   const [operation, name = '', keys = ''] = script.args

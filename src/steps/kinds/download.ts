@@ -1,6 +1,6 @@
 import { embedScript } from '../../embed/script.ts'
 import { exit } from '../../os/exit.ts'
-import { scriptOp, parseScriptCall, type CommandSimulator } from '../../os/scriptCall.ts'
+import { scriptOp, parseScriptCall, type InstantSimulator } from '../../os/scriptCall.ts'
 import type { Op } from '../../plan/step.ts'
 import { hideUrlPasswords } from '../../plan/urlPasswords.ts'
 import type { DownloadSpec } from '../../playbook/steps.ts'
@@ -76,7 +76,7 @@ function draftDownloadStep(spec: DownloadSpec, context: HostContext, keyPath: Ke
 }
 
 /** Simulates a download that always succeeds with the expected digest. */
-const simulateDownload: CommandSimulator = (line, host, simulation) => {
+const simulateDownload: InstantSimulator = (line, host, simulation) => {
   const script = parseScriptCall(line)
   if (script?.name !== FETCH_SCRIPT_NAME) return simulateExtraction(line, host, simulation)
   const [url = '', tempPath = '', sha256 = '', mode = '', path = ''] = script.args

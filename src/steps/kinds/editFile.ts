@@ -4,7 +4,7 @@ import {
   scriptOp,
   parseComparisonScriptOutput,
   parseScriptCall,
-  type CommandSimulator,
+  type InstantSimulator,
 } from '../../os/scriptCall.ts'
 import { getProperty, requireStringArg } from '../../os/text.ts'
 import type { Exit } from '../../plan/exit.ts'
@@ -143,7 +143,7 @@ function parseEditOptions(scriptArgs: readonly string[]): {
   return Object.fromEntries(options.map(([name = '', ...valueParts]) => [name, valueParts.join('=')]))
 }
 
-export const simulateEdit: CommandSimulator = (line, host, simulation) => {
+export const simulateEdit: InstantSimulator = (line, host, simulation) => {
   const script = parseScriptCall(line)
   if (script?.name !== LINES_SCRIPT_NAME && script?.name !== REPLACE_SCRIPT_NAME) return undefined
   const [operation, ...words] = script.args

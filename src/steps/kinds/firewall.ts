@@ -1,5 +1,5 @@
 import { exit } from '../../os/exit.ts'
-import { scriptOp, parseScriptCall, type CommandSimulator } from '../../os/scriptCall.ts'
+import { scriptOp, parseScriptCall, type InstantSimulator } from '../../os/scriptCall.ts'
 import { getProperty, formatJsonValue } from '../../os/text.ts'
 import type { Fact } from '../../plan/fact.ts'
 import type { FirewallSpec } from '../../playbook/steps.ts'
@@ -162,7 +162,7 @@ function parseNetwork(text: string, keyPath: KeyPath): string {
 }
 
 /** Every simulated host has a firewall, which is inactive until a step enables it. */
-const simulateFirewall: CommandSimulator = (line, host, simulation) => {
+const simulateFirewall: InstantSimulator = (line, host, simulation) => {
   const script = parseScriptCall(line)
   if (script?.name !== CHECK_SCRIPT_NAME && script?.name !== SET_SCRIPT_NAME) return undefined
   const [backend = '', from = '', ...rest] = script.args

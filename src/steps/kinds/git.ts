@@ -8,7 +8,7 @@ import {
   parseComparisonScriptOutput,
   parseScriptCall,
   simulateComparison,
-  type CommandSimulator,
+  type InstantSimulator,
 } from '../../os/scriptCall.ts'
 import { requireStringArg } from '../../os/text.ts'
 import { lookUpAnswer, type Fact, type Facts, factQuery } from '../../plan/fact.ts'
@@ -148,7 +148,7 @@ export function warnIfBranchCommitIsUnknown(check: Check, path: KeyPath): readon
 }
 
 /** Simulates a git checkout by writing only the repository's HEAD file, with the URL and the revision as its content. */
-const simulateGit: CommandSimulator = (line, host, simulation) => {
+const simulateGit: InstantSimulator = (line, host, simulation) => {
   const script = parseScriptCall(line)
   if (script?.name === BRANCH_SCRIPT_NAME) {
     const fakeCommit = createHash('sha1').update(script.args.slice(0, 2).join(' ')).digest('hex')

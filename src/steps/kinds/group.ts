@@ -1,5 +1,5 @@
 import { exit } from '../../os/exit.ts'
-import { scriptOp, parseScriptCall, type CommandSimulator } from '../../os/scriptCall.ts'
+import { scriptOp, parseScriptCall, type InstantSimulator } from '../../os/scriptCall.ts'
 import { requireStringArg } from '../../os/text.ts'
 import type { Fact } from '../../plan/fact.ts'
 import type { GroupSpec } from '../../playbook/steps.ts'
@@ -60,7 +60,7 @@ function draftGroupStep(spec: GroupSpec, { host, slug, read }: HostContext, keyP
 }
 
 /** Simulates groups. Every simulated user also has a group of the same name. */
-const simulateGroups: CommandSimulator = (line, host, simulation) => {
+const simulateGroups: InstantSimulator = (line, host, simulation) => {
   const { groups = {}, users } = readSimulatedHostState(simulation, host)
   const script = parseScriptCall(line)
   const [program, ...words] = line.argv

@@ -3,7 +3,7 @@ import { exit } from '../../os/exit.ts'
 import { scriptCommand, createScriptProbe, parseScriptCall } from '../../os/scriptCall.ts'
 import type { Fact } from '../../plan/fact.ts'
 import type { Check, HostName, Op } from '../../plan/step.ts'
-import type { CommandModel } from '../../twin/simulation.ts'
+import type { Simulator } from '../../simulator/simulation.ts'
 import { getMutableSimulatedHostState, readSimulatedHostState } from './simulatedState.ts'
 
 /** Identifies a server in a backend of an external HAProxy, by its name or its address. */
@@ -57,7 +57,7 @@ export function buildSetServerStateOp(
 }
 
 /** Simulates an HAProxy that knows every server and remembers which ones are drained. */
-export const simulateExternalHaproxy: CommandModel = (line, host, simulation) => {
+export const simulateExternalHaproxy: Simulator = (line, host, simulation) => {
   const script = parseScriptCall(line)
   if (script?.name === STATE_SCRIPT_NAME) {
     const [backend = '', server = ''] = script.args

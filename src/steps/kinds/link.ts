@@ -1,5 +1,5 @@
 import { exit } from '../../os/exit.ts'
-import { scriptOp, createScriptProbe, parseScriptCall, type CommandSimulator } from '../../os/scriptCall.ts'
+import { scriptOp, createScriptProbe, parseScriptCall, type InstantSimulator } from '../../os/scriptCall.ts'
 import type { Fact } from '../../plan/fact.ts'
 import { isPathMissing } from '../../plan/pathProbe.ts'
 import type { FileSpec } from '../../playbook/steps.ts'
@@ -46,7 +46,7 @@ export function draftLinkStep(spec: FileSpec, { host, read }: HostContext, keyPa
 }
 
 /** Simulates a symlink as a file with the content `-> TARGET`. */
-export const simulateLinks: CommandSimulator = (line, host, simulation) => {
+export const simulateLinks: InstantSimulator = (line, host, simulation) => {
   const script = parseScriptCall(line)
   const files = simulation.hosts[host]?.files ?? {}
   if (script?.name === READ_LINK_SCRIPT_NAME) {

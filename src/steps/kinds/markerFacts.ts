@@ -11,7 +11,7 @@ import {
   SET_MARKER_FOLDER,
 } from '../../plan/markers.ts'
 import type { Json } from '../../plan/step.ts'
-import type { Simulation, CommandModel, PendingCommand } from '../../twin/simulation.ts'
+import type { Simulation, Simulator, PendingCommand } from '../../simulator/simulation.ts'
 
 const LIST_SCRIPT = `${SET_MARKER_FOLDER}
 case $1 in *+boot) runbook_owed=${REBOOT_MARKER_FOLDER} ;; esac
@@ -126,7 +126,7 @@ export function whenSimulatedCommandSucceeds(
     : handleExit(result, simulation)
 }
 
-export const simulateMarkerCommands: CommandModel = (line, host, simulation, within) => {
+export const simulateMarkerCommands: Simulator = (line, host, simulation, within) => {
   const script = parseScriptCall(line)
   const [first = '', second = '', ...rest] = script?.args ?? []
   switch (script?.name) {

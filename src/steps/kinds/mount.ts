@@ -1,5 +1,5 @@
 import { exit } from '../../os/exit.ts'
-import { scriptOp, parseScriptCall, type CommandSimulator } from '../../os/scriptCall.ts'
+import { scriptOp, parseScriptCall, type InstantSimulator } from '../../os/scriptCall.ts'
 import { getProperty, requireStringArg } from '../../os/text.ts'
 import { canonicalJson } from '../../plan/canonical.ts'
 import { checkHolds } from '../../plan/check.ts'
@@ -149,7 +149,7 @@ function validateFstabField(text: string, keyPath: KeyPath): string {
   )
 }
 
-const simulateMounts: CommandSimulator = (line, host, simulation) => {
+const simulateMounts: InstantSimulator = (line, host, simulation) => {
   const script = parseScriptCall(line)
   const files = simulation.hosts[host]?.files ?? {}
   const table = files['/etc/fstab']?.content ?? ''

@@ -4,7 +4,7 @@ import { getOsState } from '../../os/bareHost.ts'
 import { exit } from '../../os/exit.ts'
 import { pinnedPackageCheck } from '../../os/facts.ts'
 import { HAS_APT, RPM_TOOL } from '../../os/rpm.ts'
-import { scriptOp, parseScriptCall, type CommandSimulator } from '../../os/scriptCall.ts'
+import { scriptOp, parseScriptCall, type InstantSimulator } from '../../os/scriptCall.ts'
 import { getProperty } from '../../os/text.ts'
 import type { Check, Json, Touches } from '../../plan/step.ts'
 import type { PackageSpec } from '../../playbook/steps.ts'
@@ -116,7 +116,7 @@ function listSideEffectsOfPackageStep(draft: StepDraft): Touches {
   }
 }
 
-const simulatePackages: CommandSimulator = (line, host, simulation) => {
+const simulatePackages: InstantSimulator = (line, host, simulation) => {
   const script = parseScriptCall(line)
   if (script?.name === 'runbook-step-replace') {
     const separatorIndex = script.args.indexOf('--')

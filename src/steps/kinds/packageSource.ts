@@ -1,7 +1,7 @@
 import { embedScript } from '../../embed/script.ts'
 import { exit } from '../../os/exit.ts'
 import { HAS_APT, repositoryFolders } from '../../os/rpm.ts'
-import { scriptOp, parseScriptCall, type CommandSimulator } from '../../os/scriptCall.ts'
+import { scriptOp, parseScriptCall, type InstantSimulator } from '../../os/scriptCall.ts'
 import { hideUrlPasswords } from '../../plan/urlPasswords.ts'
 import type { PackageSourceSpec } from '../../playbook/steps.ts'
 import { invalidKeys, invalidValue, UndecidedError, type KeyPath } from '../errors.ts'
@@ -97,7 +97,7 @@ function draftPackageSourceStep(spec: PackageSourceSpec, context: HostContext, k
 }
 
 /** Refreshing a package repository always succeeds on a simulated host, which can already install every package. */
-const simulateSourceRefresh: CommandSimulator = line =>
+const simulateSourceRefresh: InstantSimulator = line =>
   parseScriptCall(line)?.name === REFRESH_SCRIPT_NAME ? exit(0) : undefined
 
 export const packageSourceKind: StepKind<PackageSourceSpec> = {

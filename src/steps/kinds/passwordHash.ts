@@ -5,7 +5,7 @@ import {
   parseComparisonScriptOutput,
   parseScriptCall,
   simulateComparison,
-  type CommandSimulator,
+  type InstantSimulator,
 } from '../../os/scriptCall.ts'
 import { getProperty, requireStringArg } from '../../os/text.ts'
 import type { Fact } from '../../plan/fact.ts'
@@ -61,7 +61,7 @@ export function draftPasswordHash(
 }
 
 /** Simulates passwords by storing a digest of each hash. */
-export const simulatePasswords: CommandSimulator = (line, host, simulation) => {
+export const simulatePasswords: InstantSimulator = (line, host, simulation) => {
   const script = parseScriptCall(line)
   if (script?.name !== CHECK_SCRIPT_NAME && script?.name !== SET_SCRIPT_NAME) return undefined
   const [name = ''] = script.args

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { getOsState } from '../../os/bareHost.ts'
 import { exit } from '../../os/exit.ts'
-import { parseScriptCall, type CommandSimulator } from '../../os/scriptCall.ts'
+import { parseScriptCall, type InstantSimulator } from '../../os/scriptCall.ts'
 import { getProperty, requireStringArg } from '../../os/text.ts'
 import type { Exit } from '../../plan/exit.ts'
 import type { Fact } from '../../plan/fact.ts'
@@ -202,7 +202,7 @@ export function buildFileContentCheck(target: FileTarget, content: Value, host: 
   }
 }
 
-export const simulateFileCommands: CommandSimulator = (line, host, simulation) => {
+export const simulateFileCommands: InstantSimulator = (line, host, simulation) => {
   const files = simulation.hosts[host]?.files ?? {}
   const ownerOf = (path: string) =>
     (readSimulatedHostState(simulation, host).owners[path] ?? 'root:root').split(':')

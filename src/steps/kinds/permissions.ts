@@ -1,11 +1,11 @@
 import { embedScript } from '../../embed/script.ts'
 import { exit } from '../../os/exit.ts'
-import { scriptCommand, scriptOp, parseScriptCall, type CommandSimulator } from '../../os/scriptCall.ts'
+import { scriptCommand, scriptOp, parseScriptCall, type InstantSimulator } from '../../os/scriptCall.ts'
 import { getProperty, requireStringArg } from '../../os/text.ts'
 import type { Fact } from '../../plan/fact.ts'
 import { isPathMissing } from '../../plan/pathProbe.ts'
 import type { PermissionsSpec } from '../../playbook/steps.ts'
-import type { Simulation } from '../../twin/simulation.ts'
+import type { Simulation } from '../../simulator/simulation.ts'
 import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
 import { forecastMissingFile } from './caveat.ts'
 import { type FileTargetSpec, readFileTarget, readMode } from './paths.ts'
@@ -143,7 +143,7 @@ export function setSimulatedPermissions(
   if (owner + group !== '') state.owners[path] = `${owner || oldOwner}:${group || oldGroup}`
 }
 
-const simulatePermissions: CommandSimulator = (line, host, simulation) => {
+const simulatePermissions: InstantSimulator = (line, host, simulation) => {
   const script = parseScriptCall(line)
   if (script?.name !== CHECK_SCRIPT_NAME && script?.name !== SET_SCRIPT_NAME) return undefined
   const files = simulation.hosts[host]?.files ?? {}

@@ -4,7 +4,7 @@ import {
   scriptCommand,
   createScriptProbe,
   parseScriptCall,
-  type CommandSimulator,
+  type InstantSimulator,
 } from '../../os/scriptCall.ts'
 import { formatJsonValue, getProperty, requireStringArg } from '../../os/text.ts'
 import { type Fact, isFact } from '../../plan/fact.ts'
@@ -132,7 +132,7 @@ function describeExtraPackages(
 }
 
 /** Simulates the queries for a step's extra packages (always none) and for the current commit of a git checkout. */
-export const simulatePlanNotes: CommandSimulator = (line, host, simulation) => {
+export const simulatePlanNotes: InstantSimulator = (line, host, simulation) => {
   const script = parseScriptCall(line)
   if (script?.name === PACKAGES_SCRIPT_NAME) return exit(0, 'end\n')
   if (script?.name !== COMMIT_SCRIPT_NAME) return undefined

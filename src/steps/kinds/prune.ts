@@ -1,6 +1,6 @@
 import { embedScript } from '../../embed/script.ts'
 import { exit } from '../../os/exit.ts'
-import { parseScriptCall, type CommandSimulator } from '../../os/scriptCall.ts'
+import { parseScriptCall, type InstantSimulator } from '../../os/scriptCall.ts'
 import { getProperty, requireStringArg } from '../../os/text.ts'
 import { listStepCommands } from '../../plan/effects.ts'
 import { lookUpAnswer, type Fact } from '../../plan/fact.ts'
@@ -107,7 +107,7 @@ export function listPathsDeletedByCleanup(draft: StepDraft): Touches | undefined
   return { paths: args.filter((arg): arg is string => typeof arg === 'string' && arg.startsWith('/')) }
 }
 
-export const simulateExtraFiles: CommandSimulator = (line, host, simulation) => {
+export const simulateExtraFiles: InstantSimulator = (line, host, simulation) => {
   const script = parseScriptCall(line)
   if (script?.name !== LIST_SCRIPT_NAME) return undefined
   const [path = ''] = script.args

@@ -6,7 +6,7 @@ import type { Fact } from '../../plan/fact.ts'
 import { REBOOT_MARKER_FOLDER, markerAbsentCheck } from '../../plan/markers.ts'
 import type { Op } from '../../plan/step.ts'
 import type { RebootSpec } from '../../playbook/steps.ts'
-import type { CommandModel } from '../../twin/simulation.ts'
+import type { Simulator } from '../../simulator/simulation.ts'
 import { markSimulatedHandlerPending } from './markerFacts.ts'
 import { mountFact } from './mount.ts'
 import { getMutableSimulatedHostState } from './simulatedState.ts'
@@ -86,7 +86,7 @@ function draftRebootStep({ withinSeconds }: RebootSpec, { host, trigger }: HostC
 const BOOT_MS = 60_000
 
 /** Simulates a reboot: the host is down for a minute, then its enabled services start. */
-const simulateReboot: CommandModel = (line, host, simulation, within) => {
+const simulateReboot: Simulator = (line, host, simulation, within) => {
   const script = parseScriptCall(line)
   const simulatedHost = simulation.hosts[host]
   if (simulatedHost === undefined) return undefined

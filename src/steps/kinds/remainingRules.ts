@@ -1,5 +1,5 @@
 import { exit } from '../../os/exit.ts'
-import { type CommandSimulator, parseScriptCall, scriptCommand } from '../../os/scriptCall.ts'
+import { type InstantSimulator, parseScriptCall, scriptCommand } from '../../os/scriptCall.ts'
 import type { Fact } from '../../plan/fact.ts'
 import { REMAINING_SCRIPT } from './firewallScript.ts'
 import { readSimulatedHostState } from './simulatedState.ts'
@@ -37,7 +37,7 @@ export const remainingRulesFact: Fact<{
   },
 }
 
-export const simulateRemainingRules: CommandSimulator = (line, host, simulation) => {
+export const simulateRemainingRules: InstantSimulator = (line, host, simulation) => {
   const script = parseScriptCall(line)
   if (script?.name !== SCRIPT_NAME) return undefined
   const [backend = '', from = '', needed = '', , ...without] = script.args

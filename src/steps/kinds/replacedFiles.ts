@@ -1,7 +1,7 @@
 /** Steps replace a file by renaming a new one. This file forecasts what gets lost that way: the old mode, and mounts of the old file. */
 import { embedScript } from '../../embed/script.ts'
 import { exit } from '../../os/exit.ts'
-import { type CommandSimulator, parseScriptCall, scriptCommand } from '../../os/scriptCall.ts'
+import { type InstantSimulator, parseScriptCall, scriptCommand } from '../../os/scriptCall.ts'
 import { getProperty, stringOrEmpty } from '../../os/text.ts'
 import { type Fact, factQuery, lookUpAnswer, isFact } from '../../plan/fact.ts'
 import { type Caveat, forecastMissingFile, isPending, type ForecastContext } from './caveat.ts'
@@ -23,7 +23,7 @@ export const mountedFact: Fact<{ readonly paths: readonly string[] }> = {
   },
 }
 
-export const simulateMountedPaths: CommandSimulator = line =>
+export const simulateMountedPaths: InstantSimulator = line =>
   parseScriptCall(line)?.name === MOUNTED_SCRIPT_NAME ? exit(0) : undefined
 
 function forecastStaleMount(context: ForecastContext): readonly Caveat[] {

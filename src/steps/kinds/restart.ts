@@ -2,7 +2,7 @@ import { scriptOp, parseScriptCall } from '../../os/scriptCall.ts'
 import { START_UNIT, STAYS_UP, STEADY_SECONDS } from '../../os/unitScripts.ts'
 import { buildOpToClearPendingHandler, markerAbsentCheck, SET_MARKER_FOLDER } from '../../plan/markers.ts'
 import type { Change, Op } from '../../plan/step.ts'
-import type { CommandModel } from '../../twin/simulation.ts'
+import type { Simulator } from '../../simulator/simulation.ts'
 import { whenSimulatedCommandSucceeds, clearSimulatedPendingHandler } from './markerFacts.ts'
 import type { StepDraft, HostContext, ChangeTrigger } from './stepKind.ts'
 
@@ -49,7 +49,7 @@ export function draftRestartStep(
   }
 }
 
-export const simulateRestart: CommandModel = (line, host, simulation, within) => {
+export const simulateRestart: Simulator = (line, host, simulation, within) => {
   const script = parseScriptCall(line)
   if (script?.name !== RESTART_SCRIPT_NAME) return undefined
   const [verb = '', name = '', , step = ''] = script.args

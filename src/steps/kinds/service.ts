@@ -6,7 +6,7 @@ import { buildWatchedStartOp, STEADY_SECONDS } from '../../os/unitScripts.ts'
 import { lookUpAnswer, isFact } from '../../plan/fact.ts'
 import type { Op } from '../../plan/step.ts'
 import type { ServiceSpec } from '../../playbook/steps.ts'
-import type { CommandModel } from '../../twin/simulation.ts'
+import type { Simulator } from '../../simulator/simulation.ts'
 import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
 import { type ForecastContext, type Caveat, findsAsPlanned } from './caveat.ts'
 import { disruptUnit } from './disruptions.ts'
@@ -94,7 +94,7 @@ function forecastMissingUnit(_: ServiceSpec, context: ForecastContext): readonly
 }
 
 /** Passes the call straight to systemctl, because simulated hosts have no unit aliases. */
-const simulateSetBoot: CommandModel = (line, _host, _simulation, within) => {
+const simulateSetBoot: Simulator = (line, _host, _simulation, within) => {
   const script = parseScriptCall(line)
   if (script?.name !== SET_BOOT_SCRIPT_NAME) return undefined
   const argv = ['systemctl', ...script.args]

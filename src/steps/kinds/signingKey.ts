@@ -1,5 +1,5 @@
 import { exit } from '../../os/exit.ts'
-import { scriptOp, parseScriptCall, type CommandSimulator } from '../../os/scriptCall.ts'
+import { scriptOp, parseScriptCall, type InstantSimulator } from '../../os/scriptCall.ts'
 import type { Change } from '../../plan/step.ts'
 import { hideUrlPasswords } from '../../plan/urlPasswords.ts'
 import type { PackageSourceSpec } from '../../playbook/steps.ts'
@@ -90,7 +90,7 @@ export function draftSigningKey(
   }
 }
 
-export const simulateKeyInstall: CommandSimulator = (line, host, simulation) => {
+export const simulateKeyInstall: InstantSimulator = (line, host, simulation) => {
   const script = parseScriptCall(line)
   if (script?.name !== INSTALL_SCRIPT_NAME) return undefined
   const [download = '', path = '', url = ''] = script.args

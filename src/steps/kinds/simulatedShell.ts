@@ -1,10 +1,10 @@
 import { getOsState } from '../../os/bareHost.ts'
 import { exit } from '../../os/exit.ts'
-import type { CommandSimulator } from '../../os/scriptCall.ts'
+import type { InstantSimulator } from '../../os/scriptCall.ts'
 import type { Exit } from '../../plan/exit.ts'
 
 /** Simulates a few common programs in user-written commands, with `&&`, `;`, `>` and `>>` between them. */
-export const simulateUserCommand: CommandSimulator = ({ argv, env, stdin }, host, simulation) => {
+export const simulateUserCommand: InstantSimulator = ({ argv, env, stdin }, host, simulation) => {
   const [program, ...words] = argv
   const files = simulation.hosts[host]?.files ?? {}
   const exists = (path: string): boolean => files[path] !== undefined || files[`${path}/`] !== undefined

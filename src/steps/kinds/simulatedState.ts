@@ -1,4 +1,4 @@
-import type { Simulation } from '../../twin/simulation.ts'
+import type { Simulation } from '../../simulator/simulation.ts'
 
 /** The state that playbook steps keep on a simulated host, stored at `state.steps`. */
 export interface SimulatedStepState {

@@ -1,8 +1,8 @@
 import type { Exit } from '../../plan/exit.ts'
 import { listAcceptedExitCodes, unwrapCommand } from '../../plan/wrapped.ts'
-import type { CommandModel } from '../../twin/simulation.ts'
+import type { Simulator } from '../../simulator/simulation.ts'
 
-export const simulateWrappedCommand: CommandModel = (line, _host, _simulation, within) => {
+export const simulateWrappedCommand: Simulator = (line, _host, _simulation, within) => {
   const argv = unwrapCommand(line.argv)
   if (argv.length === line.argv.length) return undefined
   const result = within?.({ ...line, argv })

@@ -1,5 +1,5 @@
 import { exit } from '../../os/exit.ts'
-import { type CommandSimulator, parseScriptCall, scriptCommand } from '../../os/scriptCall.ts'
+import { type InstantSimulator, parseScriptCall, scriptCommand } from '../../os/scriptCall.ts'
 import { getProperty, objectOrEmpty, requireStringArg } from '../../os/text.ts'
 import { type Fact, factQuery, lookUpAnswer } from '../../plan/fact.ts'
 import type { UserSpec } from '../../playbook/steps.ts'
@@ -41,7 +41,7 @@ export const loginFact: Fact<LoginRules> = {
   },
 }
 
-export const simulateLoginRules: CommandSimulator = line =>
+export const simulateLoginRules: InstantSimulator = line =>
   parseScriptCall(line)?.name === LOGIN_SCRIPT_NAME ? exit(0, 'usepam yes\n') : undefined
 
 /** False only if a list of sshd certainly has none of the names. An entry may be a pattern, or `USER@HOST`. */

@@ -3,7 +3,7 @@ import type { Fact, Facts } from '../../plan/fact.ts'
 import type { KindDoc } from '../../plan/kind.ts'
 import type { MarkerName } from '../../plan/markers.ts'
 import type { Change, HostName, Precondition, Risk, Step, Touches } from '../../plan/step.ts'
-import type { CommandModel } from '../../twin/simulation.ts'
+import type { Simulator } from '../../simulator/simulation.ts'
 import type { KeyPath } from '../errors.ts'
 import type { ValueReader } from '../language/reader.ts'
 import type { Caveat, ForecastContext } from './caveat.ts'
@@ -49,7 +49,7 @@ export interface StepKind<Spec> extends Pick<KindDoc, 'title' | 'does' | 'care'>
   forecast?(spec: Spec, context: ForecastContext): readonly Caveat[]
   /** A query without arguments that `forecast` needs, besides the step's checks. */
   readonly caveatFact?: Fact
-  readonly simulate?: CommandModel
+  readonly simulate?: Simulator
 }
 
 export function listCheckedValues(

@@ -1,5 +1,5 @@
 import { exit } from '../../os/exit.ts'
-import type { CommandSimulator } from '../../os/scriptCall.ts'
+import type { InstantSimulator } from '../../os/scriptCall.ts'
 import { requireStringArg } from '../../os/text.ts'
 import { factQuery, type Fact } from '../../plan/fact.ts'
 import { isPathMissing } from '../../plan/pathProbe.ts'
@@ -55,7 +55,7 @@ function collapseBlanks(value: string): string {
   return value.trim().replaceAll(/[ \t]+/g, ' ')
 }
 
-const simulateSysctl: CommandSimulator = ({ argv }, host, simulation) => {
+const simulateSysctl: InstantSimulator = ({ argv }, host, simulation) => {
   const [program, ...words] = argv
   const last = words.at(-1) ?? ''
   if (program === 'cat' && last.startsWith('/proc/sys/')) {

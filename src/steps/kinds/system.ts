@@ -1,7 +1,7 @@
 import { embedScript } from '../../embed/script.ts'
 import { getOsState } from '../../os/bareHost.ts'
 import { exit } from '../../os/exit.ts'
-import { scriptOp, createScriptProbe, parseScriptCall, type CommandSimulator } from '../../os/scriptCall.ts'
+import { scriptOp, createScriptProbe, parseScriptCall, type InstantSimulator } from '../../os/scriptCall.ts'
 import type { Fact } from '../../plan/fact.ts'
 import type { Check, Op } from '../../plan/step.ts'
 import type { SystemSpec } from '../../playbook/steps.ts'
@@ -77,7 +77,7 @@ function draftSystemStep(spec: SystemSpec, { host, read }: HostContext, keyPath:
 }
 
 /** Simulates system settings. Every time zone, locale and module is available. */
-const simulateSystemSettings: CommandSimulator = (line, host, simulation) => {
+const simulateSystemSettings: InstantSimulator = (line, host, simulation) => {
   const script = parseScriptCall(line)
   const [name = '', value = ''] = script?.args ?? []
   const { system = {} } = readSimulatedHostState(simulation, host)

@@ -1,6 +1,6 @@
 import { embedScript } from '../../embed/script.ts'
 import { exit } from '../../os/exit.ts'
-import { scriptOp, createScriptProbe, parseScriptCall, type CommandSimulator } from '../../os/scriptCall.ts'
+import { scriptOp, createScriptProbe, parseScriptCall, type InstantSimulator } from '../../os/scriptCall.ts'
 import { digest } from '../../plan/canonical.ts'
 import type { Fact } from '../../plan/fact.ts'
 import type { Change, HostName, Json } from '../../plan/step.ts'
@@ -43,7 +43,7 @@ export function buildRollbackFromUndoRecord(
   }
 }
 
-export const simulateUndo: CommandSimulator = (line, host, simulation) => {
+export const simulateUndo: InstantSimulator = (line, host, simulation) => {
   const script = parseScriptCall(line)
   const [name = ''] = script?.args ?? []
   const undoRecord = readSimulatedHostState(simulation, host).undo?.[name]

@@ -7,7 +7,7 @@ import {
   parseComparisonScriptOutput,
   parseScriptCall,
   simulateComparison,
-  type CommandSimulator,
+  type InstantSimulator,
 } from '../../os/scriptCall.ts'
 import type { Fact } from '../../plan/fact.ts'
 import type { Check, Op } from '../../plan/step.ts'
@@ -72,7 +72,7 @@ export function draftExtraction(
 }
 
 /** Simulates an extraction by storing a fingerprint of the archive and member. */
-export const simulateExtraction: CommandSimulator = (line, host, simulation) => {
+export const simulateExtraction: InstantSimulator = (line, host, simulation) => {
   const script = parseScriptCall(line)
   const files = simulation.hosts[host]?.files ?? {}
   const fingerprint = (sha256: string, member: string): string =>

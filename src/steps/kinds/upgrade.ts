@@ -3,7 +3,7 @@ import { WITH_NEEDRESTART } from '../../os/apt.ts'
 import { getOsState } from '../../os/bareHost.ts'
 import { exit } from '../../os/exit.ts'
 import { HAS_APT } from '../../os/rpm.ts'
-import { parseScriptCall, type CommandSimulator, scriptCommand } from '../../os/scriptCall.ts'
+import { parseScriptCall, type InstantSimulator, scriptCommand } from '../../os/scriptCall.ts'
 import { getProperty } from '../../os/text.ts'
 import { lookUpAnswer, type Fact, type Facts, factQuery } from '../../plan/fact.ts'
 import type { FactRef, HostName, Json } from '../../plan/step.ts'
@@ -168,7 +168,7 @@ export function forecastUpgrade(
 }
 
 /** Simulates upgrades. Any package whose version differs from the simulated repository's counts as upgradable. */
-export const simulateUpgrades: CommandSimulator = (line, host, simulation) => {
+export const simulateUpgrades: InstantSimulator = (line, host, simulation) => {
   const script = parseScriptCall(line)
   const os = getOsState(simulation, host)
   if (script?.name === LIST_INSTALLED_SCRIPT_NAME) {

@@ -1,5 +1,5 @@
 import { exit } from '../../os/exit.ts'
-import { scriptOp, createScriptProbe, parseScriptCall, type CommandSimulator } from '../../os/scriptCall.ts'
+import { scriptOp, createScriptProbe, parseScriptCall, type InstantSimulator } from '../../os/scriptCall.ts'
 import { getProperty } from '../../os/text.ts'
 import type { Fact } from '../../plan/fact.ts'
 import type { Op, Touches } from '../../plan/step.ts'
@@ -140,7 +140,7 @@ function listSideEffectsOfUserStep(draft: StepDraft): Touches {
   return { names: [name], paths: [...ACCOUNT_FILES, typeof home === 'string' ? home : defaultHome] }
 }
 
-const simulateUsers: CommandSimulator = (line, host, simulation) => {
+const simulateUsers: InstantSimulator = (line, host, simulation) => {
   const script = parseScriptCall(line)
   if (line.argv[0] === 'userdel') {
     const name = line.argv[1] ?? ''

@@ -1,5 +1,5 @@
 import { exit } from '../../os/exit.ts'
-import { scriptOp, parseScriptCall, type CommandSimulator } from '../../os/scriptCall.ts'
+import { scriptOp, parseScriptCall, type InstantSimulator } from '../../os/scriptCall.ts'
 import { quote } from '../../plan/quote.ts'
 import type { Op, Value } from '../../plan/step.ts'
 import type { CommandLine } from '../../playbook/steps.ts'
@@ -74,7 +74,7 @@ export function buildValidatedWrite(
 }
 
 /** Simulates a validated write. Validation always succeeds on a simulated host. */
-export const simulateValidatedWrite: CommandSimulator = (line, host, simulation) => {
+export const simulateValidatedWrite: InstantSimulator = (line, host, simulation) => {
   const script = parseScriptCall(line)
   if (script?.name === VALIDATE_SCRIPT_NAME) return exit(0)
   if (script?.name !== 'runbook-step-tested') return undefined

@@ -3,13 +3,13 @@ import { getProperty } from '../../os/text.ts'
 import { listStepCommands } from '../../plan/effects.ts'
 import type { Exit } from '../../plan/exit.ts'
 import type { Plan, Step, Value } from '../../plan/step.ts'
-import type { Simulation, CommandModel } from '../../twin/simulation.ts'
+import type { Simulation, Simulator } from '../../simulator/simulation.ts'
 
 export interface CustomCommandSimulation {
   /** Ids of the steps whose commands are assumed to succeed. */
   readonly taken: readonly string[]
   /** Simulator for the playbook's own commands. It must take precedence over the simulators for Docker, UCP and DTR. */
-  readonly model: CommandModel
+  readonly simulator: Simulator
 }
 
 const SUCCESS: Exit = { code: 0, stdout: '', stderr: '' }
@@ -18,7 +18,7 @@ const GOAL_NOT_MET: Exit = { code: 1, stdout: '', stderr: 'not yet, on simulated
 /** Simulates the playbook's own commands. A command that cannot be simulated is assumed to have had its intended effect, or to pass if it is waited for. */
 export function simulateCustomCommands(
   plan: Pick<Plan, 'steps'>,
-  models: readonly CommandModel[],
+  simulators: readonly Simulator[],
   simulation: Simulation,
 ): CustomCommandSimulation {
   const taken: string[] = []
@@ -26,7 +26,7 @@ export function simulateCustomCommands(
   const goalChecks = new Map<string, { step: Step; exit: number; output: string }>()
   const copy = structuredClone(simulation)
   const isKnown = (host: string, argv: readonly string[]): boolean =>
-    runFirstMatchingSimulator(models, { argv, env: {} }, host, copy) !== undefined
+    runFirstMatchingSimulator(simulators, { argv, env: {} }, host, copy) !== undefined
   for (const step of plan.steps) {
     if (step.kind !== 'step.command' && step.kind !== 'step.waitFor') continue
     const isModelled = listCommandLines(step).every(argv => isKnown(step.host, argv))
@@ -43,11 +43,11 @@ export function simulateCustomCommands(
   }
   return {
     taken,
-    model(line, host, now) {
+    simulator(line, host, now) {
       const key = commandKey(host, line.argv)
       const run = runs.get(key)
       if (run?.isModelled) {
-        const answer = runFirstMatchingSimulator(models, line, host, now)
+        const answer = runFirstMatchingSimulator(simulators, line, host, now)
         const markDone = (exit: Exit, then: Simulation): Exit => {
           if (exit.code === 0) then.shared[`own ${run.step.id}`] = true
           return exit
@@ -75,13 +75,13 @@ export function simulateCustomCommands(
 }
 
 function runFirstMatchingSimulator(
-  models: readonly CommandModel[],
+  simulators: readonly Simulator[],
   line: CommandLine,
   host: string,
   simulation: Simulation,
-): ReturnType<CommandModel> {
-  for (const model of models) {
-    const answer = model(line, host, simulation)
+): ReturnType<Simulator> {
+  for (const simulator of simulators) {
+    const answer = simulator(line, host, simulation)
     if (answer !== undefined) return answer
   }
   return undefined

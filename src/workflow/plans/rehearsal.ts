@@ -14,14 +14,14 @@ import type { Check, Digest, Json, Plan, Step } from '../../plan/step.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import { createRedact } from '../../run/redact.ts'
 import { openSessions, type Runtime } from '../../run/runtime.ts'
-import { generateRandomFaultPairs, simulateFaultCases } from '../../twin/cases.ts'
-import { createVirtualClock } from '../../twin/clock.ts'
-import { connectTwin } from '../../twin/connect.ts'
-import { type Fault, faultKinds } from '../../twin/faults.ts'
-import { simulateRun, type SimulationSetup } from '../../twin/simulateRun.ts'
-import { rehearse } from '../../twin/rehearse.ts'
-import type { Simulation } from '../../twin/simulation.ts'
-import { UndisturbedRunError } from '../../twin/trials.ts'
+import { generateRandomFaultPairs, simulateFaultCases } from '../../simulator/cases.ts'
+import { createVirtualClock } from '../../simulator/clock.ts'
+import { connectSimulator } from '../../simulator/connect.ts'
+import { type Fault, faultKinds } from '../../simulator/faults.ts'
+import { simulateRun, type SimulationSetup } from '../../simulator/simulateRun.ts'
+import { rehearse } from '../../simulator/rehearse.ts'
+import type { Simulation } from '../../simulator/simulation.ts'
+import { UndisturbedRunError } from '../../simulator/trials.ts'
 import { describeFailure, getFailureOutputTail } from '../../views/failure.ts'
 import { indexFactDefinitions } from '../observe/connect.ts'
 import { excludeHosts } from '../observe/excludeHosts.ts'
@@ -91,7 +91,7 @@ async function applyEarlierPlaybook(
   const skipped = new Set<string>()
   const isSkipped = (step: Step): boolean => skipped.has(withoutHost(step))
   const taken = new Set(
-    simulateCustomCommands(plan, createSimulationSetup(playbook, bare).models, bare).taken,
+    simulateCustomCommands(plan, createSimulationSetup(playbook, bare).simulators, bare).taken,
   )
   for (let simulation = bare; ;) {
     const steps = plan.steps.map(step =>
@@ -99,7 +99,7 @@ async function applyEarlierPlaybook(
     )
     const ended = await simulateRun(
       { ...plan, steps },
-      addCustomCommandModel(plan, createSimulationSetup(playbook, simulation)).setup,
+      addCustomCommandSimulator(plan, createSimulationSetup(playbook, simulation)).setup,
       {},
     )
     simulation = ended.simulation
@@ -136,7 +136,7 @@ async function applyEarlierPlaybook(
 export function createSimulatedPlanningEnvironment(playbook: ValidPlaybook, simulation: Simulation): Runtime {
   const setup = createSimulationSetup(playbook, simulation)
   const clock = createVirtualClock(simulation.clockMs)
-  const connect = connectTwin(structuredClone(simulation), setup.models, clock)
+  const connect = connectSimulator(structuredClone(simulation), setup.simulators, clock)
   const ask = (): Promise<never> => Promise.reject(new Error('planning must not prompt the operator'))
   return { ...setup, hosts: playbook.topology.hosts, connect, clock, ask, redact: createRedact() }
 }
@@ -177,7 +177,7 @@ export async function rehearsePlan(
       `this plan cannot be rehearsed from ${from}: there, ${describeStepDifference(extraIds, missingIds)}`,
       'name the playbook that was last applied to these hosts: --after OLD.yml',
     )
-  const { setup, taken } = addCustomCommandModel(plan, createSimulationSetup(playbook, simulation))
+  const { setup, taken } = addCustomCommandSimulator(plan, createSimulationSetup(playbook, simulation))
   try {
     const pairs = sampling.pairs ?? 0
     const isDrawn = createFaultSampler(sampling.most === 0 ? undefined : sampling.most, sampling.seed)
@@ -244,7 +244,7 @@ export function createSimulationSetup(
 ): SimulationSetup {
   return {
     simulation,
-    models: products.map(product => product.model),
+    simulators: products.map(product => product.simulator),
     facts: indexFactDefinitions(products),
     // The fake secret contains characters that need escaping, so that leaks of an escaped form are detected too.
     secret: secret ?? (reference => `pretended "&<'$/+ secret of ${reference}`),
@@ -254,9 +254,9 @@ export function createSimulationSetup(
   }
 }
 
-export function addCustomCommandModel(plan: Plan, setup: SimulationSetup) {
-  const { taken, model } = simulateCustomCommands(plan, setup.models, setup.simulation)
-  return { setup: { ...setup, models: [model, ...setup.models] }, taken: taken.length }
+export function addCustomCommandSimulator(plan: Plan, setup: SimulationSetup) {
+  const { taken, simulator } = simulateCustomCommands(plan, setup.simulators, setup.simulation)
+  return { setup: { ...setup, simulators: [simulator, ...setup.simulators] }, taken: taken.length }
 }
 
 function readFileIfChecksumMatches(path: string, sha256: Digest): string {

@@ -1,6 +1,6 @@
 import { CommandError } from '../../adapters/terminal/exit.ts'
-import { openVolumeAsClient } from '../../models/volumeUses.ts'
-import type { Simulation } from '../../twin/simulation.ts'
+import { openVolumeAsClient } from '../../simulated/volumeUses.ts'
+import type { Simulation } from '../../simulator/simulation.ts'
 
 /** @throws CommandError if no task serves with the volume */
 function openVolume(simulation: Simulation, volume: string) {

@@ -1,9 +1,9 @@
 import { CommandError } from '../../adapters/terminal/exit.ts'
-import * as damage from '../../models/faults/damage.ts'
-import { getSimulatedStore } from '../../models/state/storage.ts'
+import * as damage from '../../simulated/faults/damage.ts'
+import { getSimulatedStore } from '../../simulated/state/storage.ts'
 import { createBareSimulation, getOsState } from '../../os/bareHost.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import type { Simulation } from '../../twin/simulation.ts'
+import type { Simulation } from '../../simulator/simulation.ts'
 import { getMachineKey, type Machine, type SandboxHosts } from './state.ts'
 
 /** Adds a bare machine for each new address of a playbook. */

@@ -15,9 +15,9 @@ import type { Host, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import { loadStepTools } from '../../steps/language/interpreters.ts'
-import { connectTwin } from '../../twin/connect.ts'
-import { serveTwin, type TwinServers } from '../../twin/server.ts'
-import type { CommandModel } from '../../twin/simulation.ts'
+import { connectSimulator } from '../../simulator/connect.ts'
+import { serveSimulator, type SimulatorServers } from '../../simulator/server.ts'
+import type { Simulator } from '../../simulator/simulation.ts'
 import { simulateCustomCommands } from '../plans/customCommands.ts'
 import { createSkippingClock, type SkippingClock } from './clock.ts'
 import { type Call, type CommandCalls, connectToServer, exchangeCalls } from './control.ts'
@@ -137,18 +137,19 @@ function createHandlers(
   }: ServerOptions & { save: () => void; onCall: () => void; isAsking: () => boolean },
 ) {
   const { simulation, machines } = hosts
-  const servers = new Map<string, Promise<TwinServers>>()
+  const servers = new Map<string, Promise<SimulatorServers>>()
   const outageCounts = new Map<string, number>()
-  const productModels = products.map(product => product.model)
+  const productSimulators = products.map(product => product.simulator)
   const simulateCommands = () =>
-    simulateCustomCommands({ steps: Object.values(hosts.commands) }, productModels, simulation).model
-  let commandModel = simulateCommands()
+    simulateCustomCommands({ steps: Object.values(hosts.commands) }, productSimulators, simulation).simulator
+  let commandSimulator = simulateCommands()
 
   /** Simulates every command, and lets it die with its machine. */
-  const model: CommandModel = (line, host, _, within) => {
+  const simulator: Simulator = (line, host, _, within) => {
     const outages = outageCounts.get(host)
-    let answer = commandModel(line, host, simulation)
-    for (const productModel of productModels) answer ??= productModel(line, host, simulation, within)
+    let answer = commandSimulator(line, host, simulation)
+    for (const productSimulator of productSimulators)
+      answer ??= productSimulator(line, host, simulation, within)
     if (answer === undefined || !('finish' in answer)) return answer
     const { finish, stop } = answer
     return {
@@ -163,7 +164,7 @@ function createHandlers(
   }
   // Leases age in real time, because their heartbeats come in real time.
   const connect = spoil(
-    connectTwin(simulation, [model], clock, {
+    connectSimulator(simulation, [simulator], clock, {
       datesFiles: true,
       uptimeSeconds: () => Math.floor(Date.now() / 1000),
     }),
@@ -190,14 +191,14 @@ function createHandlers(
     findPlaybook: (names: readonly string[]) => findPlaybook(hosts, names),
     addCommands(steps: readonly Step[]) {
       for (const step of steps) hosts.commands[step.id] = step
-      commandModel = simulateCommands()
+      commandSimulator = simulateCommands()
     },
     /** Returns the way to a host's machine, or undefined if none answers at its address. */
     async locate(host: Host) {
       const id = machines[getMachineKey(host)]?.id
       if (id === undefined || !simulation.hosts[id]?.up) return undefined
       const login: Host = { name: id, address: host.address, port: 22, user: 'root', roles: [], sudo: 'no' }
-      const server = await getOrCompute(servers, id, () => serveTwin(connect, [login], { onCall }))
+      const server = await getOrCompute(servers, id, () => serveSimulator(connect, [login], { onCall }))
       return { host: server.at(login), knownHosts: server.knownHosts, privateKeys: [server.clientKey] }
     },
     describe: () => ({ count: Object.keys(machines).length, outages: listOutages(hosts) }),

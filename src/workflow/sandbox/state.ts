@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { CommandError } from '../../adapters/terminal/exit.ts'
 import { SANDBOX_STATE } from '../../adapters/terminal/sandbox.ts'
 import type { Host, Step } from '../../plan/step.ts'
-import type { SimulatedHost, Simulation } from '../../twin/simulation.ts'
+import type { SimulatedHost, Simulation } from '../../simulator/simulation.ts'
 
 /** A simulated machine. Like a real one it is known by its address, so it stays the same when a playbook renames it. */
 export interface Machine {

@@ -1,11 +1,11 @@
 import { readdirSync } from 'node:fs'
 import { expect, it } from 'vitest'
-import { simulateRun } from '../../../src/twin/simulateRun.ts'
-import type { Simulation } from '../../../src/twin/simulation.ts'
+import { simulateRun } from '../../../src/simulator/simulateRun.ts'
+import type { Simulation } from '../../../src/simulator/simulation.ts'
 import { estimatePlanDuration } from '../../../src/views/overview.ts'
 import { buildSavedPlan, getPlanReport } from '../../../src/workflow/plans/planFile.ts'
 import {
-  addCustomCommandModel,
+  addCustomCommandSimulator,
   createSimulatedHosts,
   createSimulationSetup,
   planAgainstSimulatedHosts,
@@ -27,7 +27,7 @@ const countSeconds = (from = '', to = ''): number => (Date.parse(to) - Date.pars
 async function compare(name: string, playbook: ValidPlaybook, simulation: Simulation): Promise<void> {
   const observation = await planAgainstSimulatedHosts(playbook, simulation)
   const report = getPlanReport(buildSavedPlan(playbook, observation, 'offline'))
-  const { setup } = addCustomCommandModel(observation.plan, createSimulationSetup(playbook, simulation))
+  const { setup } = addCustomCommandSimulator(observation.plan, createSimulationSetup(playbook, simulation))
   const { events, run } = await simulateRun(observation.plan, setup, {})
   expect(run.outcome).toBe('done')
   const took = countSeconds(events[0]?.at, events.at(-1)?.at)

@@ -2,7 +2,7 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { simulateReplicaCrash, getSimulatedDtr } from '../../../src/models/state/dtr.ts'
+import { simulateReplicaCrash, getSimulatedDtr } from '../../../src/simulated/state/dtr.ts'
 import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import { simulateCluster, type DirectCluster } from '../../support/simulatedCluster.ts'

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import { powerOff, powerOn } from '../../../src/models/faults/damage.ts'
+import { powerOff, powerOn } from '../../../src/simulated/faults/damage.ts'
 import { operate } from './operated.ts'
 
 const COMMON = `runbook: 1

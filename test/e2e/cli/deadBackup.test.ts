@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, expect, it } from 'vitest'
-import { findVolume } from '../../../src/models/volumeUses.ts'
+import { findVolume } from '../../../src/simulated/volumeUses.ts'
 import { type Operated, operateInstalled } from './operated.ts'
 
 let site: Operated

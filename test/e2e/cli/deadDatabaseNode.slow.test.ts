@@ -2,7 +2,7 @@
 import { appendFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import { powerOff } from '../../../src/models/faults/damage.ts'
+import { powerOff } from '../../../src/simulated/faults/damage.ts'
 import { addRows, listRows } from '../../../src/workflow/sandbox/dataClient.ts'
 import { operateInstalled } from './operated.ts'
 

@@ -3,8 +3,8 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { CommandLine } from '../../../src/hosts/commandLine.ts'
 import { type Connect, Unreachable } from '../../../src/hosts/session.ts'
 import { exit } from '../../../src/os/exit.ts'
-import { createVirtualClock } from '../../../src/twin/clock.ts'
-import { connectTwin } from '../../../src/twin/connect.ts'
+import { createVirtualClock } from '../../../src/simulator/clock.ts'
+import { connectSimulator } from '../../../src/simulator/connect.ts'
 import { exec, type ExecArgs } from '../../../src/cli/commands/exec.ts'
 import { lock } from '../../../src/cli/commands/lock.ts'
 import { type Standing, standing } from './standing.ts'
@@ -36,7 +36,11 @@ describe('exec with piped input', () => {
     const received: string[] = []
     const readInput = () => (input ? Readable.from([input]) : expect.unreachable('the input was read'))
     const connect: Connect = async host => {
-      const session = await connectTwin(structuredClone(cluster.simulation), [], createVirtualClock(0))(host)
+      const session = await connectSimulator(
+        structuredClone(cluster.simulation),
+        [],
+        createVirtualClock(0),
+      )(host)
       const answer = ({ stdin }: CommandLine) => {
         if (stdin !== undefined) received.push(stdin)
         return exit(0)

@@ -2,7 +2,7 @@ import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import type { Connect } from '../../../src/hosts/session.ts'
-import { powerOff, powerOn } from '../../../src/models/faults/damage.ts'
+import { powerOff, powerOn } from '../../../src/simulated/faults/damage.ts'
 import { operate } from './operated.ts'
 
 const PLAYBOOK = `runbook: 1

@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished } from 'vitest'
 import type { Connect } from '../../../src/hosts/session.ts'
-import { dtrCanReachUcp } from '../../../src/models/dtr/trust.ts'
-import { getSimulatedDtr } from '../../../src/models/state/dtr.ts'
+import { dtrCanReachUcp } from '../../../src/simulated/dtr/trust.ts'
+import { getSimulatedDtr } from '../../../src/simulated/state/dtr.ts'
 import { typed } from './readLine.ts'
 import { standing } from './standing.ts'
 

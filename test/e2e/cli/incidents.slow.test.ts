@@ -2,9 +2,9 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { type Connect, Unreachable } from '../../../src/hosts/session.ts'
-import { emptyStores, powerOff } from '../../../src/models/faults/damage.ts'
-import { getSwarms, readEngineState } from '../../../src/models/state/docker.ts'
-import { getSimulatedDtr, simulateReplicaCrash } from '../../../src/models/state/dtr.ts'
+import { emptyStores, powerOff } from '../../../src/simulated/faults/damage.ts'
+import { getSwarms, readEngineState } from '../../../src/simulated/state/docker.ts'
+import { getSimulatedDtr, simulateReplicaCrash } from '../../../src/simulated/state/dtr.ts'
 import { operate, type Operated, operateInstalled } from './operated.ts'
 
 async function install(name: string, spoil?: (connect: Connect) => Connect): Promise<Operated> {

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest'
 import { init, type InitArgs } from '../../../src/cli/commands/init.ts'
 import { plan } from '../../../src/cli/commands/plan.ts'
 import { status } from '../../../src/cli/commands/status.ts'
-import { serializeSimulationWithoutJobsAndTimestamps } from '../../../src/twin/outcomes.ts'
+import { serializeSimulationWithoutJobsAndTimestamps } from '../../../src/simulator/outcomes.ts'
 import { type Standing, standing } from './standing.ts'
 
 /** Over real SSH: what init writes is a playbook that plan, status and editors take. */

@@ -8,8 +8,8 @@ import { text } from 'node:stream/consumers'
 import { expect, it, onTestFinished } from 'vitest'
 import { createBareSimulation } from '../../../src/os/bareHost.ts'
 import { products } from '../../../src/procedures/catalog/products.ts'
-import { connectTwin } from '../../../src/twin/connect.ts'
-import { serveTwin } from '../../../src/twin/server.ts'
+import { connectSimulator } from '../../../src/simulator/connect.ts'
+import { serveSimulator } from '../../../src/simulator/server.ts'
 import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
 import { createDemoClock } from '../../support/demoClock.ts'
 import { findProgram, whyMissing } from '../../support/programs.ts'
@@ -56,10 +56,14 @@ steps:
 `,
   )
   const { topology } = await loadValidPlaybook('site.yml', captureIo(folder).io)
-  const models = products.map(product => product.model)
+  const simulators = products.map(product => product.simulator)
   const hosts = Object.values(topology.hosts)
-  const twin = connectTwin(createBareSimulation(topology), models, createDemoClock(Date.now(), 1))
-  const served = await serveTwin(twin, hosts)
+  const simulator = connectSimulator(
+    createBareSimulation(topology),
+    simulators,
+    createDemoClock(Date.now(), 1),
+  )
+  const served = await serveSimulator(simulator, hosts)
   writeFileSync(join(folder, 'key'), served.clientKey, { mode: 0o600 })
   const [port = 0] = hosts.map(host => served.at(host).port)
   const sockets: Socket[] = []

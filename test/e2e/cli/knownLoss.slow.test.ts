@@ -1,13 +1,13 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { emptyStores } from '../../../src/models/faults/damage.ts'
-import { getBlobStoreId, getSimulatedDtr } from '../../../src/models/state/dtr.ts'
+import { emptyStores } from '../../../src/simulated/faults/damage.ts'
+import { getBlobStoreId, getSimulatedDtr } from '../../../src/simulated/state/dtr.ts'
 import {
   getSimulatedStore,
   listSimulatedImages,
   setSimulatedStore,
-} from '../../../src/models/state/storage.ts'
+} from '../../../src/simulated/state/storage.ts'
 import { getOsState } from '../../../src/os/bareHost.ts'
 import { getMutableSimulatedHostState } from '../../../src/steps/kinds/simulatedState.ts'
 import { operateInstalled, type Operated, type Screen } from './operated.ts'

@@ -1,14 +1,14 @@
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { simulateEngineStop } from '../../../src/models/state/docker.ts'
-import { getBlobStoreId, getSimulatedDtr } from '../../../src/models/state/dtr.ts'
+import { simulateEngineStop } from '../../../src/simulated/state/docker.ts'
+import { getBlobStoreId, getSimulatedDtr } from '../../../src/simulated/state/dtr.ts'
 import { getOsState } from '../../../src/os/bareHost.ts'
 import {
   getSimulatedStore,
   listSimulatedImages,
   setSimulatedStore,
-} from '../../../src/models/state/storage.ts'
+} from '../../../src/simulated/state/storage.ts'
 import type { Connect } from '../../../src/hosts/session.ts'
 import { operateInstalled, type Operated, type Screen } from './operated.ts'
 

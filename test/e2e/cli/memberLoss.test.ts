@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished } from 'vitest'
-import { changeStores, emptyStores, powerOff, powerOn } from '../../../src/models/faults/damage.ts'
+import { changeStores, emptyStores, powerOff, powerOn } from '../../../src/simulated/faults/damage.ts'
 import { registryPaths } from '../../../src/products/registry/paths.ts'
 import { operateInstalled } from './operated.ts'
 

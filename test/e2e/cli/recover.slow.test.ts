@@ -1,12 +1,12 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { ensureEngineState } from '../../../src/models/state/docker.ts'
-import { simulateReplicaCrash, getSimulatedDtr } from '../../../src/models/state/dtr.ts'
+import { ensureEngineState } from '../../../src/simulated/state/docker.ts'
+import { simulateReplicaCrash, getSimulatedDtr } from '../../../src/simulated/state/dtr.ts'
 import { recover, type RecoverArgs } from '../../../src/cli/commands/recover.ts'
 import { resume } from '../../../src/cli/commands/resume.ts'
 import type { Connect } from '../../../src/hosts/session.ts'
-import { serializeSimulationWithoutJobsAndTimestamps } from '../../../src/twin/outcomes.ts'
+import { serializeSimulationWithoutJobsAndTimestamps } from '../../../src/simulator/outcomes.ts'
 import { type Standing, standing } from './standing.ts'
 
 /** Over real SSH, one story: whole, a replica lost, looked at, refused, saved, brought back. */

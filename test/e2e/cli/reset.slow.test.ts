@@ -1,9 +1,9 @@
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import type { SimulatedSwarm } from '../../../src/models/state/docker.ts'
+import type { SimulatedSwarm } from '../../../src/simulated/state/docker.ts'
 import { loadRun } from '../../../src/workflow/runs/runFolder.ts'
 import { reset, type ResetArgs } from '../../../src/cli/commands/reset.ts'
-import { serializeSimulationWithoutJobsAndTimestamps } from '../../../src/twin/outcomes.ts'
+import { serializeSimulationWithoutJobsAndTimestamps } from '../../../src/simulator/outcomes.ts'
 import { type Standing, standing } from './standing.ts'
 
 /** Over real SSH, one story: refused until the name is said, then all goes, and a second one does nothing. */

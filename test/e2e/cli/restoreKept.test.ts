@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, expect, it } from 'vitest'
 import { forgetSetValues } from '../../../src/adapters/terminal/setValues.ts'
-import { getSwarms } from '../../../src/models/state/docker.ts'
+import { getSwarms } from '../../../src/simulated/state/docker.ts'
 import { exit } from '../../../src/os/exit.ts'
 import { operate, type Operated } from './operated.ts'
 

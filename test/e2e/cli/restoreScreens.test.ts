@@ -1,5 +1,5 @@
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { replaceDisk, stopService } from '../../../src/models/faults/damage.ts'
+import { replaceDisk, stopService } from '../../../src/simulated/faults/damage.ts'
 import { createBareSimulation } from '../../../src/os/bareHost.ts'
 import { operate, operateInstalled } from './operated.ts'
 

@@ -95,7 +95,7 @@ async function tripsPerStep(command: (path: string) => object, most: number): Pr
 }
 
 const numbers = (count: number): readonly number[] => Array.from({ length: count }, (_, i) => i + 1)
-/** A command that the twin knows. */
+/** A command that the simulator knows. */
 const make = (path: string): object => ({ argv: ['install', '-d', '-m', '0755', path], creates: path })
 const thirty = [
   ...numbers(10).map(i => ({

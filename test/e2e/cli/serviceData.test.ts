@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { powerOff, stopService } from '../../../src/models/faults/damage.ts'
-import { getServiceKeys, setServiceData } from '../../../src/models/state/customServices.ts'
+import { powerOff, stopService } from '../../../src/simulated/faults/damage.ts'
+import { getServiceKeys, setServiceData } from '../../../src/simulated/state/customServices.ts'
 import { operateInstalled } from './operated.ts'
 
 const OFFLINE = '{ dump: kv-dump, load: kv-load, count: kv-count, folder: /var/lib/kv }'

@@ -3,9 +3,9 @@ import { appendFileSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileS
 import { join } from 'node:path'
 import { generateIdentity, identityToRecipient } from 'age-encryption'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { stopService } from '../../../src/models/faults/damage.ts'
-import { readEngineState } from '../../../src/models/state/docker.ts'
-import { getServiceKeys, setServiceData } from '../../../src/models/state/customServices.ts'
+import { stopService } from '../../../src/simulated/faults/damage.ts'
+import { readEngineState } from '../../../src/simulated/state/docker.ts'
+import { getServiceKeys, setServiceData } from '../../../src/simulated/state/customServices.ts'
 import { addRows, listRows } from '../../../src/workflow/sandbox/dataClient.ts'
 import { operateInstalled } from './operated.ts'
 

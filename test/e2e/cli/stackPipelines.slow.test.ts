@@ -3,8 +3,8 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { exits } from '../../../src/adapters/terminal/exit.ts'
 import { forgetSetValues } from '../../../src/adapters/terminal/setValues.ts'
-import { stopService } from '../../../src/models/faults/damage.ts'
-import { findSwarmOfHost } from '../../../src/models/state/docker.ts'
+import { stopService } from '../../../src/simulated/faults/damage.ts'
+import { findSwarmOfHost } from '../../../src/simulated/state/docker.ts'
 import { type Operated, operateInstalled, type Screen } from './operated.ts'
 
 const SWARM = `runbook: 1

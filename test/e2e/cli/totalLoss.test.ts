@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { generateIdentity, identityToRecipient } from 'age-encryption'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { createBareSimulation } from '../../../src/os/bareHost.ts'
-import { setSimulatedStore, getSimulatedStore } from '../../../src/models/state/storage.ts'
+import { setSimulatedStore, getSimulatedStore } from '../../../src/simulated/state/storage.ts'
 import { bucket } from '../../unit/adapters/stores/bucket.ts'
 import { operate, type Operated } from './operated.ts'
 

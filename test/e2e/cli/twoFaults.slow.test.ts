@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import { powerOff, stopService } from '../../../src/models/faults/damage.ts'
+import { powerOff, stopService } from '../../../src/simulated/faults/damage.ts'
 import { operateInstalled } from './operated.ts'
 
 async function openEditedSite(name: string, before: string, after: string) {

@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest'
 import type { Connect } from '../../../src/hosts/session.ts'
-import { stopService } from '../../../src/models/faults/damage.ts'
+import { stopService } from '../../../src/simulated/faults/damage.ts'
 import { operate, operateInstalled } from './operated.ts'
 
 const NO_ANSWER = { code: undefined, stdout: '', stderr: 'the question was not answered in time' }

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { describe, expect, it } from 'vitest'
 import { collectFindings } from '../../../src/compile/compile.ts'
-import { startSwarm } from '../../../src/models/state/docker.ts'
+import { startSwarm } from '../../../src/simulated/state/docker.ts'
 import { FATAL_LINE } from '../../../src/products/docker/api.ts'
 import { importLaunchpad } from '../../../src/import/launchpad.ts'
 import { products as allProducts } from '../../../src/procedures/catalog/products.ts'
@@ -18,8 +18,15 @@ import { getVendorImageRepository } from '../../../src/playbook/images.ts'
 import { loadPlaybook } from '../../../src/playbook/read.ts'
 import { playbookSchema } from '../../../src/playbook/schemaAt.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
-import { simulateRun } from '../../../src/twin/simulateRun.ts'
-import { observe, PASSWORD, planOf, products, createSetup, standing } from '../../unit/products/ucp/onTwin.ts'
+import { simulateRun } from '../../../src/simulator/simulateRun.ts'
+import {
+  observe,
+  PASSWORD,
+  planOf,
+  products,
+  createSetup,
+  standing,
+} from '../../unit/products/ucp/onSimulator.ts'
 import { platform } from '../../unit/products/ucp/topology.ts'
 
 /**

@@ -7,13 +7,13 @@ import {
   dtrReplicaQuery,
   asDtrTopology,
 } from '../../../src/products/dtr/queries.ts'
-import { simulateReplicaCrash } from '../../../src/models/state/dtr.ts'
-import { readEngineState } from '../../../src/models/state/docker.ts'
+import { simulateReplicaCrash } from '../../../src/simulated/state/dtr.ts'
+import { readEngineState } from '../../../src/simulated/state/docker.ts'
 import { factKey } from '../../../src/plan/fact.ts'
 import { forecastPlan } from '../../../src/plan/forecast.ts'
 import type { Json } from '../../../src/plan/step.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
-import type { Simulation } from '../../../src/twin/simulation.ts'
+import type { Simulation } from '../../../src/simulator/simulation.ts'
 import { built, observe, playbook, watched } from '../../simulation/matrix/pairs.ts'
 
 let five: Simulation

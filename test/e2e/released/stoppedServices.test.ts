@@ -1,9 +1,9 @@
 import { expect, it, onTestFinished } from 'vitest'
 import type { CommandLine } from '../../../src/hosts/commandLine.ts'
-import { findService } from '../../../src/models/serviceRequests.ts'
-import { stacksModel } from '../../../src/models/stacks.ts'
-import { getSwarms } from '../../../src/models/state/docker.ts'
-import { volumesModel } from '../../../src/models/volumes.ts'
+import { findService } from '../../../src/simulated/serviceRequests.ts'
+import { stacksSimulator } from '../../../src/simulated/stacks.ts'
+import { getSwarms } from '../../../src/simulated/state/docker.ts'
+import { volumesSimulator } from '../../../src/simulated/volumes.ts'
 import { findPin } from '../../../src/products/stacks/pin.ts'
 import { operateInstalled } from '../cli/operated.ts'
 
@@ -11,8 +11,9 @@ it("a sandbox stops, moves and starts a service by the scripts in a released ver
   const site = await operateInstalled('volumes', '')
   onTestFinished(() => site.close())
   const swarm = Object.values(getSwarms(site.simulation))[0] ?? expect.fail('no swarm')
-  const simulate = (line: CommandLine): ReturnType<typeof stacksModel> =>
-    stacksModel(line, 'm1', site.simulation, simulate) ?? volumesModel(line, 'm1', site.simulation, simulate)
+  const simulate = (line: CommandLine): ReturnType<typeof stacksSimulator> =>
+    stacksSimulator(line, 'm1', site.simulation, simulate) ??
+    volumesSimulator(line, 'm1', site.simulation, simulate)
   function run(name: string, args: readonly string[], stdin = '') {
     const argv = ['sh', '-c', 'read_service() { :; }', `runbook-${name}`, 'shop_db', ...args]
     expect(simulate({ argv, env: {}, stdin })).toMatchObject({ code: 0 })

@@ -12,9 +12,9 @@ import { plan as planCommand } from '../../../src/cli/commands/plan.ts'
 import { connectReadOnly } from '../../../src/hosts/readonly.ts'
 import { showOp } from '../../../src/plan/show.ts'
 import type { SavedPlan } from '../../../src/plan/saved.ts'
-import { createVirtualClock } from '../../../src/twin/clock.ts'
-import { connectTwin } from '../../../src/twin/connect.ts'
-import { serializeSimulationWithoutJobsAndTimestamps } from '../../../src/twin/outcomes.ts'
+import { createVirtualClock } from '../../../src/simulator/clock.ts'
+import { connectSimulator } from '../../../src/simulator/connect.ts'
+import { serializeSimulationWithoutJobsAndTimestamps } from '../../../src/simulator/outcomes.ts'
 import { plainStyle } from '../../../src/views/layout.ts'
 import { renderMarkdownWithinBudget } from '../../../src/views/markdown.ts'
 import { listPendingSteps } from '../../../src/views/overview.ts'
@@ -155,10 +155,12 @@ const rows: readonly (() => Promise<Row>)[] = [
     const same =
       createHash('sha256').update(serializeSimulationWithoutJobsAndTimestamps(simulation)).digest('hex') ===
       before
-    const models = products.map(product => product.model)
+    const simulators = products.map(product => product.simulator)
     const host = Object.values(playbook.topology.hosts)[0]
     if (host === undefined) throw new Error('no host')
-    const session = await connectReadOnly(connectTwin(simulation, models, createVirtualClock(0)))(host)
+    const session = await connectReadOnly(connectSimulator(simulation, simulators, createVirtualClock(0)))(
+      host,
+    )
     let refused = 0
     for (const act of [
       () =>

@@ -24,7 +24,7 @@ import type { Json } from '../../../src/plan/step.ts'
 import { buildVirtualIpSpec } from '../../../src/playbook/virtualAddress.ts'
 import { command } from '../../lab/command.ts'
 import { cannotExitCode, whyNoLab } from '../../lab/machine.ts'
-import { example } from '../../unit/products/dtr/onTwin.ts'
+import { example } from '../../unit/products/dtr/onSimulator.ts'
 import { type Ended, inRoot, type Release, releases, rootOf } from './release.ts'
 
 /** `npm run test:external versions [RELEASE…]`: what we write and send, given to the programs of several Debian releases. Ends with 1 when one refuses it. */

@@ -14,11 +14,11 @@ import type { Plan } from '../../../src/plan/step.ts'
 import { downloadRunFile, listRunsStoredOnHost } from '../../../src/run/replicate.ts'
 import { createRedact } from '../../../src/run/redact.ts'
 import { openSessions, type Runtime } from '../../../src/run/runtime.ts'
-import { connectTwin } from '../../../src/twin/connect.ts'
-import type { Simulation } from '../../../src/twin/simulation.ts'
-import { type TwinServers, serveTwin } from '../../../src/twin/server.ts'
+import { connectSimulator } from '../../../src/simulator/connect.ts'
+import type { Simulation } from '../../../src/simulator/simulation.ts'
+import { type SimulatorServers, serveSimulator } from '../../../src/simulator/server.ts'
 import { plainStyle } from '../../../src/views/layout.ts'
-import { toySimulation, toyFacts, toyModel, toyPlan } from '../../support/toy.ts'
+import { toySimulation, toyFacts, toySimulator, toyPlan } from '../../support/toy.ts'
 
 /** The process is gone: nothing after this happens in this controller, not even giving back what it held. */
 export class Killed extends Error {
@@ -28,7 +28,7 @@ export class Killed extends Error {
 export interface Cluster {
   readonly plan: Plan
   readonly simulation: Simulation
-  readonly served: TwinServers
+  readonly served: SimulatorServers
   readonly folder: string
   /** How often each effect was begun, by host and words. */
   readonly begun: Map<string, number>
@@ -48,14 +48,14 @@ export async function cluster(): Promise<Cluster> {
   const simulation = toySimulation(Object.keys(plan.hosts))
   const begun = new Map<string, number>()
   const bornMs = performance.now()
-  const twin = connectTwin(simulation, [toyModel], clock, {
+  const simulator = connectSimulator(simulation, [toySimulator], clock, {
     uptimeSeconds: () => Math.floor((performance.now() - bornMs) / 1000) + 1000 + found.aged,
     heard(host, { argv }, how) {
       const effect = `${host} ${argv.join(' ')}`
       if (how === 'exec') begun.set(effect, (begun.get(effect) ?? 0) + 1)
     },
   })
-  const served = await serveTwin(twin, Object.values(plan.hosts), {
+  const served = await serveSimulator(simulator, Object.values(plan.hosts), {
     onCall: (_host, _call, drop) => {
       found.onCall(drop)
     },

@@ -1,6 +1,6 @@
 import { rmSync } from 'node:fs'
 import { afterEach, describe, expect, test } from 'vitest'
-import { applyLeaseAction } from '../../../src/twin/lease.ts'
+import { applyLeaseAction } from '../../../src/simulator/lease.ts'
 import { type Cluster, cluster, controller, fetched, go, wrong } from './cluster.ts'
 import { random } from './random.ts'
 

@@ -6,9 +6,9 @@ import { products } from '../../../src/procedures/catalog/products.ts'
 import { createBareSimulation } from '../../../src/os/bareHost.ts'
 import { createProcessIo } from '../../../src/cli/processIo.ts'
 import type { Connect } from '../../../src/hosts/session.ts'
-import { connectTwin } from '../../../src/twin/connect.ts'
-import type { Simulation } from '../../../src/twin/simulation.ts'
-import { serveTwin } from '../../../src/twin/server.ts'
+import { connectSimulator } from '../../../src/simulator/connect.ts'
+import type { Simulation } from '../../../src/simulator/simulation.ts'
+import { serveSimulator } from '../../../src/simulator/server.ts'
 import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import { shipped } from '../../support/shipped.ts'
@@ -45,8 +45,8 @@ export async function serveHosts(
   const { topology } = await loadValidPlaybook(playbook, io)
   const bornMs = performance.now()
   const names = Object.keys(topology.hosts).sort()
-  let twin: Connect = host => Promise.reject(new Error(`${host.name} is not there yet`))
-  const served = await serveTwin(host => twin(host), Object.values(topology.hosts), {
+  let simulator: Connect = host => Promise.reject(new Error(`${host.name} is not there yet`))
+  const served = await serveSimulator(host => simulator(host), Object.values(topology.hosts), {
     address: name => `127.0.77.${String(names.indexOf(name) + 1)}`,
   })
   writeFileSync(join(folder, 'known_hosts'), served.knownHosts)
@@ -76,10 +76,10 @@ export async function serveHosts(
   }
   const simulation = { ...createBareSimulation(moved), clockMs: clock.now() }
   const begun: string[] = []
-  twin = injectFaults(
-    connectTwin(
+  simulator = injectFaults(
+    connectSimulator(
       simulation,
-      products.map(product => product.model),
+      products.map(product => product.simulator),
       clock,
       {
         uptimeSeconds: () => Math.floor((performance.now() - bornMs) / 1000) + 1000 + hosts.aged,

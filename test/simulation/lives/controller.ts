@@ -1,7 +1,7 @@
 import { cpSync, existsSync, mkdirSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Connect, Session } from '../../../src/hosts/session.ts'
-import { ControllerKilled } from '../../../src/twin/faults.ts'
+import { ControllerKilled } from '../../../src/simulator/faults.ts'
 import type { PlanReport } from '../../../src/views/planReport.ts'
 import { folder, type Site } from './site.ts'
 import { time } from './virtualTime.ts'

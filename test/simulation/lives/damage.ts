@@ -1,20 +1,20 @@
 import { rmSync } from 'node:fs'
-import { getSimulatedBalancer } from '../../../src/models/state/balancer.ts'
-import { findNodeOfHost, getSwarms, readEngineState } from '../../../src/models/state/docker.ts'
-import { simulateReplicaCrash, getBlobStoreId, getSimulatedDtr } from '../../../src/models/state/dtr.ts'
-import { FILLER } from '../../../src/models/state/registry.ts'
+import { getSimulatedBalancer } from '../../../src/simulated/state/balancer.ts'
+import { findNodeOfHost, getSwarms, readEngineState } from '../../../src/simulated/state/docker.ts'
+import { simulateReplicaCrash, getBlobStoreId, getSimulatedDtr } from '../../../src/simulated/state/dtr.ts'
+import { FILLER } from '../../../src/simulated/state/registry.ts'
 import {
   getSimulatedStore,
   listSimulatedImages,
   setSimulatedStore,
-} from '../../../src/models/state/storage.ts'
-import { getSimulatedUcp } from '../../../src/models/state/ucp.ts'
-import { simulateContainerRestart } from '../../../src/models/faults/model.ts'
+} from '../../../src/simulated/state/storage.ts'
+import { getSimulatedUcp } from '../../../src/simulated/state/ucp.ts'
+import { simulateContainerRestart } from '../../../src/simulated/faults/simulator.ts'
 import { getOsState } from '../../../src/os/bareHost.ts'
 import { listBackedUpData, REPOSITORY } from './judge/data.ts'
 import { backupsFolder, type Site } from './site.ts'
 import { deleteVolume, rescheduleTask } from './volumes.ts'
-import * as simulated from '../../../src/models/faults/damage.ts'
+import * as simulated from '../../../src/simulated/faults/damage.ts'
 
 /** Something that happens to a host or to the storage. Does nothing where there is nothing to damage. */
 type Damage = (site: Site, host: string, detail: string) => void

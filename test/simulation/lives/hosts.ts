@@ -5,8 +5,8 @@ import { getRecordPath } from '../../../src/diagnosis/record.ts'
 import { runBatchSequentially } from '../../../src/hosts/protocol/batch.ts'
 import { type Connect, type Session, Unreachable } from '../../../src/hosts/session.ts'
 import { exit } from '../../../src/os/exit.ts'
-import { connectTwin } from '../../../src/twin/connect.ts'
-import type { CommandModel, PendingCommand } from '../../../src/twin/simulation.ts'
+import { connectSimulator } from '../../../src/simulator/connect.ts'
+import type { Simulator, PendingCommand } from '../../../src/simulator/simulation.ts'
 import type { Site } from './site.ts'
 import { time } from './virtualTime.ts'
 import type { Job, Witness } from './judge/witness.ts'
@@ -28,15 +28,15 @@ const UNKNOWN: Exit = { code: undefined, stdout: '', stderr: 'the job is gone an
 const HANGING: PendingCommand = { tookMs: Infinity, finish: () => UNKNOWN, stop: () => undefined }
 
 /** Simulates `cp`, by which the playbook of custom steps shows that a change was followed. */
-const copyModel: CommandModel = ({ argv: [program, from = '', to = ''] }, host, { hosts }) => {
+const copySimulator: Simulator = ({ argv: [program, from = '', to = ''] }, host, { hosts }) => {
   const { files = {} } = hosts[host] ?? {}
   if (program !== 'cp' || files[from] === undefined) return undefined
   files[to] = { ...files[from] }
   return { code: 0, stdout: '', stderr: '' }
 }
 
-/** Lists a host's backup records with their true age, read from the backup set's name. The twin calls every set new. */
-const backupAgeModel: CommandModel = ({ argv: [, , , script, folder = ''] }, host, { hosts, clockMs }) => {
+/** Lists a host's backup records with their true age, read from the backup set's name. The simulator calls every set new. */
+const backupAgeSimulator: Simulator = ({ argv: [, , , script, folder = ''] }, host, { hosts, clockMs }) => {
   if (script !== 'runbook-backup-sets') return undefined
   const records = Object.entries(hosts[host]?.files ?? {}).flatMap(([path, { content }]) => {
     const made = path.replace(folder, '').replace(/^\/(....)(..)(..T..)(..)(..Z)-.*\.json$/, '$1-$2-$3:$4:$5')
@@ -49,7 +49,7 @@ const backupAgeModel: CommandModel = ({ argv: [, , , script, folder = ''] }, hos
 export class Hosts {
   private readonly site: Site
   private readonly witness: Witness
-  private readonly twin: Connect
+  private readonly simulator: Connect
   private starting:
     | { line: CommandLine; hooks: CallHooks; job: Job | undefined; mishap: string | undefined }
     | undefined
@@ -57,9 +57,9 @@ export class Hosts {
   constructor(site: Site, witness: Witness) {
     this.site = site
     this.witness = witness
-    this.twin = connectTwin(
+    this.simulator = connectSimulator(
       site.simulation,
-      [this.watchCommand, copyModel, backupAgeModel, ...products.map(({ model }) => model)],
+      [this.watchCommand, copySimulator, backupAgeSimulator, ...products.map(({ simulator }) => simulator)],
       time,
       {
         uptimeSeconds: host => Math.floor((time.now() - (site.poweredOffMs[host] ?? 0)) / 1000),
@@ -67,7 +67,7 @@ export class Hosts {
     )
   }
 
-  private readonly watchCommand: CommandModel = (line, host, _, within) => {
+  private readonly watchCommand: Simulator = (line, host, _, within) => {
     if (this.starting?.line !== line) return undefined
     const { job, mishap, hooks } = this.starting
     const startMs = time.now()
@@ -95,7 +95,7 @@ export class Hosts {
   connect(hooks: CallHooks): Connect {
     return async target => {
       const { name } = target
-      const twin = await this.twin(target)
+      const simulator = await this.simulator(target)
       const isUp = (): boolean => this.site.simulation.hosts[name]?.up === true
       const send = async <T>(call: Promise<T>): Promise<T> => {
         const isLost = hooks.afterSending(name)
@@ -109,13 +109,13 @@ export class Hosts {
         )
       }
       const session: Session = {
-        ...twin,
+        ...simulator,
         probe: (lines, options) => {
           this.witness.keepTexts(
             'a command line',
             lines.flatMap(({ argv }) => argv),
           )
-          return send(twin.probe(lines, options))
+          return send(simulator.probe(lines, options))
         },
         exec: (line, options) => {
           if (
@@ -126,18 +126,18 @@ export class Hosts {
             this.witness.keepTexts('a command line', line.argv)
             this.starting = { line, hooks, job: hooks.onJob(options.job, line), mishap: hooks.beforeEffect() }
           }
-          return send(twin.exec(line, options))
+          return send(simulator.exec(line, options))
         },
         write: (...file) => {
           // Like a lease or a journal's copy, the record of what was applied changes nothing in the cluster.
           if (file[0] === getRecordPath(this.site.kind.name))
-            return this.site.keepsNoRecord ? Promise.resolve(exit(0)) : twin.write(...file)
+            return this.site.keepsNoRecord ? Promise.resolve(exit(0)) : simulator.write(...file)
           const job = isUp() ? this.startCaptureMark(name, file[0], hooks) : undefined
           if (hooks.beforeEffect()) return send(Promise.resolve(FAILURE))
           if (job) this.witness.endJob(job, 0)
-          return send(twin.write(...file))
+          return send(simulator.write(...file))
         },
-        lease: action => send((twin as Required<Session>).lease(action)),
+        lease: action => send((simulator as Required<Session>).lease(action)),
         batch: batch => runBatchSequentially(session, batch),
       }
       return session

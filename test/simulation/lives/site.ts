@@ -12,7 +12,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parse, stringify } from 'yaml'
 import { createBareHost } from '../../../src/os/bareHost.ts'
-import type { Simulation } from '../../../src/twin/simulation.ts'
+import type { Simulation } from '../../../src/simulator/simulation.ts'
 import type { Kind } from './kinds.ts'
 import type { VolumeName } from './volumes.ts'
 

@@ -1,5 +1,5 @@
 import { Socket } from 'node:net'
-import type { VirtualClock } from '../../../src/twin/clock.ts'
+import type { VirtualClock } from '../../../src/simulator/clock.ts'
 import { makeFileCallsInstant } from './instantFiles.ts'
 
 interface Timer {

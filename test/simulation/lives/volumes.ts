@@ -1,6 +1,6 @@
 // The kind `volumes`: a stack with a dumped and a copied volume, and the events that only it has.
-import { readEngineState } from '../../../src/models/state/docker.ts'
-import { listVolumeUses, newVolume } from '../../../src/models/volumeUses.ts'
+import { readEngineState } from '../../../src/simulated/state/docker.ts'
+import { listVolumeUses, newVolume } from '../../../src/simulated/volumeUses.ts'
 import { withPin } from '../../../src/products/stacks/pin.ts'
 import type { Kind } from './kinds.ts'
 import type { Site } from './site.ts'

@@ -1,8 +1,8 @@
 import fc from 'fast-check'
 import { beforeAll, expect, it } from 'vitest'
-import { ensureEngineState } from '../../../src/models/state/docker.ts'
-import { simulateReplicaCrash, getSimulatedDtr } from '../../../src/models/state/dtr.ts'
-import type { Simulation } from '../../../src/twin/simulation.ts'
+import { ensureEngineState } from '../../../src/simulated/state/docker.ts'
+import { simulateReplicaCrash, getSimulatedDtr } from '../../../src/simulated/state/dtr.ts'
+import type { Simulation } from '../../../src/simulator/simulation.ts'
 import { built, pair, playbook } from './pairs.ts'
 
 const all = ['d1', 'd2', 'd3', 'd4', 'd5']

@@ -3,7 +3,7 @@ import { availableParallelism } from 'node:os'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import { sampleIntegers } from '../../../src/workflow/plans/rehearsal.ts'
-import type { Simulation } from '../../../src/twin/simulation.ts'
+import type { Simulation } from '../../../src/simulator/simulation.ts'
 import { built, cuts, type Ending, pair, playbooks } from './pairs.ts'
 import { type Start, starts } from './starts.ts'
 

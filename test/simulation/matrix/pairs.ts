@@ -1,5 +1,5 @@
 import { dtr } from '../../../src/procedures/catalog/dtr.ts'
-import { isReplicaRunning, getSimulatedDtr } from '../../../src/models/state/dtr.ts'
+import { isReplicaRunning, getSimulatedDtr } from '../../../src/simulated/state/dtr.ts'
 import { products } from '../../../src/procedures/catalog/products.ts'
 import { createBareSimulation } from '../../../src/os/bareHost.ts'
 import { type Observation, observeHosts } from '../../../src/workflow/observe/observation.ts'
@@ -13,11 +13,11 @@ import type { Topology } from '../../../src/playbook/topology.ts'
 import { compareRunWithPlan } from '../../../src/run/fidelity.ts'
 import { createRedact } from '../../../src/run/redact.ts'
 import { openSessions } from '../../../src/run/runtime.ts'
-import { createVirtualClock } from '../../../src/twin/clock.ts'
-import { connectTwin } from '../../../src/twin/connect.ts'
-import type { Simulation, CommandModel } from '../../../src/twin/simulation.ts'
-import { type SimulatedRun, simulateRun, type SimulationSetup } from '../../../src/twin/simulateRun.ts'
-import { example, secret } from '../../unit/products/dtr/onTwin.ts'
+import { createVirtualClock } from '../../../src/simulator/clock.ts'
+import { connectSimulator } from '../../../src/simulator/connect.ts'
+import type { Simulation, Simulator } from '../../../src/simulator/simulation.ts'
+import { type SimulatedRun, simulateRun, type SimulationSetup } from '../../../src/simulator/simulateRun.ts'
+import { example, secret } from '../../unit/products/dtr/onSimulator.ts'
 import type { Start } from './starts.ts'
 import { installOnce } from '../../support/installOnce.ts'
 
@@ -98,7 +98,7 @@ export async function observe(topology: Topology, simulation: Simulation): Promi
   const setup = createSetup(simulation)
   const clock = createVirtualClock(simulation.clockMs)
   const looked = structuredClone(simulation)
-  const connect = connectTwin(looked, setup.models, clock, { guardProbes: true })
+  const connect = connectSimulator(looked, setup.simulators, clock, { guardProbes: true })
   const ask = (): Promise<never> => Promise.reject(new Error('planning asks nobody'))
   const runtime = { ...setup, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }
   const observation = await observeHosts(
@@ -199,7 +199,7 @@ export async function watched(
   simulation: Simulation,
 ): Promise<{ readonly performance: SimulatedRun; readonly lowest: number }> {
   let lowest = Infinity
-  const spy: CommandModel = (_line, _host, now) => {
+  const spy: Simulator = (_line, _host, now) => {
     const members = Object.entries(getSimulatedDtr(now)?.members ?? {})
     const up = members.filter(([id, { host }]) => isReplicaRunning(now, id, host)).length
     if (members.length > 0) lowest = Math.min(lowest, up - (Math.floor(members.length / 2) + 1))
@@ -208,7 +208,7 @@ export async function watched(
   const setup = createSetup(simulation)
   const performance = await simulateRun(
     plan,
-    { ...setup, models: [spy, ...setup.models] },
+    { ...setup, simulators: [spy, ...setup.simulators] },
     { guardProbes: true },
   )
   return { performance, lowest }
@@ -217,7 +217,7 @@ export async function watched(
 export function createSetup(simulation: Simulation): SimulationSetup {
   return {
     simulation,
-    models: products.map(product => product.model),
+    simulators: products.map(product => product.simulator),
     facts: indexFactDefinitions(products),
     secret,
     file: file => `pretend content of ${file}\n`,

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest'
-import { getSimulatedDtr } from '../../../src/models/state/dtr.ts'
+import { getSimulatedDtr } from '../../../src/simulated/state/dtr.ts'
 import { createBareSimulation } from '../../../src/os/bareHost.ts'
 import { forecastPlan } from '../../../src/plan/forecast.ts'
-import type { Simulation } from '../../../src/twin/simulation.ts'
+import type { Simulation } from '../../../src/simulator/simulation.ts'
 import { observe, playbook, printedMargin, watched } from './pairs.ts'
 
 /** The registry of seven hosts with its first so many as replicas; what is too much goes. */

@@ -1,9 +1,9 @@
-import { ensureEngineState, findSwarmOfHost } from '../../../src/models/state/docker.ts'
-import { simulateReplicaCrash, getSimulatedDtr } from '../../../src/models/state/dtr.ts'
-import { setSimulatedBalancer, getSimulatedBalancer } from '../../../src/models/state/balancer.ts'
+import { ensureEngineState, findSwarmOfHost } from '../../../src/simulated/state/docker.ts'
+import { simulateReplicaCrash, getSimulatedDtr } from '../../../src/simulated/state/dtr.ts'
+import { setSimulatedBalancer, getSimulatedBalancer } from '../../../src/simulated/state/balancer.ts'
 import { getOsState } from '../../../src/os/bareHost.ts'
-import { getSimulatedUcp, withTomlSetting } from '../../../src/models/state/ucp.ts'
-import type { Simulation, MutableJson } from '../../../src/twin/simulation.ts'
+import { getSimulatedUcp, withTomlSetting } from '../../../src/simulated/state/ucp.ts'
+import type { Simulation, MutableJson } from '../../../src/simulator/simulation.ts'
 
 /** One way a cluster may be found: made from a whole one of so many replicas, or by an installation that was cut. */
 export interface Start {

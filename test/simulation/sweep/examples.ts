@@ -14,16 +14,16 @@ import { hasErrors } from '../../../src/playbook/diagnostic.ts'
 import type { RegistrySpec, Topology } from '../../../src/playbook/topology.ts'
 import { createRedact } from '../../../src/run/redact.ts'
 import { openSessions } from '../../../src/run/runtime.ts'
-import { createVirtualClock } from '../../../src/twin/clock.ts'
-import { connectTwin } from '../../../src/twin/connect.ts'
-import type { Simulation } from '../../../src/twin/simulation.ts'
-import { simulateRun, type SimulationSetup } from '../../../src/twin/simulateRun.ts'
+import { createVirtualClock } from '../../../src/simulator/clock.ts'
+import { connectSimulator } from '../../../src/simulator/connect.ts'
+import type { Simulation } from '../../../src/simulator/simulation.ts'
+import { simulateRun, type SimulationSetup } from '../../../src/simulator/simulateRun.ts'
 import { indexFactDefinitions } from '../../../src/workflow/observe/connect.ts'
 import { excludeHosts } from '../../../src/workflow/observe/excludeHosts.ts'
 import { checkPlaybook } from '../../../src/workflow/observe/load.ts'
 import { observeHosts } from '../../../src/workflow/observe/observation.ts'
 import { simulateCustomCommands } from '../../../src/workflow/plans/customCommands.ts'
-import { backedUp, creating, restoring, wiped } from '../../unit/procedures/backup/onTwin.ts'
+import { backedUp, creating, restoring, wiped } from '../../unit/procedures/backup/onSimulator.ts'
 import { type Loss, losses } from '../../unit/procedures/recover/losses.ts'
 import { type Change, changes, playbooksOf } from '../../e2e/changes/changes.ts'
 import { toyPlan, toySetup } from '../../support/toy.ts'
@@ -239,7 +239,7 @@ async function keptOf(name: string): Promise<Example> {
 function createSetup(simulation: Simulation, file: SimulationSetup['file']): SimulationSetup {
   return {
     simulation,
-    models: products.map(product => product.model),
+    simulators: products.map(product => product.simulator),
     facts: indexFactDefinitions(products),
     secret: canary,
     file,
@@ -257,7 +257,9 @@ export async function planned(
   without: readonly HostName[] = [],
 ): Promise<Pick<Example, 'plan' | 'setup'>> {
   const clock = createVirtualClock(setup.simulation.clockMs)
-  const connect = connectTwin(structuredClone(setup.simulation), setup.models, clock, { guardProbes: true })
+  const connect = connectSimulator(structuredClone(setup.simulation), setup.simulators, clock, {
+    guardProbes: true,
+  })
   const { hosts } = topology
   const ask = (): Promise<never> => Promise.reject(new Error('planning asks nobody'))
   const runtime = { ...setup, hosts, connect, clock, ask, redact: createRedact() }
@@ -267,6 +269,6 @@ export async function planned(
   if (unreachable.size > 0) throw new Error(`${name}: pretend hosts could not be asked`)
   const errors = findings.filter(({ severity }) => severity === 'error').map(({ code }) => code)
   if (errors.length > 0) throw new Error(`${name}: refused: ${errors.join(', ')}`)
-  const { model } = simulateCustomCommands(plan, setup.models, setup.simulation)
-  return { plan, setup: { ...setup, models: [model, ...setup.models] } }
+  const { simulator } = simulateCustomCommands(plan, setup.simulators, setup.simulation)
+  return { plan, setup: { ...setup, simulators: [simulator, ...setup.simulators] } }
 }

@@ -8,7 +8,7 @@ import {
   buildTimeoutCases,
   generateRandomFaultPairs,
   simulateFaultCases,
-} from '../../../src/twin/cases.ts'
+} from '../../../src/simulator/cases.ts'
 import { random } from '../faults/random.ts'
 
 /**

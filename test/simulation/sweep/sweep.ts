@@ -3,8 +3,8 @@ import { availableParallelism } from 'node:os'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import { showCheck } from '../../../src/plan/show.ts'
-import type { Fault } from '../../../src/twin/faults.ts'
-import { type Rehearsal, rehearse } from '../../../src/twin/rehearse.ts'
+import type { Fault } from '../../../src/simulator/faults.ts'
+import { type Rehearsal, rehearse } from '../../../src/simulator/rehearse.ts'
 import { createFaultSampler } from '../../../src/workflow/plans/rehearsal.ts'
 import {
   backupNames,

@@ -7,7 +7,7 @@ import {
 } from '../../../src/diagnosis/backupFreshness.ts'
 import { factKey, factQuery } from '../../../src/plan/fact.ts'
 import { type BackupRecord, backupSetsFact } from '../../../src/products/backupSets/facts.ts'
-import { example } from '../products/dtr/onTwin.ts'
+import { example } from '../products/dtr/onSimulator.ts'
 
 const topology = example('volumes')
 const part = 'volume shop_orders'

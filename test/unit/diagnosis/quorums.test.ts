@@ -8,11 +8,11 @@ import { products } from '../../../src/procedures/catalog/products.ts'
 import { majorityLoss } from '../../../src/procedures/recover/majorityLoss.ts'
 import { quorumLoss } from '../../../src/procedures/recover/quorumLoss.ts'
 import { siteRejoin } from '../../../src/procedures/recover/siteRejoin.ts'
-import { simulateRun } from '../../../src/twin/simulateRun.ts'
-import type { Simulation } from '../../../src/twin/simulation.ts'
+import { simulateRun } from '../../../src/simulator/simulateRun.ts'
+import type { Simulation } from '../../../src/simulator/simulation.ts'
 import { formatQuorumRow } from '../../../src/views/quorumText.ts'
 import type { Observation } from '../../../src/workflow/observe/observation.ts'
-import { type Built, built, recovered } from '../procedures/recover/onTwin.ts'
+import { type Built, built, recovered } from '../procedures/recover/onSimulator.ts'
 
 let cluster: Built
 beforeAll(async () => {

@@ -9,7 +9,7 @@ import {
 } from '../../../src/diagnosis/soundBackups.ts'
 import type { Assessment } from '../../../src/products/backupSets/assessment.ts'
 import type { BackupSet, StoredDataPart } from '../../../src/products/backupSets/backupSet.ts'
-import { example } from '../products/dtr/onTwin.ts'
+import { example } from '../products/dtr/onSimulator.ts'
 
 type Sets = readonly Partial<ListedBackup>[]
 

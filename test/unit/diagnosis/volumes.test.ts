@@ -9,7 +9,7 @@ import {
   usesQuery,
   volumeCopiesQuery,
 } from '../../../src/products/volumes/facts.ts'
-import { example } from '../products/dtr/onTwin.ts'
+import { example } from '../products/dtr/onSimulator.ts'
 
 /** By host. A host that is not named has no copy. */
 type Copies = Record<string, Partial<Copy> | 'silent'>

@@ -9,7 +9,7 @@ import { wrapForTerminal } from '../../../src/drills/report/display.ts'
 import { recipes } from '../../../src/procedures/recover/recipes.ts'
 import { plainStyle } from '../../../src/views/layout.ts'
 import { renderRecipeList } from '../../../src/views/recipes.ts'
-import { drills, io } from './onTwin.ts'
+import { drills, io } from './onSimulator.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'runbook-drill-advice-'))
 afterAll(() => rmSync(folder, { recursive: true }))

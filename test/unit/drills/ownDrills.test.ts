@@ -9,7 +9,7 @@ import { buildDrillPlanReport, renderDrillPlan } from '../../../src/drills/repor
 import { buildDrillReport } from '../../../src/drills/report/report.ts'
 import { plainStyle } from '../../../src/views/layout.ts'
 import { captureIo } from '../../e2e/cli/captureIo.ts'
-import { drills, io, rehearse } from './onTwin.ts'
+import { drills, io, rehearse } from './onSimulator.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'runbook-own-drills-'))
 afterAll(() => rmSync(folder, { recursive: true }))

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Ajv2020 } from 'ajv/dist/2020.js'
 import { afterAll, describe, expect, it } from 'vitest'
-import { getSimulatedDtr } from '../../../src/models/state/dtr.ts'
+import { getSimulatedDtr } from '../../../src/simulated/state/dtr.ts'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import { drillPlan } from '../../../src/cli/commands/drillPlan.ts'
 import { drillRun } from '../../../src/cli/commands/drill.ts'
@@ -17,7 +17,7 @@ import { renderDrillHtml } from '../../../src/drills/report/html.ts'
 import { renderDrillMarkdown } from '../../../src/drills/report/markdown.ts'
 import type { DrillPlanReport } from '../../../src/drills/report/planText.ts'
 import { buildDrillReport } from '../../../src/drills/report/report.ts'
-import { drills, io, rehearse } from './onTwin.ts'
+import { drills, io, rehearse } from './onSimulator.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'runbook-drill-'))
 afterAll(() => rmSync(folder, { recursive: true, force: true }))

@@ -10,7 +10,7 @@ import { buildSavedDrillReport } from '../../../src/drills/reports.ts'
 import { createSimulatedRuntime } from '../../../src/drills/runSegment.ts'
 import { createBareSimulation } from '../../../src/os/bareHost.ts'
 import type { Event } from '../../../src/run/event.ts'
-import { io } from './onTwin.ts'
+import { io } from './onSimulator.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'runbook-reports-'))
 afterAll(() => rmSync(folder, { recursive: true }))

@@ -5,11 +5,11 @@ import type { Drill, Phase } from '../../../src/plan/drill.ts'
 import { computeDrillState } from '../../../src/drills/engine/state.ts'
 import type { Event } from '../../../src/run/event.ts'
 import type { Plan } from '../../../src/plan/step.ts'
-import { ensureEngineState } from '../../../src/models/state/docker.ts'
+import { ensureEngineState } from '../../../src/simulated/state/docker.ts'
 import { createBareSimulation, getOsState } from '../../../src/os/bareHost.ts'
 import { buildDrillReport } from '../../../src/drills/report/report.ts'
-import type { Simulation } from '../../../src/twin/simulation.ts'
-import { io, rehearse } from './onTwin.ts'
+import type { Simulation } from '../../../src/simulator/simulation.ts'
+import { io, rehearse } from './onSimulator.ts'
 
 /** The controller is gone from one moment to the next. */
 class Killed extends Error {}

@@ -9,12 +9,12 @@ import { fingerprint } from '../../../src/hosts/login/knownHosts.ts'
 import type { Unreachable } from '../../../src/hosts/session.ts'
 import { connectSsh } from '../../../src/hosts/login/ssh.ts'
 import type { Host } from '../../../src/plan/step.ts'
-import { generateParsableSshKeyPair } from '../../../src/twin/server.ts'
+import { generateParsableSshKeyPair } from '../../../src/simulator/server.ts'
 import { freePort } from './sshd.ts'
 import { toy, toyHost } from './toySession.ts'
-import { failure, optionsFor, twinServers } from './twinServers.ts'
+import { failure, optionsFor, simulatorServers } from './simulatorServers.ts'
 
-const { open, serve, session } = twinServers()
+const { open, serve, session } = simulatorServers()
 
 test('a changed host key stops everything and shows both fingerprints', async () => {
   const served = await serve(toyHost())

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { storageNeedsStickySessions } from '../../../src/products/storage/lookupCache.ts'
 import { withoutNfsNegativeCache } from '../../../src/playbook/nfsOptions.ts'
 import type { StorageSpec } from '../../../src/playbook/topology.ts'
-import { example } from '../products/dtr/onTwin.ts'
+import { example } from '../products/dtr/onSimulator.ts'
 
 const nfs = (options?: string): StorageSpec => ({
   kind: 'nfs',

@@ -8,7 +8,7 @@ import { checkUpgrades } from '../../../src/procedures/upgrade/findings.ts'
 import { factKey } from '../../../src/plan/fact.ts'
 import type { Json } from '../../../src/plan/step.ts'
 import { engineQuery } from '../../../src/products/docker/engineState.ts'
-import { example } from '../products/dtr/onTwin.ts'
+import { example } from '../products/dtr/onSimulator.ts'
 
 const [dtr, registry, swarm] = [example('dtr-ha'), example('registry-ha'), example('swarm-ha')]
 const s3 = {

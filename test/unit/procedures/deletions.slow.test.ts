@@ -1,15 +1,15 @@
 /** Plays plans step by step on simulated hosts, and compares what the disks lose with what each step says that it deletes. */
 import { describe, expect, it, onTestFinished } from 'vitest'
 import type { RecipeName } from '../../../src/diagnosis/recipeName.ts'
-import { ensureEngineState, readEngineState } from '../../../src/models/state/docker.ts'
-import { getSimulatedDtr } from '../../../src/models/state/dtr.ts'
-import { getKeysSetAside, getServiceKeys } from '../../../src/models/state/customServices.ts'
+import { ensureEngineState, readEngineState } from '../../../src/simulated/state/docker.ts'
+import { getSimulatedDtr } from '../../../src/simulated/state/dtr.ts'
+import { getKeysSetAside, getServiceKeys } from '../../../src/simulated/state/customServices.ts'
 import {
   getSimulatedStore,
   listSimulatedImages,
   setSimulatedStore,
-} from '../../../src/models/state/storage.ts'
-import { getSimulatedUcp } from '../../../src/models/state/ucp.ts'
+} from '../../../src/simulated/state/storage.ts'
+import { getSimulatedUcp } from '../../../src/simulated/state/ucp.ts'
 import { createBareSimulation, getOsState } from '../../../src/os/bareHost.ts'
 import { getOrCompute } from '../../../src/plan/cached.ts'
 import { forecastPlan } from '../../../src/plan/forecast.ts'
@@ -19,14 +19,14 @@ import { collectProducts } from '../../../src/procedures/catalog/forCollect.ts'
 import { products } from '../../../src/procedures/catalog/products.ts'
 import { findRecipeByName, recipes } from '../../../src/procedures/recover/recipes.ts'
 import { resetProducts } from '../../../src/procedures/reset/index.ts'
-import { simulateRun } from '../../../src/twin/simulateRun.ts'
-import type { Simulation } from '../../../src/twin/simulation.ts'
+import { simulateRun } from '../../../src/simulator/simulateRun.ts'
+import type { Simulation } from '../../../src/simulator/simulation.ts'
 import { listPlanImpacts } from '../../../src/views/impact.ts'
 import type { Observation } from '../../../src/workflow/observe/observation.ts'
 import { operateInstalled } from '../../e2e/cli/operated.ts'
-import { backedUp, creating, restoring, wiped } from './backup/onTwin.ts'
+import { backedUp, creating, restoring, wiped } from './backup/onSimulator.ts'
 import { type Loss, losses } from './recover/losses.ts'
-import { type Built, built, errors } from './recover/onTwin.ts'
+import { type Built, built, errors } from './recover/onSimulator.ts'
 
 const EXPORT = 'nfs://198.51.100.40/export/registry'
 const DIGEST = `sha256:${'a'.repeat(64)}`

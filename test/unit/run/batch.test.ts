@@ -10,12 +10,12 @@ import { createRedact } from '../../../src/run/redact.ts'
 import type { ExecuteOptions } from '../../../src/run/stepContext.ts'
 import { planRollback } from '../../../src/run/undo.ts'
 import type { Runtime } from '../../../src/run/runtime.ts'
-import { createVirtualClock } from '../../../src/twin/clock.ts'
-import { connectTwin } from '../../../src/twin/connect.ts'
-import type { Simulation, CommandModel } from '../../../src/twin/simulation.ts'
-import { type Fault, faultKinds } from '../../../src/twin/faults.ts'
-import { simulateRun, type SimulationSetup } from '../../../src/twin/simulateRun.ts'
-import { rehearse } from '../../../src/twin/rehearse.ts'
+import { createVirtualClock } from '../../../src/simulator/clock.ts'
+import { connectSimulator } from '../../../src/simulator/connect.ts'
+import type { Simulation, Simulator } from '../../../src/simulator/simulation.ts'
+import { type Fault, faultKinds } from '../../../src/simulator/faults.ts'
+import { simulateRun, type SimulationSetup } from '../../../src/simulator/simulateRun.ts'
+import { rehearse } from '../../../src/simulator/rehearse.ts'
 import { toySimulation, toyHost } from '../../support/toy.ts'
 
 /** A counter by name: 'number add x' counts it up, which a second time would be one too many. */
@@ -30,7 +30,7 @@ const fact: Fact = {
     known: ['0|[0-9]*|', '0||'],
   }),
 }
-const model: CommandModel = ({ argv }, host, simulation) => {
+const simulator: Simulator = ({ argv }, host, simulation) => {
   const [program, verb, name = ''] = argv
   if (program !== 'number') return undefined
   const state = simulation.hosts[host]?.state ?? {}
@@ -81,7 +81,7 @@ const five = planOf(
 )
 const setup: SimulationSetup = {
   simulation: toySimulation(['a']),
-  models: [model],
+  simulators: [simulator],
   facts: new Map([[fact.name, fact]]),
   secret: () => '',
   file: () => '',
@@ -90,7 +90,7 @@ const setup: SimulationSetup = {
 const kinds = (events: readonly Event[]): string =>
   events.map(event => event.kind + ('step' in event ? ` ${event.step}` : '')).join(', ')
 
-/** One run without anything between it and the twin. */
+/** One run without anything between it and the simulator. */
 async function go(
   plan: Plan,
   {
@@ -101,7 +101,7 @@ async function go(
   }: Partial<ExecuteOptions> & { simulation?: Simulation; heard?: string[]; runtime?: Partial<Runtime> } = {},
 ): Promise<{ readonly run: Run; readonly events: readonly Event[]; readonly simulation: Simulation }> {
   const clock = createVirtualClock(0)
-  const connect = connectTwin(simulation, [model], clock, {
+  const connect = connectSimulator(simulation, [simulator], clock, {
     heard: (_, { argv }, how) => heard.push(`${how} ${argv.slice(1).join(' ')}`),
   })
   const runtime: Runtime = {
@@ -188,9 +188,9 @@ describe('steps in one message', () => {
   it('whose end is lost with the line are in doubt, all of them, and come about once each', async () => {
     const simulation = structuredClone(setup.simulation)
     const clock = createVirtualClock(0)
-    const twin = connectTwin(simulation, [model], clock)
+    const simulated = connectSimulator(simulation, [simulator], clock)
     const cut: Runtime['connect'] = async host => {
-      const session = await twin(host)
+      const session = await simulated(host)
       return {
         ...session,
         async batch(batch) {

@@ -6,9 +6,9 @@ import { listPlanQueries } from '../../../src/plan/refs.ts'
 import type { Event } from '../../../src/run/event.ts'
 import { executePlan } from '../../../src/run/execute.ts'
 import type { Runtime } from '../../../src/run/runtime.ts'
-import { connectTwin } from '../../../src/twin/connect.ts'
-import { ControllerKilled, type Fault, injectFault } from '../../../src/twin/faults.ts'
-import type { CommandModel } from '../../../src/twin/simulation.ts'
+import { connectSimulator } from '../../../src/simulator/connect.ts'
+import { ControllerKilled, type Fault, injectFault } from '../../../src/simulator/faults.ts'
+import type { Simulator } from '../../../src/simulator/simulation.ts'
 import { describeCleanup } from '../../../src/workflow/runs/describeCleanup.ts'
 import { products, createSetup } from '../steps/toy.ts'
 import { writtenPlaybooks } from '../steps/written.ts'
@@ -46,7 +46,7 @@ async function prepare(steps: string, ...failingCommands: readonly string[]) {
   const [ran, failing, events] = [[] as string[], new Set(failingCommands), [] as Event[]]
   const go = async ({ fault, stopAt, ask = runtime.ask }: Part = {}) => {
     const stop = new AbortController()
-    const model: CommandModel = ({ argv: [program, name] }, host) => {
+    const simulator: Simulator = ({ argv: [program, name] }, host) => {
       if (program !== 'do') return undefined
       ran.push(`${host} ${name}`)
       if (stopAt === `${host} ${name}`) stop.abort()
@@ -54,8 +54,8 @@ async function prepare(steps: string, ...failingCommands: readonly string[]) {
       return exit(failing.has(`${host} ${name}`) ? 1 : 0)
     }
     const calls = { count: 0, probes: new Set<number>(), dead: false }
-    const models = [model, ...products.map(product => product.model)]
-    const connect = injectFault(connectTwin(simulation, models, runtime.clock), calls, fault)
+    const simulators = [simulator, ...products.map(product => product.simulator)]
+    const connect = injectFault(connectSimulator(simulation, simulators, runtime.clock), calls, fault)
     const run = await executePlan(
       plan,
       { ...runtime, connect, ask },

@@ -7,9 +7,9 @@ import { executePlan } from '../../../src/run/execute.ts'
 import type { Run } from '../../../src/run/fold.ts'
 import { createRedact } from '../../../src/run/redact.ts'
 import type { ExecuteOptions } from '../../../src/run/stepContext.ts'
-import { createVirtualClock } from '../../../src/twin/clock.ts'
-import { connectTwin } from '../../../src/twin/connect.ts'
-import type { Simulation, CommandModel } from '../../../src/twin/simulation.ts'
+import { createVirtualClock } from '../../../src/simulator/clock.ts'
+import { connectSimulator } from '../../../src/simulator/connect.ts'
+import type { Simulation, Simulator } from '../../../src/simulator/simulation.ts'
 import { toySimulation, toyHost } from '../../support/toy.ts'
 
 /** Counts by name how often something was done: 'count up x'. */
@@ -63,7 +63,7 @@ const planOf = (kinds: readonly Kind[]): Plan => ({
 async function part(
   plan: Plan,
   simulation: Simulation,
-  model: CommandModel,
+  simulator: Simulator,
   options: Partial<ExecuteOptions>,
 ): Promise<{ readonly run: Run; readonly events: readonly Event[] }> {
   const clock = createVirtualClock(simulation.clockMs)
@@ -73,7 +73,7 @@ async function part(
     {
       ...{
         hosts: plan.hosts,
-        connect: connectTwin(simulation, [model], clock),
+        connect: connectSimulator(simulation, [simulator], clock),
         clock,
         redact: createRedact(),
       },
@@ -116,7 +116,7 @@ it('whatever fails and wherever journals end, each command is done once, and a r
         const plan = planOf(kinds)
         const simulation = toySimulation(['a', 'b'])
         const left = kinds.map(({ fails }) => fails)
-        const model: CommandModel = ({ argv }, host, at) => {
+        const simulator: Simulator = ({ argv }, host, at) => {
           const [program, verb, name = ''] = argv
           if (program !== 'count') return undefined
           const state = at.hosts[host]?.state ?? {}
@@ -134,7 +134,7 @@ it('whatever fails and wherever journals end, each command is done once, and a r
         for (let parts = 0; parts < 40; parts++) {
           const [cut, isContinued] = crashes[parts] ?? [undefined, true]
           const continued = new Set(isContinued ? ['a', 'b'] : [])
-          const { run, events } = await part(plan, simulation, model, { past: [...past], continued })
+          const { run, events } = await part(plan, simulation, simulator, { past: [...past], continued })
           past.push(...events.slice(0, cut === undefined ? events.length : Math.max(cut, 1)))
           if (cut !== undefined) continue
           if (run.outcome === 'done') break

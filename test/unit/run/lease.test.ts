@@ -11,9 +11,9 @@ import {
   readLeases,
 } from '../../../src/run/leaseState.ts'
 import type { Clock, Sessions } from '../../../src/run/runtime.ts'
-import { createVirtualClock } from '../../../src/twin/clock.ts'
-import { applyLeaseAction } from '../../../src/twin/lease.ts'
-import type { HostLeaseState } from '../../../src/twin/simulation.ts'
+import { createVirtualClock } from '../../../src/simulator/clock.ts'
+import { applyLeaseAction } from '../../../src/simulator/lease.ts'
+import type { HostLeaseState } from '../../../src/simulator/simulation.ts'
 
 const all = ['h1', 'h2', 'h3', 'h4'] as const
 

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest'
 import type { RunStoreAction } from '../../../src/hosts/agent/lease.ts'
 import { createJournalReplicator, downloadRunFile } from '../../../src/run/replicate.ts'
 import type { Sessions } from '../../../src/run/runtime.ts'
-import { applyRunStoreAction, ensureLeaseState } from '../../../src/twin/lease.ts'
+import { applyRunStoreAction, ensureLeaseState } from '../../../src/simulator/lease.ts'
 
 const sleep = (ms: number): Promise<void> => new Promise(resolve => setTimeout(resolve, ms).unref())
 

@@ -8,7 +8,7 @@ import type { Run } from '../../../src/run/fold.ts'
 import { createRedact } from '../../../src/run/redact.ts'
 import type { ExecuteOptions } from '../../../src/run/stepContext.ts'
 import type { Runtime } from '../../../src/run/runtime.ts'
-import { createVirtualClock } from '../../../src/twin/clock.ts'
+import { createVirtualClock } from '../../../src/simulator/clock.ts'
 import { toyFacts, toyHost, toyPlan } from '../../support/toy.ts'
 
 export const ok = (stdout = ''): Exit => ({ code: 0, stdout, stderr: '' })

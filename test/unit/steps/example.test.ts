@@ -7,9 +7,9 @@ import { showValue } from '../../../src/plan/show.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import { createRedact } from '../../../src/run/redact.ts'
 import { openSessions } from '../../../src/run/runtime.ts'
-import { createVirtualClock } from '../../../src/twin/clock.ts'
-import { connectTwin } from '../../../src/twin/connect.ts'
-import { simulateRun } from '../../../src/twin/simulateRun.ts'
+import { createVirtualClock } from '../../../src/simulator/clock.ts'
+import { connectSimulator } from '../../../src/simulator/connect.ts'
+import { simulateRun } from '../../../src/simulator/simulateRun.ts'
 import { checkPlaybook } from '../../../src/workflow/observe/load.ts'
 import { observeHosts } from '../../../src/workflow/observe/observation.ts'
 import { type Example, example } from '../../simulation/sweep/examples.ts'
@@ -63,13 +63,13 @@ describe('playbooks/steps.yml', () => {
     expect(canonicalJson(one.plan)).toContain('{"secret":"env:UCP_ADMIN_PASSWORD"}')
   })
 
-  it('is brought about on the twin, and a second apply is empty', async () => {
+  it('is brought about on the simulator, and a second apply is empty', async () => {
     const first = await simulateRun(one.plan, one.setup, { guardProbes: true })
     expect(first.run.outcome).toBe('done')
     expect(first.leaks).toEqual([])
     const clock = createVirtualClock(first.simulation.clockMs)
     const probes: string[] = []
-    const connect = connectTwin(first.simulation, one.setup.models, clock, {
+    const connect = connectSimulator(first.simulation, one.setup.simulators, clock, {
       heard: (host, line, how) => void probes.push(`${how} ${host} ${line.argv[0] ?? ''}`),
     })
     const ask = (): Promise<never> => Promise.reject(new Error('nobody should be asked'))

@@ -27,7 +27,7 @@ import { openSessions, type Runtime } from '../../../src/run/runtime.ts'
 import { localLink } from '../hosts/localShell.ts'
 import { facts, products, step, topologyOf, toySecret } from './toy.ts'
 
-/** Custom steps through the real wire, a real shell and real files: what the twin cannot be wrong about. */
+/** Custom steps through the real wire, a real shell and real files: what the simulator cannot be wrong about. */
 describe('custom steps on this machine', () => {
   let folder = ''
   const run = `steps-${process.pid}-${Math.round(performance.timeOrigin)}`

@@ -12,9 +12,9 @@ import { executePlan } from '../../../src/run/execute.ts'
 import { readFactsFromHosts } from '../../../src/run/observe.ts'
 import { createRedact } from '../../../src/run/redact.ts'
 import { openSessions, type Runtime } from '../../../src/run/runtime.ts'
-import { createVirtualClock } from '../../../src/twin/clock.ts'
-import { connectTwin } from '../../../src/twin/connect.ts'
-import type { Simulation } from '../../../src/twin/simulation.ts'
+import { createVirtualClock } from '../../../src/simulator/clock.ts'
+import { connectSimulator } from '../../../src/simulator/connect.ts'
+import type { Simulation } from '../../../src/simulator/simulation.ts'
 
 /** Hosts remember jobs by the run's name, so every run has its own. */
 let runs = 0
@@ -87,14 +87,14 @@ export const facts: ReadonlyMap<string, Fact> = new Map(
 )
 export const toySecret = 'hunter2-is-secret'
 
-/** A twin that can be looked at and applied to, again and again. */
+/** A simulator that can be looked at and applied to, again and again. */
 export function createSetup(topology: Topology, simulation: Simulation = createBareSimulation(topology)) {
   const clock = createVirtualClock(simulation.clockMs)
   const probes: string[][] = []
   const heard: string[] = []
   const asked: string[] = []
-  const models = products.map(product => product.model)
-  const connect = connectTwin(simulation, models, clock, {
+  const simulators = products.map(product => product.simulator)
+  const connect = connectSimulator(simulation, simulators, clock, {
     guardProbes: true,
     heard: (_, line, how) => {
       heard.push(`${how} ${line.argv.join(' ')}`)

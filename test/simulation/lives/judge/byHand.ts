@@ -1,5 +1,5 @@
-import { sha256 } from '../../../../src/models/ucp/bootstrapper.ts'
-import { getSimulatedUcp } from '../../../../src/models/state/ucp.ts'
+import { sha256 } from '../../../../src/simulated/ucp/bootstrapper.ts'
+import { getSimulatedUcp } from '../../../../src/simulated/state/ucp.ts'
 import { forceLeave, hasTwoSwarms } from './copies.ts'
 import {
   activateNode,

@@ -1,26 +1,26 @@
 import { createHash } from 'node:crypto'
-import { listUpServers } from '../../../../src/models/balancer/model.ts'
-import { isAdminLogin } from '../../../../src/models/dtr/api.ts'
-import { dtrCanReachUcp } from '../../../../src/models/dtr/trust.ts'
-import { simulateUrlCanary } from '../../../../src/models/stacks.ts'
-import { findRunningBalancer } from '../../../../src/models/state/balancer.ts'
-import { getSwarms } from '../../../../src/models/state/docker.ts'
+import { listUpServers } from '../../../../src/simulated/balancer/simulator.ts'
+import { isAdminLogin } from '../../../../src/simulated/dtr/api.ts'
+import { dtrCanReachUcp } from '../../../../src/simulated/dtr/trust.ts'
+import { simulateUrlCanary } from '../../../../src/simulated/stacks.ts'
+import { findRunningBalancer } from '../../../../src/simulated/state/balancer.ts'
+import { getSwarms } from '../../../../src/simulated/state/docker.ts'
 import {
   getBlobStoreId,
   getSimulatedDtr,
   noteRunningReplicas,
   simulateDtrHealthCheck,
-} from '../../../../src/models/state/dtr.ts'
+} from '../../../../src/simulated/state/dtr.ts'
 import {
   getFilesLoadedByRegistry,
   isStoreFull,
   resolveStorageName,
   simulateRegistryHttpStatus,
-} from '../../../../src/models/state/registry.ts'
-import { listBalancersReachableByClients } from '../../../../src/models/state/sharedAddress.ts'
-import { getSimulatedStore, setSimulatedStore } from '../../../../src/models/state/storage.ts'
+} from '../../../../src/simulated/state/registry.ts'
+import { listBalancersReachableByClients } from '../../../../src/simulated/state/sharedAddress.ts'
+import { getSimulatedStore, setSimulatedStore } from '../../../../src/simulated/state/storage.ts'
 import { registryPaths } from '../../../../src/products/registry/paths.ts'
-import type { MutableJson } from '../../../../src/twin/simulation.ts'
+import type { MutableJson } from '../../../../src/simulator/simulation.ts'
 import type { Site } from '../site.ts'
 import { findWorkingSwarm, REPOSITORY } from './data.ts'
 import { askVolumeServices } from './rows.ts'
@@ -46,7 +46,7 @@ interface Server {
 }
 
 const SHOP_URL = 'http://shop.example.com:8000'
-/** The twin restarts all tasks of an updated service at once, for this long. The shop's tasks really go `start-first`. */
+/** The simulator restarts all tasks of an updated service at once, for this long. The shop's tasks really go `start-first`. */
 const UPDATE_MS = 8_000
 
 const digestOf = (tag: string): string => `sha256:${createHash('sha256').update(tag).digest('hex')}`
@@ -131,7 +131,7 @@ const canPush = (servers: readonly Server[]): boolean =>
   canLogIn(servers) &&
   servers.every(({ acceptsPushes, secret }) => acceptsPushes && secret === servers[0]?.secret)
 
-/** True if any swarm serves the shop. The twin also keeps swarms whose hosts are gone, so each is asked by itself. */
+/** True if any swarm serves the shop. The simulator also keeps swarms whose hosts are gone, so each is asked by itself. */
 function isShopServed({ simulation }: Site): boolean {
   const clockMs = simulation.clockMs + UPDATE_MS
   return Object.entries(getSwarms(simulation)).some(([id, swarm]) => {

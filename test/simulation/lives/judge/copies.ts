@@ -1,7 +1,7 @@
-import { dockerModel } from '../../../../src/models/docker/model.ts'
-import { findSwarmOfHost, hasQuorum } from '../../../../src/models/state/docker.ts'
-import { getSimulatedDtr } from '../../../../src/models/state/dtr.ts'
-import { getSimulatedStore } from '../../../../src/models/state/storage.ts'
+import { dockerSimulator } from '../../../../src/simulated/docker/simulator.ts'
+import { findSwarmOfHost, hasQuorum } from '../../../../src/simulated/state/docker.ts'
+import { getSimulatedDtr } from '../../../../src/simulated/state/dtr.ts'
+import { getSimulatedStore } from '../../../../src/simulated/state/storage.ts'
 import {
   getStartMs,
   listBackedUpData,
@@ -110,7 +110,7 @@ export function forceLeave(site: Site, host: string): boolean {
   const { simulation } = site
   if (!findSwarmOfHost(simulation, host)) return false
   const writes = listWritesOfSecondSwarm(site, [host])
-  dockerModel({ argv: ['docker', 'swarm', 'leave', '--force'], env: {} }, host, simulation)
+  dockerSimulator({ argv: ['docker', 'swarm', 'leave', '--force'], env: {} }, host, simulation)
   forgetDiscardedWrites(site, writes)
   return !findSwarmOfHost(simulation, host)
 }

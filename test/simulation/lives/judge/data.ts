@@ -9,9 +9,9 @@ import {
   getEngineVersion,
   hasQuorum,
   readEngineState,
-} from '../../../../src/models/state/docker.ts'
-import { getSimulatedDtr } from '../../../../src/models/state/dtr.ts'
-import { getSimulatedUcp } from '../../../../src/models/state/ucp.ts'
+} from '../../../../src/simulated/state/docker.ts'
+import { getSimulatedDtr } from '../../../../src/simulated/state/dtr.ts'
+import { getSimulatedUcp } from '../../../../src/simulated/state/ucp.ts'
 import { compareVersions } from '../../../../src/plan/version.ts'
 import { backupsFolder, listManagers, savePlaybook, type Site } from '../site.ts'
 

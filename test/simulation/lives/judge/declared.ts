@@ -6,19 +6,19 @@ import {
   getEngineVersion,
   isNodeUp,
   readEngineState,
-} from '../../../../src/models/state/docker.ts'
-import { getSimulatedDtr, isReplicaRunning } from '../../../../src/models/state/dtr.ts'
-import { listAddressHolders } from '../../../../src/models/state/sharedAddress.ts'
-import { findRunningBalancer } from '../../../../src/models/state/balancer.ts'
+} from '../../../../src/simulated/state/docker.ts'
+import { getSimulatedDtr, isReplicaRunning } from '../../../../src/simulated/state/dtr.ts'
+import { listAddressHolders } from '../../../../src/simulated/state/sharedAddress.ts'
+import { findRunningBalancer } from '../../../../src/simulated/state/balancer.ts'
 import { getOsState } from '../../../../src/os/bareHost.ts'
 import { registryPaths } from '../../../../src/products/registry/paths.ts'
 import {
   getFilesLoadedByRegistry,
   resolveStorageName,
   simulateRegistryHttpStatus,
-} from '../../../../src/models/state/registry.ts'
-import { sha256 } from '../../../../src/models/ucp/bootstrapper.ts'
-import { getSimulatedUcp, readTomlSetting } from '../../../../src/models/state/ucp.ts'
+} from '../../../../src/simulated/state/registry.ts'
+import { sha256 } from '../../../../src/simulated/ucp/bootstrapper.ts'
+import { getSimulatedUcp, readTomlSetting } from '../../../../src/simulated/state/ucp.ts'
 import { readSimulatedHostState } from '../../../../src/steps/kinds/simulatedState.ts'
 import { findWorkingSwarm, isBackupFresh, listCompleteBackups } from './data.ts'
 import { hasStore } from './rows.ts'
@@ -90,7 +90,7 @@ const hasAvailabilities: Check = ({ site, swarm, nodeOf }) =>
 const listensOn = ({ balancers }: Cluster, port: number | undefined): boolean =>
   port === undefined || balancers.every(balancer => balancer?.config.includes(`*:${port}`))
 
-/** The twin writes one digest of all names and passwords in place of each password's hash. */
+/** The simulator writes one digest of all names and passwords in place of each password's hash. */
 const hasUsers: Check = ({ registry, members, env }) => {
   const users = Object.entries(registry?.users ?? {}).sort()
   const passwords = users.map(([, reference]) => `${env[reference.replace('env:', '')]}\n`)
@@ -272,7 +272,7 @@ export function listLeftovers(site: Site): readonly string[] {
   const nodes = Object.values(findWorkingSwarm(site)?.nodes ?? {})
   const replicas = Object.values(getSimulatedDtr(simulation)?.members ?? {})
   const sharing = loadBalancer?.address === undefined ? [] : loadBalancer.hosts
-  // The twin also has an entry for a stack of which there is only runbook's record that a first release has begun.
+  // The simulator also has an entry for a stack of which there is only runbook's record that a first release has begun.
   const shop = findWorkingSwarm(site)?.stacks?.['shop']
   const leftovers = {
     'a removed manager still votes':

@@ -4,8 +4,8 @@ import {
   hasQuorum,
   isEngineUp,
   readEngineState,
-} from '../../../../src/models/state/docker.ts'
-import { getSimulatedDtr, isReplicaRunning } from '../../../../src/models/state/dtr.ts'
+} from '../../../../src/simulated/state/docker.ts'
+import { getSimulatedDtr, isReplicaRunning } from '../../../../src/simulated/state/dtr.ts'
 import { getOsState } from '../../../../src/os/bareHost.ts'
 import type { Site } from '../site.ts'
 import { listDataHosts } from './data.ts'

@@ -1,5 +1,5 @@
-import { readEngineState } from '../../../../src/models/state/docker.ts'
-import type { SimulatedHost } from '../../../../src/twin/simulation.ts'
+import { readEngineState } from '../../../../src/simulated/state/docker.ts'
+import type { SimulatedHost } from '../../../../src/simulator/simulation.ts'
 import type { StatusReport } from '../../../../src/views/status.ts'
 import { exits } from '../../../../src/adapters/terminal/exit.ts'
 import { showStatus } from '../../../support/statusReport.ts'

@@ -1,5 +1,5 @@
-import { findNodeOfHost } from '../../../../src/models/state/docker.ts'
-import { getFilesLoadedByRegistry } from '../../../../src/models/state/registry.ts'
+import { findNodeOfHost } from '../../../../src/simulated/state/docker.ts'
+import { getFilesLoadedByRegistry } from '../../../../src/simulated/state/registry.ts'
 import { listRefusedRequests } from './client.ts'
 import { listCompleteBackups, listDataHosts } from './data.ts'
 import { listDifferences, listLeftovers } from './declared.ts'

@@ -6,11 +6,11 @@ import {
   getEngineVersion,
   getSwarms,
   readEngineState,
-} from '../../../../src/models/state/docker.ts'
-import { getSimulatedDtr } from '../../../../src/models/state/dtr.ts'
+} from '../../../../src/simulated/state/docker.ts'
+import { getSimulatedDtr } from '../../../../src/simulated/state/dtr.ts'
 import { getOsState } from '../../../../src/os/bareHost.ts'
-import { getSimulatedStore } from '../../../../src/models/state/storage.ts'
-import { getSimulatedUcp } from '../../../../src/models/state/ucp.ts'
+import { getSimulatedStore } from '../../../../src/simulated/state/storage.ts'
+import { getSimulatedUcp } from '../../../../src/simulated/state/ucp.ts'
 import { readSimulatedHostState } from '../../../../src/steps/kinds/simulatedState.ts'
 import {
   isBackupFresh,

@@ -1,8 +1,8 @@
 // The client's rows in the volumes: which of them are owed, and whether the services have them.
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { readEngineState } from '../../../../src/models/state/docker.ts'
-import { listVolumeUses, openVolumeAsClient } from '../../../../src/models/volumeUses.ts'
+import { readEngineState } from '../../../../src/simulated/state/docker.ts'
+import { listVolumeUses, openVolumeAsClient } from '../../../../src/simulated/volumeUses.ts'
 import { backupsFolder, listNodes, type Site } from '../site.ts'
 import { tieTo, UNTIED, type VolumeName, VOLUMES } from '../volumes.ts'
 import { findWorkingSwarm, getStartMs, listCompleteBackups } from './data.ts'

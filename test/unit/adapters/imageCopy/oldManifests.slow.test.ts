@@ -4,7 +4,7 @@ import { parse } from 'yaml'
 import { renderRegistryConfig } from '../../../../src/products/registry/config.ts'
 import { createImageCopier } from '../../../../src/adapters/imageCopy/copyImages.ts'
 import { createSteadyClock } from '../../../../src/adapters/terminal/steadyClock.ts'
-import { example } from '../../products/dtr/onTwin.ts'
+import { example } from '../../products/dtr/onSimulator.ts'
 import { IMAGE, missing, RealRegistry } from './real.ts'
 
 if (missing !== undefined) process.stdout.write(`old manifests are not copied: ${missing}\n`)

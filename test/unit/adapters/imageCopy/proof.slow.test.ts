@@ -107,10 +107,10 @@ describe.skipIf(missing !== undefined)('between real registries', () => {
     })
 
     it("is refused if it is a registry of its own on the source's storage", async () => {
-      const twin = new RealRegistry()
-      onTestFinished(() => twin.done())
-      await twin.start({ storage: { filesystem: { rootdirectory: join(old.dir, 'images') } } })
-      expect(await copy(direct(old), direct(twin), 'seems/app')).toMatchObject(refusedAs('same storage'))
+      const simulator = new RealRegistry()
+      onTestFinished(() => simulator.done())
+      await simulator.start({ storage: { filesystem: { rootdirectory: join(old.dir, 'images') } } })
+      expect(await copy(direct(old), direct(simulator), 'seems/app')).toMatchObject(refusedAs('same storage'))
     })
 
     it('is refused at a cutover if it takes pushes and fetches the rest from the source', async () => {

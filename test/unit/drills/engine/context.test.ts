@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { sleepUnlessStopped, pollUntil } from '../../../../src/drills/engine/context.ts'
 import type { Runtime } from '../../../../src/run/runtime.ts'
-import { createVirtualClock } from '../../../../src/twin/clock.ts'
+import { createVirtualClock } from '../../../../src/simulator/clock.ts'
 
 /** The machine's clock is put forward by an hour three seconds after the beginning. */
 function putForward() {

@@ -13,8 +13,8 @@ import { BASE_SCRIPT, ON_DEMAND_SCRIPTS } from '../../../../src/hosts/agent/scri
 import { createMarkerScanner } from '../../../../src/hosts/protocol/scan.ts'
 import { type AgentCall, encodeCall } from '../../../../src/hosts/protocol/calls.ts'
 import { deriveLeaseStateFromStatus } from '../../../../src/run/leaseState.ts'
-import { applyLeaseAction } from '../../../../src/twin/lease.ts'
-import type { HostLeaseState } from '../../../../src/twin/simulation.ts'
+import { applyLeaseAction } from '../../../../src/simulator/lease.ts'
+import type { HostLeaseState } from '../../../../src/simulator/simulation.ts'
 import { NO_SPY, prefersOwnPrograms, SHELLS } from '../localShell.ts'
 
 const root = mkdtempSync(join(tmpdir(), 'runbook-custody-'))
@@ -245,7 +245,7 @@ describe.each(SHELLS)('under %s', (_, command) => {
     expect(ends.get(7)).toBe('0')
   })
 
-  test('the twin says the same as the host', async () => {
+  test('the simulator says the same as the host', async () => {
     const acts: LeaseAction[] = [
       { verb: 'look' },
       take('a'),

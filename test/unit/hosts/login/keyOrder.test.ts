@@ -3,9 +3,9 @@ import ssh2 from 'ssh2'
 import { afterEach, expect, test } from 'vitest'
 import { fingerprint } from '../../../../src/hosts/login/knownHosts.ts'
 import { connectSsh } from '../../../../src/hosts/login/ssh.ts'
-import { generateParsableSshKeyPair } from '../../../../src/twin/server.ts'
+import { generateParsableSshKeyPair } from '../../../../src/simulator/server.ts'
 import { toy } from '../toySession.ts'
-import { failure } from '../twinServers.ts'
+import { failure } from '../simulatorServers.ts'
 
 const pair = (type: 'ed25519' | 'ecdsa' = 'ed25519'): string =>
   type === 'ed25519'

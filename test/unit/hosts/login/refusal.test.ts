@@ -10,7 +10,7 @@ import type { SshOptions } from '../../../../src/hosts/login/options.ts'
 import { resolveRoute } from '../../../../src/hosts/login/route.ts'
 import { connectSsh } from '../../../../src/hosts/login/ssh.ts'
 import type { Host } from '../../../../src/plan/step.ts'
-import { generateParsableSshKeyPair } from '../../../../src/twin/server.ts'
+import { generateParsableSshKeyPair } from '../../../../src/simulator/server.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'runbook-refusal-'))
 afterAll(() => rmSync(folder, { recursive: true }))

@@ -4,9 +4,9 @@ import { connectReadOnly } from '../../../../src/hosts/readonly.ts'
 import { connectSsh } from '../../../../src/hosts/login/ssh.ts'
 import type { Host } from '../../../../src/plan/step.ts'
 import { toy, toyHost } from '../toySession.ts'
-import { failure, optionsFor, twinServers } from '../twinServers.ts'
+import { failure, optionsFor, simulatorServers } from '../simulatorServers.ts'
 
-const { serve, session } = twinServers()
+const { serve, session } = simulatorServers()
 
 const quiet = { timeoutMs: 5000, onLine: () => undefined }
 

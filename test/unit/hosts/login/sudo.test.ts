@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import type { ShellChannel } from '../../../../src/hosts/protocol/shell.ts'
 import { answerSudoPrompt } from '../../../../src/hosts/login/sudo.ts'
 import { toy } from '../toySession.ts'
-import { failure } from '../twinServers.ts'
+import { failure } from '../simulatorServers.ts'
 
 test('a sudo that asks for something else than the password, or hangs, is not waited for without an end', async () => {
   const stderr = new PassThrough()

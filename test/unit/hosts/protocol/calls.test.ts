@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { createStreamingRemoteCallParser } from '../../../../src/twin/readCalls.ts'
+import { createStreamingRemoteCallParser } from '../../../../src/simulator/readCalls.ts'
 import {
   type AgentCall,
   encodeCall,

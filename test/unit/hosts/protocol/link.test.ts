@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { type SshConnection, createHostLink } from '../../../../src/hosts/protocol/link.ts'
 import { type Shell, ShellLost } from '../../../../src/hosts/protocol/shell.ts'
 import { Unreachable } from '../../../../src/hosts/session.ts'
-import { failure } from '../twinServers.ts'
+import { failure } from '../simulatorServers.ts'
 
 test('a host that lets us in and then hangs until the line is given up is not said to have a bad network', async () => {
   let connections = 0

@@ -8,7 +8,7 @@ import { factKey } from '../../../../src/plan/fact.ts'
 import type { Json } from '../../../../src/plan/step.ts'
 import type { VirtualAddress } from '../../../../src/playbook/generated/schema.gen.ts'
 import { buildVirtualIpSpec } from '../../../../src/playbook/virtualAddress.ts'
-import { example } from '../../products/dtr/onTwin.ts'
+import { example } from '../../products/dtr/onSimulator.ts'
 
 it('reads names and ports out of its configuration, and out of that of earlier versions', () => {
   const { text } = renderHaproxyConfig('dtr-ha', listPools(example('dtr-ha')))

@@ -1,8 +1,8 @@
 import { beforeAll, describe, expect, it } from 'vitest'
 import { addSafetyFindings } from '../../../../src/workflow/observe/quorumGuard.ts'
 import type { Finding } from '../../../../src/findings/finding.ts'
-import { simulateReplicaWipe } from '../../../../src/models/dtr/repair.ts'
-import { getSimulatedDtr } from '../../../../src/models/state/dtr.ts'
+import { simulateReplicaWipe } from '../../../../src/simulated/dtr/repair.ts'
+import { getSimulatedDtr } from '../../../../src/simulated/state/dtr.ts'
 import { factKey, type Facts } from '../../../../src/plan/fact.ts'
 import type { Json, Plan } from '../../../../src/plan/step.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
@@ -15,9 +15,9 @@ import {
 import { products } from '../../../../src/procedures/catalog/products.ts'
 import { createRedact } from '../../../../src/run/redact.ts'
 import { openSessions } from '../../../../src/run/runtime.ts'
-import { createVirtualClock } from '../../../../src/twin/clock.ts'
-import { connectTwin } from '../../../../src/twin/connect.ts'
-import type { Simulation } from '../../../../src/twin/simulation.ts'
+import { createVirtualClock } from '../../../../src/simulator/clock.ts'
+import { connectSimulator } from '../../../../src/simulator/connect.ts'
+import type { Simulation } from '../../../../src/simulator/simulation.ts'
 import { observeHosts } from '../../../../src/workflow/observe/observation.ts'
 import { changes, playbooksOf } from '../../../e2e/changes/changes.ts'
 import { type Example, example } from '../../../simulation/sweep/examples.ts'
@@ -48,7 +48,7 @@ beforeAll(async () => {
 function observation(simulation: Simulation) {
   const setup = { ...shrinking, simulation }
   const clock = createVirtualClock(setup.simulation.clockMs)
-  const connect = connectTwin(setup.simulation, setup.models, clock, { guardProbes: true })
+  const connect = connectSimulator(setup.simulation, setup.simulators, clock, { guardProbes: true })
   const ask = (): Promise<never> => Promise.reject(new Error('planning asks nobody'))
   const runtime = { ...setup, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }
   return observeHosts(topology, 'playbook', products, runtime, openSessions(topology.hosts, connect))

@@ -3,16 +3,16 @@ import { productsForBackup } from '../../../../src/procedures/catalog/forBackup.
 import { listBackupRecordQueries, rateNewestBackup } from '../../../../src/diagnosis/backupFreshness.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
 import { registryPaths } from '../../../../src/products/registry/paths.ts'
-import { getFilesLoadedByRegistry, resolveStorageName } from '../../../../src/models/state/registry.ts'
-import { setSimulatedStore, getSimulatedStore } from '../../../../src/models/state/storage.ts'
+import { getFilesLoadedByRegistry, resolveStorageName } from '../../../../src/simulated/state/registry.ts'
+import { setSimulatedStore, getSimulatedStore } from '../../../../src/simulated/state/storage.ts'
 import { forecastPlan } from '../../../../src/plan/forecast.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
-import type { Simulation } from '../../../../src/twin/simulation.ts'
-import { simulateRun, type SimulationSetup } from '../../../../src/twin/simulateRun.ts'
+import type { Simulation } from '../../../../src/simulator/simulation.ts'
+import { simulateRun, type SimulationSetup } from '../../../../src/simulator/simulateRun.ts'
 import { checkPlaybook } from '../../../../src/workflow/observe/load.ts'
 import { example, installExample } from '../../../simulation/sweep/examples.ts'
-import * as twin from '../../products/dtr/onTwin.ts'
-import { backedUp, creating, planned, restoring, SET, wiped } from './onTwin.ts'
+import * as simulated from '../../products/dtr/onSimulator.ts'
+import { backedUp, creating, planned, restoring, SET, wiped } from './onSimulator.ts'
 
 const EXPORT = 'nfs://198.51.100.40/export/registry'
 const IMAGES = { 'team/app:1': `sha256:${'a'.repeat(64)}`, 'team/app:2': `sha256:${'b'.repeat(64)}` }
@@ -112,9 +112,9 @@ describe('the open registry on pretended hosts', () => {
       storage: SWIFT,
       backup: { ...backedUp(topology).backup, images },
     } as Topology
-    const model: SimulationSetup['models'][number] = ({ argv }) =>
+    const simulator: SimulationSetup['simulators'][number] = ({ argv }) =>
       ['true', 'false'].includes(argv[0] ?? '') ? { code: 0, stdout: '', stderr: '' } : undefined
-    const own: SimulationSetup = { ...whole, models: [model, ...whole.models] }
+    const own: SimulationSetup = { ...whole, simulators: [simulator, ...whole.simulators] }
     const { plan } = await planned(bucket, own, creating('registry-ha'))
     const { run, simulation } = await simulateRun(plan, own, {})
     expect(run.outcome).toBe('done')
@@ -157,7 +157,7 @@ describe('the open registry on pretended hosts', () => {
 })
 
 it('is in the backup set of the swarm beside it where the playbook says what becomes of its images', async () => {
-  const [swarm, registry] = [twin.example('swarm-ha'), twin.example('registry-ha')]
+  const [swarm, registry] = [simulated.example('swarm-ha'), simulated.example('registry-ha')]
   const { docker: _, ...own } = registry
   const both: Topology = {
     ...{ ...swarm, ...own, name: 'both' },
@@ -165,9 +165,9 @@ it('is in the backup set of the swarm beside it where the playbook says what bec
     roles: { ...registry.roles, ...swarm.roles, loadBalancer: registry.roles['loadBalancer'] ?? [] },
   }
   const topology = backedUp(both)
-  const setup = twin.createSetup(topology)
+  const setup = simulated.createSetup(topology)
   const { simulation } = await simulateRun(
-    twin.planOf(topology, await twin.observe(topology, setup)),
+    simulated.planOf(topology, await simulated.observe(topology, setup)),
     setup,
     {},
   )

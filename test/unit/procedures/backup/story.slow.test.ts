@@ -2,22 +2,22 @@ import { parseStored } from '../../../../src/plan/stored.ts'
 import { describe, expect, it } from 'vitest'
 import { rateNewestBackup } from '../../../../src/diagnosis/backupFreshness.ts'
 import type { BackupSet } from '../../../../src/products/backupSets/backupSet.ts'
-import { ensureEngineState, type SimulatedSwarm } from '../../../../src/models/state/docker.ts'
+import { ensureEngineState, type SimulatedSwarm } from '../../../../src/simulated/state/docker.ts'
 import { withDtrVersion } from '../../../../src/products/dtr/upgradePath.ts'
-import { simulateReplicaCrash, getSimulatedDtr } from '../../../../src/models/state/dtr.ts'
+import { simulateReplicaCrash, getSimulatedDtr } from '../../../../src/simulated/state/dtr.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
 import { createBareSimulation, getOsState } from '../../../../src/os/bareHost.ts'
 import type { Product } from '../../../../src/compile/product.ts'
-import { getSimulatedUcp, withTomlSetting } from '../../../../src/models/state/ucp.ts'
+import { getSimulatedUcp, withTomlSetting } from '../../../../src/simulated/state/ucp.ts'
 import { ucpSpecAtVersion } from '../../../../src/products/ucp/upgradePath.ts'
 import { forecastPlan } from '../../../../src/plan/forecast.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
-import type { Simulation } from '../../../../src/twin/simulation.ts'
-import { simulateRun, type SimulationSetup } from '../../../../src/twin/simulateRun.ts'
+import type { Simulation } from '../../../../src/simulator/simulation.ts'
+import { simulateRun, type SimulationSetup } from '../../../../src/simulator/simulateRun.ts'
 import { checkPlaybook } from '../../../../src/workflow/observe/load.ts'
 import { example, installExample } from '../../../simulation/sweep/examples.ts'
-import * as twin from '../../products/dtr/onTwin.ts'
-import { backedUp, creating, planned, restoring, SET, wiped } from './onTwin.ts'
+import * as simulator from '../../products/dtr/onSimulator.ts'
+import { backedUp, creating, planned, restoring, SET, wiped } from './onSimulator.ts'
 
 const TAGS = { 'team/app:1': { digest: `sha256:${'a'.repeat(64)}`, stores: ['elsewhere'] } }
 
@@ -82,7 +82,7 @@ it.each([
   ['18.09', '3.1.14', '2.6.14'],
   ['20.10', '3.4.15', '2.9.10'],
 ])('engine %s, UCP %s and DTR %s come back by the flags that they know', async (engine, ucp, dtr) => {
-  const small = twin.example('minimal')
+  const small = simulator.example('minimal')
   if (!small.ucp || !small.dtr) throw new Error('minimal has both')
   const topology = backedUp({
     ...small,
@@ -90,8 +90,12 @@ it.each([
     ucp: ucpSpecAtVersion(small.ucp, ucp),
     dtr: withDtrVersion(small.dtr, dtr),
   })
-  const setup = twin.createSetup(topology)
-  const built = await simulateRun(twin.planOf(topology, await twin.observe(topology, setup)), setup, {})
+  const setup = simulator.createSetup(topology)
+  const built = await simulateRun(
+    simulator.planOf(topology, await simulator.observe(topology, setup)),
+    setup,
+    {},
+  )
   const made = await simulateRun(
     (await planned(topology, { ...setup, simulation: built.simulation }, creating('minimal'))).plan,
     { ...setup, simulation: built.simulation },
@@ -225,12 +229,12 @@ describe('a snapshot of the images', () => {
     const { topology: plain, setup } = await standing('dtr-ha')
     const { backup } = plain
     const topology = { ...plain, ...(backup && { backup: { ...backup, images: snapshot } }) }
-    const models = [
+    const simulators = [
       (line: { readonly argv: readonly string[] }) =>
         ['true', 'false'].includes(line.argv[0] ?? '') ? { code: 0, stdout: '', stderr: '' } : undefined,
-      ...setup.models,
+      ...setup.simulators,
     ]
-    const own: SimulationSetup = { ...setup, models }
+    const own: SimulationSetup = { ...setup, simulators }
     const { plan } = await planned(topology, own, creating('dtr-ha'))
     const { simulation, run } = await simulateRun(plan, own, {})
     expect(run.outcome).toBe('done')

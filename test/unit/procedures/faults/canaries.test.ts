@@ -9,7 +9,7 @@ import { buildCanaries } from '../../../../src/procedures/faults/canaries.ts'
 import { canaryScript } from '../../../../src/procedures/faults/canaryScript.ts'
 import { clientScript } from '../../../../src/products/registry/client.ts'
 import { quote } from '../../../../src/plan/quote.ts'
-import { example } from '../../products/dtr/onTwin.ts'
+import { example } from '../../products/dtr/onSimulator.ts'
 import { bench } from '../sh.ts'
 
 const LOGIN = 'user = "admin:secret"\n'

@@ -6,7 +6,7 @@ import {
 } from '../../../../src/procedures/faults/abandonedHosts.ts'
 import { buildFaultSteps } from '../../../../src/procedures/faults/faults.ts'
 import { findRecipeByName } from '../../../../src/procedures/recover/recipes.ts'
-import { example } from '../../products/dtr/onTwin.ts'
+import { example } from '../../products/dtr/onSimulator.ts'
 
 it('keeps the lost managers of a swarm without UCP off once the swarm is rebuilt', () => {
   const topology = example('swarm-ha')

@@ -2,9 +2,9 @@ import { describe, expect, it } from 'vitest'
 import { registryPaths } from '../../../../src/products/registry/paths.ts'
 import { exit } from '../../../../src/os/exit.ts'
 import { planRollback } from '../../../../src/run/undo.ts'
-import { simulateRun } from '../../../../src/twin/simulateRun.ts'
-import { rehearse } from '../../../../src/twin/rehearse.ts'
-import type { Simulation, CommandModel } from '../../../../src/twin/simulation.ts'
+import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
+import { rehearse } from '../../../../src/simulator/rehearse.ts'
+import type { Simulation, Simulator } from '../../../../src/simulator/simulation.ts'
 import { createFaultSampler } from '../../../../src/workflow/plans/rehearsal.ts'
 import { example } from '../../../simulation/sweep/examples.ts'
 
@@ -44,13 +44,13 @@ describe('over to the open registry', () => {
     const { plan, setup } = await example('cutover dtr-ha')
     const copies = plan.steps.filter(({ kind }) => kind === 'registry.copy')
     expect(copies).toHaveLength(2)
-    const failing: CommandModel = line =>
+    const failing: Simulator = line =>
       line.argv[3] === 'runbook-haproxy-activate'
         ? exit(1, '', 'Job for haproxy.service failed.\n')
         : undefined
     const { run, events, simulation } = await simulateRun(
       plan,
-      { ...setup, models: [failing, ...setup.models] },
+      { ...setup, simulators: [failing, ...setup.simulators] },
       {},
     )
     expect(run.steps.get('loadBalancer.configure@lb1')?.failure).toMatchObject({ why: 'exit' })
@@ -86,12 +86,16 @@ it('goes back by closing every member, and opens them at the end', async () => {
     ...members.map(host => `registry.member@${host}`),
   ])
   const seen: boolean[] = []
-  const watching: CommandModel = (line, _, simulation) => {
+  const watching: Simulator = (line, _, simulation) => {
     if (line.argv[3] === 'runbook-haproxy-activate')
       seen.push(...members.map(host => memberRefuses(simulation, host)))
     return undefined
   }
-  const { run, simulation } = await simulateRun(plan, { ...setup, models: [watching, ...setup.models] }, {})
+  const { run, simulation } = await simulateRun(
+    plan,
+    { ...setup, simulators: [watching, ...setup.simulators] },
+    {},
+  )
   expect([...run.steps].filter(([, { failure }]) => failure)).toEqual([])
   expect(seen).toEqual([true, true, true])
   expect(haproxy(simulation)).toContain('backend dtr_https')

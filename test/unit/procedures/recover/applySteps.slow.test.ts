@@ -3,18 +3,18 @@ import { computeDtrChanges } from '../../../../src/procedures/apply/dtr/changes.
 import { findForbiddenSteps } from '../../../../src/procedures/apply/dtr/forbiddenSteps.ts'
 import { asDtrTopology } from '../../../../src/products/dtr/queries.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
-import { findSwarmOfHost } from '../../../../src/models/state/docker.ts'
+import { findSwarmOfHost } from '../../../../src/simulated/state/docker.ts'
 import { createBareSimulation } from '../../../../src/os/bareHost.ts'
 import { findRecipeByName, recipes } from '../../../../src/procedures/recover/recipes.ts'
 import type { Recipe } from '../../../../src/procedures/recover/recipe.ts'
-import { setSimulatedStore, getSimulatedStore } from '../../../../src/models/state/storage.ts'
+import { setSimulatedStore, getSimulatedStore } from '../../../../src/simulated/state/storage.ts'
 import { forecastPlan } from '../../../../src/plan/forecast.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import { findRecipes } from '../../../support/remedies.ts'
 import { losses } from './losses.ts'
-import { type Built, built, errors, recovered } from './onTwin.ts'
+import { type Built, built, errors, recovered } from './onSimulator.ts'
 
-/** Each loss with the recipe for it, on the twin. Every single fault of each is in the sweep. */
+/** Each loss with the recipe for it, on the simulator. Every single fault of each is in the sweep. */
 
 const EXPORT = 'nfs://198.51.100.40/export/registry'
 

@@ -1,13 +1,13 @@
 import { beforeAll, describe, expect, it } from 'vitest'
-import { ensureEngineState } from '../../../../src/models/state/docker.ts'
-import { simulateReplicaCrash, getSimulatedDtr } from '../../../../src/models/state/dtr.ts'
+import { ensureEngineState } from '../../../../src/simulated/state/docker.ts'
+import { simulateReplicaCrash, getSimulatedDtr } from '../../../../src/simulated/state/dtr.ts'
 import { createBareSimulation, getOsState } from '../../../../src/os/bareHost.ts'
 import { findRecipeByName } from '../../../../src/procedures/recover/recipes.ts'
 import type { RecipeName } from '../../../../src/diagnosis/recipeName.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
-import { simulateRun } from '../../../../src/twin/simulateRun.ts'
-import type { Simulation } from '../../../../src/twin/simulation.ts'
-import { type Built, built, errors } from './onTwin.ts'
+import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
+import type { Simulation } from '../../../../src/simulator/simulation.ts'
+import { type Built, built, errors } from './onSimulator.ts'
 
 /** Somebody has written newer versions into the playbook, or an upgrade broke off, and then something is lost. */
 let cluster: Built

@@ -1,11 +1,11 @@
-import { ensureEngineState, findSwarmOfHost } from '../../../../src/models/state/docker.ts'
-import { simulateReplicaCrash, getSimulatedDtr } from '../../../../src/models/state/dtr.ts'
-import { setSimulatedBalancer, getSimulatedBalancer } from '../../../../src/models/state/balancer.ts'
+import { ensureEngineState, findSwarmOfHost } from '../../../../src/simulated/state/docker.ts'
+import { simulateReplicaCrash, getSimulatedDtr } from '../../../../src/simulated/state/dtr.ts'
+import { setSimulatedBalancer, getSimulatedBalancer } from '../../../../src/simulated/state/balancer.ts'
 import { getOsState } from '../../../../src/os/bareHost.ts'
 import type { RecipeName } from '../../../../src/diagnosis/recipeName.ts'
-import type { Simulation } from '../../../../src/twin/simulation.ts'
+import type { Simulation } from '../../../../src/simulator/simulation.ts'
 import { canary } from '../../../simulation/sweep/canary.ts'
-import { LOCKED } from '../../products/ucp/onTwin.ts'
+import { LOCKED } from '../../products/ucp/onSimulator.ts'
 
 const memberOn = (simulation: Simulation, host: string): string =>
   Object.entries(getSimulatedDtr(simulation)?.members ?? {}).find(([, one]) => one.host === host)?.[0] ?? ''

@@ -1,12 +1,12 @@
 import { beforeAll, describe, expect, it } from 'vitest'
 import { findReplicasOlderThanBackup } from '../../../../src/diagnosis/outdatedReplicas.ts'
-import { ensureEngineState } from '../../../../src/models/state/docker.ts'
+import { ensureEngineState } from '../../../../src/simulated/state/docker.ts'
 import {
   simulateReplicaCrash,
   getSimulatedDtr,
   hostUnixTime,
   type SimulatedDtr,
-} from '../../../../src/models/state/dtr.ts'
+} from '../../../../src/simulated/state/dtr.ts'
 import { clockFact } from '../../../../src/os/facts.ts'
 import { factKey, factQuery } from '../../../../src/plan/fact.ts'
 import type { BackupSet } from '../../../../src/products/backupSets/backupSet.ts'
@@ -14,10 +14,10 @@ import { products } from '../../../../src/procedures/catalog/products.ts'
 import { getOsState } from '../../../../src/os/bareHost.ts'
 import { majorityLoss } from '../../../../src/procedures/recover/majorityLoss.ts'
 import { forecastPlan } from '../../../../src/plan/forecast.ts'
-import type { Simulation } from '../../../../src/twin/simulation.ts'
-import { simulateRun } from '../../../../src/twin/simulateRun.ts'
+import type { Simulation } from '../../../../src/simulator/simulation.ts'
+import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
 import { findRecipes } from '../../../support/remedies.ts'
-import { type Built, built, errors, recovered } from './onTwin.ts'
+import { type Built, built, errors, recovered } from './onSimulator.ts'
 
 let cluster: Built
 beforeAll(async () => {

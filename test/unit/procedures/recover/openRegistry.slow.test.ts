@@ -4,14 +4,14 @@ import { createBareSimulation, getOsState } from '../../../../src/os/bareHost.ts
 import { listRecoveryRecipesForTopology } from '../../../../src/procedures/recover/recipes.ts'
 import { memberLoss, openRegistryStorageLoss } from '../../../../src/procedures/recover/openRegistry.ts'
 import { openRegistryTotalLoss } from '../../../../src/procedures/recover/totalLoss.ts'
-import { setSimulatedStore, getSimulatedStore } from '../../../../src/models/state/storage.ts'
+import { setSimulatedStore, getSimulatedStore } from '../../../../src/simulated/state/storage.ts'
 import { forecastPlan } from '../../../../src/plan/forecast.ts'
-import { rehearse } from '../../../../src/twin/rehearse.ts'
+import { rehearse } from '../../../../src/simulator/rehearse.ts'
 import { createFaultSampler } from '../../../../src/workflow/plans/rehearsal.ts'
 import { findRecipes } from '../../../support/remedies.ts'
 import { example } from '../../../simulation/sweep/examples.ts'
 import { losses } from './losses.ts'
-import { type Built, built, errors, recovered } from './onTwin.ts'
+import { type Built, built, errors, recovered } from './onSimulator.ts'
 
 const EXPORT = 'nfs://198.51.100.40/export/registry'
 

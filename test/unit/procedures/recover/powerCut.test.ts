@@ -1,14 +1,14 @@
 import { beforeAll, describe, expect, it } from 'vitest'
 import { stoppedEngineFact } from '../../../../src/products/docker/stoppedEngine.ts'
 import { clusterFact } from '../../../../src/products/dtr/facts.ts'
-import { getSimulatedDtr } from '../../../../src/models/state/dtr.ts'
+import { getSimulatedDtr } from '../../../../src/simulated/state/dtr.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
 import { createBareSimulation, getOsState } from '../../../../src/os/bareHost.ts'
 import { powerCut } from '../../../../src/procedures/recover/powerCut.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
-import type { Simulation } from '../../../../src/twin/simulation.ts'
-import { simulateRun } from '../../../../src/twin/simulateRun.ts'
-import { type Built, built, errors } from './onTwin.ts'
+import type { Simulation } from '../../../../src/simulator/simulation.ts'
+import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
+import { type Built, built, errors } from './onSimulator.ts'
 
 let cluster: Built
 beforeAll(async () => {

@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect, it } from 'vitest'
-import { stopService } from '../../../../src/models/faults/damage.ts'
-import { ensureEngineState, findNodeOfHost, findSwarmOfHost } from '../../../../src/models/state/docker.ts'
-import { simulateReplicaCrash, getSimulatedDtr } from '../../../../src/models/state/dtr.ts'
+import { stopService } from '../../../../src/simulated/faults/damage.ts'
+import { ensureEngineState, findNodeOfHost, findSwarmOfHost } from '../../../../src/simulated/state/docker.ts'
+import { simulateReplicaCrash, getSimulatedDtr } from '../../../../src/simulated/state/dtr.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
 import { createBareSimulation } from '../../../../src/os/bareHost.ts'
 import { findRecipeByName } from '../../../../src/procedures/recover/recipes.ts'
@@ -10,12 +10,12 @@ import { quorumLoss, planNewManagerCluster } from '../../../../src/procedures/re
 import { replicaLoss } from '../../../../src/procedures/recover/registryMembers.ts'
 import { factKey } from '../../../../src/plan/fact.ts'
 import { forecastPlan } from '../../../../src/plan/forecast.ts'
-import type { Simulation } from '../../../../src/twin/simulation.ts'
-import { simulateRun } from '../../../../src/twin/simulateRun.ts'
+import type { Simulation } from '../../../../src/simulator/simulation.ts'
+import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
 import { findRecipes } from '../../../support/remedies.ts'
-import { LOCKED } from '../../products/ucp/onTwin.ts'
+import { LOCKED } from '../../products/ucp/onSimulator.ts'
 import { losses } from './losses.ts'
-import { type Built, built, errors, recovered } from './onTwin.ts'
+import { type Built, built, errors, recovered } from './onSimulator.ts'
 
 let cluster: Built
 let plain: Built

@@ -4,16 +4,16 @@ import {
   hasQuorum,
   findNodeOfHost,
   findSwarmOfHost,
-} from '../../../../src/models/state/docker.ts'
+} from '../../../../src/simulated/state/docker.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
 import { getOsState } from '../../../../src/os/bareHost.ts'
 import { siteLoss } from '../../../../src/procedures/recover/siteLoss.ts'
 import { siteRejoin } from '../../../../src/procedures/recover/siteRejoin.ts'
 import { forecastPlan } from '../../../../src/plan/forecast.ts'
-import type { Simulation } from '../../../../src/twin/simulation.ts'
-import { simulateRun } from '../../../../src/twin/simulateRun.ts'
+import type { Simulation } from '../../../../src/simulator/simulation.ts'
+import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
 import { findRecipes } from '../../../support/remedies.ts'
-import { type Built, built, errors, recovered } from './onTwin.ts'
+import { type Built, built, errors, recovered } from './onSimulator.ts'
 
 /** A site goes, the other one goes on, the site comes back: the public drill of a three-manager cluster, 2 + 1. */
 

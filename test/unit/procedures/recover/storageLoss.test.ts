@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest'
 import { findRecipeByName } from '../../../../src/procedures/recover/recipes.ts'
 import { storageLoss } from '../../../../src/procedures/recover/storageLoss.ts'
-import { setSimulatedStore, getSimulatedStore } from '../../../../src/models/state/storage.ts'
-import { built, errors, recovered } from './onTwin.ts'
+import { setSimulatedStore, getSimulatedStore } from '../../../../src/simulated/state/storage.ts'
+import { built, errors, recovered } from './onSimulator.ts'
 
 it('has the registry let go of a server before it gets one of another address, as the manual does', () => {
   const [line = ''] = storageLoss.ladder.filter(rung => rung.includes('another address'))

@@ -1,10 +1,10 @@
 import { beforeAll, expect, it } from 'vitest'
-import { ensureEngineState } from '../../../../src/models/state/docker.ts'
+import { ensureEngineState } from '../../../../src/simulated/state/docker.ts'
 import { createBareSimulation } from '../../../../src/os/bareHost.ts'
 import { managersTotalLoss, dtrTotalLoss } from '../../../../src/procedures/recover/totalLoss.ts'
-import type { Simulation } from '../../../../src/twin/simulation.ts'
+import type { Simulation } from '../../../../src/simulator/simulation.ts'
 import { findRecipes } from '../../../support/remedies.ts'
-import { type Built, built, errors } from './onTwin.ts'
+import { type Built, built, errors } from './onSimulator.ts'
 
 /** What needs a backup says so, and only when nothing less will do. The restore itself is tested with the backups. */
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { findPackageRoot } from '../../../../src/adapters/terminal/package.ts'
 import { collectFindings } from '../../../../src/compile/compile.ts'
-import { ensureEngineState } from '../../../../src/models/state/docker.ts'
+import { ensureEngineState } from '../../../../src/simulated/state/docker.ts'
 import { getOsState } from '../../../../src/os/bareHost.ts'
 import { factKey } from '../../../../src/plan/fact.ts'
 import { forecastPlan } from '../../../../src/plan/forecast.ts'
@@ -11,11 +11,11 @@ import { checkReset } from '../../../../src/procedures/reset/findings.ts'
 import { resetProducts } from '../../../../src/procedures/reset/index.ts'
 import { createRedact } from '../../../../src/run/redact.ts'
 import { openSessions } from '../../../../src/run/runtime.ts'
-import { createVirtualClock } from '../../../../src/twin/clock.ts'
-import { connectTwin } from '../../../../src/twin/connect.ts'
-import { simulateRun, type SimulationSetup } from '../../../../src/twin/simulateRun.ts'
-import { rehearse } from '../../../../src/twin/rehearse.ts'
-import type { Simulation } from '../../../../src/twin/simulation.ts'
+import { createVirtualClock } from '../../../../src/simulator/clock.ts'
+import { connectSimulator } from '../../../../src/simulator/connect.ts'
+import { simulateRun, type SimulationSetup } from '../../../../src/simulator/simulateRun.ts'
+import { rehearse } from '../../../../src/simulator/rehearse.ts'
+import type { Simulation } from '../../../../src/simulator/simulation.ts'
 import { checkPlaybook } from '../../../../src/workflow/observe/load.ts'
 import { type Observation, observeHosts } from '../../../../src/workflow/observe/observation.ts'
 import { example, installExample } from '../../../simulation/sweep/examples.ts'
@@ -34,7 +34,9 @@ async function built(name: string): Promise<Built> {
   const whole = await installExample(name)
   const observe: Built['observe'] = async (simulation, of = resetProducts) => {
     const clock = createVirtualClock(simulation.clockMs)
-    const connect = connectTwin(structuredClone(simulation), setup.models, clock, { guardProbes: true })
+    const connect = connectSimulator(structuredClone(simulation), setup.simulators, clock, {
+      guardProbes: true,
+    })
     const ask = (): Promise<never> => Promise.reject(new Error('planning asks nobody'))
     const runtime = { ...setup, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }
     return await observeHosts(topology, digest, of, runtime, openSessions(topology.hosts, connect))

@@ -7,7 +7,7 @@ import { buildServiceTrial } from '../../../../src/procedures/restore/serviceTri
 import { listBackedUpServices } from '../../../../src/products/customServices/data.ts'
 import { healthQuery, listReplyQueries } from '../../../../src/products/customServices/facts.ts'
 import { loadStepTools } from '../../../../src/steps/language/interpreters.ts'
-import { example } from '../../products/dtr/onTwin.ts'
+import { example } from '../../products/dtr/onSimulator.ts'
 
 await loadStepTools()
 const topology = example('library/examples/etcd')

@@ -5,7 +5,7 @@ import { chooseVolumeTargets } from '../../../../src/procedures/restore/volumeTa
 import { swarmQuery } from '../../../../src/products/docker/swarmFacts.ts'
 import { nodesQuery } from '../../../../src/products/stacks/nodes.ts'
 import { type Copy, usesQuery, volumeCopiesQuery } from '../../../../src/products/volumes/facts.ts'
-import { example } from '../../products/dtr/onTwin.ts'
+import { example } from '../../products/dtr/onSimulator.ts'
 
 /** How a restore differs from a whole one, in a working swarm whose volume is gone from w2. */
 interface Given {

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest'
-import { simulateReplicaCrash, getSimulatedDtr } from '../../../../src/models/state/dtr.ts'
+import { simulateReplicaCrash, getSimulatedDtr } from '../../../../src/simulated/state/dtr.ts'
 import { getOsState } from '../../../../src/os/bareHost.ts'
-import { findControllerOnHost, getSimulatedUcp } from '../../../../src/models/state/ucp.ts'
-import { findUpgradeBlocker } from '../../../../src/models/state/ucpReleases.ts'
+import { findControllerOnHost, getSimulatedUcp } from '../../../../src/simulated/state/ucp.ts'
+import { findUpgradeBlocker } from '../../../../src/simulated/state/ucpReleases.ts'
 import { forecastPlan } from '../../../../src/plan/forecast.ts'
 import type { SavedPlan } from '../../../../src/plan/saved.ts'
-import type { Simulation } from '../../../../src/twin/simulation.ts'
+import type { Simulation } from '../../../../src/simulator/simulation.ts'
 import { all, type Change, type Edit, planOf, set } from '../../../e2e/changes/changes.ts'
 
 const released = (engine: string, ucp: string, dtr: string, through?: readonly string[]): Edit =>

@@ -18,7 +18,7 @@ import {
   listAddressHolders,
   listBalancersReachableByClients,
   updateSharedIpHeldSinceTimes,
-} from '../../../../src/models/state/sharedAddress.ts'
+} from '../../../../src/simulated/state/sharedAddress.ts'
 import { collectFindings, buildProductSteps } from '../../../../src/compile/compile.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
 import { loadBalancer } from '../../../../src/procedures/catalog/balancer.ts'
@@ -31,10 +31,10 @@ import type { Json, Plan } from '../../../../src/plan/step.ts'
 import type { VirtualAddress } from '../../../../src/playbook/generated/schema.gen.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import { buildVirtualIpSpec } from '../../../../src/playbook/virtualAddress.ts'
-import type { Simulation } from '../../../../src/twin/simulation.ts'
-import { simulateRun } from '../../../../src/twin/simulateRun.ts'
+import type { Simulation } from '../../../../src/simulator/simulation.ts'
+import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
 import { bench } from '../../procedures/sh.ts'
-import { example, observe, planOf, createSetup } from '../dtr/onTwin.ts'
+import { example, observe, planOf, createSetup } from '../dtr/onSimulator.ts'
 
 const IP = '198.51.100.8'
 

@@ -3,8 +3,8 @@ import { machineQuery } from '../../../../src/os/facts.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
 import { withDtrFrontendServers } from '../../../../src/procedures/migrate/activeBackend.ts'
 import { planCutover } from '../../../../src/products/balancer/cutover.ts'
-import { simulateRun } from '../../../../src/twin/simulateRun.ts'
-import { planOf, createSetup } from '../ucp/onTwin.ts'
+import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
+import { planOf, createSetup } from '../ucp/onSimulator.ts'
 import { platform } from '../ucp/topology.ts'
 
 const topology = platform({
@@ -30,7 +30,7 @@ async function switchServers(hostname: string) {
   )
   const setup = {
     ...createSetup(topology),
-    models: products.map(({ model }) => model),
+    simulators: products.map(({ simulator }) => simulator),
     facts: new Map(products.flatMap(({ facts }) => facts).map(fact => [fact.name, fact])),
   }
   setup.simulation.shared['balancer'] = { dtr: ['w1'] }

@@ -9,8 +9,8 @@ import { checkBalancerSpec } from '../../../../src/products/balancer/rules.ts'
 import { withDtrFrontendServers } from '../../../../src/procedures/migrate/activeBackend.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import { buildVirtualIpSpec } from '../../../../src/playbook/virtualAddress.ts'
-import { simulateRun } from '../../../../src/twin/simulateRun.ts'
-import { example, observe, planOf, createSetup } from '../dtr/onTwin.ts'
+import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
+import { example, observe, planOf, createSetup } from '../dtr/onSimulator.ts'
 import { bench } from '../../procedures/sh.ts'
 
 const topology = example('dtr-ha')

@@ -17,7 +17,7 @@ import { renderBalancerConfig } from '../../../../src/products/balancer/renderCo
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import { haproxySetStateScript } from '../../../../src/products/balancer/scripts.ts'
 import { bench } from '../../procedures/sh.ts'
-import { example } from '../dtr/onTwin.ts'
+import { example } from '../dtr/onSimulator.ts'
 import { whyMissing } from '../../../support/programs.ts'
 
 const recorded = readFileSync(

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest'
 import { stopSteeringScript, steeringLoopScript } from '../../../../src/products/balancer/haproxySteering.ts'
 import { steerDtrTraffic } from '../../../../src/products/balancer/steering.ts'
 import { factKey, type Facts } from '../../../../src/plan/fact.ts'
-import { example } from '../dtr/onTwin.ts'
+import { example } from '../dtr/onSimulator.ts'
 import { bench } from '../../procedures/sh.ts'
 
 const names = ['d1', 'd2', 'd3']

@@ -10,7 +10,7 @@ import { resolveNamesScript } from '../../../../src/products/balancer/nginxNames
 import { listPools } from '../../../../src/products/balancer/pools.ts'
 import { haproxyStateScript } from '../../../../src/products/balancer/scripts.ts'
 import { type Listener, occupyPort } from '../../../../src/os/listener.ts'
-import { example, observe, createSetup } from '../dtr/onTwin.ts'
+import { example, observe, createSetup } from '../dtr/onSimulator.ts'
 import { bench } from '../../procedures/sh.ts'
 
 /** A folder that stands in for the balancer's own, with stand-ins for programs. */

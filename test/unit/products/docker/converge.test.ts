@@ -6,8 +6,8 @@ import { createBareSimulation } from '../../../../src/os/bareHost.ts'
 import { os } from '../../../../src/procedures/catalog/os.ts'
 import { showOp } from '../../../../src/plan/show.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
-import { rehearse } from '../../../../src/twin/rehearse.ts'
-import { createSetup } from '../ucp/onTwin.ts'
+import { rehearse } from '../../../../src/simulator/rehearse.ts'
+import { createSetup } from '../ucp/onSimulator.ts'
 import { platform } from '../ucp/topology.ts'
 
 const key = { file: 'files/docker.asc', sha256: 'c'.repeat(64) }

@@ -6,7 +6,7 @@ import { checkEngines } from '../../../../src/procedures/apply/docker/findings.t
 import { engineQuery } from '../../../../src/products/docker/engineState.ts'
 import { buildEnginePackageOps } from '../../../../src/products/docker/packages.ts'
 import { bench } from '../../procedures/sh.ts'
-import { example } from '../dtr/onTwin.ts'
+import { example } from '../dtr/onSimulator.ts'
 
 const DEBIAN_12 = '  Candidate: 20.10.24+dfsg1-1+deb12u1\nRecommends: apparmor, git'
 const DEBIAN_13 = '  Candidate: 26.1.5+dfsg1-9\nRecommends: apparmor, docker-cli, git'

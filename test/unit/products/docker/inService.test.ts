@@ -1,26 +1,30 @@
 import { beforeAll, expect, it } from 'vitest'
-import { getEngineVersion } from '../../../../src/models/state/docker.ts'
+import { getEngineVersion } from '../../../../src/simulated/state/docker.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
-import { getSimulatedBalancer } from '../../../../src/models/state/balancer.ts'
+import { getSimulatedBalancer } from '../../../../src/simulated/state/balancer.ts'
 import { getOsState } from '../../../../src/os/bareHost.ts'
 import { exit } from '../../../../src/os/exit.ts'
 import type { Plan } from '../../../../src/plan/step.ts'
-import { simulateRun } from '../../../../src/twin/simulateRun.ts'
-import type { Simulation, CommandModel } from '../../../../src/twin/simulation.ts'
-import { type Built, built } from '../../procedures/recover/onTwin.ts'
+import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
+import type { Simulation, Simulator } from '../../../../src/simulator/simulation.ts'
+import { type Built, built } from '../../procedures/recover/onSimulator.ts'
 
 let cluster: Built
 let plan: Plan
 /** After an engine upgrade of m1 that failed when the balancer was to take it back. */
 let failed: Simulation
 
-const refusesReturns: CommandModel = ({ argv }) =>
+const refusesReturns: Simulator = ({ argv }) =>
   argv[3] === 'runbook-haproxy-set' && argv[4] === 'ready' ? exit(1, '', 'refused\n') : undefined
 
-async function run(steps: Plan, from: Simulation, more: readonly CommandModel[] = []) {
+async function run(steps: Plan, from: Simulation, more: readonly Simulator[] = []) {
   const simulation = structuredClone(from)
   for (const host of Object.values(simulation.hosts)) host.jobs = {}
-  return simulateRun(steps, { ...cluster.setup, simulation, models: [...more, ...cluster.setup.models] }, {})
+  return simulateRun(
+    steps,
+    { ...cluster.setup, simulation, simulators: [...more, ...cluster.setup.simulators] },
+    {},
+  )
 }
 
 function listDrained(simulation: Simulation): readonly string[] {

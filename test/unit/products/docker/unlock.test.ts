@@ -1,14 +1,18 @@
 import { describe, expect, it } from 'vitest'
 import type { CommandLine } from '../../../../src/hosts/commandLine.ts'
-import { ensureEngineState, readEngineState, findSwarmOfHost } from '../../../../src/models/state/docker.ts'
-import { dockerModel } from '../../../../src/models/docker/model.ts'
+import {
+  ensureEngineState,
+  readEngineState,
+  findSwarmOfHost,
+} from '../../../../src/simulated/state/docker.ts'
+import { dockerSimulator } from '../../../../src/simulated/docker/simulator.ts'
 import { withSwarmUnlock, unlockKeyFact } from '../../../../src/products/docker/unlock.ts'
 import { getOsState } from '../../../../src/os/bareHost.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
-import type { Simulation } from '../../../../src/twin/simulation.ts'
-import { simulateRun } from '../../../../src/twin/simulateRun.ts'
+import type { Simulation } from '../../../../src/simulator/simulation.ts'
+import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
 import { bench } from '../../procedures/sh.ts'
-import { observe, planOf, createSetup, standing } from '../ucp/onTwin.ts'
+import { observe, planOf, createSetup, standing } from '../ucp/onSimulator.ts'
 import { platform } from '../ucp/topology.ts'
 
 const KEY = 'SWMKEY-1-7c37Cc8654o6p38HnroywCi19pllOnGtbdZEgtKxZu8'
@@ -35,11 +39,11 @@ const locked = (simulation: Simulation): readonly string[] =>
   ['m1', 'm2', 'm3'].filter(host => readEngineState(simulation, host).halted !== undefined)
 
 describe('a swarm with autolock', () => {
-  it('locks a manager whose engine restarts, on the twin as in the field', async () => {
+  it('locks a manager whose engine restarts, on the simulator as in the field', async () => {
     const simulation = await autolocked()
     getOsState(simulation, 'm2').packages['docker-ee'] = '5:18.09.9~3-0~ubuntu-bionic'
     const say = (words: string, stdin?: string) =>
-      dockerModel(
+      dockerSimulator(
         { argv: words.split(' '), env: {}, ...(stdin === undefined ? {} : { stdin }) },
         'm2',
         simulation,
@@ -47,7 +51,7 @@ describe('a swarm with autolock', () => {
     expect(say('docker swarm unlock', KEY)).toMatchObject({ code: 1, stderr: 'Error: swarm is not locked\n' })
     expect(say('docker swarm unlock-key --quiet')).toMatchObject({ code: 0, stdout: `${KEY}\n` })
     const setup = createSetup(topology, simulation)
-    for (const one of setup.models)
+    for (const one of setup.simulators)
       one({ argv: ['systemctl', 'restart', 'docker'], env: {} }, 'm2', simulation)
     expect(locked(simulation)).toEqual(['m2'])
     expect(say('docker swarm unlock', 'x')).toMatchObject({ code: 1 })

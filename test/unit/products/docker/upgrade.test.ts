@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { RESTART_SCRIPT_NAME } from '../../../../src/os/unitScripts.ts'
-import { stopService } from '../../../../src/models/faults/damage.ts'
-import { findSwarmOfHost } from '../../../../src/models/state/docker.ts'
+import { stopService } from '../../../../src/simulated/faults/damage.ts'
+import { findSwarmOfHost } from '../../../../src/simulated/state/docker.ts'
 import { checkEngines } from '../../../../src/procedures/apply/docker/findings.ts'
 import { checkUpgradeKeepsQuorum } from '../../../../src/procedures/upgrade/engineQuorum.ts'
 import { swarmNodeFact } from '../../../../src/products/docker/swarmFacts.ts'
@@ -9,9 +9,9 @@ import { classifyVersionChange } from '../../../../src/products/docker/versions.
 import { getOsState } from '../../../../src/os/bareHost.ts'
 import { showOp } from '../../../../src/plan/show.ts'
 import { forecastPlan } from '../../../../src/plan/forecast.ts'
-import { simulateRun } from '../../../../src/twin/simulateRun.ts'
-import { rehearse } from '../../../../src/twin/rehearse.ts'
-import { observe, planOf, createSetup, standing } from '../ucp/onTwin.ts'
+import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
+import { rehearse } from '../../../../src/simulator/rehearse.ts'
+import { observe, planOf, createSetup, standing } from '../ucp/onSimulator.ts'
 import { platform } from '../ucp/topology.ts'
 
 async function old(hosts: readonly string[]) {

@@ -1,11 +1,11 @@
 import { beforeAll, describe, expect, it } from 'vitest'
-import { simulateReplicaCrash, getSimulatedDtr } from '../../../../src/models/state/dtr.ts'
+import { simulateReplicaCrash, getSimulatedDtr } from '../../../../src/simulated/state/dtr.ts'
 import { getOsState } from '../../../../src/os/bareHost.ts'
 import { forecastPlan } from '../../../../src/plan/forecast.ts'
 import { showOp } from '../../../../src/plan/show.ts'
 import type { Plan } from '../../../../src/plan/step.ts'
-import type { Simulation, CommandModel } from '../../../../src/twin/simulation.ts'
-import { simulateRun } from '../../../../src/twin/simulateRun.ts'
+import type { Simulation, Simulator } from '../../../../src/simulator/simulation.ts'
+import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
 import { built, observe, playbook, createSetup, watched } from '../../../simulation/matrix/pairs.ts'
 
 const topology = playbook(['d1', 'd2', 'd3'])
@@ -55,7 +55,7 @@ describe('an engine upgrade of a host that clients are sent to', () => {
 
   it('starts what the new engine left behind of the replica [moby/moby#32607]', async () => {
     const { plan, simulation } = await behind(['d2'])
-    const leaves: CommandModel = (line, host, now) => {
+    const leaves: Simulator = (line, host, now) => {
       if (host === 'd2' && line.argv.join(' ') === 'systemctl restart docker')
         simulateReplicaCrash(now, memberOn(now, 'd2'))
       return undefined
@@ -63,7 +63,7 @@ describe('an engine upgrade of a host that clients are sent to', () => {
     const setup = createSetup(simulation)
     const { run } = await simulateRun(
       plan,
-      { ...setup, models: [leaves, ...setup.models] },
+      { ...setup, simulators: [leaves, ...setup.simulators] },
       { guardProbes: true },
     )
     expect(run.outcome).toBe('done')
@@ -86,7 +86,7 @@ describe('an engine upgrade of a host that clients are sent to', () => {
     const all = ['d1', 'd2', 'd3', 'd4', 'd5']
     const { plan, simulation } = await behind(['d2', 'd3'], playbook(all), await built('five'))
     // Somebody stops d4 while d2 is upgraded. Five could spare it, so only the step of d3 asks, right before it begins.
-    const stops: CommandModel = (line, host, now) => {
+    const stops: Simulator = (line, host, now) => {
       if (host === 'd2' && line.argv.join(' ') === 'systemctl restart docker')
         simulateReplicaCrash(now, memberOn(now, 'd4'))
       return undefined
@@ -94,7 +94,7 @@ describe('an engine upgrade of a host that clients are sent to', () => {
     const setup = createSetup(simulation)
     const done = await simulateRun(
       plan,
-      { ...setup, models: [stops, ...setup.models] },
+      { ...setup, simulators: [stops, ...setup.simulators] },
       { guardProbes: true },
     )
     expect(done.run.steps.get('docker.upgrade@d3')).toMatchObject({ failure: { why: 'diverged' } })

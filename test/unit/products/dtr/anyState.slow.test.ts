@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import { beforeAll, describe, expect, it } from 'vitest'
-import { ensureEngineState } from '../../../../src/models/state/docker.ts'
+import { ensureEngineState } from '../../../../src/simulated/state/docker.ts'
 import { needsStorageMigration, canMigrateStorage } from '../../../../src/procedures/apply/dtr/changes.ts'
 import { dtr } from '../../../../src/procedures/catalog/dtr.ts'
 import { readDtrMembership } from '../../../../src/diagnosis/dtrMembers.ts'
@@ -11,17 +11,17 @@ import {
   simulateReplicaCrash,
   type SimulatedDtr,
   getSimulatedDtr,
-} from '../../../../src/models/state/dtr.ts'
+} from '../../../../src/simulated/state/dtr.ts'
 import { getOsState } from '../../../../src/os/bareHost.ts'
 import { factKey } from '../../../../src/plan/fact.ts'
 import { forecastPlan } from '../../../../src/plan/forecast.ts'
 import type { Json } from '../../../../src/plan/step.ts'
 import type { StorageSpec, Topology } from '../../../../src/playbook/topology.ts'
 import { publicStorageSettings } from '../../../../src/products/dtr/storageLocation.ts'
-import { rehearse } from '../../../../src/twin/rehearse.ts'
-import type { Simulation } from '../../../../src/twin/simulation.ts'
+import { rehearse } from '../../../../src/simulator/rehearse.ts'
+import type { Simulation } from '../../../../src/simulator/simulation.ts'
 import { built, observe, pair, playbook, createSetup, watched } from '../../../simulation/matrix/pairs.ts'
-import { CANARY } from './onTwin.ts'
+import { CANARY } from './onSimulator.ts'
 
 const BUCKET = {
   kind: 's3',

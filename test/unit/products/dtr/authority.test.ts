@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest'
-import { dtrTrustsUcpCertificate } from '../../../../src/models/dtr/trust.ts'
+import { dtrTrustsUcpCertificate } from '../../../../src/simulated/dtr/trust.ts'
 import { loginManagerFact } from '../../../../src/products/dtr/facts.ts'
 import { planCaRotation } from '../../../../src/procedures/apply/dtr/caRotation.ts'
-import { getSimulatedDtr } from '../../../../src/models/state/dtr.ts'
+import { getSimulatedDtr } from '../../../../src/simulated/state/dtr.ts'
 import { queryUcpManagerUsedForDtrLogins, type DtrTopology } from '../../../../src/products/dtr/queries.ts'
 import { customCertificateQuery } from '../../../../src/products/ucp/customCertificate.ts'
 import { factKey } from '../../../../src/plan/fact.ts'
 import type { Json, Step } from '../../../../src/plan/step.ts'
-import type { CommandModel } from '../../../../src/twin/simulation.ts'
-import { simulateRun } from '../../../../src/twin/simulateRun.ts'
+import type { Simulator } from '../../../../src/simulator/simulation.ts'
+import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
 import { example } from '../../../simulation/sweep/examples.ts'
 import { platform } from '../ucp/topology.ts'
 
@@ -28,12 +28,16 @@ describe('a UCP certificate of another authority beside a registry', () => {
       'dtr.balanceLogins@d1',
     ])
     let calls = 0
-    const watch: CommandModel = (_line, _host, simulation) => {
+    const watch: Simulator = (_line, _host, simulation) => {
       calls++
       expect(dtrTrustsUcpCertificate(simulation)).toBe(true)
       return undefined
     }
-    const { run, simulation } = await simulateRun(plan, { ...setup, models: [watch, ...setup.models] }, {})
+    const { run, simulation } = await simulateRun(
+      plan,
+      { ...setup, simulators: [watch, ...setup.simulators] },
+      {},
+    )
     expect(run.outcome).toBe('done')
     expect(calls).toBeGreaterThan(50)
     expect(dtrTrustsUcpCertificate(simulation)).toBe(true)
@@ -56,14 +60,14 @@ describe('a UCP certificate of another authority beside a registry', () => {
       .map(({ undo, ...step }) => ({ ...step, requires: [], ...(undo ?? expect.fail(step.id)) }))
       .reverse()
     const steps = back.map((step, i) => ({ ...step, needs: back.slice(i - 1, i).map(({ id }) => id) }))
-    const watch: CommandModel = (_line, _host, simulation) => {
+    const watch: Simulator = (_line, _host, simulation) => {
       expect(dtrTrustsUcpCertificate(simulation)).toBe(true)
       return undefined
     }
-    const models = [watch, ...setup.models]
+    const simulators = [watch, ...setup.simulators]
     const { run, simulation } = await simulateRun(
       { ...plan, steps },
-      { ...setup, models, simulation: done.simulation },
+      { ...setup, simulators, simulation: done.simulation },
       {},
     )
     expect(run.outcome).toBe('done')

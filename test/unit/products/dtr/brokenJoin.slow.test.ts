@@ -1,12 +1,12 @@
 import { beforeAll, describe, expect, it } from 'vitest'
-import { ensureEngineState } from '../../../../src/models/state/docker.ts'
+import { ensureEngineState } from '../../../../src/simulated/state/docker.ts'
 import { dtr } from '../../../../src/procedures/catalog/dtr.ts'
-import { getSimulatedDtr } from '../../../../src/models/state/dtr.ts'
+import { getSimulatedDtr } from '../../../../src/simulated/state/dtr.ts'
 import type { Plan } from '../../../../src/plan/step.ts'
 import { computeQuorumMargins } from '../../../../src/plan/quorum.ts'
-import type { Simulation } from '../../../../src/twin/simulation.ts'
-import { type SimulatedRun, simulateRun } from '../../../../src/twin/simulateRun.ts'
-import { example, observe, planOf, createSetup } from './onTwin.ts'
+import type { Simulation } from '../../../../src/simulator/simulation.ts'
+import { type SimulatedRun, simulateRun } from '../../../../src/simulator/simulateRun.ts'
+import { example, observe, planOf, createSetup } from './onSimulator.ts'
 
 const topology = example('dtr-ha')
 const ids = (topology.dtr?.replicas ?? []).map(one => one.id).sort()

@@ -11,7 +11,7 @@ import { asDtrTopology } from '../../../../src/products/dtr/queries.ts'
 import { showCommand, showValue } from '../../../../src/plan/show.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import { publicStorageSettings } from '../../../../src/products/dtr/storageLocation.ts'
-import { example } from './onTwin.ts'
+import { example } from './onSimulator.ts'
 
 function run(topology: Topology) {
   const wanted = asDtrTopology(topology)

@@ -2,18 +2,18 @@ import { beforeAll, describe, expect, it } from 'vitest'
 import { collectFindings } from '../../../../src/compile/compile.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
 import { checkPlaybookRules } from '../../../../src/procedures/catalog/rules.ts'
-import { simulateReplicaCrash, getSimulatedDtr } from '../../../../src/models/state/dtr.ts'
-import { findContainerOnHost, ensureEngineState } from '../../../../src/models/state/docker.ts'
-import { updateStorageHost } from '../../../../src/models/state/storage.ts'
+import { simulateReplicaCrash, getSimulatedDtr } from '../../../../src/simulated/state/dtr.ts'
+import { findContainerOnHost, ensureEngineState } from '../../../../src/simulated/state/docker.ts'
+import { updateStorageHost } from '../../../../src/simulated/state/storage.ts'
 import { getOsState } from '../../../../src/os/bareHost.ts'
 import { countQuorum } from '../../../../src/plan/quorum.ts'
 import { forecastPlan } from '../../../../src/plan/forecast.ts'
 import type { Facts } from '../../../../src/plan/fact.ts'
 import type { Plan, Step } from '../../../../src/plan/step.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
-import type { Simulation } from '../../../../src/twin/simulation.ts'
-import { type SimulatedRun, simulateRun } from '../../../../src/twin/simulateRun.ts'
-import { CANARY, example, observe, planOf, createSetup } from './onTwin.ts'
+import type { Simulation } from '../../../../src/simulator/simulation.ts'
+import { type SimulatedRun, simulateRun } from '../../../../src/simulator/simulateRun.ts'
+import { CANARY, example, observe, planOf, createSetup } from './onSimulator.ts'
 
 const topology = example('dtr-ha')
 const [r1, r2, r3] = topology.dtr?.replicas ?? []
@@ -35,7 +35,7 @@ const codes = (facts: Facts) =>
     .filter(one => one.severity !== 'note')
     .map(one => one.code)
 
-describe('a registry on the twin', () => {
+describe('a registry on the simulator', () => {
   let bare: Awaited<ReturnType<typeof apply>>
   let whole: Simulation
   beforeAll(async () => {

@@ -1,5 +1,5 @@
 import { beforeAll, expect, it } from 'vitest'
-import { ensureEngineState } from '../../../../src/models/state/docker.ts'
+import { ensureEngineState } from '../../../../src/simulated/state/docker.ts'
 import { assessDtrHealth } from '../../../../src/procedures/status/dtrHealth.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
 import { getOsState } from '../../../../src/os/bareHost.ts'
@@ -7,13 +7,13 @@ import {
   setSimulatedStore,
   getSimulatedHostStorage,
   getSimulatedStore,
-} from '../../../../src/models/state/storage.ts'
-import { sha256 } from '../../../../src/models/ucp/bootstrapper.ts'
-import { getSimulatedUcp } from '../../../../src/models/state/ucp.ts'
+} from '../../../../src/simulated/state/storage.ts'
+import { sha256 } from '../../../../src/simulated/ucp/bootstrapper.ts'
+import { getSimulatedUcp } from '../../../../src/simulated/state/ucp.ts'
 import { type Margin, computeQuorumMargins } from '../../../../src/plan/quorum.ts'
-import type { Simulation } from '../../../../src/twin/simulation.ts'
+import type { Simulation } from '../../../../src/simulator/simulation.ts'
 import { findRecipes, sayRemedies } from '../../../support/remedies.ts'
-import { type Built, built } from '../../procedures/recover/onTwin.ts'
+import { type Built, built } from '../../procedures/recover/onSimulator.ts'
 
 let cluster: Built
 beforeAll(async () => {

@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect, it } from 'vitest'
 import { loginAddressFact } from '../../../../src/products/dtr/loginAddress.ts'
-import { dtrCanReachUcp, dtrTrustsUcpCertificate } from '../../../../src/models/dtr/trust.ts'
-import { getSimulatedDtr } from '../../../../src/models/state/dtr.ts'
+import { dtrCanReachUcp, dtrTrustsUcpCertificate } from '../../../../src/simulated/dtr/trust.ts'
+import { getSimulatedDtr } from '../../../../src/simulated/state/dtr.ts'
 import { stepDescriber } from '../../../../src/procedures/catalog/describeStep.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
 import { createBareSimulation, getOsState } from '../../../../src/os/bareHost.ts'
@@ -13,11 +13,11 @@ import { withDtrVersion } from '../../../../src/products/dtr/upgradePath.ts'
 import { factKey } from '../../../../src/plan/fact.ts'
 import { forecastPlan } from '../../../../src/plan/forecast.ts'
 import type { Frontend, Topology } from '../../../../src/playbook/topology.ts'
-import { simulateRun } from '../../../../src/twin/simulateRun.ts'
-import type { CommandModel, Simulation } from '../../../../src/twin/simulation.ts'
+import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
+import type { Simulator, Simulation } from '../../../../src/simulator/simulation.ts'
 import { findRecipes } from '../../../support/remedies.ts'
 import { example } from '../../../simulation/sweep/examples.ts'
-import { type Built, built, errors, recovered } from '../../procedures/recover/onTwin.ts'
+import { type Built, built, errors, recovered } from '../../procedures/recover/onSimulator.ts'
 
 const BALANCED = 'https://ucp.example.com:8443'
 const M1 = 'https://198.51.100.11'
@@ -80,14 +80,14 @@ async function plan(simulation: Simulation, topology = cluster.topology, lost: r
 async function apply(before: Simulation, topology = cluster.topology) {
   const { observation, announced, warnings } = await plan(before, topology)
   let failedLogins = 0
-  const watch: CommandModel = (_line, _host, simulation) => {
+  const watch: Simulator = (_line, _host, simulation) => {
     if (!dtrCanReachUcp(simulation) || !dtrTrustsUcpCertificate(simulation)) failedLogins++
     return undefined
   }
-  const models = [watch, ...cluster.setup.models]
+  const simulators = [watch, ...cluster.setup.simulators]
   const { run, simulation } = await simulateRun(
     observation.plan,
-    { ...cluster.setup, models, simulation: before },
+    { ...cluster.setup, simulators, simulation: before },
     {},
   )
   expect([...run.steps].flatMap(([id, { failure }]) => (failure ? [{ id, failure }] : []))).toEqual([])

@@ -1,14 +1,14 @@
 import { beforeAll, describe, expect, it } from 'vitest'
 import { compilePlan } from '../../../../src/compile/compile.ts'
-import { ensureEngineState } from '../../../../src/models/state/docker.ts'
-import { getBlobStoreId, getSimulatedDtr, type SimulatedDtr } from '../../../../src/models/state/dtr.ts'
+import { ensureEngineState } from '../../../../src/simulated/state/docker.ts'
+import { getBlobStoreId, getSimulatedDtr, type SimulatedDtr } from '../../../../src/simulated/state/dtr.ts'
 import { exit } from '../../../../src/os/exit.ts'
 import type { StorageSpec, Topology } from '../../../../src/playbook/topology.ts'
 import { withoutMove } from '../../../../src/procedures/apply/storage/move.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
-import { simulateRun } from '../../../../src/twin/simulateRun.ts'
-import { rehearse } from '../../../../src/twin/rehearse.ts'
-import type { CommandModel, Simulation } from '../../../../src/twin/simulation.ts'
+import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
+import { rehearse } from '../../../../src/simulator/rehearse.ts'
+import type { Simulator, Simulation } from '../../../../src/simulator/simulation.ts'
 import { createFaultSampler } from '../../../../src/workflow/plans/rehearsal.ts'
 import { built, observe, playbook, createSetup } from '../../../simulation/matrix/pairs.ts'
 
@@ -50,13 +50,13 @@ async function listRefusals(topology: Topology, simulation: Simulation) {
 async function planWhilePushing(
   topology: Topology,
   from: Simulation,
-  breakCommand: CommandModel = () => undefined,
+  breakCommand: Simulator = () => undefined,
 ) {
   expect(await listRefusals(topology, from)).toEqual([])
   const { plan } = await observe(topology, copySimulation(from))
   const quiet = createSetup(copySimulation(from))
   const pushed = Object.keys(getDtr(from).tags)
-  const push: CommandModel = (_line, _host, simulation) => {
+  const push: Simulator = (_line, _host, simulation) => {
     const dtr = getDtr(simulation)
     if (dtr.readOnly) return undefined
     const tag = `${dtr.repositories[0]}:n${pushed.length}`
@@ -64,7 +64,7 @@ async function planWhilePushing(
     pushed.push(tag)
     return undefined
   }
-  return { plan, pushed, quiet, setup: { ...quiet, models: [push, breakCommand, ...quiet.models] } }
+  return { plan, pushed, quiet, setup: { ...quiet, simulators: [push, breakCommand, ...quiet.simulators] } }
 }
 
 async function move(topology: Topology, from: Simulation): Promise<Simulation> {

@@ -280,12 +280,12 @@ describe('the bootstrapper’s log', () => {
     expect(fatal.test('\u001b[31mFATA\u001b[0m[0012] Failed to execute phase2')).toBe(true)
   })
 
-  it('of the twin says what the captures say', () => {
+  it('of the simulator says what the captures say', () => {
     const listTexts = (messages: readonly (readonly [string, string])[]) => messages.map(([, text]) => text)
     const install = listTexts(installMessages('c8a9ec361fde', 'd1', ['d1', 'd2'], true))
     const join = listTexts(joinMessages('cc0509711d05', 'node3', ['d2'], ['c8a9ec361fde']))
     const texts = (name: string) => lines(name).map(line => line.replace(/^\w+\[\d+\] /, '').trimEnd())
-    // Lines about steps that leave no trace in the twin are left out of its log; what it says must have been seen.
+    // Lines about steps that leave no trace in the simulator are left out of its log; what it says must have been seen.
     const final = (all: readonly string[]) =>
       all.filter(text =>
         /complete|Replica ID|registered|Beginning|currently|recommended|successfully/.test(text),

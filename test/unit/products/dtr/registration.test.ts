@@ -1,12 +1,12 @@
 import { beforeAll, describe, expect, it } from 'vitest'
-import { ensureEngineState } from '../../../../src/models/state/docker.ts'
-import { getSimulatedDtr, type SimulatedDtr } from '../../../../src/models/state/dtr.ts'
+import { ensureEngineState } from '../../../../src/simulated/state/docker.ts'
+import { getSimulatedDtr, type SimulatedDtr } from '../../../../src/simulated/state/dtr.ts'
 import { forecastPlan } from '../../../../src/plan/forecast.ts'
 import type { Plan } from '../../../../src/plan/step.ts'
 import { registrationFact } from '../../../../src/products/dtr/registration.ts'
-import { simulateRun } from '../../../../src/twin/simulateRun.ts'
-import type { Simulation } from '../../../../src/twin/simulation.ts'
-import { example, observe, planOf, createSetup } from './onTwin.ts'
+import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
+import type { Simulation } from '../../../../src/simulator/simulation.ts'
+import { example, observe, planOf, createSetup } from './onSimulator.ts'
 
 const topology = example('minimal')
 const { host = '', id = '' } = topology.dtr?.replicas[0] ?? {}

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
-import { getBlobStoreId, type SimulatedDtr } from '../../../../src/models/state/dtr.ts'
+import { getBlobStoreId, type SimulatedDtr } from '../../../../src/simulated/state/dtr.ts'
 import { createBareSimulation } from '../../../../src/os/bareHost.ts'
-import { example } from './onTwin.ts'
+import { example } from './onSimulator.ts'
 
 it('tells the container of a new storage from the one that the simulated DTR uses', () => {
   const dtr: SimulatedDtr = {

@@ -5,7 +5,7 @@ import {
   findDtrUpgradePath,
 } from '../../../../src/products/dtr/upgradePath.ts'
 import { getVendorImageRepository } from '../../../../src/playbook/images.ts'
-import { example } from './onTwin.ts'
+import { example } from './onSimulator.ts'
 
 it('skips no minor, passes patches freely, and never goes back', () => {
   expect(findDtrUpgradePath('2.7.3', '2.7.15')).toEqual({ kind: 'hops', versions: ['2.7.15'] })

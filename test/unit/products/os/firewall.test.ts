@@ -6,7 +6,7 @@ import { quote } from '../../../../src/plan/quote.ts'
 import type { Json } from '../../../../src/plan/step.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import { step } from '../../steps/toy.ts'
-import { example } from '../dtr/onTwin.ts'
+import { example } from '../dtr/onSimulator.ts'
 import { bench } from '../../procedures/sh.ts'
 import { recorded } from './recorded.ts'
 

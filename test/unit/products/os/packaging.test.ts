@@ -12,7 +12,7 @@ import type { FactRef, Json } from '../../../../src/plan/step.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import { engineQuery } from '../../../../src/products/docker/engineState.ts'
 import { runWithStubs } from '../../steps/stubs.ts'
-import { example } from '../dtr/onTwin.ts'
+import { example } from '../dtr/onSimulator.ts'
 
 const [swarm, registry] = [example('swarm-ha'), example('registry-ha')]
 

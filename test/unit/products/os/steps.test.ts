@@ -3,7 +3,7 @@ import { createBareHost, getOsState } from '../../../../src/os/bareHost.ts'
 import { os } from '../../../../src/procedures/catalog/os.ts'
 import { startServiceStep } from '../../../../src/os/steps.ts'
 import type { Plan, Step } from '../../../../src/plan/step.ts'
-import { simulateRun } from '../../../../src/twin/simulateRun.ts'
+import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
 
 const host = { name: 'h1', address: '10.0.0.1', port: 22, user: 'root', roles: [], sudo: 'no' } as const
 const place = { kind: 'web.setUp', host: 'h1', section: 'Files', needs: [] } as const
@@ -12,7 +12,7 @@ function setUp() {
   const services = { web: { active: false, enabled: false } }
   return {
     simulation: { clockMs: 0, hosts: { h1: createBareHost('h1', '10.0.0.1', { services }) }, shared: {} },
-    models: [os.model],
+    simulators: [os.simulator],
     facts: new Map(os.facts.map(fact => [fact.name, fact])),
     secret: () => 'none',
     file: () => 'pinned\n',

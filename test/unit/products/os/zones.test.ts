@@ -6,7 +6,7 @@ import { checkPortsAreOpen, listFirewallQueries } from '../../../../src/procedur
 import { reportCaveats } from '../../../../src/procedures/customSteps/caveats.ts'
 import { findZone, zonesFact, zonesQuery } from '../../../../src/products/firewall/zones.ts'
 import { step } from '../../steps/toy.ts'
-import { example } from '../dtr/onTwin.ts'
+import { example } from '../dtr/onSimulator.ts'
 
 // The real firewalld is in test/lab/today.lab.test.ts.
 const OUTPUT = `public

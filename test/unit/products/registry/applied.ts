@@ -2,9 +2,9 @@ import { listPushPullTestQueries } from '../../../../src/products/registry/clien
 import { registryHealth, buildRegistryStatusRows } from '../../../../src/procedures/status/registry.ts'
 import { forecastPlan } from '../../../../src/plan/forecast.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
-import type { Simulation } from '../../../../src/twin/simulation.ts'
-import { simulateRun } from '../../../../src/twin/simulateRun.ts'
-import { secret as canary, example, observe, planOf, createSetup } from '../dtr/onTwin.ts'
+import type { Simulation } from '../../../../src/simulator/simulation.ts'
+import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
+import { secret as canary, example, observe, planOf, createSetup } from '../dtr/onSimulator.ts'
 
 /** The worked example as it is, and in containers on engines that the playbook installs. */
 export function contained() {

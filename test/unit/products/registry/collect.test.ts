@@ -8,10 +8,10 @@ import { exit } from '../../../../src/os/exit.ts'
 import { factKey } from '../../../../src/plan/fact.ts'
 import type { Json } from '../../../../src/plan/step.ts'
 import { planRollback } from '../../../../src/run/undo.ts'
-import { simulateRun } from '../../../../src/twin/simulateRun.ts'
-import type { CommandModel } from '../../../../src/twin/simulation.ts'
+import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
+import type { Simulator } from '../../../../src/simulator/simulation.ts'
 import { example } from '../../../simulation/sweep/examples.ts'
-import { example as playbook } from '../dtr/onTwin.ts'
+import { example as playbook } from '../dtr/onSimulator.ts'
 
 const members = ['r1', 'r2', 'r3']
 
@@ -24,7 +24,7 @@ it('closes every member, collects once, and opens every member again', async () 
   ])
   const open: string[][] = []
   // Who would take a push while the collector runs.
-  const watching: CommandModel = (line, _, simulation) => {
+  const watching: Simulator = (line, _, simulation) => {
     if (line.argv[3] === 'runbook-registry-collect')
       open.push(
         members.filter(one => {
@@ -34,7 +34,11 @@ it('closes every member, collects once, and opens every member again', async () 
       )
     return undefined
   }
-  const { run, simulation } = await simulateRun(plan, { ...setup, models: [watching, ...setup.models] }, {})
+  const { run, simulation } = await simulateRun(
+    plan,
+    { ...setup, simulators: [watching, ...setup.simulators] },
+    {},
+  )
   expect([...run.steps].filter(([, { failure }]) => failure)).toEqual([])
   expect(open).toEqual([[]])
   for (const host of members)
@@ -82,11 +86,11 @@ it('refuses while the markers of former members cannot be read', () => {
 
 it('has a way back to members that take pushes, wherever it fails', async () => {
   const { plan, setup } = await example('collect registry-ha')
-  const failing: CommandModel = line =>
+  const failing: Simulator = line =>
     line.argv[3] === 'runbook-registry-collect' ? exit(1, '', 'no space left on device\n') : undefined
   const { run, events, simulation } = await simulateRun(
     plan,
-    { ...setup, models: [failing, ...setup.models] },
+    { ...setup, simulators: [failing, ...setup.simulators] },
     {},
   )
   expect(run.steps.get('registry.collect@r1')?.failure).toMatchObject({ why: 'exit' })

@@ -3,7 +3,7 @@ import { afterAll, describe, expect, it } from 'vitest'
 import { renderRegistryConfig } from '../../../../src/products/registry/config.ts'
 import type { RegistrySpec, StorageSpec } from '../../../../src/playbook/topology.ts'
 import { createRedact } from '../../../../src/run/redact.ts'
-import { example } from '../dtr/onTwin.ts'
+import { example } from '../dtr/onSimulator.ts'
 import { Members, missing } from './real.ts'
 
 const SECRETS = ['#4f1d8b7b0a9c', "@%#{abc\"$x` \\of '30' ", 'null', '0123e4', '{ä: 😀}\t\f\nsecond line\\']

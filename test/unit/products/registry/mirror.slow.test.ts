@@ -13,7 +13,7 @@ import { factKey } from '../../../../src/plan/fact.ts'
 import type { Op } from '../../../../src/plan/step.ts'
 import type { RegistrySpec } from '../../../../src/playbook/topology.ts'
 import { RealRegistry } from '../../adapters/imageCopy/real.ts'
-import { example } from '../dtr/onTwin.ts'
+import { example } from '../dtr/onSimulator.ts'
 import { freePort, Members, missing } from './real.ts'
 
 const topology = example('registry-ha')

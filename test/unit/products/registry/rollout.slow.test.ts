@@ -1,8 +1,8 @@
 import { beforeAll, describe, expect, it } from 'vitest'
 import { collectFindings } from '../../../../src/compile/compile.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
-import { listUpServers } from '../../../../src/models/balancer/model.ts'
-import { setSimulatedBalancer, getSimulatedBalancer } from '../../../../src/models/state/balancer.ts'
+import { listUpServers } from '../../../../src/simulated/balancer/simulator.ts'
+import { setSimulatedBalancer, getSimulatedBalancer } from '../../../../src/simulated/state/balancer.ts'
 import { createBareSimulation, getOsState } from '../../../../src/os/bareHost.ts'
 import { occupyPort } from '../../../../src/os/listener.ts'
 import { registryPaths, REGISTRY_UNIT } from '../../../../src/products/registry/paths.ts'
@@ -10,19 +10,19 @@ import {
   FILLER,
   getFilesLoadedByRegistry,
   resolveFolderStore,
-} from '../../../../src/models/state/registry.ts'
+} from '../../../../src/simulated/state/registry.ts'
 import {
   getMutableSimulatedHostState,
   readSimulatedHostState,
 } from '../../../../src/steps/kinds/simulatedState.ts'
-import { setSimulatedStore, getSimulatedStore } from '../../../../src/models/state/storage.ts'
+import { setSimulatedStore, getSimulatedStore } from '../../../../src/simulated/state/storage.ts'
 import type { Step } from '../../../../src/plan/step.ts'
 import { planWithoutHosts } from '../../../../src/plan/without.ts'
 import type { RegistrySpec, Topology } from '../../../../src/playbook/topology.ts'
-import type { Simulation } from '../../../../src/twin/simulation.ts'
-import { simulateRun } from '../../../../src/twin/simulateRun.ts'
+import type { Simulation } from '../../../../src/simulator/simulation.ts'
+import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
 import { findRecipes, sayRemedies } from '../../../support/remedies.ts'
-import { example, observe, planOf, createSetup } from '../dtr/onTwin.ts'
+import { example, observe, planOf, createSetup } from '../dtr/onSimulator.ts'
 import { apply, statusOf } from './applied.ts'
 
 const topology = example('registry-ha')

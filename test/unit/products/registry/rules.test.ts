@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { checkPlaybookRules } from '../../../../src/procedures/catalog/rules.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
-import { example } from '../dtr/onTwin.ts'
+import { example } from '../dtr/onSimulator.ts'
 
 const topology = example('registry-ha')
 const { registry, loadBalancer } = topology

@@ -4,18 +4,18 @@ import {
   getFilesLoadedByRegistry,
   resolveFolderStore,
   resolveStorageName,
-} from '../../../../src/models/state/registry.ts'
-import { getSimulatedStore, setSimulatedStore } from '../../../../src/models/state/storage.ts'
+} from '../../../../src/simulated/state/registry.ts'
+import { getSimulatedStore, setSimulatedStore } from '../../../../src/simulated/state/storage.ts'
 import { createBareSimulation } from '../../../../src/os/bareHost.ts'
 import { exit } from '../../../../src/os/exit.ts'
 import type { RegistrySpec, Topology } from '../../../../src/playbook/topology.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
 import { registryPaths } from '../../../../src/products/registry/paths.ts'
-import { simulateRun } from '../../../../src/twin/simulateRun.ts'
-import { rehearse } from '../../../../src/twin/rehearse.ts'
-import type { CommandModel, Simulation } from '../../../../src/twin/simulation.ts'
+import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
+import { rehearse } from '../../../../src/simulator/rehearse.ts'
+import type { Simulator, Simulation } from '../../../../src/simulator/simulation.ts'
 import { createFaultSampler } from '../../../../src/workflow/plans/rehearsal.ts'
-import { example, observe, planOf, createSetup } from '../dtr/onTwin.ts'
+import { example, observe, planOf, createSetup } from '../dtr/onSimulator.ts'
 import { apply } from './applied.ts'
 
 const topology = example('registry-ha')
@@ -112,11 +112,11 @@ describe('a move of the images', () => {
     })
 
   /** Plans the move. Before every command, a client pushes to each member that takes pushes. */
-  async function planWhilePushing(breakCommand: CommandModel = () => undefined) {
+  async function planWhilePushing(breakCommand: Simulator = () => undefined) {
     const setup = createSetup(onBucket, structuredClone(filled))
     const plan = planOf(onBucket, await observe(onBucket, setup))
     const pushed: Record<string, string> = { ...images }
-    const push: CommandModel = (_line, _host, simulation) => {
+    const push: Simulator = (_line, _host, simulation) => {
       for (const store of listWritableStores(simulation)) {
         const image = { [`team/new:${Object.keys(pushed).length}`]: 'sha256:9' }
         addFiles(simulation, store, image)
@@ -124,7 +124,12 @@ describe('a move of the images', () => {
       }
       return undefined
     }
-    return { plan, pushed, quiet: setup, setup: { ...setup, models: [push, breakCommand, ...setup.models] } }
+    return {
+      plan,
+      pushed,
+      quiet: setup,
+      setup: { ...setup, simulators: [push, breakCommand, ...setup.simulators] },
+    }
   }
 
   it('is named by the refusal', async () => {

@@ -19,7 +19,7 @@ import {
   parseNfsUrl,
   writeMarkerFileCommand,
 } from '../../../../src/products/storage/target.ts'
-import { example } from '../dtr/onTwin.ts'
+import { example } from '../dtr/onSimulator.ts'
 
 const exit = (code: number, stdout = '', stderr = '') => ({ code, stdout, stderr })
 const with_ = (storage: StorageSpec): Topology => ({ ...example('dtr-ha'), storage })

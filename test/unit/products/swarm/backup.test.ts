@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest'
-import { findNodeOfHost, findSwarmOfHost } from '../../../../src/models/state/docker.ts'
+import { findNodeOfHost, findSwarmOfHost } from '../../../../src/simulated/state/docker.ts'
 import { checkSwarmRestore } from '../../../../src/procedures/restore/findings.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
 import { forecastPlan } from '../../../../src/plan/forecast.ts'
-import { simulateRun, type SimulationSetup } from '../../../../src/twin/simulateRun.ts'
+import { simulateRun, type SimulationSetup } from '../../../../src/simulator/simulateRun.ts'
 import { checkPlaybook } from '../../../../src/workflow/observe/load.ts'
 import { example } from '../../../simulation/sweep/examples.ts'
-import { backedUp, creating, planned, restoring, SET, wiped } from '../../procedures/backup/onTwin.ts'
+import { backedUp, creating, planned, restoring, SET, wiped } from '../../procedures/backup/onSimulator.ts'
 import { plainSwarm } from './topology.ts'
 
 it('keeps a swarm without UCP in a backup set of two parts, and brings it back on bare hosts', async () => {

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest'
-import { ensureEngineState, startSwarm, type SimulatedSwarm } from '../../../../src/models/state/docker.ts'
+import { ensureEngineState, startSwarm, type SimulatedSwarm } from '../../../../src/simulated/state/docker.ts'
 import { createBareSimulation, getOsState } from '../../../../src/os/bareHost.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
-import type { Simulation } from '../../../../src/twin/simulation.ts'
-import { rehearse } from '../../../../src/twin/rehearse.ts'
-import { standing } from '../ucp/onTwin.ts'
-import { applied, refused } from './onTwin.ts'
+import type { Simulation } from '../../../../src/simulator/simulation.ts'
+import { rehearse } from '../../../../src/simulator/rehearse.ts'
+import { standing } from '../ucp/onSimulator.ts'
+import { applied, refused } from './onSimulator.ts'
 import { plainSwarm } from './topology.ts'
 
 function swarm(simulation: Simulation): SimulatedSwarm {

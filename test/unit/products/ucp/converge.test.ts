@@ -2,9 +2,9 @@ import { describe, expect, it } from 'vitest'
 import { canonicalJson } from '../../../../src/plan/canonical.ts'
 import { factKey } from '../../../../src/plan/fact.ts'
 import { getOsState } from '../../../../src/os/bareHost.ts'
-import { simulateRun } from '../../../../src/twin/simulateRun.ts'
+import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
 import type { Plan, Step } from '../../../../src/plan/step.ts'
-import { LICENSE, observe, planOf, products, createSetup } from './onTwin.ts'
+import { LICENSE, observe, planOf, products, createSetup } from './onSimulator.ts'
 import { platform } from './topology.ts'
 
 async function built() {

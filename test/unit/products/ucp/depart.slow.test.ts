@@ -3,15 +3,15 @@ import {
   ensureEngineState,
   findNodeOfHost,
   type SimulatedSwarm,
-} from '../../../../src/models/state/docker.ts'
+} from '../../../../src/simulated/state/docker.ts'
 import { collectFindings } from '../../../../src/compile/compile.ts'
 import { createBareSimulation } from '../../../../src/os/bareHost.ts'
 import { forecastPlan } from '../../../../src/plan/forecast.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
-import type { Simulation, SimulatedHost } from '../../../../src/twin/simulation.ts'
-import { simulateRun } from '../../../../src/twin/simulateRun.ts'
-import { rehearse } from '../../../../src/twin/rehearse.ts'
-import { observe, planOf, products, createSetup, standing } from './onTwin.ts'
+import type { Simulation, SimulatedHost } from '../../../../src/simulator/simulation.ts'
+import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
+import { rehearse } from '../../../../src/simulator/rehearse.ts'
+import { observe, planOf, products, createSetup, standing } from './onSimulator.ts'
 import { platform } from './topology.ts'
 
 function swarm(simulation: Simulation): SimulatedSwarm {

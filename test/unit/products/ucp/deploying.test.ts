@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { simulateRun } from '../../../../src/twin/simulateRun.ts'
-import { example, observe, planOf, createSetup } from '../dtr/onTwin.ts'
+import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
+import { example, observe, planOf, createSetup } from '../dtr/onSimulator.ts'
 
 it('waits for an installation that goes on without its bootstrapper, and begins no second one', async () => {
   const topology = example('dtr-ha')

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest'
 import { collectFindings } from '../../../../src/compile/compile.ts'
-import { findNodeOfHost } from '../../../../src/models/state/docker.ts'
+import { findNodeOfHost } from '../../../../src/simulated/state/docker.ts'
 import { getOsState } from '../../../../src/os/bareHost.ts'
-import { getSimulatedUcp } from '../../../../src/models/state/ucp.ts'
+import { getSimulatedUcp } from '../../../../src/simulated/state/ucp.ts'
 import { factKey, type Facts } from '../../../../src/plan/fact.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
-import type { Simulation } from '../../../../src/twin/simulation.ts'
-import { simulateRun } from '../../../../src/twin/simulateRun.ts'
-import { observe, planOf, products, createSetup, standing } from './onTwin.ts'
+import type { Simulation } from '../../../../src/simulator/simulation.ts'
+import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
+import { observe, planOf, products, createSetup, standing } from './onSimulator.ts'
 import { platform } from './topology.ts'
 
 async function refused(topology: Topology, simulation: Simulation): Promise<readonly string[]> {

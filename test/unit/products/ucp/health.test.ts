@@ -1,11 +1,11 @@
 import { beforeAll, expect, it } from 'vitest'
-import { listContainersOnHost, ensureEngineState } from '../../../../src/models/state/docker.ts'
+import { listContainersOnHost, ensureEngineState } from '../../../../src/simulated/state/docker.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
 import { assessUcpHealth } from '../../../../src/procedures/status/ucpHealth.ts'
 import { buildUcpStatusRows } from '../../../../src/procedures/status/ucp.ts'
 import type { Facts } from '../../../../src/plan/fact.ts'
 import { sayRemedies } from '../../../support/remedies.ts'
-import { type Built, built } from '../../procedures/recover/onTwin.ts'
+import { type Built, built } from '../../procedures/recover/onSimulator.ts'
 
 let cluster: Built
 beforeAll(async () => {

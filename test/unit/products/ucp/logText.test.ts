@@ -1,6 +1,10 @@
 import { describe, expect, it } from 'vitest'
 import { FATAL_LINE } from '../../../../src/products/docker/api.ts'
-import { buildInstallLogLines, formatInstallLog, formatLogLine } from '../../../../src/models/ucp/logText.ts'
+import {
+  buildInstallLogLines,
+  formatInstallLog,
+  formatLogLine,
+} from '../../../../src/simulated/ucp/logText.ts'
 import { recordedText } from '../os/recorded.ts'
 
 const told = {
@@ -18,7 +22,7 @@ const told = {
   instance: 'RSJR:KAOC:EA3Q:6JOP:L5VD:7X2E:DQUA:UBJ3:OVMM:HUEO:RQS4:SOWJ',
 }
 
-describe("the twin's UCP log", () => {
+describe("the simulator's UCP log", () => {
   it('says what the real one was seen to say, in its order', () => {
     const real = recordedText('ucp', 'install-terminal.txt')
       .split('\n')

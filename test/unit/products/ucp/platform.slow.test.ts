@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest'
 import { collectFindings } from '../../../../src/compile/compile.ts'
 import { forecastPlan } from '../../../../src/plan/forecast.ts'
-import { simulateRun } from '../../../../src/twin/simulateRun.ts'
-import { rehearse } from '../../../../src/twin/rehearse.ts'
-import { LICENSE, observe, PASSWORD, planOf, products, createSetup } from './onTwin.ts'
+import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
+import { rehearse } from '../../../../src/simulator/rehearse.ts'
+import { LICENSE, observe, PASSWORD, planOf, products, createSetup } from './onSimulator.ts'
 import { platform } from './topology.ts'
 
-describe('the platform on the twin', () => {
+describe('the platform on the simulator', () => {
   it('comes up from bare hosts in the order of the manual', async () => {
     const topology = platform()
     const setup = createSetup(topology)

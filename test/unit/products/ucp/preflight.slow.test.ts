@@ -6,12 +6,12 @@ import {
   findNodeOfHost,
   startSwarm,
   findSwarmOfHost,
-} from '../../../../src/models/state/docker.ts'
+} from '../../../../src/simulated/state/docker.ts'
 import { createBareSimulation, type BareHostOptions, getOsState } from '../../../../src/os/bareHost.ts'
-import { simulateRun } from '../../../../src/twin/simulateRun.ts'
-import type { Simulation } from '../../../../src/twin/simulation.ts'
+import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
+import type { Simulation } from '../../../../src/simulator/simulation.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
-import { observe, planOf, products, createSetup } from './onTwin.ts'
+import { observe, planOf, products, createSetup } from './onSimulator.ts'
 import { platform, withEngines } from './topology.ts'
 
 /** Codes, severities and hosts of what is said about a simulation. */

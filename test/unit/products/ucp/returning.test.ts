@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { markIfAlreadyMember } from '../../../../src/procedures/apply/swarm/returning.ts'
 import { factKey, type Facts } from '../../../../src/plan/fact.ts'
 import type { Json, Step } from '../../../../src/plan/step.ts'
-import { example } from '../dtr/onTwin.ts'
+import { example } from '../dtr/onSimulator.ts'
 
 const topology = example('dtr-ha')
 const { ucp, docker } = topology

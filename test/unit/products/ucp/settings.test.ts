@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest'
 import { ucp as product } from '../../../../src/procedures/catalog/ucp.ts'
 import { createBareSimulation } from '../../../../src/os/bareHost.ts'
-import { getSimulatedUcp } from '../../../../src/models/state/ucp.ts'
+import { getSimulatedUcp } from '../../../../src/simulated/state/ucp.ts'
 import { forecastPlan } from '../../../../src/plan/forecast.ts'
 import type { Topology, UcpSpec } from '../../../../src/playbook/topology.ts'
-import { simulateRun, type SimulationSetup } from '../../../../src/twin/simulateRun.ts'
-import { rehearse } from '../../../../src/twin/rehearse.ts'
-import { observe, planOf, createSetup, standing } from './onTwin.ts'
+import { simulateRun, type SimulationSetup } from '../../../../src/simulator/simulateRun.ts'
+import { rehearse } from '../../../../src/simulator/rehearse.ts'
+import { observe, planOf, createSetup, standing } from './onSimulator.ts'
 import { platform } from './topology.ts'
 
 function having(more: Partial<UcpSpec>): Topology {

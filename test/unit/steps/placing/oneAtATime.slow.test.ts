@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
 import { stepDescriber } from '../../../../src/procedures/catalog/describeStep.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
-import { findSwarmOfHost, hasQuorum } from '../../../../src/models/state/docker.ts'
+import { findSwarmOfHost, hasQuorum } from '../../../../src/simulated/state/docker.ts'
 import { getOsState } from '../../../../src/os/bareHost.ts'
 import { forecastPlan } from '../../../../src/plan/forecast.ts'
 import type { Plan } from '../../../../src/plan/step.ts'
@@ -13,10 +13,10 @@ import { createRedact } from '../../../../src/run/redact.ts'
 import { planRollback } from '../../../../src/run/undo.ts'
 import { openSessions } from '../../../../src/run/runtime.ts'
 import { getMutableSimulatedHostState } from '../../../../src/steps/kinds/simulatedState.ts'
-import { createVirtualClock } from '../../../../src/twin/clock.ts'
-import { connectTwin } from '../../../../src/twin/connect.ts'
-import { simulateRun, type SimulatedRun } from '../../../../src/twin/simulateRun.ts'
-import type { Simulation } from '../../../../src/twin/simulation.ts'
+import { createVirtualClock } from '../../../../src/simulator/clock.ts'
+import { connectSimulator } from '../../../../src/simulator/connect.ts'
+import { simulateRun, type SimulatedRun } from '../../../../src/simulator/simulateRun.ts'
+import type { Simulation } from '../../../../src/simulator/simulation.ts'
 import { listPlanImpacts } from '../../../../src/views/impact.ts'
 import { checkPlaybook } from '../../../../src/workflow/observe/load.ts'
 import { parseOnlyFlag } from '../../../../src/workflow/observe/onlyFlag.ts'
@@ -50,7 +50,7 @@ async function planSteps(name: string, steps: readonly object[], options: Option
   const simulation = isBare ? base.simulation : await installExample(name)
   meanwhile?.(simulation)
   const clock = createVirtualClock(simulation.clockMs)
-  const connect = connectTwin(structuredClone(simulation), base.models, clock, {})
+  const connect = connectSimulator(structuredClone(simulation), base.simulators, clock, {})
   const ask = (): Promise<never> => Promise.reject(new Error('planning asks nobody'))
   const runtime = { ...base, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }
   const observation = await observeHosts(
@@ -64,8 +64,8 @@ async function planSteps(name: string, steps: readonly object[], options: Option
     },
   )
   const { plan, facts, findings } = addSafetyFindings(observation, without, topology, false)
-  const { model } = simulateCustomCommands(plan, base.models, simulation)
-  const setup = { ...base, simulation, models: [model, ...base.models] }
+  const { simulator } = simulateCustomCommands(plan, base.simulators, simulation)
+  const setup = { ...base, simulation, simulators: [simulator, ...base.simulators] }
   const forecasts = forecastPlan(plan, facts)
   const report = {
     plan,

@@ -1,10 +1,10 @@
 import { fileURLToPath } from 'node:url'
 import { describe, expect, it } from 'vitest'
 import { products } from '../../../../src/procedures/catalog/products.ts'
-import { ensureEngineState, findNodeOfHost } from '../../../../src/models/state/docker.ts'
+import { ensureEngineState, findNodeOfHost } from '../../../../src/simulated/state/docker.ts'
 import { createBareSimulation } from '../../../../src/os/bareHost.ts'
 import { checkPlaybookRules } from '../../../../src/procedures/catalog/rules.ts'
-import { getSimulatedUcp } from '../../../../src/models/state/ucp.ts'
+import { getSimulatedUcp } from '../../../../src/simulated/state/ucp.ts'
 import { adoptCluster, type RuntimeFactory } from '../../../../src/workflow/adopt/adopt.ts'
 import type { Io } from '../../../../src/adapters/terminal/io.ts'
 import { observeHosts } from '../../../../src/workflow/observe/observation.ts'
@@ -16,21 +16,21 @@ import { createLocalFileReader } from '../../../../src/playbook/read.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import { createRedact } from '../../../../src/run/redact.ts'
 import { openSessions } from '../../../../src/run/runtime.ts'
-import { createVirtualClock } from '../../../../src/twin/clock.ts'
-import { connectTwin } from '../../../../src/twin/connect.ts'
-import type { Simulation } from '../../../../src/twin/simulation.ts'
-import { serializeSimulationWithoutJobsAndTimestamps } from '../../../../src/twin/outcomes.ts'
-import type { SimulationSetup } from '../../../../src/twin/simulateRun.ts'
+import { createVirtualClock } from '../../../../src/simulator/clock.ts'
+import { connectSimulator } from '../../../../src/simulator/connect.ts'
+import type { Simulation } from '../../../../src/simulator/simulation.ts'
+import { serializeSimulationWithoutJobsAndTimestamps } from '../../../../src/simulator/outcomes.ts'
+import type { SimulationSetup } from '../../../../src/simulator/simulateRun.ts'
 import { apply, contained } from '../../products/registry/applied.ts'
 import { canary } from '../../../simulation/sweep/canary.ts'
 import { example, installExample } from '../../../simulation/sweep/examples.ts'
 
 const io = { env: { UCP_ADMIN_PASSWORD: 'x', MKE_ADMIN_PASSWORD: 'x' } } as unknown as Io
 
-/** The twin as hosts that can only be looked at. A host that is named by its address is the one that has it. */
+/** The simulator as hosts that can only be looked at. A host that is named by its address is the one that has it. */
 function looking(simulation: Simulation, setup: SimulationSetup): RuntimeFactory {
   const clock = createVirtualClock(simulation.clockMs)
-  const twin = connectTwin(simulation, setup.models, clock, { guardProbes: true })
+  const simulator = connectSimulator(simulation, setup.simulators, clock, { guardProbes: true })
   const addresses = new Map<string, string>()
   for (const [name, host] of Object.entries(simulation.hosts)) {
     const { address } = host.state['os'] as { readonly address?: string }
@@ -40,7 +40,9 @@ function looking(simulation: Simulation, setup: SimulationSetup): RuntimeFactory
     ...setup,
     hosts: topology.hosts,
     connect: connectReadOnly(host =>
-      twin(simulation.hosts[host.name] ? host : { ...host, name: addresses.get(host.address) ?? host.name }),
+      simulator(
+        simulation.hosts[host.name] ? host : { ...host, name: addresses.get(host.address) ?? host.name },
+      ),
     ),
     clock,
     ask: () => Promise.reject(new Error('adopting asks nobody')),

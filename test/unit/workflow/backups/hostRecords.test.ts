@@ -12,7 +12,7 @@ import {
 import { withHostsAfterRun } from '../../../../src/workflow/backups/registryHosts.ts'
 import type { ValidPlaybook } from '../../../../src/workflow/observe/load.ts'
 import { captureIo } from '../../../e2e/cli/captureIo.ts'
-import { example } from '../../products/dtr/onTwin.ts'
+import { example } from '../../products/dtr/onSimulator.ts'
 
 const playbook = { topology: example('swarm-ha'), folder: tmpdir() } as ValidPlaybook
 const [a, b] = ['a', 'b'].map(backupSet => ({ set: backupSet, complete: true, verified: true }))

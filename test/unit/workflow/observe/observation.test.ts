@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
 import { usedHosts } from '../../../../src/compile/usedHosts.ts'
 import { createRedact } from '../../../../src/run/redact.ts'
-import { createVirtualClock } from '../../../../src/twin/clock.ts'
-import { connectTwin } from '../../../../src/twin/connect.ts'
+import { createVirtualClock } from '../../../../src/simulator/clock.ts'
+import { connectSimulator } from '../../../../src/simulator/connect.ts'
 import { checkPlaybook } from '../../../../src/workflow/observe/load.ts'
 import { findPackageRoot } from '../../../../src/adapters/terminal/package.ts'
 import { secondRun } from '../../../e2e/cli/secondRun.ts'
@@ -16,7 +16,7 @@ test.each(['dtr-ha', 'minimal', 'dtr-5-s3', 'multi-site'])(
     const { topology, digest } = await checkPlaybook(`${findPackageRoot()}/playbooks/${name}.yml`)
     if (!topology || digest === undefined) throw new Error(`${name} is no good playbook`)
     const clock = createVirtualClock(simulation.clockMs)
-    const connect = connectTwin(simulation, setup.models, clock)
+    const connect = connectSimulator(simulation, setup.simulators, clock)
     const ask = () => Promise.reject(new Error('nobody is there'))
     const runtime = { ...setup, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }
     const { done, asked } = await secondRun(topology, digest, runtime)

@@ -8,10 +8,10 @@ import type { Topology } from '../../../../src/playbook/topology.ts'
 import type { Event } from '../../../../src/run/event.ts'
 import { createRedact } from '../../../../src/run/redact.ts'
 import { openSessions } from '../../../../src/run/runtime.ts'
-import { createVirtualClock } from '../../../../src/twin/clock.ts'
-import { connectTwin } from '../../../../src/twin/connect.ts'
-import type { Simulation } from '../../../../src/twin/simulation.ts'
-import { simulateRun, type SimulationSetup } from '../../../../src/twin/simulateRun.ts'
+import { createVirtualClock } from '../../../../src/simulator/clock.ts'
+import { connectSimulator } from '../../../../src/simulator/connect.ts'
+import type { Simulation } from '../../../../src/simulator/simulation.ts'
+import { simulateRun, type SimulationSetup } from '../../../../src/simulator/simulateRun.ts'
 import { renderRunSummary } from '../../../../src/views/summary.ts'
 import { changes, playbooksOf } from '../../../e2e/changes/changes.ts'
 import { example } from '../../../simulation/sweep/examples.ts'
@@ -33,7 +33,9 @@ beforeAll(async () => {
 
 async function planned(of: Topology) {
   const clock = createVirtualClock(setup.simulation.clockMs)
-  const connect = connectTwin(structuredClone(setup.simulation), setup.models, clock, { guardProbes: true })
+  const connect = connectSimulator(structuredClone(setup.simulation), setup.simulators, clock, {
+    guardProbes: true,
+  })
   const ask = (): Promise<never> => Promise.reject(new Error('planning asks nobody'))
   const runtime = { ...setup, hosts: of.hosts, connect, clock, ask, redact: createRedact() }
   const observation = await observeHosts(of, 'playbook', products, runtime, openSessions(of.hosts, connect), {

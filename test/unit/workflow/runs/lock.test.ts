@@ -3,8 +3,8 @@ import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { createProcessIo } from '../../../../src/cli/processIo.ts'
 import { openSessions } from '../../../../src/run/runtime.ts'
-import { createVirtualClock } from '../../../../src/twin/clock.ts'
-import { connectTwin } from '../../../../src/twin/connect.ts'
+import { createVirtualClock } from '../../../../src/simulator/clock.ts'
+import { connectSimulator } from '../../../../src/simulator/connect.ts'
 import { loadValidPlaybook } from '../../../../src/workflow/observe/load.ts'
 import {
   createSimulatedHosts,
@@ -25,9 +25,9 @@ it('names what goes on with a run, and what goes on with a drill', async () => {
   const playbook = await loadValidPlaybook(join(findPackageRoot(), 'playbooks', 'minimal.yml'), io)
   const { simulation } = await createSimulatedHosts(playbook)
   const { plan } = await planAgainstSimulatedHosts(playbook, simulation)
-  const connect = connectTwin(
+  const connect = connectSimulator(
     simulation,
-    createSimulationSetup(playbook, simulation).models,
+    createSimulationSetup(playbook, simulation).simulators,
     createVirtualClock(simulation.clockMs),
   )
   const sessions = openSessions(playbook.topology.hosts, connect)

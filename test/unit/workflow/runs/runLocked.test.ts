@@ -9,7 +9,7 @@ import { serveSimulatedClusterOverSsh } from '../../../support/simulatedCluster.
 import { apply } from '../../../../src/cli/commands/apply.ts'
 import { resume } from '../../../../src/cli/commands/resume.ts'
 import { Unreachable } from '../../../../src/hosts/session.ts'
-import type { Simulation } from '../../../../src/twin/simulation.ts'
+import type { Simulation } from '../../../../src/simulator/simulation.ts'
 import { cluster as toyCluster, controller, go } from '../../../simulation/faults/cluster.ts'
 import { captureIo } from '../../../e2e/cli/captureIo.ts'
 
@@ -113,7 +113,7 @@ const moreCpus = (simulation: Simulation): void => {
 it('where nobody was at work since the plan was made, its questions are not asked again', async () => {
   const { code, asked, output } = await applied(() => undefined)
   expect({ code, output }).toMatchObject({ code: 0 })
-  // The step goes in a window, which looks by itself; the twin does so with two questions.
+  // The step goes in a window, which looks by itself; the simulator does so with two questions.
   expect(asked).toBe(2)
 })
 

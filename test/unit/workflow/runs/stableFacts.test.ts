@@ -2,10 +2,10 @@ import { expect, it } from 'vitest'
 import { products } from '../../../../src/procedures/catalog/products.ts'
 import { factKey } from '../../../../src/plan/fact.ts'
 import { listRequiredFacts } from '../../../../src/compile/compile.ts'
-import type { Simulation } from '../../../../src/twin/simulation.ts'
-import { simulateRun } from '../../../../src/twin/simulateRun.ts'
+import type { Simulation } from '../../../../src/simulator/simulation.ts'
+import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
 import { areAllFactsHostLocalOrEmpty } from '../../../../src/workflow/runs/stableFacts.ts'
-import { example, observe, planOf, createSetup } from '../../products/dtr/onTwin.ts'
+import { example, observe, planOf, createSetup } from '../../products/dtr/onSimulator.ts'
 
 const topology = example('minimal')
 const known = new Map(products.flatMap(({ facts }) => facts.map(fact => [fact.name, fact])))

@@ -1,10 +1,10 @@
 import { join } from 'node:path'
 import { beforeAll, describe, expect, it } from 'vitest'
-import { addNode, findSwarmOfHost } from '../../../../src/models/state/docker.ts'
-import { simulateReplicaCrash, getSimulatedDtr } from '../../../../src/models/state/dtr.ts'
-import { getSimulatedBalancer } from '../../../../src/models/state/balancer.ts'
+import { addNode, findSwarmOfHost } from '../../../../src/simulated/state/docker.ts'
+import { simulateReplicaCrash, getSimulatedDtr } from '../../../../src/simulated/state/dtr.ts'
+import { getSimulatedBalancer } from '../../../../src/simulated/state/balancer.ts'
 import { createBareHost, getOsState } from '../../../../src/os/bareHost.ts'
-import { getSimulatedUcp } from '../../../../src/models/state/ucp.ts'
+import { getSimulatedUcp } from '../../../../src/simulated/state/ucp.ts'
 import type { Io } from '../../../../src/adapters/terminal/io.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../../../../src/workflow/observe/load.ts'
 import { findPackageRoot } from '../../../../src/adapters/terminal/package.ts'
@@ -12,7 +12,7 @@ import { createSimulatedHosts, planAgainstSimulatedHosts } from '../../../../src
 import { buildSavedPlan } from '../../../../src/workflow/plans/planFile.ts'
 import { requireSamePlan } from '../../../../src/workflow/runs/stale.ts'
 import type { SavedPlan } from '../../../../src/plan/saved.ts'
-import type { Simulation } from '../../../../src/twin/simulation.ts'
+import type { Simulation } from '../../../../src/simulator/simulation.ts'
 
 /** A plan is saved, something moves, and the plan is refused with what moved. That nothing is done then: allCommands.test.ts. */
 

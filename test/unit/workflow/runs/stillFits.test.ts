@@ -1,7 +1,7 @@
 import { appendFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import { getSimulatedDtr, simulateReplicaCrash } from '../../../../src/models/state/dtr.ts'
+import { getSimulatedDtr, simulateReplicaCrash } from '../../../../src/simulated/state/dtr.ts'
 import { operate } from '../../../e2e/cli/operated.ts'
 
 it('goes on if the cluster has got better between plan and lock, and stops in words if it has got worse', async () => {

@@ -4,15 +4,15 @@ import { Ajv2020 } from 'ajv/dist/2020.js'
 import { beforeAll, describe, expect, it } from 'vitest'
 import { findPackageRoot } from '../../../../src/adapters/terminal/package.ts'
 import type { Connect } from '../../../../src/hosts/session.ts'
-import { ensureEngineState, findSwarmOfHost } from '../../../../src/models/state/docker.ts'
+import { ensureEngineState, findSwarmOfHost } from '../../../../src/simulated/state/docker.ts'
 import { getOsState } from '../../../../src/os/bareHost.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
 import { createRedact } from '../../../../src/run/redact.ts'
 import { openSessions } from '../../../../src/run/runtime.ts'
-import { createVirtualClock } from '../../../../src/twin/clock.ts'
-import { connectTwin } from '../../../../src/twin/connect.ts'
-import type { Simulation } from '../../../../src/twin/simulation.ts'
+import { createVirtualClock } from '../../../../src/simulator/clock.ts'
+import { connectSimulator } from '../../../../src/simulator/connect.ts'
+import type { Simulation } from '../../../../src/simulator/simulation.ts'
 import { renderStatusJson, type StatusReport, type OverdueDrill } from '../../../../src/views/status.ts'
 import { listExpectedStatusQueries, observeCluster } from '../../../../src/workflow/status/observeCluster.ts'
 import { statusExitCode, reportStatus } from '../../../../src/workflow/status/statusReport.ts'
@@ -21,7 +21,7 @@ import { captureIo } from '../../../e2e/cli/captureIo.ts'
 import { built, playbook, createSetup } from '../../../simulation/matrix/pairs.ts'
 import { starts } from '../../../simulation/matrix/starts.ts'
 import { showStatus } from '../../../support/statusReport.ts'
-import { LOCKED } from '../../products/ucp/onTwin.ts'
+import { LOCKED } from '../../products/ucp/onSimulator.ts'
 
 const topology = playbook(['d1', 'd2', 'd3'])
 let whole: Simulation
@@ -40,7 +40,7 @@ async function reported(
   const setup = createSetup(simulation)
   const clock = createVirtualClock(simulation.clockMs)
   const connect: Connect = async host => {
-    const session = await connectTwin(simulation, setup.models, clock, { guardProbes: true })(host)
+    const session = await connectSimulator(simulation, setup.simulators, clock, { guardProbes: true })(host)
     return {
       ...session,
       probe(...args) {

@@ -1,0 +1,136 @@
+import { getOsState } from '../../os/bareHost.ts'
+import { exit } from '../../os/exit.ts'
+import type { Exit } from '../../plan/exit.ts'
+import { NO_NODES_ERROR } from '../../products/dtr/messages.ts'
+import type { Simulation } from '../../simulator/simulation.ts'
+import { fatalExit, findReasonReplicaIsUnusable } from '../dtr/replica.ts'
+import { findNodeOfHost, findSwarmOfHost, type SimulatedSwarm } from '../state/docker.ts'
+import { type SimulatedDtr, getSimulatedDtr } from '../state/dtr.ts'
+import { packTextTar } from '../state/textTar.ts'
+import { readTomlSetting, getSimulatedUcp } from '../state/ucp.ts'
+import { sha256 } from '../ucp/bootstrapper.ts'
+
+export interface SwarmState {
+  readonly id: string
+  readonly node: string
+  readonly address: string
+  readonly swarm: SimulatedSwarm
+  /** The birth times that the swarm has recorded, by volume. Unlike other times, they are part of its data. */
+  readonly volumeBirths?: { readonly [volume: string]: number | undefined }
+}
+
+export type DtrState = Pick<
+  SimulatedDtr,
+  'version' | 'externalHost' | 'repositories' | 'tags' | 'storage' | 'ca'
+>
+
+/** Builds a simulated swarm backup: a tar with the real file names, whose Raft snapshot holds the simulated swarm as JSON. */
+export function buildSwarmArchive(simulation: Simulation, host: string): string | undefined {
+  const membership = findSwarmOfHost(simulation, host)
+  const node = findNodeOfHost(simulation, host)
+  if (!membership || !node) return undefined
+  const births = Object.entries(membership.swarm.homes ?? {}).map(
+    ([name, home]) => [name, home.bornMs] as const,
+  )
+  const state: SwarmState = {
+    id: membership.id,
+    node: node.id,
+    address: getOsState(simulation, host).address,
+    swarm: membership.swarm,
+    ...(births.length > 0 && { volumeBirths: Object.fromEntries(births) }),
+  }
+  return packTextTar({
+    'swarm/docker-state.json': '{"LocalAddr":""}',
+    'swarm/state.json': JSON.stringify([{ addr: `${state.address}:2377` }]),
+    'swarm/certificates/swarm-node.crt': 'certificate\n',
+    'swarm/raft/snap-v3-encrypted/1.snap': toAsciiJsonWithoutMillisecondFields(state),
+    'swarm/raft/wal-v3-encrypted/0.wal': 'wal\n',
+  })
+}
+
+export function buildUcpArchive(simulation: Simulation): string {
+  const ucp = getSimulatedUcp(simulation)
+  const containers = [
+    ...['auth-api', 'auth-store', 'auth-worker', 'client-root-ca', 'cluster-root-ca', 'controller', 'kv'],
+    ...['kubelet', 'kube-proxy', 'metrics', 'proxy', 'swarm-manager', 'reconcile', 'dsinfo', 'agent'],
+  ]
+  const caFiles = ['client-root-ca', 'cluster-root-ca'].flatMap(name => [
+    `ucp-${name}/cert.pem`,
+    `ucp-${name}/key.pem`,
+  ])
+  const serverFiles = ['ca', 'cert', 'client_ca', 'key'].map(
+    name => `ucp-controller-server-certs/${name}.pem`,
+  )
+  return packTextTar({
+    ...Object.fromEntries(containers.map(name => [`./ucp-${name}.json`, '{}'])),
+    './ucp-backup/1/etcd.backup.db': toAsciiJsonWithoutMillisecondFields(ucp ?? {}),
+    './ucp-backup/1/auth-store.tar.gz': 'auth\n',
+    ...Object.fromEntries([...caFiles, ...serverFiles].map(name => [`./${name}`, 'pem\n'])),
+    // Add key.pem and filler files for UCP 3.0 and 3.1. Their manuals say that a valid backup has that key and over 100 files.
+    ...(/^3\.[01]\./.test(ucp?.version ?? '') && {
+      './ucp-node-certs/key.pem': 'pem\n',
+      ...Object.fromEntries(Array.from({ length: 90 }, (_, i) => [`./ucp-kv/${String(i)}`, ''])),
+    }),
+  })
+}
+
+export function buildDtrArchive(
+  simulation: Simulation,
+  image: string,
+  id: string,
+  env: { readonly [name: string]: string },
+): string | Exit {
+  const dtr = getSimulatedDtr(simulation)
+  const ucp = getSimulatedUcp(simulation)
+  if (!dtr) return fatalExit(`Replica ${id} was not found`)
+  const refusal = findReasonReplicaIsUnusable(simulation, dtr, id, image)
+  if (refusal !== undefined) return fatalExit(refusal)
+  if (
+    env['UCP_USERNAME'] !== ucp?.adminUsername ||
+    sha256(env['UCP_PASSWORD'] ?? '') !== ucp?.adminPasswordSha256
+  )
+    return fatalExit('Failed to authenticate with UCP: unauthorized')
+  if (readTomlSetting(ucp.toml, 'scheduling_configuration', 'enable_admin_ucp_scheduling') !== 'true')
+    return fatalExit(NO_NODES_ERROR)
+  const { externalHost, repositories, tags, storage, ca } = dtr
+  const version = image.slice(image.lastIndexOf(':') + 1)
+  const state: DtrState = { version, externalHost, repositories, tags, storage, ca }
+  const root = `dtr-backup-v${version}-online/rethink`
+  return packTextTar({
+    [`${root}/properties/0`]: toAsciiJsonWithoutMillisecondFields(state),
+    ...Object.fromEntries(repositories.map((name, i) => [`${root}/repositories/${String(i)}`, name])),
+  })
+}
+
+/** Serializes to ASCII-only JSON without timestamps, so that equal runs produce equal archives. */
+function toAsciiJsonWithoutMillisecondFields(value: unknown): string {
+  const json = JSON.stringify(value, (key, member: unknown) => (key.endsWith('Ms') ? undefined : member))
+  const nonAscii = /[^ -~]/g
+  return json.replaceAll(nonAscii, char => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`)
+}
+
+export function simulateFileWrite(simulation: Simulation, host: string, path: string, content: string): Exit {
+  const files = simulation.hosts[host]?.files ?? {}
+  files[path] = { content, mode: '0600' }
+  return exit(0)
+}
+
+/** Simulates moving the playbook and other configuration files into papers.tar. Non-ASCII characters become '?'. */
+export function writeConfigArchive(
+  simulation: Simulation,
+  host: string,
+  folder: string,
+  otherFiles: { readonly [name: string]: string },
+): Exit {
+  const files = simulation.hosts[host]?.files ?? {}
+  const playbook = files[`${folder}/papers/playbook.yml`]?.content ?? ''
+  Reflect.deleteProperty(files, `${folder}/papers/playbook.yml`)
+  const entries = Object.entries({ 'playbook.yml': playbook, ...otherFiles })
+  const asciiEntries = entries.map(([name, text]) => [name, text.replaceAll(/[^\n -~]/g, '?')] as const)
+  return simulateFileWrite(
+    simulation,
+    host,
+    `${folder}/papers.tar`,
+    packTextTar(Object.fromEntries(asciiEntries)),
+  )
+}

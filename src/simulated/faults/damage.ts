@@ -1,0 +1,66 @@
+// Damage that comes from outside of any command, such as a loss of power.
+import { createBareHost, getOsState } from '../../os/bareHost.ts'
+import type { Simulation } from '../../simulator/simulation.ts'
+import { findNodeOfHost, isEngineUp, simulateEngineStop } from '../state/docker.ts'
+import { getSimulatedDtr } from '../state/dtr.ts'
+import { simulateRegistryBoot } from '../state/registry.ts'
+import { updateSharedIpHeldSinceTimes } from '../state/sharedAddress.ts'
+import { getSimulatedStore, setSimulatedStore, type SimulatedStore } from '../state/storage.ts'
+import { recordWhenHostStoppedResponding, simulateContainerRestart } from './simulator.ts'
+
+export function powerOff(simulation: Simulation, name: string): void {
+  const host = simulation.hosts[name]
+  if (!host?.up) return
+  if (isEngineUp(simulation, name)) simulateEngineStop(simulation, name)
+  host.up = false
+  recordWhenHostStoppedResponding(simulation, name)
+  updateSharedIpHeldSinceTimes(simulation)
+}
+
+export function powerOn(simulation: Simulation, name: string): void {
+  const host = simulation.hosts[name]
+  if (host?.up !== false) return
+  host.up = true
+  const { services } = getOsState(simulation, name)
+  for (const service of Object.values(services)) service.active = service.enabled
+  if (isEngineUp(simulation, name)) simulateContainerRestart(simulation, name)
+  if (services['docker-registry']?.active) simulateRegistryBoot(simulation, name)
+  updateSharedIpHeldSinceTimes(simulation)
+}
+
+export function stopService(simulation: Simulation, host: string, unit: string): void {
+  const service = getOsState(simulation, host).services[unit]
+  if (!service?.active) return
+  if (unit === 'docker') simulateEngineStop(simulation, host)
+  service.active = false
+  if (unit === 'docker') recordWhenHostStoppedResponding(simulation, host)
+  updateSharedIpHeldSinceTimes(simulation)
+}
+
+/** Puts a freshly installed machine in the place of a host, with the same name and address. */
+export function replaceDisk(
+  simulation: Simulation,
+  name: string,
+  fresh = createBareHost(name, getOsState(simulation, name).address),
+): void {
+  powerOff(simulation, name)
+  simulation.hosts[name] = fresh
+  // The simulation keeps the data of UCP apart from the managers that hold it.
+  if (!Object.keys(simulation.hosts).some(host => findNodeOfHost(simulation, host)?.node.role === 'manager'))
+    Reflect.deleteProperty(simulation.shared, 'ucp')
+}
+
+export function listStores(simulation: Simulation): readonly string[] {
+  return Object.keys(simulation.shared['storage'] ?? {})
+}
+
+export function changeStores(simulation: Simulation, change: Partial<SimulatedStore>): void {
+  for (const name of listStores(simulation))
+    setSimulatedStore(simulation, name, { ...getSimulatedStore(simulation, name), ...change })
+}
+
+export function emptyStores(simulation: Simulation): void {
+  changeStores(simulation, { files: {} })
+  // The simulation keeps the layers of DTR's images with their tags.
+  for (const tag of Object.values(getSimulatedDtr(simulation)?.tags ?? {})) tag.stores = []
+}

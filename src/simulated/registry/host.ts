@@ -1,0 +1,92 @@
+import { getOsState } from '../../os/bareHost.ts'
+import { exit } from '../../os/exit.ts'
+import type { Exit } from '../../plan/exit.ts'
+import { registryPaths, REGISTRY_UNIT } from '../../products/registry/paths.ts'
+import { getMutableSimulatedHostState, readSimulatedHostState } from '../../steps/kinds/simulatedState.ts'
+import type { Simulation } from '../../simulator/simulation.ts'
+import { isStoreFull, resolveFolderStore } from '../state/registry.ts'
+import { setSimulatedStore, getSimulatedStore } from '../state/storage.ts'
+
+/** Simulates the scripts that prepare a registry host: its user account, storage folder, NFS mount and marker files. */
+export function simulateHostScript(
+  verb: string,
+  [arg = '']: readonly string[],
+  host: string,
+  simulation: Simulation,
+): Exit | undefined {
+  const files = simulation.hosts[host]?.files ?? {}
+  switch (verb) {
+    case 'account':
+      if (!hasAccount(simulation, host, arg)) {
+        const name = `registry-${arg}`
+        getMutableSimulatedHostState(simulation, host).users[name] = {
+          uid: Number(arg),
+          group: name,
+          groups: [],
+          shell: '/usr/sbin/nologin',
+          home: '/nonexistent',
+        }
+      }
+      return exit(0)
+    case 'user': {
+      const [name, user] = findUser(simulation, host, arg) ?? []
+      return user ? exit(0, `${name}:x:${arg}:${arg}::${user.home}:${user.shell}\n`) : exit(2)
+    }
+    case 'folder':
+      return exit(0)
+    case 'can-store':
+      return isStoreFull(simulation, resolveFolderStore(simulation, host, arg))
+        ? exit(1, '', "dd: error writing '.runbook-write-test': No space left on device\n")
+        : exit(0)
+    case 'set-mode': {
+      const config = files[registryPaths.config]
+      if (!config) return exit(2, '', `sed: can't read ${registryPaths.config}: No such file or directory\n`)
+      const content = config.content.replace(/readonly: \{ enabled: \w+ \}/, `readonly: { enabled: ${arg} }`)
+      files[registryPaths.config] = { ...config, content }
+      return exit(0)
+    }
+    case 'begin':
+      files[registryPaths.unfinished] = { content: '', mode: '0644' }
+      return exit(0)
+    case 'finish':
+      Reflect.deleteProperty(files, registryPaths.unfinished)
+      return exit(0)
+    case 'unmount': {
+      const unit = getOsState(simulation, host).services[REGISTRY_UNIT]
+      if (unit) unit.active = false
+      Reflect.deleteProperty(getMutableSimulatedHostState(simulation, host).mounts, registryPaths.shared)
+      return exit(0)
+    }
+    case 'belongs':
+      const stdout = readManagedFile(simulation, host)?.startsWith(`# Written by runbook for ${arg}. `)
+        ? 'yes\n'
+        : 'no\n'
+      return exit(0, stdout)
+    case 'unmark': {
+      const slash = arg.lastIndexOf('/')
+      const name = resolveFolderStore(simulation, host, arg.slice(0, slash))
+      const { [arg.slice(slash + 1)]: _marker, ...others } = getSimulatedStore(simulation, name).files
+      setSimulatedStore(simulation, name, { ...getSimulatedStore(simulation, name), files: others })
+      return exit(0)
+    }
+    default:
+      return undefined
+  }
+}
+
+export function hasAccount(simulation: Simulation, host: string, uid: string): boolean {
+  return uid === '0' || findUser(simulation, host, uid) !== undefined
+}
+
+function findUser(simulation: Simulation, host: string, uid: string) {
+  return Object.entries(readSimulatedHostState(simulation, host).users).find(
+    ([, user]) => user.uid === Number(uid),
+  )
+}
+
+/** Returns the file whose first line names the registry's playbook: the unit, or the configuration of a registry that runs without one. */
+export function readManagedFile(simulation: Simulation, host: string): string | undefined {
+  const files = simulation.hosts[host]?.files ?? {}
+  const isRunning = getOsState(simulation, host).services[REGISTRY_UNIT]?.active === true
+  return (files[registryPaths.unit] ?? (isRunning ? files[registryPaths.config] : undefined))?.content
+}

@@ -1,0 +1,91 @@
+/** Simulates the identity of a declared service, its cold start, and changes of its members. */
+import { getOsState } from '../os/bareHost.ts'
+import { exit } from '../os/exit.ts'
+import { parseScriptCall } from '../os/scriptCall.ts'
+import { CLUSTER_SCRIPT_PREFIX, getPositionPath } from '../products/customServices/clusterOps.ts'
+import {
+  IDENTITY_SCRIPT_NAME,
+  NO_ID,
+  NOTE_SCRIPT_NAME,
+  NOTES_DIR,
+} from '../products/customServices/identity.ts'
+import type { Simulator, Simulation } from '../simulator/simulation.ts'
+import {
+  getClusterKey,
+  getLossKey,
+  type Group,
+  listRoster,
+  listServingHosts,
+  parseGroup,
+  readClusterId,
+  readStoredId,
+  setRoster,
+} from './state/serviceCluster.ts'
+
+export const serviceClusterSimulator: Simulator = (line, host, simulation) => {
+  const { name: script = '', args = [] } = parseScriptCall(line) ?? {}
+  if (script === IDENTITY_SCRIPT_NAME || script === NOTE_SCRIPT_NAME) {
+    const [, name = '', group = '', expectedId] = args
+    return simulateReadingOrSavingClusterId(simulation, host, parseGroup(name, group), expectedId)
+  }
+  if (!script.startsWith(CLUSTER_SCRIPT_PREFIX)) return undefined
+  const [name = '', , , json = '', , word = '', ...positions] = args
+  const group = parseGroup(name, json)
+  const { files = {}, state = {} } = simulation.hosts[host] ?? {}
+  const { address, services } = getOsState(simulation, host)
+  const setActive = (active: boolean): void => {
+    for (const unit of group.units) Object.assign(services[unit] ?? {}, { active })
+  }
+  switch (script.slice(CLUSTER_SCRIPT_PREFIX.length)) {
+    case 'measure': {
+      const isHealthy = listServingHosts(simulation, group).includes(host)
+      const position =
+        readStoredId(simulation, host, group) === undefined ? 'empty' : JSON.stringify(state['position'] ?? 0)
+      files[getPositionPath(name)] = { content: isHealthy ? 'healthy' : position, mode: '0644' }
+      setActive(isHealthy)
+      break
+    }
+    case 'found': {
+      const numbers = positions.map(position => (position === 'empty' ? -1 : Number(position)))
+      if (positions.includes('healthy') || numbers.indexOf(Math.max(...numbers)) + 1 !== Number(word)) break
+      setActive(true)
+      state[`founder of ${name}`] = true
+      simulation.shared[`leader of ${name}`] = host
+      break
+    }
+    case 'add':
+      if (word === '-') setRoster(simulation, group, [...listRoster(simulation, group), address])
+      break
+    case 'remove':
+      setRoster(
+        simulation,
+        group,
+        listRoster(simulation, group).filter(one => one !== word),
+      )
+  }
+  return exit(0)
+}
+
+/** @param expectedId set if the id is to be noted */
+function simulateReadingOrSavingClusterId(
+  simulation: Simulation,
+  host: string,
+  group: Group,
+  expectedId?: string,
+) {
+  const { files = {}, state = {} } = simulation.hosts[host] ?? {}
+  const id = readClusterId(simulation, host, group)
+  const path = `${NOTES_DIR}/${group.name}`
+  const isOnlyReading = expectedId === undefined
+  if (isOnlyReading) return exit(0, `${id ?? NO_ID}\n${files[path]?.content ?? ''}`)
+  if (id !== Number(expectedId)) return exit(1, '', 'this member belongs to another cluster\n')
+  // Later clusters have higher ids, so the id also serves as the time.
+  const savedAtSeconds = id
+  files[path] = { content: `${id} ${savedAtSeconds}\n`, mode: '0644' }
+  // A query must change nothing, so the simulated service stores what it has become only now.
+  const units = group.units.join(' ')
+  Object.assign(state, { [getClusterKey(units)]: id, [getLossKey(units)]: false })
+  simulation.shared[getClusterKey(units)] = id
+  setRoster(simulation, group, listRoster(simulation, group))
+  return exit(0)
+}

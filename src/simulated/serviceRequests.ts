@@ -1,0 +1,56 @@
+// The requests that change services (`SEND_REQUESTS`), on a simulated swarm.
+import { exit } from '../os/exit.ts'
+import { getOrCompute } from '../plan/cached.ts'
+import { digest } from '../plan/canonical.ts'
+import type { Exit } from '../plan/exit.ts'
+import { type ServiceSpec, STACK_LABEL } from '../products/stacks/compose/spec.ts'
+import { findPin } from '../products/stacks/pin.ts'
+import { OUTDATED_CODE } from '../products/stacks/scripts.ts'
+import type { Simulation } from '../simulator/simulation.ts'
+import { listTasks, updateService } from './stackTasks.ts'
+import type { SimulatedSwarm } from './state/docker.ts'
+import type { SimulatedService } from './state/stacks.ts'
+
+const versions = new WeakMap<ServiceSpec, number>()
+
+/** A version follows from the spec. A counter would tell simulations apart that differ only in how they came about. */
+export function getVersion({ spec }: SimulatedService) {
+  return { Index: getOrCompute(versions, spec, () => Number.parseInt(digest(spec).slice(0, 8), 16)) }
+}
+
+export function findService({ stacks = {} }: SimulatedSwarm, name = ''): SimulatedService | undefined {
+  return Object.values(stacks).find(({ services }) => name in services)?.services[name]
+}
+
+/** Splits lines at their first blanks, since a spec may have more. */
+export function splitLines(text: string, count: number): readonly (readonly string[])[] {
+  const lines = text.split('\n').filter(Boolean)
+  return lines.map(line => line.split(' ')).map(words => [...words.splice(0, count - 1), words.join(' ')])
+}
+
+export function sendRequests(lines: string, swarm: SimulatedSwarm, simulation: Simulation): Exit {
+  for (const [verb, name = '', version, text = ''] of splitLines(lines, 4)) {
+    const old = findService(swarm, name)
+    if (verb === 'remove')
+      for (const { services } of Object.values(swarm.stacks ?? {})) Reflect.deleteProperty(services, name)
+    if (verb !== 'update' && verb !== 'create') continue
+    if (version !== String(old ? getVersion(old).Index : '-'))
+      return exit(OUTDATED_CODE, '', `Error response from daemon: ${name}: update out of sequence\n`)
+    const spec = JSON.parse(text) as ServiceSpec
+    const { services } = ((swarm.stacks ??= {})[spec.Labels?.[STACK_LABEL] ?? ''] ??= {
+      services: {},
+      objects: {},
+    })
+    // A task stays on its node when its pin is taken off.
+    const [task] = old && findPin(old.spec) ? listTasks(old, swarm, simulation) : []
+    const firstOn = findPin(spec) ?? swarm.nodes[task?.NodeID ?? '']?.hostname ?? old?.firstOn
+    // A service without tasks has no update that could fail.
+    const hasTasks = [old?.spec, spec].every(one => one?.Mode.Replicated?.Replicas !== 0)
+    services[name] = {
+      ...updateService(hasTasks ? old : undefined, spec, simulation),
+      createdMs: old ? (old.createdMs ?? 0) : simulation.clockMs,
+      ...(firstOn && { firstOn }),
+    }
+  }
+  return exit(0)
+}

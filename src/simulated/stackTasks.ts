@@ -1,0 +1,130 @@
+// The updates and tasks of simulated services. Tasks start after a few seconds on the nodes that fit; resources do not count.
+import { canonicalJson } from '../plan/canonical.ts'
+import { meetsConstraints, parseConstraint } from '../products/stacks/compose/placement.ts'
+import { PIN, type ServiceSpec } from '../products/stacks/compose/spec.ts'
+import type { Task } from '../products/stacks/judge.ts'
+import type { Simulation } from '../simulator/simulation.ts'
+import { getSwarms, isNodeUp, type SimulatedSwarm } from './state/docker.ts'
+import type { SimulatedImages, SimulatedService } from './state/stacks.ts'
+
+const TASKS_START_AFTER_MS = 8_000
+/** Number of ended tasks that a swarm keeps beside the present one in each slot. */
+const TASK_HISTORY = 4
+const ERRORS: { readonly [behaviour: string]: string } = {
+  crashing: 'task: non-zero exit (1)',
+  unhealthy: 'task: non-zero exit (137): dockerexec: unhealthy container',
+}
+
+export const getImages = ({ shared }: Simulation): SimulatedImages =>
+  (shared['images'] ?? {}) as SimulatedImages
+
+const getBehaviour = (spec: ServiceSpec, simulation: Simulation): string =>
+  getImages(simulation)[spec.TaskTemplate.ContainerSpec.Image] ?? ''
+const isSame = (a: object, b: object): boolean => canonicalJson(a) === canonicalJson(b)
+
+/**
+ * True if only the service's own labels, its `UpdateConfig` or its placement change, and the tasks' nodes still fit. A swarm then restarts none
+ * (swarmkit's `IsTaskDirty`).
+ */
+function keepsTasks(old: SimulatedService, spec: ServiceSpec, simulation: Simulation): boolean {
+  const Placement = spec.TaskTemplate.Placement ?? {}
+  const placed = { ...old.spec, TaskTemplate: { ...old.spec.TaskTemplate, Placement } }
+  const ignored = { Labels: {}, UpdateConfig: {} }
+  if (old.kept || old.endedOn || old.update || !isSame({ ...placed, ...ignored }, { ...spec, ...ignored }))
+    return false
+  return Object.values(getSwarms(simulation)).every(swarm => {
+    const listNodes = (one: ServiceSpec) =>
+      listTasks({ ...old, spec: one }, swarm, simulation).map(task => task.NodeID)
+    return isSame(listNodes(old.spec), listNodes(spec))
+  })
+}
+
+/**
+ * Gives a service a spec. As on a real swarm, any update clears a pause, also one with the same spec, and goes on until a new task
+ * ends. A real swarm takes the outdated tasks in any order; here the healthy ones come first, which is the worst case.
+ */
+export function updateService(
+  old: SimulatedService | undefined,
+  spec: ServiceSpec,
+  simulation: Simulation,
+): SimulatedService {
+  const fresh = { spec, changedMs: simulation.clockMs }
+  if (old === undefined) return fresh
+  const isRepeat = isSame(old.spec, spec)
+  if (isRepeat && old.kept === undefined)
+    return { spec, changedMs: old.changedMs ?? 0, ...(old.endedOn && { endedOn: old.endedOn }) }
+  if (keepsTasks(old, spec, simulation)) return { spec, changedMs: old.changedMs ?? 0 }
+  const { FailureAction = 'pause', Order, Parallelism = 1 } = spec.UpdateConfig ?? {}
+  const behaviour = getBehaviour(spec, simulation)
+  const isEnding = behaviour in ERRORS || behaviour === 'ending'
+  if (!isEnding || FailureAction === 'continue' || spec.Mode.Replicated === undefined) return fresh
+  if (FailureAction === 'rollback')
+    return { ...old, changedMs: simulation.clockMs, update: 'rollback_completed', undone: spec }
+  const wasHealthy = !(getBehaviour(old.spec, simulation) in ERRORS)
+  const had = old.kept ?? {
+    spec: old.spec,
+    count: wasHealthy ? (old.spec.Mode.Replicated?.Replicas ?? 0) : 0,
+  }
+  const count = had.count - (Order === 'start-first' && !isRepeat ? 0 : Parallelism || had.count)
+  return { ...fresh, update: 'paused', ...(count > 0 && { kept: { ...had, count } }) }
+}
+
+function namesSimulatedHost(constraint: string, { hosts }: Simulation): boolean {
+  const { key, value } = parseConstraint(constraint)
+  return constraint.startsWith(PIN) || (key.toLowerCase() === 'node.hostname' && Object.hasOwn(hosts, value))
+}
+
+export function listTasks(
+  { spec, changedMs = 0, kept, undone, endedOn = [], firstOn }: SimulatedService,
+  swarm: SimulatedSwarm,
+  simulation: Simulation,
+): readonly Task[] {
+  const { Placement: { Constraints, MaxReplicas = Infinity } = {}, RestartPolicy } = spec.TaskTemplate
+  // Hosts that stand for real ones may have labels that were set by hand, so a constraint that none meets is taken as met.
+  const constraints = Constraints?.filter(
+    one =>
+      simulation.shared['hasUnknownLabels'] !== true ||
+      namesSimulatedHost(one, simulation) ||
+      Object.entries(swarm.nodes).some(([id, node]) => meetsConstraints({ ...node, id }, [one]) !== false),
+  )
+  const nodes = Object.entries(swarm.nodes).flatMap(([id, node]) => {
+    const fits = meetsConstraints({ ...node, id }, constraints) !== false
+    return fits && node.availability === 'active' && isNodeUp(simulation, node) ? id : []
+  })
+  nodes.sort(
+    (a, b) => Number(swarm.nodes[b]?.hostname === firstOn) - Number(swarm.nodes[a]?.hostname === firstOn),
+  )
+  const { Replicated, ReplicatedJob, GlobalJob } = spec.Mode
+  const isJob = (ReplicatedJob ?? GlobalJob) !== undefined
+  const count = Replicated?.Replicas ?? ReplicatedJob?.TotalCompletions ?? nodes.length
+  const behaviour = getBehaviour(spec, simulation)
+  return Array.from({ length: count }, (_, index): readonly Task[] => {
+    const NodeID = nodes[index % nodes.length] ?? ''
+    const task = (DesiredState: string, State: string, Err?: string, from = spec, atMs = changedMs): Task => {
+      const [at, Slot] = [new Date(atMs).toISOString(), index + 1]
+      const place = { ID: `${spec.Name}.${Slot}`, ServiceID: spec.Name, Slot, NodeID }
+      const Status = { State, ...(Err && { Err }) }
+      return { ...place, Spec: from.TaskTemplate, CreatedAt: at, UpdatedAt: at, DesiredState, Status }
+    }
+    const fail = (from: ServiceSpec, atMs: number): Task =>
+      task('shutdown', 'failed', ERRORS[getBehaviour(from, simulation)], from, atMs)
+    const listPresent = (): readonly Task[] => {
+      if (nodes.length === 0 || index >= nodes.length * MaxReplicas)
+        return [task('running', 'pending', 'no suitable node')]
+      if (simulation.clockMs < changedMs + TASKS_START_AFTER_MS) return [task('running', 'starting')]
+      if (behaviour in ERRORS)
+        return RestartPolicy?.Condition === 'none'
+          ? [fail(spec, changedMs)]
+          : [task('ready', 'ready'), ...Array<Task>(TASK_HISTORY).fill(fail(spec, simulation.clockMs))]
+      if (isJob) return [task('complete', 'complete')]
+      const hasEnded = behaviour === 'ending' || endedOn.includes(NodeID)
+      return [hasEnded ? task('shutdown', 'complete') : task('running', 'running')]
+    }
+    const hasOlder = kept !== undefined && index >= count - kept.count
+    return [
+      ...(hasOlder ? [task('running', 'running', undefined, kept.spec, 0)] : []),
+      ...(hasOlder && index > 0 ? [] : listPresent()),
+      ...(undone && index === 0 ? [fail(undone, changedMs)] : []),
+    ]
+  }).flat()
+}

@@ -1,0 +1,394 @@
+// The scripts for stacks, on simulated hosts.
+import { dirname, join } from 'node:path'
+import type { CommandLine } from '../hosts/commandLine.ts'
+import { getOsState } from '../os/bareHost.ts'
+import { exit, exitWithLines } from '../os/exit.ts'
+import { parseScriptCall } from '../os/scriptCall.ts'
+import { canonicalJson, digest } from '../plan/canonical.ts'
+import { mapValues } from '../plan/collections.ts'
+import type { Exit } from '../plan/exit.ts'
+import { changeContainer } from '../products/stacks/comparable.ts'
+import { readStack } from '../products/stacks/compose/readStack.ts'
+import { type ServiceSpec, STACK_LABEL } from '../products/stacks/compose/spec.ts'
+import { mayFinish } from '../products/stacks/judge.ts'
+import { END_OF_SAVED, OWNER_LABEL } from '../products/stacks/scripts.ts'
+import { getMutableSimulatedHostState, readSimulatedHostState } from '../steps/kinds/simulatedState.ts'
+import type { Simulator, SimulatedHost, Simulation } from '../simulator/simulation.ts'
+import { daemonUnreachable } from './docker/errors.ts'
+import { commandNotFound } from './docker/simulator.ts'
+import { rejectUnlessActiveManager } from './docker/swarm.ts'
+import { withTodaysInput } from './releasedScripts.ts'
+import { getVersion, sendRequests, splitLines } from './serviceRequests.ts'
+import { beginRelease, endRelease, listRecordConfigs, readRetainedSpecs } from './stackReleases.ts'
+import { getImages, listTasks, updateService } from './stackTasks.ts'
+import {
+  findSwarmOfHost,
+  getEngineVersion,
+  getSwarms,
+  isEngineUp,
+  isNodeUp,
+  type SimulatedSwarm,
+} from './state/docker.ts'
+import type { SimulatedService, SimulatedStack } from './state/stacks.ts'
+
+interface Call extends Pick<CommandLine, 'stdin' | 'env'> {
+  readonly args: readonly string[]
+  readonly host: string
+  readonly files: SimulatedHost['files']
+  readonly swarm: SimulatedSwarm
+  readonly simulation: Simulation
+}
+
+export const stacksSimulator: Simulator = (line, host, simulation, within) => {
+  const { name = '', args = [] } = parseScriptCall(line) ?? {}
+  if (!name.startsWith('runbook-stack-')) return undefined
+  if (getEngineVersion(simulation, host) === undefined) return commandNotFound('docker')
+  if (!isEngineUp(simulation, host)) return daemonUnreachable()
+  if (name === 'runbook-stack-images')
+    return exitWithLines(
+      args
+        .flatMap((batch, i) => (i % 2 === 1 ? batch.split(' ') : []))
+        .map(image => `${image} ${lookUpImage(simulation, image)}`),
+    )
+  const swarm = findSwarmOfHost(simulation, host)?.swarm
+  const rejection = rejectUnlessActiveManager(host, simulation)
+  if (rejection || !swarm) return rejection
+  const files = simulation.hosts[host]?.files ?? {}
+  const call = { ...withTodaysInput(line, swarm, within), args, host, files, swarm, simulation }
+  return scripts[name.replace('runbook-stack-', '')]?.(call)
+}
+
+const readStackState = ({ stacks }: SimulatedSwarm, name = ''): SimulatedStack =>
+  stacks?.[name] ?? { services: {}, objects: {} }
+const ensureStackState = (swarm: SimulatedSwarm, name = ''): SimulatedStack =>
+  ((swarm.stacks ??= {})[name] ??= readStackState(swarm, name))
+const readLabel = (args: readonly string[], label: string): string =>
+  args.find(arg => arg.startsWith(`--label=${label}=`))?.split('=')[2] ?? ''
+
+function lookUpImage(simulation: Simulation, image: string): string {
+  const known = getImages(simulation)[image] ?? ''
+  if (known === 'missing') return '{"message":"manifest unknown"}'
+  return known.includes(':') ? JSON.stringify({ Descriptor: { digest: known } }) : 'local'
+}
+
+function listNetworks({ stacks = {} }: SimulatedSwarm): string {
+  const networks = Object.values(stacks).flatMap(stack => Object.entries(stack.networks ?? {}))
+  return JSON.stringify(networks.map(([Name, network]) => ({ ...network, Id: Name, Name })))
+}
+
+const listServices = (stacks: readonly SimulatedStack[]): string =>
+  JSON.stringify(
+    stacks.flatMap(({ services }) => Object.values(services).map(({ spec }) => ({ Spec: spec }))),
+  )
+
+const send = ({ stdin = '', swarm, simulation }: Call): Exit => sendRequests(stdin, swarm, simulation)
+
+const scripts: { readonly [name: string]: (call: Call) => Exit } = {
+  owned: ({ swarm, args: [playbook] }) => {
+    const owned = Object.entries(swarm.stacks ?? {}).filter(([, { objects }]) =>
+      Object.values(objects).some(object => object.playbook === playbook),
+    )
+    return exitWithLines([
+      JSON.stringify(owned.map(([name]) => ({ Spec: { Labels: { [STACK_LABEL]: name } } }))),
+    ])
+  },
+  services: ({ swarm, env, args: [stack, ...variables] }) => {
+    const { objects } = readStackState(swarm, stack)
+    return exitWithLines([
+      listServices([readStackState(swarm, stack)]),
+      ...[listNetworks(swarm), '{}', '{}'],
+      ...Object.entries(objects).map(([name, { id, content }]) =>
+        id === undefined
+          ? name
+          : `${name} ${id} ${content === digest([env[`SECRET_${id}`] ?? '']) ? 'same' : 'other'}`,
+      ),
+      ...variables.map(
+        name => `variable ${name} ${Buffer.from(`${env[`RUNBOOK_VAR_${name}`] ?? ''}\n`).toString('base64')}`,
+      ),
+    ])
+  },
+  tasks: describeTasks,
+  specs: call => exit(0, `${printSavedSpecs(call)}\n${END_OF_SAVED}\n${describeTasks(call, true).stdout}`),
+  all: ({ swarm }) => exitWithLines([listServices(Object.values(swarm.stacks ?? {})), listNetworks(swarm)]),
+  nodes: ({ swarm }) => {
+    const nodes = Object.entries(swarm.nodes).map(([ID, { hostname, role, availability, labels }]) => ({
+      ID,
+      Spec: { Role: role, Availability: availability, Labels: labels },
+      Description: { Hostname: hostname, Platform: { OS: 'linux', Architecture: 'x86_64' } },
+    }))
+    return exitWithLines([JSON.stringify(nodes)])
+  },
+  // `shared.absentObjects` lists the exceptions: a simulated swarm has whatever a stack declares as external.
+  external: ({ simulation: { shared }, args }) => {
+    const absent = (shared['absentObjects'] ?? []) as readonly string[]
+    return exitWithLines(args.map(object => (absent.includes(object) ? '404' : '200')))
+  },
+  config: ({ swarm, args }) => {
+    const { objects } = ensureStackState(swarm, readLabel(args, STACK_LABEL))
+    objects[`config ${args[0] ?? ''}`] = { playbook: readLabel(args, OWNER_LABEL) }
+    return exit(0)
+  },
+  secret: createSecret,
+  deploy: deployStack,
+  report: ({ swarm, simulation, stdin = '', args: [stack] }) => {
+    if (stdin.trim() === '') return exit(0)
+    const text = stdin.replace(/^\S+ /, '')
+    endRelease(readStackState(swarm, stack), 'failed', { text, run: '', createdMs: simulation.clockMs })
+    return exit(1, '', text)
+  },
+  releases: ({ swarm, args: [stack = ''] }) =>
+    exitWithLines([JSON.stringify(listRecordConfigs(stack, readStackState(swarm, stack)))]),
+  begin: ({ swarm, simulation, stdin = '', args: [stack, run = '', spared] }) => {
+    beginRelease(
+      ensureStackState(swarm, stack),
+      { text: stdin, run, createdMs: simulation.clockMs },
+      Number(spared),
+    )
+    return exit(0)
+  },
+  kept: describeRetainedRelease,
+  return: call => {
+    ensureStackState(call.swarm, call.args[0]).deployedMs = call.simulation.clockMs
+    return send(call)
+  },
+  remove: ({ swarm, args }) => {
+    for (const { objects } of Object.values(swarm.stacks ?? {}))
+      for (const name of args) Reflect.deleteProperty(objects, name)
+    return exit(0)
+  },
+  'remove-stacks': ({ swarm, args }) => {
+    for (const name of args) Reflect.deleteProperty(swarm.stacks ?? {}, name)
+    return exit(0)
+  },
+  note: saveSpecsForUndo,
+  finish: ({ swarm, simulation, host, args: [note = '', stackName, run = ''] }) => {
+    const stack = readStackState(swarm, stackName)
+    const text = Object.values(stack.services)
+      .map(({ spec }) => canonicalJson(spec))
+      .join('\n')
+    endRelease(stack, 'done', { text, run, createdMs: simulation.clockMs })
+    const state = getMutableSimulatedHostState(simulation, host)
+    state.undo = mapValues(state.undo ?? {}, ({ unfinished, ...record }, name) =>
+      dirname(name) === dirname(note) || !unfinished ? record : { ...record, unfinished },
+    )
+    return exit(0)
+  },
+  revert: send,
+  unjam: send,
+  pin: send,
+  'own-config': send,
+  revive: ({ swarm, simulation, stdin = '' }) => {
+    const names = splitLines(stdin, 3).map(([, name = '']) => name)
+    for (const { services } of Object.values(swarm.stacks ?? {}))
+      for (const [name, { spec }] of Object.entries(services))
+        if (names.includes(name)) services[name] = updateService(undefined, spec, simulation)
+    return exit(0)
+  },
+  undo: call => {
+    const {
+      swarm,
+      simulation,
+      host,
+      args: [note = '', name = ''],
+    } = call
+    const { text: saved, run = '' } = readSimulatedHostState(simulation, host).undo?.[note] ?? {}
+    if (saved === '{}') Reflect.deleteProperty(swarm.stacks ?? {}, name)
+    else if (saved !== undefined) {
+      const stack = ensureStackState(swarm, name)
+      endRelease(stack, 'undone', { text: '', run, createdMs: simulation.clockMs })
+      stack.deployedMs = simulation.clockMs
+    }
+    return send(call)
+  },
+  'drop-note': call => {
+    const sent = send(call)
+    const { undo = {} } = getMutableSimulatedHostState(call.simulation, call.host)
+    for (const name of Object.keys(undo))
+      if (sent.code === 0 && dirname(name) === dirname(call.args[0] ?? '')) Reflect.deleteProperty(undo, name)
+    return sent
+  },
+}
+
+function describeTasks(
+  { swarm, simulation, host, args: [name, , records = ''] }: Call,
+  isForChange = false,
+): Exit {
+  const { services, deployedMs = 0 } = readStackState(swarm, name)
+  const notes = Object.entries(readSimulatedHostState(simulation, host).undo ?? {})
+  const describe = ([ID, service]: [string, SimulatedService]) => ({
+    ID,
+    ...(service.createdMs !== undefined && { CreatedAt: new Date(service.createdMs).toISOString() }),
+    Spec: service.spec,
+    ...(isForChange && { Version: getVersion(service), PreviousSpec: service.kept?.spec }),
+    ...(service.update && {
+      UpdateStatus: { State: service.update, Message: 'early termination of a task' },
+    }),
+  })
+  return exitWithLines([
+    JSON.stringify(Object.entries(services).map(describe)),
+    JSON.stringify(Object.values(services).flatMap(service => listTasks(service, swarm, simulation))),
+    [simulation.clockMs, deployedMs].map(ms => Math.floor(ms / 1000)).join(' '),
+    notes.some(([note, { unfinished }]) => unfinished && dirname(note) === records) ? 'unfinished' : '',
+  ])
+}
+
+function printSavedSpecs({
+  swarm,
+  simulation,
+  host,
+  args: [stackName = '', , , undoPath = '', release],
+}: Call): string {
+  const records = release ? listRecordConfigs(stackName, readStackState(swarm, stackName)) : []
+  const { text = '{}' } = readSimulatedHostState(simulation, host).undo?.[undoPath] ?? {}
+  const doneRecords = records.filter(({ Spec }) => Spec.Name.endsWith(`_release_${release}_done`))
+  const specsForUndo = Object.values(JSON.parse(text) as ServiceSpec[])
+  return [...doneRecords, ...specsForUndo].map(saved => JSON.stringify(saved)).join('\n')
+}
+
+/** A simulated swarm has whatever a stack declares as external, so only runbook's own secrets and configs can be gone. */
+function describeRetainedRelease({ swarm, args: [name = '', release = ''] }: Call): Exit {
+  const stack = readStackState(swarm, name)
+  const templates = readRetainedSpecs(stack, release).map(spec => spec.TaskTemplate)
+  const networks = templates.flatMap(({ Networks = [] }) =>
+    Networks.map(({ Target }) => ({ Id: Target, Name: Target })),
+  )
+  const external = templates
+    .flatMap(({ ContainerSpec: { Secrets = [], Configs = [] } }) => [
+      ...Secrets.map(one => one.SecretName),
+      ...Configs.map(one => one.ConfigName),
+    ])
+    .filter(object => !/_(v\d+|[\da-f]{8})$/.test(object))
+  const record = listRecordConfigs(name, stack).find(({ Spec }) =>
+    Spec.Name.endsWith(`_release_${release}_done`),
+  )
+  return exitWithLines([
+    listServices([stack]),
+    ...[networks, {}, {}, record ?? { message: 'config not found' }].map(answer => JSON.stringify(answer)),
+    ...Object.keys(stack.objects),
+    ...external,
+  ])
+}
+
+function saveSpecsForUndo({
+  simulation,
+  host,
+  env,
+  stdin = '',
+  args: [undoPath = '', , run = ''],
+}: Call): Exit {
+  const state = getMutableSimulatedHostState(simulation, host)
+  const specs = Object.fromEntries(
+    splitLines(stdin, 2).map(([name = '', spec = '']) => [name, JSON.parse(spec) as ServiceSpec]),
+  )
+  const records = Object.entries(state.undo ?? {})
+  const isOfStack = (path: string): boolean => dirname(path) === dirname(undoPath)
+  const ofThisStack = records.filter(([path]) => isOfStack(path)).map(([, record]) => record)
+  const ofOtherStacks = Object.fromEntries(records.filter(([path]) => !isOfStack(path)))
+  const ofUnfinishedRelease = ofThisStack.find(record => record.unfinished && record.text !== '{}')
+  const inherited = env['UNREADY'] ? ofUnfinishedRelease : undefined
+  const saved = inherited ?? state.undo?.[undoPath] ?? { text: canonicalJson(specs) }
+  const kept = inherited ? state.undo : ofOtherStacks
+  state.undo = { ...kept, [undoPath]: { ...saved, run, unfinished: true } }
+  return exit(0)
+}
+
+function createSecret({ swarm, env, files, args }: Call): Exit {
+  const [stack, id = '', base = '', composePath = '', key = ''] = args
+  const { objects } = ensureStackState(swarm, stack)
+  const content = digest([env[`SECRET_${id}`] ?? ''])
+  const versionNames = Object.keys(objects).filter(name => objects[name]?.id === id)
+  const prefix = `secret ${base}_v`
+  const versionNumbers = Object.keys(objects).map(name => Number(name.replace(prefix, '')) || 0)
+  const nextVersion = Math.max(0, ...versionNumbers) + 1
+  const current = versionNames.find(name => objects[name]?.content === content) ?? `${prefix}${nextVersion}`
+  objects[current] = { playbook: readLabel(args, OWNER_LABEL), id, content }
+  const composeFile = files[composePath]
+  if (composeFile)
+    composeFile.content += `  "${key}": { external: { name: "${current.replace('secret ', '')}" } }\n`
+  else for (const name of versionNames) if (name !== current) Reflect.deleteProperty(objects, name)
+  return exit(0)
+}
+
+function deployStack({ swarm, env, files, args, host, simulation }: Call): Exit {
+  const paths = args.flatMap(arg => /^--compose-file=(.*)/.exec(arg)?.[1] ?? [])
+  const [name = '', directory] = [args.at(-1), dirname(paths[0] ?? '')]
+  const variables = Object.entries(env).flatMap(([key, value]) =>
+    key.startsWith('RUNBOOK_VAR_') ? [[key.replace('RUNBOOK_VAR_', ''), value] as const] : [],
+  )
+  const reading = readStack({
+    name,
+    files: paths.map(path => ({ path, text: files[path]?.content ?? '' })),
+    variables: Object.fromEntries(variables),
+    readFile: path => files[join(directory, path)]?.content,
+    directory,
+    client: getOsState(simulation, host).client ?? getEngineVersion(simulation, host) ?? '',
+  })
+  if ('problems' in reading)
+    return exit(1, '', reading.problems.map(({ message }) => `${message}\n`).join(''))
+  const specs = reading.stack.services.map(({ spec }) => {
+    const { Image } = spec.TaskTemplate.ContainerSpec
+    const known = getImages(simulation)[Image]
+    return known?.includes(':') ? changeContainer(spec, { Image: `${Image}@${known}` }) : spec
+  })
+  const stack = ensureStackState(swarm, name)
+  for (const network of reading.stack.networks)
+    if (!network.external) (stack.networks ??= {})[network.name] ??= network.wanted
+  updateServices(stack, specs, args.includes('--prune'), simulation)
+  return exit(0)
+}
+
+function updateServices(
+  stack: SimulatedStack,
+  specs: readonly ServiceSpec[],
+  isPruning: boolean,
+  simulation: Simulation,
+): void {
+  const updated = specs.map(spec => {
+    const old = stack.services[spec.Name]
+    const createdMs = old ? (old.createdMs ?? 0) : simulation.clockMs
+    return [
+      spec.Name,
+      { ...updateService(old, spec, simulation), createdMs, ...(old?.firstOn && { firstOn: old.firstOn }) },
+    ] as const
+  })
+  stack.services = { ...(!isPruning && stack.services), ...Object.fromEntries(updated) }
+  stack.deployedMs = simulation.clockMs
+}
+
+/**
+ * Answers a drill's request to a URL: every service that publishes its port must have a running task, and so must those that keep
+ * its stack's data. If none publishes it, something stands in front, and all services that publish a port count.
+ */
+export function simulateUrlCanary(simulation: Simulation, url: string): Exit {
+  const { hostname, port, protocol } = new URL(url)
+  const swarms = Object.values(getSwarms(simulation))
+  const services = swarms.flatMap(swarm =>
+    Object.values(swarm.stacks ?? {}).flatMap(stack => {
+      const runs = (service: SimulatedService): boolean =>
+        listTasks(service, swarm, simulation).some(task => task.Status.State === 'running')
+      const hasData = Object.values(stack.services)
+        .filter(
+          ({ spec }) =>
+            !mayFinish(spec) &&
+            spec.TaskTemplate.ContainerSpec.Mounts?.some(
+              ({ Source = '' }) => stack.homes?.[Source] ?? swarm.homes?.[Source],
+            ),
+        )
+        .every(runs)
+      return Object.values(stack.services).map(service => ({
+        ports: service.spec.EndpointSpec?.Ports?.map(({ PublishedPort }) => PublishedPort) ?? [],
+        runs: hasData && runs(service),
+      }))
+    }),
+  )
+  const exact = services.filter(({ ports }) =>
+    ports.includes(Number(port || (protocol === 'https:' ? 443 : 80))),
+  )
+  const asked = exact.length > 0 ? exact : services.filter(({ ports }) => ports.length > 0)
+  const isHostDown = swarms
+    .flatMap(swarm => Object.values(swarm.nodes))
+    .some(node => [node.addr, node.hostname].includes(hostname) && !isNodeUp(simulation, node))
+  return !isHostDown && asked.every(({ runs }) => runs)
+    ? exit(0)
+    : exit(7, '', `curl: (7) Failed to connect to ${hostname}: Connection refused\n`)
+}

@@ -1,0 +1,103 @@
+import { exit } from '../../os/exit.ts'
+import type { Exit } from '../../plan/exit.ts'
+import { CERTIFICATE_VOLUME } from '../../products/ucp/commands.ts'
+import type { Simulation, Simulator } from '../../simulator/simulation.ts'
+import { commandNotFound } from '../docker/simulator.ts'
+import { listContainersOnHost, isEngineUp, ensureEngineState, readEngineState } from '../state/docker.ts'
+import { findControllerOnHost, getSimulatedUcp, deleteKeysWhere } from '../state/ucp.ts'
+import { sha256 } from './bootstrapper.ts'
+
+/** Simulates replacing UCP's certificate. A controller serves the files that it loaded at its last start. */
+export const customCertificateSimulator: Simulator = (line, host, simulation) => {
+  const [program, ...args] = line.argv
+  const scriptName = program === 'sh' && args[0] === '-c' ? (args[2] ?? '') : ''
+  if (scriptName === 'runbook-ucp-owncertificate')
+    return simulateCertificateRead(simulation, host, args[3] ?? '')
+  if (scriptName === 'runbook-ucp-certificate-keep')
+    return simulateCertificateBackup(simulation, host, args[3] ?? '')
+  if (scriptName === 'runbook-ucp-certificate-back')
+    return simulateCertificateRestore(simulation, host, args[3] ?? '')
+  if (program === 'docker' && args[0] === 'restart' && args.at(-1) === 'ucp-controller')
+    return simulateControllerRestart(simulation, host)
+  return undefined
+}
+
+const CERTIFICATE_FILES = ['ca.pem', 'cert.pem', 'key.pem']
+
+/** Returns a simulated UCP manager's certificate files. A manager without its own files uses those from UCP's installation. */
+function getCertificateFiles(
+  simulation: Simulation,
+  host: string,
+): { readonly [name: string]: string } | undefined {
+  const files = readEngineState(simulation, host).volumes[CERTIFICATE_VOLUME]?.files
+  if (files !== undefined) return files
+  return findControllerOnHost(simulation, host) === undefined
+    ? undefined
+    : getInitialCertificateFiles(simulation)
+}
+
+function getInitialCertificateFiles(simulation: Simulation): { readonly [name: string]: string } {
+  const ucp = getSimulatedUcp(simulation)
+  return (
+    ucp?.external ?? {
+      'ca.pem': ucp?.ca ?? '',
+      'cert.pem': `made by UCP ${ucp?.swarm ?? ''}`,
+      'key.pem': 'made',
+    }
+  )
+}
+
+function simulateCertificateRead(simulation: Simulation, host: string, port: string): Exit {
+  if (!isEngineUp(simulation, host)) return commandNotFound('docker')
+  const files = getCertificateFiles(simulation, host)
+  if (!files) return exit(1, '\n', `Error: No such volume: ${CERTIFICATE_VOLUME}\n`)
+  const controller = findControllerOnHost(simulation, host)
+  const servedDigest =
+    controller?.ucp.served?.[host] ?? sha256(getInitialCertificateFiles(simulation)['cert.pem'] ?? '')
+  const isListening = controller !== undefined && String(controller.ucp.controllerPort) === port
+  const servesStoredFile = sha256(files['cert.pem'] ?? '') === servedDigest ? 'yes' : 'no'
+  const servedLine = `served=${isListening ? servesStoredFile : 'none'}`
+  return exit(0, [...formatCertificateDigests(files), servedLine, 'end=1\n'].join('\n'))
+}
+
+export function formatCertificateDigests(files: { readonly [name: string]: string }): readonly string[] {
+  const digestLines = ['ca.pem', 'cert.pem'].flatMap(name =>
+    files[name] === undefined ? [] : [`${name}=${sha256(files[name])}`],
+  )
+  return files['key.pem'] ? [...digestLines, 'key.pem=yes'] : digestLines
+}
+
+function simulateCertificateBackup(simulation: Simulation, host: string, backupTag: string): Exit {
+  const files = getCertificateFiles(simulation, host)
+  if (!files) return exit(1, '\n', `Error: No such volume: ${CERTIFICATE_VOLUME}\n`)
+  const { volumes } = ensureEngineState(simulation, host)
+  const volume = (volumes[CERTIFICATE_VOLUME] ??= { driver: 'local', options: {}, files: { ...files } })
+  const backupPrefix = `.before-${backupTag}.`
+  const isOlderBackup = (name: string) => name.startsWith('.before-') && !name.startsWith(backupPrefix)
+  deleteKeysWhere(volume.files, isOlderBackup)
+  for (const name of CERTIFICATE_FILES)
+    if (volume.files[name] !== undefined) volume.files[backupPrefix + name] ??= volume.files[name]
+  return exit(0)
+}
+
+function simulateCertificateRestore(simulation: Simulation, host: string, backupTag: string): Exit {
+  const volumeFiles = ensureEngineState(simulation, host).volumes[CERTIFICATE_VOLUME]?.files
+  for (const name of CERTIFICATE_FILES) {
+    const backup = volumeFiles?.[`.before-${backupTag}.${name}`]
+    if (volumeFiles === undefined || backup === undefined)
+      return exit(1, '', `what was there before ${backupTag} is not kept\n`)
+    volumeFiles[name] = backup
+  }
+  return exit(0)
+}
+
+function simulateControllerRestart(simulation: Simulation, host: string): Exit {
+  if (!isEngineUp(simulation, host)) return commandNotFound('docker')
+  const ucp = getSimulatedUcp(simulation)
+  if (!ucp || !listContainersOnHost(simulation, host)['ucp-controller'])
+    return exit(1, '', 'Error response from daemon: No such container: ucp-controller\n')
+  const files = getCertificateFiles(simulation, host)
+  ucp.served = { ...ucp.served, [host]: sha256(files?.['cert.pem'] ?? '') }
+  ucp.servedCa = { ...ucp.servedCa, [host]: files?.['ca.pem'] ?? '' }
+  return exit(0, 'ucp-controller\n')
+}

@@ -1,0 +1,69 @@
+// The volumes that simulated tasks use. Tasks follow from the services, so a volume is stored only once something acts on it.
+import { mayHoldData, nameMount } from '../products/volumes/folders.ts'
+import type { Simulation } from '../simulator/simulation.ts'
+import { listTasks } from './stackTasks.ts'
+import {
+  type EngineState,
+  ensureEngineState,
+  findHostByHostname,
+  getSwarms,
+  readEngineState,
+  type SimulatedSwarm,
+} from './state/docker.ts'
+import type { SimulatedService } from './state/stacks.ts'
+
+type SimulatedVolume = EngineState['volumes'][string]
+
+/** A service sets an empty volume up, as a database does. */
+export const newVolume = (bornMs: number): SimulatedVolume => ({
+  driver: 'local',
+  options: {},
+  files: { setup: '' },
+  bornMs,
+})
+
+export function listVolumeUses(simulation: Simulation) {
+  return Object.values(getSwarms(simulation)).flatMap(swarm => {
+    const services = Object.values(swarm.stacks ?? {}).flatMap(stack => Object.values(stack.services))
+    const withMounts = services.filter(({ spec }) => spec.TaskTemplate.ContainerSpec.Mounts)
+    return withMounts.flatMap(service => listUsesOfService(service, swarm, simulation))
+  })
+}
+
+function listUsesOfService(service: SimulatedService, swarm: SimulatedSwarm, simulation: Simulation) {
+  return listTasks(service, swarm, simulation).flatMap(({ NodeID = '', Status: { State }, Spec }) => {
+    const node = swarm.nodes[NodeID]
+    if (!node || !['starting', 'running'].includes(State)) return []
+    const host = findHostByHostname(simulation, node.hostname)
+    if (!host) return []
+    const { volumeRemovedMs = 0 } = readEngineState(simulation, host)
+    const bornMs = Math.max(service.createdMs ?? 0, node.joinedMs, volumeRemovedMs)
+    const dataMounts = Spec.ContainerSpec.Mounts?.filter(mayHoldData) ?? []
+    const isServing = State === 'running'
+    return dataMounts.map(mount => ({ name: nameMount(mount), host, bornMs, service, isServing }))
+  })
+}
+
+export function findVolume(simulation: Simulation, host: string, name: string): SimulatedVolume | undefined {
+  const stored = readEngineState(simulation, host).volumes[name]
+  if (stored) return stored
+  const mountByTask = listVolumeUses(simulation).find(use => use.host === host && use.name === name)
+  return mountByTask && newVolume(mountByTask.bornMs)
+}
+
+export function createUsedVolumes(simulation: Simulation): void {
+  for (const { host, name, bornMs } of listVolumeUses(simulation))
+    ensureEngineState(simulation, host).volumes[name] ??= newVolume(bornMs)
+}
+
+/** Returns the files of a volume as its service sees them, or undefined if no task serves with it. The task then stays on its node. */
+export function openVolumeAsClient(
+  simulation: Simulation,
+  name: string,
+): { [path: string]: string } | undefined {
+  const servingTask = listVolumeUses(simulation).find(task => task.name === name && task.isServing)
+  if (!servingTask) return undefined
+  createUsedVolumes(simulation)
+  servingTask.service.firstOn = servingTask.host
+  return findVolume(simulation, servingTask.host, name)?.files
+}
