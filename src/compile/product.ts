@@ -5,7 +5,7 @@ import type { Check, FactRef, ChangeHandler, Json, Quorum, Step, StepId } from '
 import type { Topology } from '../playbook/topology.ts'
 import type { Simulator } from '../simulator/simulation.ts'
 import type { Member } from './member.ts'
-import type { DowntimeQuery, Holding, Offer, Problem } from './offer.ts'
+import type { DowntimeQuery, DataItem, ClientEndpoint, Problem } from './endpoint.ts'
 
 /** The input for building a product's steps: the resolved playbook, and the facts read from the hosts. */
 export interface Context {
@@ -61,10 +61,10 @@ export interface Product {
   readonly listRedundantGroups?: (topology: Topology) => readonly Quorum[]
   /** Lists what the product runs on each host, and the units and packages that it lives on. */
   readonly listMembers?: (topology: Topology, facts: Facts) => readonly Member[]
-  /** The product's offers to clients. `status` and drills' default clients read them. */
-  readonly serves?: (topology: Topology) => readonly Offer[]
+  /** The product's endpoints to clients. `status` and drills' default clients read them. */
+  readonly serves?: (topology: Topology) => readonly ClientEndpoint[]
   /** The data that the product keeps. `status` and backups read it. */
-  readonly holds?: (topology: Topology) => readonly Holding[]
+  readonly holds?: (topology: Topology) => readonly DataItem[]
   /** Says what is wrong, the likeliest cause first. */
   readonly listProblems?: (topology: Topology, facts: Facts) => readonly Problem[]
   readonly listDowntimeQueries?: (topology: Topology, facts: Facts) => readonly DowntimeQuery[]

@@ -1,10 +1,13 @@
 /** The verdict for clients: are they served, and is their data there? */
-import type { DataReport, Holding, Offer, ServiceReport, Verdict } from '../compile/offer.ts'
+import type { DataReport, DataItem, ClientEndpoint, ServiceReport, Verdict } from '../compile/endpoint.ts'
 import type { Facts } from '../plan/fact.ts'
 import type { DataState } from './diagnosis.ts'
 
-/** Judges an offer. One that is down always says what clients cannot do. */
-export function judgeOffer({ name, use: clientAction, judge }: Offer, facts: Facts): ServiceReport {
+/** Judges an endpoint. One that is down always says what clients cannot do. */
+export function judgeEndpoint(
+  { name, use: clientAction, judge }: ClientEndpoint,
+  facts: Facts,
+): ServiceReport {
   const service = judge(facts)
   const refused = service.state === 'down' ? (service.refused ?? clientAction) : undefined
   return {
@@ -15,10 +18,10 @@ export function judgeOffer({ name, use: clientAction, judge }: Offer, facts: Fac
   }
 }
 
-/** Judges a holding. Only the backup store, or a note of a loss, tells data that was lost from data that never was. */
-export function judgeHolding(holding: Holding, facts: Facts, losses: readonly DataState[]): DataReport {
-  const { name, inBackup, lostWith = [] } = holding
-  const observedState = holding.judge(facts)
+/** Judges a data item. Only the backup store, or a note of a loss, tells data that was lost from data that never was. */
+export function judgeDataItem(dataItem: DataItem, facts: Facts, losses: readonly DataState[]): DataReport {
+  const { name, inBackup, lostWith = [] } = dataItem
+  const observedState = dataItem.judge(facts)
   const confirmedLosses = losses.filter(loss => loss.is === 'lost').filter(loss => !loss.isUnseen)
   const isInLostPart = confirmedLosses.some(loss => lostWith.includes(loss.part))
   const isAbsentAfterLoss = observedState === 'absent' && confirmedLosses.length > 0

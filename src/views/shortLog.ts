@@ -123,14 +123,14 @@ function trackGroups(
   plan: Plan,
   { forecasts, endedEarlier }: ShortLogOptions,
 ): ReadonlyMap<StepId, { readonly step: Step; readonly progress: GroupProgress }> {
-  const holding = new Set(forecasts.filter(({ will }) => will === 'hold').map(({ step }) => step))
+  const dataItem = new Set(forecasts.filter(({ will }) => will === 'hold').map(({ step }) => step))
   const steps = plan.steps.filter(({ id, barrier }) => !barrier && !endedEarlier.has(id))
   return new Map(
-    groupSteps(plan, steps, ({ id }) => String(holding.has(id)), true).flatMap(group => {
+    groupSteps(plan, steps, ({ id }) => String(dataItem.has(id)), true).flatMap(group => {
       const progress = {
         group,
         isExpectedToHold:
-          holding.has(group.steps[0].id) ||
+          dataItem.has(group.steps[0].id) ||
           isCheck(group.steps[0]) ||
           group.steps[0].cleanup?.part === 'rescue',
         ended: [],

@@ -1,5 +1,5 @@
 /** The report of `runbook status`. `schemas/status.schema.json` describes its members. */
-import type { DataReport, ServiceReport, Verdict } from '../compile/offer.ts'
+import type { DataReport, ServiceReport, Verdict } from '../compile/endpoint.ts'
 import type { ProductHealth, StatusRow } from '../compile/product.ts'
 import { canonicalJson } from '../plan/canonical.ts'
 import type { StoredFinding } from '../plan/finding.ts'

@@ -1,5 +1,5 @@
 /** The forms of `runbook status` that machines read: a line of a log, a monitoring plugin's line, and Prometheus' gauges. */
-import type { Verdict } from '../compile/offer.ts'
+import type { Verdict } from '../compile/endpoint.ts'
 import { escapeStringsDeep, escapeToOneLine } from '../plan/visible.ts'
 import { type Sample, formatGauge } from './gauge.ts'
 import { pluralize } from './layout.ts'

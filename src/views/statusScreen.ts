@@ -1,5 +1,5 @@
 /** The screen of `runbook status`: the verdict, its causes, what clients get, and the one thing to do. */
-import type { DataReport, Members, ServiceReport, Verdict } from '../compile/offer.ts'
+import type { DataReport, Members, ServiceReport, Verdict } from '../compile/endpoint.ts'
 import { escapeStringsDeep, escapeToOneLine } from '../plan/visible.ts'
 import { formatHostRanges } from './hostRanges.ts'
 import {
@@ -84,7 +84,7 @@ export function formatVerdict(
   maxNames = Infinity,
 ): string {
   if (verdict === 'ok') return `${name}: ok`
-  const lost = data.filter(({ state }) => state === 'lost').map(holding => holding.name)
+  const lost = data.filter(({ state }) => state === 'lost').map(dataItem => dataItem.name)
   const loss = lost.length === 0 ? '' : ` Gone: ${joinFirstNames(lost, maxNames)}.`
   const nameFlawed = (kind: string, label: string): string => {
     const names = backupFlaws.flatMap(({ is, data }) =>
@@ -226,7 +226,7 @@ const DATA_LABELS = {
 
 function describeData(data: readonly DataReport[]): readonly RowPart[] {
   return Object.entries(DATA_LABELS).flatMap(([state, label]) => {
-    const names = data.filter(holding => holding.state === state).map(({ name }) => name)
+    const names = data.filter(dataItem => dataItem.state === state).map(({ name }) => name)
     return names.length === 0 ? [] : [[`${label}: `, names] as const]
   })
 }

@@ -15,7 +15,7 @@ import type { DrillFile, Fault, Hosts } from '../../playbook/generated/drill.gen
 import type { Topology } from '../../playbook/topology.ts'
 import { checkServiceFaults, resolveServiceClient } from './customServices.ts'
 import { listQuorumsToMonitor, matchQuorumNames } from './quorums.ts'
-import { listOffers } from '../../procedures/catalog/offers.ts'
+import { listEndpoints } from '../../procedures/catalog/endpoints.ts'
 
 type Path = readonly (string | number)[]
 type PhaseFile = DrillFile['phases'][number]
@@ -61,7 +61,7 @@ export function resolveDrill(
   const { canaries = {}, objectives = {}, guards = {}, roles = {} } = file
   const client = resolveServiceClient(file, topology, phases)
   findings.push(...checkServiceFaults(topology, phases), ...client.findings)
-  const hasRegistry = listOffers(topology).some(({ testClients }) => testClients?.includes('pull'))
+  const hasRegistry = listEndpoints(topology).some(({ testClients }) => testClients?.includes('pull'))
   const hasHttpClients = hasRegistry || canaries.url !== undefined
   const clientHost =
     canaries.from ??

@@ -7,7 +7,7 @@ import { queriesForUnchosenBalancerPrograms, balancerFacts } from '../../product
 import { listAddressHolderQueries, listKeepalivedQueries } from '../../products/balancer/formerBalancers.ts'
 import {
   listBalancerDowntimeQueries,
-  listBalancerOffers,
+  listBalancerEndpoints,
   listBalancerProblems,
 } from '../../products/balancer/front.ts'
 import { haproxyDowntimeFact } from '../../products/balancer/haproxy.ts'
@@ -39,7 +39,7 @@ export const loadBalancer: Product = {
   planners: { converge: convergeBalancer },
   quorums: () => [],
   listMembers: listBalancerMembers,
-  serves: listBalancerOffers,
+  serves: listBalancerEndpoints,
   listProblems: listBalancerProblems,
   listDowntimeQueries: listBalancerDowntimeQueries,
   healthy: buildBalancerHealthChecks,

@@ -26,8 +26,8 @@ import { listServiceMembers } from '../customServices/members.ts'
 import {
   buildServiceStatusRows,
   listServiceHealth,
-  listServiceHoldings,
-  listServiceOffers,
+  listServiceDataItems,
+  listServiceEndpoints,
   listServiceProblems,
 } from '../customServices/status.ts'
 
@@ -59,8 +59,8 @@ export const customServices: Product = {
   quorums: (topology, facts) =>
     listCustomServices(topology).map(service => buildServiceQuorum(service, facts)),
   listMembers: listServiceMembers,
-  serves: listServiceOffers,
-  holds: listServiceHoldings,
+  serves: listServiceEndpoints,
+  holds: listServiceDataItems,
   listProblems: listServiceProblems,
   healthy: topology =>
     listCustomServices(topology).flatMap(service =>

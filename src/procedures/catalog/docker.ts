@@ -29,7 +29,7 @@ import {
   checkGivenUpSpareHosts,
   checkOnlyGivenUpManagersRun,
 } from '../apply/swarm/givenUp.ts'
-import { listNodeDowntimeQueries, listNodeProblems } from '../status/swarmOffer.ts'
+import { listNodeDowntimeQueries, listNodeProblems } from '../status/swarmEndpoint.ts'
 import { checkUpgradeKeepsQuorum } from '../upgrade/engineQuorum.ts'
 
 export const docker: Product = {

@@ -31,7 +31,7 @@ import { convergeDtr, recoverDtr } from '../apply/dtr/converge.ts'
 import { listDtrQueries, listDtrFindings } from '../apply/dtr/findings.ts'
 import { dtrStatus } from '../status/dtr.ts'
 import { assessDtrHealth, listDtrStatusQueries } from '../status/dtrHealth.ts'
-import { listDtrHoldings, listDtrOffers, listDtrProblems } from '../status/dtrOffer.ts'
+import { listDtrDataItems, listDtrEndpoints, listDtrProblems } from '../status/dtrEndpoint.ts'
 
 function withDeadEnd(fact: Fact): Fact {
   const findDeadEnd = { [pingFact.name]: findDtrReplicaDeadEnd, [clusterFact.name]: findDtrClusterDeadEnd }[
@@ -65,8 +65,8 @@ export const dtr: Product = {
   listPlanningQueries: listDtrQueries,
   planners: { converge: convergeDtr, present: context => recoverDtr(context) },
   quorums: getDtrQuorums,
-  serves: listDtrOffers,
-  holds: listDtrHoldings,
+  serves: listDtrEndpoints,
+  holds: listDtrDataItems,
   listProblems: listDtrProblems,
   healthy: topology => {
     const dtrTopology = asDtrTopology(topology)

@@ -5,7 +5,7 @@ import { inventorySimulator } from '../../simulated/inventory.ts'
 import { inventoryFacts, listSampleQueries } from '../../products/inventory/facts.ts'
 import { listLossNoteQueries, lossNoteFact } from '../../products/inventory/lossNote.ts'
 import { buildSampleRows, checkSample } from '../../products/inventory/status.ts'
-import { listImageHoldings } from '../status/registryOffer.ts'
+import { listImageDataItems } from '../status/registryEndpoint.ts'
 
 /** The users' own images in DTR or the open registry, of which `status` pulls a few. */
 export const inventory: Product = {
@@ -19,7 +19,7 @@ export const inventory: Product = {
     ...listFormerStorageQueries(topology, facts),
   ],
   listExpectedStatusQueries: topology => listSampleQueries(topology, new Map()),
-  holds: listImageHoldings,
+  holds: listImageDataItems,
   status: buildSampleRows,
   findings: (topology, facts) => [...checkSample(topology, facts), ...checkFormerStorage(topology, facts)],
   simulator: inventorySimulator,

@@ -30,7 +30,7 @@ import { convergeRegistry } from '../apply/registry/converge.ts'
 import { listRegistryFindings } from '../apply/registry/findings.ts'
 import { listRegistryMembers } from '../apply/registry/members.ts'
 import { registryHealth, buildRegistryStatusRows } from '../status/registry.ts'
-import { listRegistryOffers, listRegistryProblems } from '../status/registryOffer.ts'
+import { listRegistryEndpoints, listRegistryProblems } from '../status/registryEndpoint.ts'
 
 /** The plugin for the open-source registry (CNCF Distribution), which runs on identical hosts that share one storage. */
 export const registry: Product = {
@@ -73,7 +73,7 @@ export const registry: Product = {
     }))
     return voters ? [{ name: 'registry members', voters }] : []
   },
-  serves: listRegistryOffers,
+  serves: listRegistryEndpoints,
   listProblems: listRegistryProblems,
   healthy: ({ registry: spec }) =>
     spec?.hosts.map(host => ({

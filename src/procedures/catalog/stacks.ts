@@ -18,7 +18,7 @@ import { listStackQueries } from '../apply/stacks/queries.ts'
 import { observeStacks } from '../apply/stacks/observation.ts'
 import { withPinsFirst, withRecordOfVolumes } from '../apply/volumes/converge.ts'
 import { withPins } from '../apply/volumes/pins.ts'
-import { buildStackStatusRows, listStackOffers, listStackProblems } from '../status/stacks.ts'
+import { buildStackStatusRows, listStackEndpoints, listStackProblems } from '../status/stacks.ts'
 
 /** The applications on a swarm, which Docker's own client deploys from the user's Compose files. */
 export const stacks: Product = {
@@ -42,7 +42,7 @@ export const stacks: Product = {
   ],
   listPlanningQueries: listStackQueries,
   planners: { converge: withPinsFirst(withRecordOfVolumes(convergeStacks)) },
-  serves: listStackOffers,
+  serves: listStackEndpoints,
   listProblems: listStackProblems,
   healthy: topology =>
     observeStacks(topology, new Map()).map(({ queries }) => buildReadyCheck(queries.tasks)),

@@ -8,7 +8,7 @@ import { storageStatus } from '../../products/storage/status.ts'
 import { toDirectlyAccessibleStorage, replicaHosts } from '../../products/storage/target.ts'
 import { convergeStorage } from '../apply/storage/converge.ts'
 import { checkSharedStorage } from '../apply/storage/findings.ts'
-import { listStorageProblems } from '../status/registryOffer.ts'
+import { listStorageProblems } from '../status/registryEndpoint.ts'
 
 /** The plugin that checks the image storage which all registry hosts share. */
 export const storage: Product = {

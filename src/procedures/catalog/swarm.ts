@@ -9,7 +9,7 @@ import { checkSwarmSpec } from '../../products/swarm/rules.ts'
 import { convergeSwarm } from '../apply/swarm/converge.ts'
 import { listSwarmPreflightQueries, checkSwarm } from '../apply/swarm/findings.ts'
 import { buildSwarmStatusRows } from '../status/swarm.ts'
-import { listSwarmHoldings, listSwarmOffers } from '../status/swarmOffer.ts'
+import { listSwarmDataItems, listSwarmEndpoints } from '../status/swarmEndpoint.ts'
 
 /** Manages a swarm of plain Docker Engines, without UCP. The swarm's quorum and simulation are defined in the docker module. */
 export const swarm: Product = {
@@ -19,8 +19,8 @@ export const swarm: Product = {
   facts: [swarmSettingsFact],
   listPlanningQueries: listSwarmPreflightQueries,
   planners: { converge: convergeSwarm },
-  serves: listSwarmOffers,
-  holds: listSwarmHoldings,
+  serves: listSwarmEndpoints,
+  holds: listSwarmDataItems,
   healthy: ({ swarm: spec }) => {
     if (!spec) return []
     const primary = pickPrimaryManager(spec, new Map())

@@ -16,7 +16,7 @@ import { etcdHealthFact } from '../../products/ucp/repair.ts'
 import { checkUcpSpec } from '../../products/ucp/rules.ts'
 import { convergeUcp } from '../apply/ucp/converge.ts'
 import { listUcpPreflightQueries, checkUcp } from '../apply/ucp/findings.ts'
-import { listSwarmHoldings, listUcpOffers, listUcpProblems } from '../status/swarmOffer.ts'
+import { listSwarmDataItems, listUcpEndpoints, listUcpProblems } from '../status/swarmEndpoint.ts'
 import { buildUcpStatusRows } from '../status/ucp.ts'
 import { assessUcpHealth, listUcpStatusQueries } from '../status/ucpHealth.ts'
 
@@ -28,8 +28,8 @@ export const ucp: Product = {
   listPlanningQueries: listUcpPreflightQueries,
   planners: { converge: convergeUcp },
   quorums: getUcpQuorums,
-  serves: listUcpOffers,
-  holds: listSwarmHoldings,
+  serves: listUcpEndpoints,
+  holds: listSwarmDataItems,
   listProblems: listUcpProblems,
   healthy: buildClusterHealthChecks,
   status: buildUcpStatusRows,

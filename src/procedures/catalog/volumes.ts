@@ -17,7 +17,7 @@ import { checkAnonymousVolumes, listAnonymousQueries } from '../backup/anonymous
 import { convergeVolumes, listVolumeQueries } from '../apply/volumes/converge.ts'
 import { forecastVolumes } from '../apply/volumes/placement.ts'
 import { checkUpdateOrders } from '../apply/volumes/updateOrder.ts'
-import { listVolumeHoldings, listVolumeProblems, listVolumeStatusRows } from '../status/volumes.ts'
+import { listVolumeDataItems, listVolumeProblems, listVolumeStatusRows } from '../status/volumes.ts'
 
 /** The data that the stacks' services keep in named volumes. */
 export const volumes: Product = {
@@ -30,7 +30,7 @@ export const volumes: Product = {
     ...listAnonymousQueries(topology),
   ],
   planners: { converge: convergeVolumes },
-  holds: listVolumeHoldings,
+  holds: listVolumeDataItems,
   status: listVolumeStatusRows,
   listProblems: listVolumeProblems,
   rules: checkVolumeDecisions,

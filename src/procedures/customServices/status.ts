@@ -1,5 +1,5 @@
 /** What `status` says of the declared services. */
-import type { Holding, Offer, Problem, Service } from '../../compile/offer.ts'
+import type { DataItem, ClientEndpoint, Problem, Service } from '../../compile/endpoint.ts'
 import type { ProductHealth, StatusRow } from '../../compile/product.ts'
 import {
   diagnoseCustomService,
@@ -16,7 +16,7 @@ import { listCustomServices, type CustomService } from '../../products/customSer
 import { describeHealth, healthQuery, listReplyQueries } from '../../products/customServices/facts.ts'
 import { describeRefusal, explainInconclusiveCommand } from './members.ts'
 
-export function listServiceOffers(topology: Topology): readonly Offer[] {
+export function listServiceEndpoints(topology: Topology): readonly ClientEndpoint[] {
   return listCustomServices(topology).map(service => ({
     name: service.name,
     use: `use ${service.name}`,
@@ -48,22 +48,22 @@ function judgeService(service: CustomService, facts: Facts): Service {
     : { state: 'down', detail: 'a client gets no answer', members }
 }
 
-export function listServiceHoldings(topology: Topology): readonly Holding[] {
-  return listCustomServices(topology).flatMap((service): Holding | [] => {
+export function listServiceDataItems(topology: Topology): readonly DataItem[] {
+  return listCustomServices(topology).flatMap((service): DataItem | [] => {
     const { data } = service
-    const judge: Holding['judge'] = facts => {
+    const judge: DataItem['judge'] = facts => {
       if (explainMissingServiceData(service, facts) !== undefined) return 'absent'
       const isOneCluster = compareClusters(service, facts).is === 'agreed'
       return isOneCluster && diagnoseCustomService(service, facts).up > 0 ? 'there' : 'unknown'
     }
-    const holding = { name: nameServiceData(service), judge }
-    if (data?.disposable) return { ...holding, inBackup: 'disposable', excuse: 'disposable' }
+    const dataItem = { name: nameServiceData(service), judge }
+    if (data?.disposable) return { ...dataItem, inBackup: 'disposable', excuse: 'disposable' }
     if (data?.elsewhere !== undefined)
-      return { ...holding, inBackup: 'elsewhere', excuse: `elsewhere: ${data.elsewhere}` }
+      return { ...dataItem, inBackup: 'elsewhere', excuse: `elsewhere: ${data.elsewhere}` }
     if (listBackedUpServices(topology).includes(service))
-      return { ...holding, inBackup: 'copy', isDataPart: true }
+      return { ...dataItem, inBackup: 'copy', isDataPart: true }
     const isBackupExpected = data !== undefined || topology.backup !== undefined
-    return isBackupExpected ? { ...holding, inBackup: 'no' } : []
+    return isBackupExpected ? { ...dataItem, inBackup: 'no' } : []
   })
 }
 

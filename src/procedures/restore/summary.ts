@@ -5,7 +5,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import { describeDataPart } from '../../products/backupSets/assessment.ts'
 import type { PartName } from '../../products/backupSets/backupSet.ts'
 import { isJoinStep } from '../apply/swarm/join.ts'
-import { listDataOutsideBackups } from '../catalog/offers.ts'
+import { listDataOutsideBackups } from '../catalog/endpoints.ts'
 import { LEFT_BEHIND, locateDataPart, type RestoreSource, SET_ASIDE } from './steps.ts'
 
 /** The parts of a backup set that users know, each with the steps that restore it. */

@@ -1,5 +1,5 @@
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
-import type { Problem } from '../../compile/offer.ts'
+import type { Problem } from '../../compile/endpoint.ts'
 import type { StatusRow } from '../../compile/product.ts'
 import { listBackupFlaws } from '../../diagnosis/backupFreshness.ts'
 import { isActiveNode } from '../../diagnosis/hosts.ts'

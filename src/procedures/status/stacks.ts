@@ -1,4 +1,4 @@
-import type { Offer, Problem, Service } from '../../compile/offer.ts'
+import type { ClientEndpoint, Problem, Service } from '../../compile/endpoint.ts'
 import type { StatusRow } from '../../compile/product.ts'
 import { diagnoseHost } from '../../diagnosis/hosts.ts'
 import { diagnoseSwarm } from '../../diagnosis/swarm.ts'
@@ -33,7 +33,7 @@ function isDown({ wanted, progress, difference }: ServiceObservation): boolean {
   return !difference || (!!progress && isWanted && countServingTasks(progress) === 0)
 }
 
-export function listStackOffers(topology: Topology): readonly Offer[] {
+export function listStackEndpoints(topology: Topology): readonly ClientEndpoint[] {
   return (topology.stacks ?? []).map(spec => ({
     name: `stack ${spec.name}`,
     use: `use stack ${spec.name}`,

@@ -1,4 +1,4 @@
-import type { Holding, Problem } from '../../compile/offer.ts'
+import type { DataItem, Problem } from '../../compile/endpoint.ts'
 import type { StatusRow } from '../../compile/product.ts'
 import { diagnoseHost } from '../../diagnosis/hosts.ts'
 import { isSwarmStateOnAnyHost } from '../../diagnosis/swarm.ts'
@@ -15,7 +15,7 @@ import type { Facts } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { isBackedUp, listVolumes, nameVolumeData, type Volume } from '../../products/volumes/declared.ts'
 
-export function listVolumeHoldings(topology: Topology): readonly Holding[] {
+export function listVolumeDataItems(topology: Topology): readonly DataItem[] {
   return listVolumes(topology).map(volume => ({
     name: nameVolumeData(volume),
     ...describeBackup(topology, volume),
@@ -26,14 +26,14 @@ export function listVolumeHoldings(topology: Topology): readonly Holding[] {
 function describeBackup(
   { backup }: Topology,
   { decision }: Volume,
-): Pick<Holding, 'inBackup' | 'isDataPart' | 'excuse'> {
+): Pick<DataItem, 'inBackup' | 'isDataPart' | 'excuse'> {
   if (decision?.disposable) return { inBackup: 'disposable', excuse: 'disposable' }
   if (decision?.elsewhere !== undefined)
     return { inBackup: 'elsewhere', excuse: `elsewhere: ${decision.elsewhere}` }
   return backup && isBackedUp(decision) ? { inBackup: 'copy', isDataPart: true } : { inBackup: 'no' }
 }
 
-function judgeVolume(topology: Topology, facts: Facts, volume: Volume): ReturnType<Holding['judge']> {
+function judgeVolume(topology: Topology, facts: Facts, volume: Volume): ReturnType<DataItem['judge']> {
   const located = locateVolume(topology, facts, volume)
   const copyCount = listHostsWithData(topology, facts, volume).length
   if (located.is === 'lost' || located.is === 'stranded') return 'lost'

@@ -1,4 +1,4 @@
-import type { Problem } from '../../compile/offer.ts'
+import type { Problem } from '../../compile/endpoint.ts'
 import type { StatusRow } from '../../compile/product.ts'
 import { noMasking, isProgramMissing, requireStringArg } from '../../os/text.ts'
 import { lookUpAnswer, factQuery, type Fact, type Facts } from '../../plan/fact.ts'

@@ -8,7 +8,7 @@ export type PartName = 'papers' | 'swarm' | 'ucp' | 'dtr' | 'images'
 
 /** A file of a backup set with the data of an application, such as a volume. */
 export interface DataPart {
-  /** The name of its `Holding`, such as 'volume shop_orders'. */
+  /** The name of its `DataItem`, such as 'volume shop_orders'. */
   readonly name: string
   readonly file: string
   readonly how: 'copy' | 'dump'

@@ -1,5 +1,5 @@
 /** The balancers as clients meet them. */
-import type { DowntimeQuery, Offer, Problem, Service } from '../../compile/offer.ts'
+import type { DowntimeQuery, ClientEndpoint, Problem, Service } from '../../compile/endpoint.ts'
 import { factQuery, type Facts, lookUpAnswer } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
@@ -40,7 +40,7 @@ export function isFrontOpen(topology: Topology, facts: Facts, product: Pool['pro
   return forwards.includes(true) || (forwards.includes(undefined) ? undefined : false)
 }
 
-export function listBalancerOffers(topology: Topology): readonly Offer[] {
+export function listBalancerEndpoints(topology: Topology): readonly ClientEndpoint[] {
   const spec = getManagedSpec(topology)
   if (!spec) return []
   const judge = (facts: Facts): Service => {

@@ -5,7 +5,7 @@ import { isMarked, isSoundBackup, listLastProvedBackups } from '../../diagnosis/
 import { IMAGES_LOST } from '../../findings/backups.ts'
 import { DATA_LOST } from '../../findings/volumes.ts'
 import type { HostName } from '../../plan/step.ts'
-import { describeDataOutsideBackups } from '../../procedures/catalog/offers.ts'
+import { describeDataOutsideBackups } from '../../procedures/catalog/endpoints.ts'
 import { describeDataPart, listCaveats } from '../../products/backupSets/assessment.ts'
 import { identifyCluster, isSetName, MAX_NAMED_PARTS } from '../../products/backupSets/backupSet.ts'
 import {

@@ -5,7 +5,7 @@ import { acceptsLostImages, isProvedWhole } from '../../diagnosis/imageLoss.ts'
 import { areOfSameRegistry, listMarks } from '../../diagnosis/soundBackups.ts'
 import { DATA_LOST } from '../../findings/volumes.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { listHoldings } from '../../procedures/catalog/offers.ts'
+import { listDataItems } from '../../procedures/catalog/endpoints.ts'
 import {
   ASSESSMENT_FILE,
   assessInventory,
@@ -75,7 +75,7 @@ function markLostData(
   topology: Topology,
 ): AssessedBackup {
   const { data, assessment } = summary
-  const declaredParts = listHoldings(topology).flatMap(({ name, isDataPart }) => (isDataPart ? name : []))
+  const declaredParts = listDataItems(topology).flatMap(({ name, isDataPart }) => (isDataPart ? name : []))
   const found = listMarks(summary, olderBackups, declaredParts)
   if (data.length === 0 && found.length === 0) return summary
   const marks = isAccepted(topology, DATA_LOST) ? [] : found

@@ -10,7 +10,7 @@ import { getVolumePath, isBackedUp, listTrackedVolumes } from '../../products/vo
 import type { Connection } from './hostSessions.ts'
 import { readMissingFacts } from './knownLoss.ts'
 import type { ValidPlaybook } from './load.ts'
-import { addLostHoldings } from './lostHoldings.ts'
+import { addLostDataItems } from './lostDataItems.ts'
 import type { Observation } from './observation.ts'
 
 /** A pin names its node, so a wiped host that a recovery lets join would start the service empty. Reports such a loss as `apply` does. */
@@ -37,7 +37,7 @@ export async function checkJoiningVolumeHosts(
   const hasNoLeader = observation.plan.steps.some(({ kind }) => kind === 'docker.refound')
   if (lost.length === 0) return hasNoLeader ? warnOfUnlocatedVolumes(playbook, facts, wiped) : []
   const paths = lost.map(({ volume }) => getVolumePath(volume).join())
-  const { findings } = await addLostHoldings(
+  const { findings } = await addLostDataItems(
     playbook,
     { ...observation, facts, findings: [] },
     connection,

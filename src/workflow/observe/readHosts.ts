@@ -18,7 +18,7 @@ import { checkJoiningVolumeHosts } from './emptyVolumeHosts.ts'
 import { warnOfGivenUpVolumes } from './givenUpVolumes.ts'
 import type { Connection } from './hostSessions.ts'
 import { readKnownLoss } from './knownLoss.ts'
-import { addLostHoldings } from './lostHoldings.ts'
+import { addLostDataItems } from './lostDataItems.ts'
 import type { ValidPlaybook } from './load.ts'
 import { addPlaybookFindings } from './playbookFindings.ts'
 import { addSafetyFindings } from './quorumGuard.ts'
@@ -138,7 +138,7 @@ export async function guardPlan(
       : guarded
   const checked =
     hasAllProducts && purpose === 'apply'
-      ? await addLostHoldings(playbook, withLoss, connection, io)
+      ? await addLostDataItems(playbook, withLoss, connection, io)
       : withLoss
   const givenUpVolumes =
     purpose === 'apply' || purpose === 'recover'

@@ -1,4 +1,4 @@
-import type { Problem } from '../../compile/offer.ts'
+import type { Problem } from '../../compile/endpoint.ts'
 import { IMAGES_LOST } from '../../findings/backups.ts'
 import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'

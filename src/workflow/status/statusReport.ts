@@ -10,9 +10,9 @@ import {
 } from '../../diagnosis/backupFreshness.ts'
 import type { Repair } from '../../diagnosis/remedies.ts'
 import type { RunSigns } from '../../diagnosis/run.ts'
-import { judgeHolding, judgeOffer, reachVerdict } from '../../diagnosis/verdict.ts'
+import { judgeDataItem, judgeEndpoint, reachVerdict } from '../../diagnosis/verdict.ts'
 import { isMemberKey } from '../../diagnosis/clusterSections.ts'
-import { listHoldings, listOffers } from '../../procedures/catalog/offers.ts'
+import { listDataItems, listEndpoints } from '../../procedures/catalog/endpoints.ts'
 import { describeCaveat } from '../../products/backupSets/assessment.ts'
 import { deriveLeaseStateFromStatus } from '../../run/leaseState.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
@@ -90,12 +90,12 @@ async function reportObservation(context: StatusContext, options: ReportOptions)
   const { topology } = playbook
   const machines = describeMachines(context)
   const machineState = getMachineState(machines)
-  const services = listOffers(topology).map(offer => judgeOffer(offer, facts))
+  const services = listEndpoints(topology).map(endpoint => judgeEndpoint(endpoint, facts))
   const backedUpNames = listDataOfNewestBackup(topology, facts)
   const losses = context.losses.map(loss => loss.data)
-  const data = listHoldings(topology).map(holding => {
-    const isMissingFromBackup = holding.isDataPart && backedUpNames?.includes(holding.name) === false
-    return judgeHolding(isMissingFromBackup ? { ...holding, inBackup: 'no' } : holding, facts, losses)
+  const data = listDataItems(topology).map(dataItem => {
+    const isMissingFromBackup = dataItem.isDataPart && backedUpNames?.includes(dataItem.name) === false
+    return judgeDataItem(isMissingFromBackup ? { ...dataItem, inBackup: 'no' } : dataItem, facts, losses)
   })
   const runOrClusterAdvice = await adviseOnRunOrCluster(context, machines, options)
   const isWell = machineState === 'ok' && runOrClusterAdvice.run?.interrupted !== true
@@ -146,8 +146,8 @@ async function adviseOnRunOrCluster(
 ): Promise<Pick<StatusReport, 'advice' | 'run' | 'recipes' | 'refusals'>> {
   const errors = machines.findings.filter(({ severity }) => severity === 'error')
   const isRecoveryDue = async ({ isDispensable }: RunSigns): Promise<boolean> => {
-    const isDown = listOffers(context.playbook.topology).some(
-      offer => judgeOffer(offer, context.facts).refused,
+    const isDown = listEndpoints(context.playbook.topology).some(
+      endpoint => judgeEndpoint(endpoint, context.facts).refused,
     )
     if (isDispensable && isDown) return (await adviseOnCluster(context, errors)).repairs.length > 0
     if (getMachineState(machines) !== 'lost') return false

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { chooseWaysBack, type MissingData } from '../../../src/diagnosis/holdings.ts'
+import { chooseWaysBack, type MissingData } from '../../../src/diagnosis/dataItems.ts'
 import {
   chooseBackupWithData,
   chooseBackupWithNewestTags,

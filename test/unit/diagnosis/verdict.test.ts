@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { judgeHolding, reachVerdict } from '../../../src/diagnosis/verdict.ts'
+import { judgeDataItem, reachVerdict } from '../../../src/diagnosis/verdict.ts'
 
 it.each([
   [['down'], ['absent', 'lost'], 'silent', 'data lost'],
@@ -22,5 +22,5 @@ it.each([
 ])("UCP's data that looks %s after the losses %j is %s", (observed, parts, state) => {
   const holding = { lostWith: ['ucp'], judge: () => observed }
   const losses = parts.map(part => ({ is: 'lost', ...part }))
-  expect(judgeHolding(holding as never, new Map(), losses as never).state).toBe(state)
+  expect(judgeDataItem(holding as never, new Map(), losses as never).state).toBe(state)
 })

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { listMissingData } from '../../../src/diagnosis/holdings.ts'
+import { listMissingData } from '../../../src/diagnosis/dataItems.ts'
 import { locateVolumes } from '../../../src/diagnosis/volumes.ts'
 import { factKey } from '../../../src/plan/fact.ts'
 import type { Json } from '../../../src/plan/step.ts'

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { ProductHealth } from '../../../src/compile/product.ts'
-import type { ServiceReport } from '../../../src/compile/offer.ts'
+import type { ServiceReport } from '../../../src/compile/endpoint.ts'
 import { getMachineState, renderStatusJson, type StatusReport } from '../../../src/views/status.ts'
 import { renderStatusLine } from '../../../src/views/statusMonitoring.ts'
 import { countScreenLines, emptyStatus, showStatus } from '../../support/statusReport.ts'

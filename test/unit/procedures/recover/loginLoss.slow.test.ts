@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, it } from 'vitest'
 import { assessDtrHealth } from '../../../../src/procedures/status/dtrHealth.ts'
-import { listDtrProblems } from '../../../../src/procedures/status/dtrOffer.ts'
+import { listDtrProblems } from '../../../../src/procedures/status/dtrEndpoint.ts'
 import { dtrCanReachUcp } from '../../../../src/simulated/dtr/trust.ts'
 import { dtrPingQuery, dtrReplicaQuery } from '../../../../src/products/dtr/queries.ts'
 import { getSimulatedDtr } from '../../../../src/simulated/state/dtr.ts'

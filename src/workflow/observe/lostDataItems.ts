@@ -1,7 +1,7 @@
 import type { BackupSummary } from '../../adapters/stores/backupSets.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
-import { chooseWaysBack, listMissingData, type MissingData } from '../../diagnosis/holdings.ts'
+import { chooseWaysBack, listMissingData, type MissingData } from '../../diagnosis/dataItems.ts'
 import { explainFailedTrial } from '../../diagnosis/soundBackups.ts'
 import { createFinding } from '../../findings/finding.ts'
 import type { Facts } from '../../plan/fact.ts'
@@ -12,7 +12,7 @@ import { listBackups, withLossFindings, withoutDamagedWayBack } from './restorab
 import type { Observation, Restorable } from './observation.ts'
 
 /** Names each volume and service whose data is missing, and is in a backup. Only a loss that was seen refuses the plan. */
-export async function addLostHoldings(
+export async function addLostDataItems(
   playbook: ValidPlaybook,
   observation: Observation,
   connection: Connection,

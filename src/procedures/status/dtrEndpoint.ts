@@ -1,5 +1,5 @@
 /** DTR as its clients meet it, and what is wrong with its replicas. */
-import type { Holding, Offer, Problem, Service } from '../../compile/offer.ts'
+import type { DataItem, ClientEndpoint, Problem, Service } from '../../compile/endpoint.ts'
 import { type DtrMembership, isDtrGone, readDtrMembership } from '../../diagnosis/dtrMembers.ts'
 import { diagnoseRegistry } from '../../diagnosis/dtrVerdict.ts'
 import { diagnoseHost } from '../../diagnosis/hosts.ts'
@@ -11,11 +11,11 @@ import { hasOrWillGetLicense, registryName } from '../../products/acceptance/con
 import { isFrontOpen } from '../../products/balancer/front.ts'
 import { asDtrTopology, dtrPingQuery, type DtrTopology } from '../../products/dtr/queries.ts'
 import { findReplicasWithStorageErrors } from '../../products/dtr/withoutStorage.ts'
-import { countMembers, hasLeader, NOT_INSTALLED } from './swarmOffer.ts'
+import { countMembers, hasLeader, NOT_INSTALLED } from './swarmEndpoint.ts'
 
 export const NO_REQUEST_WORKS: Service = { state: 'down', detail: 'pulls and pushes fail' }
 
-export function offerRegistry(address: string, judge: Offer['judge']): Offer {
+export function offerRegistry(address: string, judge: ClientEndpoint['judge']): ClientEndpoint {
   const name = address.startsWith('registry') ? address : `registry ${address}`
   return { name, use: `pull or push at ${address}`, testClients: ['pull', 'push'], judge }
 }
@@ -24,7 +24,7 @@ export function describeRefusedPushes(name: string): Service {
   return { state: 'down', detail: 'pulls work, pushes fail', refused: `push to ${name}` }
 }
 
-export function listDtrOffers(topology: Topology): readonly Offer[] {
+export function listDtrEndpoints(topology: Topology): readonly ClientEndpoint[] {
   const dtrTopology = asDtrTopology(topology)
   if (!dtrTopology) return []
   const name = registryName(dtrTopology.dtr.externalUrl)
@@ -81,11 +81,11 @@ function judgeByParts({ topology, dtr }: DtrTopology, facts: Facts, membership: 
     : { state: 'unknown', detail: 'could not tell' }
 }
 
-/** DTR's database has the repositories and their tags. The images' layers are a holding of their own. */
-export function listDtrHoldings(topology: Topology): readonly Holding[] {
+/** DTR's database has the repositories and their tags. The images' layers are a data item of their own. */
+export function listDtrDataItems(topology: Topology): readonly DataItem[] {
   const dtrTopology = asDtrTopology(topology)
   if (!dtrTopology) return []
-  const judge: Holding['judge'] = facts => {
+  const judge: DataItem['judge'] = facts => {
     const membership = readDtrMembership(dtrTopology, facts)
     if (isDtrGone(membership, facts)) return 'absent'
     return membership.database === 'listed' || membership.installed.length > 0 ? 'there' : 'unknown'

@@ -1,5 +1,5 @@
 /** The open registry as its clients meet it, and the images of either registry. */
-import type { Holding, Offer, Problem, Service } from '../../compile/offer.ts'
+import type { DataItem, ClientEndpoint, Problem, Service } from '../../compile/endpoint.ts'
 import { acceptsLostImages } from '../../diagnosis/imageLoss.ts'
 import { diagnoseOpenRegistry } from '../../diagnosis/registry.ts'
 import { isDtrStorageFailing } from '../../diagnosis/storage.ts'
@@ -11,12 +11,12 @@ import { listBrokenTags } from '../../products/inventory/inventory.ts'
 import { listClientResults, saysNothingOfClients } from '../../products/registry/client.ts'
 import { registryMemberQuery } from '../../products/registry/facts.ts'
 import { describeStorage, storageStatus } from '../../products/storage/status.ts'
-import { describeRefusedPushes, NO_REQUEST_WORKS, offerRegistry } from './dtrOffer.ts'
+import { describeRefusedPushes, NO_REQUEST_WORKS, offerRegistry } from './dtrEndpoint.ts'
 import { buildRegistryStatusRows } from './registry.ts'
-import { NOT_INSTALLED } from './swarmOffer.ts'
+import { NOT_INSTALLED } from './swarmEndpoint.ts'
 import { planRegistryBackup } from '../backup/openRegistry.ts'
 
-export function listRegistryOffers(topology: Topology): readonly Offer[] {
+export function listRegistryEndpoints(topology: Topology): readonly ClientEndpoint[] {
   const { registry } = topology
   if (!registry) return []
   const name = new URL(registry.externalUrl).host
@@ -65,9 +65,9 @@ export function listStorageProblems(topology: Topology, facts: Facts): readonly 
 }
 
 /** A mirror has no images of its own. */
-export function listImageHoldings(topology: Topology): readonly Holding[] {
+export function listImageDataItems(topology: Topology): readonly DataItem[] {
   if (!topology.dtr && topology.registry?.mirrorOf) return []
-  const judge: Holding['judge'] = facts => {
+  const judge: DataItem['judge'] = facts => {
     const { tags } = getSample(topology, facts) ?? {}
     if (!tags?.length) return tags ? 'absent' : 'unknown'
     return listBrokenTags({ tags }).length > 0 && !acceptsLostImages(topology) ? 'lost' : 'there'

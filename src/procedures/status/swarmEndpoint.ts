@@ -1,6 +1,13 @@
 /** The swarm and UCP as their clients meet them, and what is wrong with their nodes. */
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
-import type { DowntimeQuery, Holding, Members, Offer, Problem, Service } from '../../compile/offer.ts'
+import type {
+  DowntimeQuery,
+  DataItem,
+  Members,
+  ClientEndpoint,
+  Problem,
+  Service,
+} from '../../compile/endpoint.ts'
 import { diagnoseHost, findManagersWithQuorum, getHalt, hasManagerState } from '../../diagnosis/hosts.ts'
 import { getSwarmQuorums, getUcpQuorums } from '../../diagnosis/quorums.ts'
 import { diagnoseSwarm, isSwarmStateOnAnyHost } from '../../diagnosis/swarm.ts'
@@ -48,7 +55,7 @@ export function hasLeader(topology: Topology, facts: Facts): boolean | undefined
 const UNKNOWN: Service = { state: 'unknown', detail: 'could not tell' }
 export const NOT_INSTALLED: Service = { state: 'down', detail: 'not installed' }
 
-export function listSwarmOffers(topology: Topology): readonly Offer[] {
+export function listSwarmEndpoints(topology: Topology): readonly ClientEndpoint[] {
   const judge = (facts: Facts): Service => {
     if (diagnoseSwarm(topology, facts).quorum === 'absent') return NOT_INSTALLED
     const members = countMembers('manager', getSwarmQuorums(topology, facts), facts)
@@ -61,7 +68,7 @@ export function listSwarmOffers(topology: Topology): readonly Offer[] {
   return [{ name: 'swarm', use: 'deploy to the swarm', judge }]
 }
 
-export function listUcpOffers(topology: Topology): readonly Offer[] {
+export function listUcpEndpoints(topology: Topology): readonly ClientEndpoint[] {
   const { ucp, loadBalancer } = topology
   if (!ucp) return []
   const judge = (facts: Facts): Service => {
@@ -89,8 +96,8 @@ function canReplicasReachUcpBalancer(topology: Topology, facts: Facts): boolean 
 }
 
 /** The managers keep the services, secrets and configs, and with UCP its users and grants. */
-export function listSwarmHoldings(topology: Topology): readonly Holding[] {
-  const judge: Holding['judge'] = facts => {
+export function listSwarmDataItems(topology: Topology): readonly DataItem[] {
+  const judge: DataItem['judge'] = facts => {
     const { quorum, orphans } = diagnoseSwarm(topology, facts)
     if (getClusterSpec(topology)?.managers.some(host => hasManagerState(facts, host))) return 'there'
     // A host that the playbook does not list as a manager may have the swarm, or one that it once left.

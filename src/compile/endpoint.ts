@@ -1,23 +1,23 @@
-/** A product's offers to its clients, and the data that it holds. */
+/** A product's endpoints to its clients, and the data that it holds. */
 import type { Facts, TypedQuery } from '../plan/fact.ts'
 import type { HostName } from '../plan/step.ts'
 
 /** Something that clients use, such as a registry at its public name. */
-export interface Offer {
+export interface ClientEndpoint {
   readonly name: string
-  /** Completes "Nobody can …". Absent for what only carries other offers, as a balancer does. */
+  /** Completes "Nobody can …". Absent for what only carries other endpoints, as a balancer does. */
   readonly use?: string
-  /** The test clients that a drill starts for this offer, unless it names its own. */
+  /** The test clients that a drill starts for this endpoint, unless it names its own. */
   readonly testClients?: readonly ('pull' | 'push')[]
   readonly judge: (facts: Facts) => Service
 }
 
-/** The state of an offer, as its clients meet it. */
+/** The state of an endpoint, as its clients meet it. */
 export interface Service {
   readonly state: 'served' | 'down' | 'unknown'
   /** A few words, such as 'pulls work, pushes fail'. */
   readonly detail: string
-  /** Stands in for the offer's `use` if only a part of it is down. */
+  /** Stands in for the endpoint's `use` if only a part of it is down. */
   readonly refused?: string
   readonly members?: Members
   /** The running versions, such as the tags of a stack's images. */
@@ -35,7 +35,7 @@ export interface Members {
 }
 
 /** Data that users would miss, such as a registry's images. */
-export interface Holding {
+export interface DataItem {
   readonly name: string
   readonly inBackup: 'copy' | 'elsewhere' | 'disposable' | 'no'
   /** True if each backup set lists this data by its name, so that an older set may lack it. */
@@ -67,6 +67,6 @@ export interface ServiceReport extends Service {
   readonly hasClients: boolean
 }
 
-export interface DataReport extends Pick<Holding, 'name' | 'inBackup'> {
-  readonly state: ReturnType<Holding['judge']>
+export interface DataReport extends Pick<DataItem, 'name' | 'inBackup'> {
+  readonly state: ReturnType<DataItem['judge']>
 }

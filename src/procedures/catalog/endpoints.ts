@@ -1,4 +1,4 @@
-import type { Holding, Offer } from '../../compile/offer.ts'
+import type { DataItem, ClientEndpoint } from '../../compile/endpoint.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { BackupSet } from '../../products/backupSets/backupSet.ts'
 import { products } from './products.ts'
@@ -6,11 +6,11 @@ import { products } from './products.ts'
 const listWanted = (topology: Topology) => products.filter(product => product.wanted(topology))
 
 /** Lists what the playbook's products serve, in the order of their dependencies. */
-export function listOffers(topology: Topology): readonly Offer[] {
+export function listEndpoints(topology: Topology): readonly ClientEndpoint[] {
   return listWanted(topology).flatMap(product => product.serves?.(topology) ?? [])
 }
 
-export function listHoldings(topology: Topology): readonly Holding[] {
+export function listDataItems(topology: Topology): readonly DataItem[] {
   return listWanted(topology).flatMap(product => product.holds?.(topology) ?? [])
 }
 
@@ -19,7 +19,7 @@ export function listDataOutsideBackups(
   topology: Topology,
   backupSet: BackupSet | undefined,
 ): readonly string[] {
-  return listHoldings(topology).flatMap(({ name, inBackup, isDataPart, excuse }) => {
+  return listDataItems(topology).flatMap(({ name, inBackup, isDataPart, excuse }) => {
     if (isDataPart ? backupSet?.data?.some(part => part.name === name) : inBackup !== 'no' && !excuse)
       return []
     return excuse ? `${name} (${excuse})` : name
