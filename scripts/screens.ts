@@ -32,7 +32,7 @@ import { connectSimulator } from '../src/simulator/connect.ts'
 import { createSimulatedHosts } from '../src/workflow/plans/rehearsal.ts'
 import { loadValidPlaybook } from '../src/workflow/observe/load.ts'
 import { addRows } from '../src/workflow/sandbox/dataClient.ts'
-import { addMachines, breakPart, type Part } from '../src/workflow/sandbox/machines.ts'
+import { addMachines, breakPart, type BreakablePart } from '../src/workflow/sandbox/machines.ts'
 import { requestImage } from '../src/workflow/sandbox/registryClient.ts'
 import type { SandboxHosts } from '../src/workflow/sandbox/state.ts'
 import { captureIo } from '../test/e2e/cli/captureIo.ts'
@@ -84,7 +84,7 @@ async function runStep(step: string, hosts: SandboxHosts): Promise<string> {
     if (code !== Number(expected)) throw new Error(`'${line}' ended with ${code}:\n${screen}`)
     return screen
   } else if (action === 'up') await startSandbox(name, names.includes('--bare'), hosts)
-  else if (action === 'break') breakPart(hosts, name as Part, names)
+  else if (action === 'break') breakPart(hosts, name as BreakablePart, names)
   else if (action === 'push') requestImage('', hosts, action, name)
   else if (action === 'data') addRows(hosts.simulation, name, names)
   else throw new Error(`a screen cannot use '${step}'`)

@@ -4,7 +4,7 @@ import {
   getDefaultFile,
   listCommandsBelow,
   listFlags,
-  type Part,
+  type TypedArgument,
   splitCommandLine,
   splitParts,
   takesFileFlag,
@@ -61,8 +61,11 @@ export function describeRepeatedFlags(argv: readonly string[]): string {
 }
 
 /** Keeps only the last of a repeated number flag, because yargs reads `--parallel 5 --parallel 1` as 6. */
-function keepLastOfRepeatedNumberFlags(parts: readonly Part[], command: TypedCommand): readonly Part[] {
-  const isNumber = ({ flag }: Part): boolean =>
+function keepLastOfRepeatedNumberFlags(
+  parts: readonly TypedArgument[],
+  command: TypedCommand,
+): readonly TypedArgument[] {
+  const isNumber = ({ flag }: TypedArgument): boolean =>
     listFlags(command).some(([name, { type }]) => name === flag && type === 'number')
   return parts.filter(part => !isNumber(part) || part === parts.findLast(({ flag }) => flag === part.flag))
 }
@@ -88,7 +91,7 @@ function convertDryRunToPlan({
   return [...wordsBeforeCommand, 'plan', ...otherParts.flatMap(({ words }) => words), ...tail]
 }
 
-function isJsonFlag({ flag, value }: Part): boolean {
+function isJsonFlag({ flag, value }: TypedArgument): boolean {
   return flag === 'json' ? value === undefined : flag === 'format' && value === 'json'
 }
 
@@ -100,7 +103,7 @@ export function findJsonFlag({ entry }: Pick<TypedCommand, 'entry'>): FlagName |
     : (['format', 'output'] as const).find(name => commandFlags.get(name)?.choices?.includes('json'))
 }
 
-function normalizeJsonFlag(part: Part, command: TypedCommand): readonly string[] | undefined {
+function normalizeJsonFlag(part: TypedArgument, command: TypedCommand): readonly string[] | undefined {
   const supportedFlag = findJsonFlag(command)
   if (supportedFlag === undefined || part.flag === supportedFlag) return undefined
   const restatesDefaultFormat = part.flag === 'format' && part.value === 'text'
@@ -109,7 +112,7 @@ function normalizeJsonFlag(part: Part, command: TypedCommand): readonly string[]
   return supportedFlag === 'json' ? ['--json'] : [`--${supportedFlag}=json`]
 }
 
-function normalizeFlagName({ flag, words }: Part, { entry }: TypedCommand): readonly string[] {
+function normalizeFlagName({ flag, words }: TypedArgument, { entry }: TypedCommand): readonly string[] {
   const [flagWord = '', ...values] = words
   const [, definition] = listFlags({ entry }).find(([name]) => name === flag) ?? []
   const synonym = definition?.preferred
@@ -119,13 +122,13 @@ function normalizeFlagName({ flag, words }: Part, { entry }: TypedCommand): read
 }
 
 /** Makes `-f FILE`, or else the default file, the last positional argument. */
-function withFileAsLastPositional(command: TypedCommand): readonly Part[] {
-  const isFileFlag = ({ flag, value }: Part): boolean => flag === 'file' && value !== undefined
+function withFileAsLastPositional(command: TypedCommand): readonly TypedArgument[] {
+  const isFileFlag = ({ flag, value }: TypedArgument): boolean => flag === 'file' && value !== undefined
   if (!takesFileFlag(command.entry)) return command.parts
   const parts = command.parts.filter(part => !isFileFlag(part))
   const files = command.parts.filter(isFileFlag).map(({ value = '' }) => value)
   const defaultFile = getDefaultFile(command)
-  const isPositional = ({ flag }: Part): boolean => flag === undefined
+  const isPositional = ({ flag }: TypedArgument): boolean => flag === undefined
   const requiredPositionals = command.entry.usage.match(/</g) ?? []
   const lacksFile = files.length === 0 && parts.filter(isPositional).length === requiredPositionals.length - 1
   if (lacksFile && defaultFile !== undefined && existsSync(defaultFile)) files.push(defaultFile)

@@ -12,7 +12,7 @@ export interface Command {
 }
 
 /** A flag with its value, or else one positional argument. */
-export interface Part {
+export interface TypedArgument {
   /** The name under which the flag is defined. For an unknown flag, the word as it was typed. */
   readonly flag?: string
   readonly value?: string | undefined
@@ -23,7 +23,7 @@ export interface Part {
 export interface TypedCommand extends Command {
   /** The words that select the entry, and the flags before them. */
   readonly head: readonly string[]
-  readonly parts: readonly Part[]
+  readonly parts: readonly TypedArgument[]
   /** `--` and all words after it. */
   readonly tail: readonly string[]
 }
@@ -89,13 +89,13 @@ export function splitCommandLine(argv: readonly string[]): TypedCommand | undefi
 }
 
 /** Splits words into flags and positional arguments. A command's `entry` adds its own spellings. */
-export function splitParts(words: readonly string[], entry?: CommandEntry): readonly Part[] {
+export function splitParts(words: readonly string[], entry?: CommandEntry): readonly TypedArgument[] {
   const definitions = [
     ...(entry && takesFileFlag(entry) ? ([['file', flags.file]] as const) : []),
     ...(entry ? listFlags({ entry }) : []),
     ...(Object.entries(flags) as [string, Flag][]),
   ]
-  const parts: Part[] = []
+  const parts: TypedArgument[] = []
   for (let i = 0; i < words.length; i++) {
     const word = words[i] ?? ''
     const [, typed, joined] = /^(-[^=]+)(?:=(.*))?$/s.exec(word) ?? []

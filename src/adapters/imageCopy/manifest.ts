@@ -11,7 +11,7 @@ export interface Manifest {
 }
 
 /** A blob or child manifest that a manifest refers to. */
-export interface Part {
+export interface ManifestPart {
   readonly digest: string
   readonly bytes?: number
   /** True for layers hosted outside the registry, such as Windows base layers. */
@@ -22,8 +22,8 @@ export interface Part {
 
 /** The blobs and child manifests that a registry must have before it accepts a manifest. */
 export interface Parts {
-  readonly manifests: readonly Part[]
-  readonly blobs: readonly Part[]
+  readonly manifests: readonly ManifestPart[]
+  readonly blobs: readonly ManifestPart[]
   /** The digest of the image that this manifest describes, for example as its signature. The registry need not have it. */
   readonly subject?: string
 }
@@ -131,8 +131,8 @@ function asArray(value: unknown): readonly unknown[] | undefined {
 }
 
 /** Parses content descriptors and removes duplicates. Returns undefined if any descriptor is invalid. */
-function parseManifestDescriptors(descriptors: readonly unknown[]): readonly Part[] | undefined {
-  const parts = new Map<string, Part>()
+function parseManifestDescriptors(descriptors: readonly unknown[]): readonly ManifestPart[] | undefined {
+  const parts = new Map<string, ManifestPart>()
   for (const descriptor of descriptors) {
     if (typeof descriptor !== 'object' || descriptor === null) return undefined
     const { digest, size, urls, platform } = descriptor as { readonly [member: string]: Json | undefined }

@@ -10,7 +10,7 @@ import {
   findAlgorithm,
   listManifestParts,
   type Manifest,
-  type Part,
+  type ManifestPart,
 } from './manifest.ts'
 import type { Registry } from './registry.ts'
 import { hasStatus } from './requests.ts'
@@ -27,7 +27,7 @@ export interface PullProof {
     digest: string,
     reference?: string,
   ) => Promise<string | undefined>
-  readonly servesLayer: (names: RepositoryPair, layer: Part) => Promise<boolean>
+  readonly servesLayer: (names: RepositoryPair, layer: ManifestPart) => Promise<boolean>
   /**
    * True if the target serves an image that it lists. A switch proves each image once in a command. Its later passes, and
    * plain copies, try one image of a repository, and prove the others only if that one is lost.
@@ -107,7 +107,7 @@ function hasDigest({ bytes }: Manifest, digest: string): boolean {
 async function canReadLayer(
   registry: Registry,
   repository: string,
-  { digest, bytes }: Part,
+  { digest, bytes }: ManifestPart,
 ): Promise<boolean> {
   const offset = String((bytes ?? 1) - 1)
   const headers = bytes === 0 ? {} : { range: `bytes=${offset}-${offset}` }

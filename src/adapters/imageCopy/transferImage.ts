@@ -8,7 +8,7 @@ import {
   computeManifestDigest,
   findAlgorithm,
   isBuildCache,
-  type Part,
+  type ManifestPart,
   listManifestParts,
 } from './manifest.ts'
 import { hasStatus } from './requests.ts'
@@ -63,13 +63,13 @@ export function createImageTransfer(
   const addedManifests = new Set<string>()
 
   // A plain copy believes the target. Before a switch, the target has to serve what it claims to have.
-  const hasBlob = async (names: RepositoryPair, part: Part): Promise<boolean> =>
+  const hasBlob = async (names: RepositoryPair, part: ManifestPart): Promise<boolean> =>
     (await target.hasBlob(names.target, part.digest)) && (!request.isSwitch || proof.servesLayer(names, part))
   const hasImage = async (names: RepositoryPair, digest: string): Promise<boolean> =>
     (await target.getDigest(names.target, digest)) !== null &&
     (!request.isSwitch || (await proof.findLostPart(names, digest)) === undefined)
 
-  const copyBlob = async (names: RepositoryPair, part: Part): Promise<void> => {
+  const copyBlob = async (names: RepositoryPair, part: ManifestPart): Promise<void> => {
     const repository = names.target
     const { digest, bytes = Infinity } = part
     const earlierTransfer = layerLocations.get(digest)
@@ -92,7 +92,7 @@ export function createImageTransfer(
     if (layerLocations.size > MAX_CACHED_LAYERS && oldest !== undefined) layerLocations.delete(oldest)
     await transfer
   }
-  const uploadBlob = async (names: RepositoryPair, { digest, isForeign }: Part): Promise<void> => {
+  const uploadBlob = async (names: RepositoryPair, { digest, isForeign }: ManifestPart): Promise<void> => {
     for (let attemptsLeft = MAX_UPLOAD_ATTEMPTS - 1; ; attemptsLeft--) {
       const download = await source.blob(names.source, digest)
       if (download === null) {
@@ -123,10 +123,10 @@ export function createImageTransfer(
   /** Copies the images of an index that are whole. Registries take the index itself only with all of its images. */
   const copyChildren = async (
     names: RepositoryPair,
-    children: readonly Part[],
+    children: readonly ManifestPart[],
     depth: number,
   ): Promise<void> => {
-    const losses: { readonly child: Part; readonly error: Error }[] = []
+    const losses: { readonly child: ManifestPart; readonly error: Error }[] = []
     for (const child of children)
       await copyImage(names, child.digest, child.digest, undefined, depth).catch(async (error: unknown) => {
         if (!(error instanceof IncompleteImageError || error instanceof StrandedImageError)) throw error

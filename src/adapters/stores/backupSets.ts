@@ -18,14 +18,14 @@ import {
 } from '../../run/store.ts'
 import { forEachConcurrently } from '../imageCopy/concurrency.ts'
 
-interface SetPart {
+interface BackupPart {
   readonly part: PartName
   readonly record?: StoredRecord
 }
 
 /** Summary of a backup set, built from its metadata without reading the archives. */
 export interface BackupSummary extends ListedBackup {
-  readonly parts: readonly SetPart[]
+  readonly parts: readonly BackupPart[]
   readonly keptAt?: string
   readonly bytes: number
 }
@@ -63,7 +63,7 @@ export async function readBackupSummary(store: TextReader, name: string): Promis
     if (record) records.set(file, record)
     else missing.push(`${file} was not kept whole`)
   }
-  const parts = (backupSet?.parts ?? []).map((part): SetPart => {
+  const parts = (backupSet?.parts ?? []).map((part): BackupPart => {
     const record = records.get(archiveFileName(part))
     return { part, ...(record && { record }) }
   })

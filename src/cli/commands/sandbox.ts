@@ -8,7 +8,7 @@ import { findOrUnpackExamplesFolder } from '../../adapters/terminal/package.ts'
 import { findSandbox } from '../../adapters/terminal/sandbox.ts'
 import { pluralize } from '../../views/layout.ts'
 import { stopServer } from '../../workflow/sandbox/control.ts'
-import type { Part } from '../../workflow/sandbox/machines.ts'
+import type { BreakablePart } from '../../workflow/sandbox/machines.ts'
 import { readState, writeState } from '../../workflow/sandbox/state.ts'
 import { enterSandbox } from '../sandbox/io.ts'
 
@@ -101,7 +101,7 @@ const splitNames = (names: readonly string[] = []): readonly string[] =>
   names.flatMap(name => name.split(','))
 
 export async function sandboxBreak(
-  { part, names }: { readonly part: Part; readonly names?: readonly string[] },
+  { part, names }: { readonly part: BreakablePart; readonly names?: readonly string[] },
   io: Io,
 ): Promise<number> {
   const { callServer, advise } = openSandbox(io)

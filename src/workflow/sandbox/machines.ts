@@ -60,10 +60,10 @@ const hostDamage = {
   ],
 } satisfies { [part: string]: [string, (simulation: Simulation, machine: Machine) => void] }
 
-export type Part = keyof typeof hostDamage | 'storage' | 'images'
+export type BreakablePart = keyof typeof hostDamage | 'storage' | 'images'
 
 /** Breaks a part of the cluster, and returns what has happened. */
-export function breakPart(hosts: SandboxHosts, part: Part, names: readonly string[]): string {
+export function breakPart(hosts: SandboxHosts, part: BreakablePart, names: readonly string[]): string {
   const { simulation } = hosts
   if (part === 'storage' || part === 'images') {
     if (names.length > 0)

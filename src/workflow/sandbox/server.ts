@@ -21,7 +21,14 @@ import type { Simulator } from '../../simulator/simulation.ts'
 import { simulateCustomCommands } from '../plans/customCommands.ts'
 import { createSkippingClock, type SkippingClock } from './clock.ts'
 import { type Call, type CommandCalls, connectToServer, exchangeCalls } from './control.ts'
-import { addMachines, breakPart, findPlaybook, listOutages, type Part, repairParts } from './machines.ts'
+import {
+  addMachines,
+  breakPart,
+  findPlaybook,
+  listOutages,
+  type BreakablePart,
+  repairParts,
+} from './machines.ts'
 import { addRows, listRows } from './dataClient.ts'
 import { requestImage } from './registryClient.ts'
 import { getMachineKey, readState, type SandboxHosts, writeState } from './state.ts'
@@ -202,7 +209,7 @@ function createHandlers(
       return { host: server.at(login), knownHosts: server.knownHosts, privateKeys: [server.clientKey] }
     },
     describe: () => ({ count: Object.keys(machines).length, outages: listOutages(hosts) }),
-    break: ({ part, names }: { part: Part; names: readonly string[] }) =>
+    break: ({ part, names }: { part: BreakablePart; names: readonly string[] }) =>
       change(() => breakPart(hosts, part, names), SETTLE_MS),
     repair: (names: readonly string[]) => change(() => repairParts(hosts, names), SETTLE_MS),
     request: ({ verb, image }: { verb: 'push' | 'pull'; image: string }) =>
