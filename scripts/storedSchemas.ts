@@ -87,7 +87,7 @@ const backupRecord = object(
 )
 
 /** diagnosis/recordRules.ts says which keys of the sections are used. The playbook's schema checks their values. */
-const edition = object(
+const playbookVersion = object(
   {
     sections: { type: 'object', additionalProperties: { type: 'object' } },
     run: text,
@@ -99,7 +99,7 @@ const edition = object(
 )
 const clusterRecord = object(
   { revision: { type: 'integer', minimum: 0, maximum: 8.64e15 } },
-  { applied: edition, begun: edition, givenUp: listOf(text) },
+  { applied: playbookVersion, begun: playbookVersion, givenUp: listOf(text) },
 )
 
 const leaseHolder = (more: Properties): Schema =>

@@ -4,7 +4,7 @@ import type { Check, HostName, Op, StepId } from '../plan/step.ts'
  * The systemd units and packages without which a part of a product is down. Units are named without `.service`.
  * In `boundTo` and `packages`, a final asterisk stands for any ending.
  */
-export interface Foundation {
+export interface SystemDependencies {
   /** The unit whose start brings the product back. */
   readonly unit: string
   /** Units whose stop or restart takes `unit` along. */
@@ -32,7 +32,7 @@ export interface Member {
   readonly host: HostName
   /** Absent if nobody relies on the other members. */
   readonly group?: Group
-  readonly livesOn: Foundation
+  readonly livesOn: SystemDependencies
   readonly running: Check
   /** Checks that the quorum calculation assumes to pass while the member is down. */
   readonly down?: readonly Check[]

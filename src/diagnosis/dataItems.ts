@@ -34,7 +34,7 @@ export interface MissingData {
 }
 
 /** The restore that brings some data back. */
-interface WayBack<Backup> {
+interface RestoreOption<Backup> {
   readonly source: Backup
   readonly wanted: WantedData
   /** The volumes, if they are restored alone. */
@@ -81,11 +81,11 @@ export function listMissingData(
 }
 
 /** Gives each missing data that a backup set has its way back. The first is the restore to run next, and others may share it. */
-export function chooseWaysBack<Backup extends ListedBackup>(
+export function chooseRestoreOptions<Backup extends ListedBackup>(
   { topology, facts, lost: silentHosts }: RecoveryContext,
   missing: readonly MissingData[],
   backupSets: readonly Backup[],
-): readonly (MissingData & WayBack<Backup>)[] {
+): readonly (MissingData & RestoreOption<Backup>)[] {
   const swarmIds = listSwarmIds(topology, facts)
   const restoreTogether = (all: readonly MissingData[], isAlone: boolean, candidates = backupSets) => {
     const wanted = { parts: all.map(({ part }) => part), isAlone, swarmIds }
@@ -117,7 +117,8 @@ export function chooseWaysBack<Backup extends ListedBackup>(
   const lostVolumes = missing.filter(({ volume, isUnseen }) => volume && !isUnseen)
   const unseenVolumes = missing.filter(({ isUnseen }) => isUnseen)
   // A damaged backup set is no reason to give up a host that may come back.
-  const isUndamaged = ({ source, wanted }: WayBack<Backup>) => explainDamage(source, wanted) === undefined
+  const isUndamaged = ({ source, wanted }: RestoreOption<Backup>) =>
+    explainDamage(source, wanted) === undefined
   return [
     ...restoreVolumes(lostVolumes),
     ...restoreVolumes(unseenVolumes).filter(isUndamaged),

@@ -50,14 +50,14 @@ import {
 } from './volumes.ts'
 
 /** The states that need more than the hosts' facts: the plan of `apply`, the backup store, the record and the connections. */
-interface Surroundings extends Pick<Diagnosis, 'data' | 'hasDrift' | 'loginHelp'> {
+interface ExternalState extends Pick<Diagnosis, 'data' | 'hasDrift' | 'loginHelp'> {
   readonly record?: ClusterRecord | undefined
 }
 
 /** Says what the facts of one observation of the hosts mean. */
 export function diagnose(
   givenContext: RecoveryContext,
-  { record, ...surroundings }: Surroundings,
+  { record, ...externalState }: ExternalState,
 ): Diagnosis {
   const context = withoutNewcomers(givenContext)
   const { topology, facts, lost } = context
@@ -82,7 +82,7 @@ export function diagnose(
     lost.includes(host),
   )
   return {
-    ...surroundings,
+    ...externalState,
     silent: lost,
     unlisted: [...managers, ...workers].filter(host => lost.includes(host) && isUnlisted(host)),
     areSilentHomesUnlisted: silentVolumeHosts.length > 0 && silentVolumeHosts.every(isUnlisted),

@@ -14,7 +14,7 @@ import type { Topology } from '../playbook/topology.ts'
 const FORMAT = 'runbook.record/1'
 
 /** The cluster sections toward which a run was planned. */
-export interface Edition {
+export interface PlaybookVersion {
   readonly sections: ClusterSections
   readonly run: string
   /** Start of the run, in RFC 3339 format. */
@@ -29,9 +29,9 @@ export interface Edition {
 export interface ClusterRecord {
   /** The highest wins. It is a time in milliseconds, so that a host from before a total loss loses too. */
   readonly revision: number
-  readonly applied?: Edition
-  /** Set while the hosts may be anywhere between `applied` and this edition. */
-  readonly begun?: Edition
+  readonly applied?: PlaybookVersion
+  /** Set while the hosts may be anywhere between `applied` and this playbook version. */
+  readonly begun?: PlaybookVersion
   /** The managers and replica hosts that a recovery has gone on without. It counts only while facts cannot tell. */
   readonly givenUp?: readonly HostName[]
 }
@@ -45,7 +45,7 @@ export type RecordCopies = ReadonlyMap<HostName, RecordCopy>
 export const getRecordPath = (cluster: string): string => `/var/lib/runbook/applied.${cluster}.json`
 
 /** Lists the hosts that keep the record. Workers keep none, so it costs the same in a swarm of any size. */
-export function listRecordKeepers({ roles, registry }: Topology): readonly HostName[] {
+export function listRecordHosts({ roles, registry }: Topology): readonly HostName[] {
   const members = ['manager', 'dtr', 'loadBalancer'].flatMap(role => roles[role] ?? [])
   return [...new Set([...members, ...(registry?.hosts ?? [])])].sort()
 }
@@ -79,14 +79,14 @@ export function readRecordCopies(cluster: string, hosts: readonly HostName[], fa
 
 const isRecord = (copy: unknown): copy is ClusterRecord => isObject(copy)
 
-/** Returns an edition without the keys that the record may not carry. Version 0.4.0 has written more. */
-function withAllowedKeys(edition: Edition): Edition {
-  const { sections, run, at, by, commit, isWhole } = edition
+/** Returns a playbook version without the keys that the record may not carry. Version 0.4.0 has written more. */
+function withAllowedKeys(playbookVersion: PlaybookVersion): PlaybookVersion {
+  const { sections, run, at, by, commit, isWhole } = playbookVersion
   const source = commit && { commit: { id: commit.id, seconds: commit.seconds } }
   return { sections: pickClusterSections(sections), run, at, by, ...source, isWhole }
 }
 
-function pickEditions({ applied, begun }: ClusterRecord): Pick<ClusterRecord, 'applied' | 'begun'> {
+function pickVersions({ applied, begun }: ClusterRecord): Pick<ClusterRecord, 'applied' | 'begun'> {
   return {
     ...(applied && { applied: withAllowedKeys(applied) }),
     ...(begun && { begun: withAllowedKeys(begun) }),
@@ -107,12 +107,12 @@ export function findAgreedRecord(copies: RecordCopies): ClusterRecord | undefine
   const listGivenUp = ({ givenUp = [] }: ClusterRecord) => givenUp
   const countHoldersLeft = (record: ClusterRecord): number =>
     holders.filter(host => !listGivenUp(record).includes(host)).length
-  const ofEditions = records.find(record => isAgreed(record, pickEditions, copies.size))
+  const ofVersions = records.find(record => isAgreed(record, pickVersions, copies.size))
   const ofGivenUp = records.find(record => isAgreed(record, listGivenUp, countHoldersLeft(record)))
-  if (!ofEditions && !ofGivenUp?.givenUp) return undefined
+  if (!ofVersions && !ofGivenUp?.givenUp) return undefined
   return {
-    revision: Math.max(ofEditions?.revision ?? 0, ofGivenUp?.givenUp ? ofGivenUp.revision : 0),
-    ...(ofEditions && pickEditions(ofEditions)),
+    revision: Math.max(ofVersions?.revision ?? 0, ofGivenUp?.givenUp ? ofGivenUp.revision : 0),
+    ...(ofVersions && pickVersions(ofVersions)),
     ...(ofGivenUp?.givenUp && { givenUp: ofGivenUp.givenUp }),
   }
 }
@@ -121,15 +121,15 @@ export function findAgreedRecord(copies: RecordCopies): ClusterRecord | undefine
 export function listDissentingHosts(copies: RecordCopies): readonly HostName[] {
   const agreed = findAgreedRecord(copies) ?? { revision: 0 }
   const summarize = (record: ClusterRecord): string =>
-    canonicalJson([pickEditions(record), record.givenUp ?? []])
+    canonicalJson([pickVersions(record), record.givenUp ?? []])
   const isDissenting = (copy: RecordCopy | undefined): boolean =>
     isRecord(copy) && copy.revision >= agreed.revision && summarize(copy) !== summarize(agreed)
   const hasSeveralCopies = [...copies.values()].filter(isRecord).length > 1
   return hasSeveralCopies ? [...copies.keys()].filter(host => isDissenting(copies.get(host))) : []
 }
 
-/** Returns the edition that the cluster has. There is none while a run has changed only a part. */
-export function findAppliedEdition(copies: RecordCopies): Edition | undefined {
+/** Returns the playbook version that the cluster has. There is none while a run has changed only a part. */
+export function findAppliedVersion(copies: RecordCopies): PlaybookVersion | undefined {
   const record = findAgreedRecord(copies)
   return record?.begun ? undefined : record?.applied
 }
@@ -156,15 +156,19 @@ export function isRecorded(record: ClusterRecord | undefined, sections: ClusterS
 }
 
 /** Returns the record for the time of a run. Only a whole `apply` gives a cluster its first one. */
-export function withRunBegun(record: ClusterRecord | undefined, edition: Edition, nowMs: number) {
-  if (isRecorded(record, edition.sections)) return record
+export function withRunBegun(
+  record: ClusterRecord | undefined,
+  playbookVersion: PlaybookVersion,
+  nowMs: number,
+) {
+  if (isRecorded(record, playbookVersion.sections)) return record
   const hasEarlierRun = record?.applied ?? record?.begun
-  const isFullApply = edition.isWhole
+  const isFullApply = playbookVersion.isWhole
   if (!hasEarlierRun && !isFullApply) return record
-  return { ...record, revision: getNextRevision(record, nowMs), begun: edition }
+  return { ...record, revision: getNextRevision(record, nowMs), begun: playbookVersion }
 }
 
-/** Returns the record for the time from the rollback of a run on. The hosts may keep a part of that run's edition. */
+/** Returns the record for the time from the rollback of a run on. The hosts may keep a part of that run's playbook version. */
 export function withRunUndone(record: ClusterRecord | undefined, runs: readonly string[], nowMs: number) {
   if (!record?.applied || record.begun || !runs.includes(record.applied.run)) return record
   return { ...record, revision: getNextRevision(record, nowMs), begun: { ...record.applied, isWhole: false } }

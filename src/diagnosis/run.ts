@@ -17,7 +17,7 @@ type OutdatingCause = (typeof OUTDATING_CAUSES)[number]
  * The signs that a run's folder and its hosts show. Each text says what was seen, and is only ever printed. A sign that is
  * undefined was not seen, or was not looked for.
  */
-export type RunSigns = {
+export type RunEvidence = {
   readonly [
     sign in
       | OutdatingCause
@@ -56,30 +56,30 @@ export type RunState = { readonly why: string } & (
 )
 
 /** Judges a run, for `status`, `resume` and `rollback` alike. The first sign that fits decides. */
-export function judgeRun(signs: RunSigns): RunState {
-  const { silentHosts: hosts = [], isNewPlanAccepted } = signs
+export function judgeRun(evidence: RunEvidence): RunState {
+  const { silentHosts: hosts = [], isNewPlanAccepted } = evidence
   const silence = `the run needs ${hosts.join(', ')}, which ${hosts.length === 1 ? 'does' : 'do'} not answer`
   const waiting: RunState = { is: 'waiting', hosts, why: silence }
-  if (signs.running !== undefined) return { is: 'running', why: signs.running }
-  if (signs.drill) return { is: 'drill', ...signs.drill, why: 'it is a drill' }
-  if (signs.unreadable !== undefined) return { is: 'unknown', why: signs.unreadable }
+  if (evidence.running !== undefined) return { is: 'running', why: evidence.running }
+  if (evidence.drill) return { is: 'drill', ...evidence.drill, why: 'it is a drill' }
+  if (evidence.unreadable !== undefined) return { is: 'unknown', why: evidence.unreadable }
   // A host that does not answer may have the only copy.
-  if (signs.withoutCopy !== undefined)
-    return hosts.length > 0 && signs.isRecoveryDue !== true
+  if (evidence.withoutCopy !== undefined)
+    return hosts.length > 0 && evidence.isRecoveryDue !== true
       ? waiting
-      : { is: 'withoutCopy', why: signs.withoutCopy }
-  if (signs.replaced !== undefined) return { is: 'replaced', why: signs.replaced }
-  if (signs.finished !== undefined && signs.otherVersion === undefined)
-    return { is: 'finished', why: signs.finished }
-  const loss = signs.givenUp ?? signs.lostData
+      : { is: 'withoutCopy', why: evidence.withoutCopy }
+  if (evidence.replaced !== undefined) return { is: 'replaced', why: evidence.replaced }
+  if (evidence.finished !== undefined && evidence.otherVersion === undefined)
+    return { is: 'finished', why: evidence.finished }
+  const loss = evidence.givenUp ?? evidence.lostData
   if (loss !== undefined) return { is: 'toAbandon', why: loss }
-  if (signs.newerCopy) return { is: 'resumedElsewhere', ...signs.newerCopy }
-  const cause = OUTDATING_CAUSES.find(name => signs[name] !== undefined)
-  const why = cause && signs[cause]
-  if (why !== undefined && mayRestoreTwice(signs))
+  if (evidence.newerCopy) return { is: 'resumedElsewhere', ...evidence.newerCopy }
+  const cause = OUTDATING_CAUSES.find(name => evidence[name] !== undefined)
+  const why = cause && evidence[cause]
+  if (why !== undefined && mayRestoreTwice(evidence))
     return { is: 'toAbandon', why: `${why}, and a new plan may take restored data back to the backup again` }
   if (cause && why !== undefined && isNewPlanAccepted !== false) return { is: 'outdated', cause, why }
-  if (hosts.length > 0 && signs.isRecoveryDue === true)
+  if (hosts.length > 0 && evidence.isRecoveryDue === true)
     return { is: 'toAbandon', why: `${silence}, and its locks keep the recovery from starting` }
   if (hosts.length > 0) return waiting
   if (why !== undefined) return { is: 'toAbandon', why: `${why}; a new plan for it would be refused` }
@@ -87,7 +87,7 @@ export function judgeRun(signs: RunSigns): RunState {
 }
 
 /** True if the run or a later one may have brought the data back, so that a new plan would drop what clients have written since. */
-function mayRestoreTwice({ namedRestore, overtaken }: RunSigns): boolean {
+function mayRestoreTwice({ namedRestore, overtaken }: RunEvidence): boolean {
   return namedRestore !== undefined && (namedRestore.isDataBack || overtaken !== undefined)
 }
 

@@ -4,7 +4,7 @@ import type { StoredFinding } from '../plan/finding.ts'
  * Work that shares the host checks of `apply`, or has some of its own. A recovery counts as `recover`, and in addition
  * as the narrower kinds that describe it.
  */
-export type Work =
+export type BlockedCommand =
   | 'apply'
   | 'restore'
   | 'reset'
@@ -65,7 +65,7 @@ export interface FindingDoc {
    * The work that the finding refuses as an error, and in whose plan it is shown otherwise. An error in the playbook needs
    * no list, since it refuses every command. Nor does an error that only the refused command itself reports.
    */
-  readonly blocks?: readonly Work[]
+  readonly blocks?: readonly BlockedCommand[]
   readonly means?: Meaning
   /** Beside that error, this one is left out: it only follows from it, and its help would mislead. */
   readonly followsFrom?: `RB${number}`

@@ -1,5 +1,5 @@
 import type { StoredFinding } from '../plan/finding.ts'
-import type { Meaning, Work } from './doc.ts'
+import type { Meaning, BlockedCommand } from './doc.ts'
 import { type Code, getFindingDoc, isCode } from './registry.ts'
 
 /** An error, warning or note that this version reports. Its code has a doc. */
@@ -38,11 +38,11 @@ export function withoutFollowingErrors(findings: readonly Finding[]): readonly F
 
 /** Keeps those findings of `apply` that concern other work too. Without a list on its doc, a finding may only warn of it. */
 export function selectFindingsFor(
-  operations: readonly Work[],
+  operations: readonly BlockedCommand[],
   findings: readonly Finding[],
 ): readonly Finding[] {
   return findings.filter(({ code, severity }) => {
-    const concernedByDefault: readonly Work[] = severity === 'error' ? [] : ['restore', 'recover']
+    const concernedByDefault: readonly BlockedCommand[] = severity === 'error' ? [] : ['restore', 'recover']
     const concernedOperations = getFindingDoc(code).blocks ?? concernedByDefault
     return operations.some(operation => concernedOperations.includes(operation))
   })

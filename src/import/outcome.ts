@@ -8,7 +8,7 @@ export interface ImportReportEntry {
   /** 'carried': copied as is. 'changed': converted to another form. 'left': dropped, with the reason in `text`. */
   readonly became: 'carried' | 'changed' | 'left'
   readonly text: string
-  readonly weight?: Weight
+  readonly weight?: Importance
 }
 
 /**
@@ -16,14 +16,14 @@ export interface ImportReportEntry {
  * 'section': a section of the playbook does the same better. 'detail': a module differs in some cases.
  * 'rare': it differs only on an unusual host. 'none': no host is affected.
  */
-export type Weight = 'differs' | 'section' | 'detail' | 'rare' | 'none'
+export type Importance = 'differs' | 'section' | 'detail' | 'rare' | 'none'
 
 export type Outcome = Pick<ImportReportEntry, 'became' | 'text' | 'weight'>
 
 export const reportCopied = (text: string): Outcome => ({ became: 'carried', text })
 export const reportChanged = (text: string): Outcome => ({ became: 'changed', text })
 export const reportDropped = (text: string): Outcome => ({ became: 'left', text })
-export const reportWithWeight = (weight: Weight, text: string): Outcome => ({
+export const reportWithWeight = (weight: Importance, text: string): Outcome => ({
   ...reportChanged(text),
   weight,
 })

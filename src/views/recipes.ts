@@ -6,7 +6,7 @@ export interface RecipeList {
     readonly name: string
     readonly title: string
     readonly when: string
-    readonly ladder: readonly string[]
+    readonly outline: readonly string[]
   }[]
   /** Names of the recovery procedures that apply to the cluster's current state. */
   readonly fits: readonly string[]
@@ -37,7 +37,7 @@ export function renderRecipeList(
         '',
         style.bold(recipe.title),
         ...wrapText(`  ${recipe.when}`, style.columns, '  '),
-        ...recipe.ladder.flatMap((rung, i) => wrapText(`  ${i + 1}. ${rung}`, style.columns, '     ')),
+        ...recipe.outline.flatMap((line, i) => wrapText(`  ${i + 1}. ${line}`, style.columns, '     ')),
       ]),
     ...(silent.length === 0 ? [] : ['', style.bold('Could not be asked')]),
     ...unreachableLines,

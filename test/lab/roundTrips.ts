@@ -46,7 +46,7 @@ export async function layLines(lab: Lab, directory: string, names: readonly stri
       interactive: false,
       env: { ...process.env, [passwordVariable]: adminPassword, [sudoVariable]: admPassword },
       cwd: directory,
-      detour: {
+      redirect: {
         at: host => ({ ...host, address: '127.0.0.1', port: lineTo(host.name).port }),
         options: { knownHosts: knownHosts.join('\n') },
       },

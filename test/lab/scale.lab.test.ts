@@ -118,7 +118,7 @@ describe.skipIf(reason !== undefined)('day two on real hosts', () => {
 
   test('a manager that lost its power for good is replaced', async () => {
     await lab.host('m3').kill()
-    // While the swarm still counts on it, so does a plan: etcd then refuses one more member until the dead one is struck off.
+    // While the swarm still counts on it, so does a plan: etcd then refuses one more member until the dead one is removed.
     await until('the others to miss it', 60_000, async () =>
       (await nodes()).some(line => /^m3 Down/.test(line)) ? true : undefined,
     )

@@ -53,13 +53,13 @@ export async function serveSimulatedClusterOverSsh(
   const simulation = { ...createBareSimulation(topology), clockMs: Date.now() }
   const { clock, connect } = simulateHosts(simulation, options)
   const served = await serveSimulator(connect, Object.values(topology.hosts))
-  const detour = {
+  const redirect = {
     // If the host's name is not in the playbook, find the simulated host by its address.
     at: (host: Host) =>
       served.at(topology.hosts[host.name] ? host : { ...host, name: findHostNameByAddress(topology, host) }),
     options: { knownHosts: served.knownHosts, privateKeys: [served.clientKey], agent: false as const },
   }
-  return { io: { ...io, clock, detour }, simulation, close: () => served.close() }
+  return { io: { ...io, clock, redirect }, simulation, close: () => served.close() }
 }
 
 function findHostNameByAddress(topology: Topology, { name, address }: Host): string {

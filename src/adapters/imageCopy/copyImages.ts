@@ -61,14 +61,14 @@ function requireClientsCanLogIn(
 ): void {
   if (foreignRealm === undefined) return
   const { hostname } = new URL(foreignRealm)
-  const detour = `${host} sends its clients to the token service ${foreignRealm}`
+  const redirection = `${host} sends its clients to the token service ${foreignRealm}`
   if (changesName && hostname === new URL(copy.url).hostname)
     throw new RegistryError(
-      `${detour}, so their passwords would go to the old registry, and they could not pull`,
+      `${redirection}, so their passwords would go to the old registry, and they could not pull`,
       `set the external URL of ${host} to its own name, or add --keep-name if it is to take over ${hostname}`,
       { isGeneral: true },
     )
-  warnings.add(`${detour}, so they can log in only while ${hostname} leads to ${host}`)
+  warnings.add(`${redirection}, so they can log in only while ${hostname} leads to ${host}`)
 }
 
 /** Repeats the copy until the source registry has received no new image for a while, or until an image fails. */

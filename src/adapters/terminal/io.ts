@@ -9,7 +9,7 @@ import type { Terminal } from '../../views/screen.ts'
 import type { WorkflowCommand } from '../../views/workflowCommand.ts'
 
 /** Redirects connections to simulated hosts, which run behind a real SSH server on this machine. */
-export interface Detour {
+export interface SandboxRedirect {
   readonly at: (host: Host) => Host
   readonly options: Pick<SshOptions, 'knownHosts' | 'privateKeys' | 'agent'>
 }
@@ -47,7 +47,7 @@ export interface Io {
   readonly cwd: string
   /** Source of time. The demo uses a faster clock. */
   readonly clock: Clock
-  readonly detour?: Detour
+  readonly redirect?: SandboxRedirect
   readonly simulation?: SimulationHooks
   readonly set?: readonly string[]
   /** Command to suggest instead of `resume` when the run's folder is temporary. */

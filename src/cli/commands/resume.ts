@@ -4,7 +4,7 @@ import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import type { OnFailure } from '../../adapters/terminal/options.ts'
 import { rememberSetValues } from '../../adapters/terminal/setValues.ts'
-import { judgeRun, type RunSigns } from '../../diagnosis/run.ts'
+import { judgeRun, type RunEvidence } from '../../diagnosis/run.ts'
 import { isUndo } from '../../plan/reversible.ts'
 import { loadToolsToRun } from '../../steps/language/interpreters.ts'
 import { answerOpenQuestions } from '../../workflow/runs/answerFlag.ts'
@@ -36,7 +36,7 @@ import {
 } from '../../workflow/runs/runFolder.ts'
 import { runLocked, listHostsToLock } from '../../workflow/runs/runLocked.ts'
 import { createRunRefusal } from '../../workflow/runs/runRefusal.ts'
-import { readFolderSigns, explainEditedSteps, readHostSigns } from '../../workflow/runs/runSigns.ts'
+import { readFolderEvidence, explainEditedSteps, readHostEvidence } from '../../workflow/runs/runEvidence.ts'
 import { createRemedyConsultant } from './consult.ts'
 import { replanRun, createNewPlanTrial } from './replan.ts'
 
@@ -76,7 +76,7 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
   if (origin.fetched)
     await confirmFetchedWork(storedRun, listWorkAhead(storedRun, onFailure), args.yes === true, io)
   if (args.replan === true) return replanRun(args, storedRun, io)
-  const folderSigns = readFolderSigns(storedRun)
+  const folderSigns = readFolderEvidence(storedRun)
   if (folderSigns.unstarted !== undefined) {
     io.err(`${folderSigns.unstarted}; making a new plan from the current state\n`)
     return replanRun(args, storedRun, io)
@@ -91,7 +91,7 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
   await loadToolsToRun(plan)
   const { runtime, sessions, refs } = await connectToContinueRun(origin, plan, io)
   try {
-    await requireResumable(storedRun, await readHostSigns(storedRun, { runtime, sessions }), io)
+    await requireResumable(storedRun, await readHostEvidence(storedRun, { runtime, sessions }), io)
     const answering =
       args.answer === undefined ? runtime : answerOpenQuestions(runtime, storedRun, args.answer, io)
     await noteLossBeforeResume(storedRun, { runtime, sessions }, io)
@@ -169,7 +169,7 @@ async function tryResumedBackup(
 }
 
 /** Throws unless the run can go on. A run that waits for a host passes, because locking that host reports why it is silent. */
-async function requireResumable(run: StoredRun, evidence: RunSigns, io: Io): Promise<void> {
+async function requireResumable(run: StoredRun, evidence: RunEvidence, io: Io): Promise<void> {
   const state = judgeRun(evidence)
   if (state.is === 'resumable' || state.is === 'waiting') return
   const isPlaybookEdited = state.is === 'outdated' && state.cause === 'edited'
@@ -180,7 +180,7 @@ async function requireResumable(run: StoredRun, evidence: RunSigns, io: Io): Pro
   const tryNewPlan = createNewPlanTrial(io)
   const newPlan = state.is === 'outdated' ? await tryNewPlan(run) : undefined
   const stateForAdvice = judgeRun({
-    ...readFolderSigns(run),
+    ...readFolderEvidence(run),
     ...evidence,
     isNewPlanAccepted: newPlan?.isAccepted,
   })

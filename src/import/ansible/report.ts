@@ -7,7 +7,7 @@ import {
   reportChanged,
   reportDropped,
   reportCopied,
-  type Weight,
+  type Importance,
   reportWithWeight,
 } from '../outcome.ts'
 import type { Section } from './sections.ts'
@@ -58,7 +58,7 @@ export class ImportReport {
     this.tasks.set(place, isTranslated && (this.tasks.get(place) ?? true))
   }
 
-  addDifference(location: SourceLocation, name: string, text: string, weight: Weight = 'detail'): void {
+  addDifference(location: SourceLocation, name: string, text: string, weight: Importance = 'detail'): void {
     if (this.#said.has(`${name}\n${text}`)) return
     this.#said.add(`${name}\n${text}`)
     if (weight !== 'none' && weight !== 'rare') getOrCompute(this.differences, text, () => []).push(name)

@@ -16,7 +16,7 @@ export interface SampleHost {
 }
 
 /** One combination of host, operating system and loop items for which the importer evaluates expressions. */
-export interface Situation {
+export interface SampleContext {
   readonly host: SampleHost
   readonly system?: SampleSystem
   readonly locals: VariableMap
@@ -24,7 +24,7 @@ export interface Situation {
 
 /** An expression's value for one host and loop item. Undefined if evaluation fails or needs the real host. */
 export interface Sample {
-  readonly situation: Situation
+  readonly situation: SampleContext
   readonly value: Json | undefined
 }
 
@@ -42,7 +42,7 @@ export class Sampler {
   }
 
   /** Evaluates an expression per host and loop item. If it depends on the operating system, every supported one is tried. */
-  sample(cel: string, situations: readonly Situation[]): readonly Sample[] {
+  sample(cel: string, situations: readonly SampleContext[]): readonly Sample[] {
     return situations.flatMap(situation => {
       try {
         return [{ situation, value: this.#evaluate(cel, situation) as Json }]
@@ -55,7 +55,7 @@ export class Sampler {
     })
   }
 
-  #evaluate(cel: string, situation: Situation, depth = 0): Data {
+  #evaluate(cel: string, situation: SampleContext, depth = 0): Data {
     const { host, system, locals } = situation
     if (depth > 50) throw new StepError('RB0930', [], 'variables refer to each other')
     if (system === undefined && cel.includes('facts.ansible_')) throw new UndecidedError('a fact is needed')
@@ -82,7 +82,7 @@ export class Sampler {
     return fromCel(result, cel, [])
   }
 
-  #fill(value: Json, situation: Situation, depth: number): Data {
+  #fill(value: Json, situation: SampleContext, depth: number): Data {
     if (typeof value === 'string')
       return value.includes('${{') ? this.#evaluate(fromPlaybookValue(value).cel, situation, depth) : value
     if (typeof value !== 'object' || value === null) return value

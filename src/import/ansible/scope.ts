@@ -1,11 +1,11 @@
 import { isObject } from '../../plan/check.ts'
 import type { Json } from '../../plan/step.ts'
 import { isDeferred } from '../../steps/language/data.ts'
-import type { Weight } from '../outcome.ts'
+import type { Importance } from '../outcome.ts'
 import { type CelValue, getJsonKind, type ValueKind, fromPlaybookValue, stringifyValue } from './celValue.ts'
 import { translateVariableReference } from './names.ts'
 import type { RoleWithVars } from './roles.ts'
-import type { Sample, Situation, VariableMap } from './samples.ts'
+import type { Sample, SampleContext, VariableMap } from './samples.ts'
 import type { PlaybookFiles } from './task.ts'
 import type { PlaybookVariables } from './variables.ts'
 
@@ -42,7 +42,7 @@ interface ScopeFields {
   readonly locals: ReadonlyMap<string, CelValue>
   /** The Ansible variables whose definitions are being converted, outermost first. Used to detect circular references. */
   readonly resolving: readonly string[]
-  readonly situations: readonly Situation[]
+  readonly situations: readonly SampleContext[]
   /**
    * True if no condition can skip the Ansible expression. If so, the user is asked to set any undefined variable that it uses.
    */
@@ -85,7 +85,7 @@ export class Scope {
   }
 
   /** Warns the user that the converted task behaves differently from Ansible. */
-  warn(text: string, weight: Weight = 'detail'): void {
+  warn(text: string, weight: Importance = 'detail'): void {
     this.fields.store.differences.push({ text, weight })
   }
 
@@ -151,7 +151,7 @@ export class Scope {
   /** Binds `variable` to the expression's value, or with `isLoop` to each item of the list in turn. */
   bind(variable: string, cel: string, isLoop: boolean): Scope {
     const samples = this.sample(cel)
-    const assign = ({ situation }: Sample, value: Json | undefined): Situation =>
+    const assign = ({ situation }: Sample, value: Json | undefined): SampleContext =>
       value === undefined ? situation : { ...situation, locals: { ...situation.locals, [variable]: value } }
     if (!isLoop) return this.with({ situations: samples.map(sample => assign(sample, sample.value)) })
     const situations = samples.flatMap(sample =>

@@ -2,7 +2,7 @@ import { canonicalJson } from '../../plan/canonical.ts'
 import { isObject } from '../../plan/check.ts'
 import type { Json } from '../../plan/step.ts'
 import type { Playbook } from '../../playbook/generated/schema.gen.ts'
-import type { Weight } from '../outcome.ts'
+import type { Importance } from '../outcome.ts'
 import { type CelValue, rejectOverlongExpressions } from './celValue.ts'
 import { PlaybookFacts } from './facts.ts'
 import type { Groups } from './inventory.ts'
@@ -67,7 +67,7 @@ export class PlaybookVariables {
   /** Variables that are used, and that an encrypted file may set. */
   readonly overridable = new Set<string>()
   /** Differences from Ansible that were found in the current task. */
-  differences: { readonly text: string; readonly weight: Weight }[] = []
+  differences: { readonly text: string; readonly weight: Importance }[] = []
   readonly #importedInventory: ReadonlyMap<string, VariableMap>
   readonly #inventoryNames: ReadonlySet<string>
 

@@ -43,10 +43,15 @@ export function findInactiveFirewalls(expanded: readonly ExpandedEntry[], facts:
 }
 
 /** The way in which a step makes a firewall stricter: it switches one on, or deletes rules. */
-type Tightening = Omit<RemainingRulesArgs, 'needed'> & { readonly isEnabling: boolean }
+type FirewallRestriction = Omit<RemainingRulesArgs, 'needed'> & { readonly isEnabling: boolean }
 
-function findTightening(step: Step): Tightening | undefined {
-  const enable = (backend: string): Tightening => ({ backend, from: '', without: [], isEnabling: true })
+function findRestriction(step: Step): FirewallRestriction | undefined {
+  const enable = (backend: string): FirewallRestriction => ({
+    backend,
+    from: '',
+    without: [],
+    isEnabling: true,
+  })
   const [check] = step.goal
   const read = (name: string): string => stringOrEmpty(getProperty(check?.args, name))
   if (step.kind === 'step.command') {
@@ -94,7 +99,7 @@ function listPortsNeededOn(topology: Topology, host: HostName): readonly NeededP
 function buildRemainingRulesQuery(
   topology: Topology,
   host: HostName,
-  { isEnabling: _, ...rules }: Tightening,
+  { isEnabling: _, ...rules }: FirewallRestriction,
 ) {
   const needed = listPortsNeededOn(topology, host).flatMap(({ ports }) => ports)
   return factQuery(remainingRulesFact, host, { ...rules, needed: [...new Set(needed)] })
@@ -103,9 +108,9 @@ function buildRemainingRulesQuery(
 export function listFirewallQueries(topology: Topology): readonly FactRef[] {
   return expandSteps(topology, new Map()).selectedEntries.flatMap(({ steps }) =>
     steps.flatMap(step => {
-      const tightening = findTightening(step)
+      const restriction = findRestriction(step)
       return [
-        ...(tightening ? [buildRemainingRulesQuery(topology, step.host, tightening)] : []),
+        ...(restriction ? [buildRemainingRulesQuery(topology, step.host, restriction)] : []),
         ...(step.kind === 'step.firewall' ? [zonesQuery(step.host)] : []),
       ]
     }),
@@ -129,12 +134,12 @@ export function forecastZone(topology: Topology, context: ForecastContext): read
 /** Judges a host's firewall as it will be after the plan: which ports of the products it blocks, and which it cannot block. */
 export function forecastFirewall(topology: Topology, context: ForecastContext): readonly Caveat[] {
   const { step, facts, listPendingSteps } = context
-  const tightening = findTightening(step)
-  if (!tightening || !isPending(context)) return []
+  const restriction = findRestriction(step)
+  if (!restriction || !isPending(context)) return []
   const { host } = step
-  const { isEnabling, without } = tightening
+  const { isEnabling, without } = restriction
   // A step whose ports depend on the host's answers was not known when the queries were sent.
-  const answer = lookUpAnswer(buildRemainingRulesQuery(topology, host, tightening), facts)
+  const answer = lookUpAnswer(buildRemainingRulesQuery(topology, host, restriction), facts)
   const rules = listRules(listPendingSteps()).filter(({ isOpen }) => isOpen)
   const addressOf = (peer: HostName | undefined) => topology.hosts[peer ?? '']?.address
   // Clients may arrive in any zone.
@@ -144,7 +149,7 @@ export function forecastFirewall(topology: Topology, context: ForecastContext): 
     isEnabling
       ? answer?.active !== true
       : answer?.active !== false &&
-        reaches(peer, tightening.zone) &&
+        reaches(peer, restriction.zone) &&
         without.some(range => coversPort(range, port))
   const isOpenedTo = (peer: HostName | undefined, port: string): boolean =>
     rules.some(
@@ -154,7 +159,7 @@ export function forecastFirewall(topology: Topology, context: ForecastContext): 
         (rule.from === '' || isAddressInNetwork(addressOf(peer), rule.from) !== false),
     )
   const backend =
-    [tightening.backend, answer?.backend].find(name => name === 'firewalld' || name === 'nftables') ?? 'ufw'
+    [restriction.backend, answer?.backend].find(name => name === 'firewalld' || name === 'nftables') ?? 'ufw'
   const blocked = listPortsNeededOn(topology, host).flatMap((need): readonly Caveat[] => {
     const ports = mergePortRanges(
       need.ports.filter(
@@ -167,7 +172,7 @@ export function forecastFirewall(topology: Topology, context: ForecastContext): 
     if (ports.length === 0) return []
     const message = `after this step the firewall blocks ${ports.join(', ')}, and so cuts off ${need.use}. Open connections last, so that may show only at the next restart`
     const zone =
-      need.from === undefined ? tightening.zone : findOtherZone(topology, facts, host, addressOf(need.from))
+      need.from === undefined ? restriction.zone : findOtherZone(topology, facts, host, addressOf(need.from))
     const help = ports.includes('vrrp')
       ? adviseAllowingVrrp(backend, zone)
       : `add an earlier step, with 'from: NETWORK' to let only that network in: ${formatFirewallAction(ports, zone)}`

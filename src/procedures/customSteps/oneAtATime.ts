@@ -21,7 +21,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import { isBootSetting } from '../../steps/kinds/service.ts'
 import type { ExpandedEntry } from './expansion.ts'
 import { createAwaitedMembershipStepLookup } from './openings.ts'
-import { findOutages, listStartsOfStoppedPeers, type Outage, type Surroundings } from './outages.ts'
+import { findOutages, listStartsOfStoppedPeers, type Outage, type ExpectedCluster } from './outages.ts'
 import { listPendingSteps } from './pendingSteps.ts'
 import { findReachable, type Placement } from './place.ts'
 import { holdCausesUntilTheirTurn, type ListAncestors, sortOutages } from './turns.ts'
@@ -48,7 +48,7 @@ export function takeMembersDownOneAtATime(
   const listAncestors = (id: StepId): ReadonlySet<StepId> =>
     findReachable([id], later => byId.get(later)?.needs ?? [])
   const sorted = sortByDependencies(steps)
-  const surroundingsByPlace = new Map<string, Surroundings>()
+  const clusterByPlace = new Map<string, ExpectedCluster>()
   let pendingIds: ReadonlySet<StepId> | undefined
   const mayRun = ({ id }: Step): boolean =>
     (pendingIds ??= new Set(listPendingSteps(sorted, topology, facts).map(step => step.id))).has(id)
@@ -57,8 +57,8 @@ export function takeMembersDownOneAtATime(
     const entry = entries.get(step.id)
     if (entry === undefined) return []
     const place = [entry.spec.after, entry.spec.before, ...listOpeningsBefore(step.id)].join()
-    const surroundings = (): Surroundings =>
-      getOrCompute(surroundingsByPlace, place, () => {
+    const expectedCluster = (): ExpectedCluster =>
+      getOrCompute(clusterByPlace, place, () => {
         const ancestors = listAncestors(step.id)
         return forecastFactsAndMembersAfter(
           sorted.filter(({ id }) => ancestors.has(id)),
@@ -71,7 +71,7 @@ export function takeMembersDownOneAtATime(
       {
         step,
         disruptions: entry.disruptions?.get(step.id) ?? [],
-        surroundings,
+        expectedCluster,
         mayRun: () => mayRun(step),
       },
     ]
@@ -163,7 +163,7 @@ const identifyMember = ({ group, host }: Member): string => `${group?.name ?? ''
 function describePace(group: NonNullable<Member['group']>, outage: Outage): string {
   if (!group.isSetUpByCustomSteps) return ', one at a time'
   const peers = listPeersByGroup(outage, []).find(one => one.group.name === group.name)?.all ?? []
-  const { expected } = outage.surroundings
+  const { expected } = outage.expectedCluster
   const isGroupInService = peers.some(peer => peer.isMissed === true || checkHolds(peer.running, expected))
   if (!isGroupInService) return ''
   const leader = [...peers, ...outage.members].find(
@@ -220,7 +220,7 @@ function forecastFactsAndMembersAfter(
   topology: Topology,
   facts: Facts,
   products: readonly Product[],
-): Surroundings {
+): ExpectedCluster {
   const answeringHosts = listAnsweringHosts(facts)
   const maySkipBuiltInSteps = topology.only !== undefined
   const certainSteps = maySkipBuiltInSteps ? [] : earlierSteps.filter(step => !comesFromPlaybook(step))
@@ -264,7 +264,7 @@ function chainOutages(
 function listPeersByGroup(outage: Outage, concurrentOutages: readonly Outage[]) {
   const affectedGroups = [...outage.members].flatMap(member => member.group ?? [])
   const groupsByName = new Map(affectedGroups.map(group => [group.name, group]))
-  const clusterMembers = [...outage.surroundings.membersByHost.values()].flat()
+  const clusterMembers = [...outage.expectedCluster.membersByHost.values()].flat()
   const getHost = ({ first: firstStep }: Outage) => firstStep.host
   return [...groupsByName.values()].map(group => {
     const isInGroup = (member: Member): boolean => member.group?.name === group.name
@@ -286,7 +286,7 @@ function lacksQuorum({ needs = 0 }: NonNullable<Member['group']>, up: number, ho
  * A plan `--without` these peers then leaves the outage undone.
  */
 function buildWaitForSilentPeers(outage: Outage): readonly Op[] {
-  const isSilent = (peer: Member): boolean => !outage.surroundings.expected.has(factKey(peer.running))
+  const isSilent = (peer: Member): boolean => !outage.expectedCluster.expected.has(factKey(peer.running))
   const checks = listPeersByGroup(outage, []).flatMap(({ group, all: peers }) => {
     const silentPeers = peers.filter(isSilent)
     const answeringCount = countHosts(peers) - countHosts(silentPeers)
@@ -318,7 +318,7 @@ function planWaits(
     ...peers.flatMap(({ staying }) => staying).filter(peer => returned.has(identifyMember(peer))),
   ]
   const expected = factsAfterChecksPass(
-    outage.surroundings.expected,
+    outage.expectedCluster.expected,
     comingBack.flatMap(({ running, up = [] }) => [running, ...up]),
   )
   const downHosts = others.map(({ first }) => first.host).filter(host => host !== outage.first.host)
@@ -351,14 +351,14 @@ function planWaits(
 /** Extends the step that ends an outage. Its rollback waits as well, if it takes the members down once more. */
 function addReturn(
   step: Step,
-  { first, members, surroundings }: Outage,
+  { first, members, expectedCluster }: Outage,
   waits: readonly Op[],
 ): Partial<Step> {
   const { id, kind, run, undo, takes } = step
   const isFirstStep = id === first.id
   const upChecks = [...members].flatMap(({ up = [], isMissed }) => {
     if (isMissed) return up
-    return up.filter(check => !isFirstStep && checkHolds(check, surroundings.expected))
+    return up.filter(check => !isFirstStep && checkHolds(check, expectedCluster.expected))
   })
   // The rollback of a restart leaves a stopped unit stopped. A member that the run has made fail must come back, though.
   const units = kind === 'step.service' ? dropDuplicates([...members].map(({ livesOn }) => livesOn.unit)) : []

@@ -1,5 +1,5 @@
 /** Joins what custom steps touch with what the products live on, and so finds out when which member is down. */
-import type { Foundation, Member } from '../../compile/member.ts'
+import type { SystemDependencies, Member } from '../../compile/member.ts'
 import { checkHolds, contradictsExpectedJson } from '../../plan/check.ts'
 import { groupByKey } from '../../plan/collections.ts'
 import { getMember } from '../../plan/effects.ts'
@@ -10,7 +10,7 @@ import type { Disruption, UnitEffect } from '../../steps/kinds/disruptions.ts'
 import type { ExpandedEntry } from './expansion.ts'
 
 /** The cluster as a step finds it: after the built-in steps that it waits for. */
-export interface Surroundings {
+export interface ExpectedCluster {
   readonly expected: Facts
   readonly membersByHost: ReadonlyMap<HostName, readonly Member[]>
 }
@@ -18,7 +18,7 @@ export interface Surroundings {
 export interface DisruptingStep {
   readonly step: Step
   readonly disruptions: readonly Disruption[]
-  readonly surroundings: () => Surroundings
+  readonly expectedCluster: () => ExpectedCluster
   /** False if the plan finds nothing to do for the step. */
   readonly mayRun: () => boolean
 }
@@ -27,7 +27,7 @@ export interface DisruptingStep {
 export interface Outage {
   readonly first: Step
   readonly mayRun: () => boolean
-  readonly surroundings: Surroundings
+  readonly expectedCluster: ExpectedCluster
   readonly members: Set<Member>
   /** The steps that take a member down. */
   readonly causes: Step[]
@@ -36,7 +36,7 @@ export interface Outage {
 }
 
 /** An outage that has not ended yet, with the units that are stopped. */
-interface Ongoing {
+interface OpenOutage {
   readonly outage: Outage
   readonly stopped: Map<string, UnitEffect>
 }
@@ -44,20 +44,20 @@ interface Ongoing {
 /** @param steps in the order of their dependencies */
 export function findOutages(steps: readonly DisruptingStep[]): readonly Outage[] {
   const outages: Outage[] = []
-  const ongoing = new Map<HostName, Ongoing>()
+  const ongoing = new Map<HostName, OpenOutage>()
   for (const disrupting of steps) {
     const { step, disruptions, mayRun } = disrupting
-    const { outage, stopped }: Ongoing = ongoing.get(step.host) ?? {
+    const { outage, stopped }: OpenOutage = ongoing.get(step.host) ?? {
       outage: {
         first: step,
         mayRun,
-        surroundings: disrupting.surroundings(),
+        expectedCluster: disrupting.expectedCluster(),
         members: new Set<Member>(),
         causes: [],
       },
       stopped: new Map<string, UnitEffect>(),
     }
-    const { expected, membersByHost } = outage.surroundings
+    const { expected, membersByHost } = outage.expectedCluster
     for (const disruption of disruptions)
       for (const member of membersByHost.get(step.host) ?? []) {
         const { unit } = member.livesOn
@@ -110,7 +110,7 @@ function findEffectOnMember(
  * which would otherwise take away the majority that the first of them makes.
  */
 export function listStartsOfStoppedPeers(
-  { first, members, surroundings: { expected, membersByHost } }: Outage,
+  { first, members, expectedCluster: { expected, membersByHost } }: Outage,
   steps: readonly DisruptingStep[],
 ): readonly Step[] {
   const groups = [...members].flatMap(member => member.group ?? [])
@@ -174,7 +174,7 @@ export function listHostsThatMayGoDown(
 /** Returns what a disruption does to the unit that a member lives on. A reload that keeps serving counts as a start. */
 function findEffectOnMemberUnit(
   disruption: Disruption,
-  member: Foundation,
+  member: SystemDependencies,
   facts: Facts,
 ): UnitEffect | undefined {
   const { on: target, effect, unless: skipCheck } = disruption

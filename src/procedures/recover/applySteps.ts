@@ -1,7 +1,7 @@
 import { findDroppedReplicasAtRest, findGivenUpHostsAtRest } from '../../diagnosis/givenUpAtRest.ts'
 import { withRunningUcpVersion, withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
 import { type Finding, selectFindingsFor } from '../../findings/finding.ts'
-import type { Work } from '../../findings/doc.ts'
+import type { BlockedCommand } from '../../findings/doc.ts'
 import { filterStepsKeepingDependencies } from '../../plan/dependencies.ts'
 import { lookUpAnswer, type Facts, isFact } from '../../plan/fact.ts'
 import { parseFactKey } from '../../plan/factChanges.ts'
@@ -47,7 +47,7 @@ export function reuseApplySteps(
   return products.flatMap((product): readonly RecipePart[] => {
     const allowedKinds = kinds[product.name]
     if (!allowedKinds) return []
-    const work: Work[] = ['recover']
+    const work: BlockedCommand[] = ['recover']
     if (allowedKinds.length > 0) work.push('rebuild')
     if (allowedKinds.some(kind => MANAGER_JOIN_KINDS.includes(kind))) work.push('joinManager')
     const isWanted = (topology: Topology): boolean => product.wanted(topology)

@@ -38,7 +38,7 @@ export const balancerLoss: Recipe = defineRecoveryRecipe({
   name: 'lb-loss',
   title: 'The load balancer is lost',
   when: 'A balancer of the playbook does not run, has another configuration, or has a member out of its pools.',
-  ladder: [
+  outline: [
     'another balancer host is there: clients go to it by its address or by DNS; name the lost one with `--without`',
     'if the host is reachable: install missing packages, validate and load the configuration from the playbook, and enable every member',
     "if the load balancer is external: run the playbook's add command for each missing member",

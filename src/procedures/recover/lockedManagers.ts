@@ -60,7 +60,7 @@ function lockedManagersRecipe(section: ClusterSection): Recipe {
     name,
     title: `Managers${section === 'swarm' ? ' of a swarm without UCP' : ''} are locked because Docker was restarted`,
     when: 'Autolock is on, and a manager waits for its key: its engine was restarted by hand or by itself, or all were, as by a power cut.',
-    ladder: [
+    outline: [
       'a manager is at work: it tells the key, and the others are unlocked with it',
       `if no manager is running: the key comes from \`${section}.unlockKey\` of the playbook, or is asked at the terminal`,
       'nobody has the key: each backup set has it, in the file papers.tar; without one, the managers have to be given up (`--without`)',

@@ -47,7 +47,7 @@ export const loginLoss: Recipe = defineRecoveryRecipe({
   name,
   title: 'The registry is running, but cannot check logins with UCP',
   when: 'Replicas report a working database and answer every login with a server error, or refuse a login that UCP accepts. So pushes and private pulls fail.',
-  ladder: [
+  outline: [
     'bring back the manager or the balancer that the registry asks: logins work again at once, and nothing else is needed',
     'the host of the balancer answers: the balancer is installed if need be, and started',
     "it stays away for now (`--without HOST`): `reconfigure` points the registry at UCP's balanced name if that works, else at a healthy manager; the absent host may return",

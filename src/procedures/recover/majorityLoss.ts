@@ -9,7 +9,7 @@ import { withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
 import { lacksSharedFiles, sharedFilesQuery } from '../../diagnosis/storage.ts'
 import { listSwarmNodes } from '../../diagnosis/swarmNodes.ts'
 import { type Finding, createFinding, selectFindingsFor } from '../../findings/finding.ts'
-import type { Work } from '../../findings/doc.ts'
+import type { BlockedCommand } from '../../findings/doc.ts'
 import { chainSteps } from '../../plan/dependencies.ts'
 import { lookUpAnswer, isBeforeFirstQuery } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
@@ -87,7 +87,7 @@ export function planDtrRepair(lostHosts: readonly HostName[]): StepPlanner {
 
 export function buildDtrRepairPart(
   lostHosts: readonly HostName[],
-  moreWork: readonly Work[] = [],
+  moreWork: readonly BlockedCommand[] = [],
 ): RecipePart {
   return {
     productName: 'dtr',
@@ -218,7 +218,7 @@ export const majorityLoss: Recipe = defineRecoveryRecipe({
   name: 'dtr-majority-loss',
   title: 'DTR has lost its quorum, but one replica and its data have survived',
   when: 'Every replica that answers does so with an error, or none does; a host that answers still has the database of one.',
-  ladder: [
+  outline: [
     'bring nodes back: engine, network, disk; with a quorum nothing is lost (`runbook apply`)',
     'keep the survivor with the newest data: when its database files were last written decides; equal to the minute, one that runs, then the order of the playbook',
     'emergency-repair on it, once it has said again that the registry does not work: all other members are dropped, their volumes stay',

@@ -17,7 +17,7 @@ function managerLossRecipe(section: ClusterSection): Recipe {
     name,
     title: `A manager${isUcp ? '' : ' of a swarm without UCP'} is lost, but the remaining managers still have a quorum`,
     when: 'The managers have a leader, and one of the playbook is not reachable for them or not among them.',
-    ladder: [
+    outline: [
       'if the host is reachable and Docker is stopped: start Docker, and the manager resumes its role',
       'if the manager is lost (`--without HOST`): demote it, then remove it from the node list',
       `a new machine stands under its name: the same, then engine, join as a manager, and wait until ${isUcp ? 'its controller answers with 200' : 'the others reach it'}`,

@@ -122,7 +122,7 @@ export const memberLoss: Recipe = defineRecoveryRecipe({
   name: 'registry-member-loss',
   title: 'A host of the open-source registry is lost',
   when: 'The registry does not answer on a host, or is not installed there any more. The others serve the same images.',
-  ladder: [
+  outline: [
     'this is not urgent: the other members keep serving, and the load balancer skips members that are down',
     'if the host is reachable: restore the files, start the member and verify its storage access, then enable it in the load balancer',
     'if a new machine has the same name: mount the storage and install the package first, then continue as above',
@@ -159,7 +159,7 @@ export const openRegistryStorageLoss: Recipe = defineRecoveryRecipe({
   name: 'registry-storage-loss',
   title: 'The storage of the open-source registry is lost, unreachable or not writable',
   when: 'Members answer that they do not reach their storage, or hosts that look into it are refused.',
-  ladder: [
+  outline: [
     'repair the storage (server, export, mount, firewall, free space, keys); the registry itself needs no change',
     'each host writes its marker and sees those of all others again: until then the recipe stops here and says what each host was told',
     'members that do not become healthy by themselves are restarted, one after another, and prove that they write and see what the others do',

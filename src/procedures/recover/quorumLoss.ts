@@ -213,7 +213,7 @@ export const quorumLoss: Recipe = defineRecoveryRecipe({
   name: 'ucp-quorum-loss',
   title: 'The managers have lost their quorum, and one manager survives',
   when: 'A manager answers, and none sees a leader. Services go on; nothing can be changed.',
-  ladder: [
+  outline: [
     'bring the missing managers back: engine, network, disk; with a quorum nothing is lost (`runbook apply`)',
     'keep one manager: one that says that it is one, before others one whose UCP databases run, then the order of the playbook; the others that still run are a minority of the old group and can do nothing alone',
     'swarm: `docker swarm init --force-new-cluster` there, then a snapshot; services, tasks and workers stay',
@@ -235,7 +235,7 @@ export const swarmQuorumLoss: Recipe = defineRecoveryRecipe({
   name: 'swarm-quorum-loss',
   title: 'A swarm without UCP has lost its quorum, and one manager survives',
   when: 'A manager answers, and none sees a leader. Services go on; nothing can be changed.',
-  ladder: [
+  outline: [
     'bring the missing managers back: engine, network, disk; with a quorum nothing is lost (`runbook apply`)',
     'keep one manager: one that says that it is one, in the order of the playbook; the others that still run are a minority of the old group and can do nothing alone',
     '`docker swarm init --force-new-cluster` there, then a snapshot; services, tasks and workers stay',

@@ -12,7 +12,7 @@ export interface Recipe {
   readonly title: string
   readonly when: string
   /** The recovery options to show to the operator, from the first thing to try to the last resort. */
-  readonly ladder: readonly string[]
+  readonly outline: readonly string[]
   readonly source: string
   /**
    * True if this procedure restores a backup after a total loss.

@@ -56,7 +56,7 @@ export const replicaLoss: Recipe = defineRecoveryRecipe({
   name: 'dtr-replica-loss',
   title: 'A DTR replica is lost, but its host is still reachable',
   when: 'Some replicas are unhealthy, but more than half are still healthy.',
-  ladder: [
+  outline: [
     'its containers are there and have stopped, or its engine has: start them; its data is on that host, and nothing changes for the others',
     'it runs and is unhealthy, or nothing of it is left: remove its id through a healthy member, out of the balancer first, one id a run',
     'only then join it anew on its host: joining before removing can split the registry in two halves that both write',
@@ -93,7 +93,7 @@ export const nodeLoss: Recipe = defineRecoveryRecipe({
   name: 'dtr-node-loss',
   title: 'A host that runs a DTR replica is lost',
   when: 'A host of a replica does not answer any more, or answers as a bare machine, while more than half of the members are healthy.',
-  ladder: [
+  outline: [
     'bring the host back as it was: then it is dtr-replica-loss, or nothing at all',
     'it is gone (`--without HOST`): strike its node off the swarm, remove its id through a healthy member; what remains is seen whole',
     'a new machine stands under its name: the same, then engine, swarm and join on it',

@@ -10,7 +10,7 @@ export const serviceLoss: Recipe = defineRecoveryRecipe({
   name: 'service-loss',
   title: 'A service of your own has lost its data, which must be restored from a backup',
   when: 'Fewer members than the service needs still have its data.',
-  ladder: [
+  outline: [
     "look for the members' old disks: with them, the data is newer than any backup",
     'stop all members, put the data in place and start them together (`runbook restore`)',
     'a new backup',

@@ -192,7 +192,7 @@ export const siteRejoin: Recipe = defineRecoveryRecipe({
   name: 'site-rejoin',
   title: 'A data centre that was declared lost is reachable again',
   when: 'Hosts that were removed from the swarm or the registry are reachable again, and the cluster runs without them.',
-  ladder: [
+  outline: [
     'managers first, since their quorum protects all that follows: one after another, its engine on, cleared of the old group, joined and healthy before the next is looked at; all others of them are off meanwhile',
     'workers and hosts of the registry: their engines on; they kept their place on the list, or join anew',
     'replicas: one engine after another on and its old registry data deleted, then joined one at a time',

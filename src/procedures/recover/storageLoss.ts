@@ -42,7 +42,7 @@ export const storageLoss: Recipe = defineRecoveryRecipe({
   name: 'storage-loss',
   title: "The registry's storage is lost, unreachable or not writable",
   when: 'Replicas answer that they do not reach their storage, or hosts that look into it are refused. All replicas are unhealthy at once: no replica is removed for it.',
-  ladder: [
+  outline: [
     'repair the storage (server, export, mount, firewall, free space, keys); the registry itself needs no change',
     'each host writes its marker and sees those of all others again, which is also the proof that it can be written: until then the recipe stops here and says what each host was told',
     'replicas that do not become healthy by themselves are restarted, one after another, so that they mount anew',

@@ -18,7 +18,7 @@ export const dtrTotalLoss: Recipe = defineRecoveryRecipe({
   name: 'dtr-total-loss',
   title: 'All DTR replicas are lost, so the registry must be restored from a backup',
   when: 'Swarm and UCP stand, and no host has the database of a replica. The hosts cannot tell this from a registry that never was.',
-  ladder: [
+  outline: [
     'look for a disk that still has volumes dtr-rethink-ID: then it is dtr-majority-loss',
     'restore the registry from the newest complete set: metadata into a new replica of the same id and version, images, then joins (`runbook restore`)',
     'the vulnerability database is downloaded again; new backups',
@@ -58,7 +58,7 @@ export const openRegistryTotalLoss: Recipe = defineRecoveryRecipe({
   name: 'registry-total-loss',
   title: 'The images of the open-source registry are lost',
   when: 'The storage can be used and has no image. The hosts cannot tell this from a registry that nobody has pushed to yet.',
-  ladder: [
+  outline: [
     'look for the images: another export, another folder, a snapshot of the storage; then `runbook apply` is enough',
     'the images come out of the newest complete set, before the members start (`runbook restore`)',
     'what was pushed after that set is pushed again; a new backup',
@@ -96,7 +96,7 @@ function totalLossRecipe(section: ClusterSection): Recipe {
     name,
     title: `All managers are lost, so ${isUcp ? 'swarm and UCP' : 'the swarm (without UCP)'} must be restored from a backup`,
     when: 'No host says that it is a manager. The hosts cannot tell this from a cluster that never was.',
-    ladder: isUcp
+    outline: isUcp
       ? [
           'start the engine of any manager whose disk is there: then it is ucp-quorum-loss',
           'restore in this order: swarm on a host of the address it was backed up from, UCP of the same version, managers and workers, then the registry (`runbook restore`)',

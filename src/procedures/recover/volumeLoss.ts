@@ -10,7 +10,7 @@ export const volumeLoss: Recipe = defineRecoveryRecipe({
   name: 'volume-loss',
   title: 'A node has lost the volume of a service, which must be restored from a backup',
   when: 'The swarm stands, and a volume is gone from the node on which it lay.',
-  ladder: [
+  outline: [
     "look for the node's old disk: with it, the data is newer than any backup",
     'stop the service, let the node join again, restore the volume and start the service (`runbook restore`)',
     'a new backup',

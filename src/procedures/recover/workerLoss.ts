@@ -10,7 +10,7 @@ export const workerLoss: Recipe = defineRecoveryRecipe({
   name: 'worker-loss',
   title: 'A worker was reinstalled, or its engine is stopped',
   when: 'The managers have a leader and list a worker as down, whose host answers.',
-  ladder: [
+  outline: [
     'Docker is stopped: start it',
     'a new machine stands under its name: install the engine, remove the old node from the list, and join',
     'it had the data of a volume: volume-loss',

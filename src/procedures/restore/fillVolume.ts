@@ -18,7 +18,7 @@ import { TRIAL_SCRIPTS } from '../../products/volumes/trialScripts.ts'
 import { locateDataPart, type RestoreSource } from './steps.ts'
 
 /** A part of a backup set, and where it goes. */
-export interface Filling {
+export interface VolumeRestore {
   readonly volume: Volume
   readonly part: StoredDataPart
   readonly host: HostName
@@ -56,7 +56,7 @@ export function describeUnloadableDump({ decision }: Volume, { database }: Store
 }
 
 /** Lists the arguments by which a script knows the room for an archive and its new volume. */
-export function listSizeArgs({ volume, part, staging, archive }: Filling): readonly string[] {
+export function listSizeArgs({ volume, part, staging, archive }: VolumeRestore): readonly string[] {
   const archiveMegabytes = Math.ceil(part.bytes / 1024 ** 2)
   const dataMegabytes = part.megabytes ?? (part.how === 'copy' ? archiveMegabytes : '')
   return [staging, archive, archiveMegabytes, volume.name, dataMegabytes].map(String)
@@ -66,7 +66,7 @@ export function buildFillOps(
   topology: Topology,
   manager: HostName,
   source: RestoreSource,
-  { volume, part, host, staging, archive, isTrial }: Filling,
+  { volume, part, host, staging, archive, isTrial }: VolumeRestore,
 ): readonly Op[] {
   const long = { timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS }
   const scripts = isTrial ? TRIAL_SCRIPTS : { unpack: unpackScript, load: loadScript, check: checkScript }

@@ -36,7 +36,7 @@ import {
   buildFillOps,
   canFill,
   describeUnloadableDump,
-  type Filling,
+  type VolumeRestore,
   listSizeArgs,
   WRITE_LOAD,
 } from './fillVolume.ts'
@@ -61,13 +61,15 @@ export function productsForTrial(
       ...listVolumeQueries(topology, facts),
     ],
     findings: (topology, facts) =>
-      listFillings(topology, facts, source).flatMap(filling => checkCanBeTried(topology, facts, filling)),
+      listFillings(topology, facts, source).flatMap(volumeRestore =>
+        checkCanBeTried(topology, facts, volumeRestore),
+      ),
     planners: {
       converge({ topology, facts, after }) {
         const fillings = listFillings(topology, facts, source)
         return chainSteps(
           after,
-          fillings.flatMap(filling => buildTrialSteps(topology, facts, source, filling)),
+          fillings.flatMap(volumeRestore => buildTrialSteps(topology, facts, source, volumeRestore)),
         )
       },
     },
@@ -83,7 +85,7 @@ function listFillings(
   topology: Topology,
   facts: Facts,
   { data = [], only, spool }: RestoreSource,
-): readonly Filling[] {
+): readonly VolumeRestore[] {
   return locateVolumes(topology, facts).flatMap(located => {
     const { volume, runsOn } = located
     const part = data.find(({ name }) => name === nameVolumeData(volume))
@@ -97,7 +99,7 @@ function listFillings(
   })
 }
 
-function checkCanBeTried(topology: Topology, facts: Facts, { volume, part }: Filling): Finding | [] {
+function checkCanBeTried(topology: Topology, facts: Facts, { volume, part }: VolumeRestore): Finding | [] {
   const refuse = (why: string, help: string) =>
     createFinding('RB1462', getVolumePath(volume), `${part.name} cannot be tried: ${why}`, help)
   if (!canFill(volume, part)) return refuse(describeUnloadableDump(volume, part), WRITE_LOAD)
@@ -113,9 +115,9 @@ function buildTrialSteps(
   topology: Topology,
   facts: Facts,
   source: RestoreSource,
-  filling: Filling,
+  volumeRestore: VolumeRestore,
 ): readonly Step[] {
-  const { volume, part, host, staging, archive } = filling
+  const { volume, part, host, staging, archive } = volumeRestore
   const manager = pickStackManager(topology, facts)
   const isDump = part.how === 'dump'
   const service = findDumpingUser(volume)?.spec.Name ?? ''
@@ -138,8 +140,8 @@ function buildTrialSteps(
     title: `Restore ${describeDataPart(part)} on trial, beside the live one`,
     run: [
       ...removeLoader,
-      volumeScriptOp(host, beginScript, 'begin', listSizeArgs(filling), long),
-      ...buildFillOps(topology, manager, source, filling),
+      volumeScriptOp(host, beginScript, 'begin', listSizeArgs(volumeRestore), long),
+      ...buildFillOps(topology, manager, source, volumeRestore),
     ],
     within: [group],
     takes: { p50Seconds: 60, p90Seconds: 1800 },

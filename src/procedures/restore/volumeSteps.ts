@@ -28,7 +28,7 @@ import {
 } from '../../products/volumes/ops.ts'
 import { prepareScript, roomScript, setAsideScript, swapScript } from '../../products/volumes/scripts.ts'
 import { pickStackManager } from '../apply/stacks/observation.ts'
-import { buildFillOps, type Filling, findLoading, listSizeArgs } from './fillVolume.ts'
+import { buildFillOps, type VolumeRestore, findLoading, listSizeArgs } from './fillVolume.ts'
 import { LEFT_BEHIND, restoreFolderOf, type RestoreSource, SET_ASIDE } from './steps.ts'
 import { chooseVolumeTargets, type VolumeTarget } from './volumeTargets.ts'
 
@@ -127,7 +127,7 @@ export function listStoppedServices(targets: readonly VolumeTarget[]): readonly 
   return listServicesToHold(locations)
 }
 
-function locateFilling(source: RestoreSource, { volume, part, host }: VolumeTarget): Filling {
+function locateFilling(source: RestoreSource, { volume, part, host }: VolumeTarget): VolumeRestore {
   const staging = `${toPlainName(volume.name)}.restoring`
   return { volume, part, host, staging, archive: `${restoreFolderOf(source)}/${part.file}` }
 }
@@ -157,7 +157,7 @@ function buildRestoreStep(
 ): Step {
   const { located, volume, part, host } = target
   const { name, stack } = volume
-  const filling = locateFilling(source, target)
+  const volumeRestore = locateFilling(source, target)
   const hold = buildHoldOp(manager, listStoppedServices([target]))
   const { restore, copyId } = identifyRestore(source, target)
   const born = { fact: factQuery(copiesFact, host, [name]), pick: '0.born' }
@@ -190,11 +190,11 @@ function buildRestoreStep(
     needs: [],
     run: [
       hold,
-      volumeScriptOp(host, prepareScript, 'prepare', [...listSizeArgs(filling), ''], LONG),
-      ...buildFillOps(topology, manager, source, filling),
+      volumeScriptOp(host, prepareScript, 'prepare', [...listSizeArgs(volumeRestore), ''], LONG),
+      ...buildFillOps(topology, manager, source, volumeRestore),
       // Holding the services again removes the copy of the service that has loaded a dump.
       hold,
-      volumeScriptOp(host, swapScript, 'swap', [name, filling.staging, stack.name, copyId], LONG),
+      volumeScriptOp(host, swapScript, 'swap', [name, volumeRestore.staging, stack.name, copyId], LONG),
       rehome,
     ],
     goal: [{ ...usesQuery(topology, manager), is: { volumes: { [name]: { home: { restore } } } } }],

@@ -21,12 +21,12 @@ stat -f -c '%S %a %c %d %n' "$root" "$@"`
 export const DISK_FULL_MB = 200
 const MIN_FREE_INODES = 1_000
 
-type Room = { readonly path: string; readonly freeMb: number; readonly freeInodes?: number }
+type FreeSpace = { readonly path: string; readonly freeMb: number; readonly freeInodes?: number }
 
-const isFull = ({ freeMb, freeInodes = Infinity }: Room): boolean =>
+const isFull = ({ freeMb, freeInodes = Infinity }: FreeSpace): boolean =>
   freeMb < DISK_FULL_MB || freeInodes < MIN_FREE_INODES
 
-export const dataRootFact: Fact<Room> = {
+export const dataRootFact: Fact<FreeSpace> = {
   name: 'docker.room',
   about:
     "The engine's data folder, or containerd's if only that is full, and the room on its disk: {path, freeMb, freeInodes?}. Used only by `status`.",
@@ -35,7 +35,7 @@ export const dataRootFact: Fact<Room> = {
   probe: () => scriptCommand(ROOM_SCRIPT, ROOM_SCRIPT_NAME, []),
   parse({ code, stdout }) {
     const rooms = [...stdout.matchAll(/^(\d+) (\d+) (\d+) (\d+) (.+)\n/gm)].map(
-      ([, size, blocks, inodes, freeInodes, path = '']): Room => ({
+      ([, size, blocks, inodes, freeInodes, path = '']): FreeSpace => ({
         path,
         freeMb: Math.floor((Number(size) * Number(blocks)) / 2 ** 20),
         ...(inodes !== '0' && { freeInodes: Number(freeInodes) }),
@@ -46,8 +46,8 @@ export const dataRootFact: Fact<Room> = {
 }
 
 export function describeFullDataRoot(host: HostName, facts: Facts): string | undefined {
-  const room = lookUpAnswer(factQuery(dataRootFact, host), facts)
-  if (!room || !isFull(room)) return undefined
-  const { path, freeMb, freeInodes = 0 } = room
+  const freeSpace = lookUpAnswer(factQuery(dataRootFact, host), facts)
+  if (!freeSpace || !isFull(freeSpace)) return undefined
+  const { path, freeMb, freeInodes = 0 } = freeSpace
   return `the disk of ${path} is full: ${freeMb < DISK_FULL_MB ? `${freeMb} MB` : `${freeInodes} inodes`} free`
 }

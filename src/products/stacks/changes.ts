@@ -32,7 +32,7 @@ export type StackChange = {
   readonly scaled?: readonly string[]
 }
 
-interface StackNow {
+interface CurrentStack {
   readonly services: ReadonlyMap<string, StoredService>
   readonly tasks: readonly Task[]
   readonly saved: readonly ServiceSpec[]
@@ -74,7 +74,7 @@ function withSafeUpdateConfig(spec: ServiceSpec, mustStopFirst = true): ServiceS
 }
 
 /** Returns the spec that a service's healthy tasks run with, if it needs a revert. */
-function findSpecToRevertTo({ Spec, PreviousSpec = Spec }: StoredService, { tasks, list }: StackNow) {
+function findSpecToRevertTo({ Spec, PreviousSpec = Spec }: StoredService, { tasks, list }: CurrentStack) {
   const healthyTaskId = list('reverts').get(Spec.Name)
   const healthyTask = tasks.find(({ ID }) => ID === healthyTaskId)
   return healthyTask && preservePin(Spec, { ...PreviousSpec, TaskTemplate: healthyTask.Spec })
@@ -91,7 +91,7 @@ function preserveLiveSettings(
 }
 
 /** Services with the label count too, since an attempt that met a newer version halfway may have changed them. */
-function formatAwaitLines({ services }: StackNow, updatedNames: readonly string[]): readonly string[] {
+function formatAwaitLines({ services }: CurrentStack, updatedNames: readonly string[]): readonly string[] {
   if (updatedNames.length === 0) return []
   const wasUpdatedByEarlierAttempt = ({ Spec }: StoredService) => Spec.Labels?.[SUSPENDED_LABEL]
   return [...services]
@@ -102,24 +102,26 @@ function formatAwaitLines({ services }: StackNow, updatedNames: readonly string[
 const omitUpdateConfig = (spec: ServiceSpec): string =>
   formatSpec(applyPatch(withOriginalUpdateConfig(spec), { UpdateConfig: null }))
 
-const mapServices = ({ services }: StackNow, toLine: (live: StoredService) => string | readonly string[]) =>
-  [...services.values()].flatMap(toLine)
+const mapServices = (
+  { services }: CurrentStack,
+  toLine: (live: StoredService) => string | readonly string[],
+) => [...services.values()].flatMap(toLine)
 
 const CHANGES = {
   /** The specs of the release that last ran, for an undo record. */
-  note: (now: StackNow) =>
+  note: (now: CurrentStack) =>
     mapServices(now, live => {
       const spec = withOriginalUpdateConfig(findSpecToRevertTo(live, now) ?? live.Spec)
       return `${spec.Name} ${formatSpec(spec)}`
     }),
 
-  finish: (now: StackNow) => mapServices(now, ({ Spec }) => formatSpec(withOriginalUpdateConfig(Spec))),
+  finish: (now: CurrentStack) => mapServices(now, ({ Spec }) => formatSpec(withOriginalUpdateConfig(Spec))),
 
   /**
    * A swarm updates tasks in any order, so a second broken release would stop a healthy task while the first still keeps one
    * down. The deployment goes on if the earlier release does not come up either, since it may be the repair.
    */
-  revert: (now: StackNow) => [
+  revert: (now: CurrentStack) => [
     ...mapServices(now, live => {
       const spec = findSpecToRevertTo(live, now)
       if (!spec) return []
@@ -136,7 +138,7 @@ const CHANGES = {
    * Another update looks at all slots anew, and stops their surplus tasks. The swarm no longer places a pending task once its
    * service has changed (`noSuitableNode`), so then all tasks are replaced.
    */
-  unjam: (now: StackNow) => [
+  unjam: (now: CurrentStack) => [
     ...mapServices(now, live => {
       const { Name, TaskTemplate } = live.Spec
       const jam = now.list('jams').get(Name)
@@ -152,18 +154,18 @@ const CHANGES = {
   ],
 
   /** Any update would set a paused one going, which stops one more task, and would hide that the swarm has rolled back. */
-  'own-config': (now: StackNow) =>
+  'own-config': (now: CurrentStack) =>
     mapServices(now, live => {
       const [own, state = ''] = [withOriginalUpdateConfig(live.Spec), live.UpdateStatus?.State]
       const mustStay = state.startsWith('rollback') || (state === 'paused' && !now.isReady(own.Name))
       return own === live.Spec || mustStay ? [] : requestSpec(live, own)
     }),
 
-  revive: (now: StackNow, { names = [...now.list('revivals').keys()] }: StackChange) =>
+  revive: (now: CurrentStack, { names = [...now.list('revivals').keys()] }: StackChange) =>
     mapServices(now, live => (names.includes(live.Spec.Name) ? requestSpec(live, live.Spec) : [])),
 
   /** Removals come first, which frees their ports. Another `ForceUpdate` would restart the tasks of an unchanged service. */
-  return: ({ services, saved }: StackNow, change: StackChange) => [
+  return: ({ services, saved }: CurrentStack, change: StackChange) => [
     ...(change.removed ?? []).flatMap(name => (services.has(name) ? `remove ${name}` : [])),
     ...saved
       .filter(({ Name }) => change.names?.includes(Name))
@@ -176,7 +178,7 @@ const CHANGES = {
   ],
 
   /** A paused update to the saved spec stays paused, since it would stop one more task. Without saved specs, `undoScript` decides. */
-  undo: ({ services, saved, list }: StackNow, change: StackChange) => [
+  undo: ({ services, saved, list }: CurrentStack, change: StackChange) => [
     ...[...services.keys()].flatMap(name =>
       saved.length === 0 || saved.some(({ Name }) => Name === name) ? [] : `remove ${name}`,
     ),
@@ -225,7 +227,7 @@ export const stackRequestsFact: Fact<{ readonly lines: string }> = {
     const saved = change.release ? unzipConfigData(JSON.parse(savedText) as ApiConfig) : savedText
     const savedIn = change.release ? `release ${change.release}` : `the undo record ${change.note ?? ''}`
     const splitWord = (word: string) => [...word.split('='), ''].slice(0, 2) as [string, string]
-    const now: StackNow = {
+    const now: CurrentStack = {
       services: new Map(services.map(service => [service.Spec.Name, service])),
       tasks,
       saved: splitSavedSpecs(saved, savedIn, report).map(parseSavedSpec),

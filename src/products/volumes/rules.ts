@@ -16,20 +16,20 @@ export function checkVolumeDecisions(topology: Topology): readonly Finding[] {
   return stacks.flatMap(stack => {
     const volumes = listVolumes(topology).filter(volume => volume.stack === stack)
     return Object.entries(stack.volumes ?? {}).flatMap(([key, decision]) => {
-      const [message, help] = findObjection(key, decision, volumes) ?? []
+      const [message, help] = findViolation(key, decision, volumes) ?? []
       const path = ['stacks', stack.name, 'volumes', key]
       return message === undefined ? [] : createFinding('RB1440', path, `volume ${key} ${message}`, help)
     })
   })
 }
 
-type Objection = readonly [message: string, help: string]
+type Violation = readonly [message: string, help: string]
 
-function findObjection(
+function findViolation(
   key: string,
   decision: VolumeDecision,
   volumesOfStack: readonly Volume[],
-): Objection | undefined {
+): Violation | undefined {
   const volume = volumesOfStack.find(candidate => candidate.key === key)
   if (volume) return findContradiction(decision) ?? findBackupObstacle(volume)
   // A misspelt name is harmless only if nothing is to be kept.
@@ -43,7 +43,7 @@ function findObjection(
 
 const withoutDumpOptions = ({ count: _, service: __, ...rest }: VolumeDecision): VolumeDecision => rest
 
-function findContradiction(decision: VolumeDecision): Objection | undefined {
+function findContradiction(decision: VolumeDecision): Violation | undefined {
   const kinds = KINDS.filter(kind => decision[kind] !== undefined)
   if (kinds.length !== 1)
     return [`has ${kinds.join(' and ') || 'no decision'}`, `write exactly one of ${KINDS.join(', ')}`]
@@ -55,7 +55,7 @@ function findContradiction(decision: VolumeDecision): Objection | undefined {
   return undefined
 }
 
-function findBackupObstacle(volume: Volume): Objection | undefined {
+function findBackupObstacle(volume: Volume): Violation | undefined {
   const { decision, whyNotLocal, users } = volume
   if (isBackedUp(decision) && whyNotLocal)
     return [`${whyNotLocal}, so it cannot be backed up`, "write 'elsewhere' or 'disposable'"]

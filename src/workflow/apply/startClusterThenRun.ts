@@ -53,7 +53,7 @@ function addStepsBeforeEngines(product: Product): Product {
 }
 
 /** Returns the recipe that must start the cluster before the plan of `apply` can be trusted, if any. */
-export function chooseStarter(context: RecoveryContext): Recipe | undefined {
+export function chooseStartRecipe(context: RecoveryContext): Recipe | undefined {
   // DTR lists its replicas only after a login, which needs the balancer.
   const starters = [
     powerCut,
@@ -82,7 +82,7 @@ export async function startClusterThenRun(
   const defer = (observation: Observation): boolean => {
     const mayStart =
       starts === 0 || (starts < MOST_STARTS && findEnginesToStart(topology, observation.facts).length > 0)
-    chosen.starter = mayStart ? chooseStarter({ topology, facts: observation.facts, lost }) : undefined
+    chosen.starter = mayStart ? chooseStartRecipe({ topology, facts: observation.facts, lost }) : undefined
     return chosen.starter !== undefined
   }
   const { code } = await planAndRun({ ...request, defer }, args, io)

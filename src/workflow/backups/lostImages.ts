@@ -37,7 +37,7 @@ import { explainBrokenImages } from '../../products/inventory/status.ts'
 import { StoreError } from '../../run/store.ts'
 import type { Connection } from '../observe/hostSessions.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
-import { listBackups, withoutDamagedWayBack } from '../observe/restorable.ts'
+import { listBackups, withoutDamagedRestoreOption } from '../observe/restorable.ts'
 import type { Restorable } from '../observe/observation.ts'
 import { readInventory } from './assessedBackups.ts'
 import { openBackups } from './backups.ts'
@@ -87,8 +87,8 @@ export async function findLostImages(
   const brokenSampleTags = sampleSymptom === undefined ? undefined : broken
   const lostTags = comparison ? listRestorableTags(topology, comparison) : brokenSampleTags
   if (source?.set && source.name !== loss?.triedSet && mayBackupContainLostImages(tagsOfBackup, lostTags))
-    return withoutDamagedWayBack(
-      { ...reportLoss(message, chooseWayBack(topology, source.set, isEmpty, file)), source },
+    return withoutDamagedRestoreOption(
+      { ...reportLoss(message, chooseRestoreOption(topology, source.set, isEmpty, file)), source },
       file,
     )
   // A broken sample has a finding of its own.
@@ -110,16 +110,16 @@ function collectEvidenceOfImageLoss(topology: Topology, facts: Facts, knownLoss:
 
 const NO_BACKUP_HELP = `check first that the right storage is mounted. No backup can bring the missing images back: push again what you still have, then accept ${IMAGES_LOST} in the playbook and apply it`
 
-interface WayBack {
+interface RestoreOption {
   readonly help: string
   readonly wayBack: Extract<DataState, { is: 'lost' }>['wayBack']
 }
 
-function adviseManualRepair(help: string): WayBack {
+function adviseManualRepair(help: string): RestoreOption {
   return { help, wayBack: { explain: IMAGES_LOST, help } }
 }
 
-function reportLoss(message: string, { help, wayBack }: WayBack): Restorable {
+function reportLoss(message: string, { help, wayBack }: RestoreOption): Restorable {
   return {
     finding: createFinding(IMAGES_LOST, [], message, help),
     data: { is: 'lost', part: 'images', wayBack },
@@ -232,12 +232,12 @@ async function readPullableTags(
   }
 }
 
-function chooseWayBack(
+function chooseRestoreOption(
   topology: Topology,
   { set: backupName, images }: BackupSet,
   isEmpty: boolean,
   file: string,
-): WayBack {
+): RestoreOption {
   if (images?.kind === 'elsewhere')
     return adviseManualRepair(
       `set ${backupName} has no copy of the images. It says where they are kept: ${images.where}`,

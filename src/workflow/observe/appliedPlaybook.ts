@@ -2,10 +2,10 @@
 import type { Io } from '../../adapters/terminal/io.ts'
 import { explainContradiction, listContradictionQueries } from '../../diagnosis/contradictions.ts'
 import {
-  type Edition,
-  findAppliedEdition,
+  type PlaybookVersion,
+  findAppliedVersion,
   listEditedKeys,
-  listRecordKeepers,
+  listRecordHosts,
   listRecordQueries,
   readRecordCopies,
   type RecordCopies,
@@ -44,7 +44,7 @@ export async function chooseBaseline(
   copies: RecordCopies,
   connection: Connection,
 ): Promise<Baseline> {
-  const applied = findAppliedEdition(copies)
+  const applied = findAppliedVersion(copies)
   const { cluster, ...rest } = playbook
   if (!applied || !cluster) return { editedKeys: [], playbooks: [], findings: [] }
   const playbooks: ValidPlaybook[] = []
@@ -98,7 +98,7 @@ export async function readHostsAsApplied(
 export async function readAppliedPlaybook(
   written: ValidPlaybook,
   io: Io,
-  hosts = listRecordKeepers(written.topology),
+  hosts = listRecordHosts(written.topology),
 ): Promise<ValidPlaybook | undefined> {
   const { topology, without, folder } = written
   const connection = await openHostSessions({ ...topology, without }, folder, io, undefined, 'look')
@@ -112,12 +112,12 @@ export async function readAppliedPlaybook(
   }
 }
 
-function noteEditsLeftOut(applied: Edition, edits: readonly string[]): Finding {
+function noteEditsLeftOut(applied: PlaybookVersion, edits: readonly string[]): Finding {
   const message = `this plan follows what was applied ${describeRun(applied)}, and leaves out the edit of ${edits.join(', ')}`
   return createFinding('RB1280', [], sanitizeOutput(message), '`runbook apply FILE` carries the edit out')
 }
 
-function warnOfContradiction(applied: Edition, contradiction: string): Finding {
+function warnOfContradiction(applied: PlaybookVersion, contradiction: string): Finding {
   const message = `this plan follows the playbook, since the record of what was applied ${describeRun(applied)} is out of date: ${contradiction}`
   return createFinding(
     'RB1284',

@@ -1,10 +1,10 @@
 import {
-  type Edition,
+  type PlaybookVersion,
   findAgreedRecord,
   getRecordPath,
   listDissentingHosts,
   listEditedKeys,
-  listRecordKeepers,
+  listRecordHosts,
   readRecordCopies,
   type RecordCopies,
 } from '../../diagnosis/record.ts'
@@ -21,10 +21,10 @@ export function getRecordCopies(
   { topology }: Pick<ValidPlaybook, 'topology'>,
   { firstRound }: FirstRound,
 ): RecordCopies {
-  return readRecordCopies(topology.name, listRecordKeepers(topology), firstRound?.facts ?? new Map())
+  return readRecordCopies(topology.name, listRecordHosts(topology), firstRound?.facts ?? new Map())
 }
 
-export const describeRun = ({ at, by }: Edition): string => `on ${formatUtcTime(at)} by ${by}`
+export const describeRun = ({ at, by }: PlaybookVersion): string => `on ${formatUtcTime(at)} by ${by}`
 
 /** Warns of copies of the record that are not used, and of a playbook that is older than the applied one. */
 export function checkRecord(playbook: ValidPlaybook, observation: FirstRound): readonly Finding[] {
@@ -49,16 +49,19 @@ export function checkRecord(playbook: ValidPlaybook, observation: FirstRound): r
       ),
     )
   const record = findAgreedRecord(copies)
-  const lastEdition = record?.begun ?? record?.applied
-  if (lastEdition) findings.push(...checkCommitIsNotOlder(playbook, lastEdition))
+  const lastVersion = record?.begun ?? record?.applied
+  if (lastVersion) findings.push(...checkCommitIsNotOlder(playbook, lastVersion))
   return findings
 }
 
-function checkCommitIsNotOlder({ cluster, folder }: ValidPlaybook, edition: Edition): readonly Finding[] {
-  const edits = cluster ? listEditedKeys(edition.sections, cluster.sections) : []
-  if (edits.length === 0 || !edition.commit) return []
+function checkCommitIsNotOlder(
+  { cluster, folder }: ValidPlaybook,
+  playbookVersion: PlaybookVersion,
+): readonly Finding[] {
+  const edits = cluster ? listEditedKeys(playbookVersion.sections, cluster.sections) : []
+  if (edits.length === 0 || !playbookVersion.commit) return []
   const head = readHeadCommit(folder)
-  if (!head || head.seconds >= edition.commit.seconds) return []
-  const message = `this checkout (${head.id.slice(0, 8)}) is older than commit ${edition.commit.id.slice(0, 8)}, which was applied ${describeRun(edition)}, and differs in ${edits.join(', ')}`
+  if (!head || head.seconds >= playbookVersion.commit.seconds) return []
+  const message = `this checkout (${head.id.slice(0, 8)}) is older than commit ${playbookVersion.commit.id.slice(0, 8)}, which was applied ${describeRun(playbookVersion)}, and differs in ${edits.join(', ')}`
   return [createFinding('RB1281', [], sanitizeOutput(message), 'run `git pull`, unless you mean to go back')]
 }

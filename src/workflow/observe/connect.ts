@@ -45,11 +45,11 @@ export interface RuntimeOptions {
 export function connectRuntime(options: RuntimeOptions): Runtime {
   const { hosts, without = [], ssh, folder, products, secret, may, io } = options
   requireSameSandbox(folder)
-  if (may === 'change' && io.detour === undefined) refusePullRequestTargetJob(io.env)
-  const { detour } = io
+  if (may === 'change' && io.redirect === undefined) refusePullRequestTargetJob(io.env)
+  const { redirect } = io
   const direct = io.simulation?.connect ?? connectSsh(buildSshOptions(hosts, ssh, secret, io))
   const pathOf = (file: string): string => (isAbsolute(file) ? file : join(folder, file))
-  const connectToHost: Connect = detour === undefined ? direct : host => direct(detour.at(host))
+  const connectToHost: Connect = redirect === undefined ? direct : host => direct(redirect.at(host))
   const connect: Connect = host => {
     if (!without.includes(host.name)) return connectToHost(host)
     const help = 'when the host is back, run the command again without --without'
@@ -66,7 +66,7 @@ export function connectRuntime(options: RuntimeOptions): Runtime {
     stream: range => streamFileRange({ ...range, file: pathOf(range.file) }),
     ask: (question, answer, cancel) => promptOperator(question, answer, io, cancel),
     clock: io.clock,
-    ...(io.simulation === undefined && detour === undefined && { maxPollPauseMs: MAX_POLL_PAUSE_MS }),
+    ...(io.simulation === undefined && redirect === undefined && { maxPollPauseMs: MAX_POLL_PAUSE_MS }),
     redact: createRedact(),
     reportBadFile,
     isTransientError: isSwarmUpdateConflict,

@@ -1,8 +1,8 @@
 import { spawnSync } from 'node:child_process'
-import type { Edition } from '../../diagnosis/record.ts'
+import type { PlaybookVersion } from '../../diagnosis/record.ts'
 
 /** Reads the commit that a folder has checked out. Returns undefined without git or a repository. */
-export function readHeadCommit(folder: string): Edition['commit'] {
+export function readHeadCommit(folder: string): PlaybookVersion['commit'] {
   const { status, stdout } = spawnSync('git', ['log', '-1', '--no-show-signature', '--format=%H %ct'], {
     cwd: folder,
     encoding: 'utf8',

@@ -1,14 +1,14 @@
 import type { BackupSummary } from '../../adapters/stores/backupSets.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
-import { chooseWaysBack, listMissingData, type MissingData } from '../../diagnosis/dataItems.ts'
+import { chooseRestoreOptions, listMissingData, type MissingData } from '../../diagnosis/dataItems.ts'
 import { explainFailedTrial } from '../../diagnosis/soundBackups.ts'
 import { createFinding } from '../../findings/finding.ts'
 import type { Facts } from '../../plan/fact.ts'
 import { adviseOtherNode } from '../../procedures/apply/volumes/otherNode.ts'
 import type { Connection } from './hostSessions.ts'
 import type { ValidPlaybook } from './load.ts'
-import { listBackups, withLossFindings, withoutDamagedWayBack } from './restorable.ts'
+import { listBackups, withLossFindings, withoutDamagedRestoreOption } from './restorable.ts'
 import type { Observation, Restorable } from './observation.ts'
 
 /** Names each volume and service whose data is missing, and is in a backup. Only a loss that was seen refuses the plan. */
@@ -29,7 +29,7 @@ export async function addLostDataItems(
       ? missing.flatMap(one =>
           one.needsStore ? reportUnreadableStore(one, backupSets.unreadable, file) : [],
         )
-      : chooseWaysBack({ topology, facts, lost: silentHosts }, missing, backupSets).map(one =>
+      : chooseRestoreOptions({ topology, facts, lost: silentHosts }, missing, backupSets).map(one =>
           reportLoss(one, playbook, facts),
         )
   const losses = [...earlier, ...found]
@@ -50,7 +50,7 @@ function reportUnreadableStore({ code, path, symptom }: MissingData, why: string
 }
 
 function reportLoss(
-  loss: ReturnType<typeof chooseWaysBack<BackupSummary>>[number],
+  loss: ReturnType<typeof chooseRestoreOptions<BackupSummary>>[number],
   { topology, file }: ValidPlaybook,
   facts: Facts,
 ): Restorable {
@@ -71,7 +71,7 @@ function reportLoss(
     ...(survivors && { survivors }),
     ...(failedTrial && { failedTrial }),
   } as const
-  return withoutDamagedWayBack(
+  return withoutDamagedRestoreOption(
     { finding: isUnseen ? { ...finding, severity: 'warning' } : finding, data, source },
     file,
     wanted,

@@ -3,7 +3,7 @@ import { CommandError } from '../../adapters/terminal/exit.ts'
 import { insertPlaybookPath } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import type { Product } from '../../compile/product.ts'
-import { listRecordKeepers, listRecordQueries } from '../../diagnosis/record.ts'
+import { listRecordHosts, listRecordQueries } from '../../diagnosis/record.ts'
 import type { PinnedHostKeys } from '../../hosts/login/pins.ts'
 import type { Unreachable } from '../../hosts/session.ts'
 import type { FactRef } from '../../plan/step.ts'
@@ -89,8 +89,8 @@ export async function readHosts(
   // Start connecting now, while the plan is still being compiled.
   const queriedHosts = new Set(offlineObservation.refs.map(ref => ref.host))
   for (const host of queriedHosts) if (!without.includes(host)) sessions.to(host).catch(() => undefined)
-  const keepers = listRecordKeepers(topology).filter(host => queriedHosts.has(host))
-  const firstQueries = [...prefetch, ...listRecordQueries(topology.name, keepers)]
+  const recordHosts = listRecordHosts(topology).filter(host => queriedHosts.has(host))
+  const firstQueries = [...prefetch, ...listRecordQueries(topology.name, recordHosts)]
   const observation = await reportSlowHostsDuring(sessions, io.err, watched =>
     observeHosts(topology, playbook.digest, products, runtime, watched, { without, prefetch: firstQueries }),
   )

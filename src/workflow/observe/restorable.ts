@@ -71,7 +71,11 @@ async function findRestorable(
 }
 
 /** A damaged backup set shows that data is lost, and so keeps `apply` from starting empty. But it is no way back. */
-export function withoutDamagedWayBack(restorable: Restorable, file: string, wanted?: WantedData): Restorable {
+export function withoutDamagedRestoreOption(
+  restorable: Restorable,
+  file: string,
+  wanted?: WantedData,
+): Restorable {
   const { finding, data, source } = restorable
   const damage = source && explainDamage(source, wanted)
   if (!source || damage === undefined || data.is !== 'lost') return restorable
@@ -194,7 +198,9 @@ function judgeLoss(
     wayBack,
     ...(isStorageEmptied === false && { isUnseen: true }),
   }
-  const restorable = unlessAccepted(withoutDamagedWayBack({ data, source: newest, finding: report }, file))
+  const restorable = unlessAccepted(
+    withoutDamagedRestoreOption({ data, source: newest, finding: report }, file),
+  )
   const isUninstalled = loss.part === 'cluster' || listRegistryAccesses(topology, facts).length === 0
   if (loss.part === 'dtr' || !isUninstalled || !wasResetSince(topology, facts, newest.name)) return restorable
   // A reset leaves the storage alone, so it does not explain an empty one. `apply` goes on, and `status` advises the backup.

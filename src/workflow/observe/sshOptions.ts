@@ -11,7 +11,7 @@ export function buildSshOptions(
   hosts: Plan['hosts'],
   ssh: SshSpec,
   secret: (reference: string) => string,
-  io: Pick<Io, 'detour' | 'interactive' | 'env'> & Partial<Pick<Io, 'err'>>,
+  io: Pick<Io, 'redirect' | 'interactive' | 'env'> & Partial<Pick<Io, 'err'>>,
 ): SshOptions {
   const { passphrase: reference, transport = 'ssh2', pins: pinnedHostKeys, ...spec } = ssh
   const common = {
@@ -21,7 +21,7 @@ export function buildSshOptions(
     host: (name: string) => hosts[name],
     secret,
   }
-  if (io.detour !== undefined) return { ...common, knownHostsFiles: [], ...io.detour.options }
+  if (io.redirect !== undefined) return { ...common, knownHostsFiles: [], ...io.redirect.options }
   return {
     ...common,
     ...(pinnedHostKeys !== undefined && { pins: pinnedHostKeys }),

@@ -108,7 +108,7 @@ async function recordRunWithoutChanges(job: NewJob): Promise<void> {
   const leases = [...(observed.before?.leases ?? [])].map(([host, status]) =>
     deriveLeaseStateFromStatus(host, status),
   )
-  const playbookVersion = recording?.edition
+  const playbookVersion = recording?.playbookVersion
   const coversWholePlaybook = playbookVersion?.isWhole === true
   const isAnyHostLocked = leases.some(({ state }) => state !== 'free')
   if (!recording || !coversWholePlaybook || isAnyHostLocked) return

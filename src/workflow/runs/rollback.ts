@@ -4,7 +4,7 @@ import { exits, CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import type { OnFailure } from '../../adapters/terminal/options.ts'
 import { rememberSetValues } from '../../adapters/terminal/setValues.ts'
-import { type RunSigns, judgeRun } from '../../diagnosis/run.ts'
+import { type RunEvidence, judgeRun } from '../../diagnosis/run.ts'
 import { digest } from '../../plan/canonical.ts'
 import type { Facts } from '../../plan/fact.ts'
 import { forecastPlan } from '../../plan/forecast.ts'
@@ -35,7 +35,7 @@ import {
 } from './runFolder.ts'
 import { runLocked, listHostsToLock } from './runLocked.ts'
 import { createRunRefusal } from './runRefusal.ts'
-import { readFolderSigns, readCopySigns } from './runSigns.ts'
+import { readFolderEvidence, readCopyEvidence } from './runEvidence.ts'
 import { requireNoRunningCommands } from './runningCommands.ts'
 import { leaveOutSilentHosts } from './silentHosts.ts'
 
@@ -101,7 +101,7 @@ export async function undoRun(
   const latestRun = attempts.at(-1) ?? storedRun
   const { at: old, plan: originalPlan, origin, past } = storedRun
   rememberSetValues(origin.playbook, origin.named, origin.set)
-  requireJournalValid(latestRun, readFolderSigns(latestRun), io)
+  requireJournalValid(latestRun, readFolderEvidence(latestRun), io)
   const run = replayJournal(storedRun)
   const { plan: firstPlan, noReturn } = planRollback(originalPlan, run, past.events)
   const wholePlan = withoutStepsDoneBy(attempts, withCurrentStackUndos(firstPlan))
@@ -123,7 +123,7 @@ export async function undoRun(
   const { runtime, sessions: allSessions, refs } = await connectToContinueRun(origin, wholePlan, io)
   try {
     const { silent, sessions } = await leaveOutSilentHosts(storedRun, wholePlan, allSessions, io)
-    requireJournalValid(latestRun, await readCopySigns(latestRun, sessions), io)
+    requireJournalValid(latestRun, await readCopyEvidence(latestRun, sessions), io)
     await requireNoRunningCommands(storedRun, sessions)
     const observed = await readFactsFromHosts(refs, runtime, sessions)
     requireReachable(observed, silent)
@@ -181,8 +181,8 @@ export async function undoRun(
 }
 
 /** Throws if the journal no longer describes the hosts, or if this version of runbook may misread it. */
-function requireJournalValid(run: StoredRun, signs: RunSigns, io: Io): void {
-  const { replaced, otherVersion, newerCopy } = signs
+function requireJournalValid(run: StoredRun, evidence: RunEvidence, io: Io): void {
+  const { replaced, otherVersion, newerCopy } = evidence
   const state = judgeRun({ replaced, otherVersion, newerCopy })
   if (state.is !== 'resumable') throw createRunRefusal(run, state, state, io)
 }

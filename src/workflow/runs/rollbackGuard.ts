@@ -17,7 +17,7 @@ import { guardPlan, readHosts } from '../observe/readHosts.ts'
 import type { Observation } from '../observe/observation.ts'
 import type { RunConnection } from './reconnect.ts'
 import type { RunOrigin, StoredRun } from './runFolder.ts'
-import { listStepsLostWithDisk } from './runSigns.ts'
+import { listStepsLostWithDisk } from './runEvidence.ts'
 
 /** Refuses a rollback that would wait in vain for a member whose host was reinstalled since the run. */
 export async function requireNoWaitForRebuiltHost(

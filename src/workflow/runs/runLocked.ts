@@ -137,7 +137,7 @@ async function recordRunStartOnHosts(
     if (isRollback) await updateRecord((record, nowMs) => withRunUndone(record, undoneRunIds, nowMs))
     return
   }
-  const { edition: playbookVersion, givenUp: lostHosts } = recording
+  const { playbookVersion, givenUp: lostHosts } = recording
   if (!playbookVersion && lostHosts.length === 0) return
   await updateRecord((record, nowMs) => {
     const updated = playbookVersion ? withRunBegun(record, playbookVersion, nowMs) : record
@@ -196,9 +196,9 @@ async function readFactsUnderLock(
   const canReuse =
     !isTooOld && untouched && areAllFactsHostLocalOrEmpty(observed.refs, observed.facts, runtime.facts)
   const reusedKeys = new Set(canReuse ? observed.refs.map(factKey) : [])
-  const keepers = recording ? [...recording.copies.keys()] : lockedHosts
-  const lockedKeepers = canReuse ? [] : keepers.filter(host => lockedHosts.includes(host))
-  const recordQueries = listRecordQueries(plan.name, lockedKeepers).filter(({ fact }) =>
+  const recordHosts = recording ? [...recording.copies.keys()] : lockedHosts
+  const lockedRecordHosts = canReuse ? [] : recordHosts.filter(host => lockedHosts.includes(host))
+  const recordQueries = listRecordQueries(plan.name, lockedRecordHosts).filter(({ fact }) =>
     runtime.facts.has(fact),
   )
   const current = await readFactsFromHosts(
@@ -214,7 +214,7 @@ async function readFactsUnderLock(
   for (const key of recordQueries.map(factKey)) if (!plannedKeys.has(key)) facts.delete(key)
   if (!canReuse) await requireStillFits?.(facts)
   // Without a new plan, only a copy shows that a host keeps the record.
-  const currentCopies = [...readRecordCopies(plan.name, keepers, current.facts)].filter(
+  const currentCopies = [...readRecordCopies(plan.name, recordHosts, current.facts)].filter(
     ([, copy]) => recording ?? copy,
   )
   return { facts, copies: new Map([...(recording?.copies ?? []), ...currentCopies]) }

@@ -3,7 +3,7 @@ import { hostname } from 'node:os'
 import type { Io } from '../../adapters/terminal/io.ts'
 import {
   type ClusterRecord,
-  type Edition,
+  type PlaybookVersion,
   findAgreedRecord,
   isRecorded,
   listHostsGivenUpBy,
@@ -24,10 +24,10 @@ import type { ValidPlaybook } from '../observe/load.ts'
 import type { Purpose } from '../observe/readHosts.ts'
 import type { Observation } from '../observe/observation.ts'
 
-/** The hosts' copies when a plan was made, and the edition that its run leads to, unless the record has that already. */
+/** The hosts' copies when a plan was made, and the playbook version that its run leads to, unless the record has that already. */
 export interface Recording {
   readonly copies: RecordCopies
-  readonly edition?: Edition
+  readonly playbookVersion?: PlaybookVersion
   readonly givenUp: readonly HostName[]
 }
 
@@ -57,7 +57,7 @@ export function planRecording(
   )
   if (isRecorded(record, sections) && areCopiesAlike) return { copies, givenUp }
   const commit = readHeadCommit(folder)
-  const edition = {
+  const playbookVersion = {
     sections,
     run,
     at: new Date(io.clock.now()).toISOString(),
@@ -65,7 +65,7 @@ export function planRecording(
     ...(commit && { commit }),
     isWhole,
   }
-  return { copies, edition, givenUp }
+  return { copies, playbookVersion, givenUp }
 }
 
 /** Returns the sections that a run with skipped steps leads to. A section stays as applied unless a step of its product has work. */

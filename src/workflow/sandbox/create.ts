@@ -8,7 +8,7 @@ import { SANDBOX_NOTE } from '../../adapters/terminal/sandbox.ts'
 import { loadPlaybook } from '../../playbook/read.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { RULES_FILE } from '../approvals/approvalRules.ts'
-import { getRecordPath, listRecordKeepers, sealRecord } from '../../diagnosis/record.ts'
+import { getRecordPath, listRecordHosts, sealRecord } from '../../diagnosis/record.ts'
 import { canonicalJson } from '../../plan/canonical.ts'
 import type { Simulation } from '../../simulator/simulation.ts'
 import { createSimulatedHosts } from '../plans/rehearsal.ts'
@@ -127,6 +127,6 @@ function addRecord({ hosts }: Simulation, { topology, cluster }: ValidPlaybook, 
   const at = new Date(io.clock.now()).toISOString()
   const applied = { sections: cluster.sections, run: 'sandbox', at, by: 'sandbox up', isWhole: true }
   const content = `${canonicalJson(sealRecord({ revision: 1, applied }))}\n`
-  for (const { files } of listRecordKeepers(topology).flatMap(host => hosts[host] ?? []))
+  for (const { files } of listRecordHosts(topology).flatMap(host => hosts[host] ?? []))
     files[getRecordPath(topology.name)] = { content, mode: '0600' }
 }

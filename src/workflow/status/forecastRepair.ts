@@ -9,7 +9,7 @@ import { findRecipeByName, doesRecipeFit } from '../../procedures/recover/recipe
 import { productsForRestore } from '../../procedures/restore/products.ts'
 import { isSetName } from '../../products/backupSets/backupSet.ts'
 import { isWaitOnlyStep } from '../../run/waitFor.ts'
-import { chooseStarter } from '../apply/startClusterThenRun.ts'
+import { chooseStartRecipe } from '../apply/startClusterThenRun.ts'
 import { describeRestoreSource } from '../backups/backups.ts'
 import { indexFactDefinitions } from '../observe/connect.ts'
 import { excludeUnneededUnreachable } from '../observe/excludeHosts.ts'
@@ -41,7 +41,7 @@ export async function forecastRepair(repair: Repair, context: StatusContext): Pr
         }
         return judgePlan(await planAgain(pruning, products, 'apply', silent))
       }
-      const starter = chooseStarter({ topology, facts: observation.facts, lost: silent })
+      const starter = chooseStartRecipe({ topology, facts: observation.facts, lost: silent })
       if (starter) return judgePlan(await planAgain(context, starter.products(silent), 'start', silent))
       const planned = silent.length === 0 ? observation : await planAgain(context, products, 'apply', silent)
       // A step whose goal could not be read may be due, unless a silent host is the reason.

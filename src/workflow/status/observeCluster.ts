@@ -1,7 +1,7 @@
 import type { Io } from '../../adapters/terminal/io.ts'
 import { diagnose } from '../../diagnosis/diagnose.ts'
 import type { Diagnosis } from '../../diagnosis/diagnosis.ts'
-import { findAgreedRecord, listRecordKeepers, listRecordQueries } from '../../diagnosis/record.ts'
+import { findAgreedRecord, listRecordHosts, listRecordQueries } from '../../diagnosis/record.ts'
 import type { Repair } from '../../diagnosis/remedies.ts'
 import type { Unreachable } from '../../hosts/session.ts'
 import { factKey } from '../../plan/fact.ts'
@@ -38,7 +38,7 @@ export function listExpectedStatusQueries(topology: Topology): readonly FactRef[
   const ofProducts = products
     .filter(product => product.wanted(topology))
     .flatMap(product => product.listExpectedStatusQueries?.(topology) ?? [])
-  return [...ofProducts, ...listRecordQueries(topology.name, listRecordKeepers(topology))]
+  return [...ofProducts, ...listRecordQueries(topology.name, listRecordHosts(topology))]
 }
 
 /** Reads what an observation lacks to judge clients and data, and diagnoses the cluster. Nothing else builds a diagnosis. */

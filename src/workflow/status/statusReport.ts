@@ -9,7 +9,7 @@ import {
   rateNewestBackup,
 } from '../../diagnosis/backupFreshness.ts'
 import type { Repair } from '../../diagnosis/remedies.ts'
-import type { RunSigns } from '../../diagnosis/run.ts'
+import type { RunEvidence } from '../../diagnosis/run.ts'
 import { judgeDataItem, judgeEndpoint, reachVerdict } from '../../diagnosis/verdict.ts'
 import { isMemberKey } from '../../diagnosis/clusterSections.ts'
 import { listDataItems, listEndpoints } from '../../procedures/catalog/endpoints.ts'
@@ -145,7 +145,7 @@ async function adviseOnRunOrCluster(
   { tryNewPlan, ownRun }: ReportOptions,
 ): Promise<Pick<StatusReport, 'advice' | 'run' | 'recipes' | 'refusals'>> {
   const errors = machines.findings.filter(({ severity }) => severity === 'error')
-  const isRecoveryDue = async ({ isDispensable }: RunSigns): Promise<boolean> => {
+  const isRecoveryDue = async ({ isDispensable }: RunEvidence): Promise<boolean> => {
     const isDown = listEndpoints(context.playbook.topology).some(
       endpoint => judgeEndpoint(endpoint, context.facts).refused,
     )

@@ -9,7 +9,13 @@ import { RUNS_DIR } from '../../adapters/terminal/options.ts'
 import { lockableHosts } from '../../compile/usedHosts.ts'
 import type { Diagnosis } from '../../diagnosis/diagnosis.ts'
 import { explainWhyRestIsOutdated } from '../../diagnosis/restOfRun.ts'
-import { adviseOnRun, judgeRun, type RunAddress, type RunSigns, type RunState } from '../../diagnosis/run.ts'
+import {
+  adviseOnRun,
+  judgeRun,
+  type RunAddress,
+  type RunEvidence,
+  type RunState,
+} from '../../diagnosis/run.ts'
 import { Unreachable } from '../../hosts/session.ts'
 import type { AdvisedCommand } from '../../plan/advisedCommand.ts'
 import { checkHolds, isObject } from '../../plan/check.ts'
@@ -37,10 +43,10 @@ import { isAbandoned, loadRun, type StoredRun } from '../runs/runFolder.ts'
 import {
   explainEditedSteps,
   explainNewDisk,
-  readFolderSigns,
-  readHostSigns,
+  readFolderEvidence,
+  readHostEvidence,
   explainChangedFile,
-} from '../runs/runSigns.ts'
+} from '../runs/runEvidence.ts'
 
 interface StoppedRunContext extends ObservedPlaybook, RunConnection {
   readonly diagnosis: Diagnosis
@@ -49,7 +55,7 @@ interface StoppedRunContext extends ObservedPlaybook, RunConnection {
 
 interface RunContext extends StoppedRunContext {
   /** Tells whether the cluster does not work until a recovery has run. A run that waits for a host is then given up. */
-  readonly isRecoveryDue: (signs: RunSigns) => Promise<boolean>
+  readonly isRecoveryDue: (evidence: RunEvidence) => Promise<boolean>
 }
 
 /** The run that locks the hosts. No other command that changes them is accepted, even if `next` is undefined. */
@@ -81,19 +87,19 @@ export async function readRunState(context: RunContext, io: Io): Promise<Unfinis
   const runsDir = resolve(io.cwd, RUNS_DIR)
   const fromHost = existsSync(join(runsDir, id)) ? undefined : lease.host
   const address = { id, file: context.playbook.file, fromHost }
-  const readSigns = async (): Promise<RunSigns> => {
+  const readEvidence = async (): Promise<RunEvidence> => {
     if (isAlive(lease)) return { running: 'it is in progress' }
     if (holder.drill) return readStateOfUnfinishedDrill(join(runsDir, '../drills', id), context)
     return fromHost === undefined
-      ? readSignsOfRun(loadRun(runsDir, id), context, io)
+      ? readRunEvidence(loadRun(runsDir, id), context, io)
       : fetchAndInspectRunFromHost(fromHost, context, io)
   }
-  const signs = await readSigns().catch((error: unknown): RunSigns => {
+  const evidence = await readEvidence().catch((error: unknown): RunEvidence => {
     if (!(error instanceof CommandError || error instanceof Unreachable)) throw error
     return { unreadable: `${error.message}${error.help === undefined ? '' : `; ${error.help}`}` }
   })
-  const isRecoveryDue = judgeRun(signs).is === 'waiting' && (await context.isRecoveryDue(signs))
-  const state = judgeRun({ ...signs, isRecoveryDue })
+  const isRecoveryDue = judgeRun(evidence).is === 'waiting' && (await context.isRecoveryDue(evidence))
+  const state = judgeRun({ ...evidence, isRecoveryDue })
   const report = {
     id,
     interrupted: state.is !== 'running',
@@ -118,7 +124,7 @@ export async function adviseOnStoppedRun(context: StoppedRunContext, io: Io): Pr
       (step.goal.length === 0 || !step.goal.every(check => checkHolds(check, context.observation.facts)))
     if (!listUnfinishedSteps(run).some(hasWork)) return undefined
     if (await hasPlaybookChanged(run, { ...io, err: () => undefined })) return undefined
-    const state = judgeRun(await readSignsOfRun(run, context, io))
+    const state = judgeRun(await readRunEvidence(run, context, io))
     const next =
       state.is === 'resumable' && adviseOnRun(state, { id: run.at.id, file: context.playbook.file })
     return next
@@ -159,7 +165,7 @@ function describeChoices(state: RunState, address: RunAddress): string {
 async function readStateOfUnfinishedDrill(
   folder: string,
   { observation, runtime, sessions }: RunContext,
-): Promise<RunSigns> {
+): Promise<RunEvidence> {
   const hasJournal = existsSync(folder)
   if (hasJournal) return { drill: { hasJournal, hasActiveFaults: false } }
   const hosts = [...(observation.before?.leases.keys() ?? [])]
@@ -174,7 +180,7 @@ async function readStateOfUnfinishedDrill(
 }
 
 /** Reads the signs of a run that began elsewhere, from a copy that is kept only for that long. */
-async function fetchAndInspectRunFromHost(host: string, context: RunContext, io: Io): Promise<RunSigns> {
+async function fetchAndInspectRunFromHost(host: string, context: RunContext, io: Io): Promise<RunEvidence> {
   const tempDir = mkdtempSync(join(tmpdir(), 'runbook-run-'))
   try {
     const runOrError = await fetchRun(host, context.playbook, context.sessions, tempDir).catch(
@@ -186,31 +192,33 @@ async function fetchAndInspectRunFromHost(host: string, context: RunContext, io:
     )
     if (runOrError instanceof CommandError)
       return { withoutCopy: runOrError.message, silentHosts: [...context.observation.unreachable.keys()] }
-    return await readSignsOfRun(loadRun(tempDir, runOrError.id), context, io)
+    return await readRunEvidence(loadRun(tempDir, runOrError.id), context, io)
   } finally {
     rmSync(tempDir, { recursive: true, force: true })
   }
 }
 
 /** Reads the signs that `resume` reads, and those for which it does not refuse: the run was given up, or would not get further. */
-async function readSignsOfRun(run: StoredRun, context: StoppedRunContext, io: Io): Promise<RunSigns> {
+async function readRunEvidence(run: StoredRun, context: StoppedRunContext, io: Io): Promise<RunEvidence> {
   const quiet = { ...io, err: () => undefined }
   const isEdited = await hasPlaybookChanged(run, quiet)
   const wasResumed = run.past.events.filter(({ kind }) => kind === 'run-started').length > 1
   const silentHosts = [...context.observation.unreachable.keys()]
   const connection = await connectToContinueRun(run.origin, run.plan, quiet, { silentHosts })
   const knownFacts = run.origin.fetched && { knownFacts: context.observation.facts }
-  const hostSigns = await readHostSigns(run, { ...connection, ...knownFacts }).finally(() =>
+  const hostEvidence = await readHostEvidence(run, { ...connection, ...knownFacts }).finally(() =>
     connection.sessions.closeAll(),
   )
-  const gone = hostSigns.silentHosts?.find(host => !lockableHosts(context.playbook.topology).includes(host))
+  const gone = hostEvidence.silentHosts?.find(
+    host => !lockableHosts(context.playbook.topology).includes(host),
+  )
   const journal = replayJournal(run)
   // A file can change without changing the playbook's meaning, which a step has then found.
   const wasInterrupted = [...journal.steps.values()].some(({ failure }) => failure?.why === 'interrupted')
-  const signs: RunSigns = {
+  const evidence: RunEvidence = {
     blocked: explainNewDisk(run, listLeases(context)),
-    ...hostSigns,
-    ...readFolderSigns(run),
+    ...hostEvidence,
+    ...readFolderEvidence(run),
     givenUp: isAbandoned(run.at)
       ? 'it was abandoned while a host did not answer'
       : gone && `the run needs ${gone}, which does not answer and has left the playbook`,
@@ -222,37 +230,39 @@ async function readSignsOfRun(run: StoredRun, context: StoppedRunContext, io: Io
     edited: isEdited ? await explainEditedSteps(run, quiet) : undefined,
     lostData: await explainLostData(run, quiet, context),
   }
-  return addVerdictOfNewPlan(signs, run, context)
+  return addVerdictOfNewPlan(evidence, run, context)
 }
 
 /** Plans the run's command again, and adds whether that plan is accepted and agrees with the rest of the run. */
 async function addVerdictOfNewPlan(
-  signs: RunSigns,
+  evidence: RunEvidence,
   run: StoredRun,
   context: StoppedRunContext,
-): Promise<RunSigns> {
-  const state = judgeRun(signs)
+): Promise<RunEvidence> {
+  const state = judgeRun(evidence)
   const isOutdated = state.is === 'outdated'
   // A new plan for a rollback would repeat the run that it undoes.
   if (run.plan.steps.some(isUndo))
-    return isOutdated ? { ...signs, givenUp: `${state.why}, so the rollback cannot be finished` } : signs
+    return isOutdated
+      ? { ...evidence, givenUp: `${state.why}, so the rollback cannot be finished` }
+      : evidence
   // Nobody who only follows advice should begin to remove a cluster.
   if (run.origin.by?.verb === 'reset')
     return isOutdated
-      ? { ...signs, givenUp: `${state.why}; type the reset again if it is still wanted` }
-      : signs
+      ? { ...evidence, givenUp: `${state.why}; type the reset again if it is still wanted` }
+      : evidence
   // A migration's flags name another playbook, a login and a program.
-  if (run.origin.fetched && run.origin.by?.verb === 'migrate') return signs
+  if (run.origin.fetched && run.origin.by?.verb === 'migrate') return evidence
   // With other `--set` values than the run's, a new plan would differ for no fault of the run.
   const hasSameValues = isDeepStrictEqual(run.origin.set ?? [], context.playbook.set)
-  const wouldStartOver = run.origin.by?.verb === 'migrate' || signs.namedRestore?.isDataBack === true
+  const wouldStartOver = run.origin.by?.verb === 'migrate' || evidence.namedRestore?.isDataBack === true
   const canCompare = hasSameValues && !wouldStartOver
-  if (!isOutdated && !(state.is === 'resumable' && canCompare)) return signs
+  if (!isOutdated && !(state.is === 'resumable' && canCompare)) return evidence
   const trial = await context.tryNewPlan?.(run)
   const rest = getRestOfRun(run, replayJournal(run))
   return {
-    ...signs,
-    blocked: signs.blocked ?? explainWhyRestIsOutdated(rest, trial?.newPlan, context.diagnosis),
+    ...evidence,
+    blocked: evidence.blocked ?? explainWhyRestIsOutdated(rest, trial?.newPlan, context.diagnosis),
     isNewPlanAccepted: trial?.isAccepted,
   }
 }

@@ -243,7 +243,7 @@ describe('on what was built', () => {
       'evil/ucp:3.2.6',
     )
     writeFileSync(join(folder, 'evil.json'), text)
-    const nobody = { ...cluster.io, detour: undefined }
+    const nobody = { ...cluster.io, redirect: undefined }
     await expect(
       apply({ ...applyArgs, file: 'evil.json', yes: true }, nobody as unknown as Io),
     ).rejects.toMatchObject({

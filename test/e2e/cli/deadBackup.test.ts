@@ -47,7 +47,7 @@ const listSpool = () =>
     Object.keys(files).filter(path => path.includes('/dead/')),
   )
 
-it('a backup that died after an upload is wound up by the next, with its spool', async () => {
+it('a backup that died after an upload is finished by the next, with its spool', async () => {
   await openShop()
   await cutShort(/^runbook-backup-kept .* swarm.tar/)
   expect(listSpool()).toContainEqual(expect.stringContaining('swarm.tar'))
@@ -78,7 +78,7 @@ it('a backup whose controller lives is not taken over, even without its heartbea
   expect(cut).toBeUndefined()
 })
 
-it('a backup that died in its trial is wound up by the next, with its copy', async () => {
+it('a backup that died in its trial is finished by the next, with its copy', async () => {
   await openShop()
   edit('backup:\n', 'backup:\n  trial: true\n')
   await cutShort(/^runbook-volume-check/)

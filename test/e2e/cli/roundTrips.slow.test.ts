@@ -44,15 +44,15 @@ async function roundTrips(steps: readonly object[], runs: number): Promise<reado
   }
   const { topology } = await loadValidPlaybook('site.yml', io)
   const { io: there, close } = await serveSimulatedClusterOverSsh(topology, io, { speedFactor: 1 })
-  const { detour } = there
+  const { redirect } = there
   const { h1 } = topology.hosts
-  if (detour === undefined || h1 === undefined) throw new Error('no way to the pretended host')
-  const { port } = detour.at(h1)
+  if (redirect === undefined || h1 === undefined) throw new Error('no way to the pretended host')
+  const { port } = redirect.at(h1)
   const line = await slowLine(port, halfMs)
-  const knownHosts = detour.options.knownHosts?.replaceAll(`:${port} `, `:${line.port} `) ?? ''
+  const knownHosts = redirect.options.knownHosts?.replaceAll(`:${port} `, `:${line.port} `) ?? ''
   const slow = {
-    at: (host: typeof h1) => ({ ...detour.at(host), port: line.port }),
-    options: { ...detour.options, knownHosts },
+    at: (host: typeof h1) => ({ ...redirect.at(host), port: line.port }),
+    options: { ...redirect.options, knownHosts },
   }
   try {
     const counts: number[] = []
@@ -67,7 +67,7 @@ async function roundTrips(steps: readonly object[], runs: number): Promise<reado
         parallel: 10,
         runsDir: 'runs',
       } as const
-      const code = await apply(args, { ...there, detour: slow })
+      const code = await apply(args, { ...there, redirect: slow })
       if (code !== 0) throw new Error(`apply ended with ${code}: ${output}`)
       counts.push(line.flights())
     }

@@ -22,7 +22,7 @@ it.concurrent.for([
       join(folder, 'site.yml'),
       `runbook: 1\nname: site\nhosts: { a: 192.0.2.1 }\n${steps}\n${ssh}\n`,
     )
-    const captured = captureIo(folder, { detour: { at: host => host, options } })
+    const captured = captureIo(folder, { redirect: { at: host => host, options } })
     expect(await typed(['status', 'site.yml', '--json'], captured.io)).toBe(11)
     expect(captured.out).toContain(`no TCP connection ${limit}`)
   },

@@ -21,7 +21,7 @@ import { noSshd, type Sshd, startSshd } from '../../unit/hosts/sshd.ts'
 import { unpackReleases } from './versions.ts'
 
 /**
- * Runs that a released version began, and whose controller was killed, are wound up by this one over a real sshd. For that host, /var/lib,
+ * Runs that a released version began, and whose controller was killed, are finished by this one over a real sshd. For that host, /var/lib,
  * /var/tmp and /var/log are folders in a temporary one, with what the released version had left there.
  */
 const why =
@@ -94,7 +94,7 @@ async function serveHost(root: string, first: string, originChanges: Partial<Run
   const captured = captureIo(root, {
     // Eight times as fast: the controller waits 10 s for what may still come about by itself.
     clock: createDemoClock(Date.now(), 8),
-    detour: {
+    redirect: {
       at: host => ({
         ...host,
         address: '127.0.0.1',
@@ -143,7 +143,7 @@ const releasesWith = (run: string) =>
 
 describe.skipIf(why !== undefined).each(releasesWith('in-window'))('a run of %s', (_, released) => {
   it.concurrent.each(cases)(
-    'that was interrupted $name is wound up, with each effect once',
+    'that was interrupted $name is finished, with each effect once',
     async ({ at, ended, isUp, isAtWork, isOlder }) => {
       const root = mkdtempSync(join(tmpdir(), 'runbook-released-'))
       folders.push(root)

@@ -66,10 +66,10 @@ export async function runScript(
         const variables = Object.fromEntries(
           words.slice(0, at).map(word => word.split('=') as [string, string]),
         )
-        const { clock, detour } = hosts.cluster.io
+        const { clock, redirect } = hosts.cluster.io
         const io = { env: { ...env, ...variables }, interactive: false, terminal: undefined }
-        const options = { ...detour?.options, ...(hosts.dial && { dial: hosts.dial }) }
-        program.overrideIo({ ...io, clock, ...(detour && { detour: { ...detour, options } }) })
+        const options = { ...redirect?.options, ...(hosts.dial && { dial: hosts.dial }) }
+        program.overrideIo({ ...io, clock, ...(redirect && { redirect: { ...redirect, options } }) })
         results.push({ line, ...(await captureCommand(() => program.start(words.slice(at + 1)))) })
       }
     }

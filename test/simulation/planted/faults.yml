@@ -49,7 +49,7 @@
   blind: true
   right: return !neverGotAllLocks && !neverBegan && !wasCompletedBackup
   wrong: return !neverBegan && !wasCompletedBackup
-  test: runSigns.test.ts
+  test: runEvidence.test.ts
   title: allows a resume after a run that never got all its locks
 
 - name: an owed restart is noted after the change, and not before it
@@ -667,8 +667,8 @@
 - name: a record that only one host has steers a repair while the other hosts answer without one
   area: guards
   blind: true
-  right: isAgreed(record, pickEditions, copies.size)
-  wrong: isAgreed(record, pickEditions, records.length)
+  right: isAgreed(record, pickVersions, copies.size)
+  wrong: isAgreed(record, pickVersions, records.length)
   test: cli/record.test.ts
   title: does not follow the only copy
 
@@ -730,7 +730,7 @@
     [ "$state" != ready ] || continue
       docker node rm --force "$id" || exit
   test: recover/scripts.test.ts
-  title: strikes off what is not ready under that very name
+  title: removes what is not ready under that very name
 
 - name: when a running load balancer does not load its new configuration, it is stopped instead of reloaded with the former one
   area: cutover

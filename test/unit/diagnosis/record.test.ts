@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest'
 import {
   type ClusterRecord,
-  type Edition,
+  type PlaybookVersion,
   findAgreedRecord,
-  findAppliedEdition,
+  findAppliedVersion,
   listHostsGivenUpBy,
   listRecordQueries,
   readRecordCopies,
@@ -18,7 +18,13 @@ import { factKey } from '../../../src/plan/fact.ts'
 import type { Plan } from '../../../src/plan/step.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 
-const first: Edition = { sections: { docker: { version: '1' } }, run: 'first', at: '', by: '', isWhole: true }
+const first: PlaybookVersion = {
+  sections: { docker: { version: '1' } },
+  run: 'first',
+  at: '',
+  by: '',
+  isWhole: true,
+}
 const second = { ...first, sections: { docker: { version: '2' } }, run: 'second' }
 const older = { revision: 1, applied: first }
 const newer = { revision: 2, applied: second }
@@ -26,7 +32,7 @@ const halfway = { revision: 2, applied: first, begun: second }
 const planWith = (kind: string) =>
   ({ steps: [{ kind, host: 'm1' }], without: { hosts: ['m2', 'd1', 'w1'] } }) as unknown as Plan
 
-it.each<[string, (ClusterRecord | 'damaged')[], Edition | undefined]>([
+it.each<[string, (ClusterRecord | 'damaged')[], PlaybookVersion | undefined]>([
   ['one host answers', [newer], second],
   ['two of five have the newest', [older, older, older, newer, newer], second],
   ['one has the newest', [older, older, newer], first],
@@ -34,8 +40,8 @@ it.each<[string, (ClusterRecord | 'damaged')[], Edition | undefined]>([
   ['the second copy is damaged', [newer, 'damaged'], undefined],
   ['two know of an unfinished run', [older, older, halfway, halfway], undefined],
   ['one alone knows of an unfinished run', [older, older, halfway], first],
-])('tells what was applied if %s', (_, copies, edition) => {
-  expect(findAppliedEdition(new Map(copies.map((copy, i) => [`m${i}`, copy])))).toEqual(edition)
+])('tells what was applied if %s', (_, copies, playbookVersion) => {
+  expect(findAppliedVersion(new Map(copies.map((copy, i) => [`m${i}`, copy])))).toEqual(playbookVersion)
 })
 
 it.each<[string, string[], string[] | undefined]>([

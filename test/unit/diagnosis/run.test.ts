@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest'
 import { formatCommand } from '../../../src/adapters/terminal/formatCommand.ts'
-import { adviseOnRun, judgeRun, type RunSigns } from '../../../src/diagnosis/run.ts'
+import { adviseOnRun, judgeRun, type RunEvidence } from '../../../src/diagnosis/run.ts'
 
 const silent = { silentHosts: ['m1'] }
 
-it.each<[RunSigns, string, string | undefined]>([
+it.each<[RunEvidence, string, string | undefined]>([
   [{}, 'resumable', 'resume r'],
   [{ running: '', ...silent }, 'running', undefined],
   [{ finished: '', overtaken: '' }, 'finished', 'resume r'],

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { chooseWaysBack, type MissingData } from '../../../src/diagnosis/dataItems.ts'
+import { chooseRestoreOptions, type MissingData } from '../../../src/diagnosis/dataItems.ts'
 import {
   chooseBackupWithData,
   chooseBackupWithNewestTags,
@@ -128,7 +128,7 @@ it.each<[string, MissingData[], Sets, string[], string[]?]>([
     ['all from old'],
   ],
 ])('chooses the restore for %s', (_, missing, backupSets, restores, silent = []) => {
-  const ways = chooseWaysBack({ topology, facts: new Map(), lost: silent }, missing, list(backupSets))
+  const ways = chooseRestoreOptions({ topology, facts: new Map(), lost: silent }, missing, list(backupSets))
   expect(ways.map(({ volumes, source }) => `${volumes?.join() ?? 'all'} from ${source.name}`)).toEqual(
     restores,
   )

@@ -43,7 +43,7 @@ describe('the catalogue of drills, rehearsed', () => {
     expect([...on]).toEqual([])
   })
 
-  it('a host is given up before its managers miss it: it is struck off all the same', async () => {
+  it('a host is given up before its managers miss it: it is removed all the same', async () => {
     const { events, outcome } = await rehearse('ucp-manager-loss.yml', undefined, drill => ({
       ...drill,
       phases: drill.phases.filter(phase => phase.kind !== 'declare'),

@@ -153,10 +153,10 @@ export function convertModuleCall(
   const place = (steps: readonly CustomStep[], notifies = false): readonly CustomStep[] =>
     applyDelegateToAndRunOnce(steps, placement, inherited, notifies)
   /** The steps that keep what the task reads. They are added when all its uses are known. */
-  const keepers: CustomStep[] = []
+  const recordHosts: CustomStep[] = []
   const addStep = (argv: readonly string[]): string => {
     const name = report.takeName(title)
-    keepers.push(
+    recordHosts.push(
       ...place([{ name, ...tags, ...(when !== 'true' && { when }), command: { argv: [...argv] } }]),
     )
     return name
@@ -186,7 +186,7 @@ export function convertModuleCall(
   if (reading !== undefined) {
     assignResult(reading)
     report.addTranslated(location, title, 'facts')
-    return [{ steps: keepers }]
+    return [{ steps: recordHosts }]
   }
   const convert = Object.hasOwn(MODULES, call.module) ? MODULES[call.module] : undefined
   if (convert === undefined) throw new UnsupportedError(`the module '${call.module}'`)

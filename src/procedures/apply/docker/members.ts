@@ -1,5 +1,5 @@
 import { getClusterSpec } from '../../../compile/clusterSpec.ts'
-import type { Foundation, Member } from '../../../compile/member.ts'
+import type { SystemDependencies, Member } from '../../../compile/member.ts'
 import { checkHolds } from '../../../plan/check.ts'
 import { type Facts, lookUpAnswer } from '../../../plan/fact.ts'
 import type { HostName, Value } from '../../../plan/step.ts'
@@ -19,7 +19,7 @@ import { listExpectedOutagesDuringRestart } from '../../upgrade/engine.ts'
 import { buildStartReplicaAgainIfHealthyOps, listPassingHealthChecks } from '../../upgrade/voters.ts'
 
 /** docker.service has `Requires=docker.socket`, and in many releases `BindsTo=` or `Requires=containerd.service`. */
-export const ENGINE: Foundation = {
+export const ENGINE: SystemDependencies = {
   unit: 'docker',
   boundTo: ['docker.socket', 'containerd'],
   reloads: true,

@@ -1,4 +1,4 @@
-import type { Foundation, Member } from '../../../compile/member.ts'
+import type { SystemDependencies, Member } from '../../../compile/member.ts'
 import type { Facts } from '../../../plan/fact.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { buildInServiceChecks } from '../../../products/balancer/drain.ts'
@@ -10,7 +10,7 @@ import { ENGINE } from '../docker/members.ts'
 export function listRegistryMembers(topology: Topology, facts: Facts): readonly Member[] {
   const { registry: spec } = topology
   if (!spec) return []
-  const foundations: readonly Foundation[] =
+  const foundations: readonly SystemDependencies[] =
     spec.image === undefined
       ? [{ unit: REGISTRY_UNIT, packages: [REGISTRY_UNIT] }]
       : [{ unit: REGISTRY_UNIT, packages: [] }, ENGINE]

@@ -12,13 +12,13 @@ import {
   expandService,
   mergeServices,
   type Service,
-  type Surroundings,
+  type ExpansionContext,
   toTexts,
   type WrittenService,
 } from './service.ts'
 import type { ServiceSpec, Texts } from './spec.ts'
 
-export interface StackSource extends Surroundings {
+export interface StackSource extends ExpansionContext {
   readonly name: string
   readonly files: readonly { readonly path: string; readonly text: string }[]
   /** The version of Docker's client, such as '26.1.5'. Without it, a file passes if Docker 27 or 28 takes it. */

@@ -13,8 +13,8 @@ import {
 } from './shortSyntax.ts'
 import type { Texts } from './spec.ts'
 
-type By<Value> = { readonly [name: string]: Value }
-export type Pairs = readonly string[] | By<string | number | null>
+type ByName<Value> = { readonly [name: string]: Value }
+export type Pairs = readonly string[] | ByName<string | number | null>
 type Words = string | readonly string[]
 export type FileReference = Partial<Record<'source' | 'target' | 'uid' | 'gid', string> & { mode: number }>
 export type ComposeUpdate = Partial<
@@ -47,10 +47,10 @@ export type WrittenService = Partial<
         }
       >
       logging: { driver?: string; options?: Pairs } | undefined
-      networks: readonly string[] | By<Attachment>
+      networks: readonly string[] | ByName<Attachment>
       oom_score_adj: number
       ports: readonly (string | number | ComposePort)[]
-      ulimits: By<number | { soft: number; hard: number }>
+      ulimits: ByName<number | { soft: number; hard: number }>
       volumes: readonly (string | ComposeVolume)[]
       deploy: Partial<{
         mode: string
@@ -70,7 +70,7 @@ export type WrittenService = Partial<
     }
 >
 
-export interface Surroundings {
+export interface ExpansionContext {
   /** The whole environment of Docker's client. */
   readonly variables: Texts
   /** The folder of the first Compose file on the host that deploys it. */
@@ -81,7 +81,7 @@ export interface Surroundings {
 
 export type Service = ReturnType<typeof expandService>
 
-export function expandService(written: WrittenService, around: Surroundings) {
+export function expandService(written: WrittenService, context: ExpansionContext) {
   const { healthcheck, networks = [], deploy } = written
   const expandEach = <Item, Long>(key: string, items: readonly Item[] = [], expand: (item: Item) => Long) =>
     items.map((item, index) => within([key, index], () => expand(item)))
@@ -95,7 +95,7 @@ export function expandService(written: WrittenService, around: Surroundings) {
     entrypoint: toCommand('entrypoint'),
     dns: toList(written.dns),
     dns_search: toList(written.dns_search),
-    environment: readEnvironment(written, around),
+    environment: readEnvironment(written, context),
     extra_hosts: listHosts(written.extra_hosts ?? []),
     labels: toTexts(written.labels),
     sysctls: toTexts(written.sysctls),
@@ -112,7 +112,7 @@ export function expandService(written: WrittenService, around: Surroundings) {
       typeof port === 'object' ? [port] : parsePorts(String(port)),
     ).flat(),
     volumes: expandEach('volumes', written.volumes, one =>
-      resolveSource(typeof one === 'string' ? parseVolume(one) : one, around),
+      resolveSource(typeof one === 'string' ? parseVolume(one) : one, context),
     ),
     deploy: { ...deploy, labels: toTexts(deploy?.labels) },
   }
@@ -135,17 +135,17 @@ export function toTexts(pairs: Pairs | undefined): Texts {
 }
 
 /** Joins env files and `environment`. The client's variable of the same name fills in a missing value, and an empty one too. */
-function readEnvironment(written: WrittenService, around: Surroundings): By<string | null> {
+function readEnvironment(written: WrittenService, context: ExpansionContext): ByName<string | null> {
   const lines = [written.env_file ?? []]
     .flat()
     .flatMap((path, index) =>
       within(['env_file', index], () =>
-        parseEnvFile(around.readFile(path) ?? refuse(`open ${path}: no such file or directory`), path),
+        parseEnvFile(context.readFile(path) ?? refuse(`open ${path}: no such file or directory`), path),
       ),
     )
-  const fromFiles = listPairs(lines).filter(([name, value]) => value !== null || name in around.variables)
+  const fromFiles = listPairs(lines).filter(([name, value]) => value !== null || name in context.variables)
   const environment = Object.fromEntries([...fromFiles, ...listPairs(written.environment)])
-  return mapValues(environment, (value, name) => value || (getOwn(around.variables, name) ?? value))
+  return mapValues(environment, (value, name) => value || (getOwn(context.variables, name) ?? value))
 }
 
 /** Lists `extra_hosts` as lines of /etc/hosts. */
@@ -158,7 +158,7 @@ function listHosts(hosts: Pairs): string[] {
   return entries.filter(one => one.includes(':')).map(one => one.replace(/^(.*?):\[?(.*?)\]?$/, '$2 $1'))
 }
 
-function resolveSource(volume: ComposeVolume, { variables, directory }: Surroundings): ComposeVolume {
+function resolveSource(volume: ComposeVolume, { variables, directory }: ExpansionContext): ComposeVolume {
   if (volume.type !== 'bind') return volume
   if (!volume.source) refuse('invalid mount config for type "bind": field Source must not be empty')
   const path = volume.source.replace(/^~/, () => variables['HOME'] ?? '~')

@@ -104,14 +104,14 @@ const FREE_FORM_MAP_KEYS = new Set(['Labels', 'Options', 'DriverOpts', 'Sysctls'
 const PATHS_WHERE_ZERO_MATTERS = /\.(Init|StopGracePeriod|Replicas|RestartPolicy\.(Delay|Window))$/
 
 /** A value in which any member may be undefined. */
-type Loose<Value> = Value extends readonly (infer Item)[]
-  ? readonly Loose<Item>[]
+type DeepOptional<Value> = Value extends readonly (infer Item)[]
+  ? readonly DeepOptional<Item>[]
   : Value extends object
-    ? { readonly [Key in keyof Value]?: Loose<Value[Key]> | undefined }
+    ? { readonly [Key in keyof Value]?: DeepOptional<Value[Key]> | undefined }
     : Value
 
 /** Drops what a swarm does not store: empty texts, lists and maps, 0 and false. An empty object stays, since it differs from none. */
-export function dropUnset(spec: Loose<ServiceSpec>): ServiceSpec {
+export function dropUnset(spec: DeepOptional<ServiceSpec>): ServiceSpec {
   return dropUnsetAt('', spec) as ServiceSpec
 }
 

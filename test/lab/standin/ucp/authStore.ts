@@ -77,7 +77,7 @@ export const changeMembers = (
 ): Promise<unknown> => json(at, '/members', { body, timeoutMs: 15_000 })
 
 /**
- * Makes a new store of this manager a member, through one of the others. One that was struck off stays out, as etcd's does, until it is
+ * Makes a new store of this manager a member, through one of the others. One that was removed stays out, as etcd's does, until it is
  * cleared: its manager may belong to a group that is no more. @throws when that cannot be done now
  */
 export async function joinAuthStore(
@@ -98,7 +98,7 @@ export async function joinAuthStore(
   throw new Error(`no manager's auth store takes this one as a member: ${reasons.join('; ')}`)
 }
 
-/** Strikes members off, asked of the manager at `address`, for which `stays` says no. @throws without a majority */
+/** Removes members, asked of the manager at `address`, for which `stays` says no. @throws without a majority */
 export async function pruneAuthStore(
   address: string,
   credentials: NodeCredentials,

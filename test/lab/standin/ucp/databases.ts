@@ -12,7 +12,7 @@ import type { ClusterState, NodeCredentials } from './state.ts'
 /** Containers of the two databases of a manager. */
 export const databaseNames = ['ucp-kv', 'ucp-auth-store']
 
-/** How long a node that is no manager any more tries to be struck off before it goes without. */
+/** How long a node that is no manager any more tries to be removed before it goes without. */
 const leaveWithinMs = 60_000
 
 export interface Manager {

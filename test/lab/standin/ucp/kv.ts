@@ -94,7 +94,7 @@ export async function joinKv(
 const remove = (through: Target, { id }: Member): Promise<unknown> =>
   json(through, `/v2/members/${id}`, { method: 'DELETE', timeoutMs: 15_000 })
 
-/** Strikes members off, asked of the manager at `address`, for which `stays` says no. @throws without a majority */
+/** Removes members, asked of the manager at `address`, for which `stays` says no. @throws without a majority */
 export async function pruneKv(
   address: string,
   credentials: NodeCredentials,

@@ -460,7 +460,7 @@ const restored = `"service ls"*) printf 'ucp-manager-agent\\nmine\\n' ;;
 "volume rm"*) touch $BENCH/gone2 ;;
 "config ls"*) printf 'com.docker.ucp.config-1\\ncom.docker.license-1\\n' ;;`
 
-it('a node that outlived the managers is never struck off, whatever is said of it meanwhile', async () => {
+it('a node that outlived the managers is never removed, whatever is said of it meanwhile', async () => {
   const one = host(restored)
   expect(await one.run(scripts.REMOVE_STALE_UCP, ['w1'])).toMatchObject({ code: 0, stderr: '' })
   expect(one.calls(/docker node (rm|demote)/)).toEqual(['docker node demote b', 'docker node rm --force b'])

@@ -51,7 +51,7 @@ describe.each(losses.filter(one => one.does.some(step => step.startsWith('docker
           lost,
         }).filter(one => one.name !== 'dtr-login-loss')
         expect(others, behind).toEqual([])
-        // Once another manager has joined, or the lost ones are struck off, what is missing is a manager like any other.
+        // Once another manager has joined, or the lost ones are removed, what is missing is a manager like any other.
         const isFounded = part.steps.some(step => /\.(forget|rejoin)$/.test(step.kind))
         expect([name, ...(isFounded ? [name.replace('quorum', 'manager')] : [])], behind).toContain(
           fits?.name,

@@ -139,7 +139,7 @@ describe('founding the swarm anew', () => {
     expect(await isSnapshotPending()).toBe(false)
   })
 
-  it('strikes off what is not ready under that very name', async () => {
+  it('removes what is not ready under that very name', async () => {
     const one = host(`
   "node ls"*) printf '%s\\n' 'a1 m1 Down' 'a2 m1 Ready' 'a3 m11 Down' 'a4 m1 Unknown' ;;`)
     expect((await one.run(REMOVE_DEAD_NODES_SCRIPT, ['m1'])).code).toBe(0)

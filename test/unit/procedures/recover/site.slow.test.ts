@@ -111,7 +111,7 @@ describe('a site that comes back', () => {
     expect(findings.find(({ host }) => host === 'm1')?.help).toContain('site-rejoin')
   })
 
-  it('may be a single worker that was struck off, as the refusal of apply advises', async () => {
+  it('may be a single worker that was removed, as the refusal of apply advises', async () => {
     const simulation = structuredClone(cluster.setup.simulation)
     const own = findNodeOfHost(simulation, 'w2')
     Reflect.deleteProperty(findSwarmOfHost(simulation, 'w2')?.swarm.nodes ?? {}, own?.id ?? '')

@@ -179,7 +179,7 @@ describe('a standing cluster', () => {
     expect(await refused()).toEqual(['RB0834 apply would remove w2 from the swarm'])
   })
 
-  it('lets a worker go: drained, out by its own word, struck off, its host clean', async () => {
+  it('lets a worker go: drained, out by its own word, removed, its host clean', async () => {
     const simulation = await standing(platform())
     const w2 = Object.values(swarm(simulation).nodes).find(({ hostname }) => hostname === 'w2')
     if (w2) w2.tasks = ['web.1', 'ucp-worker-agent-x.1']
@@ -235,7 +235,7 @@ describe('a standing cluster', () => {
     expect([swept.stuck, swept.diverged, swept.unplanned, swept.unfaithful]).toEqual([[], [], [], []])
   })
 
-  it('replaces a manager that died: struck off first, then the new one joins', async () => {
+  it('replaces a manager that died: removed first, then the new one joins', async () => {
     const simulation = await standing(platform())
     const dead = simulation.hosts['m3']
     if (dead) dead.up = false

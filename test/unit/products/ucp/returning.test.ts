@@ -37,7 +37,7 @@ describe('a host that may be in already', () => {
     expect(hostsOf({ ...off, [listed]: { state: 'down' } })).toEqual(['m1', 'm2', 'm3'])
     expect(hostsOf({ 'docker.swarm@m2': active, 'ucp.node@m2': { version: ucp.version } })).toBeDefined()
   })
-  it('is none that the managers have struck off, or that is in no swarm, or has no engine or no part of UCP', () => {
+  it('is none that the managers have removed, or that is in no swarm, or has no engine or no part of UCP', () => {
     expect(hostsOf({ ...off, [listed]: null })).toBeUndefined()
     // It still believes in its place, and nothing would come of waiting for it.
     const well = { 'docker.swarm@m2': active, 'ucp.node@m2': { version: ucp.version } }

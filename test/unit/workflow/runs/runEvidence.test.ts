@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import type { Holder } from '../../../../src/run/leaseState.ts'
 import type { Sessions } from '../../../../src/run/runtime.ts'
-import { findLaterRun } from '../../../../src/workflow/runs/runSigns.ts'
+import { findLaterRun } from '../../../../src/workflow/runs/runEvidence.ts'
 import type { StoredRun } from '../../../../src/workflow/runs/runFolder.ts'
 
 const stopped = { at: { id: 'mine', folder: '/runs/mine' }, origin: {} } as StoredRun

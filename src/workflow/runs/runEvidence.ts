@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { describeVersion, packageVersion } from '../../adapters/terminal/package.ts'
-import type { RunSigns } from '../../diagnosis/run.ts'
+import type { RunEvidence } from '../../diagnosis/run.ts'
 import { errorMessage } from '../../hosts/errors.ts'
 import { checkHolds } from '../../plan/check.ts'
 import { factKey, type Facts } from '../../plan/fact.ts'
@@ -35,7 +35,7 @@ function canRunStepsOf(version: string): boolean {
 }
 
 /** Reads the signs that this machine's folder of runs shows. */
-export function readFolderSigns(run: StoredRun): RunSigns {
+export function readFolderEvidence(run: StoredRun): RunEvidence {
   const { at, past } = run
   const runVersion = run.origin.tool
   if (!existsSync(at.journal)) return { unstarted: `run ${at.id} never began, so nothing was changed` }
@@ -94,9 +94,9 @@ export function explainChangedFile(run: StoredRun, runtime: Runtime): string | u
 }
 
 /** Reads the signs that the run's hosts show: their copies of the journal, their leases and their audit logs. */
-export async function readHostSigns(run: StoredRun, connection: RunConnection): Promise<RunSigns> {
+export async function readHostEvidence(run: StoredRun, connection: RunConnection): Promise<RunEvidence> {
   const { sessions } = connection
-  const fromJournalCopies = await readCopySigns(run, sessions)
+  const fromJournalCopies = await readCopyEvidence(run, sessions)
   const hosts = listHostsToLock(run.plan)
   const { leases } = await readLeases(hosts, sessions)
   return {
@@ -110,11 +110,14 @@ export async function readHostSigns(run: StoredRun, connection: RunConnection): 
 }
 
 /** Reads from the hosts' copies of the journal whether another machine has resumed, replaced or rolled back the run. */
-export async function readCopySigns({ at, plan, past }: StoredRun, sessions: Sessions): Promise<RunSigns> {
+export async function readCopyEvidence(
+  { at, plan, past }: StoredRun,
+  sessions: Sessions,
+): Promise<RunEvidence> {
   const hosts = listHostsToLock(plan).flatMap(name => plan.hosts[name] ?? [])
   const localJournal = existsSync(at.journal) ? readFileSync(at.journal).subarray(0, past.bytes) : Buffer.of()
-  const signs = await Promise.all(
-    chooseJournalCopyHosts(hosts).map(async (host): Promise<RunSigns> => {
+  const evidence = await Promise.all(
+    chooseJournalCopyHosts(hosts).map(async (host): Promise<RunEvidence> => {
       const download = (file: string): Promise<Buffer | undefined> =>
         downloadRunFile(host, `${at.id}/${file}`, sessions).catch(() => undefined)
       const [successor, remoteJournal] = await Promise.all([
@@ -133,7 +136,7 @@ export async function readCopySigns({ at, plan, past }: StoredRun, sessions: Ses
       return isFurther ? { newerCopy: { host, why: `run ${at.id} was resumed on another machine` } } : {}
     }),
   )
-  return signs.reduce((all, more) => ({ ...more, ...all }), {})
+  return evidence.reduce((all, more) => ({ ...more, ...all }), {})
 }
 
 /** Number of audit log lines that are searched for later runs. */
