@@ -16,7 +16,9 @@ const renameOwnToCustom = (code: string): string => code.replaceAll(/\bOwn(?=Ste
 export async function generate(): Promise<{ readonly [path: string]: string }> {
   return {
     ...(await generateValidators()),
-    'src/playbook/generated/schema.gen.ts': await types('playbook', 'Playbook', readSchema('playbook')),
+    'src/playbook/generated/schema.gen.ts': renameOwnToCustom(
+      await types('playbook', 'Playbook', readSchema('playbook')),
+    ),
     'src/playbook/generated/validate.gen.d.ts': `${headerOf('playbook')}${declarations}`,
     'src/playbook/generated/drill.gen.ts': await types('drill', 'DrillFile', readSchema('drill')),
     'src/playbook/generated/validateDrill.gen.d.ts': `${headerOf('drill')}${declarationsOf('DrillFile', 'drill')}`,
