@@ -56,6 +56,20 @@ function ask(
   })
 }
 
+const HOLDER = {
+  state: 'held',
+  run: 'r',
+  plan: '',
+  name: '',
+  who: '',
+  from: '',
+  since: '',
+  process: { table: '', pid: 1 },
+}
+/** Takes the lease with a record that the controller accepts when it reads it back. */
+const takeAsHolder = (nonce: string, over: number, more = {}): LeaseAction =>
+  ({ ...take(nonce, over), record: JSON.stringify({ ...HOLDER, ...more }) }) as LeaseAction
+
 const take = (nonce: string, over = 0): LeaseAction => ({
   verb: 'take',
   nonce,
@@ -126,7 +140,7 @@ describe.each(SHELLS)('under %s', (_, command) => {
     writeFileSync(join(home, 'lib/lease/1.is'), '')
     const [lost] = await lease({ verb: 'look' })
     expect(lost && deriveLeaseStateFromStatus('h', lost)).toEqual({ host: 'h', state: 'free', epoch: 1 })
-    expect((await lease(take('b', 1)))[0]).toMatchObject({ epoch: 2, nonce: 'b' })
+    expect((await lease(takeAsHolder('b', 1)))[0]).toMatchObject({ epoch: 2, nonce: 'b' })
     await lease({ verb: 'end', epoch: 2, record: '{"how":"left"}', audit: '' })
     writeFileSync(join(home, 'lib/lease/2.end'), '')
     const [ended] = await lease({ verb: 'look' })
@@ -156,19 +170,11 @@ describe.each(SHELLS)('under %s', (_, command) => {
   })
 
   test('a freeze for a time ends also where the host was started anew since', async () => {
-    const frozen = (ttlSeconds: number): LeaseAction =>
-      ({ ...take('a'), record: JSON.stringify({ state: 'frozen', ttlSeconds }) }) as LeaseAction
-    await lease(frozen(1))
+    await lease(takeAsHolder('a', 0, { state: 'frozen', ttlSeconds: 1 }))
     writeFileSync(join(home, 'lib/lease/1.beat'), '5 another-boot\n')
     const [over] = await lease({ verb: 'look' })
     expect(over && deriveLeaseStateFromStatus('h', over).state).toBe('free')
-    await lease({
-      verb: 'take',
-      nonce: 'b',
-      over: 1,
-      audit: '',
-      record: '{"state":"frozen","ttlSeconds":1000000000}',
-    })
+    await lease(takeAsHolder('b', 1, { state: 'frozen', ttlSeconds: 1e9 }))
     writeFileSync(join(home, 'lib/lease/2.beat'), '5 another-boot\n')
     const [lasts] = await lease({ verb: 'look' })
     expect(lasts && deriveLeaseStateFromStatus('h', lasts).state).toBe('frozen')
