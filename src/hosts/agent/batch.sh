@@ -7,7 +7,7 @@
 #
 # A process costs a host more than all else here, and a copy of this shell about as much as a
 # program. So nothing forks that need not: that nothing is at a path the shell sees by itself, one
-# program by itself is run by this very shell (rb_plain, plain.ts), which then forgets where it
+# program by itself is run by this very shell (rb_plain, simpleCommand.ts), which then forgets where it
 # found it, as the next step may install another; and another script for `sh` runs in a fork of it
 # (rb_bare), unless it asks for what only a process of its own has.
 #

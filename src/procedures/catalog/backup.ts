@@ -6,7 +6,7 @@ import { backupStepKinds } from '../backup/kinds.ts'
 import { checkBackupSpec } from '../backup/rules.ts'
 import { buildBackupStatusRows, listBackupProblems } from '../status/backup.ts'
 
-/** The backup plugin: host queries, help texts and simulator. Backup and restore steps are planned in `creating.ts` and `restoring.ts`. */
+/** The backup plugin: host queries, help texts and simulator. Backup and restore steps are planned in procedures/backup and procedures/restore. */
 export const backup: Product = {
   name: 'backup',
   wanted: topology => topology.backup !== undefined,

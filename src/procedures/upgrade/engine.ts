@@ -12,11 +12,8 @@ import { engineRunningCheck } from '../../products/docker/engine.ts'
 import { engineQuery, getSwarmField } from '../../products/docker/engineState.ts'
 import { engineMinVersionFact } from '../../products/docker/facts.ts'
 import { buildEnginePackageOps } from '../../products/docker/packages.ts'
-import {
-  swarmQuery,
-  buildHasQuorumCheck,
-  buildManagersReachableChecks,
-} from '../../products/docker/swarmFacts.ts'
+import { buildHasQuorumCheck, buildManagersReachableChecks } from '../../products/docker/swarmChecks.ts'
+import { swarmQuery } from '../../products/docker/swarmFacts.ts'
 import { dtrPingQuery } from '../../products/dtr/queries.ts'
 import { buildUcpDatabasesDownCheck } from '../../products/ucp/cluster.ts'
 import { listHealthyLoadBalancedProducts, buildBackInLoadBalancerChecks, waitForPeers } from './inService.ts'

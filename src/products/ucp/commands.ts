@@ -4,7 +4,7 @@ import type { Topology, UcpSpec, CertificateSpec } from '../../playbook/topology
 import { isVersionAtLeast } from '../../plan/version.ts'
 import { FATAL_LINE } from '../docker/api.ts'
 import { containerFact } from '../docker/facts.ts'
-import { buildNodeIdRef } from '../docker/swarmFacts.ts'
+import { buildNodeIdRef } from '../docker/swarmChecks.ts'
 import {
   CERTIFICATE_PUT,
   CLEANUP_SCRIPT,

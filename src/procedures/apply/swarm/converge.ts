@@ -7,7 +7,7 @@ import type { Check, HostName, Op, Step, StepId } from '../../../plan/step.ts'
 import type { NodeSpec, SwarmSpec, Topology } from '../../../playbook/topology.ts'
 import { postToEngineApi } from '../../../products/docker/api.ts'
 import { engineRunningCheck } from '../../../products/docker/engine.ts'
-import { buildNodeIdRef, buildHasQuorumCheck } from '../../../products/docker/swarmFacts.ts'
+import { buildNodeIdRef, buildHasQuorumCheck } from '../../../products/docker/swarmChecks.ts'
 import { SET_AUTOLOCK_SCRIPT } from '../../../products/docker/unlock.ts'
 import {
   buildSwarmManagerChecks,

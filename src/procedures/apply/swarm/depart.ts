@@ -8,7 +8,7 @@ import type { Facts } from '../../../plan/fact.ts'
 import type { Check, HostName, Step, StepId } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { buildLeaveSwarmOp } from '../../../products/docker/forceNewCluster.ts'
-import { buildHasQuorumCheck, buildManagersReachableChecks } from '../../../products/docker/swarmFacts.ts'
+import { buildHasQuorumCheck, buildManagersReachableChecks } from '../../../products/docker/swarmChecks.ts'
 import { sweepUcpOp } from '../../../products/ucp/commands.ts'
 
 const SECTION = 'Nodes that leave'

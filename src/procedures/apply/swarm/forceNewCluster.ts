@@ -11,7 +11,8 @@ import {
   buildForceNewClusterCommand,
   buildSnapshotTakenChecks,
 } from '../../../products/docker/forceNewCluster.ts'
-import { buildHasQuorumCheck, swarmQuery } from '../../../products/docker/swarmFacts.ts'
+import { buildHasQuorumCheck } from '../../../products/docker/swarmChecks.ts'
+import { swarmQuery } from '../../../products/docker/swarmFacts.ts'
 import { buildNodeByNameCheck } from '../../../products/swarm/checks.ts'
 import { buildUcpHealthyCheck, buildDatabasesRunningCheck } from '../../../products/ucp/cluster.ts'
 import { buildClearManagerCommand } from '../../../products/ucp/repair.ts'

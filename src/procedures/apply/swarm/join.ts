@@ -13,7 +13,7 @@ import {
   buildNodeIdRef,
   buildJoinTokenRef,
   buildHasQuorumCheck,
-} from '../../../products/docker/swarmFacts.ts'
+} from '../../../products/docker/swarmChecks.ts'
 import { buildNodeByNameCheck } from '../../../products/swarm/checks.ts'
 import { getDataPathInterface } from '../../../products/swarm/networkRules.ts'
 

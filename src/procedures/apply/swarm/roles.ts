@@ -4,7 +4,7 @@ import { stepDefaults, execOp } from '../../../os/steps.ts'
 import type { Facts } from '../../../plan/fact.ts'
 import type { HostName, Step, StepId } from '../../../plan/step.ts'
 import type { Node } from '../../../products/docker/nodeState.ts'
-import { buildHasQuorumCheck } from '../../../products/docker/swarmFacts.ts'
+import { buildHasQuorumCheck } from '../../../products/docker/swarmChecks.ts'
 import { buildSwarmManagerChecks, buildSwarmWorkerChecks } from '../../../products/swarm/checks.ts'
 import { buildDemoteNodeStep, buildNodeByIdCheck } from './depart.ts'
 

@@ -2,7 +2,7 @@ import { stepDefaults } from '../../../os/steps.ts'
 import type { Check, HostName, Step, StepId } from '../../../plan/step.ts'
 import type { UcpSpec } from '../../../playbook/topology.ts'
 import { engineRunningCheck } from '../../../products/docker/engine.ts'
-import { buildHasQuorumCheck } from '../../../products/docker/swarmFacts.ts'
+import { buildHasQuorumCheck } from '../../../products/docker/swarmChecks.ts'
 import { buildUnlockKeyRef, withSwarmUnlock } from '../../../products/docker/unlock.ts'
 import { buildDatabasesRunningCheck, buildUcpHealthyCheck } from '../../../products/ucp/cluster.ts'
 import {
