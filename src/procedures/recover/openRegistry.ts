@@ -115,7 +115,7 @@ function explainWhyUploadsWouldFail({ topology, facts }: RecoveryContext): strin
     listFormerBalancers(topology, spec, facts).length === 0
   const order = listRegistryHostsInRestartOrder(topology, registry, facts)
   if (canDropFormerMembers || !leavesOldSecretOnFormerMembers(topology, facts, order)) return undefined
-  return 'former members would keep the old secret and their clients, so uploads would fail: runbook apply --prune also stops them'
+  return 'former members would keep the old secret and their clients, so uploads would fail. An apply with --prune also stops them'
 }
 
 export const memberLoss: Recipe = defineRecoveryRecipe({
