@@ -21,21 +21,33 @@ import updateValidators from './updateValidators.mjs'
 const root = join(dirname(fileURLToPath(import.meta.url)), '..')
 const outdir = join(root, 'dist')
 
-const { readScript } = await tsImport('../src/embed/script.ts', import.meta.url)
+const { splitScript } = await tsImport('../src/embed/script.ts', import.meta.url)
 
-// Turns `embedScript('path.sh', …)` into `fillConstants("text", …)`, so that the bundle reads no script from a file.
+/** Returns the lines that import scripts as `script0`, `script1` and so on. */
+const importScripts = paths => paths.map((path, i) => `import script${i} from 'script:${path}';`).join('')
+
+// Makes a module of each script, so that the bundle reads no script from a file, and has a shared one only once.
 const shellScripts = {
   name: 'shell scripts',
   setup(build) {
+    build.onResolve({ filter: /^script:/ }, ({ path }) => ({ path: path.slice(7), namespace: 'script' }))
+    build.onLoad({ filter: /./, namespace: 'script' }, ({ path }) => {
+      const included = []
+      const terms = splitScript(path).map(piece =>
+        typeof piece === 'string' ? JSON.stringify(piece) : `script${included.push(piece.include) - 1}`,
+      )
+      return { contents: `${importScripts(included)} export default ${terms.join(' + ')}` }
+    })
     build.onLoad({ filter: /\.ts$/ }, ({ path }) => {
       const source = readFileSync(path, 'utf8')
       if (!source.includes('import { embedScript }')) return undefined
+      const embedded = []
       const contents = source
-        .replace('import { embedScript }', 'import { fillConstants }')
         .replaceAll(
           /\bembedScript\((\s*)'(.+?)'/g,
-          (_, space, script) => `fillConstants(${space}${JSON.stringify(readScript(script))}`,
+          (_, space, script) => `fillConstants(${space}script${embedded.push(script) - 1}`,
         )
+        .replace('import { embedScript }', `${importScripts(embedded)} import { fillConstants }`)
       if (/\bembedScript\(/.test(contents)) throw new Error(`${path}: embedScript needs a literal path`)
       return { contents, loader: 'ts' }
     })
@@ -56,6 +68,11 @@ const quickLoading = {
     }))
     // runbook uses no HTTP agent of ssh2, and they would load Node's HTTP and TLS for every login.
     build.onLoad({ filter: /ssh2\/lib\/http-agents\.js$/ }, () => ({ contents: 'module.exports = {}' }))
+    // Every run loads these two. Only runbook's own names are needed in a bug report.
+    build.onLoad({ filter: /node_modules\/(ssh2|yaml)\/.*\.js$/ }, async ({ path }) => {
+      const options = { minifyIdentifiers: true, sourcemap: 'inline', sourcefile: path }
+      return { contents: (await transform(readFileSync(path, 'utf8'), options)).code }
+    })
   },
 }
 

@@ -86,7 +86,7 @@ async function validator(schema: object): Promise<string> {
     strictTypes: false,
     code: { source: true, esm: true, optimize: true },
   })
-  const made = inPlace(standalone.default(ajv, ajv.compile(rulesOf(schema) as object)))
+  const made = shareErrorCode(inPlace(standalone.default(ajv, ajv.compile(rulesOf(schema) as object))))
   return minify(made)
 }
 
@@ -114,6 +114,25 @@ function rulesOf(node: unknown, areNames = false): unknown {
       .filter(([key]) => areNames || !['title', 'description', 'examples', 'default'].includes(key))
       .map(([key, value]) => [key, rulesOf(value, !areNames && ['properties', '$defs'].includes(key))]),
   )
+}
+
+/** Replaces the code that Ajv writes for each possible error by a call. That is a third of a validator, which each start loads. */
+function shareErrorCode(made: string): string {
+  const addingError =
+    /const (err\d+) = \{instancePath(?::(.+?))?,schemaPath:(".*?"),keyword:("\w+"),params:(\{.*?\})(,propertyName:\w+)?\};if\(vErrors === null\)\{vErrors = \[\1\];\}else \{vErrors\.push\(\1\);\}/g
+  const shortened = made.replaceAll(
+    addingError,
+    (_, __, path = 'instancePath', ...rest: (string | undefined)[]) => {
+      const [schemaPath, keyword, params, propertyName = ''] = rest
+      return `vErrors = addError(vErrors, ${path}, ${schemaPath}, ${keyword}, ${params}${propertyName.replace('propertyName:', '')});`
+    },
+  )
+  return `${shortened}
+function addError(errors, instancePath, schemaPath, keyword, params, propertyName) {
+  const all = errors ?? []
+  all.push({ instancePath, schemaPath, keyword, params, ...(propertyName !== undefined && { propertyName }) })
+  return all
+}`
 }
 
 /** Made to add to its list of errors: copying the list for each wrong item takes time by the square of the items. */

@@ -9,12 +9,20 @@ const COMMENT_OR_EMPTY_LINE = /^ *(#( .*)?)?\n/gm
 const INCLUDE_LINE = /(?<=^ *)\. (\.\.?\/\S+\.sh)$/gm
 const PLACEHOLDER = /@(\w+)(?:\.(\w+))?@/g
 
-/** Returns a script without comment lines and empty lines, and with the text of each file that it includes by `. ./file.sh`. */
-export function readScript(pathInSrc: string): string {
+/** Reads a script without its comment lines and empty lines, and splits it at each `. ./file.sh`. */
+export function splitScript(pathInSrc: string): readonly (string | { readonly include: string })[] {
   return readFileSync(join(import.meta.dirname, '..', pathInSrc), 'utf8')
     .replaceAll(COMMENT_OR_EMPTY_LINE, '')
-    .replaceAll(INCLUDE_LINE, (_, included: string) => readScript(join(dirname(pathInSrc), included)))
     .trimEnd()
+    .split(INCLUDE_LINE)
+    .map((piece, i) => (i % 2 === 0 ? piece : { include: join(dirname(pathInSrc), piece) }))
+}
+
+/** Returns a script with the text of each file that it includes. */
+export function readScript(pathInSrc: string): string {
+  return splitScript(pathInSrc)
+    .map(piece => (typeof piece === 'string' ? piece : readScript(piece.include)))
+    .join('')
 }
 
 /** Replaces each `@NAME@` and `@name.key@`. Nothing is quoted, so a user's values must be passed as arguments instead. */
