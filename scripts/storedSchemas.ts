@@ -177,8 +177,8 @@ const runOrigin = object(
 export const storedSchemas: Properties = {
   record: {
     anyOf: [
-      object({ format: { const: 'runbook.record/1' }, record: clusterRecord, sha256 }),
-      object({ format: matching(/^runbook\.record\/(?!1$)/) }),
+      object({ format: oneOf('runbook.record/1', 'runbook.record/2'), record: clusterRecord, sha256 }),
+      object({ format: matching(/^runbook\.record\/(?![12]$)/) }),
     ],
   },
   fileRecord: object(

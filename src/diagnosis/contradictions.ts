@@ -126,8 +126,11 @@ function listDifferingSettings(topology: Topology, other: Topology): readonly Se
 /** Returns the balancers that must show the record's shared address, if the playbook has another or none. */
 function findAddressToConfirm({ loadBalancer: recorded }: Topology, { loadBalancer: written }: Topology) {
   if (recorded?.kind === 'external' || !recorded?.address) return undefined
-  const writtenIp = written?.kind === 'external' ? undefined : written?.address?.ip
-  return writtenIp === recorded.address.ip ? undefined : { ip: recorded.address.ip, hosts: recorded.hosts }
+  const { ip, routerId, interface: device } = recorded.address
+  const other = written?.kind === 'external' ? undefined : written?.address
+  if (other?.ip === ip && other.routerId === routerId && other.interface === device) return undefined
+  // No fact tells the interface, so no balancer can confirm another one than the playbook's.
+  return { ip, routerId, hosts: device === other?.interface ? recorded.hosts : [] }
 }
 
 export function listContradictionQueries(recorded: Topology, written: Topology): readonly FactRef[] {
@@ -161,8 +164,10 @@ export function explainContradiction(
     ofRecord.find(isViolated) ?? listDifferingSettings(written, recorded).find(isSetOnlyAsWritten)
   if (setting) return `${setting.isSet.host} contradicts it in ${setting.name}`
   const address = findAddressToConfirm(recorded, written)
-  const hasAddress = (host: HostName, ip: string): boolean =>
-    isSameIp(lookUpAnswer(keepalivedQuery(host), facts)?.ip ?? '', ip)
-  const isConfirmed = !address || address.hosts.some(host => hasAddress(host, address.ip))
+  const hasAddress = (host: HostName): boolean => {
+    const { ip = '', routerId } = lookUpAnswer(keepalivedQuery(host), facts) ?? {}
+    return isSameIp(ip, address?.ip ?? '') && routerId === address?.routerId
+  }
+  const isConfirmed = !address || address.hosts.some(hasAddress)
   return isConfirmed ? undefined : 'no balancer is seen to have its shared address'
 }

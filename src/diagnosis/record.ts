@@ -11,7 +11,11 @@ import { parseStored } from '../plan/stored.ts'
 import { type ClusterSections, pickClusterSections } from './clusterSections.ts'
 import type { Topology } from '../playbook/topology.ts'
 
-const FORMAT = 'runbook.record/1'
+/** Version 0.4.0 wrote format 1, with all keys. It would repair without the keys that format 2 omits. */
+const FORMAT = 'runbook.record/2'
+const READABLE_FORMATS = ['runbook.record/1', FORMAT]
+/** The latest time that a date can have, which is the highest revision that the schema allows. */
+const MAX_REVISION = 8.64e15
 
 /** The cluster sections toward which a run was planned. */
 export interface PlaybookVersion {
@@ -63,7 +67,7 @@ function parseRecord(text: string): RecordCopy {
   const { content } = parseStored<{ format: string; record?: ClusterRecord; sha256?: string }>('record', text)
   if (!content) return 'damaged'
   const { format, record, sha256 } = content
-  if (format !== FORMAT) return 'from a later version'
+  if (!READABLE_FORMATS.includes(format)) return 'from a later version'
   return record && digest(record) === sha256 ? record : 'damaged'
 }
 
@@ -102,7 +106,8 @@ export function findAgreedRecord(copies: RecordCopies): ClusterRecord | undefine
   const records = [...copies.values()].filter(isRecord).sort((a, b) => b.revision - a.revision)
   const isAgreed = (record: ClusterRecord, pick: (one: ClusterRecord) => unknown, voterCount: number) => {
     const value = canonicalJson(pick(record))
-    return records.filter(other => canonicalJson(pick(other)) === value).length >= Math.min(2, voterCount)
+    const notOlder = records.filter(({ revision }) => revision >= record.revision)
+    return notOlder.filter(other => canonicalJson(pick(other)) === value).length >= Math.min(2, voterCount)
   }
   const listGivenUp = ({ givenUp = [] }: ClusterRecord) => givenUp
   const countHoldersLeft = (record: ClusterRecord): number =>
@@ -115,6 +120,22 @@ export function findAgreedRecord(copies: RecordCopies): ClusterRecord | undefine
     ...(ofVersions && pickVersions(ofVersions)),
     ...(ofGivenUp?.givenUp && { givenUp: ofGivenUp.givenUp }),
   }
+}
+
+/** True if only one of several copies has the hosts that the agreed record gives up. */
+export function isGivenUpByOneHost(copies: RecordCopies, { givenUp = [] }: ClusterRecord): boolean {
+  const records = [...copies.values()].filter(isRecord)
+  const witnesses = records.filter(record => canonicalJson(record.givenUp ?? []) === canonicalJson(givenUp))
+  return givenUp.length > 0 && witnesses.length === 1 && records.length > 1
+}
+
+/** True if the only copy that is left has these sections, and does not count since other hosts answer. */
+export function isRecordedByOneHost(copies: RecordCopies, sections: ClusterSections): boolean {
+  const { applied, begun } = findAgreedRecord(copies) ?? {}
+  const records = [...copies.values()]
+    .filter(isRecord)
+    .map(record => ({ ...record, ...pickVersions(record) }))
+  return !applied && !begun && records.length === 1 && isRecorded(records[0], sections)
 }
 
 /** Lists the hosts whose copy differs from the agreed record, or from each other's, and not just by being older. */
@@ -147,7 +168,7 @@ export function listEditedKeys(before: ClusterSections, after: ClusterSections):
 }
 
 function getNextRevision(record: ClusterRecord | undefined, nowMs: number): number {
-  return Math.max(Math.floor(nowMs), (record?.revision ?? 0) + 1)
+  return Math.min(Math.max(Math.floor(nowMs), (record?.revision ?? 0) + 1), MAX_REVISION)
 }
 
 /** True if the record says nothing new after a run toward these sections. */

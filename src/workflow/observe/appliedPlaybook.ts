@@ -12,7 +12,12 @@ import {
 } from '../../diagnosis/record.ts'
 import { createFinding, type Finding } from '../../findings/finding.ts'
 import type { HostName } from '../../plan/step.ts'
-import { pickClusterSections, withMembersOf, withRecordedValues } from '../../diagnosis/clusterSections.ts'
+import {
+  type ClusterSections,
+  pickClusterSections,
+  withMembersOf,
+  withRecordedValues,
+} from '../../diagnosis/clusterSections.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
@@ -51,21 +56,33 @@ export async function chooseBaseline(
   const findings: Finding[] = []
   let editedKeys: readonly string[] | undefined
   for (const sections of [applied.sections, withMembersOf(cluster.sections, applied.sections)]) {
-    const followed = pickClusterSections(withRecordedValues(cluster.written, sections))
+    const { topology, followed } = await resolveRecorded(cluster, sections)
     const revertedKeys = listEditedKeys(followed, cluster.sections)
-    const topology = revertedKeys.length > 0 ? await cluster.resolveWith(sections) : undefined
     const contradiction = topology && (await findContradiction(topology, playbook.topology, connection))
     if (contradiction !== undefined) {
       findings.push(warnOfContradiction(applied, contradiction))
       continue
     }
     editedKeys ??= listEditedKeys(sections, cluster.sections)
-    const warnings = warnOfEditsTaken(listEditedKeys(sections, topology ? followed : cluster.sections))
+    const warnings = warnOfEditsTaken(listEditedKeys(sections, followed))
     if (!topology) findings.push(...warnings)
     else
       playbooks.push({ ...rest, topology, findings: [noteEditsLeftOut(applied, revertedKeys), ...warnings] })
   }
   return { editedKeys: editedKeys ?? [], playbooks, findings: findings.slice(0, 1) }
+}
+
+/** Puts recorded values into the playbook. Returns no topology if they change nothing, or make the playbook invalid. */
+async function resolveRecorded(cluster: NonNullable<ValidPlaybook['cluster']>, recorded: ClusterSections) {
+  // A recorded balancer of another kind, or with another frontend, needs keys that only the playbook can give.
+  const { loadBalancer } = cluster.sections
+  for (const sections of loadBalancer ? [recorded, { ...recorded, loadBalancer }] : [recorded]) {
+    const followed = pickClusterSections(withRecordedValues(cluster.written, sections))
+    if (listEditedKeys(followed, cluster.sections).length === 0) break
+    const topology = await cluster.resolveWith(sections)
+    if (topology) return { topology, followed }
+  }
+  return { topology: undefined, followed: cluster.sections }
 }
 
 async function findContradiction(recorded: Topology, written: Topology, { runtime, sessions }: Connection) {

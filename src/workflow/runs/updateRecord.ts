@@ -5,7 +5,9 @@ import {
   type ClusterRecord,
   type PlaybookVersion,
   findAgreedRecord,
+  isGivenUpByOneHost,
   isRecorded,
+  isRecordedByOneHost,
   listHostsGivenUpBy,
   sealRecord,
   getRecordPath,
@@ -63,7 +65,8 @@ export function planRecording(
     at: new Date(io.clock.now()).toISOString(),
     by: `${localUserName()}@${hostname()}`,
     ...(commit && { commit }),
-    isWhole,
+    // The playbook confirms a surviving copy, so that rebuilt hosts get a record too.
+    isWhole: isWhole || isRecordedByOneHost(copies, cluster.sections),
   }
   return { copies, playbookVersion, givenUp }
 }
@@ -96,8 +99,9 @@ export function createRecordUpdater(
 ): UpdateRecord {
   const recordByHost = new Map(copies)
   return async change => {
-    const record = change(findAgreedRecord(recordByHost), io.clock.now())
-    if (!record) return
+    const agreed = findAgreedRecord(recordByHost)
+    const record = change(agreed, io.clock.now())
+    if (!record || (record === agreed && isGivenUpByOneHost(recordByHost, record))) return
     const outdatedHosts = [...recordByHost.keys()].filter(
       host => canonicalJson(recordByHost.get(host)) !== canonicalJson(record),
     )

@@ -11,7 +11,7 @@ import { operateInstalled } from './operated.ts'
 
 const FILE = 'registry-ha.yml'
 const PATH = getRecordPath('registry-ha')
-const KEEPERS = ['lb1', 'lb2', 'r1', 'r2', 'r3']
+const RECORD_HOSTS = ['lb1', 'lb2', 'r1', 'r2', 'r3']
 
 async function openSite(name = 'registry-ha', watch?: SimulationOptions['spoil']) {
   const site = await operateInstalled(name, '', watch)
@@ -115,7 +115,7 @@ it('can be read only by root', async () => {
 
 it('gives a cluster without a record one at an apply that changes nothing, but not at a plan', async () => {
   const site = await openSite()
-  for (const host of KEEPERS) Reflect.deleteProperty(site.filesOf(host), PATH)
+  for (const host of RECORD_HOSTS) Reflect.deleteProperty(site.filesOf(host), PATH)
   await site.type(`runbook apply ${FILE} --dry-run`)
   expect(site.filesOf('r1')[PATH]).toBeUndefined()
   expect((await site.type(`runbook apply ${FILE} --yes`)).text).toContain('0 changes')
@@ -144,7 +144,8 @@ it('does not take an edit for applied after an apply with --only', async () => {
 
 it('does not follow the only copy while the other hosts answer without one', async () => {
   const site = await openSite()
-  for (const host of KEEPERS.filter(host => host !== 'r1')) Reflect.deleteProperty(site.filesOf(host), PATH)
+  for (const host of RECORD_HOSTS.filter(host => host !== 'r1'))
+    Reflect.deleteProperty(site.filesOf(host), PATH)
   site.edit('registry', { foreignLayers: ['https://layers.example.com/'] })
   expect((await site.type(`runbook status ${FILE}`)).text).not.toContain('not yet applied')
   site.putRecord('r2', site.readCopy('r1'))
@@ -164,7 +165,7 @@ it('stops following a change that was rolled back', async () => {
 it('names a copy that is damaged or from a later version, and recovers all the same', async () => {
   const site = await openSite()
   site.putRecord('r1', site.readCopy('r1').replace('haproxy', 'nginx'))
-  site.putRecord('r2', '{"format":"runbook.record/2"}')
+  site.putRecord('r2', '{"format":"runbook.record/3"}')
   site.reinstall(['lb2'])
   const { code, text } = await site.type(`runbook recover lb-loss ${FILE} --yes`)
   expect(code, text).toBe(0)
@@ -174,8 +175,8 @@ it('names a copy that is damaged or from a later version, and recovers all the s
 
 it.each([
   ['that one host alone has', ['r1'], { port: 6000 }],
-  ['that names a secret which the playbook does not', KEEPERS, { port: 6000, secret: 'cmd:touch ran' }],
-  ['that the healthy members contradict', KEEPERS, { port: 6000 }],
+  ['that names a secret which the playbook does not', RECORD_HOSTS, { port: 6000, secret: 'cmd:touch ran' }],
+  ['that the healthy members contradict', RECORD_HOSTS, { port: 6000 }],
 ])('does not follow a record %s', async (_, hosts, keys) => {
   const site = await openSite()
   site.forge(hosts, 'registry', keys)
@@ -192,7 +193,7 @@ it('names the copy that one host alone has, and replaces it by the agreed one', 
   site.reinstall(['lb2'])
   const { text } = await site.type(`runbook recover lb-loss ${FILE} --yes`)
   expect(text).toMatch(/RB1283.*lb1/)
-  for (const host of KEEPERS) expect(site.readRecord(host), host).toEqual(agreed)
+  for (const host of RECORD_HOSTS) expect(site.readRecord(host), host).toEqual(agreed)
 })
 
 it.each([
@@ -216,6 +217,7 @@ it.each([
 it.each([
   ['dtr-ha', 'dtr', { replicas: [{ host: 'd1', httpsPort: 4443 }, 'd2', 'd3'] }, "DTR's port"],
   ['registry-ha', 'registry', { uid: 5123 }, "the registry's files"],
+  ['registry-ha', 'loadBalancer', { address: { ip: '198.51.100.7', routerId: 77 } }, 'shared address'],
   ['swarm-ha', 'swarm', { managers: ['m1', 'm2', 'm3', 'w1', 'w2'], workers: [] }, 'role'],
 ])('sees in %s that an earlier version has applied %s: %j', async (name, section, keys, setting) => {
   const site = await openSite(name)
@@ -226,6 +228,38 @@ it.each([
   expect((await site.type(`runbook status ${name}.yml`)).text).not.toContain('not yet applied')
   const { text } = await site.type(`runbook recover power-cut ${name}.yml --without ${lost} --dry-run`)
   expect(text).toMatch(new RegExp(`RB1284.*${setting}`))
+})
+
+it('writes a format that 0.4.0 does not follow, since it would take the omitted keys for edits', async () => {
+  expect(JSON.parse((await openSite()).readCopy('r1'))).toHaveProperty('format', 'runbook.record/2')
+})
+
+it('does not pass on the claim of one host that all others were given up', async () => {
+  const site = await openSite()
+  const { revision, ...rest } = site.readRecord('lb1')
+  const givenUp = RECORD_HOSTS.filter(host => host !== 'lb1')
+  site.putRecord('lb1', JSON.stringify(sealRecord({ ...rest, revision: revision + 1, givenUp })))
+  expect((await site.type(`runbook apply ${FILE} --yes`)).code).toBe(0)
+  expect(site.readRecord('r1').givenUp).toBeUndefined()
+})
+
+it('gives a rebuilt host a record if the only copy that is left is as the playbook says', async () => {
+  const site = await openSite()
+  for (const host of ['lb1', 'r2', 'r3']) Reflect.deleteProperty(site.filesOf(host), PATH)
+  site.reinstall(['lb2'])
+  await site.type(`runbook recover lb-loss ${FILE} --yes`)
+  expect(JSON.parse(site.readCopy('lb2') || '{}')).toHaveProperty('record.applied.sections.registry.hosts')
+})
+
+it("follows the other sections if the recorded balancer does not fit the playbook's", async () => {
+  const site = await openSite()
+  const [add, remove, list] = ['add', 'remove', 'list'].map(word => [word, '{host}'])
+  const external = { kind: 'external', host: 'lb1', add, remove, list, hosts: undefined, address: undefined }
+  site.edit('loadBalancer', external)
+  site.edit('registry', { uid: 5123 })
+  site.reinstall(['r2'])
+  const { text } = await site.type(`runbook recover registry-member-loss ${FILE} --dry-run`)
+  expect(text).toContain('leaves out the edit of registry.uid')
 })
 
 it('says which edit a repair takes from the playbook', async () => {

@@ -64,6 +64,11 @@ it.each<[string, object]>([
   expect(readRecordCopies('shop', ['m1'], facts).get('m1')).toBe('damaged')
 })
 
+it('takes no revision that one host alone has', () => {
+  const copies = [{ ...older, revision: 8.64e15 }, older, older]
+  expect(findAgreedRecord(new Map(copies.map((copy, i) => [`m${i}`, copy])))?.revision).toBe(1)
+})
+
 it('raises the revision even if the clock is behind', () => {
   expect([0, 50].map(nowMs => withRunBegun(older, second, nowMs)?.revision)).toEqual([2, 50])
 })
