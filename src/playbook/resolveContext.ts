@@ -1,5 +1,5 @@
 import type { ReadLocal } from './localFile.ts'
-import { Sources } from './sources.ts'
+import type { Sources } from './sources.ts'
 
 /** Inputs other than the playbook itself that are needed to resolve it. */
 export interface ResolveContext {
