@@ -41,7 +41,10 @@ export const galera: Database = {
   splitWithData: `sed -i 's/^safe_to_bootstrap:.*/safe_to_bootstrap: 1/' /var/lib/mysql/grastate.dat && galera_new_cluster`,
 }
 
-const LEAD_OTHER_SCOPE = `sed -i 's/^scope: .*/scope: other/' /etc/patroni/config.yml && systemctl start patroni
+/** etcd remembers which cluster a scope was, so each split needs a scope of its own. */
+const leadScope = (
+  scope: string,
+): string => `sed -i 's/^scope: .*/scope: ${scope}/' /etc/patroni/config.yml && systemctl start patroni
 timeout 120 sh -c 'until curl -fs localhost:8008/primary; do sleep 2; done'`
 
 export const patroni: Database = {
@@ -57,6 +60,6 @@ export const patroni: Database = {
   sql: 'PGPASSWORD=$PASSWORD PGCONNECT_TIMEOUT=2 timeout 20 /usr/lib/postgresql/15/bin/psql -h "$1" -U shop -XAtqc "$2" shop',
   identityQuery: 'select system_identifier from pg_control_system()',
   dumper: 'pg_dumpall',
-  split: LEAD_OTHER_SCOPE,
-  splitWithData: LEAD_OTHER_SCOPE,
+  split: leadScope('emptied'),
+  splitWithData: leadScope('other'),
 }
