@@ -67,6 +67,21 @@ async function expectSplitOffN1(at: DatabaseSite): Promise<void> {
   await empty(at.site.lab.host('n1'), units.slice(0, 1), folders.slice(0, 1))
 }
 
+/** Writes on a member other than n1. With Patroni only their leader accepts that, and it may have to be elected first. */
+async function writeOnMajority({ site, client }: DatabaseSite, statement: string): Promise<void> {
+  for (let round = 0; round < 30; round++) {
+    for (const { address } of listMembers(site).filter(({ name }) => name !== 'n1')) {
+      const isWritten = await client.ask(address, statement).then(
+        () => true,
+        () => false,
+      )
+      if (isWritten) return
+    }
+    await sleep(2000)
+  }
+  assert.fail('no member of the majority accepts a write')
+}
+
 export const scenarios: { readonly [title: string]: Scenario } = {
   async installation(at) {
     await expectExit(at, 'apply', 0)
@@ -146,14 +161,14 @@ export const scenarios: { readonly [title: string]: Scenario } = {
 
   async 'a split by hand that keeps the identity is named, restarts nothing, and is not backed up'(at) {
     const { site, database, client } = at
-    const [n1, peer] = [site.lab.host('n1'), listMembers(site).at(-1)?.address ?? '']
+    const n1 = site.lab.host('n1')
     // The client would write to n1 first, and those rows would be given up with it.
     await client.pauseDuring(async () => {
       await n1.must(`systemctl stop ${database.units[0]}`)
       await n1.must(database.splitWithData)
       assert.equal(new Set(await askMembers(at, database.identityQuery)).size, 1)
       await client.ask(n1.address, 'insert into numbers values (-770)')
-      await client.ask(peer, 'insert into numbers values (-771), (-772), (-773), (-774), (-775)')
+      await writeOnMajority(at, 'insert into numbers values (-771), (-772), (-773), (-774), (-775)')
       await expectSplitOffN1(at)
     })
     await followAdvice(site)
