@@ -178,10 +178,11 @@ describe.skipIf(whyMissing('dash'))('shell lines', () => {
 })
 
 describe('screens', () => {
-  it('have a marker that says how they are made, except in the tutorial, which is typed as a whole', () => {
+  it('have a marker that says how they are made, except in the tutorial and the first pages, which are typed as a whole', () => {
     const unmarked = blocks
       .filter(
-        ({ page, language }) => page !== 'docs/tutorial.md' && ['text', 'console', ''].includes(language),
+        ({ page, language }) =>
+          !/^docs\/(?:tutorial|start-)/.test(page) && ['text', 'console', ''].includes(language),
       )
       .filter(({ marker }) => !marker.startsWith('screen:'))
     expect(unmarked.map(({ page, text }) => `${page}: ${text.split('\n')[0]}`)).toEqual([])
