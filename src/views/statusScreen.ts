@@ -179,8 +179,9 @@ function renderRows(report: StatusReport, room: number, style: Style): readonly 
   const shown = ranked.length <= free ? ranked : ranked.slice(0, free - 1)
   const detailWidth = Math.max(...shown.map(({ detail }) => detail.length))
   const lines = shown.map(({ name, state, detail, members, runs }) => {
-    const line = `${indent(name)}${detail.padEnd(detailWidth)}  ${runs ?? formatMembers(members, state === 'served')}`
-    const text = truncate(line.trimEnd(), style.columns)
+    const start = `${indent(name)}${detail.padEnd(detailWidth)}  `
+    const count = runs ?? formatMembers(members, state === 'served', style.columns - start.length)
+    const text = truncate((start + count).trimEnd(), style.columns)
     return state === 'served' ? text : (state === 'down' ? style.red : style.yellow)(text)
   })
   const hidden = ranked.slice(shown.length)
@@ -214,11 +215,13 @@ function fitRowPart([text, names = []]: RowPart, width: number, maxLines: number
   return clipLines(wrapFirst(count), maxLines, width).map(line => truncate(line, width))
 }
 
-function formatMembers(members: Members | undefined, isServed: boolean): string {
+function formatMembers(members: Members | undefined, isServed: boolean, width: number): string {
   // Without a quorum no member counts as up, although some may run.
   if (!members || members.spare < 0) return ''
   const { noun, up, of, spare } = members
-  return `${up} of ${pluralize(of, noun)}${spare > 0 && isServed ? `, can lose ${spare}` : ''}`
+  const margin = spare > 0 && isServed ? `, can lose ${spare}` : ''
+  const withNoun = `${up} of ${pluralize(of, noun)}${margin}`
+  return withNoun.length <= width ? withNoun : `${up} of ${of}${margin}`
 }
 
 const DATA_LABELS = {

@@ -151,3 +151,14 @@ describe('the data on the screen of status', () => {
     expect(show(50, 'lost', true).match(/uploads50/g)).toHaveLength(3)
   })
 })
+
+it('shortens the row of a service with a long name, rather than cutting off what it can lose', () => {
+  const members = { noun: 'member', up: 3, of: 3, spare: 2 }
+  const name = 'registry.quayside.example:443'
+  const services = [
+    { name, state: 'served', detail: 'pulls and pushes work', hasClients: true, members },
+  ] as const
+  expect(renderStatusScreen({ ...emptyStatus, services }, { command: 'runbook status' })).toContain(
+    `  ${name}  pulls and pushes work  3 of 3, can lose 2`,
+  )
+})
