@@ -22,6 +22,7 @@ import { formatCount } from '../../products/inventory/inventory.ts'
 import { chooseTestAccount } from '../../products/registry/facts.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { wrapText } from '../../views/layout.ts'
+import type { PlanReport } from '../../views/planReport.ts'
 import { planAndRun, requireRunnable } from '../../workflow/apply/planAndRun.ts'
 import type { RunArgs, PlanRequest } from '../../workflow/apply/planRequest.ts'
 import { adviseRestic } from '../../workflow/backups/afterBackup.ts'
@@ -80,6 +81,7 @@ async function createBackupSet(args: BackupArgs, io: Io): Promise<number> {
   const hasLogin = await hasRegistryLogin(playbook, io)
   const isPlanRead = args.dryRun || !args.yes
   const advice = isPlanRead ? await tryWithStore(args.file, io, adviseOnLastBackup) : undefined
+  let shownBefore: PlanReport | undefined
   const request: PlanRequest = {
     playbook,
     introduce: () => wrapText(advice ?? '', io.outStyle.columns, '  ').join('\n'),
@@ -89,7 +91,10 @@ async function createBackupSet(args: BackupArgs, io: Io): Promise<number> {
     skipsUnneededHosts: true,
     excludedHostsHelp: help,
     alsoNeeded: playbook.topology.backup?.restic,
-    requireApproval: report => (args.yes ? undefined : confirmPlan(report, io)),
+    requireApproval(report) {
+      shownBefore = report
+      return args.yes ? undefined : confirmPlan(report, io)
+    },
   }
   // Nobody reads the refusal of a backup at night, so `status` has to tell.
   const noteRefusal = async (code: number): Promise<void> => {
@@ -116,7 +121,7 @@ async function createBackupSet(args: BackupArgs, io: Io): Promise<number> {
   if (code !== exits.ok || args.dryRun) return code
   if (isNew && steps === 0)
     throw createBackupNameTakenError(backupName, 'was made before, according to the hosts')
-  return tryNewBackupSet({ ...args, set: backupName }, io)
+  return tryNewBackupSet({ ...args, set: backupName, shownBefore }, io)
 }
 
 /** Does some work with the store that a backup can do without. Returns undefined if the store cannot be used here. */

@@ -145,7 +145,11 @@ async function showPlan({ request, args, saved, report, io }: PlannedRun): Promi
     const findings = counted.findings.filter(({ finding }) => !means(finding, 'hostsLeftOut'))
     if (args.dryRun) show(renderPlanBeforeRun(counted, args, io))
     else show(renderStageHeader({ ...counted, findings }, style, args.stage.isUnagreed === true))
-  } else show(renderPlanBeforeRun(report, { ...args, brief: request.brief === true }, io))
+  } else {
+    const shown = new Set(args.shownBefore?.findings.map(({ finding }) => finding.message))
+    const findings = report.findings.filter(({ finding }) => !shown.has(finding.message))
+    show(renderPlanBeforeRun({ ...report, findings }, { ...args, brief: request.brief === true }, io))
+  }
   io.simulation?.onPlan(report)
   args.onPlan?.(report)
   if (request.out !== undefined) savePlanOrSnapshot(request.out, serializeSavedPlan(saved), io)

@@ -29,6 +29,8 @@ export interface RunArgs extends DisplayFlags {
   readonly continues?: readonly string[]
   /** Called with the plan before it is judged. */
   readonly onPlan?: (report: PlanReport) => void
+  /** An earlier plan of the same command, whose findings are not printed again. */
+  readonly shownBefore?: PlanReport | undefined
   /** Set if the plan is a stage of `runbook repair`. It must then leave healthy members alone, and only its summary is shown. */
   readonly stage?: {
     /** The codes of the warnings that the cluster has with or without this stage. A dry run counts them, and a run omits them. */
