@@ -231,7 +231,7 @@ function adviseOnFirstVolumeOfLostHosts(
   return [
     locationSentence,
     ...(howToMoveVolume ? [`To get it back, ${howToMoveVolume}`] : []),
-    'Status then names the backup to restore',
+    'Its data then comes from the backup',
   ]
 }
 
