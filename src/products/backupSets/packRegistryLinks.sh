@@ -2,28 +2,30 @@
 # A push writes an image's layers first and its tag last. The script therefore reads the tags first, waits for NFS caches to
 # expire, and then reads the other links. That way, every archived tag has all its data.
 # Half-written tags are read again. tar's exit code 1 (a file changed) is harmless.
+# Anchored patterns save tar half of its time. The tags are read from their archive: unpacked, each takes seven files and folders.
 # shellcheck disable=SC2154
-pack() { tar -C "$at" --exclude='_uploads/????????-????-*' "$@" || [ $? -eq 1 ] || exit 2; }
-tries=0
+pack() { LC_ALL=C tar -C "$at" --anchored --exclude='*/_uploads/????????-????-*' "$@" || [ $? -eq 1 ] || exit 2; }
+broken=docker/registry/v2/incomplete tries=0
+rm -rf "$tags" && mkdir -p "$tags/${broken%/*}" || exit
 while :; do
-  pack --exclude='_layers/sha256' --exclude='_manifests/revisions' -cf "$tags.tar" docker/registry/v2/repositories
-  rm -rf "$tags" && mkdir "$tags" && tar -C "$tags" -xf "$tags.tar" || exit
-  cut=$(find "$tags" -type f -path '*/current/link' -size -71c | head -n 1)
+  pack --exclude='*/_layers/sha256' --exclude='*/_manifests/revisions' --hard-dereference -cf "$tags.tar" docker/registry/v2/repositories
+  # tar prints each name in a line, and then the file's text, which ends without a line break.
+  tar -xvOf "$tags.tar" >"$tags/texts" 2>&1 || { tail -n 2 "$tags/texts" >&2; exit 2; }
+  sed 's,docker/registry/v2/,\n&,' "$tags/texts" |
+    awk '/\/_manifests\/tags\// && sub("/current/link$", "") { text = ""; getline text; print $0, substr(text, 8) }' >"$tmp.links" || exit
+  cut=$(awk 'length($2) < 64 { print $1; exit }' "$tmp.links")
   [ -n "$cut" ] || break
   tries=$((tries + 1))
   [ "$tries" -lt 10 ] || { echo "runbook: this tag names no image: $cut" >&2; exit 1; }
   sleep 1
 done
 sleep "$seconds"
-pack --exclude='_manifests/tags' -cf "$tmp" docker/registry/v2/repositories
-tar -tf "$tmp" >"$tags.tar" || exit
-(cd "$tags" && find . -type f -path '*/_manifests/tags/*/current/link' -exec grep -H '' {} +) |
-  sed 's,^\./,,; s,/current/link:sha256:, ,' >"$tmp.links"
+pack --exclude='*/_manifests/tags' -cvf "$tmp" --index-file="$tags/names" docker/registry/v2/repositories
 awk 'NR == FNR { there[$0]; next }
 { repository = $1; sub("/_manifests/tags/[^/]*$", "", repository)
-  if (!((repository "/_manifests/revisions/sha256/" $2 "/link") in there)) print $1 }' "$tags.tar" "$tmp.links" >"$tmp.gone" || exit
-while read -r tag; do echo "left out, since its image is deleted: ${tag#docker/registry/v2/repositories/}"; rm -rf "${tags:?}/$tag"; done <"$tmp.gone"
-broken=docker/registry/v2/incomplete
+  if (!((repository "/_manifests/revisions/sha256/" $2 "/link") in there)) print $1 }' "$tags/names" "$tmp.links" >"$tmp.gone" || exit
+sed 's,^docker/registry/v2/repositories/,left out\, since its image is deleted: ,' "$tmp.gone"
+[ ! -s "$tmp.gone" ] || { tar -C "$tags" -X "$tmp.gone" -xf "$tags.tar" && tar -C "$tags" -cf "$tags.tar" docker/registry/v2/repositories; } || exit
 # The Perl program prints the image tags whose data (blobs) is missing from the storage.
 # Garbage collection in registry 2.x leaves such broken tags behind, so they must not fail the backup.
 # Argument: the blob folder. Stdin: lines of TAG MANIFEST.
@@ -46,4 +48,4 @@ while (<STDIN>) { my ($tag, $name) = split; print "$tag\n" if lacks($name) }
 ' "$at/docker/registry/v2/blobs/sha256" <"$tmp.links"; }
 list_broken_tags >"$tags/$broken" || exit
 sed 's,^docker/registry/v2/repositories/,copied as it is\, since the registry itself has not all of it: ,' "$tags/$broken"
-tar -C "$tags" -rf "$tmp" docker/registry/v2/repositories "$broken" || exit
+tar -C "$tags" -rf "$tags.tar" "$broken" && tar -Af "$tmp" "$tags.tar" || exit

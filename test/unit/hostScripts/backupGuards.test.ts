@@ -50,6 +50,9 @@ put $old/blobs/a/data layer; tag $old 1 1`
 tryCases("a registry's images", images, IMAGE, {
   'are archived in private, without the tag of a deleted image': `archive /host/set old 0; mode set/images.tar 600
 ends 0 tar -tf set/images.tar; says blobs/a/data; never current out; archive_dtr dtr id /host/old ''; mode dtr/images.tar 600`,
+  'keep the tags of an image that is there, also if their files are hard links': `tag $old 10 2; mkdir -p $old/$tags/11/current; ln $old/$tags/10/current/link $old/$tags/11/current
+put $old/\${tags%/*}/revisions/sha256/$(printf %064d 2)/link a; archive /host/set old 0; mkdir new; tar -C new -xf set/images.tar
+gone $new/$tags/1; for name in 10 11; do cmp $old/$tags/10/current/link $new/$tags/$name/current/link; done`,
   'have their key and certificate in private papers': `put set/papers/a a; for name in key cert; do put /etc/docker/registry/$name.pem a; done
 papers set; mode set/papers.tar 600; gone set/papers; tar -tf set/papers.tar key.pem cert.pem`,
   "are not archived onto a full disk, where only runbook's remains go": `put mine/images.tar a; put stale/images.tar a; : >stale/images.tar.begun
