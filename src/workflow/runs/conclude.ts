@@ -19,6 +19,9 @@ import {
   suggestCommandAfterRun,
 } from './runFolder.ts'
 
+/** A mark for lost data ends when its volume or service is restored whole. */
+const KINDS_THAT_END_NO_MARK = ['restore.path', 'restore.repository', 'restore.images']
+
 function mayLoseImages({ by: command }: RunOrigin): boolean {
   const isFullRestore = command?.verb === 'restore' && !command.only
   const isRiskyRecovery = command?.verb === 'recover' && RECIPES_THAT_MAY_LOSE_IMAGES.includes(command.recipe)
@@ -56,8 +59,8 @@ export async function concludeRun(
     const skippedHosts = plan.without?.hosts ?? []
     io.err(`${await checkRestoredRepository(file, by.set, by.only.repository, skippedHosts, io)}\n`)
   }
-  const wholeSteps = plan.steps.filter(({ kind }) => kind !== 'restore.path' && kind !== 'restore.repository')
-  const restoredFiles = wholeSteps.flatMap(({ run }) => run.flatMap(op => findDownloadedFile(op) ?? []))
+  const dataSteps = plan.steps.filter(({ kind }) => !KINDS_THAT_END_NO_MARK.includes(kind))
+  const restoredFiles = dataSteps.flatMap(({ run }) => run.flatMap(op => findDownloadedFile(op) ?? []))
   if (!mayLoseImages(origin) && restoredFiles.length === 0) return
   const playbook = await loadValidPlaybook(file, { ...io, err: () => undefined }, false, without).catch(
     (error: unknown) => {
