@@ -23,14 +23,16 @@ export const inventorySimulator: Simulator = (line, host, simulation) => {
   if (name === 'runbook-loss-note')
     return exit(0, simulation.hosts[host]?.files[args[0] ?? '']?.content ?? '')
   if (name !== 'runbook-inventory') return undefined
-  const [catalog, url = '', , , , extent, , file] = args
+  const [catalog, url = '', , , , extent, repository, file] = args
   const port = Number(url.slice(url.lastIndexOf(':') + 1))
   const listing =
     catalog === 'dtr'
       ? listDtrTags(simulation, host, port, line.stdin ?? '')
       : listStoredTags(simulation, host, port)
-  const text = [INVENTORY_FORMAT, ...formatListing(listing, extent === 'sample'), ''].join('\n')
-  if (file === undefined) return exit(0, text)
+  const isWanted = (tag: string): boolean => extent !== 'repository' || tag.startsWith(`${repository}:`)
+  const wanted = typeof listing === 'number' ? listing : listing.filter(([tag]) => isWanted(tag))
+  const text = [INVENTORY_FORMAT, ...formatListing(wanted, extent === 'sample'), ''].join('\n')
+  if (!file) return exit(0, text)
   Object.assign(simulation.hosts[host]?.files ?? {}, { [file]: { content: text, mode: '0600' } })
   return exit(0)
 }

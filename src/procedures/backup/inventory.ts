@@ -4,31 +4,32 @@ import type { Step } from '../../plan/step.ts'
 import { buildArchiveUploadedCheck } from '../../products/backupSets/facts.ts'
 import { MARK_UPLOADED } from '../../products/backupSets/scripts.ts'
 import { INVENTORY_FILE } from '../../products/backupSets/backupSet.ts'
-import { buildInventoryCommand, type RegistryAccess } from '../../products/inventory/facts.ts'
-import { getStorageFolder } from '../../products/registry/config.ts'
+import {
+  buildInventoryCommand,
+  findStorageArgs,
+  type RegistryAccess,
+} from '../../products/inventory/facts.ts'
 import type { BackupContext } from './plan.ts'
 import { ARCHIVE_TIMEOUT_SECONDS } from '../../products/backupSets/limits.ts'
 
 /** Builds the step that lists the registry's tags. It runs before they are archived, so that the backup set has all that it lists. */
 export function buildInventoryStep(
-  { folder, set: backupSet, spec, topology, openRegistry }: BackupContext,
+  { folder, set: backupSet, spec, topology }: BackupContext,
   { host, args }: RegistryAccess,
 ): Step {
   const file = `${folder}/${INVENTORY_FILE}`
   const timeoutSeconds = ARCHIVE_TIMEOUT_SECONDS
-  // Beside a backup that sends only what is new, a request for each layer would take most of the time.
-  const storageFolder = spec.restic && getStorageFolder(topology.storage)
-  const storageArgs = openRegistry && storageFolder ? [storageFolder, String(openRegistry.spec.uid)] : []
+  const storageArgs = findStorageArgs(topology)
   return {
     ...stepDefaults,
     id: `backup.inventory@${host}`,
     kind: 'backup.inventory',
-    title: `List every tag, and check on ${host} that it can be pulled`,
+    title: `List every tag, and check on ${host} that it ${storageArgs ? 'has all its layers' : 'can be pulled'}`,
     section: 'Backup',
     host,
     needs: [],
     run: [
-      { exec: buildInventoryCommand(args, 'all', file, ...storageArgs), timeoutSeconds },
+      { exec: buildInventoryCommand({ ...args, ...storageArgs }, 'all', file), timeoutSeconds },
       { keep: file, as: `${backupSet.set}/${INVENTORY_FILE}`, store: spec.store, timeoutSeconds },
       scriptOp(MARK_UPLOADED, 'runbook-backup-kept', [folder, INVENTORY_FILE], 60),
     ],

@@ -53,7 +53,7 @@ export const backupStepKinds: readonly KindDoc[] = [
     kind: 'backup.inventory',
     title: "List the registry's tags, and check that each can be pulled",
     when: '`runbook backup create FILE`, before the registry is archived.',
-    does: "Lists all repositories and tags with the playbook's login, and reads the manifests of each tag and the first byte of every layer. With `backup.restic` and the open registry in a folder, one layer of each repository is pulled, and the others are read in the storage, as the registry's user. The list goes into the set as inventory.txt. `restore` compares the registry with it.",
+    does: "Lists all repositories and tags with the playbook's login, and reads the manifests of each tag and the first byte of every layer. With `backup.restic` and the open registry in a folder, one layer of each repository is pulled, and of the others, the link and the first byte are read in the storage, as the registry's user. The list goes into the set as inventory.txt. `restore` compares the registry with it.",
     care: 'Only reads. Tags that cannot be pulled do not fail the step: they mark the set (RB1123). It finds missing files, but not damaged content.',
     sources: ['https://github.com/opencontainers/distribution-spec/blob/main/spec.md'],
   },

@@ -3,20 +3,15 @@
 # With `$storage`, the registry is asked for one layer of each repository. The others are read there as it would: as `$uid`, by their links.
 # Only the registry calls a layer missing, and if it fails to serve one, it is asked for all.
 # shellcheck disable=SC2154
-pull_in_turn() {
+pull_layers() {
   { lines "$1"; request "$1" 'output = /dev/null' -L -r 0-0 -w '%{http_code} %{size_download}\n'; } |
     awk '/^\// { path[++total] = $0; next } { print "got", path[++i], ($1 !~ /^20[06]$/ ? $1 : $2 > 0 ? 200 : "empty"); fflush() }'
-}
-# Many layers go over three connections, as in a pull by Docker. Each line is written by itself, so that they do not mix.
-pull_layers() {
-  [ ${#1} -gt 5000 ] || { pull_in_turn "$1"; return; }
-  for lane in 0 1 2; do pull_in_turn "$(lines "$1" | awk "NR % 3 == $lane")" & done
-  wait
 }
 list_layers_to_pull() {
   as_registry=
   [ "$uid" = "$(id -u)" ] || as_registry="setpriv --reuid=$uid --regid=$uid --clear-groups"
-  lines "$1" | $as_registry perl -ne '
+  # A manifest names its configuration first, and that is no layer.
+  lines "$1" | tac | $as_registry perl -ne '
 sub head { my ($in, $text); open($in, "<", "$root/docker/registry/v2/$_[0]") && sysread($in, $text, $_[1]); $text }
 BEGIN { $root = shift }
 ($repository, $hex) = m{^/v2/(.+)/blobs/sha256:([0-9a-f]{64})$} or print, next;
@@ -24,9 +19,9 @@ print unless $seen{$repository}++ && head("repositories/$repository/_layers/sha2
   && length head("blobs/sha256/" . substr($hex, 0, 2) . "/$hex/data", 1)' "$storage" 2>/dev/null
 }
 check_layers() {
-  if [ -n "$storage" ] && few=$(list_layers_to_pull "$1") && [ "$(pull_layers "$few" | grep -c ' 200$')" -eq "$(lines "$few" | wc -l)" ]; then
+  if [ -n "$storage" ] && few=$(list_layers_to_pull "$1") && [ "$(in_lanes pull_layers "$few" | grep -c ' 200$')" -eq "$(lines "$few" | wc -l)" ]; then
     lines "$1" | sed 's/.*/got & 200/'
   else
-    pull_layers "$1"
+    in_lanes pull_layers "$1"
   fi
 }

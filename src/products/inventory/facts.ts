@@ -10,6 +10,7 @@ import {
 import type { Command, HostName, Json } from '../../plan/step.ts'
 import type { RegistrySpec, ReplicaSpec, Topology } from '../../playbook/topology.ts'
 import { asDtrTopology, type DtrTopology, dtrPingQuery } from '../dtr/queries.ts'
+import { getStorageFolder } from '../registry/config.ts'
 import {
   buildCurlLoginFromArgs,
   buildTestLoginQueryArgs,
@@ -60,10 +61,21 @@ export function listRegistryAccesses(topology: Topology, facts: Facts): readonly
     .map(host => accessRegistryMember(registry, host, facts))
 }
 
-/** @param more the script's arguments from FILE on */
-export function buildInventoryCommand(args: Json | undefined, extent: string, ...more: string[]): Command {
+/**
+ * Returns the args by which an inventory looks for most layers in the open registry's folder, or undefined if it pulls all.
+ * Beside restic, which sends only what is new and verifies all that it restores, a request for each layer would take most of the time.
+ */
+export function findStorageArgs({ backup, registry, dtr, storage }: Topology) {
+  const folder = getStorageFolder(storage)
+  return backup?.restic && registry && !dtr && folder ? { folder, uid: String(registry.uid) } : undefined
+}
+
+/** @param file takes the output */
+export function buildInventoryCommand(args: Json | undefined, extent: string, file?: string): Command {
   const read = (name: string): string => stringOrEmpty(getProperty(args, name))
-  const scriptArgs = [...['catalog', 'url', 'name', 'realm', 'service'].map(read), extent, read('after')]
+  const scope = read('repository') ? ['repository', read('repository')] : [extent, read('after')]
+  const scriptArgs = [...['catalog', 'url', 'name', 'realm', 'service'].map(read), ...scope]
+  const more = read('folder') ? [file ?? '', read('folder'), read('uid')] : [file ?? []].flat()
   return {
     argv: ['sh', '-c', inventoryScript, 'runbook-inventory', ...scriptArgs, ...more],
     stdin: buildCurlLoginFromArgs(args),
@@ -83,7 +95,7 @@ const sampleFact: Fact<Inventory | Unlisted> = {
 const pageFact: Fact<Inventory | Unlisted> = {
   name: 'inventory.page',
   about:
-    'The same as inventory.sample for some thousand tags, from the repositories behind args {after}. With {more: repository}, another page follows.',
+    'The same as inventory.sample for some thousand tags, from the repositories behind args {after}. With {more: repository}, another page follows. With args {repository}, only its tags. With args {folder, uid}, most layers are looked for in that storage.',
   scope: 'cluster',
   volatile: true,
   timeoutSeconds: 3600,

@@ -1,7 +1,7 @@
 # Lists the tags of the registry on this host, and checks that a client can pull each: its manifests, and every layer.
 # `$name` is the Host header. Stdin: a curl configuration with the login.
 # - CATALOG: `dtr` or `v2`, the API that lists repositories. DTR names its token server itself.
-# - EXTENT: `all`; `sample` for a few tags; or `page` for some thousand, from the repositories behind AFTER.
+# - EXTENT: `all`; `sample` for a few tags; `page` for some thousand, from the repositories behind AFTER; or `repository` for those of AFTER alone.
 # - FILE: takes the output instead of stdout.
 # - STORAGE, UID: the open registry's folder and user, which save most requests for layers.
 #
@@ -16,11 +16,11 @@ tags_per_token=200
 tags_per_page=5000
 LC_ALL=C; export LC_ALL
 login=$(cat)
-auth=$login trust=--no-insecure ending=end seconds=60 size=500 checked=0 newline='
+auth=$login trust=--no-insecure ending=end seconds=60 size=500 lane_bytes=1000 checked=0 newline='
 '
 accept='Accept: application/vnd.docker.distribution.manifest.v2+json, application/vnd.oci.image.manifest.v1+json, application/vnd.docker.distribution.manifest.list.v2+json, application/vnd.oci.image.index.v1+json'
 [ -z "$file" ] || { umask 077; mkdir -p "${file%/*}" && exec >"$file"; } || exit
-[ "$extent" != sample ] || seconds=5 size=100
+[ "$extent" != sample ] || seconds=5 size=100 lane_bytes=5000
 . ./requests.sh
 . ./checkLayers.sh
 . ./checkTags.sh
@@ -35,6 +35,8 @@ if [ "$catalog" = dtr ]; then
   case $challenge in *"realm=\"https://$name/"*'service="'*|*'service="'*"realm=\"https://$name/"*) ;; *) echo 'unlisted 000'; exit 0 ;; esac
   realm=${challenge#*"realm=\"https://$name"} service=${challenge#*service=\"}
   realm=$url${realm%%\"*} service=${service%%\"*} trust=
+elif [ "$extent" = repository ]; then
+  entries=$after after=
 else
   authorize 'registry:catalog:*'
   list "/v2/_catalog?n=$size"

@@ -124,6 +124,19 @@ export function formatTagShare(part: number, total: number): string {
   return `${formatCount(part)} of ${formatCount(total)} ${total === 1 ? 'tag' : 'tags'}`
 }
 
+/** Says what an inventory has shown of its sound tags, and how, if that was not by pulls alone. */
+export function describeProof(usesStorage: boolean): {
+  readonly claim: string
+  readonly method: readonly string[]
+} {
+  if (!usesStorage) return { claim: 'can be pulled', method: [] }
+  const method = [
+    'all manifests and one layer of each repository were pulled;',
+    'the other layers were looked for in the storage',
+  ]
+  return { claim: 'found with all layers', method }
+}
+
 const NAMED_TAGS = 3
 
 /** Names the first few tags, and counts the others. */

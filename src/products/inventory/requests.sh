@@ -18,6 +18,11 @@ request() { # PATHS OPTION-FOR-EACH CURL-ARGUMENT…
   printf '%s\n' "$auth" "$config" | call ${name:+-H "Host: $name"} "$@"
 }
 get() { paths=$1; shift; request "$paths" '' -i -w '\n@ %{http_code} %{url_effective}\n' "$@"; }
+# Many paths go over three connections, as in a pull by Docker. The function must write each line by itself, so that they do not mix.
+in_lanes() { # FUNCTION PATHS
+  [ ${#2} -gt "$lane_bytes" ] || { "$1" "$2"; return; }
+  { for lane in 0 1 2; do "$1" "$(lines "$2" | awk "NR % 3 == $lane")" & done; wait; } | sort -s -k 2,2
+}
 authorize() { # SCOPES
   [ -n "$realm" ] || return 0
   said=$({ lines "$login"; for scope in $1; do echo "data-urlencode = \"scope=$scope\""; done; } |

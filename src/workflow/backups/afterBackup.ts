@@ -10,8 +10,14 @@ import type { BackupSpec } from '../../playbook/topology.ts'
 import { describeDataOutsideBackups } from '../../procedures/catalog/endpoints.ts'
 import { describeDataPart, listCaveats } from '../../products/backupSets/assessment.ts'
 import { MAX_NAMED_PARTS } from '../../products/backupSets/backupSet.ts'
-import { formatTagShare, listUncheckedTags, nameSomeTags } from '../../products/inventory/inventory.ts'
-import { type Store, StoreError } from '../../run/store.ts'
+import { findStorageArgs } from '../../products/inventory/facts.ts'
+import {
+  describeProof,
+  formatTagShare,
+  listUncheckedTags,
+  nameSomeTags,
+} from '../../products/inventory/inventory.ts'
+import { StoreError } from '../../run/store.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { wrapText } from '../../views/layout.ts'
 import { joinFirstNames } from '../../views/lists.ts'
@@ -44,7 +50,7 @@ export async function concludeBackup(
     const created = backupSets.find(({ name }) => name === createdName)
     if (!created) return
     await discardKilledUploads(store, backupSets, created)
-    const mayReplaceOlderBackups = await failOnStoreError(reportInventory(store, created, io))
+    const mayReplaceOlderBackups = await failOnStoreError(reportInventory(backups, created, io))
     if (mayReplaceOlderBackups && spec.keep !== undefined) {
       const removed = await pruneOlderBackups(store, backupSets, created, spec.keep, io)
       if (spec.restic) await (await import('./restic.ts')).forgetSnapshots(reachable, backupSets, removed, io)
@@ -136,7 +142,11 @@ export function formatMarkWarning(backupName: string, reason: string, isMarkedFo
 }
 
 /** Says how many tags the new backup set has. Returns true if the set may replace older ones. */
-async function reportInventory(store: Store, created: BackupSummary, io: Io): Promise<boolean> {
+async function reportInventory(
+  { store, playbook }: OpenBackups,
+  created: BackupSummary,
+  io: Io,
+): Promise<boolean> {
   const inventory = await readInventory(store, created)
   if (inventory === undefined) return !isMarked(created)
   if (inventory.tags === undefined) {
@@ -145,7 +155,9 @@ async function reportInventory(store: Store, created: BackupSummary, io: Io): Pr
     return inventory.isDenied && !isMarked(created)
   }
   const { tags = 0, unchecked = 0 } = created.assessment ?? {}
-  io.err(`set ${created.name}: ${formatTagShare(tags, inventory.tags.length)} can be pulled\n`)
+  const { claim, method } = describeProof(findStorageArgs(playbook.topology) !== undefined)
+  const result = `set ${created.name}: ${formatTagShare(tags, inventory.tags.length)} ${claim}`
+  io.err(`${[result, ...method].join('\n')}\n`)
   if (unchecked > 0)
     io.err(
       `warning[RB1124] set ${created.name} replaces no older set, because ${formatTagShare(unchecked, inventory.tags.length)} could not be checked: ${sanitizeOutput(nameSomeTags(listUncheckedTags(inventory)))}\n`,

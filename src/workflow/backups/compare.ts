@@ -9,12 +9,14 @@ import type { Topology } from '../../playbook/topology.ts'
 import { type BackupSet, nameStorage } from '../../products/backupSets/backupSet.ts'
 import {
   accessRegistryMember,
+  findStorageArgs,
   listRegistryAccesses,
   type RegistryAccess,
 } from '../../products/inventory/facts.ts'
 import {
   compareInventories,
   type Comparison,
+  describeProof,
   formatCount,
   formatTagShare,
   type Inventory,
@@ -63,30 +65,34 @@ export function compareRegistryWithBackup(
   io: Io,
   isDtrPostponed = false,
 ): Promise<string> {
-  return pullRegistryTags(playbook, restoredBackup !== undefined, io, (inventory, connection) => {
+  const afterRestore = restoredBackup === undefined ? undefined : { ...findStorageArgs(playbook.topology) }
+  return pullRegistryTags(playbook, afterRestore, io, (inventory, connection) => {
     if (isDtrPostponed && inventory.tags === undefined && !inventory.isDenied)
       return 'the swarm and UCP are restored, but DTR does not serve yet, as the plan warned. Its images were not checked. `runbook repair` goes on from here'
     return judgeRegistry(playbook, inventory, restoredBackup, connection, io)
   })
 }
 
-/** Pulls every tag of the registry, and passes the result to `judge` while the hosts are still connected. */
+/**
+ * Pulls every tag of the registry, and passes the result to `judge` while the hosts are still connected.
+ * @param argsAfterRestore further args of the inventory, or undefined if no restore has run
+ */
 export function pullRegistryTags<Result>(
   playbook: ValidPlaybook,
-  isAfterRestore: boolean,
+  argsAfterRestore: RegistryAccess['args'] | undefined,
   io: Io,
   judge: (inventory: Inventory | Unlisted, connection: Connection) => Result | Promise<Result>,
 ): Promise<Result> {
   const { topology, without } = playbook
   const accesses = listRegistryAccesses(topology, new Map()).filter(({ host }) => !without.includes(host))
   // A restore may have left members at the port and scheme that they had.
-  const registry = isAfterRestore ? topology.registry : undefined
+  const registry = argsAfterRestore && topology.registry
   const queries = registry ? accesses.map(({ host }) => runningQuery(registry, host)) : []
   return withHostsAfterRun(playbook, [accesses, queries], io, async connection => {
     const { facts } = await readFactsFromHosts(queries, connection.runtime, connection.sessions)
-    const currentAccesses = registry
-      ? accesses.map(({ host }) => accessRegistryMember(registry, host, facts))
-      : accesses
+    const currentAccesses = accesses
+      .map(access => (registry ? accessRegistryMember(registry, access.host, facts) : access))
+      .map(({ host, args }) => ({ host, args: { ...args, ...argsAfterRestore } }))
     return judge(await listAllTags(currentAccesses, connection), connection)
   })
 }
@@ -118,7 +124,8 @@ async function judgeRegistry(
   const { missing, unchecked, otherBroken } = comparison
   const basis =
     backupSet && expected.tags ? `compared with set ${backupSet.set}` : "by the registry's own list"
-  const result = `${formatTagShare(comparison.expected - missing.length - unchecked.length, comparison.expected)} can be pulled (${basis})`
+  const { claim, method } = describeProof(restoredBackup !== undefined && !!findStorageArgs(topology))
+  const result = `${formatTagShare(comparison.expected - missing.length - unchecked.length, comparison.expected)} ${claim} (${basis})`
   const isEmpty = actual.tags.length === 0
   // Without an inventory, an empty registry is right only if the backup set has brought its own copy of the images.
   const lacksCopy = restoredBackup !== undefined && !expected.tags && backupSet?.images?.kind === 'elsewhere'
@@ -135,7 +142,7 @@ async function judgeRegistry(
     const ending = endsLoss
       ? ['images that were pushed between that backup and the loss are not in the set']
       : []
-    return [result, ...describeMovedTags(comparison), ...ending].join('\n')
+    return [result, ...method, ...describeMovedTags(comparison), ...ending].join('\n')
   }
   const hasOnlyOtherBrokenTags = missing.length === 0 && otherBroken.length > 0
   const tagsBrokenInBackup = new Set(listBrokenTags({ tags: expected.tags ?? [] }).map(({ tag }) => tag))

@@ -59,7 +59,7 @@ export async function checkRestoredRepository(
   const backedUp = await readBackupSummary(store, backupName)
     .then(summary => readInventory(store, summary))
     .finally(() => sessions.closeAll())
-  const actual = await pullRegistryTags({ ...playbook, without }, true, io, inventory => inventory)
+  const actual = await pullRegistryTags({ ...playbook, without }, { repository }, io, inventory => inventory)
   const help = `next: ${formatCommand({ verb: 'status', file })}`
   if (!actual.tags)
     throw new CommandError('failed', `the images could not be checked: ${actual.unlisted}`, help)

@@ -64,13 +64,38 @@ it('restores one repository from the newest set that has it, and leaves other de
   expect(await type(0, 'restore site.yml --repository team/app2')).toContain('Restore of set first')
 })
 
-async function backUpImagesWithRestic(spoil?: SimulationOptions['spoil']): Promise<void> {
+async function backUpImagesWithRestic(spoil?: SimulationOptions['spoil']): Promise<string> {
   const restic = 'restic: { repository: /mnt/restic, password: env:S3_SECRET }'
   site = await operate('site', REGISTRY.replace('backup: {', `backup: { ${restic},`), spoil)
   await type(0, 'apply site.yml --yes')
   setImages({ 'team/app:1': 'sha256:a1' })
-  await type(0, 'backup create site.yml --yes --backup first')
+  return type(0, 'backup create site.yml --yes --backup first')
 }
+
+it('says how it has checked the layers beside restic, and checks only a repository that it has restored', async () => {
+  const scopes: string[] = []
+  const created = await backUpImagesWithRestic(connect => async host => {
+    const session = await connect(host)
+    return {
+      ...session,
+      probe(lines, options) {
+        for (const { argv } of lines)
+          if (argv[3] === 'runbook-inventory') scopes.push(argv.slice(9, 13).join(' '))
+        return session.probe(lines, options)
+      },
+    }
+  })
+  setImages({})
+  const restored = await type(0, 'restore site.yml')
+  expect(scopes.at(-1)).toBe('page   /srv/images')
+  for (const text of [created, restored]) {
+    expect(text).toMatch(/1 of 1 tag found with all layers.*the other layers were looked for in the storage/)
+    expect(text).not.toContain('can be pulled')
+  }
+  setImages({})
+  expect(await type(0, 'restore site.yml --repository team/app')).toContain('1 of 1 tag can be pulled')
+  expect(scopes.at(-1)).toBe('repository team/app')
+})
 
 it('takes no repository from a snapshot that is known to be damaged', async () => {
   await backUpImagesWithRestic()

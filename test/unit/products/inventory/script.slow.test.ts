@@ -68,6 +68,12 @@ describe.skipIf(missing !== undefined)('the inventory of a real registry', () =>
     expect(page?.tags?.map(({ tag }) => tag)).toEqual(['team/multi:latest'])
   })
 
+  it('lists one repository alone, and nothing of one that is not there', async () => {
+    const { tags = [] } = (await take(['v2', registry.url], 'repository', 'team/app')) ?? {}
+    expect(tags.map(({ tag }) => tag).sort()).toEqual(['team/app:1.0', 'team/app:empty'])
+    expect(await take(['v2', registry.url], 'repository', 'team')).toEqual({ tags: [], isWhole: true })
+  })
+
   it.for(['tokens', 'DTR'])('logs in for %s, and follows the pages of its repositories', async kind => {
     const [front, guarded] = [new TokenFront(), new RealRegistry()]
     onTestFinished(async () => {
