@@ -27,7 +27,9 @@ export async function typeCommand(site: Site, command: string): Promise<Typed> {
   ])
   const printed = `${out}\n${err}`
   const gist =
-    printed.match(/^(?:\S+: (?:done|failed).*|Stage .*|runbook: .*|.* can be pulled.*|next: .*)$/gm) ?? []
+    printed.match(
+      /^(?:\S+: (?:done|failed).*|Stage .*|runbook: .*|.* (?:can be pulled|found with all layers).*|next: .*)$/gm,
+    ) ?? []
   console.info(
     [`${command}: exit ${String(code)}, ${((Date.now() - beganMs) / 1000).toFixed(0)} s`, ...gist].join(
       '\n  ',
