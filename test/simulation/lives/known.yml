@@ -1128,3 +1128,6 @@ a repair does not drain the node of a database for an edit that no record has:
 status advises a restore although the archived manager has left the playbook:
   - 'dtr-ha: power-off m3; follow-advice; set ucp.managers ["m1","m2","m4"]; set hosts.m3 null; apply; wipe-replica d1; wipe-replica d2; wipe-replica d3'
   - restore 0 restore.dtr
+a plan that moves a replica's port and UCP's shows that logins return to the balancer:
+  - 'dtr-ha: set loadBalancer.ucp.port 9443; set dtr.replicas.1.httpsPort 4443; apply'
+  - apply 0 dtr.reconfigure@d2:ports dtr.balanceLogins

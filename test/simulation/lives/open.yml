@@ -1,8 +1,6 @@
 # The open lives: each fault as "RULE: WORDS" (judge/rules.ts), its shortest life, then the other lives of CI that show it.
 # CI fails if a listed life no longer shows its fault, or if any life shows a fault that is not listed for it.
 # `npm run lives -- --ci --update` rewrites this file.
-'as planned: dtr.balanceLogins runs, but was done in the plan':
-  - 'dtr-ha: stop d2 docker; set loadBalancer.ucp.port 9443; power-off d2; stop d3 apt-daily-upgrade.timer; next-run ctrl-c 0 0; rotate UCP_ADMIN_PASSWORD; follow-advice; drain-by-hand d1; power-on d2; set dtr.replicas.1.httpsPort 4443; next-run link-lost 6 0; rollback; follow-advice'
 'exit code: drill run ends with 15 on an undamaged cluster':
   - 'dtr-ha: set loadBalancer.hosts ["lb2"]; follow-advice; drill lb-loss'
 'exit code: drill run ends with 18 on an undamaged cluster':

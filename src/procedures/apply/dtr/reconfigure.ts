@@ -6,6 +6,7 @@ import {
   takeOutOfBalancers,
 } from '../../../products/balancer/drain.ts'
 import { steerDtrTraffic } from '../../../products/balancer/steering.ts'
+import { listRouteOpenChecks } from '../../../products/balancer/ucpRoute.ts'
 import { FATAL_LINE } from '../../../products/docker/api.ts'
 import {
   buildCertificateFlags,
@@ -97,11 +98,14 @@ export function planPortChanges(context: DtrContext): readonly StepFactory[] {
       },
     }
     const flags = buildPortFlags(replica)
+    // The step gives the balancers their whole configuration, so their own steps may have nothing left to do.
+    const leaves = [...listLoginsElsewhereChecks(context.requested), ...listRouteOpenChecks(topology)]
     return needs => ({
       ...reconfigureStepDefaults(context, needs),
       id: `dtr.reconfigure@${replica.host}:ports`,
       title: `Move replica ${id} on ${replica.host} to ports ${replica.httpPort} and ${replica.httpsPort}`,
       host: viaReplica.host,
+      ...(leaves.length > 0 && { leaves }),
       during: [{ ...dtrMemberQuery(context, viaReplica, id), is: { ok: false } }],
       run: [
         ...waitForPeers(topology, facts, replica.host, ['dtr']),
