@@ -139,7 +139,7 @@ export function balancerOpsFor(
     state === 'unknown' &&
     balancerViews.some(servers => servers[name] === 'down') &&
     balancerViews.every(servers => servers[name] !== 'up')
-  const isChange = order.some(member => member.state === 'serving')
+  const isChange = order.some(member => member.state === 'serving' || hasIncompatibleSettings(spec, member))
   /** Returns the load balancer's intended pool after the first `count` registry hosts have been restarted. */
   const poolAfter = (count: number): PoolState | undefined => {
     const waiting = order.slice(count)

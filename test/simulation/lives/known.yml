@@ -1131,3 +1131,6 @@ status advises a restore although the archived manager has left the playbook:
 a plan that moves a replica's port and UCP's shows that logins return to the balancer:
   - 'dtr-ha: set loadBalancer.ucp.port 9443; set dtr.replicas.1.httpsPort 4443; apply'
   - apply 0 dtr.reconfigure@d2:ports dtr.balanceLogins
+a member that was silent while the secret changed is drained until it is repaired:
+  - 'registry-ha: rotate REGISTRY_SECRET; power-off r3; replace-disk r1; drain-by-hand r2; next-run host-dies 2 6; follow-advice'
+  - resume 0 registry.member@r1; converge 0 registry.member@r3

@@ -95,9 +95,11 @@ export function buildMemberStep(context: Context, spec: RegistrySpec, turn: Memb
     current?.state === 'out' &&
     previous === undefined &&
     [serves, getsClients].some(test => spec.hosts.filter(test).join() === host)
-  // A member that is out comes first, and returns with a secret or storage that those in service do not have yet.
+  // A member that is out comes first, and returns with a secret or storage that those in service, or silent, do not have yet.
+  const isAnySilent = order.some(({ state }) => state === 'unknown')
   const returnsIncompatible =
-    previous === undefined && order.some(one => one.state === 'serving' && hasIncompatibleSettings(spec, one))
+    previous === undefined &&
+    order.some(one => (one.state === 'serving' || isAnySilent) && hasIncompatibleSettings(spec, one))
   const takesOverClients = previous === undefined && listFormerMembersInCharge(topology, facts).length > 0
   const needsBalancer =
     leavesOldSecretOnFormerMembers(topology, facts, order) || (changesEndpoint && current.state === 'serving')
