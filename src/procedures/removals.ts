@@ -30,14 +30,20 @@ export function isRemoval({ kind }: Step): boolean {
   return REMOVING_KINDS.includes(kind)
 }
 
-/** True if the step takes the host's node off the swarm's list, by its id or by its name. */
-function removesNode({ kind, host: manager, goal, run }: Step, host: HostName, facts: Facts): boolean {
+/** True if the step takes the host's node off the swarm's list, by its id or by its name. If no manager tells the ids, it may. */
+function removesNode(step: Step, host: HostName, { roles }: Topology, facts: Facts): boolean {
+  const { kind, host: manager, goal, run } = step
   const contains = (list: readonly unknown[], wanted: unknown): boolean =>
     list.some(one => canonicalJson(one) === canonicalJson(wanted))
   if (kind.endsWith('.forget')) return contains(run, buildRemoveDeadNodesOp(manager, host))
-  const nodes = kind.endsWith('.strike') ? lookUpAnswer(swarmNodesQuery(manager), facts) : undefined
-  return !!nodes?.some(
-    ({ id, hostname }) => hostname === host && contains(goal, buildNodeByIdCheck(manager, id, null)),
+  if (!kind.endsWith('.strike')) return false
+  const lists = [manager, ...(roles['manager'] ?? [])].map(one => lookUpAnswer(swarmNodesQuery(one), facts))
+  const nodes = lists.find(Boolean)
+  return (
+    !nodes ||
+    nodes.some(
+      ({ id, hostname }) => hostname === host && contains(goal, buildNodeByIdCheck(manager, id, null)),
+    )
   )
 }
 
@@ -45,11 +51,12 @@ function removesNode({ kind, host: manager, goal, run }: Step, host: HostName, f
 export function listHostsRemovedBy(
   steps: readonly Step[],
   lost: readonly HostName[],
-  { roles }: Topology,
+  topology: Topology,
   facts: Facts,
 ): readonly HostName[] {
+  const { roles } = topology
   const hasKind = (pattern: RegExp): boolean => steps.some(({ kind }) => pattern.test(kind))
-  const isStruck = (host: HostName): boolean => steps.some(step => removesNode(step, host, facts))
+  const isStruck = (host: HostName): boolean => steps.some(step => removesNode(step, host, topology, facts))
   const isDropped = (host: HostName): boolean =>
     (roles['manager']?.includes(host) === true && hasKind(/^docker\.refound$/)) ||
     (roles['dtr']?.includes(host) === true && hasKind(/^dtr\.(repair|remove)$/))
