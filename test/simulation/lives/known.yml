@@ -1134,3 +1134,6 @@ a plan that moves a replica's port and UCP's shows that logins return to the bal
 a member that was silent while the secret changed is drained until it is repaired:
   - 'registry-ha: rotate REGISTRY_SECRET; power-off r3; replace-disk r1; drain-by-hand r2; next-run host-dies 2 6; follow-advice'
   - resume 0 registry.member@r1; converge 0 registry.member@r3
+a rollback may fail after it has removed a new stack:
+  - 'dtr-ha: set storage.options "rw,nfsvers=4.1,lookupcache=positive"; set stacks {"shop":{"files":["files/shop/compose.yml"],"variables":{"TAG":"1.27"},"secrets":{"api_token":"env:SHOP_API_TOKEN"},"volumes":{"cache":{"disposable":true}}}}; apply --prune; stop lb1 haproxy; rollback'
+  - rollback 15 undo:stack.deploy; converge 0 stack.deploy

@@ -5,7 +5,7 @@ import { describeEnding, findCommand } from '../story.ts'
 import type { Screen } from '../terminal.ts'
 import { loadReleaseOnFormerHosts } from './byHand.ts'
 import { forgetDiscardedWrites, hasTwoSwarms, listUnreadableWrites, noteBackups } from './copies.ts'
-import { listCompleteBackups, noteUnlockKey } from './data.ts'
+import { findWorkingSwarm, listCompleteBackups, noteUnlockKey } from './data.ts'
 import { listDifferences, listLeftovers } from './declared.ts'
 import { listDroppedReplicas } from './members.ts'
 import { listUndoneWork } from './promises.ts'
@@ -72,7 +72,12 @@ export function watchCommandLine(
       code === exits.ok &&
       (wasDamaged || listDifferences(site).length + listLeftovers(site).length > 0)
     const isOwnWork = effects > 0 && !hadMishap
-    const interruptions = witness.traffic.endInterruptions().filter(request => request !== 'lookup')
+    const isStackTakenBack =
+      screen.steps.some(step => step.startsWith('undo:stack.deploy@')) &&
+      !findWorkingSwarm(site)?.stacks?.['shop']?.services['shop_web']
+    const interruptions = witness.traffic
+      .endInterruptions()
+      .filter(request => request !== 'lookup' && !(request === 'visit' && isStackTakenBack))
     const isTakenBack = verb === 'rollback' && code === exits.ok
     witness.judge(afterCommandLine, {
       ...{ verb, code, hasOutage, ending: describeEnding(screen), wasInterleaved },
