@@ -55,6 +55,8 @@ export interface Member {
   readonly handOver?: readonly Op[]
   /** True if the member is down, and its group works without it. A step that starts it comes first, and waits for `up`. */
   readonly isMissed?: boolean
+  /** True if an edit of its declaration would explain why the member fails its checks. A repair then leaves it alone. */
+  readonly mayBeEdited?: boolean
   /** The built-in steps that found the group or change its members, in order. They come before custom steps start any member. */
   readonly openingSteps?: readonly StepId[]
   /** Says why the member's state is not understood. No other member may go down before a step has brought this one back. */

@@ -37,9 +37,13 @@ const SHARED_SETTING_KINDS: readonly KindName[] = [
   'swarm.autolock',
 ]
 
+const listMembers = cacheByPair((topology: Topology, facts: Facts) =>
+  products.flatMap(product => product.listMembers?.(topology, facts) ?? []),
+)
+
 /** Lists the hosts with a member that is seen to be down, out of service, closed to pushes, or in no swarm. */
 export const listBrokenHosts = cacheByPair((topology: Topology, facts: Facts): readonly HostName[] => {
-  const members = products.flatMap(product => product.listMembers?.(topology, facts) ?? [])
+  const members = listMembers(topology, facts).filter(({ mayBeEdited }) => !mayBeEdited)
   const broken = members.filter(({ running, up = [], inService = [] }) =>
     [running, ...up, ...inService].some(check => facts.has(factKey(check)) && !checkHolds(check, facts)),
   )
@@ -80,6 +84,10 @@ export function spareHealthyMembers(
     if (step.kind === 'ucp.joinManager')
       return workersToPromote.some(({ hostname }) => hostname === step.host)
     if (SHARED_SETTING_KINDS.includes(step.kind)) return true
+    if (step.kind.startsWith('service.') && !brokenHosts.includes(step.host))
+      return listMembers(topology, facts).some(
+        ({ mayBeEdited, group }) => mayBeEdited && step.id.endsWith(`:${group?.name}`),
+      )
     if (step.kind.startsWith('stack.')) return stacks.some(name => step.id.endsWith(`:${name}`))
     return (SETTING_KINDS.includes(step.kind) || comesFromPlaybook(step)) && !brokenHosts.includes(step.host)
   }

@@ -11,6 +11,7 @@ import { checkHolds } from '../../plan/check.ts'
 import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
 import type { Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
+import { listBackedUpServices } from '../../products/customServices/data.ts'
 import {
   listCustomServices,
   type CustomService,
@@ -31,8 +32,24 @@ import { listReturnChecks } from './returnChecks.ts'
 export function listServiceMembers(topology: Topology, facts: Facts): readonly Member[] {
   return listCustomServices(topology).flatMap(service => {
     const openingSteps = planOpenings(topology, service, facts).map(({ id }) => id)
-    return describeMembers(service, facts).map(member => ({ ...member, openingSteps }))
+    const doubted = listHostsWithUnprovenDeclaration(topology, service, facts)
+    return describeMembers(service, facts).map(member => ({
+      ...member,
+      openingSteps,
+      mayBeEdited: doubted.includes(member.host),
+    }))
   })
+}
+
+/** No record has `services`. An edit shows as a unit that no host has, or as a quorum that runs without a healthy member. */
+function listHostsWithUnprovenDeclaration(topology: Topology, service: CustomService, facts: Facts) {
+  const hosts = service.members.map(({ host }) => host)
+  const answers = service.members.map(member => lookUpAnswer(healthQuery(service, member), facts))
+  // Only a restore installs a service with a backup on all members, and it asks first.
+  if (answers.every(health => health === null))
+    return listBackedUpServices(topology).includes(service) ? [] : hosts
+  const running = hosts.filter((_, i) => answers[i]?.unit === 'running')
+  return running.length >= service.needed && !answers.some(health => health?.healthy) ? running : []
 }
 
 /** Plans the steps that come before custom steps start a member. */
