@@ -1,7 +1,7 @@
 /** The lines of `runbook repair` before, between and after the plans of its stages. */
 import { escapeStringsDeep } from '../plan/visible.ts'
 import { type Style, wrapText } from './layout.ts'
-import type { Advice, StatusReport } from './status.ts'
+import { type Advice, chooseAdvice, type StatusReport } from './status.ts'
 import { formatCause, formatVerdict, renderShortStatus } from './statusScreen.ts'
 
 type Stage = Pick<Advice, 'say' | 'givesUp'>
@@ -53,13 +53,20 @@ function joinTasksOfPerson([first, second]: readonly Advice[]): readonly Advice[
   return [{ ...first, say: `${first.say.replace(/\.$/, '')}. Also ${second.say}` }]
 }
 
+const hasCommand = ({ next }: Advice): boolean => next.some(line => !line.startsWith('runbook explain '))
+
 /** Renders the verdict after a repair, and what is left for a person. It never names the repair as `next:`, which would go in a circle. */
 export function renderRepairEnd(
   raw: StatusReport,
   { isDone, hasRunStages, commands }: Ending,
   style: Style,
 ): string {
-  const advice = joinTasksOfPerson(raw.advice.filter(({ isRepair }) => !isRepair))
+  const tasks = raw.advice.filter(({ isRepair }) => !isRepair)
+  // While clients are refused, the way on without a lost host matters as much as the wait for it.
+  const otherWays = chooseAdvice(tasks).filter(
+    (one, i) => i > 0 && raw.verdict === 'down' && !hasCommand(one),
+  )
+  const advice = [...joinTasksOfPerson(tasks), ...otherWays]
   const gap = hasRunStages ? '\n' : ''
   const [command, { columns }] = [commands.status, style]
   const status = [...renderShortStatus({ ...raw, advice }, { command }, columns)]
@@ -67,8 +74,8 @@ export function renderRepairEnd(
   if (isDone) return `${gap}${[outcome, ...status].join('\n')}\n`
   if (advice.length === 0 && raw.advice.length > 0 && raw.verdict !== 'ok')
     status.splice(-1, 1, 'The stage that is left has failed, or has changed nothing. Mend its cause.')
-  const hasCommand = advice.some(({ next }) => next.some(line => !line.startsWith('runbook explain ')))
   const namesRepair = advice.some(({ say }) => say.includes('`runbook repair '))
-  const continuation = hasCommand || namesRepair ? [] : [`Then run \`${commands.repair}\` again.`]
+  const continuation =
+    advice.some(hasCommand) || namesRepair ? [] : [`Then run \`${commands.repair}\` again.`]
   return `${gap}${[...status, ...continuation].join('\n')}\n`
 }

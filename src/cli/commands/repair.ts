@@ -185,7 +185,11 @@ async function attemptStage(
   else if (isFirst) show(renderBriefStages(look.report, typed.yes ? [] : foreseen, io.outStyle))
   show(renderStageHeading(attempts.size, stage, io.outStyle))
   const { plan: _, out: __, ...withoutSavedPlan } = typed
-  const args: RepairArgs = isFirst ? typed : withoutSavedPlan
+  let hasShownErrors = false
+  const onPlan = ({ findings }: PlanReport): void => {
+    hasShownErrors = findings.some(({ finding }) => finding.severity === 'error')
+  }
+  const args: RepairArgs = { ...(isFirst ? typed : withoutSavedPlan), onPlan }
   const onEnd = io.simulation?.onStage?.(stage.repair)
   const code = await runStage(stage, look, args, consent, { ...io, isStage: true, isBrief }).catch(
     (error: unknown) => {
@@ -195,7 +199,7 @@ async function attemptStage(
       }
       const isSetback = error instanceof CommandError && SETBACKS.includes(exits[error.exit])
       if (!isSetback || args.dryRun || args.plan !== undefined) throw error
-      io.err(`The stage has stopped: ${error.message}\n`)
+      io.err(`The stage has stopped: ${hasShownErrors ? error.message.split('\n')[0] : error.message}\n`)
       return exits[error.exit]
     },
   )

@@ -56,13 +56,12 @@ export async function requireConsent(
     ...new Set(stages.flatMap(({ repair }) => (repair.verb === 'restore' ? repair.set : []))),
   ].filter(name => !consent.backupNames.includes(name))
   const restores = backupNames.map(name => describeRestore(name, report))
-  const losses = [...describeLossOfHosts(hosts), ...restores].join('. ')
-  if (losses === '') await confirmHarmlessStage(report, consent, io)
+  const losses = [...describeLossOfHosts(hosts), ...restores]
+  if (losses.length === 0) await confirmHarmlessStage(report, consent, io)
   else {
-    const question = wrapText(`${losses}. Type ${topology.name} to agree:`, io.errStyle.columns, '').join(
-      '\n',
-    )
-    const answer = io.interactive ? await io.question(`\n${question} `) : ''
+    const lines = losses.flatMap(loss => wrapText(`${loss}.`, io.errStyle.columns, '  '))
+    const question = `\n${lines.join('\n')}\nType ${topology.name} to agree: `
+    const answer = io.interactive ? await io.question(question) : ''
     const flags = {
       giveUp: [...consent.givenUp, ...hosts],
       restore: [...consent.backupNames, ...backupNames],
@@ -71,7 +70,7 @@ export async function requireConsent(
     const otherwise = hosts.length > 0 ? `bring ${hosts.join(', ')} back, and repeat this command. Or, ` : ''
     const help = `${otherwise}to agree: ${formatCommand({ verb: 'repair', file, flags })}`
     if (answer.trim() !== topology.name)
-      throw new LossNotAgreed('unanswered', `${losses}. That was not agreed to`, help)
+      throw new LossNotAgreed('unanswered', `${losses.join('. ')}. That was not agreed to`, help)
     consent.givenUp.push(...hosts)
     consent.backupNames.push(...backupNames)
   }

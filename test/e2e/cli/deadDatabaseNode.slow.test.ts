@@ -83,6 +83,13 @@ it('the way back to the data is on every screen, whole', async () => {
   expect(await succeed('backup create wiki.yml --yes')).toMatch(/warning\[RB0524\] with 2 managers/)
 })
 
+it.each(['m1', 'w1'])('a repair that stops at the dead node %s names the constraint', async host => {
+  const { site, run } = await backUpDatabaseOn(host)
+  powerOff(site.simulation, host)
+  const { text } = await run(`repair wiki.yml --give-up ${host} --yes`)
+  expect(text.split('wiki: DOWN').at(-1)).toContain(`change the constraint \`node.hostname == ${host}\``)
+})
+
 it.each([
   ['another worker is', ['w2'], 1],
   ['two managers are', ['m2', 'm3'], 2],
