@@ -7,7 +7,7 @@ import { type Facts, isFact } from '../../plan/fact.ts'
 import type { HostName, Step, StepId } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { BackupSet } from '../../products/backupSets/backupSet.ts'
-import { buildLeaveSwarmOp } from '../../products/docker/forceNewCluster.ts'
+import { buildLeaveAnySwarmOp } from '../../products/docker/forceNewCluster.ts'
 import { swarmQuery } from '../../products/docker/swarmFacts.ts'
 import { sweepUcpOp } from '../../products/ucp/commands.ts'
 
@@ -44,7 +44,7 @@ export function buildLeaveLostSwarmStep({ ucp }: Topology, host: HostName, needs
     needs,
     requires: [{ ...swarmQuery(host), is: { manager: false } }],
     // Without --force, Docker refuses if the host is a manager after all.
-    run: [buildLeaveSwarmOp(), ...(ucp ? [sweepUcpOp] : [])],
+    run: [buildLeaveAnySwarmOp(), ...(ucp ? [sweepUcpOp] : [])],
     goal: [{ ...swarmQuery(host), is: { state: 'inactive' } }],
     withinSeconds: 60,
     risk: 'irreversible',

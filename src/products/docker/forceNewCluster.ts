@@ -53,6 +53,8 @@ while docker node ls >/dev/null 2>&1; do
 done
 [ "$state" = inactive ] || docker swarm leave --force || exit`
 
+const LEAVE_ANY_SWARM_SCRIPT = `[ "$(docker info --format '{{.Swarm.LocalNodeState}}')" = inactive ] || exec docker swarm leave`
+
 /** Removes every node with hostname $1 that is not ready. Runs on a manager. */
 export const REMOVE_DEAD_NODES_SCRIPT = `list=$(docker node ls --format '{{.ID}} {{.Hostname}} {{.Status}}') || exit
 printf '%s\\n' "$list" | while read -r id name state; do
@@ -140,6 +142,12 @@ export function buildLeaveStaleSwarmCommand(): Command {
 
 export function buildLeaveSwarmOp(...flags: readonly '--force'[]): Op {
   return { exec: { argv: ['docker', 'swarm', 'leave', ...flags], deletes: SWARM_STATE }, timeoutSeconds: 120 }
+}
+
+/** Passes on a host that has left already, so that a step can be repeated. Docker refuses on a manager. */
+export function buildLeaveAnySwarmOp(): Op {
+  const argv = ['sh', '-c', LEAVE_ANY_SWARM_SCRIPT, 'runbook-docker-leave-any']
+  return { exec: { argv, deletes: SWARM_STATE }, timeoutSeconds: 120 }
 }
 
 export function buildStopEngineOp(host: HostName): Op {

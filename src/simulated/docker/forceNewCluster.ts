@@ -29,6 +29,10 @@ export function simulateSwarmRecoveryScript(
 ): Exit | PendingCommand | undefined {
   if (scriptName === 'runbook-docker-refound') return simulateForceNewCluster(host, simulation)
   if (scriptName === 'runbook-docker-forget') return simulateRemoveDeadNodes(args[0] ?? '', host, simulation)
+  if (scriptName === 'runbook-docker-leave-any')
+    return ensureEngineState(simulation, host).swarm
+      ? simulateSwarmCommand(['swarm', 'leave'], undefined, host, simulation)
+      : exit(0)
   if (scriptName === 'runbook-docker-leave-old') return simulateLeaveStaleSwarm(host, simulation)
   if (scriptName === 'runbook-docker-objects') return simulateListObjects(host, simulation)
   if (scriptName === 'runbook-docker-autolock')

@@ -1137,3 +1137,6 @@ a member that was silent while the secret changed is drained until it is repaire
 a rollback may fail after it has removed a new stack:
   - 'dtr-ha: set storage.options "rw,nfsvers=4.1,lookupcache=positive"; set stacks {"shop":{"files":["files/shop/compose.yml"],"variables":{"TAG":"1.27"},"secrets":{"api_token":"env:SHOP_API_TOKEN"},"volumes":{"cache":{"disposable":true}}}}; apply --prune; stop lb1 haproxy; rollback'
   - rollback 15 undo:stack.deploy; converge 0 stack.deploy
+a restore's join of a surviving worker can be repeated after it has left:
+  - 'volumes: set stacks.store.variables.ORDERS_ON "node.role == worker"; set stacks.store.variables.UPLOADS_ON "node.role == worker"; apply; set swarm.managers ["m1"]; apply; backup create; apply --prune; set swarm.workers ["w1","w2","w3"]; apply; replace-disk m1; delete-volume w1 store_orders; reschedule w1 store_uploads; reset; next-run hangs 10 3; follow-advice; stop w1 docker'
+  - restore 17 swarm.join@w3; resume 0 swarm.join@w3
