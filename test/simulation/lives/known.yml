@@ -1140,3 +1140,6 @@ a rollback may fail after it has removed a new stack:
 a restore's join of a surviving worker can be repeated after it has left:
   - 'volumes: set stacks.store.variables.ORDERS_ON "node.role == worker"; set stacks.store.variables.UPLOADS_ON "node.role == worker"; apply; set swarm.managers ["m1"]; apply; backup create; apply --prune; set swarm.workers ["w1","w2","w3"]; apply; replace-disk m1; delete-volume w1 store_orders; reschedule w1 store_uploads; reset; next-run hangs 10 3; follow-advice; stop w1 docker'
   - restore 17 swarm.join@w3; resume 0 swarm.join@w3
+the drill of a balancer's loss fails if a former balancer hides the fault:
+  - 'dtr-ha: set loadBalancer.hosts ["lb2"]; follow-advice; drill lb-loss'
+  - drill run 15; converge 0 loadBalancer.configure@lb2

@@ -1,8 +1,6 @@
 # The open lives: each fault as "RULE: WORDS" (judge/rules.ts), its shortest life, then the other lives of CI that show it.
 # CI fails if a listed life no longer shows its fault, or if any life shows a fault that is not listed for it.
 # `npm run lives -- --ci --update` rewrites this file.
-'exit code: drill run ends with 15 on an undamaged cluster':
-  - 'dtr-ha: set loadBalancer.hosts ["lb2"]; follow-advice; drill lb-loss'
 'exit code: drill run ends with 18 on an undamaged cluster':
   - 'dtr-ha: next-run host-dies 0 0; set ucp.version "3.2.7"; stop-replica d2; set docker.install.packages ["docker-ee=5:19.03.15~3-0~ubuntu-bionic"]; stop m1 apt-daily-upgrade.timer; delete-file w1 /etc/apt/sources.list.d/runbook-docker.list; follow-advice; next-run killed 17 0; set ucp.managers ["m1"]; apply --prune; power-on m2; stop-replica d2; next-run killed 0 4; apply; reboot w2; follow-advice; set ucp.version "3.2.7"; set dtr.version "2.8.2"; apply; set dtr.replicas.1.httpsPort null; follow-advice; stop-replica d1; power-cut; follow-advice; follow-advice; next-run killed 5 6; replace-disk w1; follow-advice; set stacks {}; days-pass 400; apply; follow-advice; drill ucp-manager-loss'
 'served: the plan did not say that restore.swarm interrupts the rows of a volume':

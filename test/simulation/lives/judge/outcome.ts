@@ -1,4 +1,5 @@
 import { exits } from '../../../../src/adapters/terminal/exit.ts'
+import { findRunningBalancer } from '../../../../src/simulated/state/balancer.ts'
 import { listOutages } from '../damage.ts'
 import type { Site } from '../site.ts'
 import { describeEnding, findCommand } from '../story.ts'
@@ -38,6 +39,12 @@ const listLocks = (site: Site): string =>
 const countLeftLocks = (site: Site): number =>
   listLeases(site).filter(({ ended }) => /"how":"left"|"before":/.test(ended ?? '')).length
 
+/** The simulated name of the cluster still leads to a balancer that has left the playbook, so no client misses the others. */
+function isFaultHiddenByFormerBalancer({ simulation, playbook }: Site, command: string): boolean {
+  const former = Object.keys(simulation.hosts).filter(host => !playbook.loadBalancer?.hosts.includes(host))
+  return command.includes('lb-loss.yml') && former.some(host => findRunningBalancer(simulation, host))
+}
+
 /** Notes the state before a command line. Returns the function that judges how the command has ended. */
 export function watchCommandLine(
   site: Site,
@@ -54,7 +61,10 @@ export function watchCommandLine(
   }
   // The other commands are about the cluster as it runs, which an edit that awaits its `apply` does not describe.
   const isRoutine =
-    ['apply', 'backup create'].includes(verb) || (before.isUntouched && /^(collect|drill|reset)/.test(verb))
+    ['apply', 'backup create'].includes(verb) ||
+    (before.isUntouched &&
+      /^(collect|drill|reset)/.test(verb) &&
+      !isFaultHiddenByFormerBalancer(site, command))
   noteOrderedRestores(site, command, false)
   // A person may have changed the hosts or the playbook since the last command line.
   witness.traffic.requestAfter(undefined)
