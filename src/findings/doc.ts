@@ -30,6 +30,10 @@ export type Meaning =
   | 'backupCostsQuorum'
   /** Hosts report the earlier state for some seconds after a failure, so the finding may end by itself. */
   | 'mayBeStale'
+  /** A restore takes back a release that was made after the backup. */
+  | 'releaseLost'
+  /** A repaired host gets an edit. */
+  | 'editTaken'
   /** Another host has or may take the balancers' shared address. */
   | 'addressClaimed'
   /** DTR shows this for as long as UCP is missing. */

@@ -63,7 +63,7 @@ export const recoveryDocs = {
   RB1280: {
     severity: 'note',
     title: 'The repair leaves out an edit that was never applied',
-    why: 'Repairs, restores, backups, collections and drills plan toward the baseline: the description that the healthy hosts agree with. It comes from the record of what was applied, in /var/lib/runbook/applied.NAME.json, which gives members, versions, ports, node labels, the kind of balancer and its shared address. The running versions of UCP and DTR, the folder or export in which DTR keeps its images, the export that the open registry serves, the CA of UCP, and the release of each stack count as they are found. All else comes from the playbook. So do the lists of members, if the edit replaces a host that is silent or wiped, or deletes one from `hosts`; but no worker is promoted. A restore follows the playbook if it has `--to`, or if only the playbook fits the backup.',
+    why: 'Repairs, restores, backups, collections and drills plan toward the baseline: the description that the healthy hosts agree with. It comes from the record of what was applied, in /var/lib/runbook/applied.NAME.json, which gives members, versions, ports, node labels, the kind of balancer and its shared address. The running versions of UCP and DTR, the folder or export in which DTR keeps its images, the export that the open registry serves, the CA of UCP, and the release of each stack count as they are found. All else, such as the users of a registry member that is set up again, comes from the playbook. So do the lists of members, if the edit replaces a host that is silent or wiped, or deletes one from `hosts`; but no worker is promoted. A restore follows the playbook if it has `--to`, or if only the playbook fits the backup.',
     fix: 'Nothing needs fixing. `runbook apply FILE` carries the edit out afterwards.',
   },
   RB1281: {
@@ -86,6 +86,7 @@ export const recoveryDocs = {
   },
   RB1284: {
     severity: 'warning',
+    means: 'editTaken',
     title: 'The repair follows the playbook, and may carry out an edit',
     why: 'A repair normally follows the record of what was applied (RB1280). It does not if a healthy host has other members, ports or versions than the record, as after a change by hand, or an `apply` of version 0.3.0 or earlier. Commands, logins, files, names and URLs are never taken from the record, since a host could then choose what runs, or where a secret goes.',
     fix: 'Read the plan. If the playbook has an edit that should wait, take the edit back until the repair is done.',

@@ -3,6 +3,7 @@ import { CommandError, exits } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { parseDurationFlag } from '../../adapters/terminal/seconds.ts'
+import { means } from '../../findings/finding.ts'
 import type { AdvisedCommand } from '../../plan/advisedCommand.ts'
 import type { PlanReport } from '../../views/planReport.ts'
 import { renderBriefStages, renderRepairEnd, renderStageHeading, renderStages } from '../../views/repair.ts'
@@ -217,6 +218,7 @@ async function runStage(
   const { repair } = stage
   const { playbook, report, silentHosts } = look
   const knownFindings = [...(playbook.findings ?? []), ...report.findings]
+  const isShownAgain = (code: string) => repair.verb === 'restore' && means({ code }, 'editTaken')
   const ask = (plan?: PlanReport) =>
     requireConsent(stage, listForeseenStages(report), plan, playbook, consent, io)
   // `recover` would take every host of `--give-up` for lost, even one that answers.
@@ -225,7 +227,7 @@ async function runStage(
     ...flags,
     yes: true,
     stage: {
-      knownCodes: knownFindings.map(({ code }) => code),
+      knownCodes: knownFindings.map(({ code }) => code).filter(code => !isShownAgain(code)),
       isUnagreed: !io.interactive && needsConsentToLoss(stage, consent),
       requireConsent: ask,
     } satisfies RunArgs['stage'],

@@ -6,7 +6,6 @@ import { cacheByPair } from '../../plan/cached.ts'
 import { checkHolds } from '../../plan/check.ts'
 import { filterStepsKeepingDependencies } from '../../plan/dependencies.ts'
 import { factKey, type Facts, isBeforeFirstQuery, lookUpAnswer } from '../../plan/fact.ts'
-import type { KindName } from '../../plan/names.gen.ts'
 import { comesFromPlaybook } from '../../plan/only.ts'
 import { sortByDependencies } from '../../plan/order.ts'
 import type { HostName, Step } from '../../plan/step.ts'
@@ -20,22 +19,9 @@ import { observeServices } from '../apply/stacks/returning.ts'
 import { listEditedStacks, wouldMoveData } from '../apply/stacks/rollout.ts'
 import { listWorkersToPromote } from '../apply/ucp/promote.ts'
 import { findReachable } from '../customSteps/place.ts'
+import { classifyChange } from './changingKinds.ts'
 import { products } from './products.ts'
 import { spareNodesWithData } from './spareNodes.ts'
-
-/** The kinds of steps that give a member other settings or another version. */
-const SETTING_KINDS: readonly KindName[] = [
-  ...(['ucp.upgrade', 'ucp.upgradeWorker', 'ucp.certificates', 'ucp.sans'] as const),
-  ...(['dtr.upgrade', 'dtr.reconfigure', 'acceptance.trust', 'registry.member'] as const),
-]
-
-/** The kinds of steps that change what all managers share, on whichever host they run. */
-const SHARED_SETTING_KINDS: readonly KindName[] = [
-  'ucp.config',
-  'ucp.license',
-  'ucp.recertify',
-  'swarm.autolock',
-]
 
 const listMembers = cacheByPair((topology: Topology, facts: Facts) =>
   products.flatMap(product => product.listMembers?.(topology, facts) ?? []),
@@ -83,13 +69,14 @@ export function spareHealthyMembers(
     if (!isDispensable(step)) return false
     if (step.kind === 'ucp.joinManager')
       return workersToPromote.some(({ hostname }) => hostname === step.host)
-    if (SHARED_SETTING_KINDS.includes(step.kind)) return true
+    const { reaches } = classifyChange(step.kind)
+    if (reaches === 'all managers') return true
     if (step.kind.startsWith('service.') && !brokenHosts.includes(step.host))
       return listMembers(topology, facts).some(
         ({ mayBeEdited, group }) => mayBeEdited && step.id.endsWith(`:${group?.name}`),
       )
     if (step.kind.startsWith('stack.')) return stacks.some(name => step.id.endsWith(`:${name}`))
-    return (SETTING_KINDS.includes(step.kind) || comesFromPlaybook(step)) && !brokenHosts.includes(step.host)
+    return (reaches === 'its host' || comesFromPlaybook(step)) && !brokenHosts.includes(step.host)
   }
   // A custom step may use a value that a step on another host registers.
   const sources = new Map(steps.map(({ id, knownAfter = [] }) => [id, knownAfter]))

@@ -5,25 +5,9 @@ import { createFinding, type Finding } from '../../findings/finding.ts'
 import type { Facts } from '../../plan/fact.ts'
 import { forecastPlan } from '../../plan/forecast.ts'
 import { findQuorumBreakingSteps } from '../../plan/majority.ts'
-import type { KindName } from '../../plan/names.gen.ts'
 import type { Plan, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-
-/** The kinds of steps that exist to change a working member, by what they change. */
-const CHANGING_KINDS: { readonly [property: string]: readonly KindName[] } = {
-  version: ['docker.upgrade', 'ucp.upgrade', 'ucp.upgradeWorker', 'dtr.upgrade'],
-  storage: ['dtr.migrate', 'registry.move'],
-  'port or name': ['dtr.reconfigure', 'loadBalancer.addressGone'],
-  release: ['stack.prune', 'stack.remove'],
-  place: [
-    'swarm.promote',
-    'swarm.drain',
-    'ucp.drain',
-    'dtr.remove',
-    'registry.remove',
-    'loadBalancer.remove',
-  ],
-}
+import { classifyChange } from '../catalog/changingKinds.ts'
 
 /** Refuses the pending steps that break the law. A playbook's `accept:` does not lift it. */
 export function checkHealthyMembersStay(plan: Plan, facts: Facts, topology: Topology): readonly Finding[] {
@@ -38,11 +22,11 @@ export function checkHealthyMembersStay(plan: Plan, facts: Facts, topology: Topo
     if (kind === 'docker.upgrade') return !isActiveNode(facts, host)
     return kind === 'dtr.reconfigure' && isRestored('dtr')
   }
-  const changes = Object.entries(CHANGING_KINDS).flatMap(([property, kinds]) =>
-    pending
-      .filter(step => kinds.includes(step.kind) && !isAboutBrokenMember(step))
-      .map(({ title }) => `this stage would change the ${property} of a healthy member: ${title}`),
-  )
+  const changes = pending.flatMap(step => {
+    const { property } = classifyChange(step.kind)
+    if (!property || isAboutBrokenMember(step)) return []
+    return `this stage would change the ${property} of a healthy member: ${step.title}`
+  })
   const quorumLosses = findQuorumBreakingSteps(plan, facts).map(
     ({ step, groups }) =>
       `${step} would cost ${groups.map(({ quorum }) => quorum.name).join(', ')} the quorum`,

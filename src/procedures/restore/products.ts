@@ -7,6 +7,7 @@ import { createFinding, type Finding, selectFindingsFor, means } from '../../fin
 import { stepDefaults } from '../../os/steps.ts'
 import { checkHolds } from '../../plan/check.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
+import { filterStepsKeepingDependencies } from '../../plan/dependencies.ts'
 import { comesFromPlaybook } from '../../plan/only.ts'
 import { sortByDependencies } from '../../plan/order.ts'
 import type { Step } from '../../plan/step.ts'
@@ -14,7 +15,7 @@ import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
 import { asDtrTopology, chooseContactReplica, getReplicaRunState } from '../../products/dtr/queries.ts'
 import { listSampleQueriesOfAllHosts } from '../../products/inventory/facts.ts'
 import { buildSeesTestImageCheck } from '../../products/registry/facts.ts'
-import { hasOnlyOtherFiles, listRegistryHostsInRestartOrder } from '../../products/registry/rollout.ts'
+import { hasOtherSettings, listRegistryHostsInRestartOrder } from '../../products/registry/rollout.ts'
 import { buildHostSeesMarkerFilesCheck } from '../../products/storage/facts.ts'
 import { toDirectlyAccessibleStorage } from '../../products/storage/target.ts'
 import { ucpNodeQuery } from '../../products/ucp/facts.ts'
@@ -25,6 +26,7 @@ import { withResticSetup } from '../backup/restic.ts'
 import { acceptance } from '../catalog/acceptance.ts'
 import { backup } from '../catalog/backup.ts'
 import { loadBalancer } from '../catalog/balancer.ts'
+import { classifyChange } from '../catalog/changingKinds.ts'
 import { dtr as dtrProduct } from '../catalog/dtr.ts'
 import { dtrLogins } from '../catalog/dtrLogins.ts'
 import { spareHealthyMembers } from '../catalog/forConverge.ts'
@@ -101,16 +103,14 @@ function adaptProducts(source: RestoreSource): readonly Product[] {
     .map(product => (source.isStage ? withoutEdits(product, source) : product))
 }
 
-/** The kinds of steps that give a surviving cluster other settings. */
-const SETTING_KINDS = /^(ucp\.(license|recertify|sans)|swarm\.autolock|dtr\.reconfigure)$/
-
-/** A restored UCP keeps the configuration of its backup, so an edit of that waits too. */
 function withoutEdits(product: Product, { set: backupSet }: RestoreSource): Product {
   const { place, planners } = product
   const spare = (context: Context, steps: readonly Step[]): readonly Step[] => {
     const hasSurvived = hasClusterSurvived(context.topology, context.facts, backupSet)
-    const isDispensable = (step: Step): boolean =>
-      comesFromPlaybook(step) || step.kind === 'ucp.config' || (hasSurvived && SETTING_KINDS.test(step.kind))
+    const isDispensable = (step: Step): boolean => {
+      const { waitsInRestore } = classifyChange(step.kind)
+      return comesFromPlaybook(step) || waitsInRestore === 'always' || (hasSurvived && !!waitsInRestore)
+    }
     return spareHealthyMembers(context, steps, isDispensable)
   }
   return {
@@ -268,7 +268,7 @@ function mustPostponeBalancers({ topology, facts }: Context): boolean {
 
 /**
  * While the balancers are left as they are, serving members keep their port and scheme, or no client would find them.
- * In a repair they keep their files, such as certificates, if they can serve beside a member that has the playbook's.
+ * In a repair they keep their files and users, unless the storage is another, or a repaired member brings another secret.
  */
 function keepServingMembers(
   context: Context,
@@ -281,12 +281,18 @@ function keepServingMembers(
   const serving = listRegistryHostsInRestartOrder(topology, spec, facts).filter(
     ({ state }) => state === 'serving',
   )
-  const mustKeepSettings = serving.some(({ oldEndpoint }) => oldEndpoint)
-    ? mustPostponeBalancers(context)
-    : isStage && serving.every(member => hasOnlyOtherFiles(topology, spec, facts, member))
+  const hasOldEndpoint = serving.some(({ oldEndpoint }) => oldEndpoint)
+  const isOneOut = serving.length < spec.hosts.length
+  const mustChange = serving.some(one => one.oldStorage !== undefined || (one.hasOldSecret && isOneOut))
+  const mustKeepSettings = hasOldEndpoint ? mustPostponeBalancers(context) : isStage && !mustChange
   if (!mustKeepSettings) return steps
-  return steps.map(step => {
-    const member = step.kind === 'registry.member' && serving.find(({ host }) => host === step.host)
+  const kept = serving.filter(({ host }) => hasOldEndpoint || hasOtherSettings(topology, spec, facts, host))
+  const findKept = ({ kind, host }: Step) => kind === 'registry.member' && kept.find(one => one.host === host)
+  // A member that has yet to get the test account takes no push.
+  const refusesLogin = ({ host }: Step): boolean =>
+    !hasOldEndpoint && lookUpAnswer(buildSeesTestImageCheck(topology, spec, host, host), facts) === 'down'
+  return filterStepsKeepingDependencies(steps, step => !findKept(step) || !refusesLogin(step)).map(step => {
+    const member = findKept(step)
     if (!member) return step
     const { id, kind, section, host, needs, withinSeconds, takes } = step
     // Without its test image, the restored storage would look wiped.

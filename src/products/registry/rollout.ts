@@ -83,12 +83,10 @@ export function hasIncompatibleSettings(spec: RegistrySpec, member: MemberState)
   return member.hasOldSecret || member.oldStorage !== undefined || hasOldScheme(spec, member)
 }
 
-/** True if a member's files differ from the playbook's, but its secret, storage, scheme and users do not. */
-export function hasOnlyOtherFiles(topology: Topology, spec: RegistrySpec, facts: Facts, member: MemberState) {
-  const { host } = member
-  const hasSameUsers = !spec.users || checkHolds(buildUsersMatchCheck(host, spec.users), facts)
-  const hasSameFiles = buildMemberFileChecks(topology, spec, host).every(check => checkHolds(check, facts))
-  return hasSameUsers && !hasSameFiles && !hasIncompatibleSettings(spec, member)
+/** True if a member's files or users differ from the playbook's. */
+export function hasOtherSettings(topology: Topology, spec: RegistrySpec, facts: Facts, host: HostName) {
+  const ofUsers = spec.users ? [buildUsersMatchCheck(host, spec.users)] : []
+  return [...ofUsers, ...buildMemberFileChecks(topology, spec, host)].some(check => !checkHolds(check, facts))
 }
 
 export function hasOldScheme(spec: RegistrySpec, { oldEndpoint }: MemberState): boolean {
