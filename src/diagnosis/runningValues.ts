@@ -1,15 +1,9 @@
 /** The values that the running members show themselves, which count before the record's and the playbook's. */
 import { getProperty } from '../os/text.ts'
-import { checkHolds } from '../plan/check.ts'
 import { type Facts, lookUpAnswer } from '../plan/fact.ts'
 import type { FactRef, HostName } from '../plan/step.ts'
 import type { Topology } from '../playbook/topology.ts'
-import {
-  asDtrTopology,
-  buildPingHealthyCheck,
-  dtrReplicaQuery,
-  dtrSettingsQuery,
-} from '../products/dtr/queries.ts'
+import { dtrReplicaQuery } from '../products/dtr/queries.ts'
 import { sharedMountQuery } from '../products/registry/mount.ts'
 import { registryPaths } from '../products/registry/paths.ts'
 import { listRegistryHostsInRestartOrder } from '../products/registry/rollout.ts'
@@ -32,15 +26,6 @@ export function findOtherReplicaPorts({ dtr }: Topology, facts: Facts): Readonly
     return port === undefined || port === replica.httpsPort ? [] : [[replica.host, port] as const]
   })
   return new Map(ports)
-}
-
-/** Returns the settings in which a healthy replica tells DTR's storage. A storage that fails counts only if its images are to move. */
-export function findSettingsOfHealthyDtr(topology: Topology, facts: Facts) {
-  const dtrTopology = asDtrTopology(topology)
-  if (!dtrTopology) return undefined
-  const { replicas, moveImages } = dtrTopology.dtr
-  const healthy = replicas.filter(replica => moveImages ?? checkHolds(buildPingHealthyCheck(replica), facts))
-  return healthy.map(replica => lookUpAnswer(dtrSettingsQuery(dtrTopology, replica), facts)).find(Boolean)
 }
 
 /** Lists the keys in which serving members of the open registry differ so much that no new member could serve beside them. */

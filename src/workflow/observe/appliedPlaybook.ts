@@ -15,7 +15,7 @@ import {
   listRecordQueries,
   readRecordCopies,
 } from '../../diagnosis/record.ts'
-import { findSettingsOfHealthyDtr, listClashingRegistryKeys } from '../../diagnosis/runningValues.ts'
+import { listClashingRegistryKeys } from '../../diagnosis/runningValues.ts'
 import { findManagersAwaitingNewCa } from '../../diagnosis/ucpNodes.ts'
 import { createFinding, type Finding } from '../../findings/finding.ts'
 import { checkHolds } from '../../plan/check.ts'
@@ -23,6 +23,7 @@ import type { Facts } from '../../plan/fact.ts'
 import { compareVersions } from '../../plan/version.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { needsStorageMigration } from '../../procedures/apply/dtr/changes.ts'
+import { findSettingsOfHealthyDtr } from '../../procedures/apply/dtr/storageFindings.ts'
 import { observeStacks } from '../../procedures/apply/stacks/observation.ts'
 import { listEditedStacks } from '../../procedures/apply/stacks/rollout.ts'
 import { listWorkersToPromote } from '../../procedures/apply/ucp/promote.ts'

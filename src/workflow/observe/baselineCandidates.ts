@@ -16,7 +16,6 @@ import {
 import { type ClusterRecord, listEditedKeys } from '../../diagnosis/record.ts'
 import {
   findOtherReplicaPorts,
-  findSettingsOfHealthyDtr,
   findStorageOfRegistry,
   listRegistryMountQueries,
   listRunningVersions,
@@ -26,6 +25,7 @@ import type { FactRef, HostName } from '../../plan/step.ts'
 import { compareVersions } from '../../plan/version.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { needsStorageMigration } from '../../procedures/apply/dtr/changes.ts'
+import { findSettingsOfHealthyDtr } from '../../procedures/apply/dtr/storageFindings.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import type { StorageSettings } from '../../products/dtr/settings.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'

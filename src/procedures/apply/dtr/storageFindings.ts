@@ -3,7 +3,7 @@ import { formatJsonValue } from '../../../os/text.ts'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
 import { isIpAddress } from '../../../plan/ip.ts'
 import type { Json } from '../../../plan/step.ts'
-import type { StorageSpec } from '../../../playbook/topology.ts'
+import type { StorageSpec, Topology } from '../../../playbook/topology.ts'
 import {
   queryStorageCopyComparison,
   canCompareOldAndNewStorage,
@@ -11,7 +11,13 @@ import {
 } from '../../../products/dtr/copyComparison.ts'
 import { mountQuery } from '../../../products/dtr/mount.ts'
 import { queryMovedImages } from '../../../products/dtr/move.ts'
-import { dtrSettingsQuery, chooseContactReplica, type DtrTopology } from '../../../products/dtr/queries.ts'
+import {
+  asDtrTopology,
+  dtrPingQuery,
+  dtrSettingsQuery,
+  chooseContactReplica,
+  type DtrTopology,
+} from '../../../products/dtr/queries.ts'
 import type { SettingsAnswer, StorageSettings } from '../../../products/dtr/settings.ts'
 import { buildStorageLocationSettings } from '../../../products/dtr/storageLocation.ts'
 import { s3AccessKeyQuery } from '../../../products/dtr/storeKey.ts'
@@ -92,6 +98,18 @@ function checkMove(dtrTopology: DtrTopology, target: DirectStorage, facts: Facts
     const answer = lookUpAnswer(queryMovedImages(dtrTopology, replica, target), facts)
     return checkStorageMove('RB0859', replica.host, target, answer)
   })
+}
+
+/** Returns the settings that tell DTR's storage, even while logins fail. A storage that fails counts only if its images are to move. */
+export function findSettingsOfHealthyDtr(topology: Topology, facts: Facts) {
+  const [{ dtr }, dtrTopology] = [topology, asDtrTopology(topology)]
+  const replicas = (dtr?.replicas ?? []).filter(replica => {
+    const { database, healthy, error = '' } = lookUpAnswer(dtrPingQuery(replica), facts) ?? {}
+    return dtr?.moveImages ?? (database && (healthy === true || /authori[sz]ation|garant/i.test(error)))
+  })
+  if (!dtrTopology || replicas.length === 0) return undefined
+  const answers = replicas.map(replica => lookUpAnswer(dtrSettingsQuery(dtrTopology, replica), facts))
+  return answers.find(settings => settings?.storage) ?? findOtherMountedExport(dtrTopology, facts)
 }
 
 /** Finds the export in the replicas' NFS volumes, if none has the playbook's. This works while DTR cannot report its settings. */
