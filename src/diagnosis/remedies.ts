@@ -112,12 +112,19 @@ const replaceUnlisted: Omit<Remedy, 'when'> = {
     `replace ${d.unlisted.join(', ')}, which the swarm does not list: put a new machine at the same address. Or, to retire a host, ${RETIRE_NODE}. If an old machine returns, keep Docker stopped there. Then run \`runbook repair FILE\``,
 }
 
-/** Stands in for a restore that cannot be planned while a host is silent. */
+export const awaitHosts: Remedy = {
+  when: d => listAwaited(d).length > 0 && !d.isStorageAway,
+  say(d) {
+    const hosts = listAwaited(d)
+    return `bring ${hosts.join(', ')} back (power, network). ${hosts.length === 1 ? 'It rejoins by itself' : 'They rejoin by themselves'}`
+  },
+}
+
+/** Stands in for `awaitHosts` and a restore, which cannot be planned while a host is silent. */
 export const awaitHostsForRestore = (backupName: string): Remedy => ({
   when: d => d.silent.length > 0 && d.loginHelp === undefined,
-  say: () =>
-    `put a new machine in its place, or edit it out of the playbook. The restore of set ${backupName} needs every host`,
-  givesUp: true,
+  say: d =>
+    `bring ${d.silent.join(', ')} back (power, network), or put a new machine at the same address, or take what is gone out of the playbook: the restore of set ${backupName} needs every host`,
 })
 
 const repairStorage: Pick<Remedy, 'say' | 'isLast'> = {
@@ -154,13 +161,7 @@ const remedies: readonly Remedy[] = [
       `run \`git pull\`, since a repair from this checkout would undo a later change${andAwaitedHosts(d)}`,
     isLast: 'always',
   },
-  {
-    when: d => listAwaited(d).length > 0 && !d.isStorageAway,
-    say(d) {
-      const hosts = listAwaited(d)
-      return `bring ${hosts.join(', ')} back (power, network). ${hosts.length === 1 ? 'It rejoins by itself' : 'They rejoin by themselves'}`
-    },
-  },
+  awaitHosts,
   {
     when: d => listGivenUp(d).length > 0,
     say: d =>

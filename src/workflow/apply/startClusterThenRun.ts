@@ -84,7 +84,9 @@ export async function startClusterThenRun(
     const mayStart =
       starts === 0 || (starts < MOST_STARTS && findEnginesToStart(topology, observation.facts).length > 0)
     chosen.starter = mayStart ? chooseStartRecipe({ topology, facts: observation.facts, lost }) : undefined
-    return chosen.starter !== undefined
+    // What shows only in the started cluster may call for another stage of a repair, which looks again.
+    const isRefused = observation.findings.some(({ severity }) => severity === 'error')
+    return chosen.starter !== undefined || (args.stage !== undefined && starts > 0 && isRefused)
   }
   const { code } = await planAndRun({ ...request, defer }, args, io)
   const { starter } = chosen

@@ -3,6 +3,7 @@ import { type Edit, isStage } from '../../compile/repair.ts'
 import type { Diagnosis } from '../../diagnosis/diagnosis.ts'
 import type { RecipeName } from '../../diagnosis/recipeName.ts'
 import {
+  awaitHosts,
   awaitHostsForRestore,
   listRemedies,
   mustPullFirst,
@@ -86,14 +87,14 @@ export async function adviseOnCluster(
   const fittingRecipes = findApplicableRecoveryRecipes(context, diagnosis).map(({ name }) => name)
   const isKnown = (error: ReportedFinding): boolean =>
     knownErrors.some(({ message }) => message === error.message)
-  const urgent = remedies.filter(remedy => !remedy.isHint)
+  const urgent = remedies.filter(one => !one.isHint).map(one => (one === awaitHosts && waits[0]) || one)
   const hints = remedies.filter(remedy => remedy.isHint)
   const firstErrorOfEachCode = groupBy(errors, error => error.code).map(([first]) => first)
   const idleRecipes = idleRepairs.filter(repair => repair.verb === 'recover').map(repair => repair.recipe)
   const recipes = fittingRecipes.filter(name => !idleRecipes.includes(name))
   if (diagnosis.data.is === 'lost' && diagnosis.data.recipe) recipes.push(diagnosis.data.recipe)
   const advice = [
-    ...[...urgent, ...waits].map(toAdvice),
+    ...[...new Set([...urgent, ...waits])].map(toAdvice),
     ...firstErrorOfEachCode.map(error => describeError(error, isKnown(error))),
     ...hints.map(toAdvice),
   ]

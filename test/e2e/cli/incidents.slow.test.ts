@@ -177,6 +177,6 @@ it('names no restore that a silent host would keep from starting', async () => {
   powerOff(site.simulation, 'r2')
   const { text, next } = await site.type('runbook status registry-ha.yml')
   expect(text).not.toContain('runbook restore')
-  expect(text).toMatch(/Bring r2 back.* The restore of set \S+ needs every host/)
+  expect(text).toMatch(/Bring r2 back.* the restore of set \S+ needs every host/)
   expect(next.join()).not.toContain('explain')
 })
