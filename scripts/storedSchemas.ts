@@ -91,6 +91,7 @@ const backupRecord = object(
     ...{ complete: boolean, verified: boolean, restored: boolean, reset: boolean },
     ...{ parts: listOf(text), data: listOf(text), versions: mapOf(text), marks, trials },
     caveats: listOf(object({ data: text, code: text })),
+    lostReleases: listOf(object({ service: text, lost: text, restored: text })),
   },
 )
 

@@ -154,6 +154,13 @@ export const volumeDocs = {
     why: 'The volume was restored on another node while this one was away. What was written between the backup and the outage is only in the old copy. runbook cannot look at a host that has left the playbook.',
     fix: "On the old node, start the service's image on the old copy, export the later rows or files, and add them to the live service. Then run `docker volume rm NAME` there, or remove the node.",
   },
+  RB1456: {
+    severity: 'warning',
+    means: 'releaseLost',
+    title: 'A restore takes back a later release',
+    why: 'Tasks that have outlived the managers run another image than the restore gives their service. Only the managers kept the rest of that release. `runbook repair` deploys the playbook only if its images are those that run, and otherwise keeps the release of the backup.',
+    fix: 'If the checkout is old, run `git pull` before the restore. Otherwise deploy the release again afterwards: `runbook status` names it until then.',
+  },
   RB1460: {
     severity: 'warning',
     title: 'A load has printed errors, and has gone on',

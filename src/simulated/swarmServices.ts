@@ -30,7 +30,8 @@ export const swarmServicesSimulator: Simulator = (line, host, simulation) => {
   if (name === 'runbook-swarm-node-tasks') {
     const nodeId = findNodeOfHost(simulation, host)?.id
     const running = tasks.filter(({ NodeID, Status }) => NodeID === nodeId && Status.State === 'running')
-    return exitWithLines([...readNote(), ...running.map(({ ID, ServiceID }) => `${ID} ${ServiceID}`)])
+    const lines = running.map(({ ID, ServiceID, Spec }) => `${ID} ${ServiceID} ${Spec.ContainerSpec.Image}`)
+    return exitWithLines([...readNote(), ...lines])
   }
   const apiServices = services.map(service => ({
     ID: service.spec.Name,

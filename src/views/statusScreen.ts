@@ -158,12 +158,18 @@ export function describeEdit({ is, keys, upgrades = {} }: Edit): string {
     : `An edit is ${is}: ${list}.`
 }
 
-function listNotices({ run, freeze, edit }: StatusReport): readonly string[] {
+function listWaitingChanges({ edit, lostReleases = [] }: StatusReport): readonly string[] {
+  const lost = `A release is waiting, which a restore took back: ${joinFirstNames(lostReleases, MAX_NAMES_IN_VERDICT)}. Deploy it again.`
+  return [...(edit ? [describeEdit(edit)] : []), ...(lostReleases.length > 0 ? [lost] : [])]
+}
+
+function listNotices(report: StatusReport): readonly string[] {
+  const { run, freeze } = report
   const state = run?.interrupted ? 'is unfinished, and locks the hosts' : 'is in progress'
   return [
     ...(run ? [`Run ${run.id} (${run.by}, ${formatUtcTime(run.since)}) ${state}.`] : []),
     ...(freeze ? [`Frozen by ${freeze.by} since ${formatUtcTime(freeze.since)}: ${freeze.reason}`] : []),
-    ...(edit ? [describeEdit(edit)] : []),
+    ...listWaitingChanges(report),
   ]
 }
 
@@ -328,7 +334,7 @@ export function renderShortStatus(
   const head = [
     formatVerdict(report, MAX_NAMES_IN_VERDICT),
     ...report.causes.slice(0, 1).map(formatCause),
-    ...(report.edit ? [describeEdit(report.edit)] : []),
+    ...listWaitingChanges(report),
   ]
   return [...head.flatMap(text => wrapText(text, columns, '  ')), ...renderAdvice(raw, options, columns)]
 }

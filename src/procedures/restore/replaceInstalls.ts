@@ -26,6 +26,7 @@ import {
   buildLoginStep,
   withNfsExport,
 } from './steps.ts'
+import { listLostReleases } from './volumes.ts'
 
 /** The kinds of steps that configure settings which a restored backup already contains. */
 const RESTORED_SETTING_KINDS: readonly KindName[] = [
@@ -87,7 +88,8 @@ export const replaceClusterInstall: StepReplacer = ({ topology, facts }, source,
     buildLeaveLostSwarmStep(topology, host, step.needs),
   )
   const needs = [...step.needs, ...leaves.map(({ id }) => id)]
-  const swarm = buildRestoreSwarmStep(topology, source, needs, survivingWorkers)
+  const lostReleases = listLostReleases(topology, facts, source)
+  const swarm = buildRestoreSwarmStep(topology, { ...source, lostReleases }, needs, survivingWorkers)
   if (!ucp) return [...leaves, swarm]
   const restored = buildRestoreUcpStep(topology, ucp, source, [swarm.id], survivingWorkers)
   return [...leaves, swarm, restored, ...(topology.dtr ? [buildLoginStep(ucp, restored)] : [])]

@@ -118,10 +118,11 @@ export function buildFetchArchiveOp(source: RestoreSource, part: PartName): Op {
 /** Builds the step that restores the swarm on the host where it was backed up. That host becomes the only manager. */
 export function buildRestoreSwarmStep(
   topology: Topology,
-  source: RestoreSource,
+  { lostReleases, ...source }: RestoreSource & { readonly lostReleases: readonly object[] },
   needs: readonly StepId[],
   survivingWorkers: readonly HostName[],
 ): Step {
+  const record = { ...buildBackupRecord(source.set, true), ...(lostReleases.length > 0 && { lostReleases }) }
   const { host, address, clusterId } = source.set.swarm
   const folder = restoreFolderOf(source)
   return {
@@ -144,7 +145,7 @@ export function buildRestoreSwarmStep(
       // a later `apply` finds this record and refuses to install an empty DTR.
       {
         write: `${BACKUP_RECORDS_DIR}/${source.set.set}.json`,
-        content: `${JSON.stringify(buildBackupRecord(source.set, true))}\n`,
+        content: `${JSON.stringify(record)}\n`,
         mode: '0600',
       },
       // Nothing may follow, because a resumed run finds the goal met.

@@ -5,11 +5,12 @@ import { listHostsWithData, locateVolumes, readVolumeUses } from '../../diagnosi
 import { createFinding, type Finding } from '../../findings/finding.ts'
 import { getOwn } from '../../plan/collections.ts'
 import { chainSteps, filterStepsKeepingDependencies } from '../../plan/dependencies.ts'
-import { type Facts, isBeforeFirstQuery, lookUpAnswer } from '../../plan/fact.ts'
+import { factQuery, type Facts, isBeforeFirstQuery, lookUpAnswer } from '../../plan/fact.ts'
 import type { Step } from '../../plan/step.ts'
 import type { StackSpec } from '../../playbook/stacks.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { swarmNodesQuery } from '../../products/docker/swarmFacts.ts'
+import { nodeTasksFact } from '../../products/maintenance/nodeOutage.ts'
 import { allServicesQuery } from '../../products/stacks/allServices.ts'
 import { nodesQuery } from '../../products/stacks/nodes.ts'
 import { tasksQuery } from '../../products/stacks/tasks.ts'
@@ -52,6 +53,7 @@ export function adaptVolumesToRestore(product: Product, source: RestoreSource): 
         ...[nodesQuery(manager), allServicesQuery(manager)],
         ...(source.only ? [...listRestoreQueries(topology), ...managers.map(swarmNodesQuery)] : []),
         ...listRejoinQueries(topology, facts, source),
+        ...listSurvivorQueries(topology, facts),
       ]
     },
     planners: {
@@ -87,6 +89,9 @@ export function adaptVolumesToRestore(product: Product, source: RestoreSource): 
       ),
       ...(source.only ? [] : checkRedeployedServicesReachVolumes(topology, facts)),
       ...warnOfOtherRelease(topology, facts, source),
+      ...listLostReleases(topology, facts, source).map(({ service, lost, restored }) =>
+        createFinding('RB1456', ['stacks'], `${service} goes from ${lost} to ${restored || 'nothing'}`),
+      ),
     ],
   }
 }
@@ -194,13 +199,44 @@ function listStacksUnsafeToRedeploy(
     ...listServicesPlacedAwayFromData(topology, facts),
   ]
   const stackNames = servicesWithoutData.map(service => service.stack.name)
+  const edited = listSurvivors(topology, facts).filter(({ declared, images }) => !images.includes(declared))
   const isInSet = ({ name }: StackSpec): boolean =>
     Object.keys(source.set.services ?? {}).some(service => service.startsWith(`${name}_`))
   return (topology.stacks ?? []).filter(stack => {
     if (stack.release !== undefined) return true
+    if (source.isStage && isInSet(stack) && edited.some(one => one.stack === stack.name)) return true
     const lacksData = stackNames.includes(stack.name)
     if (runningServices) return lacksData && runningServices.some(service => service.stack === stack.name)
     return lacksData || (hasKeptValues(stack) && isInSet(stack))
+  })
+}
+
+function listSurvivorQueries(topology: Topology, facts: Facts) {
+  if (lookUpAnswer(allServicesQuery(pickStackManager(topology, facts)), facts) !== null) return []
+  return (getClusterSpec(topology)?.workers ?? []).map(host => factQuery(nodeTasksFact, host))
+}
+
+/** Lists the services whose tasks have outlived the managers, with their images. Docker may print a bare id, which says nothing. */
+function listSurvivors(topology: Topology, facts: Facts) {
+  const answers = listSurvivorQueries(topology, facts).map(query => lookUpAnswer(query, facts)?.lines)
+  const tasks = [...answers.join('\n').matchAll(/^\S+ (\S+) ([^@\s]+:[^@\s]+)/gm)]
+  return observeStacks(topology, facts).flatMap(({ spec, services }) =>
+    services.flatMap(({ name, image: declared }) => {
+      const service = `${spec.name}_${name}`
+      const images = tasks.filter(task => task[1] === service).map(([, , image = '']) => image)
+      return images.length > 0 ? { stack: spec.name, service, declared, images: images.sort() } : []
+    }),
+  )
+}
+
+/** Lists the images that surviving tasks run, and that the restore replaces. Only the managers had the rest of those releases. */
+export function listLostReleases(topology: Topology, facts: Facts, source: RestoreSource) {
+  const { services: backedUp } = source.set
+  if (source.only || !backedUp) return []
+  const undeployed = listStacksUnsafeToRedeploy(topology, facts, source).map(({ name }) => name)
+  return listSurvivors(topology, facts).flatMap(({ stack, service, declared, images }) => {
+    const restored = undeployed.includes(stack) ? (getOwn(backedUp, service)?.split('@')[0] ?? '') : declared
+    return images.includes(restored) ? [] : { service, lost: images[0] ?? '', restored }
   })
 }
 

@@ -1,15 +1,30 @@
 import type { ClientEndpoint, Problem, Service } from '../../compile/endpoint.ts'
 import type { StatusRow } from '../../compile/product.ts'
+import { listBackupRecordQueries } from '../../diagnosis/backupFreshness.ts'
 import { diagnoseHost } from '../../diagnosis/hosts.ts'
 import { diagnoseSwarm } from '../../diagnosis/swarm.ts'
 import { getOwn } from '../../plan/collections.ts'
-import type { Facts } from '../../plan/fact.ts'
+import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { mayFinish } from '../../products/stacks/judge.ts'
 import { countServingTasks, describeProgress } from '../../products/stacks/tasks.ts'
 import { checkTemporaryConstraints } from '../apply/stacks/findings.ts'
 import { observeStacks, type ServiceObservation } from '../apply/stacks/observation.ts'
 import { observeServices } from '../apply/stacks/returning.ts'
+
+/** Lists the releases that a restore has taken back, as `IMAGE of SERVICE`, until their services get that image or a later one. */
+export function listReleasesToRedeploy(topology: Topology, facts: Facts): readonly string[] {
+  const records = listBackupRecordQueries(topology).flatMap(query => lookUpAnswer(query, facts) ?? [])
+  const notes = records.flatMap(({ lostReleases = [] }) => lostReleases)
+  return (notes.length > 0 ? observeStacks(topology, facts) : []).flatMap(({ spec, services, releases }) =>
+    services.flatMap(({ name, before }) => {
+      const { service, lost, restored } = notes.find(note => note.service === `${spec.name}_${name}`) ?? {}
+      const wasRedeployed = releases?.some(({ images }) => getOwn(images, name)?.split('@')[0] === lost)
+      const isWaiting = restored === (before?.spec.TaskTemplate.ContainerSpec.Image ?? '') && !wasRedeployed
+      return isWaiting ? `${lost} of ${service}` : []
+    }),
+  )
+}
 
 /** Returns a row for each service. One whose tasks run is healthy, even if it differs from the playbook. */
 export function buildStackStatusRows(topology: Topology, facts: Facts): readonly StatusRow[] {

@@ -74,6 +74,8 @@ export type BackupRecord = {
   readonly trials?: Trials
   /** True if the host has this backup's record because the backup was restored there, not created there. */
   readonly restored?: boolean
+  /** The images that services ran until this backup was restored, and those that they got; '' for none. */
+  readonly lostReleases?: readonly Readonly<Record<'service' | 'lost' | 'restored', string>>[]
   /** True if `runbook reset` has removed the cluster since the backup. */
   readonly reset?: boolean
   readonly parts?: readonly string[]

@@ -87,14 +87,14 @@ mkdir -p "$home" && cat >"$note" && sed 's/^${BROKEN_MARK}\\(.*\\)/warning[RB125
 export const nodeTasksFact: Fact<{ readonly lines: string }> = {
   name: 'swarm.nodeTasks',
   about:
-    "The swarm tasks whose containers run on this host: {lines}, each with a task's id and its service. A line `broken:SERVICE` names a service that lacked tasks just before the host's last outage.",
+    "The swarm tasks whose containers run on this host: {lines}, each with a task's id, its service and its image. A line `broken:SERVICE` names a service that lacked tasks just before the host's last outage.",
   scope: 'host',
   volatile: true,
   probe: () =>
     scriptCommand(
       `${FIND_NOTE}
 [ ! -e "$note" ] || cat "$note"
-docker ps --filter label=com.docker.swarm.task.id --format '{{.Label "com.docker.swarm.task.id"}} {{.Label "com.docker.swarm.service.name"}}'`,
+docker ps --filter label=com.docker.swarm.task.id --format '{{.Label "com.docker.swarm.task.id"}} {{.Label "com.docker.swarm.service.name"}} {{.Image}}'`,
       'runbook-swarm-node-tasks',
       [],
     ),

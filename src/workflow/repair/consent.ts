@@ -3,8 +3,10 @@ import { confirmPlan, countIrreversible, countPendingSteps } from '../../adapter
 import { CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
+import { means } from '../../findings/finding.ts'
 import type { HostName } from '../../plan/step.ts'
 import { listHostsRemovedBy } from '../../procedures/removals.ts'
+import { sanitizeOutput } from '../../views/clean.ts'
 import { wrapText } from '../../views/layout.ts'
 import { listPendingSteps } from '../../views/overview.ts'
 import type { PlanReport } from '../../views/planReport.ts'
@@ -56,7 +58,9 @@ export async function requireConsent(
     ...new Set(stages.flatMap(({ repair }) => (repair.verb === 'restore' ? repair.set : []))),
   ].filter(name => !consent.backupNames.includes(name))
   const restores = backupNames.map(name => describeRestore(name, report))
-  const losses = [...describeLossOfHosts(hosts), ...restores]
+  const releases = report?.findings.filter(({ finding }) => means(finding, 'releaseLost')) ?? []
+  if (restores.length > 0) restores.push(...releases.map(one => `A release is lost: ${one.finding.message}`))
+  const losses = [...describeLossOfHosts(hosts), ...restores].map(loss => sanitizeOutput(loss))
   if (losses.length === 0) await confirmHarmlessStage(report, consent, io)
   else {
     const lines = losses.flatMap(loss => wrapText(`${loss}.`, io.errStyle.columns, '  '))

@@ -10,6 +10,7 @@ import {
 import type { RunEvidence } from '../../diagnosis/run.ts'
 import { judgeDataItem, judgeEndpoint, reachVerdict } from '../../diagnosis/verdict.ts'
 import { listDataItems, listEndpoints } from '../../procedures/catalog/endpoints.ts'
+import { listReleasesToRedeploy } from '../../procedures/status/stacks.ts'
 import { describeCaveat } from '../../products/backupSets/assessment.ts'
 import { deriveLeaseStateFromStatus } from '../../run/leaseState.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
@@ -60,6 +61,7 @@ export async function reportStatus(
     return judgeDataItem(isMissingFromBackup ? { ...dataItem, inBackup: 'no' } : dataItem, facts, losses)
   })
   const { edit } = diagnosis
+  const lostReleases = listReleasesToRedeploy(topology, facts)
   const isServed = reachVerdict(services, data, 'well') === 'ok'
   const runOrClusterAdvice = await adviseOnRunOrCluster(
     {
@@ -92,6 +94,7 @@ export async function reportStatus(
     causes: verdict === 'ok' ? [] : await findCauses(context, machines, advice),
     ...reportBackups(context, Date.parse(machines.at)),
     ...(edit && { edit, unapplied: edit.keys }),
+    ...(lostReleases.length > 0 && { lostReleases }),
     ...describeFreeze(context),
     ...(overdue.length > 0 && { overdue }),
     advice,

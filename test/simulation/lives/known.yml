@@ -470,7 +470,7 @@ a lost replica is removed although logins work again by themselves:
   - recover dc-loss 0 docker.refound dtr.remove; never dc-loss 15
 nobody waits for a replica that DTR has dropped:
   - 'dtr-ha: power-off d3; follow-advice; stop-engines'
-  - converge 12 docker.engine@m1; recover site-rejoin 0 dtr.join@d3
+  - converge 0 docker.engine@m1; recover site-rejoin 0 dtr.join@d3
 nobody waits for a replica whose containers are gone:
   - 'dtr-ha: next-run host-dies 18 0; set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}; apply --prune; wipe-replica d2'
   - resume --replan 0 dtr.join@d2; never resume 15
@@ -563,7 +563,7 @@ a loss that no backup can repair stays known until a person accepts it:
   - converge 0 RB1122; status 18 RB1123; person accepts; status 0
 a site that was given up stays off when the rest is started:
   - 'dtr-ha: power-off m1; power-off m2; power-off d1; power-off d2; follow-advice; power-on m1; power-on m2; power-on d1; power-on d2; stop-engines'
-  - converge 12 RB1127; recover site-rejoin 0 docker.engine@d1 ucp.rejoin@m1; never apply docker.engine@d1; never converge docker.engine@d1
+  - status RB1127; converge 0 docker.engine@m3; recover site-rejoin 0 docker.engine@d1 ucp.rejoin@m1; never apply docker.engine@d1; never converge docker.engine@d1
 a resumed collect that fails is undone on the other members:
   - 'registry-ha: next-run killed 3 0; collect; next-run fails 20 0; follow-advice'
   - resume 16 registry.close@r3 undo:registry.close@r1
@@ -766,8 +766,11 @@ a rollback says that a service may start without its volume:
   - 'volumes: set stacks.store.variables.UPLOADS_ON "node.role == worker"; apply; without-pins; set stacks.store.variables.UPLOADS_ON "node.hostname == w2"; apply; power-off w2; rollback'
   - rollback 0 undo:stack.deploy
 a restore announces the release that it deploys over the set's:
-  - 'volumes: replace-disk m1; replace-disk m2; replace-disk m3; set stacks.store.variables.TAG "17"'
+  - 'volumes: set stacks.store.variables.TAG "17"; apply; replace-disk m1; replace-disk m2; replace-disk m3'
   - restore 0 restore.swarm stack.deploy
+the restore of a repair releases no edit that the surviving tasks lack:
+  - 'volumes: replace-disk m1; replace-disk m2; replace-disk m3; set stacks.store.variables.TAG "17"'
+  - restore 0 restore.swarm; apply 0 stack.deploy; never restore stack.deploy
 a worker that is newer than the set joins the restored swarm:
   - 'volumes: set swarm.workers ["w1","w2","w3"]; apply; replace-disk m1; replace-disk m2; replace-disk m3'
   - restore 0 restore.swarm swarm.join@w3; never restore 15
@@ -983,7 +986,7 @@ a dropped replica is not started to make a majority:
   - recover dtr-majority-loss 0 dtr.repair@d2; never dtr.start@d3
 no start waits for a majority with a dropped replica that runs:
   - 'dtr-ha: power-off d1; follow-advice; days-pass 1; stop-engines; power-on d1; wipe-replica d3'
-  - converge 12 docker.engine@d2; recover dtr-majority-loss 0 dtr.repair@d2
+  - converge 0 docker.engine@d2; recover dtr-majority-loss 0 dtr.repair@d2
 no start waits for a leader with one of the two managers that a recovery has left:
   - 'swarm-ha: power-off m1; replace-disk m2; follow-advice; power-off m3; power-on m1; stop-engines; follow-advice'
   - recover power-cut 0 docker.engine@m2; recover swarm-quorum-loss 0 docker.refound@m2

@@ -1,0 +1,109 @@
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, it, onTestFinished } from 'vitest'
+import { registryPaths } from '../../../src/products/registry/paths.ts'
+import { emptyStores, powerOff, replaceDisk, stopService } from '../../../src/simulated/faults/damage.ts'
+import { getSwarms } from '../../../src/simulated/state/docker.ts'
+import { type Operated, operateInstalled } from './operated.ts'
+
+const BACKUP = 'backup: { to: { directory: backups } }\n'
+const NO_IMAGES = 'backup: { to: { directory: backups }, images: { elsewhere: snapshots of the filer } }\n'
+
+async function installAndBackUp(name: string, more: string): Promise<Operated> {
+  const site = await operateInstalled(name, more)
+  onTestFinished(site.close)
+  await site.type(`runbook backup create ${name}.yml --yes`)
+  return site
+}
+
+function edit({ folder, topology }: Operated, from: string | RegExp, to: string): void {
+  const path = join(folder, `${topology.name}.yml`)
+  const text = readFileSync(path, 'utf8')
+  expect(text).toMatch(from)
+  writeFileSync(path, text.replace(from, to))
+}
+
+function getWebImage({ simulation }: Operated): string | undefined {
+  const [swarm] = Object.values(getSwarms(simulation))
+  const services = Object.values(swarm?.stacks?.['shop']?.services ?? {})
+  return services.find(({ spec }) => spec.Name === 'shop_web')?.spec.TaskTemplate.ContainerSpec.Image
+}
+
+/** Backs up release 1.27, deploys 1.28, and loses the manager while the checkout has `tag`. */
+async function loseManagerAfterRelease(tag: string): Promise<Operated> {
+  const site = await installAndBackUp('stack', BACKUP)
+  edit(site, 'tag: 1.27-alpine', 'tag: 1.28-alpine')
+  await site.type('runbook apply stack.yml --yes')
+  edit(site, 'tag: 1.28-alpine', `tag: ${tag}`)
+  site.reinstall(['m1'])
+  return site
+}
+
+it('brings back a release from after the backup, if the playbook has it', async () => {
+  const site = await loseManagerAfterRelease('1.28-alpine')
+  const { code, text } = await site.type('runbook repair stack.yml')
+  expect([code, getWebImage(site)], text).toEqual([0, 'nginx:1.28-alpine'])
+  expect(text).not.toMatch(/release is lost|is waiting/)
+})
+
+it.each([
+  ['an old checkout', '1.27-alpine', 'A release is waiting, which a restore took back: nginx:1.28-alpine'],
+  ['a waiting edit', '1.29-alpine', 'An edit is waiting: stacks.shop'],
+])('names the release that a restore loses with %s', async (_, tag, notice) => {
+  const site = await loseManagerAfterRelease(tag)
+  expect((await site.type('runbook repair stack.yml --yes', null)).text).toMatch(
+    /A release is lost: shop_web goes from nginx:1.28-alpine to nginx:1.27-alpine\. That was not agreed to/,
+  )
+  const { code, text } = await site.type('runbook repair stack.yml')
+  expect([code, getWebImage(site)], text).toEqual([0, 'nginx:1.27-alpine'])
+  expect((await site.type('runbook status stack.yml')).text).toContain(notice)
+  edit(site, `tag: ${tag}`, 'tag: 1.28-alpine')
+  await site.type('runbook apply stack.yml --yes')
+  expect((await site.type('runbook status stack.yml')).text).not.toContain('is waiting')
+})
+
+it.each([[[]], [['r2']]])('gives serving members no waiting user in a restore; wiped: %j', async wiped => {
+  const site = await installAndBackUp('registry-ha', BACKUP)
+  const readUsers = () =>
+    ['r1', 'r3'].map(host => site.simulation.hosts[host]?.files[registryPaths.users]?.content)
+  const before = readUsers()
+  edit(site, 'ci: env:', 'bob: env:')
+  emptyStores(site.simulation)
+  site.reinstall(wiped)
+  const { code, text } = await site.type('runbook repair registry-ha.yml')
+  expect(readUsers(), text).toEqual(before)
+  expect(text).toMatch(/a repaired host gets registry.users .*An edit is waiting: registry.users/)
+  expect(code, text).toBe(0)
+})
+
+it('restores UCP while an edit of the storage waits', async () => {
+  const site = await installAndBackUp('dtr-ha', NO_IMAGES)
+  edit(site, '198.51.100.40', '198.51.100.41')
+  for (const host of ['m1', 'm2', 'm3']) replaceDisk(site.simulation, host)
+  expect((await site.type('runbook status dtr-ha.yml')).text).toContain('An edit is waiting: storage')
+  const { code, text } = await site.type('runbook repair dtr-ha.yml')
+  expect(text).toMatch(/The repair is done.*An edit is waiting: storage/)
+  expect(code, text).toBe(0)
+})
+
+it('names every way on if a silent host holds up a restore', async () => {
+  const site = await installAndBackUp('registry-ha', BACKUP)
+  emptyStores(site.simulation)
+  powerOff(site.simulation, 'r2')
+  const { text } = await site.type('runbook repair registry-ha.yml')
+  expect(text).toMatch(/Bring r2 back .* new machine .* needs every host\. Then run `runbook repair/)
+  edit(site, /^ {2}r2:.*\n/m, '')
+  edit(site, 'r1, r2, r3', 'r1, r3')
+  const repaired = await site.type('runbook repair registry-ha.yml')
+  expect(repaired.text).toContain('tags can be pulled')
+})
+
+it('starts the managers, rebuilds DTR and joins its wiped hosts in one repair', async () => {
+  const site = await operateInstalled('dtr-ha', '')
+  onTestFinished(site.close)
+  for (const host of ['m1', 'm2']) stopService(site.simulation, host, 'docker')
+  site.reinstall(['d1', 'd2'])
+  const { code, text } = await site.type('runbook repair dtr-ha.yml')
+  expect(code, text).toBe(0)
+  expect(text).not.toContain('The stage has stopped')
+})
