@@ -2,6 +2,7 @@
 import { embedScript } from '../../embed/script.ts'
 import { scriptCommand } from '../../os/scriptCall.ts'
 import { getProperty, noMasking, requireStringArg } from '../../os/text.ts'
+import { cacheByPair, getOrCompute } from '../../plan/cached.ts'
 import type { Exit } from '../../plan/exit.ts'
 import { type Fact, factQuery, type Facts, lookUpAnswer } from '../../plan/fact.ts'
 import type { Check, Command, HostName, Json } from '../../plan/step.ts'
@@ -155,7 +156,18 @@ export function describeGroup(service: CustomService): string {
   return JSON.stringify({ needed, units, addresses, ...(keys.length > 0 && { keys }) })
 }
 
+const getArgsByCommand = cacheByPair(
+  (_: CustomService, __: ServiceMember) => new Map<ServiceCommand, ReturnType<typeof buildAskArgsUncached>>(),
+)
+
+/** Cached, because planning looks up each answer thousands of times, and `factKey` is quick only for arguments that it has seen. */
 export function buildAskArgs(service: CustomService, member: ServiceMember, key: ServiceCommand) {
+  return getOrCompute(getArgsByCommand(service, member), key, () =>
+    buildAskArgsUncached(service, member, key),
+  )
+}
+
+function buildAskArgsUncached(service: CustomService, member: ServiceMember, key: ServiceCommand) {
   const env = { ...member.env, ...(key === 'client.read' && { KEY: 'runbook-status' }) }
   return {
     service: service.name,
