@@ -1,6 +1,7 @@
 import { isUtf8 } from 'node:buffer'
 import { dirname, isAbsolute, join } from 'node:path'
 import { parse } from 'yaml'
+import { cacheByText } from '../plan/cached.ts'
 import { isObject } from '../plan/check.ts'
 import { getOwn, mapValues } from '../plan/collections.ts'
 import { describeEncodingError, toUtf8 } from '../plan/encoding.ts'
@@ -79,6 +80,10 @@ function insertVars(text: string, vars: NamedValues, path: Path, report: ReportF
   })
 }
 
+const parseLeniently = cacheByText((text): unknown =>
+  parse(text, { merge: true, uniqueKeys: false, maxAliasCount: 10_000, logLevel: 'silent' }),
+)
+
 /** Lists the paths of a Compose file's `env_file`s, and those of its configs. A file that Docker refuses may give none. */
 function listNamedPaths(text: string, variables: StackSpec['variables']): readonly string[][] {
   const listMembers = (section: unknown, key: string): unknown[] =>
@@ -95,8 +100,7 @@ function listNamedPaths(text: string, variables: StackSpec['variables']): readon
     return value === undefined || (value === '' && operator === ':-') ? fallback : value
   }
   try {
-    const options = { merge: true, uniqueKeys: false, maxAliasCount: 10_000, logLevel: 'silent' } as const
-    const { services, configs } = parse(text, options) as { readonly [section: string]: unknown }
+    const { services, configs } = parseLeniently(text) as { readonly [section: string]: unknown }
     return [listMembers(services, 'env_file'), listMembers(configs, 'file')].map(paths =>
       paths
         .filter(path => typeof path === 'string')

@@ -1,4 +1,5 @@
 import { parseDocument } from 'yaml'
+import { cacheByText } from '../plan/cached.ts'
 import { findLineStarts, offsetToPosition } from './lines.ts'
 import type { LocatedNode } from './placed.ts'
 import type { Problem } from './problem.ts'
@@ -12,7 +13,7 @@ export function parseYaml(text: string): Parsed {
   if (text.trim() === '') return { problems: [createEmptyFileProblem('the file is empty')] }
   const problem = findYamlDirectiveProblem(text) ?? findLoneCarriageReturnProblem(text)
   if (problem !== undefined) return { problems: [problem] }
-  const document = tryParseDocument(text)
+  const document = text.length > MAX_CACHED_LENGTH ? tryParseDocument(text) : tryParseDocumentOnce(text)
   if (document === undefined) return { problems: [createTooDeepProblem({ start: 0, end: 1 })] }
   const lines = findLineStarts(text)
   const syntax = findSyntaxProblems(document, text, lines)
@@ -37,6 +38,11 @@ export function parseNonPlaybookYaml(
   if (problem.code === EMPTY_FILE_CODE) return {}
   return { line: offsetToPosition(findLineStarts(text), problem.range.start).line, message: problem.message }
 }
+
+/** Each `status` reads every drill again. Only the syntax tree is shared, so callers get values of their own. */
+const tryParseDocumentOnce = cacheByText(tryParseDocument)
+/** A syntax tree needs many times the memory of its text. */
+const MAX_CACHED_LENGTH = 20_000
 
 function tryParseDocument(text: string): ReturnType<typeof parseDocument> | undefined {
   try {
