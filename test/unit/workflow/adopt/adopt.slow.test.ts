@@ -86,7 +86,7 @@ async function adopted(
       admin: { username: 'admin', password: { secret: password } },
       name: plan.name,
       balancers,
-      folder: '/',
+      folder: import.meta.dirname,
       head: ['Read by a test.'],
     },
     make,
@@ -246,7 +246,7 @@ describe('adopt', () => {
 
   it('of a host that is no manager says so', async () => {
     const { plan, setup } = await example('minimal')
-    const seed = { address: '198.51.100.21', ssh: {}, folder: '/', head: [] }
+    const seed = { address: '198.51.100.21', ssh: {}, folder: import.meta.dirname, head: [] }
     const admin = { username: 'admin', password: { secret: 'env:UCP_ADMIN_PASSWORD' } }
     await expect(
       adoptCluster({ ...seed, admin }, looking(setup.simulation, setup), io),
