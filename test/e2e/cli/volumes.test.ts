@@ -635,7 +635,9 @@ describe('a restore', () => {
     await openShop()
     await succeed('backup create FILE --yes')
     damage.powerOff(site.simulation, 'w1')
-    expect((await run('status FILE')).text).toMatch(/gone for good.*change the constraint.*backup to restore/)
+    expect((await run('status FILE')).text).toMatch(
+      /gone for good.*change the constraint.*comes from the backup/,
+    )
     edit(COMPOSE, 'node.hostname == w1', 'node.hostname == w2')
     await followStatus()
     expect(listOrders()).toEqual(ROWS)
