@@ -43,6 +43,7 @@ export function renderStageHeading(number: number, stage: Stage, style: Style): 
 interface Ending {
   readonly isDone: boolean
   readonly hasRunStages: boolean
+  readonly hasGivenUpHosts: boolean
   readonly commands: { readonly status: string; readonly repair: string }
 }
 
@@ -58,13 +59,13 @@ const hasCommand = ({ next }: Advice): boolean => next.some(line => !line.starts
 /** Renders the verdict after a repair, and what is left for a person. It never names the repair as `next:`, which would go in a circle. */
 export function renderRepairEnd(
   raw: StatusReport,
-  { isDone, hasRunStages, commands }: Ending,
+  { isDone, hasRunStages, hasGivenUpHosts, commands }: Ending,
   style: Style,
 ): string {
   const tasks = raw.advice.filter(({ isRepair }) => !isRepair)
-  // While clients are refused, the way on without a lost host matters as much as the wait for it.
+  // Once a host is given up, or while clients are refused, the way on without it matters as much as the wait for it.
   const otherWays = chooseAdvice(tasks).filter(
-    (one, i) => i > 0 && raw.verdict === 'down' && !hasCommand(one),
+    (one, i) => i > 0 && (hasGivenUpHosts || raw.verdict === 'down') && !hasCommand(one),
   )
   const advice = [...joinTasksOfPerson(tasks), ...otherWays]
   const gap = hasRunStages ? '\n' : ''

@@ -124,7 +124,8 @@ function endRepair({ report }: Look, progress: Progress, { file, output }: Repai
     status: formatCommand({ verb: 'status', file }),
     repair: formatCommand({ verb: 'repair', file }),
   }
-  io.err(renderRepairEnd(report, { isDone, hasRunStages: attempts.size > 0, commands }, io.errStyle))
+  const [hasRunStages, hasGivenUpHosts] = [attempts.size > 0, consent.givenUp.length > 0]
+  io.err(renderRepairEnd(report, { isDone, hasRunStages, hasGivenUpHosts, commands }, io.errStyle))
   if (isDone) return exits.ok
   if (report.run?.state === 'running') return exits.locked
   return lastSetback ?? (statusExitCode(report) || exits.unsteady)

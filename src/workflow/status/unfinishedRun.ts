@@ -268,7 +268,7 @@ async function readRunEvidence(run: StoredRun, context: StoppedRunContext, io: I
     ...hostEvidence,
     ...readFolderEvidence(run),
     givenUp: isAbandoned(run.at)
-      ? 'it was abandoned while a host did not answer'
+      ? 'it still locks a host that did not answer when the others were freed'
       : gone && `the run needs ${gone}, which does not answer and has left the playbook`,
     isDispensable: isDispensable(run, silentHosts),
     touchedHosts: run.plan.steps.filter(({ id }) => journal.steps.get(id)?.touched).map(({ host }) => host),

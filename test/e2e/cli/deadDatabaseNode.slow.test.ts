@@ -90,6 +90,14 @@ it.each(['m1', 'w1'])('a repair that stops at the dead node %s names the constra
   expect(text.split('wiki: DOWN').at(-1)).toContain(`change the constraint \`node.hostname == ${host}\``)
 })
 
+it('a repair that has given up a worker ends by saying how to retire it', async () => {
+  const { site, place, succeed } = await backUpDatabaseOn('w1')
+  powerOff(site.simulation, 'w1')
+  place('node.hostname == w2')
+  const text = await succeed('repair wiki.yml --give-up w1 --restore good --yes')
+  expect(text.split('The repair is done.').at(-1)).toContain('To retire a node')
+})
+
 it.each([
   ['another worker is', ['w2'], 1],
   ['two managers are', ['m2', 'm3'], 2],
