@@ -1,4 +1,5 @@
-// restic's scripts with the real program. Each call of it takes half a second to derive the key.
+// restic's scripts with the real program.
+import { join } from 'node:path'
 import { quote } from '../../../src/plan/quote.ts'
 import { showValue } from '../../../src/plan/show.ts'
 import type { Command } from '../../../src/plan/step.ts'
@@ -31,9 +32,13 @@ const programs = {
   docker: 'if [ "$2" = create ]; then mkdir -p "/host/volumes/$3/_data"; else rm -r "/host/volumes/$3"; fi',
 }
 
+const REPOSITORY = join(import.meta.dirname, '../../support/fixtures/restic/repository')
+
+/** `prepare` opens an empty repository whose key is cheap. With one that restic has made, each call takes half a second. */
 const given = `export RESTIC_REPOSITORY=/host/repository RESTIC_PASSWORD=secret RB_RESTIC_FOLDER=/host/home RB_RESTIC_MAY_DELETE=yes
 export RB_RESTIC_OPTIONS=--retry-lock=1s RB_RESTIC_SECRETS=RESTIC_PASSWORD RB_RESTIC_PART=site/part RB_RESTIC_TAGS=set=one
 real=${quote(findProgram('restic') ?? '')}
+prepare() { cp -R ${quote(REPOSITORY)} .; (cd repository; mkdir data index locks snapshots); ends 0 open create; }
 id_in() { sed -n 's/.*"id":"\\([0-9a-f]*\\)".*/\\1/p' "$1"; }
 count() { [ "$(find "repository/$1" -type f | wc -l)" = "$2" ]; }
 v2=storage/docker/registry/v2
@@ -70,7 +75,7 @@ describe.skipIf(whyMissing('restic', 'perl') !== undefined)('restic', () => {
       export RESTIC_REPOSITORY=rest:https://me:hidden@example.com; stub restic 'exit 10'
       ends 3 open write; says env:LOCATION; never hidden err
       stub restic 'case $* in *cat*) exit 10 ;; esac'; ends 0 open create; says created; never hidden out`,
-    'is freed of a stale lock, and not of a living one': `ends 0 open create
+    'is freed of a stale lock, and not of a living one': `prepare
       mkfifo pipe; "$real" backup --stdin <pipe >/dev/null & exec 8>pipe
       until count locks 1; do /bin/sleep 0.1; done
       ends 3 check 0; says 'another job has locked'
@@ -78,13 +83,13 @@ describe.skipIf(whyMissing('restic', 'perl') !== undefined)('restic', () => {
       ends 0 check 0; count locks 0`,
     'that is full is called so': `stub restic 'echo "Fatal: unable to save snapshot: write x: no space left on device" >&2; exit 1'
       ends 3 save-output a.dump echo rows; says 'is full'; never snapshot out`,
-    'names the snapshot that has lost data': `ends 0 open create
+    'names the snapshot that has lost data': `prepare
       ends 0 save-output a.dump echo rows; whole=$(id_in out)
       ends 0 save-output a.dump head -c 100000 /dev/urandom; damaged=$(id_in out)
       find repository/data -size +90k -delete
       ends 0 check 0 $whole $damaged 0123
       grep . out >lines; has lines "$(printf 'missing 0123\\nerrors\\nunreadable %s' $damaged)"`,
-    'forgets the snapshots of a removed set, unless another set names them, and makes up for a failure': `ends 0 open create
+    'forgets the snapshots of a removed set, unless another set names them, and makes up for a failure': `prepare
       ends 0 save-output a.dump echo one; ends 0 save-output b.dump echo copied; id_in out >named
       (export RESTIC_PASSWORD=other; ends 3 forget set=one <named); count snapshots 2
       ends 0 forget set=two <named; says freed; has named "$(ls repository/snapshots)"`,
@@ -101,7 +106,7 @@ describe.skipIf(whyMissing('restic', 'perl') !== undefined)('restic', () => {
       ends 0 check 100; [ $(wc -l <out) = 3 ]; never . out`,
   })
 
-  tryCases('a dump', programs, `${given}\nends 0 open create`, {
+  tryCases('a dump', programs, `${given}\nprepare`, {
     'comes back, keeps its count last, and sees no secret of restic': `ends 0 save-output a.dump sh -c 'echo "rows$RESTIC_PASSWORD"; echo count 7 >&2'
       [ "$(tail -n 1 err)" = 'count 7' ]
       export RB_RESTIC_SNAPSHOT=$(id_in out); ends 0 fetch-file /host/spool/a /a.dump; has spool/a rows; mode spool/a 600`,
@@ -115,7 +120,7 @@ describe.skipIf(whyMissing('restic', 'perl') !== undefined)('restic', () => {
   tryCases(
     'a volume',
     programs,
-    `${given}\nends 0 open create; put 'volumes/v/_data/a [1]/f' one; put volumes/v/_data/g two`,
+    `${given}\nprepare; put 'volumes/v/_data/a [1]/f' one; put volumes/v/_data/g two`,
     {
       'comes back with its links and its own mode, whole or in part': `ln -s g volumes/v/_data/link; chmod 2750 volumes/v/_data
       ends 0 save-volume v; says 'count 3'; export RB_RESTIC_SNAPSHOT=$(id_in out)
@@ -135,7 +140,7 @@ describe.skipIf(whyMissing('restic', 'perl') !== undefined)('restic', () => {
     },
   )
 
-  tryCases('images', programs, `${given}\nends 0 open create; push team/a; push team/a/nested; push team/b`, {
+  tryCases('images', programs, `${given}\nprepare; push team/a; push team/a/nested; push team/b`, {
     'that are pushed during the backup leave no tag in it, and one repository comes back alone': `mv storage before; push team/late; mv storage late; mv before storage
       stub restic "case \\"\\$*\\" in *backup*) cp -r /host/late/docker/registry/v2/repositories /host/$v2 ;; esac; exec $real \\"\\$@\\""
       ends 0 save-images /host/pointer '' /host/storage '' 0; gone home/links.tar
@@ -155,7 +160,7 @@ describe.skipIf(whyMissing('restic', 'perl') !== undefined)('restic', () => {
   })
 
   describe.skipIf(process.getuid?.() !== 0)('as root, which a change of the user needs', () => {
-    tryCases("the registry's user", programs, `${given}\nends 0 open create; push team/a`, {
+    tryCases("the registry's user", programs, `${given}\nprepare; push team/a`, {
       "restores the blobs, with root's cache": `ends 0 save-images /host/pointer '' /host/storage '' 0
       rm -f home/cache/*/index/*/*; mkdir new; export RB_RESTIC_SNAPSHOT=$(id_in pointer)
       ends 0 fetch-blobs '' /host/new 5000
