@@ -1,8 +1,7 @@
 import { execFileSync } from 'node:child_process'
-import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, describe, expect, it } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import type { SavedPlan } from '../../../src/plan/saved.ts'
 import { loadSavedPlan } from '../../../src/workflow/plans/planFile.ts'
 import { planFormats } from '../../../src/views/planFormats.ts'
@@ -58,15 +57,10 @@ function pulled(ucp: string, nodes: string, dtr: string, replicas: string, domai
   return [...on(`${nodes} ${replicas}`, ucp), ...on(replicas, dtr)]
 }
 
-const folder = mkdtempSync(join(tmpdir(), 'runbook-released-'))
-afterAll(() => rmSync(folder, { recursive: true, force: true }))
-
 const ymlIn = (path: string): readonly string[] => readdirSync(path).filter(name => name.endsWith('.yml'))
 
 describe.each(unpackReleases())('what %s wrote', { timeout: 60_000 }, (version, released) => {
-  const here = join(folder, version)
-  cpSync(released, here, { recursive: true })
-  const captured = captureIo(here)
+  const captured = captureIo(released)
   const run = async (...argv: readonly string[]): Promise<string> => {
     captured.clear()
     expect(await typed(argv, captured.io), captured.out + captured.err).toBe(0)
@@ -77,7 +71,7 @@ describe.each(unpackReleases())('what %s wrote', { timeout: 60_000 }, (version, 
 
   it.each(ymlIn(join(released, 'playbooks')))('playbooks/%s is valid and has the same steps', async name => {
     const file = join('playbooks', name)
-    await run('validate', join(here, file))
+    await run('validate', join(released, file))
     await run('plan', file, '--offline', '--out', 'now.json')
     const before = join('plans', name.replace(/yml$/, 'json'))
     const { gone = [], added = [] } = corrected[version]?.[name] ?? {}
@@ -114,7 +108,7 @@ describe.each(unpackReleases())('what %s wrote', { timeout: 60_000 }, (version, 
   })
 
   it('a signed plan is approved by the rules of then, and no other plan is', () => {
-    const at = join(here, 'approvals')
+    const at = join(released, 'approvals')
     const git = (...words: readonly string[]): void => {
       const who = ['-c', 'user.name=x', '-c', 'user.email=x@example.com', '-c', 'commit.gpgsign=false']
       execFileSync('git', [...who, ...words], { cwd: at, stdio: 'pipe' })

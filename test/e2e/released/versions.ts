@@ -1,7 +1,7 @@
+import { execFileSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
-import { extract } from 'tar'
 import { afterAll } from 'vitest'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 
@@ -19,7 +19,7 @@ export function unpackReleases(): readonly (readonly [string, string])[] {
       const version = basename(name, '.tar.gz')
       const cwd = join(root, version)
       mkdirSync(cwd)
-      extract({ file: join(archives, name), cwd, sync: true })
+      execFileSync('tar', ['-xzf', join(archives, name)], { cwd })
       return [version, cwd]
     })
 }
