@@ -1146,3 +1146,6 @@ a restore's join of a surviving worker can be repeated after it has left:
 the drill of a balancer's loss fails if a former balancer hides the fault:
   - 'dtr-ha: set loadBalancer.hosts ["lb2"]; follow-advice; drill lb-loss'
   - drill run 15; converge 0 loadBalancer.configure@lb2
+a service whose node has left the playbook and lost its disk is restored on the advised node:
+  - 'volumes: set swarm.workers ["w2","w3"]; apply; replace-disk w1'
+  - person ties backup; restore 0 volume.restore@w2

@@ -9,7 +9,7 @@ import {
   startEngine,
 } from '../damage.ts'
 import { fitPlaybookToBackup, isOutsideWorkingSwarm, listDataHosts } from './data.ts'
-import { findEditsToReachOldRows, findEditsToReachRows } from './rows.ts'
+import { findEditsToReachOldRows, findEditsToReachRows, findEditsToRestoreRows } from './rows.ts'
 import { savePlaybook, type Site, withKey } from '../site.ts'
 
 /** Something that the program asks a person to do. `act` returns false unless the disks show that it is needed. */
@@ -28,11 +28,14 @@ const requests: readonly Request[] = [
   {
     answer: 'ties a service to an active node with its rows',
     pattern: /node\.hostname == (\w+)/g,
-    act(site, host) {
-      const edits = Object.entries(findEditsToReachRows(site) || findEditsToReachOldRows(site, host))
-      for (const [key, value] of edits) savePlaybook(site, withKey(site.playbook, key, value))
-      return edits.length > 0
-    },
+    act: (site, host) =>
+      editPlaybook(site, findEditsToReachRows(site) || findEditsToReachOldRows(site, host)),
+  },
+  {
+    answer: 'ties a service to a node that can take its backup',
+    pattern:
+      /change the constraint `node\.hostname == (\w+)` of service (\w+) in \S+ to `node\.hostname == (\w+)`/g,
+    act: (site, from, service, to) => editPlaybook(site, findEditsToRestoreRows(site, from, service, to)),
   },
   {
     answer: 'starts the engine of a worker that has outlived its managers',
@@ -88,6 +91,12 @@ const requests: readonly Request[] = [
     act: restoreSnapshot,
   },
 ]
+
+/** Returns false if there are no edits. */
+function editPlaybook(site: Site, edits: { readonly [key: string]: unknown }): boolean {
+  for (const [key, value] of Object.entries(edits)) savePlaybook(site, withKey(site.playbook, key, value))
+  return Object.keys(edits).length > 0
+}
 
 /** Does the first thing that the screens ask of a person and that needs no runbook command. Returns the answer's name. */
 export function answerByHand(site: Site, text: string): string | undefined {

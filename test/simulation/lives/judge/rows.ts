@@ -1,7 +1,7 @@
 // The client's rows in the volumes: which of them are owed, and whether the services have them.
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { readEngineState } from '../../../../src/simulated/state/docker.ts'
+import { findNodeOfHost, readEngineState } from '../../../../src/simulated/state/docker.ts'
 import { listVolumeUses, openVolumeAsClient } from '../../../../src/simulated/volumeUses.ts'
 import { backupsFolder, listNodes, type Site } from '../site.ts'
 import { tieTo, UNTIED, type VolumeName, VOLUMES } from '../volumes.ts'
@@ -166,6 +166,15 @@ export function findEditsToReachRows(site: Site): { readonly [key: string]: unkn
       }
   }
   return false
+}
+
+/** Returns the edit that ties a service to another node, if its rows are on no disk and the host of its constraint runs, but is no node. */
+export function findEditsToRestoreRows(site: Site, from: string, service: string, to: string) {
+  const volume = service === 'db' ? 'store_orders' : 'store_uploads'
+  const isTied = site.playbook.stacks?.store?.variables[PLACES[volume]] === tieTo(from)
+  const isGone = site.simulation.hosts[from]?.up === true && !findNodeOfHost(site.simulation, from)
+  const isNeeded = isTied && isGone && listHolders(site, volume).length === 0
+  return isNeeded ? { [`stacks.store.variables.${PLACES[volume]}`]: tieTo(to) } : {}
 }
 
 /** After a `reset` no row is owed. A person still leads a service back to the host that has rows which the service lacks. */
