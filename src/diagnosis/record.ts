@@ -3,6 +3,7 @@
  * what the cluster was built to be, so that a repair repairs what is there. Facts alone say what is there.
  */
 import { fileTextFact } from '../os/facts.ts'
+import { getProperty } from '../os/text.ts'
 import { canonicalJson, digest } from '../plan/canonical.ts'
 import { isObject } from '../plan/check.ts'
 import { factQuery, type Facts, lookUpAnswer } from '../plan/fact.ts'
@@ -26,7 +27,7 @@ export interface PlaybookVersion {
   readonly by: string
   /** The git commit of the playbook's folder, with its time in seconds since 1970. */
   readonly commit?: { readonly id: string; readonly seconds: number }
-  /** The names of the playbook's stacks. Absent up to version 0.5.0. */
+  /** The names of the playbook's stacks, and of former ones until they are pruned. Absent up to version 0.5.0. */
   readonly stacks?: readonly string[]
   /** True if the run carries out all of the sections. A repair, `--only` or `--without` carries out a part. */
   readonly isWhole: boolean
@@ -217,6 +218,16 @@ export function withRunDone(record: ClusterRecord | undefined, run: string, nowM
   if (record?.begun?.run !== run || !record.begun.isWhole) return record
   const { begun: applied, ...rest } = record
   return { ...rest, revision: getNextRevision(record, nowMs), applied }
+}
+
+/** Returns the record after a plan has ended well, without the former stacks that it has removed. */
+export function withStacksPruned(record: ClusterRecord | undefined, { steps }: Plan, nowMs: number) {
+  const listed = getProperty(steps.find(({ kind }) => kind === 'stack.remove')?.goal[0]?.args, 'listed')
+  const key = record?.begun ? 'begun' : 'applied'
+  const version = record?.[key]
+  if (!version?.stacks || !Array.isArray(listed)) return record
+  const stacks = version.stacks.filter(name => listed.includes(name))
+  return { ...record, revision: getNextRevision(record, nowMs), [key]: { ...version, stacks } }
 }
 
 const DROPS_MANAGER = /^(docker\.refound|(swarm|ucp)\.(strike|forget))$/

@@ -12,6 +12,7 @@ import {
   withRunBegun,
   withRunDone,
   withRunUndone,
+  withStacksPruned,
 } from '../../diagnosis/record.ts'
 import { Unreachable } from '../../hosts/session.ts'
 import { factKey, type Facts } from '../../plan/fact.ts'
@@ -109,7 +110,9 @@ export async function runLocked(job: LockedRun): Promise<number> {
       },
     })
     if (code === exits.ok)
-      await updateRecord((record, nowMs) => withHostsRejoined(withRunDone(record, at.id, nowMs), plan, nowMs))
+      await updateRecord((record, nowMs) =>
+        withStacksPruned(withHostsRejoined(withRunDone(record, at.id, nowMs), plan, nowMs), plan, nowMs),
+      )
     replicated = Promise.all(
       [replica, ...markEarlierRunsAsReplacedOnHosts(job)].map(copy => copy.settle(SETTLE_MS)),
     )

@@ -16,9 +16,12 @@ import {
 } from '../../diagnosis/record.ts'
 import { localUserName } from '../../hosts/login/localUser.ts'
 import { canonicalJson } from '../../plan/canonical.ts'
+import { lookUpAnswer } from '../../plan/fact.ts'
 import { forecastPlan } from '../../plan/forecast.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { ClusterSections } from '../../diagnosis/clusterSections.ts'
+import { pickStackManager } from '../../procedures/apply/stacks/observation.ts'
+import { formerStacksQuery } from '../../products/stacks/liveStack.ts'
 import type { Sessions } from '../../run/runtime.ts'
 import { getRecordCopies } from '../observe/checkRecord.ts'
 import { readHeadCommit } from '../observe/headCommit.ts'
@@ -48,7 +51,7 @@ export function planRecording(
   const givenUp = purpose === 'recover' ? listHostsGivenUpBy(observation.plan, topology) : []
   const changesNoSetting = WITHOUT_NEW_SETTINGS.includes(purpose) || topology.only?.products !== undefined
   if (!cluster || changesNoSetting || copies.size === 0) return { copies, givenUp }
-  const { plan } = observation
+  const { plan, facts } = observation
   const hasSkippedSteps = (plan.without?.left.length ?? 0) > 0
   const isWhole = purpose === 'apply' && topology.only === undefined && !hasSkippedSteps
   const record = findAgreedRecord(copies)
@@ -59,7 +62,11 @@ export function planRecording(
     copy => canonicalJson(copy) === canonicalJson(record ?? null),
   )
   const commit = readHeadCommit(folder)
-  const source = { ...(commit && { commit }), stacks: (topology.stacks ?? []).map(({ name }) => name) }
+  // A former stack may return to the playbook. Its loss must then not pass for a stack that was never deployed.
+  const formerStacks =
+    lookUpAnswer(formerStacksQuery(topology, pickStackManager(topology, facts)), facts) ?? []
+  const stacks = [...(topology.stacks ?? []).map(({ name }) => name), ...formerStacks]
+  const source = { ...(commit && { commit }), stacks }
   const isSourceRecorded = !isWhole || hasSameSource(record?.applied ?? {}, source)
   if (isRecorded(record, sections) && areCopiesAlike && isSourceRecorded) return { copies, givenUp }
   const playbookVersion = {
