@@ -4,6 +4,7 @@ import { type Facts, lookUpAnswer } from '../plan/fact.ts'
 import type { FactRef, HostName } from '../plan/step.ts'
 import type { Topology } from '../playbook/topology.ts'
 import { dtrReplicaQuery } from '../products/dtr/queries.ts'
+import { registryMemberQuery } from '../products/registry/facts.ts'
 import { sharedMountQuery } from '../products/registry/mount.ts'
 import { registryPaths } from '../products/registry/paths.ts'
 import { listRegistryHostsInRestartOrder } from '../products/registry/rollout.ts'
@@ -26,6 +27,11 @@ export function findOtherReplicaPorts({ dtr }: Topology, facts: Facts): Readonly
     return port === undefined || port === replica.httpsPort ? [] : [[replica.host, port] as const]
   })
   return new Map(ports)
+}
+
+/** Asks the members of the open registry at a baseline's port and version, which the playbook's plan has not done after an edit of them. */
+export function listClashQueries({ registry }: Topology): readonly FactRef[] {
+  return registry?.hosts.map(host => registryMemberQuery(registry, host)) ?? []
 }
 
 /** Lists the keys in which serving members of the open registry differ so much that no new member could serve beside them. */

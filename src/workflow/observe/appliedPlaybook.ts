@@ -15,7 +15,7 @@ import {
   listRecordQueries,
   readRecordCopies,
 } from '../../diagnosis/record.ts'
-import { listClashingRegistryKeys } from '../../diagnosis/runningValues.ts'
+import { listClashingRegistryKeys, listClashQueries } from '../../diagnosis/runningValues.ts'
 import { findManagersAwaitingNewCa } from '../../diagnosis/ucpNodes.ts'
 import { createFinding, type Finding } from '../../findings/finding.ts'
 import { checkHolds } from '../../plan/check.ts'
@@ -73,9 +73,10 @@ export async function chooseBaseline(
   const listStorageKey = ({ storage }: Topology) =>
     needsStorageMigration(storage, settings) ? ['storage'] : []
   const { ucpKeys, ...ofUcp } = leaveOutUcpEdits(topology, facts, record)
+  const baselineFacts = topology === asWritten ? facts : await witness.read(listClashQueries(topology))
   const violatedKeys = [
     ...(isRecorded(record, cluster.sections) ? [] : listViolatedKeys(topology, witness.listAnswers())),
-    ...listClashingRegistryKeys(topology, facts),
+    ...listClashingRegistryKeys(topology, baselineFacts),
     ...listStorageKey(topology),
   ]
   const leftOutKeys = [
