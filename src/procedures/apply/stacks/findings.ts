@@ -17,7 +17,7 @@ import {
   checkRoomForStartFirstUpdates,
 } from './obstacles.ts'
 import { checkPlacement } from './placement.ts'
-import { checkReturns } from './returning.ts'
+import { checkReturns, listServicesAfterPlan } from './returning.ts'
 import { fingerprintSpecs } from './rollout.ts'
 import { pickStackManager, type StackObservation, observeStacks } from './observation.ts'
 
@@ -61,6 +61,7 @@ export function listStackFindings(topology: Topology, facts: Facts): readonly Fi
       topology,
       facts,
       manager,
+      stack => listServicesAfterPlan(topology, facts, stack),
       stacks.map(({ spec }) => spec),
     ),
     ...checkReturns(topology, facts),

@@ -6,7 +6,6 @@ import { areManagersEmpty } from '../../../diagnosis/swarm.ts'
 import { listSwarmNodes } from '../../../diagnosis/swarmNodes.ts'
 import { classifyNodeState } from '../../../products/docker/nodeState.ts'
 import { createFinding, type Finding } from '../../../findings/finding.ts'
-import { getOwn } from '../../../plan/collections.ts'
 import { type Facts, lookUpAnswer } from '../../../plan/fact.ts'
 import type { HostName } from '../../../plan/step.ts'
 import type { StackSpec } from '../../../playbook/stacks.ts'
@@ -19,9 +18,7 @@ import {
   type PlacementNode,
 } from '../../../products/stacks/compose/placement.ts'
 import type { ServiceSpec } from '../../../products/stacks/compose/spec.ts'
-import { readDeclaredStack } from '../../../products/stacks/declared.ts'
 import { nodesQuery } from '../../../products/stacks/nodes.ts'
-import { withPin } from '../../../products/stacks/pin.ts'
 
 interface PlannedNode extends PlacementNode {
   /** The playbook's name of the host, or else the node's own. */
@@ -71,6 +68,7 @@ export function checkPlacement(
   topology: Topology,
   facts: Facts,
   manager: HostName,
+  listServices: (stack: StackSpec) => readonly { readonly name: string; readonly spec: ServiceSpec }[],
   stacks: readonly StackSpec[],
 ): readonly Finding[] {
   const nodes = listPlannedNodes(topology, facts, manager)
@@ -78,8 +76,7 @@ export function checkPlacement(
   const open = nodes.filter(({ closed }) => closed === undefined)
   const upgraded = topology.docker.install ? findOutdatedEngineHosts(topology, facts) : []
   return stacks.flatMap(stack =>
-    readDeclaredStack(topology, stack).services.flatMap(({ name, spec: declared }) => {
-      const spec = withPin(declared, getOwn(stack.pins ?? {}, name))
+    listServices(stack).flatMap(({ name, spec }) => {
       const [path, unplaced] = [['stacks', stack.name], countUnplacedTasks(spec, open)]
       const describeLack = (count: number): string => {
         const wanted = spec.Mode.Replicated?.Replicas ?? count

@@ -6,8 +6,9 @@ import type { FactRef } from '../../../plan/step.ts'
 import type { StackSpec } from '../../../playbook/stacks.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { buildChangeOp } from '../../../products/stacks/changes.ts'
-import { getStackFolder } from '../../../products/stacks/declared.ts'
+import { getStackFolder, readDeclaredStack } from '../../../products/stacks/declared.ts'
 import { isJob } from '../../../products/stacks/judge.ts'
+import { withPin } from '../../../products/stacks/pin.ts'
 import { retainedReleaseQuery } from '../../../products/stacks/retainedRelease.ts'
 import { findPreviousRelease, releasesQuery } from '../../../products/stacks/releases.ts'
 import { returnScript } from '../../../products/stacks/scripts.ts'
@@ -97,6 +98,14 @@ export function observeServices(topology: Topology, facts: Facts, spec: StackSpe
   if (kept) return { live: kept.before, tasks: kept.tasks, services: kept.services }
   const { live, tasks, services } = observeStack(topology, facts, spec)
   return { live: live && live.services, tasks, services }
+}
+
+/** Lists the specs that a stack's services have after the plan: those of a baseline's release, or else of its files. */
+export function listServicesAfterPlan(topology: Topology, facts: Facts, stack: StackSpec) {
+  const kept = stack.release === undefined ? undefined : planReturn(topology, facts, stack, stack.release)
+  if (kept) return kept.services.map(({ name, wanted }) => ({ name, spec: wanted.spec }))
+  const { services } = readDeclaredStack(topology, stack)
+  return services.map(({ name, spec }) => ({ name, spec: withPin(spec, getOwn(stack.pins ?? {}, name)) }))
 }
 
 export function listPlannedReturns(topology: Topology, facts: Facts): readonly Rollout[] {

@@ -68,8 +68,10 @@ export function forecastVolumes(topology: Topology, facts: Facts): readonly Volu
     const { volume } = located
     const volumeHost = 'copy' in located ? located.host : undefined
     // A stack that stays at its release is not deployed, so the constraints in its files move nothing.
-    if (volume.stack.release !== undefined)
-      return { located, finding: reportTrouble(located, true), staysOn: volumeHost, isGivenUp: false }
+    if (volume.stack.release !== undefined) {
+      const finding = reportVolumeOnSilentFormerNode(topology, located) ?? reportTrouble(located, true)
+      return { located, finding, staysOn: volumeHost, isGivenUp: false }
+    }
     const listPlaces = (user: VolumeUser) =>
       sortWorkersFirst(nodes).filter(node => !node.closed && fitsNode(user, node))
     const getsPin = (user: VolumeUser): boolean =>
