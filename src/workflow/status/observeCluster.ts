@@ -2,6 +2,7 @@ import type { Io } from '../../adapters/terminal/io.ts'
 import { diagnose } from '../../diagnosis/diagnose.ts'
 import type { Diagnosis } from '../../diagnosis/diagnosis.ts'
 import { findAgreedRecord, listRecordHosts, listRecordQueries } from '../../diagnosis/record.ts'
+import { listClashingRegistryKeys } from '../../diagnosis/runningValues.ts'
 import type { Unreachable } from '../../hosts/session.ts'
 import { factKey } from '../../plan/fact.ts'
 import { forecastPlan } from '../../plan/forecast.ts'
@@ -105,6 +106,9 @@ export async function observeCluster(
   const lostHosts = [...new Set([...without, ...observation.unreachable.keys()])].sort()
   const record = findAgreedRecord(getRecordCopies(playbook, observation))
   const isInstalling = record?.begun !== undefined && !record.applied
+  // Only the baseline's own plan asks the members that an edit has dropped about their secret.
+  const hasClash =
+    observation !== asWritten && listClashingRegistryKeys(topology, observation.facts).length > 0
   const diagnosis = diagnose(
     { topology, facts, lost: lostHosts },
     {
@@ -113,7 +117,7 @@ export async function observeCluster(
       mayStepsBeEdited: !isInstalling && isCustomStepDueOnHealthyHost(topology, observation),
       hasDrift: listDrift(observation).length > 0,
       edit: playbook.baseline?.edit,
-      isEditEntangled: playbook.baseline?.isEntangled,
+      isEditEntangled: hasClash || playbook.baseline?.isEntangled,
       loginHelp: [...unreachable.values()].find(isLoginRefused)?.help,
     },
   )

@@ -1164,3 +1164,6 @@ an edit of the port does not hide that a repaired member would get a new secret:
 an edit of a stack does not hide that its volume lies on a silent former node:
   - 'volumes: set swarm.workers ["w2","w3"]; apply; set stacks.store.variables.ORDERS_ON "node.hostname == w2"; stop w1 docker'
   - status 18 next:explain:RB1442; never converge
+an edit that drops the serving members does not hide that a repaired one would get a new secret:
+  - 'registry-ha: rotate REGISTRY_SECRET; replace-disk r2; set registry.hosts ["r2"]'
+  - status 18 next:plan; apply 0 registry.member@r2; never converge
