@@ -1167,3 +1167,6 @@ an edit of a stack does not hide that its volume lies on a silent former node:
 an edit that drops the serving members does not hide that a repaired one would get a new secret:
   - 'registry-ha: rotate REGISTRY_SECRET; replace-disk r2; set registry.hosts ["r2"]'
   - status 18 next:plan; apply 0 registry.member@r2; never converge
+a new port is announced for members that only former balancers reach:
+  - 'registry-ha: set loadBalancer.hosts ["lb1"]; apply --prune; set registry.certificates null; apply; set loadBalancer.hosts ["lb2"]; set registry.port 5001; apply --prune'
+  - apply --prune 0 registry.member loadBalancer.addressGone@lb1

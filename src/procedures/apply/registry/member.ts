@@ -77,9 +77,11 @@ export function buildMemberStep(context: Context, spec: RegistrySpec, turn: Memb
   const remount = findOutdatedNfsExport(topology, facts, host) && planNfsMount(topology, host)?.change
   const otherMemberChecks =
     current?.state === 'serving' ? buildOtherMemberServingChecks(topology, spec, facts, order, host) : []
-  // Without a balancer that runs, nothing leads clients to the new port. Nor does a former one, which may have the address.
+  // Without a balancer that runs, nothing leads clients to the new port.
   const changesEndpoint = current?.oldEndpoint !== undefined
-  const losesClients = changesEndpoint && (balancers.putBack.length === 0 || hasFormerBalancer(context))
+  const losesClients = changesEndpoint && balancers.putBack.length === 0
+  // Nor does a former one, which may have the address, and may reach a member that the listed ones count as out.
+  const leavesFormerBalancer = changesEndpoint && hasFormerBalancer(context)
   const interruptsClients =
     current?.state === 'serving' &&
     (otherMemberChecks.length === 0 ||
@@ -144,7 +146,11 @@ export function buildMemberStep(context: Context, spec: RegistrySpec, turn: Memb
         : balancers.inService),
     ],
     ...(current?.state !== 'done' && balancers.leaves.length > 0 && { leaves: balancers.leaves }),
-    ...((interruptsClients || servesAlone || returnsIncompatible || takesOverClients) && {
+    ...((interruptsClients ||
+      leavesFormerBalancer ||
+      servesAlone ||
+      returnsIncompatible ||
+      takesOverClients) && {
       risk: 'interrupts',
     }),
     withinSeconds: 30,
