@@ -2,7 +2,7 @@
 import type { KindName } from '../../plan/names.gen.ts'
 
 interface MemberChange {
-  /** What the law of a repair protects from the step. A stage in which the step is due is refused. */
+  /** The property of a healthy member that the step changes. A repair refuses a stage in which such a step is due. */
   readonly property?: 'version' | 'storage' | 'port or name' | 'release' | 'place'
   /** The members that the step reaches. Setting up leaves it out on a healthy host, or else everywhere. */
   readonly reaches?: 'its host' | 'all managers'

@@ -84,7 +84,7 @@ export async function startClusterThenRun(
     const mayStart =
       starts === 0 || (starts < MOST_STARTS && findEnginesToStart(topology, observation.facts).length > 0)
     chosen.starter = mayStart ? chooseStartRecipe({ topology, facts: observation.facts, lost }) : undefined
-    // What shows only in the started cluster may call for another stage of a repair, which looks again.
+    // Errors that show only once the cluster has started may need another stage, so a repair diagnoses it again.
     const isRefused = observation.findings.some(({ severity }) => severity === 'error')
     return chosen.starter !== undefined || (args.stage !== undefined && starts > 0 && isRefused)
   }
