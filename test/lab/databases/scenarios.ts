@@ -82,6 +82,18 @@ async function writeOnMajority({ site, client }: DatabaseSite, statement: string
   assert.fail('no member of the majority accepts a write')
 }
 
+/** A new member changes the settings of healthy ones, which may be an edit. So `status` advises `plan`, and that advises `apply`. */
+async function pruneAsAdvised(at: DatabaseSite): Promise<void> {
+  const { site } = at
+  const advises = (verb: string, printed = ''): boolean =>
+    printed.includes(`next: runbook ${verb} ${site.file} --prune`)
+  const typed = await followAdvice(site, ({ printed }) => advises('plan', printed))
+  assert.ok(advises('plan', typed.at(-1)?.printed), 'status does not advise --prune')
+  const plan = await expectExit(at, 'plan', 0, '--prune')
+  assert.ok(advises('apply', plan), plan)
+  await expectExit(at, 'apply', 0, '--prune')
+}
+
 export const scenarios: { readonly [title: string]: Scenario } = {
   async installation(at) {
     await expectExit(at, 'apply', 0)
@@ -133,8 +145,8 @@ export const scenarios: { readonly [title: string]: Scenario } = {
     at.site.remove('hosts.n3')
     at.site.addHost('n4', { roles: at.database.roles })
     await sleep(45_000)
-    await followAdvice(at.site)
     if (!at.database.units.includes('etcd')) return
+    await pruneAsAdvised(at)
     const names = await at.site.lab
       .host('n4')
       .must("etcdctl member list | cut -d , -f 3 | sort | tr -d '\\n'")
