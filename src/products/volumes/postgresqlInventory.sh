@@ -1,7 +1,8 @@
 # Prints the inventory of a PostgreSQL server: see inventory.sh. The options make a row's text the same on each server.
+# A server knows GMT without the files of time zones, which a small image may lack. It does not know UTC then.
 # shellcheck disable=SC2154
 . ./postgresql.sh
-PGOPTIONS="$PGOPTIONS -c search_path= -c timezone=UTC -c datestyle=ISO -c intervalstyle=postgres -c extra_float_digits=3 -c bytea_output=hex -c lc_monetary=C"
+PGOPTIONS="$PGOPTIONS -c search_path= -c timezone=GMT -c datestyle=ISO -c intervalstyle=postgres -c extra_float_digits=3 -c bytea_output=hex -c lc_monetary=C"
 list() { sql --field-separator "$tab"; }
 item() { echo "translate(format($1), chr(9) || chr(10) || chr(13), '???')"; }
 # The jobs of pg_cron write to a copy too, so its server is always busy.

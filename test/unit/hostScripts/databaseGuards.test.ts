@@ -21,6 +21,8 @@ dump >file; load <file; never old sent
 LOGIN='password authentication failed' dump >file; load <file; grep -q old sent`,
   'stops its load at an error': 'echo broken | ends 1 load',
   'counts all databases': 'ends 0 count; has out 4000000003',
+  'is counted in an image without time zones, where it knows only GMT': `stub psql 'case $PGOPTIONS in *timezone=GMT*) ;; *timezone=*) exit 2 ;; esac'
+ends 0 count`,
   'fails its check with pg_amcheck': 'ends 2 check',
 })
 
