@@ -90,7 +90,7 @@ describe.skipIf(reason !== undefined)('a week with the shop on a real swarm', ()
   test('after kill -9 during a migration, resume waits for it, and a rollback leaves it', async () => {
     const tags = await withClient(async () => {
       const hasStarted = async () => ((await countStarts('slow')) === '1' ? true : undefined)
-      const killWhen = until('the migration', 120_000, hasStarted, 3000)
+      const killWhen = until('the migration', 300_000, hasStarted, 3000)
       expect((await site.run(release('slow').split(' '), { killWhen })).code).toBeUndefined()
       expect(await ask("select to_regclass('orders_slow') is null")).toBe('t')
       await type(0, 'runbook resume')

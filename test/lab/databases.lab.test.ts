@@ -122,7 +122,7 @@ describe.skipIf(reason !== undefined)('known databases on a real swarm', () => {
 
   test('a trial that is killed during its load is finished and removed by resume', async () => {
     const before = await listObjects()
-    const killWhen = until('the loader', 120_000, async () =>
+    const killWhen = until('the loader', 300_000, async () =>
       (await site.lab.host('w1').must('docker ps')).includes('runbook-loader') ? true : undefined,
     )
     const killed = await site.run(['backup', 'trial', site.file, '--volume', 'orders', '--yes'], { killWhen })
@@ -162,7 +162,7 @@ describe.skipIf(reason !== undefined)('known databases on a real swarm', () => {
       .must(
         `systemd-run --unit writer sh -c 'while :; do sqlite3 "$0/my notes.db" ".timeout 9000" "pragma user_version = 1"; done' /var/lib/docker/volumes/shop_notes/_data`,
       )
-    const stopWriter = until('the copy', 120_000, async () => {
+    const stopWriter = until('the copy', 400_000, async () => {
       const uploaded = await site.lab.host('w1').exec('ls -d /var/lib/runbook/backup/*.trial')
       return uploaded.code === 0 ? site.lab.host('w1').must('systemctl stop writer') : undefined
     })
@@ -250,7 +250,7 @@ describe.skipIf(reason !== undefined)('known databases on a real swarm', () => {
     expect(refused).toMatch(/the restore needs \d+ MB on \/var\/lib\/docker\/volumes/)
 
     await leaveFree(400)
-    const shrinkDuringLoad = until('the loader', 120_000, async () =>
+    const shrinkDuringLoad = until('the loader', 300_000, async () =>
       (await w1.must('docker ps')).includes('runbook-loader')
         ? w1.must(`fallocate -l $(($(df -m --output=avail ${DISK} | sed 1d) - 60))M ${DISK}/more`)
         : undefined,

@@ -137,7 +137,7 @@ describe.skipIf(reason !== undefined)('odd databases on a real swarm', () => {
     const [m1, w1] = [site.lab.host('m1'), site.lab.host('w1')]
     const killWhen = until(
       'the loader',
-      120_000,
+      300_000,
       async () => (await w1.must('docker ps')).includes('runbook-loader') || undefined,
       1000,
     )

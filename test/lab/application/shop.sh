@@ -11,7 +11,7 @@ migrate)
   sql --command 'create table if not exists starts (n serial, version text)' --command "insert into starts (version) values ('$VERSION')" || exit
   case $VERSION in
   broken) sql --command 'alter table nowhere add column price int' ;;
-  slow) sleep 15 && sql --command 'create table orders_slow (n serial)' ;;
+  slow) sleep 45 && sql --command 'create table orders_slow (n serial)' ;;
   *) sql --command "create table if not exists orders_$VERSION (n serial)" ;;
   esac && echo "migrated to $VERSION" ;;
 *)

@@ -11,7 +11,7 @@ import { PACK_NGINX } from '../shopImages.ts'
 export const PRODUCTION = 'shop/production.yml'
 export const ENTRY_POINTS = ['m1', 'm2', 'm3']
 const DEBIAN_BY_MAJOR = { 15: 'bookworm', 17: 'trixie' } as const
-/** The application's tags. The migration of `broken` fails, and that of `slow` takes 15 s. */
+/** The application's tags. The migration of `broken` fails, and that of `slow` takes 45 s. */
 const TAGS = ['1', '2', 'broken', 'slow']
 
 const POSTGRES = `ENV PATH=/postgresql:/bin PGDATA=/var/lib/postgresql/data
