@@ -272,7 +272,7 @@ export const nodeDutyFact: Fact<{ readonly manager: boolean; readonly drained: b
 }
 
 /** Counts a node's running and starting tasks, except UCP's agents, which run even on drained nodes. */
-export const nodeTasksFact: Fact<{ readonly running: number }> = {
+export const runningTaskCountFact: Fact<{ readonly running: number }> = {
   name: 'docker.tasks',
   subject: () => 'tasks to leave the node',
   about:
@@ -404,7 +404,7 @@ export const swarmFacts: readonly Fact[] = [
   nodesSettledFact,
   swarmNodeFact,
   nodeDutyFact,
-  nodeTasksFact,
+  runningTaskCountFact,
   nodeLabelsFact,
   networksFact,
   joinTokenFact,
