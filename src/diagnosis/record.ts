@@ -27,7 +27,7 @@ export interface PlaybookVersion {
   readonly by: string
   /** The git commit of the playbook's folder, with its time in seconds since 1970. */
   readonly commit?: { readonly id: string; readonly seconds: number }
-  /** The names of the playbook's stacks, and of former ones until they are pruned. Absent up to version 0.5.0. */
+  /** The names of the playbook's stacks, and of former ones until they are pruned. Absent before version 0.5.0. */
   readonly stacks?: readonly string[]
   /** True if the run carries out all of the sections. A repair, `--only` or `--without` carries out a part. */
   readonly isWhole: boolean

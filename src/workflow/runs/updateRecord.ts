@@ -64,8 +64,10 @@ export function planRecording(
   const commit = readHeadCommit(folder)
   // A former stack may return to the playbook. Its loss must then not pass for a stack that was never deployed.
   const formerStacks =
-    lookUpAnswer(formerStacksQuery(topology, pickStackManager(topology, facts)), facts) ?? []
-  const stacks = [...(topology.stacks ?? []).map(({ name }) => name), ...formerStacks]
+    lookUpAnswer(formerStacksQuery(topology, pickStackManager(topology, facts)), facts) ??
+    (record?.begun ?? record?.applied)?.stacks ??
+    []
+  const stacks = [...new Set([...(topology.stacks ?? []).map(({ name }) => name), ...formerStacks])]
   const source = { ...(commit && { commit }), stacks }
   const isSourceRecorded = !isWhole || hasSameSource(record?.applied ?? {}, source)
   if (isRecorded(record, sections) && areCopiesAlike && isSourceRecorded) return { copies, givenUp }

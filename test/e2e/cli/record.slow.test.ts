@@ -339,3 +339,23 @@ it('locks the hosts of an edit that replaces every member, while it repairs the 
   const { code, text } = await site.type(`runbook recover registry-storage-loss ${FILE} --yes`)
   expect(code, text).toBe(14)
 })
+
+it('keeps a former stack in the record if the manager fails to list the former stacks', async () => {
+  const site = await openSite('stack', connect => async host => {
+    const session = await connect(host)
+    return {
+      ...session,
+      async probe(lines, options) {
+        const exits = await session.probe(lines, options)
+        return exits.map((exit, i) =>
+          lines[i]?.argv.includes('runbook-stack-owned') ? { ...exit, code: 1, stdout: '' } : exit,
+        )
+      },
+    }
+  })
+  const path = join(site.folder, 'stack.yml')
+  writeFileSync(path, stringify({ ...(parse(readFileSync(path, 'utf8')) as object), stacks: {} }))
+  const { code, text } = await site.type('runbook apply stack.yml --yes')
+  expect(code, text).toBe(0)
+  expect(site.readRecord('m1').applied?.stacks).toEqual(['shop'])
+})
