@@ -105,7 +105,7 @@ export const storageRulesDocs = {
     title: 'Backups with private keys are not encrypted',
     severity: 'warning',
     acceptable: true,
-    why: 'A backup contains the private keys of the CAs, password hashes and possibly the swarm unlock key. The archive of the swarm also has the secrets of the stacks and the values of their `secretVariables`. Without encryption, only the file permissions (0600) protect them.',
+    why: 'A swarm, UCP and DTR make private keys for themselves, even if the playbook sets no certificate. A backup contains them, password hashes and possibly the swarm unlock key. The archive of the swarm also has the secrets of the stacks and the values of their `secretVariables`. Without encryption, only the file permissions (0600) protect them.',
     fix: 'Write backup.encrypt with the public keys (age) of those who may restore. Or accept the finding, giving what else protects the place as the reason.',
   },
   RB0524: {

@@ -85,7 +85,7 @@ export function describeWhereRunSpentMostTime(plan: Plan, run: Run, tookSeconds:
   return `most time spent on: ${summarizePath(criticalPath.path)}${idleNote}`
 }
 
-/** Lists the kinds of step that take the most time, for example 'dtr.join 6m 10s (2 steps)'. */
+/** Lists the kinds of step that take the most time, for example 'Join d2 (and 1 similar step) 6m 10s'. */
 export function summarizePath(
   path: readonly CriticalStep[],
   formatSeconds: (seconds: number) => string = formatDuration,
@@ -100,7 +100,7 @@ export function summarizePath(
     .map(({ step, count, seconds }) =>
       count === 1
         ? `${step.title} ${formatSeconds(seconds)}`
-        : `${step.kind} ${formatSeconds(seconds)} (${pluralize(count, 'step')})`,
+        : `${step.title} (and ${pluralize(count - 1, 'similar step')}) ${formatSeconds(seconds)}`,
     )
     .join(', ')
 }

@@ -1,15 +1,13 @@
 import { pluralize } from './layout.ts'
 import type { Fidelity } from '../run/fidelity.ts'
 
-export function formatStepsRunVersusPlanned({
-  planned,
-  asPlanned,
-  unplanned,
-  ifNeeded,
-  repeated,
-}: Fidelity): string {
+/** @param unneeded the number of planned commands whose step had nothing left to do when its turn came */
+export function formatStepsRunVersusPlanned(fidelity: Fidelity, unneeded = 0): string {
+  const { planned, asPlanned, unplanned, ifNeeded, repeated } = fidelity
+  const notRun = planned - asPlanned - unneeded
   const parts = [
-    ...(planned > asPlanned ? [`${planned - asPlanned} not run`] : []),
+    ...(unneeded > 0 ? [`${unneeded} no longer needed`] : []),
+    ...(notRun > 0 ? [`${notRun} not run`] : []),
     ...(unplanned.length > 0 ? [`${unplanned.length} not in the plan`] : []),
     ...(ifNeeded.spared > 0 ? [`${pluralize(ifNeeded.spared, 'conditional step')} not needed`] : []),
     ...(repeated > 0 ? [`${repeated} started again`] : []),

@@ -97,9 +97,7 @@ export function listPlanImpacts(report: PlanReport, { folds = false } = {}): rea
 
 function describeRollbackLimit({ plan }: PlanReport, withoutUndo: readonly Step[]): string {
   const last = withoutUndo.reduce((max, { id }) => Math.max(max, getStepPosition(plan, id)), 0)
-  return withoutUndo.length === 1
-    ? `rollback stops at step ${last}, which has no undo`
-    : `rollback stops at ${withoutUndo.length} steps that have no undo; the last is step ${last}`
+  return `a later rollback cannot undo step ${last} or the steps before it`
 }
 
 function listInterruptedServices(

@@ -28,6 +28,8 @@ export interface RunReport {
   /** Lines about the `rescue` and `always` steps that have run or are still due. */
   readonly cleanup?: readonly string[]
   readonly next: string
+  /** True for a stage of a repair, where the way on is `repair` and not `resume`. */
+  readonly isStage?: true
 }
 
 function countStepsByOutcome({
@@ -45,6 +47,10 @@ function countStepsByOutcome({
   return tally
 }
 
+/** Lists the planned commands whose step had nothing left to do when its turn came. */
+const listUnneededCommands = ({ fidelity, run }: RunReport) =>
+  fidelity?.missing.filter(({ step }) => run.steps.get(step)?.how === 'already') ?? []
+
 /** @param folds true to show failures that differ only in their host once */
 export function renderRunSummary(rawReport: RunReport, style: Style = plainStyle, folds = false): string {
   const report = { ...rawReport, plan: escapePlanForDisplay(rawReport.plan) }
@@ -53,7 +59,7 @@ export function renderRunSummary(rawReport: RunReport, style: Style = plainStyle
   const showsFidelity = fidelity !== undefined && (run.outcome === 'done' || fidelity.unplanned.length > 0)
   const outcome = [
     ...renderHeadline(report, style),
-    ...(showsFidelity ? [formatStepsRunVersusPlanned(fidelity)] : []),
+    ...(showsFidelity ? [formatStepsRunVersusPlanned(fidelity, listUnneededCommands(report).length)] : []),
   ]
   const remarks = [
     ...renderResults(report),
@@ -91,7 +97,7 @@ export function renderRunSummary(rawReport: RunReport, style: Style = plainStyle
 /** Renders the end of a run after which a repair goes on: one line if it is done, and no command in any case. */
 export function renderStageSummary(report: RunReport, style: Style, isBrief = false): string {
   if (report.run.outcome !== 'done')
-    return renderRunSummary({ ...report, next: '' }, style, isBrief).trimStart()
+    return renderRunSummary({ ...report, next: '', isStage: true }, style, isBrief).trimStart()
   return `${renderHeadline({ ...report, plan: escapePlanForDisplay(report.plan) }, style).join('\n')}\n`
 }
 
@@ -161,9 +167,11 @@ function renderHeadline(report: RunReport, style: Style): readonly string[] {
   const opaque = report.plan.steps.filter(
     step => step.opaque && report.run.steps.get(step.id)?.how === 'changed',
   ).length
+  const unneeded = new Set(listUnneededCommands(report).map(({ step }) => step)).size
   const parts = [
     `${pluralize(changed, 'change')}${opaque > 0 ? ` (${opaque} opaque)` : ''}`,
-    ...(already > 0 ? [`${already} already done`] : []),
+    ...(unneeded > 0 ? [`${unneeded} no longer needed`] : []),
+    ...(already > unneeded ? [`${already - unneeded} already done`] : []),
     ...(assumed > 0 ? [`${assumed} assumed done`] : []),
     ...(failed > 0 ? [`${failed} failed`] : []),
     ...(doubt > 0 ? [`${doubt} in doubt`] : []),
@@ -186,11 +194,16 @@ function renderHeadline(report: RunReport, style: Style): readonly string[] {
 function renderFailure({ step, failure, isInDoubt }: FailedStep, report: RunReport, style: Style): string[] {
   const likelyCause = report.meaning?.(failure, step)
   const output = getFailureOutputTail(failure)
+  const details = listFailureDetails(failure).map(line =>
+    report.isStage && 'help' in failure
+      ? line.replace(/then resume(?: the run| or run the command again)?/, 'then repeat the repair')
+      : line,
+  )
   return [
     '',
     style.red(`${isInDoubt ? 'in doubt' : 'failed'}: ${step.title} (${step.id})`),
     ...wrapText(`  ${describeFailure(failure)}`, style.columns, '  '),
-    ...listFailureDetails(failure).flatMap(line => wrapText(`  ${line}`, style.columns, '    ')),
+    ...details.flatMap(line => wrapText(`  ${line}`, style.columns, '    ')),
     ...(output.length === 0
       ? []
       : [`  last ${pluralize(output.length, 'line')}:`, ...output.map(line => style.dim(`  | ${line}`))]),

@@ -132,11 +132,12 @@ function endRepair({ report }: Look, progress: Progress, { file, output }: Repai
 }
 
 function requireRepairable(args: RepairArgs, io: Io): void {
+  const flags = { giveUp: args.giveUp, restore: args.restore, yes: true }
   if (!args.dryRun && !args.yes && !io.interactive)
     throw new CommandError(
       'usage',
       'cannot ask for confirmation without a terminal, or while CI is set',
-      `${formatCommand({ verb: 'repair', file: args.file })} --yes, or --dry-run to see the stages`,
+      `${formatCommand({ verb: 'repair', file: args.file, flags })}, or --dry-run to see the stages. Before it gives up a host or restores a backup, it stops and names the flag that agrees to that`,
     )
   requireRunnable(args, io)
 }

@@ -9,6 +9,8 @@ import { isJoinStep } from '../apply/swarm/join.ts'
 import { listDataOutsideBackups } from '../catalog/endpoints.ts'
 import { LEFT_BEHIND, locateDataPart, type RestoreSource, SET_ASIDE } from './steps.ts'
 
+const NOTHING_REPLACED = 'no existing data is replaced'
+
 /** The parts of a backup set that users know, each with the steps that restore it. */
 const PARTS: readonly {
   readonly part: PartName
@@ -30,8 +32,7 @@ export function summarizeRestore(
 ): readonly string[] {
   const { set: backupSet, only } = source
   const piece = only?.repository ?? only?.path
-  if (piece !== undefined)
-    return [`comes back: only ${piece}`, 'is replaced: no data that the hosts still have']
+  if (piece !== undefined) return [`comes back: only ${piece}`, NOTHING_REPLACED]
   const contents = listContents(source, pending)
   const restored = contents.filter(({ isRestored }) => isRestored).map(({ name }) => name)
   const untouched = contents.filter(({ isRestored }) => !isRestored).map(({ name }) => name)
@@ -45,9 +46,8 @@ export function summarizeRestore(
   if (backupSet.images?.kind === 'elsewhere') missing.unshift(`the images (${backupSet.images.where})`)
   const lines = [
     `comes back: ${restored.join('; ') || 'nothing'}`,
-    ...(isBrief && replaced.length === 0
-      ? []
-      : [`is replaced: ${replaced.join('; ') || 'no data that the hosts still have'}`]),
+    ...(replaced.length > 0 ? [`is replaced: ${replaced.join('; ')}`] : []),
+    ...(replaced.length === 0 && !isBrief ? [NOTHING_REPLACED] : []),
     ...notes.filter(note => note.startsWith(LEFT_BEHIND)),
   ]
   if (untouched.length > 0 && !isBrief) lines.push(`stays as it is: ${untouched.join('; ')}`)

@@ -103,5 +103,8 @@ export async function startClusterThenRun(
     io,
   )
   if (startup.code !== exits.ok || args.dryRun) return startup.code
-  return startClusterThenRun(request, args, io, starts + 1)
+  const heading = io.isStage && {
+    introduce: () => 'Next plan of this stage, now that what was stopped runs:\n',
+  }
+  return startClusterThenRun({ ...request, ...heading }, args, io, starts + 1)
 }

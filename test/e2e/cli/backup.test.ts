@@ -396,7 +396,7 @@ it('builds the cluster from it when all is gone: same tags, login works, a secon
     exit: 'unanswered',
   })
   const restored = await cluster.run(io => restore(back, io))
-  expect(restored.err).toContain('If UCP was restored, every user must download a new client bundle')
+  expect(restored.err).toContain('UCP was restored: every user must download a new client bundle')
   expect(restored.out).toMatch(/minimal: done/)
   expect(restored.code).toBe(0)
   expect((cluster.simulation.shared['dtr'] as { tags: unknown }).tags).toEqual(TAGS)

@@ -239,7 +239,7 @@ describe('rollback', () => {
   it('is not promised by a plan with a step that has no undo', async () => {
     write(`steps: [{ name: All, hosts: [w1], steps: [${put('plain')}, ${wait}] }]`)
     await applying({ onFailure: 'rollback' })
-    expect(output).toMatch(/rollback stops at step \d+, which has no undo/)
+    expect(output).toMatch(/a later rollback cannot undo step \d+ or the steps before it/)
     expect(output).not.toContain('nothing is irreversible')
   })
 

@@ -99,5 +99,5 @@ it('tells of steps of one kind together, the longest first', () => {
     step: one,
     seconds: 70,
   }))
-  expect(summarizePath(path)).toBe('a 2m 20s (2 steps), Do b 1m 10s')
+  expect(summarizePath(path)).toBe('Do a@1 (and 1 similar step) 2m 20s, Do b 1m 10s')
 })

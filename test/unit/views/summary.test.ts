@@ -1,6 +1,8 @@
 import { describe, expect, it } from 'vitest'
 import { computeQuorumMargins } from '../../../src/plan/quorum.ts'
-import { renderRunSummary } from '../../../src/views/summary.ts'
+import { compareRunWithPlan } from '../../../src/run/fidelity.ts'
+import { plainStyle } from '../../../src/views/layout.ts'
+import { renderRunSummary, renderStageSummary } from '../../../src/views/summary.ts'
 import { built, events, half, plan, runOf } from './sample.ts'
 
 const meaning = (): string => 'another member is ill; a join waits until all are well'
@@ -50,6 +52,34 @@ describe('summaryText', () => {
     await expect(renderRunSummary({ plan, ...report })).toMatchFileSnapshot(
       `../../support/golden/summary-${name}.txt`,
     )
+  })
+
+  it('says of a planned change that had nothing left to do that it was no longer needed', () => {
+    const at = '2026-01-02T15:06:00.000Z'
+    const ends = plan.steps.map(({ id }) => ({ at, kind: 'step-done', step: id, how: 'already' }) as const)
+    const run = runOf([...events.slice(0, 1), ...ends, { at, kind: 'run-ended', outcome: 'done' }])
+    const forecasts = plan.steps.map(
+      ({ id }, i) => ({ step: id, will: i === 0 ? 'run' : 'hold', lowest: {}, margins: {} }) as const,
+    )
+    const fidelity = compareRunWithPlan(plan, [], forecasts)
+    const text = renderRunSummary({ plan, run, fidelity, tookSeconds: 2, next: '' })
+    expect(text).toContain('done, 0 changes, 1 no longer needed, 4 already done')
+    expect(text).toMatch(/as planned: 0 of (\d+) \(\1 no longer needed\)/)
+  })
+
+  it('advises to repeat the repair, not to resume, after a failure in a stage', () => {
+    const failure = {
+      why: 'unobservable',
+      host: 'node-1',
+      detail: 'no answer',
+      help: 'look, then resume',
+    } as const
+    const at = '2026-01-02T15:06:00.000Z'
+    const failed = { at, kind: 'step-failed', step: plan.steps[0]?.id ?? '', failure } as const
+    const run = runOf([...events.slice(0, 1), failed, { at, kind: 'run-ended', outcome: 'failed' }])
+    const report = { plan, run, tookSeconds: 2, next: '' }
+    expect(renderStageSummary(report, plainStyle)).toContain('help: look, then repeat the repair')
+    expect(renderRunSummary(report)).toContain('help: look, then resume')
   })
 
   it('does not call a majority lost of which nobody could tell', () => {
