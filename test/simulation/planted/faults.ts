@@ -10,6 +10,7 @@ export type Fault = {
   readonly right: string
   readonly wrong: string
 } & ({ readonly test: string; readonly title: string } | { readonly life: string; readonly rule: string })
+export type TestedFault = Extract<Fault, { test: string }>
 
 export const root = join(import.meta.dirname, '../../..')
 export const faults = parse(readFileSync(join(import.meta.dirname, 'faults.yml'), 'utf8')) as readonly Fault[]
@@ -36,7 +37,7 @@ export function findSourcePath({ name, right }: Fault): string {
   return requireOnePath(paths, `the right text of "${name}"`)
 }
 
-export function findTestPath({ name, test, title }: Extract<Fault, { test: string }>): string {
+export function findTestPath({ name, test, title }: TestedFault): string {
   const paths = tests.flatMap(([path, text]) =>
     path.replace('.slow.', '.').endsWith(`/${test}`) && text.includes(title) ? path : [],
   )

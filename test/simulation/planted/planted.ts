@@ -3,7 +3,7 @@ import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, wr
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { JsonTestResults } from 'vitest/reporters'
-import { type Fault, faults, findSourcePath, findTestPath, root } from './faults.ts'
+import { type Fault, faults, findSourcePath, findTestPath, root, type TestedFault } from './faults.ts'
 
 /**
  * Plants each fault of faults.yml in a copy of the repository. A fault is found if its test passes without it, and fails by an
@@ -33,26 +33,43 @@ writeFileSync(
   export default { test: { ...config.test, globalSetup: [], experimental } }`,
 )
 
-function runNode(args: readonly string[]): string {
+function runNode(args: readonly string[], timeout = TIMEOUT_MS): string {
   const env = { ...process.env, CI: 'true' }
-  const ended = spawnSync(process.execPath, args, { cwd: copy, env, encoding: 'utf8', timeout: TIMEOUT_MS })
+  const options = { cwd: copy, env, encoding: 'utf8', timeout, maxBuffer: Infinity } as const
+  const ended = spawnSync(process.execPath, args, options)
   return ended.stdout + ended.stderr
 }
 
-function runTest(path: string, title: string): Outcome {
-  const pattern = title.replace(/[.*+?^${}()|[\]\\]/g, '\\$&')
+/** Starts vitest once for the tests of all these faults. Returns a function that gives the outcome of each. */
+function runTests(tested: readonly TestedFault[]): (fault: TestedFault) => Outcome {
+  const pattern = tested.map(({ title }) => title.replace(/[.*+?^${}()|[\]\\]/g, '\\$&')).join('|')
   const vitest = 'node_modules/vitest/vitest.mjs run --config vitest.planted.config.ts --reporter=json'
-  const output = runNode([...vitest.split(' '), path, `--testNamePattern=${pattern}`])
+  const args = [...vitest.split(' '), ...tested.map(findTestPath), `--testNamePattern=${pattern}`]
+  const output = runNode(args, TIMEOUT_MS * tested.length)
   const [json] = /^\{"numTotalTestSuites".*/m.exec(output) ?? []
-  if (json === undefined) return { is: 'broken', detail: output }
-  const { success, numPassedTests, testResults } = JSON.parse(json) as JsonTestResults
-  if (success && numPassedTests > 0) return { is: 'passed', detail: '' }
-  const messages = testResults.flatMap(file =>
-    file.assertionResults.flatMap(test => test.failureMessages ?? []),
-  )
-  const assertion = messages.find(message => ASSERTION.test(message) && !BROKEN_CODE.test(message))
-  if (assertion !== undefined) return { is: 'failed', detail: assertion.split('\n')[0] ?? '' }
-  return { is: 'broken', detail: messages[0] ?? (testResults[0]?.message || 'no test ran') }
+  if (json === undefined) return () => ({ is: 'broken', detail: output })
+  const { testResults } = JSON.parse(json) as JsonTestResults
+  return fault => {
+    const path = findTestPath(fault)
+    const file = testResults.find(({ name }) => name.endsWith(path))
+    const tests = file?.assertionResults.filter(({ fullName }) => fullName.includes(fault.title)) ?? []
+    if (file?.status === 'passed' && tests.some(({ status }) => status === 'passed'))
+      return { is: 'passed', detail: '' }
+    const messages = tests.flatMap(test => test.failureMessages ?? [])
+    const assertion = messages.find(message => ASSERTION.test(message) && !BROKEN_CODE.test(message))
+    if (assertion !== undefined) return { is: 'failed', detail: assertion.split('\n')[0] ?? '' }
+    return { is: 'broken', detail: messages[0] ?? (file?.message || 'no test ran') }
+  }
+}
+
+/** Each run takes one title of each file, since a test that passes only after its neighbor would seem to find any fault. */
+function runTestsWithoutFaults(tested: readonly TestedFault[]): readonly (readonly [Fault, Outcome])[] {
+  if (tested.length === 0) return []
+  const titleByPath = new Map(tested.map(fault => [findTestPath(fault), fault.title]))
+  const batch = tested.filter(fault => titleByPath.get(findTestPath(fault)) === fault.title)
+  const getOutcome = runTests(batch)
+  const outcomes = batch.map(fault => [fault, getOutcome(fault)] as const)
+  return [...outcomes, ...runTestsWithoutFaults(tested.filter(fault => !batch.includes(fault)))]
 }
 
 function replayLife(life: string, rule: string): Outcome {
@@ -63,11 +80,10 @@ function replayLife(life: string, rule: string): Outcome {
 }
 
 function runCheck(fault: Fault): Outcome {
-  return 'life' in fault ? replayLife(fault.life, fault.rule) : runTest(findTestPath(fault), fault.title)
+  return 'life' in fault ? replayLife(fault.life, fault.rule) : runTests([fault])(fault)
 }
 
-function tryFault(fault: Fault): { readonly isFound: boolean; readonly detail: string } {
-  const before = runCheck(fault)
+function tryFault(fault: Fault, before: Outcome): { readonly isFound: boolean; readonly detail: string } {
   if (before.is !== 'passed')
     return { isFound: false, detail: `its test does not pass without the fault: ${before.detail}` }
   const path = join(copy, findSourcePath(fault))
@@ -83,9 +99,10 @@ const words = process.argv.slice(2)
 const chosen = faults.filter(
   ({ name, area }) => words.length === 0 || words.some(word => word === area || name.includes(word)),
 )
+const outcomesBefore = new Map(runTestsWithoutFaults(chosen.filter(fault => 'test' in fault)))
 let found = 0
 for (const fault of chosen) {
-  const { isFound, detail } = tryFault(fault)
+  const { isFound, detail } = tryFault(fault, outcomesBefore.get(fault) ?? runCheck(fault))
   console.log(`${isFound ? 'found' : 'NOT FOUND'}: ${fault.area}: ${fault.name}\n    ${detail}`)
   if (isFound) found += 1
 }
