@@ -220,6 +220,13 @@ it('restores a path beside its volume and stops nothing; a whole volume is downl
   expect(calls.filter(call => /upload|hold/.test(call)).join()).toMatch(/^upload(,runbook-volume-hold)+$/)
 })
 
+it('does not replace a path that an earlier restore has put on another node', async () => {
+  await backUpLargeVolume()
+  const command = 'restore volumes.yml --volume uploads --path docs --to w1'
+  await type(0, command)
+  expect(await type(12, command)).toMatch(/an earlier restore has put it into volume \S+ on w1/)
+})
+
 function damageLargeVolume(): void {
   const folder = join(site.folder, 'backups/first')
   const file = join(folder, readdirSync(folder).find(name => name.endsWith('uploads.tar')) ?? '')

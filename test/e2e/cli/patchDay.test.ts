@@ -160,6 +160,12 @@ it('a service with a volume is not awaited if a command for its node follows all
   expect([atReboots.length, describeConstraints()]).toEqual([2, ''])
 })
 
+it('a service with a volume is not awaited if its disk is mounted after all reboots', async () => {
+  const mount = '{ path: /mnt/data, source: /dev/sdb1, type: ext4 }'
+  makeDue(undefined, { after: `  - { name: Disk, hosts: [m1, w1], mount: ${mount} }` })
+  expect(await type('plan patched.yml')).toContain("service shop_db may need 'Disk on w1'")
+})
+
 it('a service that an earlier step has broken only warns', async () => {
   const before = '  - { name: Unmount, hosts: [worker], command: { argv: [/bin/unmount-data] } }'
   makeDue(undefined, { before })

@@ -863,3 +863,59 @@
   wrong: 'Number(isInSwarm(a)) - Number(isInSwarm(b))'
   test: recover/quorumLoss.test.ts
   title: before it starts a stopped one
+
+- name: a repair runs a later stage with one irreversible step without asking again
+  area: guards
+  blind: true
+  right: report !== undefined && countIrreversible(report) > 0
+  wrong: report !== undefined && countIrreversible(report) > 1
+  test: repair/consent.test.ts
+  title: asks again before a later stage
+
+- name: a restic backup with unreadable files counts as complete if another file was deleted meanwhile
+  area: restore
+  blind: true
+  right: '! grep -qv ''no such file or directory'' "$notes/unread"'
+  wrong: grep -q 'no such file or directory' "$notes/unread"
+  test: hostScripts/restic.test.ts
+  title: may lack a deleted file
+
+- name: a repeated restore of a path to another node replaces the volume of the first
+  area: restore
+  blind: true
+  right: factQuery(copiesFact, host, [newVolume])
+  wrong: factQuery(copiesFact, part.host, [newVolume])
+  test: partialRestore.test.ts
+  title: an earlier restore has put on another node
+
+- name: exec --write runs a command in a task of a service without asking
+  area: guards
+  blind: true
+  right: if (args.write && !args.yes) await requireConfirmation(`Run ${line}
+  wrong: if (args.write && !args.yes && !isService) await requireConfirmation(`Run ${line}
+  test: execInService.test.ts
+  title: asks before it changes something
+
+- name: a service whose disk is mounted after the last reboot is awaited in vain after an earlier one
+  area: goals
+  blind: true
+  right: new Set(['step.command', 'step.mount', 'step.service'])
+  wrong: new Set(['step.command', 'step.service'])
+  test: patchDay.test.ts
+  title: if its disk is mounted after all reboots
+
+- name: a drain waits only for the sessions of the last HAProxy server
+  area: cutover
+  blind: true
+  right: busy=$((busy + ${n:-0}))
+  wrong: busy=${n:-0}
+  test: balancerGuards.test.ts
+  title: waits for the sessions of all drained servers
+
+- name: migrate copies a private repository into a public one if the source hides it behind 404
+  area: guards
+  blind: true
+  right: if ((await isPublic(source, names.source)) === true) return undefined
+  wrong: if ((await isPublic(source, names.source)) !== false) return undefined
+  test: imageCopy/proof.test.ts
+  title: is taken for private if its registry hides it

@@ -27,6 +27,8 @@ ends 1 load_nginx; never new $nginx`,
 load_nginx; has $nginx.before-runbook mine; gone $nginx.former`,
   'waits for the sessions of the drained servers alone': `put stat 'web,a,0,0,2\nweb,b,0,0,9\napi,a,0,0,9'; stub socat 'cat stat'
 ends 0 await_idle 0 web/a; says ' 2 sessions'; stub sleep 'sed -i s/2/0/ stat'; ends 0 await_idle 5 web/a; has err ''`,
+  'waits for the sessions of all drained servers': `put stat 'web,a,0,0,2\napi,a,0,0,1\nadmin,a,0,0,0'; stub socat 'cat stat'
+ends 0 await_idle 0 web/a api/a admin/a; says ' 3 sessions'`,
   'is not idle if it cannot be asked': 'ends 99 await_idle 5 web/a',
   'ends no process unless it knows the new one': `stub ss 'echo head; echo open'; ends 1 close_old haproxy 0 a:1; never ended out`,
   'fails if old connections stay open': `stub ss 'echo head; echo open'; ends 1 close_old nginx 0 a:1; says 'still lead there'`,

@@ -133,6 +133,10 @@ describe.skipIf(whyMissing('restic', 'perl') !== undefined)('restic', () => {
       ends 0 fetch-volume new /host/spool/v.tar "$(sed -n 's/.*"path":"\\([^"]*\\)".*/\\1/p' out)"; [ ! -L volumes/new/_data ]; diff -r disk volumes/new/_data`,
       'is not saved without a file that cannot be read': `stub restic 'echo "{\\"message_type\\":\\"error\\",\\"error\\":{\\"message\\":\\"read g: input/output error\\"}}" >&2; exit 3'
       ends 3 save-volume v; says input/output; never snapshot/1 out`,
+      'may lack a deleted file, but no unreadable one beside it': `report() { echo '{"message_type":"error","error":{"message":"'"$1"'"}}' >>errors; }
+      stub restic "$real \\"\\$@\\" || exit; case \\"\\$*\\" in *backup*) cat /host/errors >&2; exit 3 ;; esac"
+      report 'lstat h: no such file or directory'; ends 0 save-volume v; says snapshot/1
+      report 'read g: input/output error'; ends 3 save-volume v; never snapshot/1 out`,
       'ignores inodes only right after a restore': `stub restic "echo \\"\\$*\\" >>/host/calls; exec $real \\"\\$@\\""
       /bin/sleep 0.05; put volumes/v/runbook-restored id
       ends 0 save-volume v; grep -q ignore-inode calls; rm calls

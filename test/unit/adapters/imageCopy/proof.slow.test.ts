@@ -198,6 +198,17 @@ describe.skipIf(missing !== undefined)('between real registries', () => {
       expect(await copy(await openDtr(name), target, name)).toMatchObject(result)
     })
 
+    it('is taken for private if its registry hides it behind 404', async () => {
+      await old.push('library/hidden', '1')
+      const source = await open(
+        old,
+        ({ authorization, repository }) =>
+          authorization === undefined && reply(repository === '' ? 401 : 404),
+      )
+      const harbor = await openHarbor(project('library', true))
+      expect(await copy(source, harbor, 'library/hidden')).toMatchObject(exposed)
+    })
+
     it("is copied with a warning of a project's members, and of rules that replicate", async () => {
       await old.push('shared/app', '1')
       const dtr = await openDtr('shared/app')
