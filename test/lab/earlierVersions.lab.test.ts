@@ -1,39 +1,82 @@
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { buildCommit } from './buildCommit.ts'
 import { must, sleep, until } from './command.ts'
-import { describeTakeover } from './describeTakeover.ts'
 import { labDown } from './harness.ts'
 import { whyNoLab } from './machine.ts'
 import { followAdvice, type Typed } from './operator.ts'
+import { RegistryClient } from './registryClient.ts'
 import { outputOf } from './run.ts'
 import { hardSecrets } from './secrets.ts'
 import { raiseExample, raiseHosts, type Site } from './shipped.ts'
 import { askShop, COMPOSE, editFile, listRestarted, prepareShop, runInWeb, withClient } from './shop.ts'
 import { serveShopImages } from './shopImages.ts'
+import { expectNothingLeft, planChanges, takeOverDtr, useRelease } from './takeover.ts'
 
 const reason = await whyNoLab()
 if (reason !== undefined) console.warn(`skipped: this machine cannot carry a lab: ${reason}`)
 
-describeTakeover('4a5c0e5', ['registry.member', 'loadBalancer.configure', 'loadBalancer.address'])
-describeTakeover('0d863de0', [])
+describe.skipIf(reason !== undefined).each([
+  ['4a5c0e5', ['registry.member', 'loadBalancer.configure', 'loadBalancer.address']],
+  ['0d863de0', []],
+])('a cluster that %s has built', (commit, registryChanges) => {
+  const runRelease = useRelease(commit)
+
+  test('with DTR is brought up to date, and no pull fails', () => takeOverDtr(runRelease))
+
+  test('with the open registry is brought up to date, and no pull fails', async () => {
+    // The releases need plain secrets, and the registry's account on the hosts.
+    const site = await raiseExample('registry-ha.yml', { unused: true, release: 'bookworm' })
+    onTestFinished(async () => {
+      await labDown()
+      site.discard()
+    }, 600_000)
+    Object.assign(site.env, {
+      REGISTRY_SECRET: 'f'.repeat(64),
+      ALICE_PASSWORD: 'alice-1',
+      CI_PASSWORD: 'ci-pass-2',
+    })
+    for (const host of ['r1', 'r2', 'r3'])
+      await site.lab
+        .host(host)
+        .must('groupadd --gid 5000 images && useradd --uid 5000 --gid 5000 --shell /usr/sbin/nologin images')
+    site.set('storage.options', 'nfsvers=4.1,hard')
+    outputOf(await runRelease(site, 'apply', '--yes'))
+    const client = new RegistryClient(site)
+    // The releases let NFS remember missing files for 30 s, so new images fail at times until the mount options have changed.
+    await client.during('as the release left it', () => sleep(10_000))
+    await sleep(31_000)
+    client.isPushing = false
+    const takeover = await client.during('this version takes over', async () => {
+      expect(await planChanges(site)).toEqual(registryChanges)
+      await site.done('apply', site.file, '--yes')
+    })
+    client.isPushing = true
+    const afterwards = await client.during('afterwards', () => expectNothingLeft(site))
+    console.info(client.table())
+    expect(takeover.pulls.tried).toBeGreaterThan(20)
+    expect({
+      ...takeover.pulls.reasons,
+      ...afterwards.pulls.reasons,
+      ...afterwards.pushes.reasons,
+    }).toEqual({})
+    expect(await client.findLost()).toEqual([])
+  })
+})
 
 describe.skipIf(reason !== undefined)('a DTR that d4e1e101 has built', () => {
-  let folder: string
+  const runRelease = useRelease('d4e1e101')
   let site: Site
 
   beforeAll(async () => {
-    folder = mkdtempSync(join(tmpdir(), 'runbook-release-'))
-    await buildCommit('d4e1e101', folder)
     site = await raiseExample('dtr-ha.yml')
-    outputOf(await site.run(['apply', site.file, '--yes'], { program: join(folder, 'dist/main.cjs') }))
+    outputOf(await runRelease(site, 'apply', '--yes'))
   })
   afterAll(async () => {
     await labDown()
     site.discard()
-    rmSync(folder, { recursive: true, force: true })
   })
 
   /** Edits the balancer, loses a replica, and checks that `repair` brings it back without that edit. */
