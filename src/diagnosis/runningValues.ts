@@ -5,7 +5,7 @@ import type { FactRef, HostName } from '../plan/step.ts'
 import type { Topology } from '../playbook/topology.ts'
 import { dtrReplicaQuery } from '../products/dtr/queries.ts'
 import { registryMemberQuery } from '../products/registry/facts.ts'
-import { sharedMountQuery } from '../products/registry/mount.ts'
+import { sharedMountQuery, toNfsUrl } from '../products/registry/mount.ts'
 import { registryPaths } from '../products/registry/paths.ts'
 import { listRegistryHostsInRestartOrder } from '../products/registry/rollout.ts'
 import { getUcpVersion } from './ucpNodes.ts'
@@ -66,5 +66,5 @@ export function findStorageOfRegistry(topology: Topology, facts: Facts): object 
   const [source] = sources
   if (sources.size !== 1 || typeof source !== 'string') return undefined
   const options = getProperty(getProperty(mounts[0], 'boot'), 'options')
-  return { kind: 'nfs', url: `nfs://${source.replace(':/', '/')}`, options }
+  return { kind: 'nfs', url: toNfsUrl(source), options }
 }

@@ -7,6 +7,7 @@ import type { BackupSpec, RegistrySpec, Topology } from '../../playbook/topology
 import { type BackupSet, nameStorage } from '../../products/backupSets/backupSet.ts'
 import { getStorageFolder } from '../../products/registry/config.ts'
 import { registryMemberQuery } from '../../products/registry/facts.ts'
+import { findOutdatedNfsExport, toNfsUrl } from '../../products/registry/mount.ts'
 import { runningQuery } from '../../products/registry/running.ts'
 
 /** What to back up of the open-source registry, and from which of its hosts. */
@@ -42,6 +43,8 @@ export function planRegistryBackup(topology: Topology, facts: Facts): RegistryBa
     spec.hosts.find(endpointOf) ??
     spec.hosts[0] ??
     ''
+  // The images come from the export that is mounted, also while an edit of the storage waits.
+  const outdatedExport = findOutdatedNfsExport(topology, facts, host)
   return {
     spec,
     host,
@@ -53,7 +56,7 @@ export function planRegistryBackup(topology: Topology, facts: Facts): RegistryBa
     description: {
       host,
       externalUrl: spec.externalUrl,
-      storage: nameStorage(storage),
+      storage: outdatedExport === undefined ? nameStorage(storage) : toNfsUrl(outdatedExport),
       version: stateOf(host)?.version ?? '',
     },
   }

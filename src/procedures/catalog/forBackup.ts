@@ -14,6 +14,7 @@ import { buildArchiveUploadedCheck } from '../../products/backupSets/facts.ts'
 import { archiveFileName } from '../../products/backupSets/backupSet.ts'
 import { dtrPingQuery, getReplicaRunState } from '../../products/dtr/queries.ts'
 import { listHostsWithServiceData } from '../../products/customServices/data.ts'
+import { sharedMountQuery } from '../../products/registry/mount.ts'
 import { allServicesQuery } from '../../products/stacks/allServices.ts'
 import { ucpPingQuery } from '../../products/ucp/facts.ts'
 import { pickStackManager } from '../apply/stacks/observation.ts'
@@ -98,11 +99,12 @@ export function productsForBackup(
 
 function listQueriesOfBackedUpProducts(topology: Topology): readonly FactRef[] {
   const noFactsYet: Facts = new Map()
-  const includesRegistry = planRegistryBackup(topology, noFactsYet) !== undefined
-  const names = includesRegistry ? [...quorumProducts, 'registry'] : quorumProducts
+  const registry = planRegistryBackup(topology, noFactsYet)?.spec
+  const names = registry ? [...quorumProducts, 'registry'] : quorumProducts
   return products
     .filter(product => names.includes(product.name) && product.wanted(topology))
     .flatMap(product => product.listPlanningQueries(topology))
+    .concat(registry && topology.storage.kind === 'nfs' ? registry.hosts.map(sharedMountQuery) : [])
     .concat(listHostsWithServiceData(topology).map(machineQuery))
     .concat(topology.backup?.restic ? listBackupRecordQueries(topology) : [])
 }

@@ -19,6 +19,11 @@ export function planNfsMount({ storage }: Topology, host: HostName) {
   }
 }
 
+/** Turns the source of a mount, 'server:/export', into the URL that a playbook has for it. */
+export function toNfsUrl(source: string): string {
+  return `nfs://${source.replace(':/', '/')}`
+}
+
 export function sharedMountQuery(host: HostName): FactRef {
   return { fact: mountFact.name, host, args: { path: registryPaths.shared } }
 }

@@ -867,6 +867,9 @@ the peers are asked right before a member's restart:
 status asks for a former storage that was away during the restore:
   - 'registry-ha: lose-all-hosts; storage-down; set storage.url "nfs://198.51.100.41/export/registry"; follow-advice'
   - restore 0 RB0552; status 18 RB0560; person copies; status 0
+a backup names the export that it was made of, and not the one of a waiting edit:
+  - 'registry-ha: set storage.url "nfs://198.51.100.41/export/registry"; backup create; days-pass 1; lose-all-hosts; follow-advice'
+  - restore RB0552; status 18 RB1057; person edits; never restore.images@r1
 a killed collection does not keep pushes down until a redundant balancer is back:
   - 'registry-ha: next-run killed 10 0; collect; power-off lb2; follow-advice'
   - abandon; converge 0 registry.member@r1; never resume
