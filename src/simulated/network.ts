@@ -1,7 +1,9 @@
 import { getOsState } from '../os/bareHost.ts'
 import { exit } from '../os/exit.ts'
 import type { InstantSimulator } from '../os/scriptCall.ts'
+import { balancerPrograms } from '../products/balancer/programs.ts'
 import type { Simulation } from '../simulator/simulation.ts'
+import { findRunningBalancer } from './state/balancer.ts'
 import { simulateDtrHealthCheck } from './state/dtr.ts'
 import { findControllerOnHost } from './state/ucp.ts'
 
@@ -42,7 +44,10 @@ const PORT_NUMBER = /(?<=[\s:=])\d{1,5}(?![^\s";])/g
 /** Guesses which ports the running systemd units listen on, from the numbers in their command lines or settings, as in `httpd -p 80`. */
 function listPortsOfActiveSystemdUnits(host: string, simulation: Simulation): readonly number[] {
   const { services } = getOsState(simulation, host)
-  return Object.entries(simulation.hosts[host]?.files ?? {}).flatMap(([path, { content }]) => {
+  // A balancer keeps the ports that it has loaded, whatever becomes of its file.
+  const balancer = findRunningBalancer(simulation, host)
+  const loaded = balancer && { [balancerPrograms[balancer.kind].paths.config]: { content: balancer.config } }
+  return Object.entries({ ...simulation.hosts[host]?.files, ...loaded }).flatMap(([path, { content }]) => {
     const unit = (
       UNIT_FILE.exec(path) ??
       UNIT_DEFAULTS_FILE.exec(path) ??

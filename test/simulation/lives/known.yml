@@ -873,6 +873,9 @@ a backup names the export that it was made of, and not the one of a waiting edit
 a killed collection does not keep pushes down until a redundant balancer is back:
   - 'registry-ha: next-run killed 10 0; collect; power-off lb2; follow-advice'
   - abandon; converge 0 registry.member@r1; never resume
+a balancer that has lost its file does not make a repair carry out a new port:
+  - 'registry-ha: set loadBalancer.kind "nginx"; delete-file lb1 /etc/haproxy/haproxy.cfg; set loadBalancer.registry.port 8443'
+  - status 0; apply 0 loadBalancer.configure@lb1; never converge
 a balancer is rebuilt for the port that was applied, and the edit waits:
   - 'registry-ha: set registry.port 5001; replace-disk lb2'
   - converge 0 RB1280 loadBalancer.configure@lb2; apply 0 registry.member@r1
