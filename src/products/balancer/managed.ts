@@ -24,6 +24,9 @@ import { isBalancedNameDown, listRouteOpenChecks } from './ucpRoute.ts'
 
 const section = 'Load balancer'
 
+/** A new HAProxy reports every server as up until it has checked it, and no later plan may rest on that. */
+const awaitFirstChecksOp = scriptOp('sleep 3', 'runbook-haproxy-first-checks', [], 30)
+
 export function planManagedBalancer(context: Context, spec: ManagedSpec): readonly Step[] {
   // A recovery may leave out every balancer.
   if (spec.hosts.length === 0) return []
@@ -61,7 +64,7 @@ export function planBalancerStart(context: Context, hosts: readonly HostName[]):
   const rendering = renderBalancerConfig(topology, spec)
   const steps = hosts.flatMap((host): readonly Step[] => {
     const { mayFollow: _, ...configure } = configureBalancerStep(context, spec, host)
-    const run = activateConfigOps(rendering)
+    const run = [...activateConfigOps(rendering), ...(spec.kind === 'haproxy' ? [awaitFirstChecksOp] : [])]
     const goal = configLoadedChecks(host, spec, rendering)
     const title = `Start ${spec.kind} on ${host}, through which the registry checks logins`
     return [installBalancerStep(context, spec, host), { ...configure, title, run, goal }]

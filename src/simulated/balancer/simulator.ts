@@ -46,6 +46,7 @@ export const balancerSimulator: Simulator = (line, host, simulation) => {
     replaced.enabled = replaced.active
     return result
   }
+  if (scriptName === 'runbook-haproxy-first-checks') return { tookMs: 3_000, finish: () => exit(0) }
   for (const simulator of Object.values(programSimulators)) {
     const result = simulator.runScript?.(simulation, host, scriptName, args)
     if (result) return result

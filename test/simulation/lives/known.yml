@@ -714,6 +714,9 @@ a restore leaves NGINX's servers in the playbook's order:
 a restore announces that surviving workers lose the tasks that the set lacks:
   - 'swarm-ha: set stacks {"shop":{"files":["files/shop/compose.yml"],"variables":{"TAG":"1.27"},"secrets":{"api_token":"env:SHOP_API_TOKEN"},"volumes":{"cache":{"disposable":true}}}}; apply; replace-disk m1; replace-disk m2; replace-disk m3'
   - restore 0 restore.swarm stack.deploy
+no plan takes a server for up that a balancer, started early, has yet to check:
+  - 'dtr-ha: power-off m3; replace-disk lb1; stop-replica d1; wipe-replica d2; follow-advice'
+  - recover dtr-login-loss 0 loadBalancer.configure@lb1:start
 a plan that starts the balancer early shows the move of the logins behind it:
   - 'dtr-ha: without-record; set loadBalancer.kind "nginx"; apply; replace-disk lb1; stop-engines; set dtr.externalUrl "https://registry.example.com"; apply'
   - apply 0 loadBalancer.configure@lb1:start dtr.balanceLogins
