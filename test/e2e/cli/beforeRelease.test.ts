@@ -78,7 +78,7 @@ it('a new plan leaves out the command of a run that was cut off behind it', asyn
   expect((await site.type('runbook rollback --yes')).text).toMatch(NOT_UNDONE)
 })
 
-it('a new plan leaves the command out after a second cut-off too', async () => {
+it('a new plan leaves the command out after a second cut-off too, but not for another image or text', async () => {
   const [stack, servicesBefore] = [getStack(), structuredClone(getStack()?.services)]
   for (const number of [2, 3]) {
     await release('2')
@@ -86,6 +86,9 @@ it('a new plan leaves the command out after a second cut-off too', async () => {
     Reflect.deleteProperty(stack?.records ?? {}, `${number}_done`)
   }
   expect(await plan(' --set tag=2')).toMatch(/^(?!.*runs: migrate).*Deploy stack shop: web/)
+  expect(await plan(' --set tag=3')).toContain('runs: migrate')
+  edit('shop/base.yml', 'web: migrate', 'web: seed')
+  expect(await plan(' --set tag=2')).toContain('runs: seed')
 })
 
 it('resume --replan asks before it starts a command whose end nobody recorded', async () => {

@@ -6,6 +6,7 @@ const programs = {
   load_haproxy: haproxyActivate,
   load_nginx: nginxActivate,
   await_idle: scripts.haproxyWaitIdleScript,
+  set_state: scripts.haproxySetStateScript,
   close_old: scripts.closeOldConnectionsScript,
   reach: scripts.reachRegistriesScript,
   replace: scripts.replaceServiceScript,
@@ -29,6 +30,16 @@ load_nginx; has $nginx.before-runbook mine; gone $nginx.former`,
 ends 0 await_idle 0 web/a; says ' 2 sessions'; stub sleep 'sed -i s/2/0/ stat'; ends 0 await_idle 5 web/a; has err ''`,
   'waits for the sessions of all drained servers': `put stat 'web,a,0,0,2\napi,a,0,0,1\nadmin,a,0,0,0'; stub socat 'cat stat'
 ends 0 await_idle 0 web/a api/a admin/a; says ' 3 sessions'`,
+  'waits for a single session': `stub socat 'echo web,a,0,0,1'; ends 0 await_idle 0 web/a; says ' 1 sessions'`,
+  'drains all servers at once': `put $haproxy ''; stub socat 'cat >>asked'; set_state drain web/a api/a
+grep -qx 'set server web/a state drain;set server api/a state drain' asked`,
+  'has not drained a server if it refuses, or cannot be asked': `put $haproxy ''; ends 99 set_state drain web/a
+stub socat 'echo Permission denied'; ends 1 set_state drain web/a`,
+  'counts the old connections to each server': `stub ss 'echo head; case $* in *a:1) echo open ;; esac'
+ends 1 close_old nginx 0 a:1 b:1; says '1 connections still lead there'`,
+  'has not loaded a configuration if nothing answers': `offer $nginx; stub curl true; ends 1 load_nginx; never new $nginx`,
+  'keeps its configuration if a new name does not resolve': `offer $haproxy; put $haproxy.runbook 'server a lost.example.com:443'
+stub getent false; ends 1 load_haproxy; says 'does not resolve'; never lost $haproxy; gone calls`,
   'is not idle if it cannot be asked': 'ends 99 await_idle 5 web/a',
   'ends no process unless it knows the new one': `stub ss 'echo head; echo open'; ends 1 close_old haproxy 0 a:1; never ended out`,
   'fails if old connections stay open': `stub ss 'echo head; echo open'; ends 1 close_old nginx 0 a:1; says 'still lead there'`,

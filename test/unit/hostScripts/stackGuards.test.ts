@@ -55,6 +55,8 @@ record() { echo '{"Name":"shop_release_'$1'","runbook.run":"first"}' >r/$1; }; r
 tryCases('a release', releases, BEGUN, {
   'is begun once in a run': 'begin shop first; gone r/2; begin shop second; [ -e r/2 ]',
   'leaves ten records': 'record 2; record 10; begin shop second; [ "$(echo r/*)" = "r/10 r/11 r/2" ]',
+  'keeps a protected record however old it is':
+    'record 20; begin shop second 1; [ "$(echo r/*)" = "r/1 r/20 r/21" ]',
   'fails with a failed task, and not without':
     'report shop; gone r/1_*; echo - crashed | ends 1 report shop; [ -e r/1_failed ]',
   'that is done does not fail later': 'record 1_done; echo - crashed | ends 1 report shop; gone r/1_failed',
@@ -101,5 +103,9 @@ ends 1 migrate; says 'its output'; says 'failed: exit (3)'; [ -e r/1_failed ]; g
   'is awaited if the script has died beside it': `sed s/_1/_1_started0/ r/1 >r/1_started0; cp next task; ends 0 migrate; has starts ''; [ -e r/1_ran0 ]`,
   'is stopped at its time limit': `echo 'Running now|Running|' >next; ends 1 migrate 0; says 'stopped after 0 s'; gone task r/1_ran0`,
   'has not succeeded if its node is lost': `echo 'Running now|Shutdown|' >next; ends 1 migrate; says 'cut off'; gone r/1_ran0`,
+  'fails at once if no node takes it': `for state in 'Rejected now|Ready|no image' 'Pending now|Running|no suitable node'; do
+echo "$state" >next; ends 1 migrate 0; says 'has failed: no '; gone r/1_ran0; rm r/1_*; done`,
+  'is not spared by the success of another command': `for done in ran1 ran01; do sed s/_1/_1_$done/ r/1 >r/1_$done; done; ends 0 migrate; has starts start`,
+  'is not started without a release to record it in': `: >r/1; ends 1 migrate; says 'no release'; has starts ''`,
   'neither joins nor stops that of an earlier run': `echo 'Running now|Running|' >task; ends 1 migrate 0; has starts ''; [ -e task ]`,
 })

@@ -154,6 +154,19 @@ describe('an environment', () => {
     ])
   })
 
+  it.each([
+    ['in other letters', 'm1: One.example.com', 'm1: one.example.com', ''],
+    ['on the port that both inherit', 'm1: 192.0.2.1', 'm1: 192.0.2.1', ', port: 2222'],
+  ])('may not have a machine of the base of its base, %s', (_, baseHost, ownHost, port) => {
+    const files = {
+      'base.yml': 'extends: first.yml\n',
+      'first.yml': BASE.replace('m1: 192.0.2.1', baseHost).replace('deploy', `deploy${port}`),
+    }
+    expect(load(STAGING.replace('m1: 192.0.2.11', ownHost), files).errors).toEqual([
+      "envs/staging.yml:3 RB0251 'm1' has the address of host 'm1' of first.yml",
+    ])
+  })
+
   it('may share a jump host, and an address behind it or with another port', () => {
     const hosts =
       'gate: 192.0.2.1, m1: { address: 192.0.2.2, jump: gate }, w1: { address: 192.0.2.2, port: 2 }'
@@ -192,6 +205,22 @@ describe('an environment', () => {
       "envs/staging.yml:3 RB0251 'hostsFrom' names the hosts of base.yml",
     ])
     expect(loadOutput('copy').topology?.hosts['a']?.address).toBe('192.0.2.2')
+  })
+
+  it.each([
+    ...['storage.bucket', 'storage.container', 'storage.rootDirectory'],
+    ...['dtr.externalUrl', 'registry.externalUrl'],
+    ...['address.ip', 'ucp.name', 'dtr.name', 'dtr.servedBy', 'registry.name', 'add', 'remove'].map(
+      key => `loadBalancer.${key}`,
+    ),
+    ...['restic.repository', 'images.snapshot.command', 'images.snapshot.restore'].map(
+      key => `backup.${key}`,
+    ),
+  ])('does not inherit %s', key => {
+    const section = key.split('.').reduceRight((inner, name) => `{ ${name}: ${inner} }`, 'live')
+    expect(extend(`${section.slice(2, -2)}\n`).errors.join()).toContain(
+      `RB0252 staging.yml would inherit '${key}'`,
+    )
   })
 
   const bucket =

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { exitWithLines } from '../../../../src/os/exit.ts'
-import { outageFact } from '../../../../src/products/maintenance/nodeOutage.ts'
+import { outageFact, outageRequestsFact } from '../../../../src/products/maintenance/nodeOutage.ts'
 
 const UNPLACED = { State: 'pending', Err: 'no suitable node' }
 
@@ -25,4 +25,79 @@ it.each(['drain', 'pause'])(
 it('a reboot waits for a node that is down, and for the tasks that need an active one', () => {
   expect(listAwaited('drain', 'down')).toEqual(['node w1', 'db', 'web'])
   expect(listAwaited('active', 'ready')).toEqual(['db', 'web'])
+})
+
+const VOLUME = { Mounts: [{ Type: 'volume', Source: 'data', Target: '/data' }] }
+const OUTAGE = { node: 'w1', stacks: ['shop'], broken: [] }
+
+/** Returns what a manager of w1, w2 and w3 says of the service `app`, and what w1 says of its own containers. */
+function describeSwarm({
+  hosts = ['w1'],
+  stack = 'shop',
+  mounts = {},
+  rules = [''],
+  update = '',
+  onNode = 'w1 app',
+}) {
+  const Spec = {
+    Name: 'app',
+    Labels: { 'com.docker.stack.namespace': stack },
+    Mode: { Replicated: { Replicas: hosts.length } },
+    TaskTemplate: {
+      ContainerSpec: { Image: 'image', ...mounts },
+      Placement: { Constraints: rules.filter(Boolean) },
+    },
+  }
+  const running = { ServiceID: 'app', DesiredState: 'running', Status: { State: 'running' } }
+  const ready = { Spec: { Availability: 'active' }, Status: { State: 'ready' } }
+  const answers = [
+    [{ ID: 'app', Version: { Index: 1 }, Spec, UpdateStatus: { State: update } }],
+    hosts.map(ID => ({ ID, NodeID: ID, ...running })),
+    ['w1', 'w2', 'w3'].map(ID => ({ ID, Description: { Hostname: ID }, ...ready })),
+  ]
+  return exitWithLines([...answers.map(answer => JSON.stringify(answer)), onNode])
+}
+
+const MOVING = { rules: ['NODE.hostname!=w1'] }
+const PAUSED = { update: 'paused' }
+
+it.each([
+  [
+    'vacate',
+    'holds replicas on the nodes with their volumes',
+    { hosts: ['w1', 'w2'], mounts: VOLUME },
+    '["NODE.hostname!=w3"]',
+  ],
+  ['vacate', 'leaves a service of another stack alone', { stack: 'other' }, undefined],
+  ['vacate', 'sets no paused update going', PAUSED, undefined],
+  ['vacate', 'sets no paused rollback going', { update: 'rollback_paused' }, undefined],
+  ['vacate', 'moves no service that fits no other node', { rules: ['node.hostname==w1'] }, undefined],
+  ['vacate', 'moves no service that has broken since the plan', { onNode: 'broken:app' }, undefined],
+  ['unstick', 'gives up a move that has paused', { ...MOVING, ...PAUSED }, '[]'],
+  [
+    'unstick',
+    'frees no service with a volume',
+    { rules: ['NODE.hostname==w1'], mounts: VOLUME, ...PAUSED },
+    undefined,
+  ],
+  [
+    'free',
+    "keeps the user's constraints",
+    { rules: ['node.hostname!=w3', ...MOVING.rules] },
+    '["node.hostname!=w3"]',
+  ],
+])('%s %s', (change, _, service, constraints) => {
+  const requests = outageRequestsFact.parse(describeSwarm(service), { ...OUTAGE, change })
+  expect(requests).toEqual({
+    lines: constraints ? (expect.stringContaining(`"Constraints":${constraints}`) as unknown) : '',
+  })
+})
+
+it.each([
+  ['a task that only the managers still list', { onNode: '' }, { short: ['app'] }],
+  ['one of two replicas', { hosts: ['w1', 'w2'], onNode: '' }, { short: ['app'] }],
+  ['a service of another stack', { stack: 'other', onNode: '' }, { short: ['app'] }],
+  ['the old container of a moved task', { ...MOVING, hosts: ['w2'] }, { short: [], leaving: ['app'] }],
+])('a reboot waits for %s', (_, service, awaited) => {
+  expect(outageFact.parse(describeSwarm(service), OUTAGE)).toMatchObject(awaited)
 })
