@@ -23,6 +23,6 @@ it('warns of an open network that the playbook calls internal', () => {
   ])
   expect(checkNetworkSettings(declare({}), 'm1', facts)).toEqual([])
   expect(checkNetworkSettings(declare({ internal: true }), 'm1', facts)).toMatchObject([
-    { code: 'RB1324', message: expect.stringContaining('in internal,') as unknown },
+    { code: 'RB1324', message: expect.stringContaining('in internal,') as string },
   ])
 })

@@ -89,7 +89,7 @@ it.each([
 ])('%s %s', (change, _, service, constraints) => {
   const requests = outageRequestsFact.parse(describeSwarm(service), { ...OUTAGE, change })
   expect(requests).toEqual({
-    lines: constraints ? (expect.stringContaining(`"Constraints":${constraints}`) as unknown) : '',
+    lines: constraints ? (expect.stringContaining(`"Constraints":${constraints}`) as string) : '',
   })
 })
 
