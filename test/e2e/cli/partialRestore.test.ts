@@ -64,6 +64,25 @@ it('restores one repository from the newest set that has it, and leaves other de
   expect(await type(0, 'restore site.yml --repository team/app2')).toContain('Restore of set first')
 })
 
+it('fails if a tag of the restored repository cannot be pulled', async () => {
+  await openRegistry(connect => async host => {
+    const session = await connect(host)
+    return {
+      ...session,
+      exec: (line, options) =>
+        line.argv[3] === 'runbook-restore-open-images'
+          ? Promise.resolve(exit(0))
+          : session.exec(line, options),
+    }
+  })
+  setImages({ 'team/app:1': 'sha256:a1', 'team/app:2': 'sha256:a2' })
+  await type(0, 'backup create site.yml --yes')
+  setImages({ 'team/app:1': 'sha256:a1' })
+  expect(await type(15, 'restore site.yml --repository team/app')).toContain(
+    '1 of 2 tags can be pulled, but not team/app:2',
+  )
+})
+
 async function backUpImagesWithRestic(spoil?: SimulationOptions['spoil']): Promise<string> {
   const restic = 'restic: { repository: /mnt/restic, password: env:S3_SECRET }'
   site = await operate('site', REGISTRY.replace('backup: {', `backup: { ${restic},`), spoil)

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import { once } from 'node:events'
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
@@ -85,6 +85,36 @@ describe('a backup set with restic', () => {
     expect(listSets()).toEqual(['set=two', 'set=three'])
   })
 
+  it('keeps its snapshots while a copy of its folder names them', async () => {
+    await openShop()
+    edit('backup:\n', 'backup:\n  keep: 1\n')
+    await type('backup create --backup one')
+    const saved = Object.keys(getSnapshots())
+    cpSync(join(site.folder, 'backups/one'), join(site.folder, 'backups/one (keep!)'), { recursive: true })
+    expect(await type('backup create --backup two')).toContain('removed the old backup set one')
+    expect(Object.keys(getSnapshots())).toEqual(expect.arrayContaining(saved))
+  })
+
+  it.each([
+    { printed: 'unreadable ID', code: 0, problem: 'cannot be read whole', isDamaged: true },
+    { printed: 'errors', code: 0, problem: 'the restic repository has errors', isDamaged: false },
+    { printed: '', code: 3, problem: 'its snapshots could not be checked', isDamaged: false },
+  ])('is not verified if the check finds: $problem', async ({ printed, code, problem, isDamaged }) => {
+    await openShop(connect => async host => {
+      const session = await connect(host)
+      const stream: typeof session.stream = async (line, output, timeoutMs) => {
+        if (line.argv[3] !== 'runbook-restic-check')
+          return (await session.stream?.(line, output, timeoutMs)) ?? exit(1)
+        output.write(printed.replace('ID', line.argv.at(-1) ?? ''))
+        return exit(code)
+      }
+      return { ...session, stream }
+    })
+    await type('backup create')
+    expect(await type('backup verify', 12)).toContain(problem)
+    expect((await site.type('runbook backup list volumes.yml')).text.includes('damaged')).toBe(isDamaged)
+  })
+
   it('is damaged by the loss of a snapshot, until all is read again', async () => {
     await openShop()
     await type('backup create --backup one')
@@ -146,6 +176,13 @@ describe('a restic repository', () => {
     edit('env:S3_SECRET', 'env:UNSET')
     for (const command of ['backup create', 'backup trial', 'restore --volume uploads'])
       expect(await type(command, exits.unanswered)).toMatch(/^(?!.*Open the restic).*a secret is missing/)
+  })
+
+  it('is created by one host only, since another that misses it sees another folder', async () => {
+    await openShop()
+    const plan = await type('backup create --dry-run --verbose')
+    expect(plan.match(/Open the restic repository/g)?.length).toBeGreaterThan(1)
+    expect(plan.match(/or create it/g)).toHaveLength(1)
   })
 
   it('that is gone is not created again, and status does not miss it', async () => {

@@ -57,6 +57,10 @@ it.each([2, { daily: 2 }])('deletes no bad set while there are fewer sound ones 
   expect(listKept([madeAt('2026-01-02'), madeAt('2026-01-01', damaged)], keep)).toHaveLength(2)
 })
 
+it('tells the same month of two years apart', () => {
+  expect(listKept([madeAt('2026-01-02'), madeAt('2025-01-02')], { monthly: 2 })).toHaveLength(2)
+})
+
 it('keeps a set whose time is unknown', () => {
   expect(listKept([madeAt('2026-01-02'), madeAt('by-hand', { keptAt: '' })], { daily: 1 })).toHaveLength(2)
 })

@@ -66,6 +66,36 @@ function buildDumpCommand(env: { readonly [name: string]: string }): Command {
   return run.find(op => 'capture' in op)?.capture ?? { argv: [] }
 }
 
+/** A restic that notes its calls, prints the file `answer`, and ends with `$CODE`. */
+const standIn = { ...programs, restic: 'echo "$*" >>/host/calls; cat /host/answer; exit ${CODE:-0}' }
+const SUMMARY = `put answer '{"message_type":"summary","snapshot_id":"0123"}'`
+
+tryCases('a backup with restic', standIn, `${given}\n${SUMMARY}; put volumes/v/_data/f one`, {
+  'fails if restic fails without naming a file, or names no snapshot': `export CODE=3; ends 3 save-volume v; never snapshot/1 out
+    CODE=0; : >answer; ends 3 save-output a.dump true; says 'named no snapshot'`,
+  'waits for a volume that must be unused': `stub docker 'echo web'; stub seq 'echo 1'
+    ends 3 save-volume v stopped; says 'still in use by web'; gone calls`,
+  'refuses a storage that is not mounted': `mkdir storage
+    for replica in '' dtr1; do ends 3 save-images /host/pointer "$replica" /host/storage shared 0; says 'not mounted'; done`,
+  'refuses blobs behind a symbolic link': `push team/a; mv $v2/blobs disk; ln -s /host/disk $v2/blobs
+    ends 3 save-images /host/pointer '' /host/storage '' 0; says 'symbolic link'`,
+  'leaves no pointer to images that were not saved': `push team/a; export CODE=1
+    ends 3 save-images /host/pointer '' /host/storage '' 0; gone pointer`,
+  'leaves the index of an append-only repository alone': `put home/unfinished ''; RB_RESTIC_MAY_DELETE=; ends 0 open write; never repair calls`,
+  'is checked with the share of data that was asked for': `ends 0 check 10; grep -q 'check --read-data-subset=10%' calls`,
+})
+
+tryCases('a download from restic', standIn, `${given}\nput answer new`, {
+  'needs each of its snapshots, and no lock': `ends 3 open read new other; says 'no snapshot other'
+    ends 0 open read new; [ "$(grep -vc -e --no-lock calls)" = 0 ]`,
+  'that breaks off leaves no file for the next step to take': `export CODE=1; ends 3 fetch-file /host/spool/a /a; gone spool/a spool/a.part`,
+  'replaces an older file, unless it follows a step that has fetched it': `put a old; (export RB_RESTIC_REUSES=yes; ends 0 fetch-file /host/a /a); has a old
+    ends 0 fetch-file /host/a /a; has a new`,
+  'of a volume that breaks off does not count as done': `put volumes/v/restoring/_data/half ''; export CODE=1
+    ends 3 fetch-volume v /host/v.tar /_data; gone v.tar`,
+  'of blobs that breaks off fails': `mkdir storage; export CODE=1; ends 3 fetch-blobs '' /host/storage`,
+})
+
 describe.skipIf(whyMissing('restic', 'perl') !== undefined)('restic', () => {
   tryCases('a repository', programs, given, {
     'is created only when that is allowed, and opens only with its password': `ends 3 open write; says 'finds no restic repository'; gone repository
@@ -93,6 +123,11 @@ describe.skipIf(whyMissing('restic', 'perl') !== undefined)('restic', () => {
       ends 0 save-output a.dump echo one; ends 0 save-output b.dump echo copied; id_in out >named
       (export RESTIC_PASSWORD=other; ends 3 forget set=one <named); count snapshots 2
       ends 0 forget set=two <named; says freed; has named "$(ls repository/snapshots)"`,
+    'keeps the snapshots of other sets and clusters': `prepare; echo 0123 >named
+      RB_RESTIC_TAGS=set=one,cluster=theirs; ends 0 save-output a.dump echo theirs; theirs=$(id_in out)
+      RB_RESTIC_TAGS=set=one,cluster=ours; ends 0 save-output a.dump echo ours
+      ends 0 forget <named; count snapshots 2
+      ends 0 forget set=one,cluster=ours <named; [ "$(ls repository/snapshots)" = $theirs ]`,
     'is pruned only after something was forgotten, and again if that has failed': `echo 0123 >named
       stub restic 'echo "$*" >>/host/calls; cat /host/answer; case $* in *prune*) [ ! -e /host/fails ] ;; esac'
       echo '[]' >answer; ends 0 forget set=one <named; never prune calls

@@ -1,4 +1,4 @@
-import { copyScript, unpackScript } from '../../../src/products/volumes/copyScripts.ts'
+import { copyScript, unpackBesideScript, unpackScript } from '../../../src/products/volumes/copyScripts.ts'
 import * as dumps from '../../../src/products/volumes/dumpScripts.ts'
 import * as scripts from '../../../src/products/volumes/scripts.ts'
 import { beginScript, removeLoaderScript, TRIAL_SCRIPTS } from '../../../src/products/volumes/trialScripts.ts'
@@ -22,6 +22,7 @@ diff*) echo "A $WRITTEN" ;;
 ps*) case "$* " in *"volume=$USED "*) echo task ;; esac ;;
 inspect*State.Status*) echo running ;;
 inspect*Health*) echo "\${HEALTH-healthy}" ;;
+inspect*OOMKilled*) echo "$OOM_KILLED" ;;
 inspect*.RW*) echo /host/shared ;;
 inspect*Destination*) echo /srv/upload ;;
 exec*cmdline*) ;;
@@ -41,6 +42,16 @@ copy db '' >a.tar; [ $(wc -c <a.tar) -lt 999999 ]; ends 0 unpack new a.tar 3 db 
 [ v/new/_data/table -ef v/new/_data/same ]; gone a.tar`,
   'is refused with fewer or more files than the backup had': `for count in 0 2; do copy db '' >a.tar; ends 3 unpack new a.tar $count db files; done`,
 })
+
+tryCases(
+  'a restored path',
+  { ...engine, beside: unpackBesideScript },
+  `${LIVE}; tar -C v/db/_data -cf a.tar .`,
+  {
+    'lies in a volume of its own': 'ends 0 beside new a.tar table; has v/new/_data/table live; gone a.tar',
+    'that the archive lacks fails, and leaves no volume': `ends 2 beside new a.tar other; never 'is now in' out; gone v/new`,
+  },
+)
 
 const { swapScript: swap, prepareScript: prepare, copiesScript: copies } = scripts
 tryCases(
@@ -115,6 +126,7 @@ tryCases('a trial', { ...engine, ...TRIAL_SCRIPTS, begin: beginScript }, BEGUN, 
   'loads nothing beside the socket of a live server': `mkdir shared; perl -MIO::Socket::UNIX -e 'IO::Socket::UNIX->new(Local => "shared/s")'
 ends 1 loading 'touch loaded'; gone loaded t/a.verdict`,
   'has no verdict if the engine is down': 'export BROKEN=version; ends 3 checking 0; gone t/a.verdict',
+  'has no verdict if memory runs out': 'export OOM_KILLED=true; ends 1 checking 0; gone t/a.verdict',
   'has no verdict if its files are gone': 'rm t/a.began; ends 1 checking 10; gone t/a.verdict',
   'fails for the files of a server only if they changed': `for file in PG_VERSION ibdata1; do rm -r v/new; put $file/$file x
 unpacking $file 1 changed; verdict failed; done; unpacking ibdata1 1; verdict passed`,

@@ -70,11 +70,14 @@ it.each([
     [...SERVER, 'table b|799'],
     'passed: 1801 rows, but not whole: table b has 799 of its 800 rows',
   ],
+  ['a row more', [...SERVER, 'table b|801'], 'passed: 1803 rows, but table b has 801 rows, and had 800'],
   ['other content', [...SERVER, 'table b|800|9'], 'passed: 1802 rows, but table b has another checksum'],
   ['an unreadable table', [...SERVER, 'table b|?'], 'passed: 1002 rows, but table b could not be checked'],
   ['another password', [...SERVER, 'account app||2'], 'not whole: account app has another password'],
   ['no login', without('login'), 'not whole: app cannot log in over TCP'],
   ['no password', without('password'), 'not whole: the server wanted a password'],
+  ['half', [...without('table b'), 'table a|901'], 'passed: 901 rows, but not whole: .*'],
+  ['a row less than half', [...without('table b'), 'table a|900'], 'failed'],
   ['less than half', without('table a'), 'failed'],
 ])('a trial judges a copy with %s', async (_, copy, verdict) => {
   expect(await backUp(SERVER)).toMatch(/^megabytes \d+\ncount 1802\n$/)
@@ -116,6 +119,20 @@ it('a busy table must be there, with most of its rows', async () => {
   expect(await tryCopy(['table a|10', 'table c|9000'])).toContain(
     'table a has 10 of its 9000 rows; table b is missing',
   )
+})
+
+it.each([
+  [3500, 'passed: 3500 rows'],
+  [3499, 'passed: 3499 rows, but not whole: table a has 3499 of its 9000 rows'],
+])('a busy table may lack half of its rows and 1000 more: %i of 9000', async (rows, verdict) => {
+  await backUp(['table a|9000||busy'])
+  expect(await tryCopy([`table a|${rows}`])).toBe(verdict)
+})
+
+it('a copy whose inventory cannot be taken does not pass without a warning', async () => {
+  await backUp(['table a|5'])
+  await runInLoader(TRIAL_SCRIPTS.check)
+  expect(await readVerdict()).toContain('but it could not be compared with the inventory')
 })
 
 it('what the dump lacks is named at once, and by the trial even if an init script has created it', async () => {
