@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { CommandLine } from '../../../src/hosts/commandLine.ts'
-import { type Connect, Unreachable } from '../../../src/hosts/session.ts'
+import { type Connect, type Session, Unreachable } from '../../../src/hosts/session.ts'
 import { exit } from '../../../src/os/exit.ts'
 import { createVirtualClock } from '../../../src/simulator/clock.ts'
 import { connectSimulator } from '../../../src/simulator/connect.ts'
@@ -212,3 +212,20 @@ it('prints the result although the host is lost before its audit log is written'
     err: 'the audit log could not be written on these hosts: m1\n',
   })
 })
+
+it.each([false, true])(
+  'masks what a command prints, and ends with 17 if its end is unknown (--json: %s)',
+  async json => {
+    const { code, out, err } = await cluster.run(io => {
+      const stdout = `password ${io.env['UCP_ADMIN_PASSWORD']}\n`
+      const probe = () => Promise.resolve([{ code: undefined, stdout, stderr: stdout }])
+      const session = { probe, exec: () => Promise.resolve(exit(0)), close: () => Promise.resolve() }
+      const simulation = {
+        connect: () => Promise.resolve(session as unknown as Session),
+        onPlan: () => undefined,
+      }
+      return exec({ ...args, where: 'm1', json }, { ...io, simulation })
+    })
+    expect([code, (out + err).match(/password ‹masked›/g)?.length], out + err).toEqual([17, 2])
+  },
+)

@@ -6,6 +6,9 @@ import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { createSteadyClock } from '../../../src/adapters/terminal/steadyClock.ts'
 import { exec } from '../../../src/cli/commands/exec.ts'
+import { findRunningTask } from '../../../src/cli/commands/execInService.ts'
+import { exit } from '../../../src/os/exit.ts'
+import type { Sessions } from '../../../src/run/runtime.ts'
 import { captureIo } from './captureIo.ts'
 
 it("asks before it changes something in a service's task, and calls no host after a no", async () => {
@@ -37,4 +40,18 @@ stacks: { shop: { files: [shop.yml] } }
   const outcome = await exec({ ...args, '--': ['dropdb', 'shop'] }, io).catch((error: unknown) => error)
   expect([questions, calls]).toEqual([['Run dropdb shop\nin shop_db? [y/N] '], 0])
   expect(outcome).toMatchObject({ exit: 'unanswered' })
+})
+
+const listing = (status: string) => exit(0, `0a1b shop_db.1.x Up 2 minutes (${status})\n`)
+
+it.each([
+  [listing('unhealthy'), listing('healthy'), { host: 'w1', isHealthy: true }],
+  [listing('health: starting'), listing('healthy'), { host: 'w1', isHealthy: true }],
+  [exit(1), listing('unhealthy'), { host: 'w1', isHealthy: false }],
+  [exit(1), exit(0), { exit: 'unreachable' }],
+  [exit(0), exit(0), { exit: 'failed' }],
+])('prefers a healthy task, and says that none runs only if all hosts answer: %#', async (m1, w1, wanted) => {
+  const to = (host: string) => Promise.resolve({ probe: () => Promise.resolve([host === 'm1' ? m1 : w1]) })
+  const task = findRunningTask('shop_db', ['m1', 'w1'], { to } as unknown as Sessions)
+  expect(await task.catch((error: unknown) => error)).toMatchObject(wanted)
 })

@@ -1,10 +1,12 @@
 import { expect, it } from 'vitest'
 import type { Facts } from '../../../../src/plan/fact.ts'
 import type { ValidPlaybook } from '../../../../src/workflow/observe/load.ts'
-import { requireConsent } from '../../../../src/workflow/repair/consent.ts'
+import { type Consent, requireConsent } from '../../../../src/workflow/repair/consent.ts'
 import type { Stage } from '../../../../src/workflow/repair/stages.ts'
 import { captureIo } from '../../../e2e/cli/captureIo.ts'
 import { bare, half, report } from '../../views/sample.ts'
+
+const playbook = { file: 'site.yml', topology: { name: 'site' } } as ValidPlaybook
 
 /** Lists the questions before a later stage, whose plan is the sample's on hosts with these facts. */
 async function listQuestions(facts: Facts): Promise<readonly string[]> {
@@ -12,7 +14,6 @@ async function listQuestions(facts: Facts): Promise<readonly string[]> {
   const question = (text: string) => (questions.push(text.trim()), Promise.resolve('site'))
   const { io } = captureIo('/', { interactive: true, question })
   const stage: Stage = { say: 'add the members', repair: { verb: 'converge' } }
-  const playbook = { file: 'site.yml', topology: { name: 'site' } } as ValidPlaybook
   const consent = { isUnattended: false, hasAgreedToRepair: true, givenUp: [], backupNames: [] }
   await requireConsent(stage, [], report(facts), playbook, consent, io)
   return questions
@@ -21,4 +22,32 @@ async function listQuestions(facts: Facts): Promise<readonly string[]> {
 it('asks again before a later stage only if a step of it cannot be undone', async () => {
   expect(await listQuestions(half)).toEqual([])
   expect(await listQuestions(bare)).toEqual(['1 step cannot be undone. Type site to go on:'])
+})
+
+const giveUp: Stage = { say: '', repair: { verb: 'recover', recipe: 'dc-loss' }, givesUp: ['m2', 'm3'] }
+const restore: Stage = { say: '', repair: { verb: 'restore', set: 'monday' } }
+const windUp: Stage = { say: '', repair: { verb: 'windUp', by: 'apply', command: { verb: 'abandon' } } }
+
+/** Asks before the first of the stages. Without an answer, there is no terminal. */
+function ask(stages: readonly [Stage, ...Stage[]], agreed: Partial<Consent>, answer?: string) {
+  const { io } = captureIo('/', { interactive: !!answer, question: () => Promise.resolve(answer ?? '') })
+  const consent = { isUnattended: !answer, hasAgreedToRepair: false, givenUp: [], backupNames: [], ...agreed }
+  return requireConsent(stages[0], stages, undefined, playbook, consent, io).then(() => consent)
+}
+
+it.each<[string, Stage, Partial<Consent>, string?]>([
+  ['a host that --give-up does not name', giveUp, { givenUp: ['m2'] }],
+  ['another set than --restore names', restore, { backupNames: ['sunday'] }],
+  ['a loss after a mere "y"', giveUp, {}, 'y'],
+  ['a loss because an earlier stage was agreed to', restore, { hasAgreedToRepair: true }, 'n'],
+  ['the end of a run after a "no"', windUp, {}, 'no'],
+])('does not go on to %s', async (_, stage, agreed, answer) => {
+  await expect(ask([stage], agreed, answer)).rejects.toMatchObject({ exit: 'unanswered' })
+})
+
+it('tells a script the flags for all foreseen losses, and takes a typed name for one stage only', async () => {
+  await expect(ask([giveUp, restore], { givenUp: ['m2'] })).rejects.toMatchObject({
+    help: expect.stringMatching(/^bring m3 back.* --give-up m2,m3 --restore monday --yes$/) as string,
+  })
+  expect(await ask([giveUp, restore], {}, 'site')).toMatchObject({ givenUp: ['m2', 'm3'], backupNames: [] })
 })

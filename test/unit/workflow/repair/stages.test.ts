@@ -1,0 +1,32 @@
+import { expect, it } from 'vitest'
+import type { Repair } from '../../../../src/compile/repair.ts'
+import type { StatusReport } from '../../../../src/views/status.ts'
+import { isRepaired, listStages } from '../../../../src/workflow/repair/stages.ts'
+
+const report = (more: object) =>
+  ({ verdict: 'at risk', unreachable: {}, advice: [], ...more }) as unknown as StatusReport
+const advising = (...repairs: Repair[]) => ({ advice: repairs.map(repair => ({ repair })) })
+const windUp = (by: string, verb: string): Repair => ({ verb: 'windUp', by, command: { verb } })
+
+it.each([
+  [true, 'a backup is due', advising({ verb: 'backup create' })],
+  [true, 'm3 is silent', { unreachable: { m3: '' } }],
+  [false, 'another host is silent too', { unreachable: { m2: '', m3: '' } }],
+  [false, 'clients are not served', { verdict: 'down', unreachable: { m3: '' } }],
+  [false, 'their state is unknown', { verdict: 'cannot tell', unreachable: { m3: '' } }],
+  [false, 'a run holds the hosts', { verdict: 'ok', run: { state: 'resumable' } }],
+  [false, 'more than a backup is due', advising({ verb: 'converge' }, { verb: 'backup create' })],
+])('a repair that has given up m3 is done: %s, if %s', (isDone, _, state) => {
+  expect(isRepaired(report(state), ['m3'])).toBe(isDone)
+})
+
+it.each([
+  ['apply', 'resume', 'resumable', ['abandon']],
+  ['apply', 'resume', 'finished', ['resume']],
+  ['apply', 'rollback', 'resumable', []],
+  ['restore', 'resume', 'resumable', ['resume']],
+  ['migrate', 'resume', 'resumable', []],
+])('for a run of %s with the advice %s that is %s, a repair does %j', (by, advised, state, verbs) => {
+  const stages = listStages(report({ run: { id: '1', state }, ...advising(windUp(by, advised)) }))
+  expect(stages.map(({ repair }) => repair)).toEqual(verbs.map(verb => windUp(by, verb)))
+})

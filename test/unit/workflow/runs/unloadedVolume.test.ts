@@ -1,0 +1,25 @@
+import { expect, it } from 'vitest'
+import type { RunReport } from '../../../../src/views/summary.ts'
+import type { StoredRun } from '../../../../src/workflow/runs/runFolder.ts'
+import { adviseOnUnloadedVolume } from '../../../../src/workflow/runs/unloadedVolume.ts'
+
+const script = (name: string, arg: string) => ({ exec: { argv: ['sh', '-c', '', name, arg] } })
+const fill = (volume: string, service: string) => ({
+  id: `restore:${volume}`,
+  run: [script('runbook-volume-hold', service), script('runbook-volume-swap', volume)],
+})
+
+it.each([
+  ['web', 1, /NAME --volume b --to new`.*wait: .*monday --volume c --to new`.*next: runbook resume 1$/],
+  ['web', 2, /next: runbook restore .*monday --volume c --to new$/],
+  ['db', 2, /NAME --volume b,c --to new`\. next: runbook backup list site.yml$/],
+])('advises on a volume of db that fails before one of %s, at attempt %i', (service, attempt, advice) => {
+  const plan = { steps: [fill('a', 'db'), fill('b', 'db'), fill('c', service)] }
+  const origin = { named: 'site.yml', by: { verb: 'restore', set: 'monday', only: { to: 'new' } } }
+  const steps = new Map<string, object>([
+    ['restore:a', { state: 'done' }],
+    ['restore:b', { state: 'failed', attempt, failure: { why: 'exit' } }],
+  ])
+  const report = { run: { steps }, next: 'runbook resume 1' } as unknown as RunReport
+  expect(adviseOnUnloadedVolume({ plan, origin } as unknown as StoredRun, report)?.join(' ')).toMatch(advice)
+})
