@@ -28,6 +28,8 @@ api http://localhost/services 'http://localhost/tasks?${filterParameter({ 'desir
 /** Begins each temporary constraint. A swarm ignores the case of keys, so this differs from a pin and from the user's own. */
 const TEMPORARY = 'NODE.hostname'
 
+const keepOff = (node: HostName): string => `${TEMPORARY}!=${node}`
+
 const listConstraints = ({ TaskTemplate }: ServiceSpec) => TaskTemplate.Placement?.Constraints ?? []
 
 export function listTemporaryConstraints(spec: ServiceSpec): readonly string[] {
@@ -203,11 +205,14 @@ export const outageFact: Fact<{
     const { node } = args as OutageArgs
     const listNames = (isListed: (service: JudgedService) => boolean) =>
       swarm.services.filter(isListed).map(({ workload }) => workload.name)
+    // An abandoned run may have left a constraint against another node, which moves nothing off this one.
+    const isLeaving = (one: JudgedService): boolean =>
+      isMoving(one) && one.temporary.includes(keepOff(node)) && !isStuck(one)
     const missingNode = swarm.isNodeUp ? [] : [`node ${node}`]
     return {
       short: [...missingNode, ...listNames(isShort)],
       starting: [...missingNode, ...listNames(one => isShort(one) && !one.isGivenUp)],
-      leaving: listNames(one => isMoving(one) && !isStuck(one) && (one.hasContainerOnNode || isShort(one))),
+      leaving: listNames(one => isLeaving(one) && (one.hasContainerOnNode || isShort(one))),
       constrained: listNames(canBeFreed),
     }
   },
@@ -224,13 +229,13 @@ function chooseConstraints(
   node: HostName,
 ): readonly string[] {
   const otherNodes = activeNodes.filter(({ hostname }) => hostname !== node)
-  if (isAwaited && canMove(workload, otherNodes)) return [`${TEMPORARY}!=${node}`]
+  if (isAwaited && canMove(workload, otherNodes)) return [keepOff(node)]
   const { placement: spec, hasVolume } = workload
   if (!hasVolume || spec.Mode.Global || findPin(spec) || namesNode(spec)) return []
   if (hosts.length === 1) return [`${TEMPORARY}==${node}`]
   return otherNodes
     .filter(({ hostname }) => !hosts.includes(hostname))
-    .map(({ hostname }) => `${TEMPORARY}!=${hostname}`)
+    .map(({ hostname }) => keepOff(hostname))
 }
 
 const requestConstraints = ({ live }: JudgedService, constraints: readonly string[]): string =>

@@ -101,3 +101,8 @@ it.each([
 ])('a reboot waits for %s', (_, service, awaited) => {
   expect(outageFact.parse(describeSwarm(service), OUTAGE)).toMatchObject(awaited)
 })
+
+it('a reboot does not wait for a service that an abandoned run has only moved off another node', () => {
+  const swarm = describeSwarm({ stack: 'former', rules: ['NODE.hostname!=w2'] })
+  expect(outageFact.parse(swarm, OUTAGE)).toMatchObject({ leaving: [] })
+})
