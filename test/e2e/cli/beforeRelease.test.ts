@@ -101,6 +101,14 @@ it('resume --replan asks before it starts a command whose end nobody recorded', 
   expect([(await site.type('runbook resume', 'yes')).code, countStarts()]).toEqual([0, 3])
 })
 
+it('a plan says that a command may have run if its release has failed without seeing its end', async () => {
+  await release('broken')
+  expect(await plan(' --set tag=broken')).not.toContain('may have run')
+  const text = 'the command of service web was cut off, because its node was lost or drained'
+  Object.assign(getStack()?.records?.['2_failed'] ?? {}, { text })
+  expect(await plan(' --set tag=broken')).toContain('may have run in release 2')
+})
+
 it('resume --replan does not repeat the command of a release that failed after it', async () => {
   const servicesBefore = structuredClone(getStack()?.services)
   expect((await release('crash')).code).toBe(exits.failed)

@@ -919,3 +919,43 @@
   wrong: if ((await isPublic(source, names.source)) !== false) return undefined
   test: imageCopy/proof.test.ts
   title: is taken for private if its registry hides it
+
+- name: a trial of MariaDB or MySQL tries root's login in place of the application's
+  area: restore
+  blind: true
+  right: log_in "$app_user" "$app_password" >/dev/null || echo 'login MARIADB_USER or MYSQL_USER'
+  wrong: log_in root "$root_password" >/dev/null || echo 'login MARIADB_USER or MYSQL_USER'
+  test: databaseGuards.test.ts
+  title: login only if its own password works
+
+- name: after a failed release, a command whose end nobody saw is started again without a question or a note
+  area: guards
+  blind: true
+  right: const failure = SEEN_FAILURE.test(reason)
+  wrong: const failure = hasReleaseFailed || SEEN_FAILURE.test(reason)
+  test: cli/beforeRelease.test.ts
+  title: has failed without seeing its end
+
+- name: a database that waits for the node with its volume loses its temporary pin
+  area: guards
+  blind: true
+  right: temporary.length > 0 && !(workload.hasVolume && isUnplaced)
+  wrong: temporary.length > 0 && (workload.hasVolume || !isUnplaced)
+  test: nodeOutage.test.ts
+  title: leaves the pin of a service that waits
+
+- name: a drill counts a test write that could not be checked as still there
+  area: status
+  blind: true
+  right: "const there = result?.ok === true ? true : result?.detail === 'absent' ? false : null"
+  wrong: const there = result?.ok === true || result?.detail !== 'absent'
+  test: verifyWrites.test.ts
+  title: a test write is recorded as there
+
+- name: a repeated restore keeps the earlier copy of a volume although files were deleted from it
+  area: restore
+  blind: true
+  right: changed=$(find "$live" -cnewer "$mark" -print -quit)
+  wrong: changed=$(find "$live" -type f -cnewer "$mark" -print -quit)
+  test: volumes/scripts.test.ts
+  title: if a file was deleted from it since

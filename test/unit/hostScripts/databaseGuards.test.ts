@@ -46,6 +46,9 @@ export MYSQL_USER=app MYSQL_PASSWORD=own; ends 0 dump; says '^.own.*user=app'; n
   'is not dumped without the list of its accounts': `export BROKEN='select table_name'; ends 1 dump`,
   'is not checked without the list of its tables': `export BROKEN='CHECK TABLE'; ends 1 bash bin/check`,
   'is not counted as empty without the list of its tables': `export BROKEN='group_concat('; ends 1 count`,
+  "lists the application's login only if its own password works": `stub mariadb 'case $* in *--user=app*) [ "$MYSQL_PWD" = own ] ;; esac'
+export MYSQL_USER=app MYSQL_PASSWORD=own; ends 0 inventory; says 'login MARIADB_USER'
+MYSQL_PASSWORD=other; ends 0 inventory; says 'login root'; never 'login MARIADB_USER' out`,
   'drops what was there before it loads': `echo row | load; [ "$(tail -n 2 sent)" = 'statement;\nrow' ]`,
   'fails its check if any table has an error': `export REPORT='b\tcheck\tstatus\tOK\n'; check; REPORT="a\tcheck\tError\tbad\n$REPORT"; ends 2 check`,
 })

@@ -38,6 +38,7 @@ function describeSwarm({
   rules = [''],
   update = '',
   onNode = 'w1 app',
+  status = { State: 'running' },
 }) {
   const Spec = {
     Name: 'app',
@@ -48,11 +49,11 @@ function describeSwarm({
       Placement: { Constraints: rules.filter(Boolean) },
     },
   }
-  const running = { ServiceID: 'app', DesiredState: 'running', Status: { State: 'running' } }
+  const task = { ServiceID: 'app', DesiredState: 'running', Status: status }
   const ready = { Spec: { Availability: 'active' }, Status: { State: 'ready' } }
   const answers = [
     [{ ID: 'app', Version: { Index: 1 }, Spec, UpdateStatus: { State: update } }],
-    hosts.map(ID => ({ ID, NodeID: ID, ...running })),
+    hosts.map(ID => ({ ID, NodeID: ID, ...task })),
     ['w1', 'w2', 'w3'].map(ID => ({ ID, Description: { Hostname: ID }, ...ready })),
   ]
   return exitWithLines([...answers.map(answer => JSON.stringify(answer)), onNode])
@@ -85,6 +86,12 @@ it.each([
     "keeps the user's constraints",
     { rules: ['node.hostname!=w3', ...MOVING.rules] },
     '["node.hostname!=w3"]',
+  ],
+  [
+    'free',
+    'leaves the pin of a service that waits for the node with its volume',
+    { rules: ['NODE.hostname==w1'], mounts: VOLUME, status: UNPLACED },
+    undefined,
   ],
 ])('%s %s', (change, _, service, constraints) => {
   const requests = outageRequestsFact.parse(describeSwarm(service), { ...OUTAGE, change })

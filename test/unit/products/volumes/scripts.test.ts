@@ -182,6 +182,7 @@ describe('a swap that is made again', () => {
     mkdirSync(join(table('app.restoring'), '..'), { recursive: true })
     writeFileSync(table('app.restoring'), 'of the set')
     expect((await sh.run(scripts.swapScript, ['app', 'app.restoring', 'shop', restore])).code).toBe(0)
+    expect(readdirSync(join(table('app'), '..'))).toContain('table')
     expect(readFileSync(table('app'), 'utf8')).toBe('of the set')
   }
 
@@ -201,6 +202,12 @@ describe('a swap that is made again', () => {
     writeFileSync(table('app'), 'newer')
     await swap('first')
     expect(readSetAside()).toEqual(['newer'])
+  })
+
+  it('replaces that copy if a file was deleted from it since', async () => {
+    await setTimeout(20)
+    rmSync(table('app'))
+    await swap('first')
   })
 
   it('leaves a copy that is uncounted from a count that fails until one that passes', async () => {
