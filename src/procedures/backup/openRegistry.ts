@@ -1,13 +1,16 @@
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import { type Finding, createFinding } from '../../findings/finding.ts'
+import { getProperty } from '../../os/text.ts'
 import { checkHolds } from '../../plan/check.ts'
 import { lookUpAnswer, type Facts, isBeforeFirstQuery } from '../../plan/fact.ts'
 import type { Check, HostName } from '../../plan/step.ts'
-import type { BackupSpec, RegistrySpec, Topology } from '../../playbook/topology.ts'
+import type { BackupSpec, RegistrySpec, StorageSpec, Topology } from '../../playbook/topology.ts'
 import { type BackupSet, nameStorage } from '../../products/backupSets/backupSet.ts'
 import { getStorageFolder } from '../../products/registry/config.ts'
 import { registryMemberQuery } from '../../products/registry/facts.ts'
-import { findOutdatedNfsExport, toNfsUrl } from '../../products/registry/mount.ts'
+import { findOutdatedNfsExport, sharedMountQuery, toNfsUrl } from '../../products/registry/mount.ts'
+import { registryPaths } from '../../products/registry/paths.ts'
+import { getDesiredStorageLocation } from '../../products/registry/rollout.ts'
 import { runningQuery } from '../../products/registry/running.ts'
 
 /** What to back up of the open-source registry, and from which of its hosts. */
@@ -26,6 +29,40 @@ function imageBackupMethod({ storage, backup }: Topology): BackupSpec['images'] 
   return backup?.images ?? (getStorageFolder(storage) === undefined ? undefined : { kind: 'copy' })
 }
 
+/** Returns the folder or bucket that all running members have loaded, if the topology names another. */
+function findOtherServedLocation(topology: Topology, facts: Facts): string | undefined {
+  const { registry: spec } = topology
+  if (!spec || spec.mirrorOf) return undefined
+  const locations = spec.hosts.flatMap(host => lookUpAnswer(runningQuery(spec, host), facts)?.storage ?? [])
+  const [location] = locations
+  if (!location || locations.some(other => other !== location)) return undefined
+  return location === getDesiredStorageLocation(topology, spec) ? undefined : location
+}
+
+/** Returns the folder or export that the members serve, if the topology names another folder, or a bucket. */
+function findServedStorage(topology: Topology, facts: Facts): StorageSpec | undefined {
+  const path = /^rootdirectory "([^"\\]+)"$/.exec(findOtherServedLocation(topology, facts) ?? '')?.[1]
+  if (path === undefined) return undefined
+  const hosts = topology.registry?.hosts ?? []
+  if (path === registryPaths.data && hosts.length === 1) return { kind: 'local' }
+  const mounts = hosts.map(host => getProperty(lookUpAnswer(sharedMountQuery(host), facts), 'now'))
+  const mount = mounts.find(one => getProperty(one, 'type') === 'nfs')
+  const source = getProperty(mount, 'source')
+  const isExport = path === registryPaths.shared && typeof source === 'string'
+  return isExport ? { kind: 'nfs', url: toNfsUrl(source) } : { kind: 'path', path }
+}
+
+/** Gives a backup the storage that the members serve while an edit waits. Returns the same object if none does. */
+export function withServedStorage(topology: Topology, facts: Facts): Topology {
+  const { backup } = topology
+  const storage = findServedStorage(topology, facts)
+  if (!storage || !backup) return topology
+  // Beside a bucket, `elsewhere` says how that bucket is kept safe, which has no images yet.
+  const isAboutBucket =
+    backup.images?.kind === 'elsewhere' && getStorageFolder(topology.storage) === undefined
+  return { ...topology, storage, backup: isAboutBucket ? { ...backup, images: { kind: 'copy' } } : backup }
+}
+
 /**
  * Plans the backup of the open-source registry, or returns undefined if there is none to back up.
  * Mirrors are never backed up. A registry next to a swarm is backed up only if the playbook sets `backup.images`.
@@ -37,12 +74,13 @@ export function planRegistryBackup(topology: Topology, facts: Facts): RegistryBa
   if (getClusterSpec(topology) && backup?.images === undefined) return undefined
   const stateOf = (host: HostName) => lookUpAnswer(registryMemberQuery(spec, host), facts)
   const endpointOf = (host: HostName) => lookUpAnswer(runningQuery(spec, host), facts) ?? undefined
+  const writable = spec.hosts.filter(member => stateOf(member)?.serves && !stateOf(member)?.readOnly)
+  // Only a member whose mount was read tells which export the set is made of.
+  const isStorageKnown = (host: HostName) =>
+    storage.kind !== 'nfs' || lookUpAnswer(sharedMountQuery(host), facts) !== undefined
   // A member that has not been restarted since an edit of the playbook still answers at its former port or scheme.
   const host =
-    spec.hosts.find(member => stateOf(member)?.serves && !stateOf(member)?.readOnly) ??
-    spec.hosts.find(endpointOf) ??
-    spec.hosts[0] ??
-    ''
+    writable.find(isStorageKnown) ?? writable[0] ?? spec.hosts.find(endpointOf) ?? spec.hosts[0] ?? ''
   // The images come from the export that is mounted, also while an edit of the storage waits.
   const outdatedExport = findOutdatedNfsExport(topology, facts, host)
   return {
@@ -89,7 +127,14 @@ export function checkRegistryBackup(topology: Topology, facts: Facts): readonly 
     const help = 'repair the registry first, as `runbook status FILE` advises; then make a new backup'
     return [createFinding('RB0538', ['backup'], message, help)]
   }
-  if (getStorageFolder(storage) !== undefined) return []
+  const served = findOtherServedLocation(topology, facts) ?? ''
+  const isStillInBucket = /^(bucket|container) /.test(served)
+  if (getStorageFolder(storage) !== undefined) {
+    if (!isStillInBucket || source?.images.kind !== 'copy') return []
+    const message = `the images cannot be copied, since the members still serve them from ${served}`
+    const help = "apply the edit of 'storage' first, or take it back"
+    return [createFinding('RB0521', ['storage'], message, help)]
+  }
   const kind = backup?.images?.kind
   const help = "write 'snapshot' or 'elsewhere' under 'backup.images'"
   if (kind === 'copy') {

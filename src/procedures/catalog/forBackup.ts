@@ -104,7 +104,7 @@ function listQueriesOfBackedUpProducts(topology: Topology): readonly FactRef[] {
   return products
     .filter(product => names.includes(product.name) && product.wanted(topology))
     .flatMap(product => product.listPlanningQueries(topology))
-    .concat(registry && topology.storage.kind === 'nfs' ? registry.hosts.map(sharedMountQuery) : [])
+    .concat(registry?.hosts.map(sharedMountQuery) ?? [])
     .concat(listHostsWithServiceData(topology).map(machineQuery))
     .concat(topology.backup?.restic ? listBackupRecordQueries(topology) : [])
 }

@@ -1,6 +1,7 @@
 import { usedHosts } from '../../compile/usedHosts.ts'
 import { means } from '../../findings/finding.ts'
 import { listInvolvedHosts } from '../../plan/namedHosts.ts'
+import { withServedStorage } from '../../procedures/backup/openRegistry.ts'
 import { chooseBaseline, type Planned } from '../observe/appliedPlaybook.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
 import type { Purpose } from '../observe/readHosts.ts'
@@ -31,7 +32,11 @@ export async function planTowardBaseline(
   const isTowardBaseline = TOWARD_BASELINE.includes(purpose) || by?.verb === 'converge'
   if (!isTowardBaseline || movesVolume) return asWritten
   const { playbook, hosts } = asWritten
-  const baseline = await chooseBaseline(playbook, hosts.observation, hosts)
+  const chosen = await chooseBaseline(playbook, hosts.observation, hosts)
+  const baseline =
+    purpose === 'backup'
+      ? { ...chosen, topology: withServedStorage(chosen.topology, hosts.observation.facts) }
+      : chosen
   if (baseline.topology === playbook.topology) {
     const findings = baseline.findings?.filter(finding => !playbook.findings?.includes(finding)) ?? []
     const observation = { ...hosts.observation, findings: [...hosts.observation.findings, ...findings] }
