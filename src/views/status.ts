@@ -63,6 +63,8 @@ export interface StatusReport extends MachineReport {
   /** The keys in which the playbook differs from what was applied. */
   readonly unapplied?: readonly string[]
   readonly edit?: Edit
+  /** The steps that would be due even without the edit. */
+  readonly driftBesideEdit?: MachineReport['drift']
   /** The releases that a restore has taken back, each as `IMAGE of SERVICE`. */
   readonly lostReleases?: readonly string[]
   readonly freeze?: { readonly by: string; readonly since: string; readonly reason: string }

@@ -303,8 +303,9 @@ function renderFooter(
   room: number,
 ): readonly string[] {
   const notes = report.findings.filter(({ severity }) => severity !== 'error')
-  const changes = report.drift.filter(({ will }) => will === 'run')
-  const unchecked = report.drift.length - changes.length
+  const steps = report.driftBesideEdit ?? report.drift
+  const changes = steps.filter(({ will }) => will === 'run')
+  const unchecked = steps.length - changes.length
   const drift = changes[0]
     ? `${pluralize(changes.length, 'change')} (${changes[0].title}${changes.length > 1 ? ', ...' : ''})`
     : unchecked === 0
@@ -317,6 +318,7 @@ function renderFooter(
     (report.verdict === 'at risk' && changes.length > 0 && Object.keys(report.unreachable).length === 0)
   const summary = [
     ...(showsDrift && !report.edit ? [`Drift: ${drift}`] : []),
+    ...(showsDrift && report.driftBesideEdit ? [`Drift beside the edit: ${drift}`] : []),
     ...(report.verdict === 'ok' && ofNotes ? [ofNotes] : []),
   ]
   const more = style.dim(`more: ${command} --verbose`)

@@ -25,7 +25,7 @@ import {
 import type { TryNewPlan } from '../runs/outdated.ts'
 import { type AdviceContext, adviseOnCluster } from './advice.ts'
 import { findCauses } from './causes.ts'
-import type { StatusContext } from './observeCluster.ts'
+import { listDrift, type StatusContext } from './observeCluster.ts'
 import { describeMachines, toReportedFinding } from './machines.ts'
 import { readRunState } from './unfinishedRun.ts'
 
@@ -94,12 +94,21 @@ export async function reportStatus(
     causes: verdict === 'ok' ? [] : await findCauses(context, machines, advice),
     ...reportBackups(context, Date.parse(machines.at)),
     ...(edit && { edit, unapplied: edit.keys }),
+    ...reportDriftBesideEdit(context),
     ...(lostReleases.length > 0 && { lostReleases }),
     ...describeFreeze(context),
     ...(overdue.length > 0 && { overdue }),
     advice,
     next: advice.flatMap(({ next }) => next),
   }
+}
+
+/** The steps that are due toward the baseline are not the edit's, provided that the baseline leaves all of the edit out. */
+function reportDriftBesideEdit({ playbook, observation }: StatusContext) {
+  const { edit, takenKeys = [] } = playbook.baseline ?? {}
+  if (!edit || edit.is === 'half applied' || takenKeys.length > 0 || edit.keys.includes('absent')) return {}
+  const driftBesideEdit = listDrift(observation).filter(({ will }) => will === 'run')
+  return driftBesideEdit.length > 0 ? { driftBesideEdit } : {}
 }
 
 function reportBackups({ playbook: { topology }, facts }: StatusContext, nowMs: number) {

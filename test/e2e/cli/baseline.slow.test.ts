@@ -70,6 +70,18 @@ it.each([
   const report = await site.readStatus()
   expect(report).toMatchObject({ verdict: 'ok', edit: { is: 'waiting', keys: [key] }, unapplied: [key] })
   expect(listChanges(report)).toEqual([])
+  expect(report).not.toHaveProperty('driftBesideEdit')
+})
+
+it('shows the lost file of a running balancer beside a waiting edit', async () => {
+  const site = await openSite('registry-ha')
+  site.edit('  users:', '  port: 5001\n  users:')
+  expect((await site.run('status')).text).not.toContain('Drift')
+  Reflect.deleteProperty(site.simulation.hosts['lb1']?.files ?? {}, '/etc/haproxy/haproxy.cfg')
+  expect((await site.run('status')).text).toContain(
+    'Drift beside the edit: 1 change (Configure haproxy on lb1)',
+  )
+  expect(await site.readStatus()).toMatchObject({ driftBesideEdit: [{ step: 'loadBalancer.configure@lb1' }] })
 })
 
 it('takes each section of a half-applied edit as the hosts have it', async () => {
