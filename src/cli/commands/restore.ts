@@ -65,18 +65,13 @@ export async function restore(args: RestoreArgs, io: Io): Promise<number> {
       requireClusterName(report, `This restores set ${backupName}${hint}`, { ...args, brief }, io),
   }
   let skippedHosts: readonly string[] = []
-  let kinds: readonly string[] = []
   const onPlan = (report: PlanReport): void => {
-    kinds = listPendingSteps(report).map(({ kind }) => kind)
     skippedHosts = report.plan.without?.hosts ?? []
     args.onPlan?.(report)
   }
   const { code, steps } = await planAndRun(request, { ...args, onPlan }, io)
   const isPartial = (only?.repository ?? only?.path) !== undefined
   if (code !== exits.ok || steps === 0 || args.dryRun || isPartial) return code
-  if (kinds.includes('restore.ucp'))
-    io.err('UCP was restored: every user must download a new client bundle.\n')
-  if (kinds.includes('restore.dtr')) io.err('DTR was restored: download its vulnerability database again.\n')
   io.err(
     playbook.topology.ucp && !only
       ? 'Watch the cluster for 15 minutes, then make a new backup.\n'

@@ -22,6 +22,22 @@ import {
 /** A mark for lost data ends when its volume or service is restored whole. */
 const KINDS_THAT_END_NO_MARK = ['restore.path', 'restore.repository', 'restore.images']
 
+/** What people have to do after a restore, by the kind of step. */
+const REMINDERS = new Map([
+  ['restore.ucp', 'UCP was restored: every user must download a new client bundle.'],
+  ['restore.dtr', 'DTR was restored: download its vulnerability database again.'],
+])
+
+/** Reads the journal, as an earlier attempt of a resumed run may have done the step. */
+function listReminders({ at, plan }: Pick<StoredRun, 'at' | 'plan'>): readonly string[] {
+  const hasRun = (id: string): boolean =>
+    readRunJournal(at).events.some(event => event.kind === 'op-started' && event.step === id)
+  return plan.steps.flatMap(({ id, kind }) => {
+    const reminder = REMINDERS.get(kind)
+    return reminder !== undefined && hasRun(id) ? [reminder] : []
+  })
+}
+
 function mayLoseImages({ by: command }: RunOrigin): boolean {
   const isFullRestore = command?.verb === 'restore' && !command.only
   const isRiskyRecovery = command?.verb === 'recover' && RECIPES_THAT_MAY_LOSE_IMAGES.includes(command.recipe)
@@ -54,6 +70,7 @@ export async function concludeRun(
     const { concludeBackup } = await import('../backups/afterBackup.ts')
     await concludeBackup(file, by?.verb === 'backup' ? by.set : undefined, io, plan.without?.hosts)
   }
+  if (by?.verb === 'restore') for (const reminder of listReminders({ at, plan })) io.err(`${reminder}\n`)
   if (by?.verb === 'restore' && by.only?.repository !== undefined) {
     const { checkRestoredRepository } = await import('../backups/repository.ts')
     const skippedHosts = plan.without?.hosts ?? []

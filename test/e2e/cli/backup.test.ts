@@ -400,8 +400,12 @@ it('builds the cluster from it when all is gone: same tags, login works, a secon
   expect(restored.out).toMatch(/minimal: done/)
   expect(restored.code).toBe(0)
   expect((cluster.simulation.shared['dtr'] as { tags: unknown }).tags).toEqual(TAGS)
+  const run = /run (\S+) begins/.exec(restored.out + restored.err)?.[1] ?? ''
+  const resumed = await cluster.run(io => resume({ run, output: 'plain', parallel: 4, runsDir: 'runs' }, io))
+  expect(resumed.err).toMatch(/UCP was restored: .*\nDTR was restored: /)
   const again = await cluster.run(io => restore(back, io))
   expect(again.out).toMatch(/done, 0 changes/)
+  expect(again.err).not.toContain('was restored')
   const applied = await cluster.run(io =>
     apply(
       { ...common, dryRun: false, prune: false, yes: true, replan: false, onFailure: 'stop' } as never,
