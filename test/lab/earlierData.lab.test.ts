@@ -1,6 +1,8 @@
+import { spawn } from 'node:child_process'
 import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { parseDocument } from 'yaml'
 import { offerFromDebian } from './archive.ts'
@@ -22,6 +24,9 @@ if (reason !== undefined) console.warn(`skipped: this machine cannot carry a lab
 const HOSTS = { unused: true, release: 'bookworm' } as const
 const UPLOADS = "cd $(docker volume inspect --format '{{.Mountpoint}}' shop_uploads)"
 const REQUEST_TIMEOUT_MS = 10_000
+/** Starts its arguments every 400 ms until its input ends. Node stands still while it starts a program, which would fail etcd's client. */
+const REPEAT = `while read -rt 0.4; (($? > 128)); do { timeout ${REQUEST_TIMEOUT_MS / 1000} "$@" </dev/null || echo failed; } & done; wait`
+const ORDER = 'insert into orders values (gen_random_uuid()) returning note'
 const SERVICES = ['db', 'web', 'etcd'] as const
 type Service = (typeof SERVICES)[number]
 
@@ -34,19 +39,25 @@ describe.skipIf(reason !== undefined)('volumes and etcd that d4e1e101 has built 
   let backedUp: { readonly orders: string | undefined; readonly keys: readonly string[] }
   const acknowledgedOrders: string[] = []
 
+  const psql = (sql: string) => ['psql', `postgres://shop@${site.lab.host('w1').address}/shop`, '-qAtc', sql]
+
   /** Returns undefined if the request fails. */
   async function askDatabase(sql: string): Promise<string | undefined> {
-    const url = `postgres://shop@${site.lab.host('w1').address}/shop`
-    const { code, out } = await command(['psql', url, '-qAtc', sql], { timeoutMs: REQUEST_TIMEOUT_MS })
+    const { code, out } = await command(psql(sql), { timeoutMs: REQUEST_TIMEOUT_MS })
     return code === 0 ? out.trim() : undefined
   }
   const sumOrders = () =>
     askDatabase("select md5(string_agg(note, '' order by note)) from orders where note like 'old%'")
 
-  async function placeOrder(): Promise<string | undefined> {
-    const note = await askDatabase('insert into orders values (gen_random_uuid()) returning note')
-    if (note !== undefined) acknowledgedOrders.push(note)
-    return note
+  /** Returns the note of each order, or undefined for one that failed. */
+  async function orderDuring(work: Promise<unknown>): Promise<readonly (string | undefined)[]> {
+    const client = spawn('bash', ['-c', REPEAT, 'bash', ...psql(ORDER)], {
+      stdio: ['pipe', 'pipe', 'ignore'],
+    })
+    const [printed] = await Promise.all([text(client.stdout), work.finally(() => client.stdin.end())])
+    const lines = printed.split('\n').filter(Boolean)
+    acknowledgedOrders.push(...lines.filter(line => line !== 'failed'))
+    return lines.map(line => (line === 'failed' ? undefined : line))
   }
 
   function readPage(): Promise<string | undefined> {
@@ -67,18 +78,19 @@ describe.skipIf(reason !== undefined)('volumes and etcd that d4e1e101 has built 
 
   /** Runs this version under three clients. Only the requests to `interrupted` may fail, and the plan must say so. */
   async function typeUnderClients(line: string, interrupted?: Service): Promise<string> {
-    const requests: Promise<(string | undefined)[]>[] = []
-    const timer = setInterval(() => requests.push(Promise.all([placeOrder(), readPage()])), 400)
+    const requests: Promise<string | undefined>[] = []
+    const timer = setInterval(() => requests.push(readPage()), 400)
     const run = type(line)
-    const traffic = await etcd.during(line, () => run).finally(() => clearInterval(timer))
-    const answers = await Promise.all(requests)
+    const writing = etcd.during(line, () => run).finally(() => clearInterval(timer))
+    const [traffic, orders] = await Promise.all([writing, orderDuring(writing)])
+    const pages = await Promise.all(requests)
     const failed = {
-      db: answers.filter(([order]) => order === undefined).length,
-      web: answers.filter(([, page]) => page === undefined).length,
+      db: orders.filter(order => order === undefined).length,
+      web: pages.filter(page => page === undefined).length,
       etcd: traffic.failed,
     }
     console.info(
-      `${line}: of ${2 * answers.length + traffic.writes} requests failed ${JSON.stringify(failed)}`,
+      `${line}: of ${orders.length + pages.length + traffic.writes} requests failed ${JSON.stringify(failed)}`,
     )
     const printed = await run
     if (interrupted) expect.soft(printed).toMatch(new RegExp(`interrupts: .*${interrupted}\\b`))
@@ -88,7 +100,8 @@ describe.skipIf(reason !== undefined)('volumes and etcd that d4e1e101 has built 
         line,
       )
       .toEqual([])
-    expect.soft(answers.at(-1), `after ${line}`).not.toContain(undefined)
+    expect.soft(orders.length, `orders during ${line}`).toBeGreaterThan(0)
+    expect.soft([await askDatabase(ORDER), pages.at(-1)], `after ${line}`).not.toContain(undefined)
     return printed.replaceAll(/\s+/g, ' ')
   }
 
@@ -143,7 +156,10 @@ describe.skipIf(reason !== undefined)('volumes and etcd that d4e1e101 has built 
     folder = mkdtempSync(join(tmpdir(), 'runbook-release-'))
     await buildCommit('d4e1e101', folder)
     site = await raiseExample('volumes.yml', HOSTS)
-    etcd = new EtcdClient(site.lab.hosts.map(({ address }) => address))
+    etcd = new EtcdClient(
+      site.lab.hosts.map(({ address }) => address),
+      1000,
+    )
     declareAsReleased(join(folder, 'playbooks'))
     await supplyHosts()
     await runRelease('apply')

@@ -21,10 +21,13 @@ const encode = (text: string): string => Buffer.from(text).toString('base64')
 export class EtcdClient {
   readonly acknowledged: string[] = []
   readonly #addresses: readonly string[]
+  readonly #countEveryMs: number
   #count = 0
 
-  constructor(addresses: readonly string[]) {
+  /** @param countEveryMs how often it asks which members are up */
+  constructor(addresses: readonly string[], countEveryMs = WRITE_EVERY_MS) {
     this.#addresses = addresses
+    this.#countEveryMs = countEveryMs
   }
 
   /** Writes 20 times a second while `work` runs, and prints what it saw. */
@@ -32,13 +35,13 @@ export class EtcdClient {
     const writes: Promise<number | undefined>[] = []
     const counts: Promise<number>[] = []
     const times = [Date.now()]
-    const timer = setInterval(() => {
-      writes.push(this.#write())
-      counts.push(this.#countUp())
-    }, WRITE_EVERY_MS)
+    const timers = [
+      setInterval(() => writes.push(this.#write()), WRITE_EVERY_MS),
+      setInterval(() => counts.push(this.#countUp()), this.#countEveryMs),
+    ]
     await work()
       .then(() => sleep(1000))
-      .finally(() => clearInterval(timer))
+      .finally(() => timers.forEach(clearInterval))
     const ends = await Promise.all(writes)
     times.push(...ends.filter(end => end !== undefined).sort((a, b) => a - b))
     const traffic = {
