@@ -56,7 +56,7 @@ export const suites: readonly Suite[] = [
   { id: 'from-git', tier: 'release', minutes: 2, command: '.ci/from-git', runsAlone: true },
 
   ...defineGroup('sim', [
-    ['planted', 'release', 32, 'tsx test/simulation/planted/planted.ts'],
+    ['planted', 'release', 23, 'tsx test/simulation/planted/planted.ts'],
     ['sweep', 'night', 20, `${bundled} test/simulation/sweep/sweep.ts`, { tierArgs: ['--all'] }],
     ['pairs', 'night', 3, `${bundled} test/simulation/sweep/pairs.ts`],
     ['matrix', 'night', 5, `${bundled} test/simulation/matrix/matrix.ts`],
@@ -91,7 +91,7 @@ export const suites: readonly Suite[] = [
     ['package', 'release', 4, runLabFiles('executable'), longAlone],
     ['patroni', 'release', 40, runLabFiles('patroni'), long],
     ['galera', 'release', 26, runLabFiles('galera'), long],
-    ['earlier-versions', 'release', 24, runLabFiles('newestVersion earlierData'), long],
+    ['earlier-versions', 'release', 30, runLabFiles('newestVersion earlierData'), long],
     ['restore', 'release', 20, runLabFiles('apply totalLossRegistry'), long],
     ['volumes', 'release', 17, runLabFiles('volumes folders'), long],
     ['quorum', 'release', 15, runLabFiles('quorum'), long],
@@ -113,7 +113,7 @@ export const suites: readonly Suite[] = [
     [
       'database-servers',
       'rotation',
-      25,
+      45,
       `test/lab/databaseServers/run.sh ${runLabFiles('databaseServers')}`,
       long,
     ],
