@@ -26,6 +26,8 @@ export interface Round {
 }
 
 const NIGHTS = 3
+/** Deals suites to the nights there and back, so that no night always gets the longest. */
+const DEALING = [0, 1, 2, 2, 1, 0]
 const DAY_MS = 86_400_000
 
 /** One lab for each lane. */
@@ -57,7 +59,7 @@ function listNightSuites(suites: readonly Suite[], night: number): readonly Suit
   const rotating = sortLongestFirst(suites.filter(({ tier }) => tier === 'rotation' || tier === 'release'))
   return [
     ...suites.filter(({ tier }) => tier === 'night'),
-    ...rotating.filter((_, i) => i % NIGHTS === night),
+    ...rotating.filter((_, i) => DEALING[i % DEALING.length] === night),
   ]
 }
 

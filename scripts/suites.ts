@@ -113,7 +113,7 @@ export const suites: readonly Suite[] = [
     [
       'database-servers',
       'rotation',
-      45,
+      50,
       `test/lab/databaseServers/run.sh ${runLabFiles('databaseServers')}`,
       long,
     ],
