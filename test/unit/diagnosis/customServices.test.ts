@@ -15,6 +15,7 @@ import { machineQuery } from '../../../src/os/facts.ts'
 import { factKey } from '../../../src/plan/fact.ts'
 import type { Json } from '../../../src/plan/step.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
+import { planColdStart } from '../../../src/procedures/customServices/coldStart.ts'
 import { planRecordingClusterId } from '../../../src/procedures/customServices/identity.ts'
 import { planMemberChanges } from '../../../src/procedures/customServices/membership.ts'
 import { serviceDataQuery } from '../../../src/products/customServices/data.ts'
@@ -186,6 +187,22 @@ it.each([
   const { first, last, findings } = planMemberChanges({ prune: true } as Topology, ...observed)
   const kinds = [...first.map(({ kind }) => kind), ...last.map(({ kind }) => `${kind} last`)]
   expect([...kinds, ...findings.map(({ code }) => code)].join(' ').replaceAll('service.', '')).toBe(changes)
+})
+
+it('removes a wiped member only if it has not become healthy since the plan', () => {
+  const observed = observe(
+    'up up empty',
+    { 'members.list': 'a', 'members.add': 'b', 'members.remove': 'c' },
+    'n1 n2 n3',
+  )
+  const [removal] = planMemberChanges({} as Topology, ...observed).first
+  expect(removal?.onlyFor).toMatchObject([{ host: 'n3', is: { healthy: true } }])
+})
+
+it('ends a cold start only when every member is healthy', () => {
+  const [step] = planColdStart(...observe('stopped stopped stopped', { bootstrap: 'found' }))
+  const healthChecks = step?.goal.filter(({ fact }) => fact === 'service.health')
+  expect(healthChecks?.map(({ host }) => host)).toEqual(['n1', 'n2', 'n3'])
 })
 
 it('compares the id of a new member with that of the first only once both have one', () => {

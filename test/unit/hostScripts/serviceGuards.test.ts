@@ -1,5 +1,12 @@
+import {
+  buildAddOps,
+  buildColdStartOps,
+  buildRemoveOp,
+} from '../../../src/products/customServices/clusterOps.ts'
 import { buildDataCommand, RESTORES_DIR } from '../../../src/products/customServices/data.ts'
 import type { CustomService, ServiceMember } from '../../../src/products/customServices/declared.ts'
+import { identityFact } from '../../../src/products/customServices/identity.ts'
+import { commandOf } from './failingPrograms.ts'
 import { tryCases } from './shellCases.ts'
 
 const service = { name: 'db', units: [] } as unknown as CustomService
@@ -27,4 +34,32 @@ ends 1 clear id; has data/.table live; has $stage 'id begun'`,
   'fails with its reset': 'ends 3 reset false',
   'must come back with half of its rows': `count 'echo 5' 10; ends 3 count 'echo 5' 11`,
   'has a warning if its count breaks off': `ends 0 count 'echo 5; false' 5; says RB1464`,
+})
+
+const cluster = { ...service, members: [member] }
+const ops = [
+  ...buildColdStartOps(cluster).slice(0, 2),
+  ...buildAddOps(cluster, member, member),
+  buildRemoveOp(cluster, member, []),
+]
+const [measure = '', found = '', add = '', remove = ''] = ops.map(
+  op => `set -- db /host/data unit group "$@"\n${commandOf(op).argv[2] as string}`,
+)
+const identity = identityFact.probe({ command: '', service: '', group: '' }).argv[2] as string
+
+tryCases("a service's member", { measure, found, add, remove, identity, systemctl }, GIVEN, {
+  'that is listed keeps its data, and is not added again':
+    'add false n1 peer; has data/.table live; gone calls',
+  'is stopped and emptied before it is added': `add 'echo $PEER data/.t* >>calls' - n2; has calls 'stop\nn2 data/.t*'`,
+  'that joins by its settings keeps its data': `add '' - n2; has data/.table live`,
+  'is removed only if it is listed': `remove false -; remove 'echo $MEMBER >calls' n3; has calls n3`,
+  'fails with the command that adds it': 'ends 3 add false - n2',
+  'fails with the command that removes it': 'ends 3 remove false n3',
+  'is stopped before its position is read': `mkdir run; measure false 'echo read >>calls; echo 1' :; has calls 'stop\nread'`,
+  'has no old position after a failed reading':
+    'put run/runbook-position.db 9; ends 3 measure false false :; gone run/*',
+  'founds no second cluster if it has started meanwhile':
+    'found false 1 9 8; BROKEN=is-active ends 3 found false 1 9 8',
+  'is not called empty if its identity cannot be read':
+    'ends 0 identity false db; has out untold; ends 0 identity : db; has out none',
 })

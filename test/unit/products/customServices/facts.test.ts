@@ -3,7 +3,11 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
+import { exit } from '../../../../src/os/exit.ts'
+import { dataFact } from '../../../../src/products/customServices/data.ts'
 import { healthFact } from '../../../../src/products/customServices/facts.ts'
+import { identityFact } from '../../../../src/products/customServices/identity.ts'
+import { rosterFact } from '../../../../src/products/customServices/roster.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'runbook-health-'))
 afterAll(() => rmSync(folder, { recursive: true }))
@@ -61,4 +65,27 @@ it.each([
     healthy: null,
     why: expect.stringContaining(why) as string,
   })
+})
+
+it.each([
+  ['n10 n2\nrunning 0', '-'],
+  ['n2\nrunning 1', undefined],
+  ['\nrunning 0', undefined],
+  ['name=n1 name=n2\nrunning 0', undefined],
+])('the list of members %j has n1 as %s', (printed, word) => {
+  expect(rosterFact.parse(exit(0, printed), { sought: ['n1'] })?.listedAs).toBe(word)
+})
+
+it.each([
+  ['bb\naa 1', { hasId: true, isNoted: false }],
+  ['untold', { hasId: false }],
+])('the identity and note %j are read as %j', (printed, identity) => {
+  expect(identityFact.parse(exit(0, printed), {})).toMatchObject(identity)
+})
+
+it.each([
+  ['begun', { cleared: false, loaded: false, done: false }],
+  ['cleared', { cleared: true, loaded: false, done: false }],
+])('a restore that is only %s has not reached the next stage', (stage, restore) => {
+  expect(dataFact.parse(exit(0, `filled\nid ${stage}`), {})).toMatchObject({ restore })
 })

@@ -77,6 +77,16 @@ describe('an undo', () => {
   })
 })
 
+it.each(['note', 'finish'] as const)('%s saves no spec that would start a migration again', change => {
+  expect(changeStack({ change }, listService(SPEC.replace('shop_web', 'shop_runbook-command')))).toBe('')
+})
+
+it('a return to a kept release does not restart the tasks of a service that is unchanged', () => {
+  const forced = SPEC.replace('"Placement":{}', '"Placement":{},"ForceUpdate":3')
+  const change = { change: 'return', names: ['shop_web'] } as const
+  expect(getSpec(changeStack(change, listService(forced), [SPEC]))).toBe(forced)
+})
+
 it.each([
   ['rpc error: code = Unknown desc = update out of sequence', OUTDATED_CODE],
   ['port is already in use', 1],

@@ -1,6 +1,10 @@
 import { expect, it } from 'vitest'
 import { exitWithLines } from '../../../../src/os/exit.ts'
-import { outageFact, outageRequestsFact } from '../../../../src/products/maintenance/nodeOutage.ts'
+import {
+  outageFact,
+  outageRequestsFact,
+  workloadsFact,
+} from '../../../../src/products/maintenance/nodeOutage.ts'
 
 const UNPLACED = { State: 'pending', Err: 'no suitable node' }
 
@@ -39,6 +43,8 @@ function describeSwarm({
   update = '',
   onNode = 'w1 app',
   status = { State: 'running' },
+  spec = {},
+  others = 'active',
 }) {
   const Spec = {
     Name: 'app',
@@ -48,18 +54,20 @@ function describeSwarm({
       ContainerSpec: { Image: 'image', ...mounts },
       Placement: { Constraints: rules.filter(Boolean) },
     },
+    ...spec,
   }
   const task = { ServiceID: 'app', DesiredState: 'running', Status: status }
-  const ready = { Spec: { Availability: 'active' }, Status: { State: 'ready' } }
+  const ready = (ID: string) => ({ Spec: { Availability: ID === 'w1' ? 'active' : others } })
   const answers = [
     [{ ID: 'app', Version: { Index: 1 }, Spec, UpdateStatus: { State: update } }],
     hosts.map(ID => ({ ID, NodeID: ID, ...task })),
-    ['w1', 'w2', 'w3'].map(ID => ({ ID, Description: { Hostname: ID }, ...ready })),
+    ['w1', 'w2', 'w3'].map(ID => ({ ID, Description: { Hostname: ID }, ...ready(ID) })),
   ]
   return exitWithLines([...answers.map(answer => JSON.stringify(answer)), onNode])
 }
 
 const MOVING = { rules: ['NODE.hostname!=w1'] }
+const MOVED = { ...MOVING, hosts: ['w2'], onNode: '', status: { State: 'starting' } }
 const PAUSED = { update: 'paused' }
 
 it.each([
@@ -74,6 +82,8 @@ it.each([
   ['vacate', 'sets no paused rollback going', { update: 'rollback_paused' }, undefined],
   ['vacate', 'moves no service that fits no other node', { rules: ['node.hostname==w1'] }, undefined],
   ['vacate', 'moves no service that has broken since the plan', { onNode: 'broken:app' }, undefined],
+  ['vacate', 'moves no service if the other nodes are paused', { others: 'pause' }, undefined],
+  ['unstick', 'gives up a move that finds no node', { ...MOVING, status: UNPLACED }, '[]'],
   ['unstick', 'gives up a move that has paused', { ...MOVING, ...PAUSED }, '[]'],
   [
     'unstick',
@@ -104,6 +114,8 @@ it.each([
   ['a task that only the managers still list', { onNode: '' }, { short: ['app'] }],
   ['one of two replicas', { hosts: ['w1', 'w2'], onNode: '' }, { short: ['app'] }],
   ['a service of another stack', { stack: 'other', onNode: '' }, { short: ['app'] }],
+  ['a global service on every node', { spec: { Mode: { Global: {} } } }, { short: ['app'] }],
+  ['a moved task that is still starting', MOVED, { leaving: ['app'] }],
   ['the old container of a moved task', { ...MOVING, hosts: ['w2'] }, { short: [], leaving: ['app'] }],
 ])('a reboot waits for %s', (_, service, awaited) => {
   expect(outageFact.parse(describeSwarm(service), OUTAGE)).toMatchObject(awaited)
@@ -112,4 +124,17 @@ it.each([
 it('a reboot does not wait for a service that an abandoned run has only moved off another node', () => {
   const swarm = describeSwarm({ stack: 'former', rules: ['NODE.hostname!=w2'] })
   expect(outageFact.parse(swarm, OUTAGE)).toMatchObject({ leaving: [] })
+})
+
+it.each([
+  [{ Parallelism: 0 }, true],
+  [{ Parallelism: 2 }, true],
+  [{ Parallelism: 2, Order: 'start-first' }, false],
+])('two replicas that are updated with %j all stop while they move: %s', (UpdateConfig, stopsAllToMove) => {
+  const swarm = describeSwarm({ hosts: ['w2', 'w3'], spec: { UpdateConfig } })
+  expect(workloadsFact.parse(swarm, {})).toMatchObject([{ stopsAllToMove }])
+})
+
+it('a plan knows that a service with a paused update will not be moved', () => {
+  expect(workloadsFact.parse(describeSwarm(PAUSED), {})).toMatchObject([{ problem: 'has a paused update' }])
 })

@@ -1,5 +1,7 @@
 import { gzipSync } from 'node:zlib'
 import { expect, it } from 'vitest'
+import { awaitsCommand } from '../../../../src/procedures/apply/stacks/beforeRelease.ts'
+import type { StackObservation } from '../../../../src/procedures/apply/stacks/observation.ts'
 import { retainedReleaseFact } from '../../../../src/products/stacks/retainedRelease.ts'
 import {
   findPresentRelease,
@@ -82,4 +84,16 @@ it.each([
   const Secrets = [{ SecretID: 's1', SecretName: 'key', File: { Name: 'key' } }]
   const Configs = [{ ConfigID: 'c1', ConfigName: 'site', File: { Name: 'site' } }]
   expect(compare(service(1, '', { Secrets, Configs }), service(1, ''), [], ids)).toMatchObject({ gone })
+})
+
+it.each([
+  ['web:1@sha256:ab', false],
+  ['web:10', true],
+])('after a release of %s, a removed service with web:1 still awaits its command: %s', (web, isAwaited) => {
+  const stack = {
+    spec: { beforeRelease: { web: 'migrate' } },
+    services: [{ name: 'web', image: 'web:1' }],
+    releases: [{ outcome: 'done', images: { web } }],
+  }
+  expect(awaitsCommand(stack as unknown as StackObservation)).toBe(isAwaited)
 })
