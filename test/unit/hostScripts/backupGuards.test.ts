@@ -37,6 +37,22 @@ for file in set/*.json; do has $file '{"reset":true,"a":1}'; done`,
   },
 )
 
+const cluster = {
+  clean: scripts.REMOVE_STALE_UCP,
+  back_up_ucp: scripts.BACK_UP_UCP_BY_API,
+  docker: `echo "$*" >>calls; case $* in *Snapshot*) echo 5 ;; *ManagerStatus*) cat nodes ;;
+*Hostname*) awk -F '|' '{ print $3, $2 }' nodes ;; *.Status*) cut -d '|' -f 2 nodes ;; 'volume ls'*) echo "$LEFT" ;; esac`,
+}
+tryCases('a restored swarm', cluster, `put nodes 'a|Ready|m1|Leader'`, {
+  'keeps a node that has yet to report': `put nodes 'b|Unknown|w1|'; stub sleep 'sed -i s/Unknown/Ready/ nodes'; clean; never 'node rm' calls`,
+  'drops a dead node whose name only begins like a living one': `put nodes 'b|Down|w1|\nc|Ready|w10|'; clean w10; grep -q 'node rm --force b' calls`,
+  'is not clean while a volume of UCP stays': `export LEFT=ucp-kv; ends 1 clean; says 'still here: ucp-kv'`,
+})
+tryCases("UCP's backup", cluster, `put /etc/group nogroup:x; stub chown ''`, {
+  'is refused if its file is empty': `stub curl ': >set/ucp/ucp.tar; cat answer'; put answer '{"auth_token":"t","id":"1","backupState":"SUCCESS"} 200'
+ends 1 back_up_ucp 443 set; says 'is not there'; gone set/ucp.tar`,
+})
+
 const images = {
   archive: open.ARCHIVE_REGISTRY_IMAGES,
   archive_dtr: scripts.ARCHIVE_DTR_IMAGES,
@@ -63,7 +79,37 @@ stub df 'echo; echo disk 0 0 1024000'; ends 3 archive /host/set old 0; has mine/
 ends 0 compare; has out 'files=2 missing=1 moved=1 extra=1'; copy all; ends 0 compare; has out 'files=2 missing=0 moved=0 extra=1'`,
   'are copied ahead without their tags': 'copy layers; has $new/blobs/a/data layer; gone $new/$tags tmp.*',
   'are not copied from an empty folder': 'rm -r old/docker; ends 1 copy all',
+  'keep a tag whose image shows only after the wait for NFS': `put late/link a; stub sleep "[ \\$1 != 60 ] || cp -r late $old/\${tags%/*}/revisions/sha256/$(printf %064d 1)"
+mkdir -p $old/\${tags%/*}/revisions/sha256; archive /host/set old 60; tar -tf set/images.tar docker/registry/v2/$tags/1/current/link`,
+  'are incomplete without the layer of one platform, but not without a foreign one': `id() { printf %064d $1; }; part() { echo '"digest":"sha256:'$(id $1)'"'; }
+blob() { put $old/blobs/sha256/00/$(id $1)/data "$2"; put $old/\${tags%/*}/revisions/sha256/$(id $1)/link a; }
+blob 1 '{"manifests":[{'$(part 2)'}]}'; blob 2 '{"layers":[{'$(part 9)'}]}'; blob 3 '{"layers":[{'$(part 9)',"urls":[]}]}'; tag $old 3 3
+ends 0 archive /host/set old 0; says 'has not all of it: shop/_manifests/tags/1$'; never tags/3 out`,
+  "are copied ahead without their manifests' links": `put $old/\${tags%/*}/revisions/sha256/a/link a; copy layers; gone $new/\${tags%/*}`,
+  "of DTR are taken from its NFS volume, not from the replica's own": `stub docker 'case $* in *nfs*) echo old ;; *) echo own ;; esac'; mkdir own
+archive_dtr dtr id '' ''; tar -tf dtr/images.tar ./docker/registry/v2/blobs/a/data`,
   'are not compared if unreadable': `stub ls 'echo Stale file handle; exit 2'; ends 1 compare`,
+})
+
+const restores = {
+  restore: `set -- /host/restore-a /host/new 0 "$@"\n${open.RESTORE_OPEN_IMAGES}`,
+  state: `set -- /host/new a "$@"\n${open.PRINT_STORAGE_STATE}`,
+  restore_dtr: scripts.RESTORE_IMAGES,
+  setpriv: 'shift 3; exec "$@"',
+}
+const SAVED = `${IMAGE}; put $old/\${tags%/*}/revisions/sha256/a/link a; mkdir restore-a new; tar -C old -cf restore-a/images.tar docker`
+tryCases('a restore of images', restores, SAVED, {
+  'brings no tag before all layers, and is known to have begun': `stub tar "case \\$* in *skip-old*) exit 2 ;; esac; exec $(command -v tar) \\"\\$@\\""
+ends 2 restore; has $new/blobs/a/data layer; gone $new/$tags; [ $(state) = begun ]`,
+  'of one repository does not count as that of the set': 'restore shop; [ $(state) = some ]',
+  'is done although the set has none':
+    'tar -C old -cf restore-a/images.tar docker/registry/v2/blobs; restore; [ $(state) = restored ]',
+  'keeps a tag that a client is just writing': `link=$new/$tags/1/current/link; put $link ''; : >$link; stub sleep "echo pushed >/host/$link"
+restore; has $link pushed`,
+  'takes the test images for none, unless they are asked for': `put $new/repositories/runbook/check/_manifests/revisions/a/link a
+[ "$(state) $(state tests)" = 'none some' ]`,
+  'into DTR is due again once its replica is destroyed': `mkdir ca; stub docker 'echo /host/ca'; restore_dtr /host/restore-a id /host/new
+[ -e restore-a/images.restored.kept ]; rm -r ca; gone restore-a/images.restored.kept`,
 })
 
 const member = {

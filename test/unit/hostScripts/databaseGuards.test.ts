@@ -1,5 +1,5 @@
 // The commands of known databases, with stand-ins for their clients. The lab runs them on the real servers.
-import { findDumpCommands } from '../../../src/products/volumes/databases.ts'
+import { findDumpCommands, SERVERS } from '../../../src/products/volumes/databases.ts'
 import { tryCases } from './shellCases.ts'
 
 const postgresql = {
@@ -20,6 +20,11 @@ export PGHOST=live POSTGRES_PASSWORD_FILE=file; ends 0 dump; says '^postgres:sec
 dump >file; load <file; never old sent
 LOGIN='password authentication failed' dump >file; load <file; grep -q old sent`,
   'stops its load at an error': 'echo broken | ends 1 load',
+  'guards the refresh of a view, and leaves a row with the same text alone': `view='-- Name: a; Type: MATERIALIZED VIEW DATA; \n--\n\nREFRESH MATERIALIZED VIEW a;'
+printf '%s\n' 'ALTER ROLE admin WITH LOGIN;' 'COPY t FROM stdin;' "$view" '\\.' "$view" | load
+[ "$(grep REFRESH sent | cut -c -2 | xargs)" = 'RE DO' ]`,
+  'names a database that it cannot read in its inventory': `stub psql 'case $* in *--command*) echo shop ;; *) [ $PGDATABASE != shop ] ;; esac'
+ends 0 inventory; says '^database shop.?$'`,
   'counts all databases': 'ends 0 count; has out 4000000003',
   'is counted in an image without time zones, where it knows only GMT': `stub psql 'case $PGOPTIONS in *timezone=GMT*) ;; *timezone=*) exit 2 ;; esac'
 ends 0 count`,
@@ -50,11 +55,22 @@ export MYSQL_USER=app MYSQL_PASSWORD=own; ends 0 dump; says '^.own.*user=app'; n
 export MYSQL_USER=app MYSQL_PASSWORD=own; ends 0 inventory; says 'login MARIADB_USER'
 MYSQL_PASSWORD=other; ends 0 inventory; says 'login root'; never 'login MARIADB_USER' out`,
   'drops what was there before it loads': `echo row | load; [ "$(tail -n 2 sent)" = 'statement;\nrow' ]`,
+  'stops its load at an error, as root or not': `stub mariadb 'case $* in *--force*) ;; *--binary-mode* | *"do 1") exit 1 ;; esac'; echo row | ends 1 load
+unset MYSQL_ROOT_PASSWORD; export MYSQL_USER=app MYSQL_PASSWORD=own; echo row | ends 1 load`,
+  "gives the application's user the views of others, and changes no row": `unset MYSQL_ROOT_PASSWORD; export MYSQL_USER=app MYSQL_PASSWORD=own
+printf '%s DEFINER=\`a\`@\`b\`\\n' CREATE INSERT | load; grep -q '^CREATE DEFINER=CURRENT_USER$' sent; grep -q '^INSERT DEFINER=.a' sent`,
+  "gets the service's present password, unless the account had another": `export MYSQL_USER=app MYSQL_PASSWORD="it's"
+stub mariadb 'echo "$*" >>calls; case $* in *current_user*) exit 1 ;; *--execute*) ;; *) cat >>sent ;; esac'
+echo '-- runbook: hosts of root and of the application: - %' | load
+grep -q "FOR 'app'@'%' = 'it''s';" sent; never "FOR 'root'" sent; never "it'" calls`,
+  'is dumped without the accounts that a new volume gets': `ends 0 dump; says "^DELETE FROM global_priv WHERE not (user = 'healthcheck' or user = 'root' and host = 'localhost');"
+says 'where=not (user.*global_priv'`,
   'fails its check if any table has an error': `export REPORT='b\tcheck\tstatus\tOK\n'; check; REPORT="a\tcheck\tError\tbad\n$REPORT"; ends 2 check`,
 })
 
 const redis = {
   ...findDumpCommands({ database: 'redis' }),
+  renew: SERVERS.redis.settings?.renewLogin ?? '',
   'valkey-cli': `echo "$*" >>/host/calls; shift 3
 [ "$REDISCLI_AUTH" = "$WANTED" ] || { echo NOAUTH; exit 1; }
 case $* in
@@ -72,5 +88,32 @@ export CONTAINER_ARGUMENTS='--port\n7000\n--requirepass\nsecret'; ready; grep -q
   'does not save over the loaded dump': `echo keys | load; has dir/dbfilename keys; grep -q 'set save $' calls`,
   'gets the dump as its only log if it appends': `echo keys | APPENDS=yes load; has dir/appendfilename keys; gone dir/appenddirname
 grep -q 'set appendonly no' calls`,
+  "is dumped from the server's own file only after a save that has worked": `put dir/dbfilename saved; export SAVE=err
+stub valkey-cli 'shift 3; case $1 in --rdb) exit 1 ;; bgsave) echo started ;; info) echo rdb_last_bgsave_status:$SAVE ;; config) echo $3; echo $3 ;; esac'
+ends 1 dump; has out ''; SAVE=ok; ends 0 dump; has out saved`,
+  'lists whether it wants a password':
+    'ends 0 inventory; never ^password out; export WANTED=own REDIS_PASSWORD=own; ends 0 inventory; says ^password',
+  "gets the service's present password for its default user alone": `stub valkey-cli 'if [ "$REDISCLI_AUTH" ]; then echo WRONGPASS; else echo NOAUTH; fi'
+put dir/acl 'user default on #old ~*\nuser app on #own ~*'; put dir/conf 'requirepass old'; cd dir; REDIS_PASSWORD=a renew
+has acl "user default on #$(printf a | sha256sum | cut -c -64) ~*\nuser app on #own ~*"; has conf 'requirepass "\\x61"'`,
   'counts the keys that do not expire': 'ends 0 count; has out 10',
 })
+
+const mongoTool = 'echo "$*" >calls; cat "$HOME/login"'
+const mongodb = {
+  ...findDumpCommands({ database: 'mongodb' }),
+  mongosh: `exit \${CODE:-0}`,
+  mongodump: mongoTool,
+  mongorestore: mongoTool,
+}
+tryCases(
+  'MongoDB',
+  mongodb,
+  `export MONGO_INITDB_ROOT_USERNAME=root MONGO_INITDB_ROOT_PASSWORD="it's secret"`,
+  {
+    'gets its password in a file that does not stay': `ends 0 dump; has out "password: 'it''s secret'"; never secret calls; gone tmp.*`,
+    'is dumped at the port of its arguments': `CONTAINER_ARGUMENTS=--port=7000 dump; grep -q 'port=7000 --archive' calls`,
+    'is not loaded over what could not be dropped': 'export CODE=1; ends 1 load; gone calls',
+    'stops its load at an error': 'load; grep -q stopOnError calls',
+  },
+)

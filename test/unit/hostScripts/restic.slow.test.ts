@@ -82,6 +82,19 @@ tryCases('a backup with restic', standIn, `${given}\n${SUMMARY}; put volumes/v/_
   'leaves no pointer to images that were not saved': `push team/a; export CODE=1
     ends 3 save-images /host/pointer '' /host/storage '' 0; gone pointer`,
   'leaves the index of an append-only repository alone': `put home/unfinished ''; RB_RESTIC_MAY_DELETE=; ends 0 open write; never repair calls`,
+  'warns of a volume that has changed meanwhile': `put answer '{"message_type":"summary","snapshot_id":"0123","struct_type":"node"}'
+    stub restic '/bin/sleep 0.05; echo two >/host/volumes/v/_data/f; cat /host/answer'; ends 0 save-volume v; says 'RB1452.*: ./f'`,
+  'reads a restored file again that has changed and kept its time': `put volumes/v/runbook-restored id; /bin/sleep 0.05; touch -d @5 volumes/v/_data/f
+    save-volume v || :; grep -q backup calls; never ignore-inode calls`,
+  'is not counted as empty if its snapshot cannot be listed':
+    'ends 1 save-volume v; never count err; never snapshot/1 out',
+  'waits for the job of an earlier backup': `stub flock '[ $1 != -n ] && echo waited >>/host/calls'; ends 0 save-output a.dump true; [ "$(head -n 1 calls)" = waited ]`,
+  'that breaks off has its uploads indexed by the next': `export CODE=1; ends 3 save-volume v; CODE=0; ends 0 open write; says 'used again'`,
+  'of DTR has the blobs, and the tags in an archive of their own': `push team/a; stub restic 'echo "$*" >/host/calls; cp /host/home/links.tar /host; cat /host/answer'
+    ends 0 save-images /host/pointer dtr1 /host/storage shared 0; grep -q 'v2/blobs /host/home/links.tar' calls
+    tar -tf links.tar >names; grep -q tags/1/current/link names; never blobs names`,
+  'calls no snapshot unreadable if the repository is away': `stub restic '[ ! -e away ] || exit 1; echo 0123; case $* in *" check") : >away; echo repository contains errors >&2; exit 1 ;; esac'
+    ends 3 check 0 0123; says '^errors'; never unreadable out`,
   'is checked with the share of data that was asked for': `ends 0 check 10; grep -q 'check --read-data-subset=10%' calls`,
 })
 
@@ -93,6 +106,9 @@ tryCases('a download from restic', standIn, `${given}\nput answer new`, {
     ends 0 fetch-file /host/a /a; has a new`,
   'of a volume that breaks off does not count as done': `put volumes/v/restoring/_data/half ''; export CODE=1
     ends 3 fetch-volume v /host/v.tar /_data; gone v.tar`,
+  'of blobs marks the storage before it begins': `mkdir storage; export CODE=1; ends 3 fetch-blobs '' /host/storage '' begun; [ -e storage/begun ]`,
+  'of a repository without blobs brings none of the others': `put $v2/repositories/a/_manifests/tags/x ''; tar -C storage -cf links.tar docker
+    ends 0 fetch-blobs '' /host/storage '' '' /host/links.tar a; gone calls`,
   'of blobs that breaks off fails': `mkdir storage; export CODE=1; ends 3 fetch-blobs '' /host/storage`,
 })
 
@@ -210,6 +226,8 @@ describe.skipIf(whyMissing('restic', 'perl') !== undefined)('restic', () => {
   tryCases('the program', programs, `put new '#!/bin/sh'; sum=$(sha256sum <new | cut -c 1-64)`, {
     'is installed only with its checksum': `cp new other; ends 3 install-restic /host/other 0123; gone bin/restic other
       ends 0 install-restic /host/new $sum; mode bin/restic 755`,
+    'does not replace one that runs if it does not run itself': `put bin/restic old; echo false >>new
+      ends 3 install-restic /host/new $(sha256sum <new | cut -c 1-64); has bin/restic old`,
     'is unpacked': `bzip2 new; ends 0 install-restic /host/new.bz2 $(sha256sum <new.bz2 | cut -c 1-64); has bin/restic '#!/bin/sh'`,
   })
 })

@@ -1,4 +1,9 @@
-import { copyScript, unpackBesideScript, unpackScript } from '../../../src/products/volumes/copyScripts.ts'
+import {
+  copyScript,
+  snapshotScript,
+  unpackBesideScript,
+  unpackScript,
+} from '../../../src/products/volumes/copyScripts.ts'
 import * as dumps from '../../../src/products/volumes/dumpScripts.ts'
 import * as scripts from '../../../src/products/volumes/scripts.ts'
 import { beginScript, removeLoaderScript, TRIAL_SCRIPTS } from '../../../src/products/volumes/trialScripts.ts'
@@ -43,6 +48,21 @@ copy db '' >a.tar; [ $(wc -c <a.tar) -lt 999999 ]; ends 0 unpack new a.tar 3 db 
   'is refused with fewer or more files than the backup had': `for count in 0 2; do copy db '' >a.tar; ends 3 unpack new a.tar $count db files; done`,
 })
 
+const sqlite = {
+  snapshot: snapshotScript,
+  unpack: unpackScript,
+  sqlite3: `case $* in *.backup*) echo copy >snapshot.db; exit \${CODE:-0} ;; *printf*) ;; *) echo 5 ;; esac`,
+  df: `echo; echo disk 99999999 0 \${FREE:-99999999} 0 /`,
+}
+const DATABASE = `file=v/db/_data/a.db; put $file 'SQLite format 3'; truncate -s 512 $file`
+tryCases('a snapshot of SQLite', { ...engine, ...sqlite }, DATABASE, {
+  "has its database's mode":
+    'chmod 600 $file; snapshot db >a.tar; tar -xpf a.tar; has a.db copy; mode a.db 600',
+  'is not archived if it broke off': `export CODE=1; ends 3 snapshot db; has out ''`,
+  "is not begun on Docker's disk if that is nearly full": `export FREE=1024; ends 3 snapshot db; says 'Make room'`,
+  'must come back with no fewer rows': `tar -C v/db/_data -cf a.tar .; cp a.tar b.tar; ends 3 unpack new a.tar 6 db rows; ends 0 unpack new b.tar 4 db rows`,
+})
+
 tryCases(
   'a restored path',
   { ...engine, beside: unpackBesideScript },
@@ -73,6 +93,14 @@ ends 0 swap /host/app new shop id; [ "$(ls -A app) $(stat -c %i app)" = "table $
 mode app 750; mode app.before-* 710; has app.before-*/.own live`,
     'tells empty, missing and unknown volumes apart': `rm v/db/_data/table; ends 0 copies db; says ' empty$'
 ends 0 copies lost; has out ''; stub curl 'echo {} 500'; ends 3 copies db`,
+    "leaves a bound folder alone until the data is on that folder's disk": `stub sync 'case $2 in *.restoring) false ;; esac'
+ends 1 swap /host/app new shop id; has app/.own live; gone app.*`,
+    'does not count for a bound folder that was made after it': `swap /host/app new shop id
+stub stat 'case $2 in %W) echo 201 ;; *) echo 200 ;; esac'; ends 0 copies /host/app; says '201 filled$'`,
+    'does not take an unreadable volume for an empty one':
+      'stub find false; ends 1 copies db; never empty out',
+    'needs room on a mount point': `stub mountpoint true; stub df 'echo; case $2 in */app) echo a 9 0 9 0 /app ;; *) echo b 9 0 99999999 0 / ;; esac'
+ends 3 prepare new spool/a 1 /host/app 100 ''; says 'needs 100 MB on /app'`,
     'needs a private spool, and room for archive and data': `stub df 'echo; echo disk 99999999 0 $((1224 * 1024)) 0 /'
 ends 0 prepare new spool/a 100 db 100 ''; mode spool 700; ends 3 prepare new spool/a 101 db 100 ''`,
   },
@@ -94,7 +122,36 @@ tryCases('a dump', { ...engine, dump, count }, `${LIVE}; export USED=db`, {
   'fails although its command has printed rows': `ends 3 dump db web 'echo row; false' ''`,
   'keeps each byte, and is counted': String.raw`printf 'a\0\377\n\nb' >rows; ends 0 dump db web 'cat rows' 'echo " 7"'; cmp out rows; has err 'megabytes 1
 count 7'`,
+  'is made in its own service, not in another with the volume': `dump db web true ''; grep -q '^ps.*volume=db.*service.name=web$' calls`,
+  'is warned of if the inventory before it has failed': `ends 0 dump db web 'echo table >items' '' 'cat items' -- '' ''; says 'RB1464.*the server'`,
+  'of a growing table promises only the rows from before it': `put items 'table a\t5'; put later 'table a\t9'
+ends 0 dump db web 'cp later items' '' 'cat items' -- '' ''; says '^count 5$'`,
+  'that fails leaves a restored copy uncounted': `put v/db/runbook-restored id; chmod u+x v/db/runbook-restored
+ends 3 dump db web false ''; mode v/db/runbook-restored 744; dump db web true ''; mode v/db/runbook-restored 644`,
   'must come back with half of its rows': `ends 0 count db web 10 db '' 'echo 5' 0 rows; ends 3 count db web 11 db '' 'echo 5' 0 rows`,
+})
+
+const loader = {
+  seed: dumps.seedScript,
+  configure: dumps.configureScript,
+  load: dumps.loadScript,
+  check: dumps.checkScript,
+}
+const DUMPED = `put v/db/_data/VERSION 17; put v/db/_data/my.conf own; chmod 710 v/db/_data; put items 'table a\t8'; export USED=db
+dump db web 'echo row' '' 'cat items' -- '-name *.conf' VERSION >a; rm -r v/db; seed new a db '' postgresql ''; USED=new
+put v/new/_data/VERSION 17; export VERSION_FILE=VERSION INVENTORY='cat items'; in_loader() { $1 new a 8 db true "$2" "$3" rows true 0 ''; }`
+tryCases('the volume of a loader', { ...engine, ...loader, dump }, DUMPED, {
+  "has the lost volume's mode": 'mode v/new/_data 710',
+  'gets its settings in private':
+    'in_loader configure; has v/new/_data/my.conf own; mode v/new/_data/my.conf 600; mode a.inventory 600',
+  'gets no settings of another major version':
+    'put v/new/_data/VERSION 18; in_loader configure; gone v/new/_data/my.conf',
+  'gets no settings under a running server':
+    'export BROKEN=stop; ends 1 in_loader configure; gone v/new/_data/my.conf',
+  'gets no load while its health check is starting': `export HEALTH=starting; ends 3 in_loader load 'touch loaded'; gone loaded`,
+  'is loaded without a hash of a password in the log': `put said 'md5abcdef01hash *0123456789ABCDEFhash $A$005$hash\n--------------\nhash\n--------------\nERROR 1064'
+ends 3 in_loader load 'cat said >&2; false'; says 'ERROR 1064'; never hash err`,
+  "must pass the playbook's own count beside the inventory": `export HAS_CUSTOM_COUNT=yes; ends 3 in_loader check '' 'echo 3'; says 'has 3 rows'`,
 })
 
 const curl =
@@ -109,6 +166,7 @@ grep -q 'network create.* --internal' calls; grep -q c2VjcmV0 header; never c2Vj
     'does not start without that network': `export BROKEN=network; echo {} | ends 1 start web h1 9 isolated; gone header`,
     'fails if the swarm refuses it': `export ANSWER='{"message":"no"}'; echo {} | ends 1 start web h1 9 ''`,
     'fails if its node rejects it': `TASK=Rejected; echo {} | ends 1 start web h1 9 ''`,
+    'fails if no task comes up in time': `TASK=Pending; echo {} | ends 1 start web h1 0 ''; says 'does not come up'`,
     'is removed only once its network is': `export ANSWER=403; ends 1 remove web; ANSWER=404; remove web; grep -q 'DELETE.*services/runbook-loader-' calls`,
   },
 )
@@ -132,6 +190,10 @@ ends 1 loading 'touch loaded'; gone loaded t/a.verdict`,
 unpacking $file 1 changed; verdict failed; done; unpacking ibdata1 1; verdict passed`,
   'warns of an empty copy, and fails for a mistyped mount': `export USED=db WRITTEN=/srv/cache/a; unpacking empty 0; verdict 'passed.*wrong path'
 WRITTEN=/srv/uploads/a; unpacking empty 0; verdict failed`,
+  "of a server's own dump warns below nine tenths of the live rows, and fails below half": `put v/db/_data/PG_VERSION 17; put rows.db 1000; mv bin/docker bin/engine
+stub docker 'case $* in "ps --quiet"*) echo "\${4#*=}" | tee asked ;; *) exec engine "$@" ;; esac'
+export COUNT_redis=unused COUNT_postgresql='cat rows.$(cat asked)' FRESH_UNTIL=9999999999
+for row in '890 passed.*rows$' '889 passed.*but' '500 passed.*but' '499 failed'; do put rows.new \${row% *}; checking 10; verdict "\${row#* }"; done`,
   'begins anew, in private, with room for the live size': `USED=; put t/a.verdict passed; stub df 'echo; echo disk 99999999 0 $((1100 * 1024)) 0 /'; stub du 'echo 500'
 begin new t/a 1 db 1; gone t/a.verdict v/new; mode t 700; ends 3 begin new t/a 1 db`,
 })

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { assessInventory } from '../../../../src/products/backupSets/assessment.ts'
+import { assessInventory, hasKeptTags } from '../../../../src/products/backupSets/assessment.ts'
 import {
   compareInventories,
   type Inventory,
@@ -46,3 +46,18 @@ it.each(['layer 000', 'manifest 429', 'layer 502', 'layer 503', 'manifest 504', 
     expect(assessInventory(lost, { name: 'slow', inventory: unchecked }).assessment.marked).toBeDefined()
   },
 )
+
+it.each([
+  [2, true],
+  [1, false],
+])('a backup set with %i of 4 earlier tags is sound: %s', (count, isSound) => {
+  const tags = ['a:1', 'a:2', 'a:3', 'a:4'].map(tag => ({ tag, digest: '' }))
+  const inventory = { tags, isWhole: true }
+  const later = { tags: tags.slice(0, count), isWhole: true }
+  const { marked } = assessInventory(later, { name: 'earlier', inventory }).assessment
+  expect([marked === undefined, hasKeptTags(later, inventory)]).toEqual([isSound, isSound])
+})
+
+it.each(['ok a:1 -\nok a:2 -', 'ok a:1 -\nbrok\nend'])('takes %j for no inventory', lines => {
+  expect(parseInventory(`runbook.inventory/1\n${lines}\n`)).toBeUndefined()
+})
