@@ -37,3 +37,8 @@ describe('a step that takes a member down', () => {
     expect(findBrokenQuorums({ during: [] }, [up('b', false)], [group('a', 'b', 'c')], all)).toEqual([])
   })
 })
+
+it('a step that takes both members of a pair down breaks its quorum', () => {
+  const [step, facts] = [{ during: [up('a', false), up('b', false)] }, observe({ a: true, b: true })]
+  expect(findBrokenQuorums(step, [], [group('a', 'b')], facts)).toMatchObject([{ up: 0, members: 2 }])
+})

@@ -379,6 +379,8 @@ describe('not sent ahead', () => {
     ],
     ['a step that waits', { run: [exec, { await: [], withinSeconds: 1 }] }],
     ['a step in a lane', { lane: 'one' }],
+    ['a step that is needed only on a condition', { onlyFor: [{ fact: 'number', host: 'a', is: null }] }],
+    ['a step that is tried again if it fails', { retries: 1 }],
     ['a step that a group may miss', { during: [{ fact: 'number', host: 'a', args: 'x', is: 1 }] }],
     ['a step that a person must look at when in doubt', { inDoubt: 'ask' }],
     ['a step without a goal that says not that it runs each time', { goal: [] }],

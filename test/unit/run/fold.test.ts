@@ -83,6 +83,7 @@ describe('how a step failed', () => {
     ['gone in the middle of an op', gone, [opStarted()], 'in-doubt'],
     ['gone after an op', gone, [opStarted(), opEnded()], 'in-doubt'],
     ['gone before any op', gone, [], 'failed'],
+    ['the lock lost after an op', { ...gone, why: 'fenced' }, [opStarted(), opEnded()], 'in-doubt'],
     [
       'a secret missing for the second op',
       { ...gone, why: 'interrupted' },

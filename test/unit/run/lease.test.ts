@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { Unreachable } from '../../../src/hosts/session.ts'
 import type { HostName } from '../../../src/plan/step.ts'
-import type { Lease } from '../../../src/run/lease.ts'
+import { endLease, type Lease } from '../../../src/run/lease.ts'
 import { takeLease } from '../../../src/run/takeLease.ts'
 import {
   type Holder,
@@ -245,4 +245,14 @@ it.each<[string, HostLease['state'], object, object]>([
     ...times,
   }
   expect(deriveLeaseStateFromStatus('h1', status).state).toBe(state)
+})
+
+it('a run learns from its heartbeat, and again at its end, that its lock was broken', async () => {
+  const clock = createVirtualClock(1_000_000)
+  const sessions = hosts(clock).from([1])
+  const lease = await lock(holder('r1'), sessions, clock)
+  expect(await lease.beat()).toBeUndefined()
+  await endLease({ host: 'h1', state: 'held', epoch: 1 }, sessions, { how: 'broken', at: '', who: 'r2' }, {})
+  expect(await lease.beat()).toBe('h1')
+  expect((await lease.end({ how: 'released', at: '', who: 'r1' }, {})).lost).toEqual(['h1'])
 })

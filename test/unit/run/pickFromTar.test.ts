@@ -67,3 +67,20 @@ it('gives a repository with its blobs, and neither nested nor similar ones', asy
   ])
   await expect(pick(archive, { repository: 'team' })).rejects.toThrow('has no repository team')
 })
+
+it('reads on after the last entry, so that a checksum that fails at the end is noticed', async () => {
+  async function* download() {
+    yield await Promise.resolve(runInNewFolder(': >a && tar -c a'))
+    throw new Error('wrong checksum')
+  }
+  await expect(buffer(pickFromTar(download(), { path: 'a' }))).rejects.toThrow('wrong checksum')
+})
+
+it.each([
+  ['in binary', '--format=gnu', 124, '800000000000000000000400'],
+  ['in a pax record', '--format=posix --pax-option=size:=1024', 1024 + 124, '30'.repeat(11)],
+])('takes the size of a file of 8 GiB or more as it is written: %s', async (_, flags, offset, sizeField) => {
+  const archive = runInNewFolder(`head -c 1024 /dev/zero >big && cp big next && tar ${flags} -c big next`)
+  archive.write(sizeField, offset, 'hex')
+  expect(String(runInNewFolder('tar -t', await pick(archive, { path: 'next' })))).toBe('next\n')
+})

@@ -1,7 +1,11 @@
 import { gunzipSync, gzipSync } from 'node:zlib'
 import { expect, it } from 'vitest'
 import type { RunStoreAction } from '../../../src/hosts/agent/lease.ts'
-import { createJournalReplicator, downloadRunFile } from '../../../src/run/replicate.ts'
+import {
+  chooseJournalCopyHosts,
+  createJournalReplicator,
+  downloadRunFile,
+} from '../../../src/run/replicate.ts'
 import type { Sessions } from '../../../src/run/runtime.ts'
 import { applyRunStoreAction, ensureLeaseState } from '../../../src/simulator/lease.ts'
 
@@ -102,4 +106,9 @@ it('a truncated copy is read up to the cut, and an altered one is refused', asyn
   expect((await downloadRunFile('h', 'R/cut.kept', sessions))?.toString()).toBe('one\n')
   await expect(downloadRunFile('h', 'R/altered.kept', sessions)).rejects.toThrow()
   expect(await downloadRunFile('h', 'R/none.kept', sessions)).toBeUndefined()
+})
+
+it('keeps the second copy of a journal in another site', () => {
+  const hosts = ['east', 'east', 'west'].map((site, i) => ({ name: `h${i}`, site }))
+  expect(chooseJournalCopyHosts(hosts)).toEqual(['h0', 'h2'])
 })

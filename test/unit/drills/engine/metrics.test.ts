@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest'
 import type { Drill } from '../../../../src/plan/drill.ts'
 import type { Event } from '../../../../src/run/event.ts'
 import { computeDrillMetrics, evaluateObjectives } from '../../../../src/drills/engine/metrics.ts'
+import { buildDrillReport } from '../../../../src/drills/report/report.ts'
 
 const drill: Drill = {
   name: 'd',
@@ -227,4 +228,24 @@ describe('the figures of a drill', () => {
     expect(figures.services).toMatchObject([{ service: 'push', rtoSeconds: 3.1 }])
     expect(figures.workSeconds).toBeNull()
   })
+})
+
+it('a service with an RPO of 0 misses it by a write that is lost after the fault', () => {
+  const events = [1000, 9000].flatMap((ms): Event[] => [
+    { ...pull(ms, ms, 0, true), service: 'write', tag: `t${ms}` } as Event,
+    { at: at(20_000), kind: 'found', service: 'write', tag: `t${ms}`, there: ms < 5000 },
+  ])
+  const strict = { ...drill, objectives: { rtoSeconds: {}, rpoSeconds: { data: 0 } } }
+  const figures = computeDrillMetrics(inOrder([...events, ...strikes(5000)]), strict)
+  expect(evaluateObjectives(figures, strict)).toMatchObject([{ seconds: 0, met: false }])
+})
+
+it.each([
+  ['missed', [{ at: at(6000), kind: 'detected', by: 'monitor' }], false],
+  ['not measured', [], null],
+])('a drill that ends well has not passed if an objective was %s', (_, detection, passed) => {
+  const objectives = { rtoSeconds: {}, rpoSeconds: {}, detectSeconds: 5 }
+  const source = { drill: { ...drill, objectives }, identity: {}, hosts: {} }
+  const events = [...strikes(0), ...detection, { at: at(9000), kind: 'drill-ended', outcome: 'done' }]
+  expect(buildDrillReport(source as never, events as Event[]).passed).toBe(passed)
 })

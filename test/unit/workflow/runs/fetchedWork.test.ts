@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { confirmFetchedWork } from '../../../../src/workflow/runs/fetchedWork.ts'
+import { confirmFetchedWork, listWork } from '../../../../src/workflow/runs/fetchedWork.ts'
 import type { StoredRun } from '../../../../src/workflow/runs/runFolder.ts'
 import { captureIo } from '../../../e2e/cli/captureIo.ts'
 
@@ -20,4 +20,13 @@ it.each([
   )
   expect(outcome).toBe(wanted)
   expect(screen.err).toMatch(/--set tag=2\n {2}m1: reboot\n.* copy of run 1 on m2/)
+})
+
+it.each([
+  ['the content of a file', { run: [{ write: '/etc/a', content: 'evil' }] }, /^m1: .*evil/],
+  ['the host that a command goes to', { run: [{ exec: { argv: ['halt'] }, on: 'w1' }] }, /^w1: /],
+  ['the command of a goal', { goal: [{ fact: 'step.command', host: 'm1', args: 'evil' }] }, /^m1: .*evil/],
+])("lists %s in a host's copy of a run", (_, parts, line) => {
+  const work = [{ host: 'm1', run: [], ...parts }]
+  expect(listWork({ plan: { steps: work }, origin: {} } as never, work as never).join()).toMatch(line)
 })

@@ -12,6 +12,7 @@ import {
   planAgainstSimulatedHosts,
 } from '../../../../src/workflow/plans/rehearsal.ts'
 import {
+  createFreezeExemption,
   listRunsLeftOnFormerHosts,
   lockHosts,
   requireUnlocked,
@@ -86,4 +87,9 @@ it.each([
   expect(listRunsLeftOnFormerHosts({ ...topology, ...(registry && { registry }) }, snapshot)).toEqual(
     expected,
   )
+})
+
+it('a change freeze that allows backups lets no other run through', () => {
+  const mayPass = (backup: boolean) => createFreezeExemption({ backup })({ allows: ['backup'] } as never)
+  expect([mayPass(true), mayPass(false)]).toEqual([true, false])
 })

@@ -32,3 +32,9 @@ it('refuses a resume after any other run, and after a failed backup', async () =
   expect(await checkResume({ did: 'released', result: 'ok' })).toContain(later)
   expect(await checkResume({ did: 'released', result: 'failed' }, { backup: true })).toContain(later)
 })
+
+it('refuses a resume after another run although the audit log is gone', async () => {
+  const lease = { host: 'h1', state: 'free', epoch: 2, holder: { run: 'other' } as Holder } as const
+  const sessions = { to: () => Promise.resolve({ audit: () => Promise.resolve('') }) }
+  expect(await findLaterRun(stopped, [lease], sessions as never)).toContain('run other')
+})

@@ -1,15 +1,19 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, expect, it } from 'vitest'
+import { afterEach, expect, it, onTestFinished } from 'vitest'
 import { stringify } from 'yaml'
 import { CommandError } from '../../../../src/adapters/terminal/exit.ts'
 import { loadValidPlaybook } from '../../../../src/workflow/observe/load.ts'
 import { serveSimulatedClusterOverSsh, type SimulationOptions } from '../../../support/simulatedCluster.ts'
 import { apply } from '../../../../src/cli/commands/apply.ts'
 import { resume } from '../../../../src/cli/commands/resume.ts'
+import { openSessions } from '../../../../src/run/runtime.ts'
+import { runPlanWithJournal } from '../../../../src/workflow/runs/runJournaled.ts'
 import { captureIo } from '../../../e2e/cli/captureIo.ts'
 import { hideEarlierSigintListeners } from '../../../support/ownSignals.ts'
+import { join as joinStep } from '../../../support/toy.ts'
+import { bad, planOf, scripted, setting } from '../../run/scripted.ts'
 
 hideEarlierSigintListeners()
 
@@ -98,4 +102,24 @@ it('Ctrl-C at a question stops the run as it does anywhere else: nothing more is
   const args = { ...running, file: 'site.yml', dryRun: false, yes: true }
   expect(await apply(args, { ...io, interactive: true, question })).toBe(130)
   expect(person.err).toContain('Ctrl-C: stops once the running steps end')
+})
+
+it.each(['env:UNSET', 'prompt:Key'])('withholds the output of a step that may print %s', async reference => {
+  const folder = mkdtempSync(join(tmpdir(), 'runbook-withheld-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  const host = scripted({
+    exec(_, { onLine }) {
+      onLine('err', 'wrong password hunter2')
+      return bad(1)
+    },
+  })
+  const { runtime } = setting({ a: host }, { readSecretsToMask: unread => Promise.resolve(unread) })
+  const at = { id: 'run', folder, journal: join(folder, 'journal.jsonl') }
+  const person = captureIo(folder)
+  const plan = planOf({ ...joinStep('a', []), mayPrint: [reference] })
+  const job = { ...running, plan, at, runtime, io: person.io, next: { done: '', resume: '' } }
+  const sessions = openSessions(runtime.hosts, runtime.connect)
+  await runPlanWithJournal({ ...job, sessions, observed: { facts: new Map(), refs: [] } })
+  const written = person.out + person.err + readFileSync(at.journal, 'utf8')
+  expect([written.includes('‹withheld'), written.includes('hunter2')]).toEqual([true, false])
 })
