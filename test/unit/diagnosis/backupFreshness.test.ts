@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest'
 import {
   listBackupFlaws,
+  listDataOfNewestBackup,
   listPassedTrials,
   rateNewestBackup,
   withDamagedBackup,
@@ -90,4 +91,15 @@ it('takes the word of one manager, and counts only backup sets with DTR where th
   const rate = (parts: string[]) => rateNewestBackup(withDtr, onManager([{ ...unnamed, parts }])).is
   expect([rate(['swarm', 'dtr']), rate(['swarm'])]).toEqual(['fresh', 'unverified'])
   expect(rateNewestBackup(withDtr, new Map()).is).toBe('unknown')
+})
+
+it('names the data of the newest backup set that is verified', () => {
+  const facts = onManager([{ ...failed, data: [part] }, old])
+  expect(listDataOfNewestBackup(topology, facts)).toEqual([])
+})
+
+it("does not let a former manager's backup of another swarm count for --prune", () => {
+  const ofFormer = [factKey(factQuery(backupSetsFact, 'w1')), [{ ...recent, swarm: 'theirs' }]] as const
+  const facts = new Map<string, readonly BackupRecord[]>([...onManager([]), ofFormer])
+  expect(rateNewestBackup({ ...topology, prune: true }, facts).is).toBe('none')
 })

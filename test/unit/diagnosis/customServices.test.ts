@@ -5,12 +5,14 @@ import {
   diagnoseCustomService,
   explainLiveDisagreement,
   explainMissingServiceData,
+  findExpectedClusterId,
 } from '../../../src/diagnosis/customServices.ts'
 import {
   compareClusters,
   explainDisagreement,
   listHostsOfOtherClusters,
 } from '../../../src/diagnosis/serviceIdentity.ts'
+import { diagnoseMembership } from '../../../src/diagnosis/serviceRoster.ts'
 import { machineQuery } from '../../../src/os/facts.ts'
 import { factKey } from '../../../src/plan/fact.ts'
 import type { Json } from '../../../src/plan/step.ts'
@@ -120,6 +122,7 @@ it.each([
     'n1, n3 | n2',
     'n2',
   ],
+  ['two halves', 'up up up up', 'n1 n2, n1 n2, n3 n4, n3 n4', 'n1, n2 | n3, n4', 'n1,n2,n3,n4'],
   ['each member alone, one with another id', 'foreign up up', 'n1, n2, n3', 'n1 | n2 | n3', 'n1,n2,n3'],
   ['a noted member beside a new majority', 'up foreign foreign', 'n1, n2 n3, n2 n3', 'n1 | n2, n3', 'n2,n3'],
 ])('sees a split in the lists of %s', (_, states, lists, sides, otherHosts) => {
@@ -203,6 +206,15 @@ it('ends a cold start only when every member is healthy', () => {
   const [step] = planColdStart(...observe('stopped stopped stopped', { bootstrap: 'found' }))
   const healthChecks = step?.goal.filter(({ fact }) => fact === 'service.health')
   expect(healthChecks?.map(({ host }) => host)).toEqual(['n1', 'n2', 'n3'])
+})
+
+it('does not have an emptied member removed if no command can add it again', () => {
+  const observed = observe('up up empty', { 'members.list': 'ls', 'members.remove': 'rm' }, 'n1 n2 n3')
+  expect(diagnoseMembership(...observed)?.emptied).toEqual([])
+})
+
+it.each(['up up foreign', 'up up halfRestored'])('expects no cluster id of the members %s', states => {
+  expect(findExpectedClusterId(...observe(states))).toBeUndefined()
 })
 
 it('compares the id of a new member with that of the first only once both have one', () => {

@@ -12,6 +12,7 @@ import {
   withRunBegun,
   withRunDone,
   withRunUndone,
+  withStacksPruned,
 } from '../../../src/diagnosis/record.ts'
 import { factKey } from '../../../src/plan/fact.ts'
 import type { Plan } from '../../../src/plan/step.ts'
@@ -82,6 +83,23 @@ it('notes a partial run, but not as the first', () => {
 
 it('notes a run back to the applied sections after an unfinished one', () => {
   expect(withRunBegun(halfway, first, 0)?.begun).toBe(first)
+})
+
+it.each<[string, Partial<PlaybookVersion>]>([
+  ['commit', { commit: { id: 'c', seconds: 1 } }],
+  ['stack', { stacks: ['shop'] }],
+])('notes a new %s beside the same sections, but not for a partial run', (_, source) => {
+  const next = { ...first, ...source, run: 'next' }
+  expect(withRunBegun(older, next, 0)?.applied).toEqual({ ...first, ...source })
+  expect(withRunBegun(older, { ...next, isWhole: false }, 0)).toBe(older)
+})
+
+it('forgets only the pruned stacks, in the version of an unfinished run', () => {
+  const plan = {
+    steps: [{ kind: 'stack.remove', goal: [{ args: { listed: ['shop'] } }] }],
+  } as unknown as Plan
+  const record = { ...halfway, begun: { ...second, stacks: ['blog', 'shop'] } }
+  expect(withStacksPruned(record, plan, 0)).toMatchObject({ revision: 3, begun: { stacks: ['shop'] } })
 })
 
 it('is not changed by the end or the rollback of another run', () => {

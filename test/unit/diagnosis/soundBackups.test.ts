@@ -1,20 +1,28 @@
 import { expect, it } from 'vitest'
 import { chooseRestoreOptions, type MissingData } from '../../../src/diagnosis/dataItems.ts'
 import {
+  areOfSameRegistry,
   chooseBackupWithData,
   chooseBackupWithNewestTags,
+  explainDamage,
+  findBackupWithNewerSwarm,
   type ListedBackup,
   listLastProvedBackups,
   listMarks,
 } from '../../../src/diagnosis/soundBackups.ts'
 import type { Assessment } from '../../../src/products/backupSets/assessment.ts'
-import type { BackupSet, StoredDataPart } from '../../../src/products/backupSets/backupSet.ts'
+import {
+  archiveFileName,
+  type BackupSet,
+  type StoredDataPart,
+} from '../../../src/products/backupSets/backupSet.ts'
 import { example } from '../products/dtr/onSimulator.ts'
 
 type Sets = readonly Partial<ListedBackup>[]
 
 const topology = example('volumes')
 const swarm = { host: 'm1', address: '198.51.100.11', clusterId: 'ours' }
+const worker = { host: 'w1', address: '198.51.100.31' }
 const manifest = (changes = {}) => ({ set: { cluster: 'volumes', swarm, dtr: {}, ...changes } as BackupSet })
 const copy = (name: string) => ({ name, file: name, count: 100, unit: 'rows' }) as StoredDataPart
 const withDb = (changes: Partial<StoredDataPart>) => ({ data: [{ ...copy('db'), ...changes }, copy('web')] })
@@ -85,6 +93,33 @@ it.each<[string, string, Partial<ListedBackup>]>([
   const best = { ...sound, name: 'old' }
   const later = { ...sound, name: 'new', ...marked({ keepsTags: true }), ...changes }
   expect(chooseBackupWithNewestTags([later, best, { ...later, name: 'oldest' }], best).name).toBe(name)
+})
+
+it.each<[string, Sets]>([
+  ['is incomplete', [incomplete]],
+  ['has its unlock key damaged', [{ ...markedFor('db'), ...damaged(archiveFileName('papers')) }]],
+  ['is of another swarm', [{ ...markedFor('db'), ...ofOtherSwarm }]],
+  ['is from a former address', [{ ...markedFor('db'), ...manifest({ swarm: { ...swarm, address: 'a' } }) }]],
+  ['is from a worker of today', [{ ...markedFor('db'), ...manifest({ swarm: { ...swarm, ...worker } }) }]],
+  ['is sound, and so was passed over on purpose', [{}]],
+])('does not take the swarm from a later backup set that %s', (_, later) => {
+  const find = (sets: Sets) =>
+    findBackupWithNewerSwarm(topology, list([...sets, {}]), manifest({ set: 'old' }).set)?.name
+  expect([find([markedFor('db')]), find(later)]).toEqual(['new', undefined])
+})
+
+it.each([
+  ['http://a:5000/', 'local', true],
+  ['https://b', 'nfs://export', true],
+  ['https://b', 'local', false],
+])('backup sets of https://a and %s, both on %s, are of one registry: %s', (externalUrl, storage, isSame) => {
+  const { set: backupSet } = manifest({ registry: { externalUrl: 'https://a', storage } })
+  expect(areOfSameRegistry(manifest({ registry: { externalUrl, storage } }).set, backupSet)).toBe(isSame)
+})
+
+it('counts damaged images against a restore of images alone', () => {
+  const backupSet = { ...sound, ...damaged(archiveFileName('images')) }
+  expect(explainDamage(backupSet, { parts: [], isAlone: true, hasImages: true })).toBe('differs')
 })
 
 const shrunk = withDb({ count: 9 })

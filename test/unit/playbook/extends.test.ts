@@ -3,6 +3,8 @@ import { describe, expect, it } from 'vitest'
 import { formatPlaybook } from '../../../src/playbook/formatPlaybook.ts'
 import { readPlaybook } from '../../../src/playbook/read.ts'
 import { isLocalPathKey } from '../../../src/playbook/basePaths.ts'
+import { readPlaybookFiles } from '../../../src/playbook/bases.ts'
+import { mergeBases } from '../../../src/playbook/mergeBases.ts'
 import { schemaKeys } from '../../e2e/changes/schemaKeys.ts'
 
 type Files = { readonly [name: string]: string | Buffer }
@@ -284,6 +286,16 @@ steps:
         { steps: [{ file: { source: '../motd' } }, { file: { content: '${{ secret("file:../key") }}' } }] },
       ],
     })
+  })
+
+  it.each([
+    ['backup.passphrase', 'age:key.age', 'age:../key.age'],
+    ['steps.rescue.always.template.source', 'motd', '../motd'],
+  ])("at %s of a base in another folder is the base's", (key, path, rebased) => {
+    const base = key.split('.').reduceRight((inner, name) => `{ ${name}: ${inner} }`, `"${path}"`)
+    const read = () => Buffer.from(base)
+    const { files } = readPlaybookFiles(STAGING.replace('base.yml', '../base.yml'), 'staging.yml', read)
+    expect(mergeBases(files, read).root?.value).toHaveProperty(key, rebased)
   })
 
   it('is known for each key that the schema calls relative to the playbook', () => {

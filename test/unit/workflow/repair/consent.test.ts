@@ -51,3 +51,17 @@ it('tells a script the flags for all foreseen losses, and takes a typed name for
   })
   expect(await ask([giveUp, restore], {}, 'site')).toMatchObject({ givenUp: ['m2', 'm3'], backupNames: [] })
 })
+
+it.each(['restore.dtr', 'volume.restore'])(
+  'names the loss of later data for %s beside images',
+  async kind => {
+    const steps = report(bare).plan.steps.map((step, i) => ({
+      ...step,
+      kind: i % 2 ? kind : 'restore.images',
+    }))
+    const planned = report(bare, { plan: { steps } as never })
+    const consent = { isUnattended: true, hasAgreedToRepair: false, givenUp: [], backupNames: [] }
+    const asked = requireConsent(restore, [], planned, playbook, consent, captureIo('/').io)
+    await expect(asked).rejects.toThrow('what was written since to the restored data is lost')
+  },
+)

@@ -1,0 +1,26 @@
+import { execFileSync } from 'node:child_process'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, it, onTestFinished } from 'vitest'
+import { isCheckoutOlder, readHeadCommit } from '../../../../src/workflow/observe/headCommit.ts'
+
+it('tells by the history which of two commits of one second is older', () => {
+  const cwd = mkdtempSync(join(tmpdir(), 'runbook-commits-'))
+  onTestFinished(() => rmSync(cwd, { recursive: true }))
+  const env = { PATH: process.env['PATH'], GIT_COMMITTER_DATE: '2026-01-01T00:00:00Z' }
+  const git = (line: string) =>
+    execFileSync('git', `-c user.name=a -c user.email=a@example.com ${line}`.split(' '), {
+      cwd,
+      env,
+      stdio: 'ignore',
+    })
+  git('init')
+  const [first, second] = ['first', 'second'].map(name => {
+    git(`commit --allow-empty -m ${name}`)
+    return readHeadCommit(cwd)
+  })
+  expect(isCheckoutOlder(cwd, first)).toBe(false)
+  git('checkout HEAD~1')
+  expect([isCheckoutOlder(cwd, first), isCheckoutOlder(cwd, second)]).toEqual([false, true])
+})
