@@ -83,6 +83,22 @@ it('fails if a tag of the restored repository cannot be pulled', async () => {
   )
 })
 
+it.each(['', ' --repository team/app'])('fails `restore%s` if a tag gets no verdict', async flag => {
+  let isOverloaded = false
+  await openRegistry(connect => async host => {
+    const session = await connect(host)
+    const spoil = (text: string) =>
+      isOverloaded ? text.replace(/^ok (team\/app:1 \S+)/m, 'broken $1 manifest 503') : text
+    const probe: typeof session.probe = async (...args) =>
+      (await session.probe(...args)).map(answer => ({ ...answer, stdout: spoil(answer.stdout) }))
+    return { ...session, probe }
+  })
+  setImages({ 'team/app:1': 'sha256:a1', 'team/app:2': 'sha256:a2' })
+  await type(0, 'backup create site.yml --yes')
+  isOverloaded = true
+  expect(await type(15, `restore site.yml${flag}`)).toMatch(/1 of 2 tags can be pulled.* team\/app:1/)
+})
+
 async function backUpImagesWithRestic(spoil?: SimulationOptions['spoil']): Promise<string> {
   const restic = 'restic: { repository: /mnt/restic, password: env:S3_SECRET }'
   site = await operate('site', REGISTRY.replace('backup: {', `backup: { ${restic},`), spoil)

@@ -171,7 +171,7 @@ function createTransferStage(archive: Buffer, recorded = archive) {
       context,
     )
   const fetch = (more = {}) => run({ fetch: 'set/a.tar', to: '/spool/a.tar', mode: '0600', sha256, ...more })
-  return { state, texts, run, fetch }
+  return { state, texts, session, run, fetch }
 }
 
 it('does not end a download or an upload that moves, however long it takes', async () => {
@@ -203,4 +203,30 @@ it('never gives a host all of a corrupt file, and notes the damage in the set', 
   await expect(fetch()).rejects.toMatchObject({ failure: { archive: 'corrupt', refused: true } })
   expect([state.largest, state.onHost.length]).toEqual([size / 2, 0])
   expect(texts.get('set/damage.json')).toContain('"a.tar": "set/a.tar is corrupt')
+})
+
+it('replaces a file of the same size that lies on the host, unless it may reuse it', async () => {
+  const { state, fetch } = createTransferStage(Buffer.from('a long archive'))
+  state.onHost = Buffer.from('an old archive')
+  await fetch()
+  expect(String(state.onHost)).toBe('a long archive')
+})
+
+it('notes no damage if the set was replaced since the plan, or the host takes no file', async () => {
+  const { texts, session, fetch } = createTransferStage(Buffer.from('a long archive'))
+  await expect
+    .soft(fetch({ sha256: 'a'.repeat(64) }))
+    .rejects.toMatchObject({ failure: { help: 'make a new plan' } })
+  session.take = () => Promise.resolve(exit(1))
+  await expect.soft(fetch()).rejects.toMatchObject({ failure: { why: 'interrupted' } })
+  expect(texts.has('set/damage.json')).toBe(false)
+})
+
+it('stores no file of which the host gives only the beginning', async () => {
+  const { texts, session, run } = createTransferStage(Buffer.alloc(0))
+  session.read = () => Promise.resolve({ size: 9, bytes: Buffer.alloc(5) })
+  await expect(run({ keep: '/spool/a.tar', as: 'set/b.tar' })).rejects.toMatchObject({
+    failure: { detail: expect.stringContaining('ends before its end') as string },
+  })
+  expect(texts.has('set/b.tar.record.json')).toBe(false)
 })

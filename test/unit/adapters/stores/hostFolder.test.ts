@@ -4,6 +4,8 @@ import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
 import { createRemoteSession } from '../../../../src/hosts/protocol/remote.ts'
 import { openHostFolderStore } from '../../../../src/adapters/stores/hostFolder.ts'
+import { exit } from '../../../../src/os/exit.ts'
+import { streamText } from '../../../../src/run/store.ts'
 import { localLink } from '../../hosts/localShell.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'runbook-host-store-'))
@@ -25,4 +27,15 @@ it('tells a missing file from an unreadable one', async () => {
   mkdirSync(join(folder, 'folder'))
   expect(await store.text('missing')).toBeUndefined()
   await expect(store.text('folder')).rejects.toThrow(/^h1: \S+folder cannot be read/)
+})
+
+it('fails if the host cannot write, list or remove, or gives only a part of a file', async () => {
+  const fail = () => Promise.resolve(exit(1))
+  const read = (_: string, from: number) => Promise.resolve({ size: 9, bytes: Buffer.alloc(from ? 0 : 5) })
+  const host = { take: fail, exec: fail, probe: async () => [await fail()], read }
+  const failing = openHostFolderStore('h1', '/sets', () => Promise.resolve(host as never))
+  await expect.soft(failing.put('a/b', streamText('x'))).rejects.toThrow('could not be written')
+  await expect.soft(failing.folders()).rejects.toThrow('cannot be listed')
+  await expect.soft(failing.remove('a')).rejects.toThrow('could not be removed')
+  await expect.soft(failing.text('a/b')).rejects.toThrow('ends before its end')
 })

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { afterEach, expect, it, vi } from 'vitest'
-import type { Bytes } from '../../../../src/run/store.ts'
+import { type Bytes, DamagedFileError } from '../../../../src/run/store.ts'
 import { openStore } from '../../../../src/adapters/stores/open.ts'
 import { partSize } from '../../../../src/adapters/stores/s3.ts'
 import { bucket, type Trouble } from './bucket.ts'
@@ -12,6 +12,8 @@ const big = randomBytes(18 * MIB)
 let server: Server
 let objects: Map<string, Buffer>
 let asked: string[]
+/** The answer that the bucket gives to matching requests, in place of its own. */
+let forced: readonly [request: RegExp, status: number, code: string] | undefined
 
 /** A store whose bucket has the given troubles, each once for the first request that it is for. */
 async function open(troubles: readonly (readonly [request: RegExp, Trouble])[], isLocked = false) {
@@ -24,7 +26,13 @@ async function open(troubles: readonly (readonly [request: RegExp, Trouble])[], 
     const i = left.findIndex(([which]) => which.test(request))
     return i === -1 ? undefined : left.splice(i, 1)[0]?.[1]
   }
-  server = createServer(bucket(objects, { trouble, isLocked }))
+  const answer = bucket(objects, { trouble, isLocked })
+  forced = undefined
+  server = createServer((request, response) => {
+    const [which, status = 0, code] = forced ?? []
+    if (!which?.test(`${request.method} ${request.url}`)) return answer(request, response)
+    request.resume().on('end', () => response.writeHead(status).end(`<Error><Code>${code}</Code></Error>`))
+  })
   await new Promise<void>(resolve => server.listen(0, '127.0.0.1', resolve))
   const endpoint = `http://127.0.0.1:${String((server.address() as AddressInfo).port)}`
   const keys = { accessKey: { secret: 'A' }, secretKey: { secret: 'S' } }
@@ -154,4 +162,21 @@ it('lists folders by pages of keys, and skips the rest of a large one', async ()
   for (let i = 0; i < 1500; i++) objects.set(`file${i}`, Buffer.from(''))
   expect(await store.folders()).toEqual(names)
   expect(asked).toHaveLength(3)
+})
+
+it.each([
+  [404, 'NoSuchBucket'],
+  [403, 'AccessDenied'],
+])('takes a file neither for missing nor for damaged if the store answers %i %s', async (status, code) => {
+  const store = await open([])
+  forced = [/^GET/, status, code]
+  await expect(store.text('set/set.json')).rejects.toThrow(code)
+  await expect(all(store.get('set/a.tar'))).rejects.not.toBeInstanceOf(DamagedFileError)
+})
+
+it('fails and aborts an upload whose completion reports an error with status 200', async () => {
+  const store = await open([])
+  forced = [/^POST .*uploadId=/, 200, 'InvalidPart']
+  await expect(store.put('set/big.tar', of(big.subarray(0, 9 * MIB)))).rejects.toThrow('not put together')
+  expect(asked.at(-1)).toMatch(/^DELETE .*uploadId=/)
 })

@@ -114,6 +114,13 @@ it('a folder drops what a killed upload of the same file has left', async () => 
   expect(readdirSync(join(folder, 'killed/set'))).toEqual(['a.tar', 'b.tar', 'c.tar.41.tmp'])
 })
 
+it('a folder takes a file that it cannot read neither for missing nor for damaged', async () => {
+  const store = open({ directory: 'unreadable' })
+  await store.put('set/a.tar/inner', of())
+  await expect.soft(store.text('set/a.tar')).rejects.toThrow('cannot be read')
+  await expect.soft(all(store.get('set/a.tar'))).rejects.not.toBeInstanceOf(DamagedFileError)
+})
+
 it('a bucket refuses wrong keys, and the message holds none', async () => {
   const store = open('s3' in s3 ? { s3: { ...s3.s3, secretKey: { secret: 'env:OTHER' } } } : s3)
   const failed = await store.put('x/y', of(Buffer.from('x'))).catch((error: unknown) => error)

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { checkSwarmRestore } from '../../../../src/procedures/restore/findings.ts'
+import { checkPlaybookFitsBackup, checkSwarmRestore } from '../../../../src/procedures/restore/findings.ts'
 import { stoppedEngineQuery } from '../../../../src/products/docker/stoppedEngine.ts'
 import { swarmQuery } from '../../../../src/products/docker/swarmFacts.ts'
 import { machineQuery } from '../../../../src/os/facts.ts'
@@ -7,6 +7,7 @@ import { factKey } from '../../../../src/plan/fact.ts'
 import type { FactRef, Json } from '../../../../src/plan/step.ts'
 import { engineQuery } from '../../../../src/products/docker/engineState.ts'
 import { plainSwarm } from '../../products/swarm/topology.ts'
+import { platform } from '../../products/ucp/topology.ts'
 
 type Answer = readonly [FactRef, Json]
 
@@ -51,4 +52,18 @@ it('refuses the backup set of another cluster, although its hosts and addresses 
   expect(checkSwarmRestore(topology, { ...backupSet, cluster: 'staging' }, new Map())).toMatchObject([
     { code: 'RB0531', severity: 'error', message: expect.stringContaining('the cluster staging') as string },
   ])
+})
+
+const onNfs = (version: string) => ({ storage: { kind: 'nfs' }, dtr: { ...platform().dtr, version } })
+it.each<[string, string, object, object]>([
+  ['RB0531', 'has another UCP', { versions: { ...backupSet.versions, ucp: '3.2.5' } }, {}],
+  ['RB0531', 'has a newer engine', { versions: { ...backupSet.versions, engine: '20.10.7' } }, {}],
+  ['RB0531', 'has no UCP', { parts: ['swarm'] }, {}],
+  ['RB0532', 'is of a host that is now a worker', { swarm: { host: 'w1', address: '10.0.0.14' } }, {}],
+  ['RB0532', 'is of another replica', { dtr: { host: 'w1', replicaId: 'ba9876543210' } }, {}],
+  ['RB0533', 'would lose its tags on NFS', {}, onNfs('2.6.3')],
+])('%s refuses a backup set that %s', (code, _, ofSet, ofPlaybook) => {
+  const withUcp = { ...backupSet, parts: ['swarm', 'ucp'], ...ofSet }
+  const findings = checkPlaybookFitsBackup(platform(ofPlaybook), withUcp as never, new Map())
+  expect(findings).toMatchObject([{ code, severity: 'error' }])
 })

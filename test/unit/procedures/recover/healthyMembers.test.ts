@@ -40,3 +40,7 @@ it('lets a restore of the swarm change the nodes that have outlived it, but not 
   expect(check('restore.swarm', 'ucp.upgradeWorker', 'dtr.reconfigure')).toEqual([])
   expect(check('restore.swarm', 'dtr.upgrade')).toHaveLength(1)
 })
+
+it('lets no restore of the swarm move or remove the open registry', () => {
+  expect(check('restore.swarm', 'registry.move', 'registry.remove')).toHaveLength(2)
+})

@@ -1,6 +1,8 @@
 import { expect, it } from 'vitest'
 import { factKey } from '../../../../src/plan/fact.ts'
 import type { Json } from '../../../../src/plan/step.ts'
+import { planVolumeBackup } from '../../../../src/procedures/backup/volumes.ts'
+import { buildVolumeRestoreSteps } from '../../../../src/procedures/restore/volumeSteps.ts'
 import { chooseVolumeTargets } from '../../../../src/procedures/restore/volumeTargets.ts'
 import { swarmQuery } from '../../../../src/products/docker/swarmFacts.ts'
 import { nodesQuery } from '../../../../src/products/stacks/nodes.ts'
@@ -65,4 +67,26 @@ it.each<[string, string[], Given]>([
   expect([...targets.map(({ host }) => host), ...findings.map(({ message }) => message)]).toEqual(
     expected.map((words): unknown => (words.includes(' ') ? expect.stringContaining(words) : words)),
   )
+})
+
+it("masks the stack's secrets while a restored database is counted", () => {
+  const data = [
+    { name: `volume ${name}`, how: 'dump', database: 'postgresql', unit: 'rows', count: 1, sha256: '' },
+  ]
+  const steps = buildVolumeRestoreSteps(topology, observe({}), { set: { set: 'a' }, data } as never)
+  expect(steps.find(({ kind }) => kind === 'volume.count')?.mayPrint).toContain('env:SHOP_DB_PASSWORD')
+})
+
+it.each<[string, Given]>([
+  ['its service does not run', { copy: {} }],
+  ['w2 does not answer', { silent: 'w2' }],
+  [
+    'several nodes have a copy',
+    { uses: { ...recorded, volumes: { shop_uploads: { runsOn: ['w1', 'w2'] } } } },
+  ],
+])('a backup refuses a volume if %s', (why, given) => {
+  const target = { spec: {}, set: { set: 'a' }, manager: 'm1' }
+  expect(planVolumeBackup(topology, observe(given), target as never).findings).toMatchObject([
+    { code: 'RB1445', message: expect.stringContaining(why) as string },
+  ])
 })

@@ -16,3 +16,8 @@ it('a restore reads all files in advance, except images and data above 1 GiB in 
   expect(listFilesVerifiedLater({ directory: 'backups' }, summary)).toEqual([])
   expect(listFilesVerifiedLater({ host: 'b1', path: '/backups' }, summary)).toEqual(['images.tar'])
 })
+
+it('a restore reads a large file in advance if it is known to be damaged', () => {
+  const damaged = { ...summary, damage: { 'images.tar': 'cut' } }
+  expect(listFilesVerifiedLater({ host: 'b1', path: '/backups' }, damaged)).toEqual([])
+})

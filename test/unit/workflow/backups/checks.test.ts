@@ -1,0 +1,85 @@
+import { text } from 'node:stream/consumers'
+import { expect, it } from 'vitest'
+import { listBackupSummaries } from '../../../../src/adapters/stores/backupSets.ts'
+import { type Bytes, StoreError, streamText } from '../../../../src/run/store.ts'
+import { listAssessedBackups } from '../../../../src/workflow/backups/assessedBackups.ts'
+import {
+  findBackupProblems,
+  type OpenBackups,
+  rememberCheck,
+} from '../../../../src/workflow/backups/backups.ts'
+import { discardKilledUploads, pruneOlderBackups } from '../../../../src/workflow/backups/prune.ts'
+import { captureIo } from '../../../e2e/cli/captureIo.ts'
+import { listFilesOfBackups } from '../../../support/manySets.ts'
+import { platform } from '../../products/ucp/topology.ts'
+
+const { io } = captureIo('/')
+const nameSet = (hour: number): string => `20260101T0${hour}0000Z-0000`
+
+/** Opens a store in memory with hourly backup sets. It may remove only the set of hour 2. */
+function openSets(count: number) {
+  const files = new Map(listFilesOfBackups(count, []))
+  const store = {
+    folders: () => Promise.resolve(Array.from({ length: count }, (_, hour) => nameSet(hour))),
+    text: (name: string) => Promise.resolve(files.get(name)),
+    get: (name: string) => streamText(files.get(name) ?? ''),
+    put: async (name: string, bytes: Bytes) => files.set(name, await text(bytes)),
+    remove: (name: string) => name === nameSet(2) || Promise.reject(new StoreError('denied', '')),
+  }
+  const backups = { store, spec: { store: {} } } as unknown as OpenBackups
+  const readNewest = async () => (await listBackupSummaries(backups.store))[0] ?? expect.unreachable()
+  const editManifest = (hour: number, members: object): void => {
+    const name = `${nameSet(hour)}/set.json`
+    files.set(name, JSON.stringify({ ...(JSON.parse(files.get(name) ?? '') as object), ...members }))
+  }
+  return { ...backups, files, readNewest, editManifest }
+}
+
+it('a check that cannot read a file leaves its known damage on record', async () => {
+  const sets = openSets(1)
+  const problem = { file: 'swarm.tar', text: 'cut' }
+  await rememberCheck(sets, await sets.readNewest(), [problem], io)
+  await rememberCheck(sets, await sets.readNewest(), [{ ...problem, mayBeWhole: true }], io)
+  expect((await sets.readNewest()).damage).toEqual({ 'swarm.tar': 'cut' })
+})
+
+it('a backup set that UCP has encrypted is neither verified nor damaged without the passphrase', async () => {
+  const sets = openSets(1)
+  sets.editManifest(0, { ucp: { encrypted: true } })
+  expect(await findBackupProblems(sets, await sets.readNewest())).toMatchObject([{ mayBeWhole: true }])
+})
+
+it('pruning gives up the snapshots of no backup set that it failed to remove', async () => {
+  const { store, readNewest } = openSets(4)
+  const removed = await pruneOlderBackups(store, await listBackupSummaries(store), await readNewest(), 1, io)
+  expect(removed.map(({ name }) => name)).toEqual([nameSet(2)])
+})
+
+it("a backup aborts its own cluster's killed uploads, and none of another cluster", async () => {
+  const { store, files, editManifest } = openSets(3)
+  for (const hour of [0, 1]) files.delete(`${nameSet(hour)}/SHA256SUMS`)
+  editManifest(1, { cluster: 'other' })
+  const aborted = new Set<string | undefined>()
+  store.discardUnfinished = name => Promise.resolve(void aborted.add(name.split('/')[0]))
+  const all = await listBackupSummaries(store)
+  await discardKilledUploads(store, all, all[0] ?? expect.unreachable())
+  expect([...aborted]).toEqual([nameSet(0)])
+})
+
+const [ONE_TAG, BOTH_TAGS] = ['ok a:1 -\nend', 'ok a:1 -\nok a:2 -\nend']
+it.each<[string, boolean, string, string | undefined]>([
+  ['has all tags again', false, BOTH_TAGS, BOTH_TAGS],
+  ['lacks one tag', true, BOTH_TAGS, ONE_TAG],
+  ['has no list of tags', true, BOTH_TAGS, undefined],
+  ["cannot read the last sound set's tags", true, 'corrupt', BOTH_TAGS],
+])('after a loss of images, a backup set that %s has a mark: %s', async (_, isMarked, ...inventories) => {
+  const { store, files, editManifest } = openSets(2)
+  files.set(`${nameSet(0)}/assessment.json`, '{ "format": "runbook.assessment/1", "tags": 2 }')
+  files.delete(`${nameSet(1)}/assessment.json`)
+  for (const [hour, lines] of inventories.entries()) {
+    if (lines) editManifest(hour, { inventory: true })
+    files.set(`${nameSet(hour)}/inventory.txt`, `runbook.inventory/1\n${lines}\n`)
+  }
+  const [newest] = await listAssessedBackups(store, platform({ name: 'shop' }), true)
+  expect(newest?.assessment?.marked).toBe(isMarked ? 'it was made after a loss of images' : undefined)
+})
