@@ -64,6 +64,9 @@ it.skipIf(missing !== undefined)('takes over a part of another registry, and giv
     const digest = await other.push('team/app', '1')
     await other.push('theirs/app', '1')
     const command = `own.yml --from ${other.url}/team --yes`
+    await expect(migrate(command.replace(' --yes', ''))).rejects.toMatchObject({ exit: 'unanswered' })
+    await migrate(`${command} --dry-run`)
+    expect(await own.digest('app', '1')).toBeNull()
     expect(await migrate(`${command} --json`)).toBe(0)
     expect(JSON.parse(captured.out)).toMatchObject({
       format: 'runbook.migration/1',

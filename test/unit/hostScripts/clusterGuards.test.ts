@@ -1,7 +1,10 @@
-import { STOP_ENGINE_SCRIPT } from '../../../src/products/docker/forceNewCluster.ts'
+import { embedScript } from '../../../src/embed/script.ts'
+import { FORCE_NEW_CLUSTER_SCRIPT, STOP_ENGINE_SCRIPT } from '../../../src/products/docker/forceNewCluster.ts'
 import { READ_DATA_FOLDER_SCRIPT } from '../../../src/products/docker/stoppedEngine.ts'
 import { SET_AUTOLOCK_SCRIPT } from '../../../src/products/docker/unlock.ts'
 import * as dtr from '../../../src/products/dtr/scripts.ts'
+import { memberScript } from '../../../src/products/registry/scripts.ts'
+import { REBUILD_ETCD_SCRIPT } from '../../../src/products/ucp/repair.ts'
 import * as ucp from '../../../src/products/ucp/scripts.ts'
 import { tryCases } from './shellCases.ts'
 
@@ -61,4 +64,23 @@ undo_join ours 1 a touch removed; [ -e removed ]`,
     'ends 1 finish a false; [ -e $mark ]; finish a true; gone $mark',
   'is not installed over parts that cannot be listed': `for verb in ps volume; do stub docker "[ \\$1 != $verb ]"; ends 1 run b touch installed; done; gone installed`,
   'is left alone while an installer runs': `stub docker 'echo $1 >>calls; echo true'; ends 3 sweep; ends 3 remove_helper; has calls 'inspect\ninspect'`,
+})
+
+const install = embedScript('products/docker/installPackages.sh')
+const BUNDLE = `put bundle/a.deb a; sum=$(cd bundle; sha256sum a.deb); stub apt-get 'echo "$*" >/host/apt; exit $CODE'`
+tryCases("an engine's bundle", { install_bundle: install }, BUNDLE, {
+  'is not installed if a package is damaged': `put bundle/a.deb b; ends 1 install_bundle apt /host/bundle yes "$sum"; gone apt`,
+  'removes no other package, and fails with apt': `export CODE=100; ends 100 install_bundle apt /host/bundle yes "$sum"; grep -q no-remove apt`,
+})
+
+tryCases('a recovery', { refound: FORCE_NEW_CLUSTER_SCRIPT, rebuild: REBUILD_ETCD_SCRIPT }, '', {
+  'does not keep the snapshot interval of an interrupted one': `stub docker 'echo "$*" >last; echo 1'; refound a run
+has last 'swarm update --snapshot-interval 10000'`,
+  'starts no second etcd unless the agent is paused and the first has stopped': `for verb in node stop; do
+stub docker "echo \\$1 >>calls; echo ready to serve client requests; [ \\$1 != $verb ]"; ends 1 rebuild etcd; done; never run calls`,
+})
+
+tryCases('a member of the open registry', { look: memberScript }, 'put /run/docker-registry/image 2.8', {
+  'is read-only by the configuration that it has loaded': `on='readonly: { enabled: true }'; put /etc/docker/registry/config.yml "$on"
+ends 0 look 1 http; says readonly=no; put /run/docker-registry/config.yml "$on"; ends 0 look 1 http; says readonly=yes`,
 })

@@ -169,6 +169,96 @@ describe.skipIf(missing !== undefined)('between real registries', () => {
     })
   })
 
+  describe('a faulty registry', () => {
+    const other = { 'docker-content-digest': digestOf('other') }
+    const corrupt =
+      (part: string): Habit =>
+      async ({ method, kind, pass }) =>
+        method === 'GET' && kind === part && new Response(`${await (await pass()).text()} `)
+    const converts: Habit = ({ method, kind }) =>
+      method === 'PUT' && kind === 'manifests' && reply(201, undefined, other)
+    const moves: Habit = ({ method, reference }) =>
+      method === 'HEAD' && reference === '1' && reply(200, undefined, other)
+
+    it.each([
+      ['sends a corrupt layer', corrupt('blobs'), undefined, 'broken', 'corrupt data'],
+      ['sends a corrupt manifest', corrupt('manifests'), undefined, 'broken', 'corrupt manifest'],
+      ['converts the manifest', undefined, converts, 'failed', 'changed from'],
+      ['has another image under the pushed tag', undefined, moves, 'failed', 'after the copy'],
+    ])('gets no image verified if it %s', async (what, ofSource, ofTarget, list, why) => {
+      const name = what.replaceAll(' ', '-')
+      await old.push(name, '1')
+      const result = await copy(await open(old, ofSource), await open(young, ofTarget), name)
+      expect(result).toMatchObject({ compared: 0, [list]: [{ why: containing(why) }] })
+    })
+
+    it.each([
+      ['loses the second page of its tags', { tags: ['1'] }, 'answers 404'],
+      ['answers with no list of tags', {}, 'is not a list'],
+    ])('is not taken for copied if it %s', async (_, page, message) => {
+      const link = { link: '</v2/paged/tags/2>; rel="next"' }
+      const source = await open(old, ({ kind, reference }) =>
+        kind === 'tags' ? (reference === 'list' ? reply(200, page, link) : reply(404)) : false,
+      )
+      await expect(copy(source, direct(young), 'paged')).rejects.toThrow(message)
+    })
+
+    it('keeps a tag that it lists but does not let this login read', async () => {
+      const [theirs] = [await young.push('unread', '1'), await old.push('unread', '1')]
+      const target = await open(
+        young,
+        ({ method, reference }) => method === 'HEAD' && reference === '1' && reply(403),
+      )
+      await copy(direct(old), target, 'unread')
+      expect(await young.digest('unread', '1')).toBe(theirs)
+    })
+
+    it('gets an image again that it has deleted with the move of its tag', async () => {
+      const pinned = await old.push('forgets', '1')
+      await copy(direct(old), direct(young), 'forgets')
+      await old.push('forgets', '1')
+      const target = await open(young, ({ method, reference }) => {
+        if (method === 'PUT' && reference === '1') remove(young, 'repositories/forgets/_manifests')
+        return false
+      })
+      await copy(direct(old), target, 'forgets')
+      expect(await young.isWhole('forgets', pinned)).toBe(true)
+    })
+  })
+
+  describe('the end of the pushes', () => {
+    function copyInNoTime(from: OpenImageRegistry, more: object, onSleep: () => unknown = () => undefined) {
+      let nowMs = 0
+      const sleep = async (ms: number): Promise<void> => {
+        nowMs += ms * 100
+        if (ms > 0) await onSleep()
+      }
+      const request = { copy: from, into: direct(young), also: [], except: [], only: ['quiet'], ...more }
+      return createImageCopier({ now: () => nowMs, sleep })(request)
+    }
+
+    it.each([
+      ['takes pushes', false, 'still accepts pushes'],
+      ['fails the test push', true, 'answers 503'],
+    ])('has not come while a replica %s', async (_, fails, message) => {
+      await old.push('quiet', '1')
+      const front = await open(old, ({ method }) => fails && method === 'POST' && reply(503))
+      const source = { ...front, members: [new URL(front.url).host] }
+      await expect(copyInNoTime(source, { last: true })).rejects.toThrow(message)
+    })
+
+    it('is a whole quiet time after the latest push', async () => {
+      await old.push('quiet', '1')
+      const late = ['2', '3']
+      await copyInNoTime(
+        direct(old),
+        { quietSeconds: 1 },
+        () => late[0] && old.push('quiet', late.shift() ?? ''),
+      )
+      expect(await young.isWhole('quiet', '3')).toBe(true)
+    })
+  })
+
   describe('the way back', () => {
     const dropTag = (name: string, tag: string) => remove(old, `repositories/${name}/_manifests/tags/${tag}`)
     const goBack = (name: string, more = {}, ledger = {}) =>

@@ -11,6 +11,8 @@ import {
   registryClientsFact,
 } from '../../../../src/procedures/migrate/clientFacts.ts'
 import { buildClientReport, buildClientSteps } from '../../../../src/procedures/migrate/clients.ts'
+import { answeredByFact } from '../../../../src/procedures/migrate/facts.ts'
+import { serviceImagesFact } from '../../../../src/products/dtr/serviceImages.ts'
 import type { Fact } from '../../../../src/plan/fact.ts'
 import type { Json } from '../../../../src/plan/step.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
@@ -74,6 +76,25 @@ it("counts only connections to DTR in HAProxy's log", async () => {
     `192.0.2.7:4711 [01/Jan/2026:00:00:00.000] ${pool}_in ${pool}/d1 1/0/5 2000 -- 1/1/0/0/0 0/0`
   installProgram('journalctl', ['dtr_https', 'ucp_https', 'dtr_https'].map(line).join('\n'))
   expect(await ask(balancerClientsFact, { seconds: '60' })).toEqual({ '192.0.2.7': 2 })
+})
+
+it('lists the digests that services pin in DTR, and tells a failed listing from an empty one', async () => {
+  const [digest, args] = [`sha256:${'a'.repeat(64)}`, { registry: 'dtr:4443' }]
+  installProgram('docker', `dtr:4443/a/web:1@${digest}\ndtr:4443/a/db@${digest}\ndtr:44431/a/x@${digest}`)
+  expect(await ask(serviceImagesFact, args)).toEqual([`a/db@${digest}`, `a/web@${digest}`])
+  installProgram('docker', '', 1)
+  expect(await ask(serviceImagesFact, args)).toBeUndefined()
+})
+
+it.each([
+  ['another registry', 'echo page 404', 401],
+  ['nobody', 'echo page 503', 401],
+  ['nobody', 'echo page 404', 404],
+  ['both', `if mkdir ${folder}/once; then echo page 404; else echo '"Healthy"' 200; fi`, 401],
+])("takes DTR's name for answered by %s (%#)", async (by, ping, status) => {
+  const script = `#!/bin/sh\ncase $* in */_ping) ${ping} ;; *) echo ${status} ;; esac`
+  writeFileSync(join(folder, 'curl'), script, { mode: 0o755 })
+  expect(await ask(answeredByFact, { url: 'https://dtr.invalid' })).toEqual({ by })
 })
 
 async function loadExample(): Promise<DtrTopology> {

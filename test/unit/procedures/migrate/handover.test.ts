@@ -1,6 +1,15 @@
 import { beforeAll, expect, it } from 'vitest'
-import { CUTOVER_MARKER_PATH } from '../../../../src/procedures/migrate/facts.ts'
-import type { Handover } from '../../../../src/procedures/migrate/handover.ts'
+import { factKey, factQuery } from '../../../../src/plan/fact.ts'
+import { checkActiveBackend } from '../../../../src/procedures/migrate/activeBackend.ts'
+import { CUTOVER_MARKER_PATH, cutoverMarkerQuery } from '../../../../src/procedures/migrate/facts.ts'
+import {
+  buildHandoverSteps,
+  checkCutoverMarkers,
+  type Handover,
+} from '../../../../src/procedures/migrate/handover.ts'
+import { haproxyFact } from '../../../../src/products/balancer/haproxy.ts'
+import { asDtrTopology, type DtrTopology } from '../../../../src/products/dtr/queries.ts'
+import { queryImagesUsedBySwarmServices } from '../../../../src/products/dtr/serviceImages.ts'
 import { productsForHandover } from '../../../../src/procedures/catalog/forMigration.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import { planRollback } from '../../../../src/run/undo.ts'
@@ -12,6 +21,8 @@ import { createFaultSampler } from '../../../../src/workflow/plans/rehearsal.ts'
 import { example, planned } from '../../../simulation/sweep/examples.ts'
 
 const servers = { registry: 'harbor.example.com:443' }
+const target = { url: 'https://harbor.example.com', members: [] }
+const cutover: Handover = { way: 'cutover', target, selection: { except: [] }, quietSeconds: 60 }
 let managed: Topology
 let unmanaged: Topology
 let installed: SimulationSetup
@@ -31,8 +42,7 @@ function planHandover(
   way: Handover['way'],
   more: Partial<Handover> = {},
 ) {
-  const target = { url: 'https://harbor.example.com', members: [] }
-  const products = productsForHandover({ way, target, selection: { except: [] }, quietSeconds: 60, ...more })
+  const products = productsForHandover({ ...cutover, way, ...more })
   const fresh = structuredClone(simulation)
   for (const host of Object.values(fresh.hosts)) host.jobs = {}
   return planned(way, topology, '0'.repeat(64), { ...installed, simulation: fresh }, products)
@@ -100,4 +110,35 @@ it('switches a managed balancer to a URL and back, also when calls fail', async 
     expect(cases).toBeGreaterThan(5)
     expect([stuck, diverged]).toEqual([[], []])
   }
+})
+
+it("copies last, with the services' images, between closing DTR and noting the cutover", () => {
+  const [dtr, also] = [asDtrTopology(managed) as DtrTopology, ['a/web@sha256:1']]
+  const facts = new Map([[factKey(queryImagesUsedBySwarmServices(dtr)), also]])
+  const [, , last, note] = buildHandoverSteps({ topology: managed, facts, after: [] }, dtr, cutover)
+  expect(last).toMatchObject({ needs: ['dtr.close@d1'], run: [{ last: true, changesName: true, also }] })
+  expect(note).toMatchObject({ id: 'migrate.note@d1', needs: ['registry.copy@d1:last'] })
+})
+
+it.each([
+  ['no note can be read', undefined, 'cannot tell'],
+  ['clients are on their way back', { way: 'back', target: target.url }, 'have not finished returning'],
+])('refuses a cutover while %s', (_, note, message) => {
+  const facts = new Map(note && [[factKey(cutoverMarkerQuery('d2')), note]])
+  const [finding] = checkCutoverMarkers(asDtrTopology(managed) as DtrTopology, cutover, facts)
+  expect(finding?.message).toContain(message)
+})
+
+it.each([
+  ['copy', ['moved_https', 'moved_https'], 'led to the open registry'],
+  ['back', ['dtr_https', 'dtr_https'], 'led to DTR'],
+  ['back', ['moved_https', 'dtr_https'], 'by one balancer'],
+  ['cutover', ['dtr_https'], 'cannot tell'],
+] as const)('refuses a %s while two balancers tell of the pools %j', (way, pools, message) => {
+  const hosts = ['lb1', 'lb2']
+  const topology = { ...managed, loadBalancer: { ...managed.loadBalancer, hosts } } as Topology
+  const keys = hosts.map(host => factKey(factQuery(haproxyFact, host)))
+  const facts = new Map(pools.map((pool, i) => [keys[i] ?? '', { servers: { [pool]: {} } }]))
+  const [finding] = checkActiveBackend(way, topology, topology, { hosts } as never, facts)
+  expect(finding?.message).toContain(message)
 })

@@ -557,6 +557,11 @@ describe('settings that differ', () => {
     expect(needsStorageMigration(storage, { storage: now, empty: false })).toBe(false)
   })
 
+  it.each(['rootdirectory', 'regionendpoint'])('tells buckets apart of which only one has a %s', key => {
+    const storage = { kind: 's3', bucket: 'b', region: 'eu-west-1', [key]: 'other' }
+    expect(needsStorageMigration(BUCKET, { storage, empty: false })).toBe(true)
+  })
+
   it('tells folders apart that differ in case alone', () => {
     const now = { storage: { kind: 'nfs', url: 'nfs://nas/export/dtr' }, empty: false }
     expect(needsStorageMigration({ kind: 'nfs', url: 'nfs://nas/export/DTR' }, now)).toBe(true)

@@ -105,6 +105,12 @@ describe("a move of DTR's images", () => {
     expect(Object.keys(getDtr(await move(moveTo(otherExport), one)).members)).toHaveLength(3)
   })
 
+  it('is refused while several replicas have images on their own disks', async () => {
+    const local = copySimulation(three)
+    getDtr(local).storage = { kind: 'local' }
+    expect((await listRefusals(moveTo(otherExport), local)).join()).toContain('images on its own disk')
+  })
+
   it.each([
     ['2.6.3', otherExport, '2.6.4'],
     ['2.6.5', bucket, '2.6.6'],
@@ -116,6 +122,8 @@ describe("a move of DTR's images", () => {
     expect(await listRefusals(moveTo(storage), old)).toContainEqual(
       expect.stringMatching(`^RB0858 .*erases every tag.*upgrade to ${first}`),
     )
+    const copiedByHand = { ...usual, storage, accepts: [{ code: 'RB0858', reason: 'copied' }] }
+    expect(await listRefusals(copiedByHand, old)).toContain(`RB0887 upgrade to ${first} or later first`)
   })
 
   it.each([

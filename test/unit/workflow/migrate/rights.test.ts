@@ -162,3 +162,22 @@ it('compares names without case only where Harbor asks a directory', async () =>
   expect(await importFile({ members: { jsmith: 'guest', bob: 'developer' } })).toMatch(/^0 changes/)
   expect(readRoles()).toEqual({ Bob: 3, bob: 2, JSmith: 3 })
 })
+
+it('converts no policy that would delete or send more tags in Harbor than in DTR', async () => {
+  const rules = ['sw', 'ew'].map(operator => ({ field: 'tag', operator, values: ['rc'] }))
+  const mirror = { remoteHost: 'https://other.invalid', remoteRepository: 'pay/web', rules }
+  answers['/api/v0/repositories/pay/web/pruningPolicies'] = [{ rules }]
+  answers['/api/v0/repositories/pay/web/pushMirroringPolicies'] = [mirror]
+  const file = await exportFile()
+  expect(file).toContain('pruning of tags where tag sw rc and tag ew rc')
+  expect(file).toContain('it filters or renames tags')
+})
+
+it('changes nothing in Harbor without a confirmation', async () => {
+  const [target, flags] = [
+    { url: harbor.url, members: [], login },
+    { dryRun: false, yes: false },
+  ]
+  await expect(importSettings(target, { pay: {} }, flags, captureIo(folder).io)).rejects.toThrow('confirm')
+  expect(harbor.list('/projects')).toEqual([])
+})
