@@ -48,6 +48,16 @@ it('warns neither of a new volume, nor of the way back from a version that never
   expect(await plan()).not.toContain('RB1470')
 })
 
+it('compares a database that is down with the last release that ran', async () => {
+  site.simulation.shared['images'] = { 'postgres:19': 'crashing' }
+  setImage('postgres:18')
+  expect((await apply()).code).toBe(0)
+  setImage('postgres:19')
+  expect((await apply()).code).toBe(15)
+  setImage('postgres:17')
+  expect(await plan()).toMatch(/RB1470.*from major version 18 to 17/)
+})
+
 it('warns of a new password in a secret or a variable, also on the way back', async () => {
   edit('compose.yml', 'PGUSER: shop', 'PGUSER: other')
   expect(await plan()).not.toContain('RB1471')

@@ -81,3 +81,11 @@ it.each([
     withRecordedValues(declare(written) as unknown as Playbook, declare(recorded))
   expect([followed, refused].map(choose)).toEqual([declare(followed), declare(written)])
 })
+
+it("takes a mirror's upstream, which gets its login, only from the playbook", () => {
+  const declare = (url: string): ClusterSections => ({ registry: { mirrorOf: { url } } })
+  const written = declare('https://example.com')
+  expect(withRecordedValues(written as unknown as Playbook, declare('https://other.example'))).toEqual(
+    written,
+  )
+})

@@ -4,7 +4,7 @@ import type { Finding } from '../../../../src/findings/finding.ts'
 import { simulateReplicaWipe } from '../../../../src/simulated/dtr/repair.ts'
 import { getSimulatedDtr } from '../../../../src/simulated/state/dtr.ts'
 import { factKey, type Facts } from '../../../../src/plan/fact.ts'
-import type { Json, Plan } from '../../../../src/plan/step.ts'
+import type { Json, Plan, Step } from '../../../../src/plan/step.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import {
   listBackupQueries,
@@ -13,6 +13,7 @@ import {
   adjustFindingToBackupState,
 } from '../../../../src/procedures/backup/backupRequired.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
+import { swarmNodesQuery } from '../../../../src/products/docker/swarmFacts.ts'
 import { createRedact } from '../../../../src/run/redact.ts'
 import { openSessions } from '../../../../src/run/runtime.ts'
 import { createVirtualClock } from '../../../../src/simulator/clock.ts'
@@ -109,6 +110,28 @@ describe('what cannot be undone', () => {
       return checkBackupRequired(topology, alone, found.facts).map(({ severity }) => severity)
     }
     expect([listSeverities(dead), listSeverities(living)]).toEqual([[], ['error']])
+  })
+
+  it('is only warned of beside a dead manager if the plan does nothing but remove nodes', () => {
+    const nodes = Object.entries({ m1: 'ready', m2: 'ready', m9: 'down' }).map(([id, state]) => ({
+      id,
+      hostname: id,
+      role: 'manager',
+      state,
+    }))
+    const facts = new Map(knowing([]))
+    for (const host of topology.ucp?.managers ?? []) facts.set(factKey(swarmNodesQuery(host)), nodes)
+    const givenUp = { ...topology, absent: { nodes: ['m9'], replicas: [] } }
+    const removals = plan.steps.filter(({ kind }) => kind === 'dtr.remove')
+    const listSeverities = (second: Step['kind']): readonly string[] => {
+      const steps = removals.map((step, i): Step => ({
+        ...step,
+        kind: i === 0 ? 'ucp.leave' : second,
+        needs: [],
+      }))
+      return checkBackupRequired(givenUp, { ...plan, steps }, facts).map(({ severity }) => severity)
+    }
+    expect([listSeverities('ucp.leave'), listSeverities('dtr.remove')]).toEqual([['warning'], ['error']])
   })
 
   it('is not taken for backed up where no manager could say', () => {

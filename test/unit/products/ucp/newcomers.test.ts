@@ -60,6 +60,12 @@ it('says nothing where the majority can spare the newcomer, or the dead one goes
   expect(listFindings('m1 m2 m3 m4', 'm1 m2 M3', {}, 'm3')).toEqual([])
 })
 
+it('does not count on a stopped manager that is started only after the join', () => {
+  expect(listFindings('m1 m2 m4 m3', 'm1 m2 M3', {}, 'm3')).toEqual([
+    expect.stringContaining('m4 cannot safely join as a manager while m3 is down'),
+  ])
+})
+
 it('judges a manager that has just lost its power as it is judged a minute later', () => {
   // The others call it unreachable at once, and ready for a while more.
   const absent = { nodes: ['m3'], replicas: [] }

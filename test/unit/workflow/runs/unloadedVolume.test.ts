@@ -13,8 +13,10 @@ it.each([
   ['web', 1, /NAME --volume b --to new`.*wait: .*monday --volume c --to new`.*next: runbook resume 1$/],
   ['web', 2, /next: runbook restore .*monday --volume c --to new$/],
   ['db', 2, /NAME --volume b,c --to new`\. next: runbook backup list site.yml$/],
-])('advises on a volume of db that fails before one of %s, at attempt %i', (service, attempt, advice) => {
-  const plan = { steps: [fill('a', 'db'), fill('b', 'db'), fill('c', service)] }
+  ['db and web', 1, /NAME --volume b,c,d --to new`\. next: runbook resume 1$/],
+])('advises on a volume of db that fails before one of %s, at attempt %i', (services, attempt, advice) => {
+  const later = services.split(' and ').map((service, i) => fill('cd'.charAt(i), service))
+  const plan = { steps: [fill('a', 'db'), fill('b', 'db'), ...later] }
   const origin = { named: 'site.yml', by: { verb: 'restore', set: 'monday', only: { to: 'new' } } }
   const steps = new Map<string, object>([
     ['restore:a', { state: 'done' }],
