@@ -86,7 +86,7 @@ export function spareHealthyMembers(
 }
 
 /** Takes every installed engine for the wanted one, so that none is upgraded, and none refuses the plan. */
-const withEnginesAsWanted = cacheByPair((topology: Topology, facts: Facts): Facts => {
+export const withEnginesAsWanted = cacheByPair((topology: Topology, facts: Facts): Facts => {
   const outdated = topology.docker.hosts.flatMap(host => {
     const engine = lookUpAnswer(engineQuery(topology, host), facts)
     if (!engine || engine.asWanted) return []

@@ -1,6 +1,8 @@
 import { isRefusal } from '../../compile/accept.ts'
 import { disableProduct } from '../../compile/idle.ts'
 import type { Context, StepPlanner, Product } from '../../compile/product.ts'
+import { isActiveNode } from '../../diagnosis/hosts.ts'
+import { findOutdatedEngineHosts } from '../../diagnosis/outdatedEngines.ts'
 import { findReplicasOlderThanBackup, listReplicaAgeQueries } from '../../diagnosis/outdatedReplicas.ts'
 import { withRunningUcpVersion } from '../../diagnosis/remainingTopology.ts'
 import { createFinding, type Finding, selectFindingsFor, means } from '../../findings/finding.ts'
@@ -19,6 +21,7 @@ import { hasOtherSettings, listRegistryHostsInRestartOrder } from '../../product
 import { buildHostSeesMarkerFilesCheck } from '../../products/storage/facts.ts'
 import { toDirectlyAccessibleStorage } from '../../products/storage/target.ts'
 import { ucpNodeQuery } from '../../products/ucp/facts.ts'
+import { removeEngineVersionChecks } from '../apply/docker/anyVersion.ts'
 import { buildPushTestImageOp } from '../apply/registry/member.ts'
 import { observeStacks } from '../apply/stacks/observation.ts'
 import { withoutMove } from '../apply/storage/move.ts'
@@ -29,7 +32,7 @@ import { loadBalancer } from '../catalog/balancer.ts'
 import { classifyChange } from '../catalog/changingKinds.ts'
 import { dtr as dtrProduct } from '../catalog/dtr.ts'
 import { dtrLogins } from '../catalog/dtrLogins.ts'
-import { spareHealthyMembers } from '../catalog/forConverge.ts'
+import { spareHealthyMembers, withEnginesAsWanted } from '../catalog/forConverge.ts'
 import { inventory } from '../catalog/inventory.ts'
 import { products } from '../catalog/products.ts'
 import { spareNodesWithData } from '../catalog/spareNodes.ts'
@@ -53,7 +56,12 @@ import {
 } from './replaceOutdated.ts'
 import { describeCommandsAfterRestore, hasUcpSurvived, hasClusterSurvived, mustPostponeDtr } from './scope.ts'
 import { checkSnapshotCommand, reportSkippedSnapshot } from './snapshotFindings.ts'
-import { hasSnapshots, type RestoreSource, buildSnapshotPendingCheck } from './steps.ts'
+import {
+  hasSnapshots,
+  type RestoreSource,
+  buildSnapshotPendingCheck,
+  buildSwarmRestoredChecks,
+} from './steps.ts'
 import { checkRestoreStorage } from './storage.ts'
 import { adaptVolumesToRestore, planStacksOfRestore, stopServicesFirst } from './volumes.ts'
 import {
@@ -100,7 +108,34 @@ function adaptProducts(source: RestoreSource): readonly Product[] {
     .map(spareNodesWithData)
     .map(product => ADAPTERS.get(product.name)?.(product, source) ?? product)
     .map(product => leaveOutOutdatedManagers(product, source.set))
-    .map(product => (source.isStage ? withoutEdits(product, source) : product))
+    .map(product => (source.isStage ? withoutEdits(withoutEngineUpgrades(product, source), source) : product))
+}
+
+/** Leaves the rest of a half-applied engine upgrade to `apply`, unless the swarm itself has to be restored. */
+function withoutEngineUpgrades(product: Product, source: RestoreSource): Product {
+  const isSwarmWorking = (topology: Topology, facts: Facts): boolean =>
+    hasClusterSurvived(topology, facts, source.set) ||
+    (!topology.ucp && buildSwarmRestoredChecks(topology, source).every(check => checkHolds(check, facts)))
+  const mustPostpone = (topology: Topology, facts: Facts): boolean =>
+    findOutdatedEngineHosts(topology, facts).some(host => isActiveNode(facts, host)) &&
+    isSwarmWorking(topology, facts)
+  const { converge } = product.planners
+  return {
+    ...withPlanner(product, context => {
+      const { topology, facts } = context
+      if (!mustPostpone(topology, facts)) return converge(context)
+      return converge({ ...context, facts: withEnginesAsWanted(topology, facts) }).map(
+        removeEngineVersionChecks,
+      )
+    }),
+    findings(topology, facts) {
+      const findings = product.findings(topology, facts)
+      if (!mustPostpone(topology, facts)) return findings
+      // The assumed versions only tell which findings remain: a message must name the real ones.
+      const remaining = product.findings(topology, withEnginesAsWanted(topology, facts))
+      return findings.filter(({ code }) => remaining.some(other => other.code === code))
+    },
+  }
 }
 
 function withoutEdits(product: Product, { set: backupSet }: RestoreSource): Product {

@@ -123,7 +123,7 @@ export function buildRestoreSwarmStep(
   survivingWorkers: readonly HostName[],
 ): Step {
   const record = { ...buildBackupRecord(source.set, true), ...(lostReleases.length > 0 && { lostReleases }) }
-  const { host, address, clusterId } = source.set.swarm
+  const { host, address } = source.set.swarm
   const folder = restoreFolderOf(source)
   return {
     ...stepDefaults,
@@ -158,20 +158,7 @@ export function buildRestoreSwarmStep(
             1800,
           ),
     ],
-    goal: [
-      {
-        fact: 'docker.swarm',
-        host,
-        is: { state: 'active', manager: true, quorum: true, ...(clusterId !== '' && { clusterId }) },
-      },
-      // A leader does not show that the Raft snapshot was taken and the dead nodes are gone. With UCP, the next step does both.
-      ...(topology.ucp ? [] : [RESTORING_MARKER, FINISHING_MARKER]).map(marker => ({
-        fact: 'os.file',
-        host,
-        args: { path: `${folder}/${marker}` },
-        is: null,
-      })),
-    ],
+    goal: buildSwarmRestoredChecks(topology, source),
     withinSeconds: 120,
     risk: 'irreversible',
     ...(survivingWorkers.length > 0 && {
@@ -181,6 +168,25 @@ export function buildRestoreSwarmStep(
     }),
     takes: { p50Seconds: 60, p90Seconds: 300 },
   }
+}
+
+export function buildSwarmRestoredChecks(topology: Topology, source: RestoreSource): readonly Check[] {
+  const { host, clusterId } = source.set.swarm
+  const folder = restoreFolderOf(source)
+  return [
+    {
+      fact: 'docker.swarm',
+      host,
+      is: { state: 'active', manager: true, quorum: true, ...(clusterId !== '' && { clusterId }) },
+    },
+    // A leader does not show that the Raft snapshot was taken and the dead nodes are gone. With UCP, the next step does both.
+    ...(topology.ucp ? [] : [RESTORING_MARKER, FINISHING_MARKER]).map(marker => ({
+      fact: 'os.file',
+      host,
+      args: { path: `${folder}/${marker}` },
+      is: null,
+    })),
+  ]
 }
 
 /** Builds the step that restores UCP. runbook decrypts the archive while sending it, so the passphrase never reaches the host. */

@@ -1179,3 +1179,6 @@ an edit that drops the serving members does not hide that a repaired one would g
 a new port is announced for members that only former balancers reach:
   - 'registry-ha: set loadBalancer.hosts ["lb1"]; apply --prune; set registry.certificates null; apply; set loadBalancer.hosts ["lb2"]; set registry.port 5001; apply --prune'
   - apply --prune 0 registry.member loadBalancer.addressGone@lb1
+a repair restores a volume while an engine upgrade is half applied:
+  - 'volumes: set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}; next-run host-dies 17 9; apply; replace-disk w2'
+  - restore 0 volume.restore@w2; apply 0 docker.upgrade@m3; never RB1289
