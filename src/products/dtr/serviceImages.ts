@@ -18,8 +18,11 @@ export const serviceImagesFact: Fact<readonly string[]> = {
   parse(exit, args) {
     const lines = exit.stdout.split('\n').filter(line => line !== '')
     if (exit.code !== 0 || lines.pop() !== 'end') return undefined
-    const registryPrefix = `${requireStringArg(args, 'registry')}/`
+    const registry = requireStringArg(args, 'registry')
+    const registryPrefix = `${registry}/`
     const images = lines
+      // The host of a URL lacks the default port, which an image's name may have.
+      .map(line => line.replace(`${registry}:443/`, registryPrefix))
       .filter(line => line.startsWith(registryPrefix))
       .flatMap(line => {
         const [, name, digest] =

@@ -86,6 +86,12 @@ it('lists the digests that services pin in DTR, and tells a failed listing from 
   expect(await ask(serviceImagesFact, args)).toBeUndefined()
 })
 
+it('lists the digests that services pin in DTR with the default port written out', async () => {
+  const digest = `sha256:${'a'.repeat(64)}`
+  installProgram('docker', `dtr:443/a/web:1@${digest}\ndtr/a/db@${digest}\ndtr:4443/a/x@${digest}`)
+  expect(await ask(serviceImagesFact, { registry: 'dtr' })).toEqual([`a/db@${digest}`, `a/web@${digest}`])
+})
+
 it.each([
   ['another registry', 'echo page 404', 401],
   ['nobody', 'echo page 503', 401],
