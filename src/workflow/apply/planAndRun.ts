@@ -135,9 +135,9 @@ async function buildPlan(request: PlanRequest, hosts: HostsRead, args: RunArgs, 
 }
 
 /** Prints the plan, and saves it if a file was named. */
-async function showPlan({ request, args, saved, report, io }: PlannedRun): Promise<void> {
+async function showPlan({ request, args, hosts, saved, report, io }: PlannedRun): Promise<void> {
   const show = choosePlanStream(args, io)
-  if (request.introduce) show(request.introduce(report))
+  if (request.introduce) show(request.introduce(report, hosts.observation))
   if (args.dryRun && args.output === 'json') io.out(await renderPlan(saved, 'json', io.outStyle))
   else if (args.stage && !args.commands && !args.verbose) {
     const counted = markFindingsWithCodes(report, args.stage.knownCodes)

@@ -58,7 +58,7 @@ export interface PlanRequest {
   /** Data with the secret references of steps that appear only once the hosts have answered. They are read in advance too. */
   readonly alsoNeeded?: unknown
   /** Returns text to print before the plan. */
-  readonly introduce?: (report: PlanReport) => string
+  readonly introduce?: (report: PlanReport, observation: Observation) => string
   readonly brief?: boolean
   /** Treat an interrupted run as failed, so that `--on-failure rollback` applies to it too. */
   readonly rollsBackIfInterrupted?: true

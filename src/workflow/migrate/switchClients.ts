@@ -4,11 +4,14 @@ import { confirmPlan } from '../../adapters/terminal/consent.ts'
 import { exits, CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
+import { factKey } from '../../plan/fact.ts'
+import { serviceImagesFact } from '../../products/dtr/serviceImages.ts'
 import { RegistryError } from '../../run/images.ts'
 import { planAndRun } from '../apply/planAndRun.ts'
 import type { RunArgs } from '../apply/planRequest.ts'
 import type { MigrationOptions } from '../runs/migrationOptions.ts'
 import { checkCustomCertificates } from '../observe/certificates.ts'
+import type { Observation } from '../observe/observation.ts'
 import type { Destination } from './destination.ts'
 import { pickMigrationOptions, pickRepeatedOptions } from './options.ts'
 import type { MigrationPlaybooks } from './playbooks.ts'
@@ -38,6 +41,7 @@ export async function switchClients(
       playbook: dtrPlaybook,
       products: destination.products(way),
       by: { verb: 'migrate', way, to, options: pickMigrationOptions(args) },
+      introduce: (_, observation) => warnOfUnreadServiceImages(observation),
       rollsBackIfInterrupted: true,
       requireApproval: report => (args.yes ? undefined : confirmPlan(report, io)),
     },
@@ -48,6 +52,12 @@ export async function switchClients(
   const print = args.output === 'json' ? io.err : io.out
   print(describeRemainingWork(destination, args))
   return code
+}
+
+function warnOfUnreadServiceImages({ refs, facts }: Observation): string {
+  const queries = refs.filter(({ fact }) => fact === serviceImagesFact.name)
+  if (queries.every(query => facts.get(factKey(query)) !== undefined)) return ''
+  return 'warning: the manager did not say which images its services use, so those without a tag may not come along\n'
 }
 
 function describeRemainingWork(
