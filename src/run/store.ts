@@ -61,10 +61,10 @@ export function ignoreStoreError(error: unknown): undefined {
 /** The files of a backup set that have failed their last check. */
 const DAMAGE_FILE = 'damage.json'
 
-/** Another user may have written this note. A restore checks the files itself, and so can do without it. */
+/** @throws StoreError if the note cannot be read. It must not be overwritten then. */
 export async function readDamage(store: TextReader, backupName: string): Promise<Damage> {
-  const note = readStoredFile<{ files: Damage }>(store, 'damage', `${backupName}/${DAMAGE_FILE}`)
-  return (await note.catch(ignoreStoreError))?.files ?? {}
+  const note = await readStoredFile<{ files: Damage }>(store, 'damage', `${backupName}/${DAMAGE_FILE}`)
+  return note?.files ?? {}
 }
 
 export async function writeDamage(store: Store, backupName: string, files: Damage): Promise<void> {

@@ -155,8 +155,8 @@ async function runStoreTransfer(
     if (!(error instanceof DamagedFileError)) throw error
     const [backupName = '', file = ''] = op.fetch.split('/')
     const problem = error.message.startsWith(op.fetch) ? error.message : `${op.fetch}: ${error.message}`
-    const damage = { ...(await readDamage(store, backupName)), [file]: problem }
-    await writeDamage(store, backupName, damage).catch(ignoreStoreError)
+    const known = await readDamage(store, backupName).catch(ignoreStoreError)
+    if (known) await writeDamage(store, backupName, { ...known, [file]: problem }).catch(ignoreStoreError)
     throw new ArchiveError(problem, 'corrupt', OTHER_SET_HELP)
   }
 }

@@ -95,10 +95,13 @@ export async function readBackupSummary(store: TextReader, name: string): Promis
     missing.push('it was never read back whole: SHA256SUMS names other files')
   const assessment =
     backupSet && (await readStoredFile<Assessment>(store, 'assessment', `${name}/${ASSESSMENT_FILE}`))
+  // Another user may have written these notes. A restore checks the files itself, and so can do without them.
+  const damage = backupSet && (await readDamage(store, name).catch(ignoreStoreError))
+  const trials = data.length > 0 ? await readTrials(store, name).catch(ignoreStoreError) : undefined
   return {
     name,
-    damage: backupSet ? await readDamage(store, name) : {},
-    trials: data.length > 0 ? await readTrials(store, name) : {},
+    damage: damage ?? {},
+    trials: trials ?? {},
     ...(assessment && { assessment }),
     ...(backupSet && { set: backupSet }),
     parts,
@@ -110,9 +113,10 @@ export async function readBackupSummary(store: TextReader, name: string): Promis
   }
 }
 
+/** @throws StoreError if the note cannot be read. It must not be overwritten then. */
 export async function readTrials(store: TextReader, name: string): Promise<Trials> {
-  const note = readStoredFile<{ parts: Trials }>(store, 'trials', `${name}/${TRIALS_FILE}`)
-  return (await note.catch(ignoreStoreError))?.parts ?? {}
+  const note = await readStoredFile<{ parts: Trials }>(store, 'trials', `${name}/${TRIALS_FILE}`)
+  return note?.parts ?? {}
 }
 
 export function parseChecksumFile(text: string): ReadonlyMap<string, string> {

@@ -33,7 +33,14 @@ import {
 } from '../../products/backupSets/backupSet.ts'
 import { isPointerFile } from '../../products/backupSets/snapshot.ts'
 import { createReader } from '../../run/bytes.ts'
-import { ignoreStoreError, readRecord, type Store, StoreError, writeDamage } from '../../run/store.ts'
+import {
+  ignoreStoreError,
+  readDamage,
+  readRecord,
+  type Store,
+  StoreError,
+  writeDamage,
+} from '../../run/store.ts'
 import { describeVerifiedArchive, verifyArchive } from '../../run/verifyArchive.ts'
 import { openSessions, type Sessions } from '../../run/runtime.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
@@ -210,7 +217,12 @@ export async function rememberCheck(
   const damage = { ...(!wasAllRead && summary.damage), ...Object.fromEntries(found.toReversed()) }
   try {
     const mayStillBeCompleted = (await store.text(`${name}/SHA256SUMS`)) === undefined
-    if (!mayStillBeCompleted) await writeDamage(store, name, damage)
+    if (!mayStillBeCompleted) {
+      // The summary has no damage if the note could not be read. The check may then have skipped damaged files.
+      const noted = Object.entries(await readDamage(store, name))
+      const unseen = noted.filter(([file]) => !Object.hasOwn(summary.damage, file))
+      await writeDamage(store, name, { ...Object.fromEntries(unseen), ...damage })
+    }
   } catch (error) {
     if (!(error instanceof StoreError)) throw error
     io.err(

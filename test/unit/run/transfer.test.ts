@@ -5,7 +5,7 @@ import { expect, it } from 'vitest'
 import type { FileUpload, Step, Transfer } from '../../../src/plan/step.ts'
 import type { Session } from '../../../src/hosts/session.ts'
 import { exit } from '../../../src/os/exit.ts'
-import type { Bytes, Store } from '../../../src/run/store.ts'
+import { type Bytes, type Store, StoreError } from '../../../src/run/store.ts'
 import { runTransferOp } from '../../../src/run/transfer.ts'
 import { BLOCK_BYTES as BLOCK } from '../../../src/hosts/protocol/calls.ts'
 import type { StepContext, UntimedEvent } from '../../../src/run/stepContext.ts'
@@ -171,7 +171,7 @@ function createTransferStage(archive: Buffer, recorded = archive) {
       context,
     )
   const fetch = (more = {}) => run({ fetch: 'set/a.tar', to: '/spool/a.tar', mode: '0600', sha256, ...more })
-  return { state, texts, session, run, fetch }
+  return { state, texts, store, session, run, fetch }
 }
 
 it('does not end a download or an upload that moves, however long it takes', async () => {
@@ -203,6 +203,16 @@ it('never gives a host all of a corrupt file, and notes the damage in the set', 
   await expect(fetch()).rejects.toMatchObject({ failure: { archive: 'corrupt', refused: true } })
   expect([state.largest, state.onHost.length]).toEqual([size / 2, 0])
   expect(texts.get('set/damage.json')).toContain('"a.tar": "set/a.tar is corrupt')
+})
+
+it('does not overwrite a note of damage that cannot be read', async () => {
+  const { texts, store, fetch } = createTransferStage(Buffer.from('a torn archive'), Buffer.alloc(14))
+  store.text = name =>
+    name === 'set/damage.json'
+      ? Promise.reject(new StoreError('timed out', ''))
+      : Promise.resolve(texts.get(name))
+  await expect(fetch()).rejects.toMatchObject({ failure: { archive: 'corrupt' } })
+  expect(texts.has('set/damage.json')).toBe(false)
 })
 
 it('replaces a file of the same size that lies on the host, unless it may reuse it', async () => {

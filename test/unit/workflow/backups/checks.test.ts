@@ -43,6 +43,32 @@ it('a check that cannot read a file leaves its known damage on record', async ()
   expect((await sets.readNewest()).damage).toEqual({ 'swarm.tar': 'cut' })
 })
 
+it.each([
+  ['never', Infinity, { 'papers.tar': 'cut' }],
+  ['only the second time', 1, { 'papers.tar': 'cut', 'swarm.tar': 'cut' }],
+])('a check keeps the known damage if its note can be read %s', async (_, failureCount, damage) => {
+  const sets = openSets(1)
+  await rememberCheck(sets, await sets.readNewest(), [{ file: 'papers.tar', text: 'cut' }], io)
+  const working = { ...sets.store }
+  let readCount = 0
+  sets.store.text = name =>
+    name.endsWith('damage.json') && readCount++ < failureCount
+      ? Promise.reject(new StoreError('timed out', ''))
+      : working.text(name)
+  await rememberCheck(sets, await sets.readNewest(), [{ file: 'swarm.tar', text: 'cut' }], io)
+  Object.assign(sets.store, working)
+  expect((await sets.readNewest()).damage).toEqual(damage)
+})
+
+it('a check clears the damage that is gone, and replaces a malformed note', async () => {
+  const sets = openSets(1)
+  sets.files.set(`${nameSet(0)}/damage.json`, '{')
+  await rememberCheck(sets, await sets.readNewest(), [{ file: 'swarm.tar', text: 'cut' }], io)
+  expect((await sets.readNewest()).damage).toEqual({ 'swarm.tar': 'cut' })
+  await rememberCheck(sets, await sets.readNewest(), [], io)
+  expect((await sets.readNewest()).damage).toEqual({})
+})
+
 it('a backup set that UCP has encrypted is neither verified nor damaged without the passphrase', async () => {
   const sets = openSets(1)
   sets.editManifest(0, { ucp: { encrypted: true } })
