@@ -1,6 +1,7 @@
 # Removes the old managers from a restored swarm's Raft snapshot, then its dead nodes and UCP's leftovers, except the licence.
 # Arguments: nodes to keep.
 set -u
+may_restart=yes
 . ../docker/forceRaftSnapshot.sh
 names=$(docker service ls --format '{{.Name}}') || exit
 for name in $(printf '%s\n' "$names" | grep '^ucp-'); do docker service rm "$name" >/dev/null || exit; done

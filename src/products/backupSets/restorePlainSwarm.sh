@@ -10,6 +10,7 @@ if [ ! -e "$finishing" ]; then
 mv "$restoring" "$finishing" || exit
 fi
 rm -f "$folder/swarm.tar" "$folder/unlock-key" "$folder/.said"
+may_restart=yes
 . ../docker/forceRaftSnapshot.sh
 . ./removeDeadNodes.sh
 rm -f "$finishing"

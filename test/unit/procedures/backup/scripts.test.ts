@@ -142,6 +142,19 @@ describe('the swarm', () => {
     expect((await one.run(scripts.REMOVE_STALE_UCP, [])).code).toBe(1)
   })
 
+  it.each([
+    ['under UCP', scripts.REMOVE_STALE_UCP],
+    ['without UCP', scripts.RESTORE_PLAIN_SWARM],
+  ])('restored %s, is restarted and unlocked if it makes no overlay networks', async (_, script) => {
+    const one = host(`"swarm unlock-key"*) echo SWMKEY-1-a ;;
+"swarm unlock") cat >$BENCH/key ;;
+"network create"*) [ -e $BENCH/key ] || { echo 'This node is not a swarm manager.' >&2; exit 1; } ;;`)
+    one.put('spool/.finishing', '')
+    expect(await one.run(script, [one.at('spool'), '198.51.100.13'])).toMatchObject({ code: 0 })
+    expect(one.calls(/snapshot-interval|systemctl restart|SWMKEY/).at(-1)).toBe('systemctl restart docker')
+    expect(readFileSync(one.at('key'), 'utf8')).toBe('SWMKEY-1-a\n')
+  })
+
   it.each(['network create', 'node rm'])(
     'restored without UCP, is finished but not restored again after `docker %s` has failed',
     async failing => {
