@@ -113,7 +113,7 @@ export const backupStepKinds: readonly KindDoc[] = [
     kind: 'restore.swarm',
     title: 'Restore a swarm',
     when: '`runbook restore`, if no swarm of that set runs.',
-    does: 'Restores the swarm state on the host where it was backed up, and starts Docker. Then re-creates the swarm with this host as its only manager. A locked swarm is unlocked first.',
+    does: 'Restores the swarm state on the host where it was backed up, and starts Docker. Then re-creates the swarm with this host as its only manager. With autolock, Docker refuses that (RB0526).',
     care: 'The host must have the same address, no older engine, and be in no swarm. Workers that have survived stop the tasks that the set does not have.',
     sources: ['https://github.com/docker/docs/commits/main/ee/admin/restore/restore-swarm.md'],
   },

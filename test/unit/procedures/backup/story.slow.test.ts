@@ -133,7 +133,8 @@ it('leaves the manager unlocked whose engine it stops, where autolock is on', as
   const swarms = setup.simulation.shared['swarms'] as unknown as { [id: string]: SimulatedSwarm }
   for (const swarm of Object.values(swarms)) swarm.unlockKey = `SWMKEY-1-${'k'.repeat(43)}`
   for (const host of Object.values(setup.simulation.hosts)) host.jobs = {}
-  const { plan } = await planned(topology, setup, creating('dtr-ha'))
+  const { plan, findings } = await planned(topology, setup, creating('dtr-ha'))
+  expect(findings.filter(({ code }) => code === 'RB0526')).toMatchObject([{ severity: 'warning' }])
   const made = await simulateRun(plan, setup, {})
   expect(made.events.filter(event => event.kind === 'step-failed')).toEqual([])
   expect(made.run.outcome).toBe('done')
