@@ -22,7 +22,7 @@ import {
 /** A mark for lost data ends when its volume or service is restored whole. */
 const KINDS_THAT_END_NO_MARK = ['restore.path', 'restore.repository', 'restore.images']
 
-/** What people have to do after a restore, by the kind of step. */
+/** Reminders for users after a restore, by the kind of step. */
 const REMINDERS = new Map([
   ['restore.ucp', 'UCP was restored: every user must download a new client bundle.'],
   ['restore.dtr', 'DTR was restored: download its vulnerability database again.'],
