@@ -21,7 +21,7 @@ export async function nameChangedPlaybookFiles(
   if (oldCommit === newCommit) return undefined
   const folder = realpathSync(dirname(playbookPath))
   const secretFiles = listSecretReferences(plan).flatMap(
-    reference => /^(?:file|age):(.+)$/s.exec(reference)?.[1] ?? [],
+    reference => /^(?:file|bytes|age):(.+)$/s.exec(reference)?.[1] ?? [],
   )
   const paths = [...(await listPlaybookFiles(playbookPath, set)), ...secretFiles]
     .map(name => resolve(folder, name))

@@ -76,6 +76,30 @@ it("an edit of the base ends an environment's review, and one of its neighbour d
   expect([await nameChanges(neighbour), await nameChanges(base)]).toEqual([undefined, 'dtr-ha.yml'])
 })
 
+it.each(['motd', 'token'])("an edit of the Compose file's config or secret %s ends a review", async name => {
+  mkdirSync(join(site.folder, name))
+  const files = {
+    motd: 'hello\n',
+    token: 'first-Pa55\n',
+    'compose.yml': `services: { web: { image: 'nginx:1.27', configs: [motd], secrets: [token] } }
+configs: { motd: { file: ./motd } }
+secrets: { token: { file: ./token } }
+`,
+  }
+  for (const [file, text] of Object.entries(files)) write(`${name}/${file}`, text)
+  write(`${name}.yml`, `${read('swarm-ha.yml')}stacks: { web: { files: [${name}/compose.yml] } }\n`)
+  const planned = await site.type(`runbook plan ${name}.yml --offline -o ${name}.json`)
+  expect(planned.code, planned.text).toBe(0)
+  git('init', '-q')
+  git('add', '.')
+  git('commit', '-qm', 'reviewed')
+  write(`${name}/${name}`, 'edited\n')
+  git('commit', '-qam', 'later')
+  const saved = loadSavedPlan(`${name}.json`, captureIo(site.folder).io)
+  const playbook = join(site.folder, `${name}.yml`)
+  expect(await nameChangedPlaybookFiles(playbook, saved, 'HEAD~', 'HEAD')).toBe(`${name}/${name}`)
+})
+
 it('approval rules beside the base cannot be passed by in CI', () => {
   write('approvals.yml', 'approvals: {}\n')
   const { io } = captureIo(site.folder, { env: { CI: 'true' } })
