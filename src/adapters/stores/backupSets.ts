@@ -6,12 +6,12 @@ import { type BackupSet, namePartFile, type PartName } from '../../products/back
 import { type Trials, TRIALS_FILE } from '../../products/backupSets/trials.ts'
 import { isPointerFile, type Snapshot } from '../../products/backupSets/snapshot.ts'
 import {
-  ignoreStoreError,
   readDamage,
   readRecord,
   readStoredFile,
   type Store,
   type StoredRecord,
+  StoreError,
   type TextReader,
 } from '../../run/store.ts'
 import { forEachConcurrently } from '../imageCopy/concurrency.ts'
@@ -95,13 +95,10 @@ export async function readBackupSummary(store: TextReader, name: string): Promis
     missing.push('it was never read back whole: SHA256SUMS names other files')
   const assessment =
     backupSet && (await readStoredFile<Assessment>(store, 'assessment', `${name}/${ASSESSMENT_FILE}`))
-  // Another user may have written these notes. A restore checks the files itself, and so can do without them.
-  const damage = backupSet && (await readDamage(store, name).catch(ignoreStoreError))
-  const trials = data.length > 0 ? await readTrials(store, name).catch(ignoreStoreError) : undefined
   return {
     name,
-    damage: damage ?? {},
-    trials: trials ?? {},
+    damage: backupSet ? await readDamage(warnOfUnreadableNotes(store), name) : {},
+    trials: data.length > 0 ? await readTrials(warnOfUnreadableNotes(store), name) : {},
     ...(assessment && { assessment }),
     ...(backupSet && { set: backupSet }),
     parts,
@@ -111,6 +108,17 @@ export async function readBackupSummary(store: TextReader, name: string): Promis
     snapshots,
     missing,
   }
+}
+
+/** Another user may have written a set's notes. A restore checks the files itself, and so can do without them. */
+export function warnOfUnreadableNotes(store: TextReader): TextReader {
+  const text = (name: string) =>
+    store.text(name).catch((error: unknown) => {
+      if (!(error instanceof StoreError)) throw error
+      store.reportBadFile?.(name, `cannot be read (${error.message})`)
+      return undefined
+    })
+  return { text, reportBadFile: store.reportBadFile }
 }
 
 /** @throws StoreError if the note cannot be read. It must not be overwritten then. */

@@ -1,8 +1,9 @@
+import { warnOfUnreadableNotes } from '../../adapters/stores/backupSets.ts'
 import { openStore } from '../../adapters/stores/open.ts'
 import { listVerifiedBackups, withDamagedBackup } from '../../diagnosis/backupFreshness.ts'
 import { Unreachable } from '../../hosts/session.ts'
 import type { Facts } from '../../plan/fact.ts'
-import { ignoreStoreError, readDamage } from '../../run/store.ts'
+import { readDamage } from '../../run/store.ts'
 import type { Connection } from '../observe/hostSessions.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
 import type { Observation } from '../observe/observation.ts'
@@ -20,8 +21,7 @@ export async function addDamageOfBackups(
   let corrected = facts
   try {
     for (const backupName of listVerifiedBackups(topology, facts)) {
-      const damage = await readDamage(store, backupName).catch(ignoreStoreError)
-      const [problem] = Object.values(damage ?? {})
+      const [problem] = Object.values(await readDamage(warnOfUnreadableNotes(store), backupName))
       if (problem === undefined) break
       corrected = withDamagedBackup(topology, corrected, backupName, problem)
     }

@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, expect, it } from 'vitest'
 import { exit } from '../../../src/os/exit.ts'
@@ -137,6 +137,17 @@ it('takes no repository from a snapshot that is known to be damaged', async () =
   const damage = { format: 'runbook.damage/1', files: { 'images.restic.json': 'it cannot be read whole' } }
   writeFileSync(join(site.folder, 'backups/first/damage.json'), JSON.stringify(damage))
   expect(await type(12, 'restore site.yml --repository team/app')).toContain('cannot be read whole')
+})
+
+it('warns of a note of damage that cannot be read, and goes on', async () => {
+  await openRegistry()
+  setImages({ 'team/app:1': 'sha256:a1' })
+  await type(0, 'backup create site.yml --yes --backup first')
+  mkdirSync(join(site.folder, 'backups/first/damage.json'))
+  for (const command of ['status', 'restore'])
+    expect
+      .soft(await type(0, `${command} site.yml`))
+      .toMatch(/warning: first\/damage.json in .* cannot be read .*could not tell/)
 })
 
 it('resumes a restore of lost images from restic that broke off before the first blob', async () => {

@@ -1,6 +1,6 @@
 import { text } from 'node:stream/consumers'
-import { expect, it } from 'vitest'
-import { listBackupSummaries } from '../../../../src/adapters/stores/backupSets.ts'
+import { expect, it, vi } from 'vitest'
+import { listBackupSummaries, readBackupSummary } from '../../../../src/adapters/stores/backupSets.ts'
 import { type Bytes, StoreError, streamText } from '../../../../src/run/store.ts'
 import { listAssessedBackups } from '../../../../src/workflow/backups/assessedBackups.ts'
 import {
@@ -58,6 +58,15 @@ it.each([
   await rememberCheck(sets, await sets.readNewest(), [{ file: 'swarm.tar', text: 'cut' }], io)
   Object.assign(sets.store, working)
   expect((await sets.readNewest()).damage).toEqual(damage)
+})
+
+it.each(['damage.json', 'trials.json'])('a summary reports that %s cannot be read', async file => {
+  const [files, note, reportBadFile] = [listFilesOfBackups(1), `${nameSet(0)}/${file}`, vi.fn<() => void>()]
+  const read = (name: string) =>
+    name === note ? Promise.reject(new StoreError('timed out', '')) : Promise.resolve(files.get(name))
+  const summary = await readBackupSummary({ text: read, reportBadFile }, nameSet(0))
+  expect(summary.missing).toEqual([])
+  expect(reportBadFile.mock.calls).toEqual([[note, 'cannot be read (timed out)']])
 })
 
 it('a check clears the damage that is gone, and replaces a malformed note', async () => {
