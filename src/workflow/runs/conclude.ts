@@ -30,8 +30,9 @@ const REMINDERS = new Map([
 
 /** Reads the journal, as an earlier attempt of a resumed run may have done the step. */
 function listReminders({ at, plan }: Pick<StoredRun, 'at' | 'plan'>): readonly string[] {
+  const { events } = readRunJournal(at)
   const hasRun = (id: string): boolean =>
-    readRunJournal(at).events.some(event => event.kind === 'op-started' && event.step === id)
+    events.some(event => event.kind === 'op-started' && event.step === id)
   return plan.steps.flatMap(({ id, kind }) => {
     const reminder = REMINDERS.get(kind)
     return reminder !== undefined && hasRun(id) ? [reminder] : []
