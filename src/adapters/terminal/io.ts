@@ -53,7 +53,7 @@ export interface Io {
   readonly redirect?: SandboxRedirect
   readonly simulation?: SimulationHooks
   readonly set?: readonly string[]
-  /** Command to suggest instead of `resume` when the run's folder is temporary. */
+  /** Command to suggest instead of `resume` when the run's folder is temporary, or the run is a stage of a repair. */
   readonly insteadOfResume?: string
   /** True while a command is a stage of `runbook repair`, which says itself what comes next. */
   readonly isStage?: true

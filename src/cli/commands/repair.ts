@@ -131,13 +131,16 @@ function endRepair({ report }: Look, progress: Progress, { file, output }: Repai
   return lastSetback ?? (statusExitCode(report) || exits.unsteady)
 }
 
+function formatRepetition({ file, giveUp, restore: sets, approvalsFrom, yes }: RepairArgs): string {
+  return formatCommand({ verb: 'repair', file, flags: { giveUp, restore: sets, approvalsFrom, yes } })
+}
+
 function requireRepairable(args: RepairArgs, io: Io): void {
-  const flags = { giveUp: args.giveUp, restore: args.restore, yes: true }
   if (!args.dryRun && !args.yes && !io.interactive)
     throw new CommandError(
       'usage',
       'cannot ask for confirmation without a terminal, or while CI is set',
-      `${formatCommand({ verb: 'repair', file: args.file, flags })}, or --dry-run to see the stages. Before it gives up a host or restores a backup, it stops and names the flag that agrees to that`,
+      `${formatRepetition({ ...args, yes: true })}, or --dry-run to see the stages. Before it gives up a host or restores a backup, it stops and names the flag that agrees to that`,
     )
   requireRunnable(args, io)
 }
@@ -194,18 +197,18 @@ async function attemptStage(
   }
   const args: RepairArgs = { ...(isFirst ? typed : withoutSavedPlan), onPlan }
   const onEnd = io.simulation?.onStage?.(stage.repair)
-  const code = await runStage(stage, look, args, consent, { ...io, isStage: true, isBrief }).catch(
-    (error: unknown) => {
-      if (error instanceof LossNotAgreed) {
-        progress.unagreedLoss = error
-        return undefined
-      }
-      const isSetback = error instanceof CommandError && SETBACKS.includes(exits[error.exit])
-      if (!isSetback || args.dryRun || args.plan !== undefined) throw error
-      io.err(`The stage has stopped: ${hasShownErrors ? error.message.split('\n')[0] : error.message}\n`)
-      return exits[error.exit]
-    },
-  )
+  // Only a new look at the cluster can tell whether the rest of a stopped stage is still right.
+  const stageIo: Io = { insteadOfResume: formatRepetition(typed), ...io, isStage: true, isBrief }
+  const code = await runStage(stage, look, args, consent, stageIo).catch((error: unknown) => {
+    if (error instanceof LossNotAgreed) {
+      progress.unagreedLoss = error
+      return undefined
+    }
+    const isSetback = error instanceof CommandError && SETBACKS.includes(exits[error.exit])
+    if (!isSetback || args.dryRun || args.plan !== undefined) throw error
+    io.err(`The stage has stopped: ${hasShownErrors ? error.message.split('\n')[0] : error.message}\n`)
+    return exits[error.exit]
+  })
   onEnd?.(code ?? exits.unanswered)
   return code
 }

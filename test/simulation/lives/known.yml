@@ -900,6 +900,9 @@ a backup follows the record if a pending edit would refuse it:
 replicas are started on the ports that were applied:
   - 'dtr-ha: stop-replica d1; set dtr.replicas.1.httpsPort 4443; stop-replica d3; replace-disk lb1'
   - converge 0 RB1280 dtr.start@d1
+a stopped stage of a repair advises no resume, which a loss that it has revealed would refuse:
+  - 'registry-ha: set storage.url "nfs://198.51.100.41/export/registry"; lose-all-hosts; own-steps 1; power-off r3; next-run ctrl-c 2 0; follow-advice'
+  - converge 130 storage.client@r1; status 11 RB1120; never resume
 a killed backup from after a loss does not end that loss:
   - 'registry-ha: power-off r3; set loadBalancer.address "198.51.100.6"; replace-disk r3; next-run ctrl-c 7 0; lose-storage; replace-disk r1; apply --prune; set registry.port 5001; rollback; stop lb1 keepalived; set storage.options "nfsvers=4.1,hard,lookupcache=positive"; next-run controller-lost 16 0; own-steps 2; backup create; stop lb1 haproxy; rotate ALICE_PASSWORD; next-run ctrl-c 0 9; follow-advice'
   - backup create 137; restore 0
