@@ -88,9 +88,12 @@ export async function observeCluster(
   connection: Connection,
   io: Io,
 ): Promise<StatusContext> {
-  const playbook = await chooseBaseline(written, asWritten, connection)
-  const observation =
-    playbook.topology === written.topology ? asWritten : await observeAgain(playbook, connection, io)
+  const baseline = await chooseBaseline(written, asWritten, connection)
+  const ofBaseline =
+    baseline.topology === written.topology ? asWritten : await observeAgain(baseline, connection, io)
+  // `restore` goes by the playbook if only that fits the backup, as when the last record is a former manager's.
+  const fitsOnlyPlaybook = hasWayBack(ofBaseline, 'explain') && hasWayBack(asWritten, 'set')
+  const [playbook, observation] = fitsOnlyPlaybook ? [written, asWritten] : [baseline, ofBaseline]
   const { topology, without } = playbook
   const observed = await readStatusFacts(topology, observation, connection)
   const { unreachable } = observed
@@ -123,6 +126,11 @@ export async function observeCluster(
   )
   const drift = listDrift(asWritten)
   return { playbook, drift, observation, facts, unreachable, losses, diagnosis, connection, io }
+}
+
+/** True if the cluster is lost, and its way back is a backup set, or an obstacle to explain. */
+function hasWayBack({ losses = [] }: Observation, kind: 'set' | 'explain'): boolean {
+  return losses.some(({ data }) => data.is === 'lost' && data.part === 'cluster' && kind in data.wayBack)
 }
 
 function isCustomStepDueOnHealthyHost(topology: Topology, { plan, facts }: Observation): boolean {
