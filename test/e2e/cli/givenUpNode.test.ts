@@ -166,3 +166,15 @@ it('a repair names the host and the backup set at once, and its two stages fit o
   expect(text).toMatch(/gives up m1.*RB1442.*Stage 2.*is left behind: .*interrupts: Stop blog_db/)
   expect(lines.length, lines.join('\n')).toBeLessThanOrEqual(35)
 })
+
+it('an upgrade leads the database back to a restored copy that the swarm has forgotten', async () => {
+  await backUpDatabase('worker')
+  const swarmOfStaleManager = structuredClone(site.simulation.shared)
+  site.simulation.clockMs += 60_000
+  await succeed(`${RESTORE} --to w2`)
+  Object.assign(site.simulation.shared, swarmOfStaleManager)
+  expect((await run('status wiki.yml')).text).toContain('lies on w2, but its service runs on w1')
+  edit('node.role == worker', 'node.hostname == w2', 'blog.yml')
+  edit("'26.1'", "'27.5'")
+  expect(await succeed('apply wiki.yml --dry-run')).toMatch(/Upgrade Docker Engine.*adds node.hostname == w2/)
+})

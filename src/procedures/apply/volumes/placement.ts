@@ -223,7 +223,9 @@ function reportParting(
     )
   const untied =
     runsOn.length > 0 && volume.users.find(one => uses?.services?.[one.spec.Name] && mayMoveNow(one))
-  if (!isLeaving && !roamer && cause && untied && fitsNode(user, node))
+  // A plan for stacks alone goes by the record, so only this plan can lead a service to a copy that the record lacks.
+  const isStrandedByRecord = located.is === 'stranded' && located.record?.host !== host
+  if (!isLeaving && !roamer && cause && untied && fitsNode(user, node) && !isStrandedByRecord)
     return createPartingFinding(
       volume,
       host,
