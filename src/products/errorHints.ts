@@ -86,6 +86,10 @@ export const errorHints: readonly ErrorHint[] = [
     pattern: /(msg="|FATA\[\d+\] |from daemon: )Address already in use/,
     hint: 'an address in an overlay network is still taken, as happens after the swarm was re-created; no port is in use. Another try usually gets a free one. `docker network inspect dtr-ol` on each DTR host lists the addresses',
   },
+  {
+    pattern: /(fatal|FATA).*recent.backup/,
+    hint: 'UCP 3.3 and later upgrades only if it knows of a recent backup, and a restored UCP may know of none. Run `runbook backup create FILE`, then `runbook apply FILE`. To rely on a backup that UCP does not know, set ucp.upgrade.forceRecentBackup',
+  },
   { pattern: /UCP refused the login/, hint: REFUSED_PASSWORD_ADVICE },
   {
     pattern: /port 80 and port 443 are open|port is already allocated|address already in use|EADDRINUSE/i,

@@ -36,6 +36,7 @@ describe('meaningOf', () => {
       'failed to garbage collect: failed to mark: filesystem: filesystem: invalid checksum digest format',
       /named `link`/,
     ],
+    ['level=fatal msg="no recent backup of this cluster was found"', /backup create FILE/],
     ['curl: option --unix-socket: is unknown', /curl 7.40/],
     ['write /var/lib/docker/tmp/x: no space left on device', /full/],
   ])('%s', (line, means) => expect(findHintForErrorOutput(['before', line, 'after'])).toMatch(means))
