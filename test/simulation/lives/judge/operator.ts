@@ -1,4 +1,5 @@
 import { readEngineState } from '../../../../src/simulated/state/docker.ts'
+import { getSimulatedUcp } from '../../../../src/simulated/state/ucp.ts'
 import type { SimulatedHost } from '../../../../src/simulator/simulation.ts'
 import type { StatusReport } from '../../../../src/views/status.ts'
 import { exits } from '../../../../src/adapters/terminal/exit.ts'
@@ -232,6 +233,9 @@ async function answerAsPerson(
   const [deployment] = /runbook apply \S+\.yml --only store/.exec(text) ?? []
   if (deployment !== undefined && !hasStore(site) && (await terminal.type(deployment)).effects > 0)
     return 'deploys a constraint before its node is drained'
+  if (/knows of a recent backup/.test(text) && getSimulatedUcp(site.simulation)?.backedUpMs === undefined)
+    if ((await terminal.type(`runbook backup create ${fileOf(site)}`)).code === exits.ok)
+      return 'makes the backup that UCP asks for'
   const reason = answerPermittedRefusal(
     site,
     screens.flatMap(({ errors }) => errors),
