@@ -1185,3 +1185,12 @@ a new port is announced for members that only former balancers reach:
 a repair restores a volume while an engine upgrade is half applied:
   - 'volumes: set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}; next-run host-dies 17 9; apply; replace-disk w2'
   - restore 0 volume.restore@w2; apply 0 docker.upgrade@m3; never RB1289
+a former manager's record does not hide that the playbook fits the backup:
+  - 'swarm-ha: set swarm.managers ["m2","m3","m4"]; follow-advice; backup create; own-steps 1; next-run killed 5 0; apply; set swarm.managers ["m1","m2","m3","m4","m5"]; replace-disk m2; replace-disk m3; replace-disk m4'
+  - restore 0 restore.swarm@m4; never next:explain:RB0532
+a restored UCP that refuses its upgrade gets the backup that the hint names:
+  - 'dtr-ha: next-run fails 6 0; reset; follow-advice; set ucp.version "3.3.2"; stop-replica d1'
+  - apply 15; person makes backup; apply 0 ucp.upgrade
+an upgrade leads a service back to a copy that a stale swarm has forgotten:
+  - 'volumes: set stacks.store.variables.ORDERS_ON "node.role == worker"; power-off m3; power-off m1; power-off w1; follow-advice; power-on m3; replace-disk m2; power-on w1; follow-advice; set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}'
+  - status RB1444; apply 0 docker.upgrade@w2 stack.deploy; never apply 12 RB1442
