@@ -12,12 +12,13 @@ await_leader() {
 # Wraps `docker`, so that it repeats a command for up to two minutes while the engine says that it is no manager.
 # An engine says so, and does nothing, while it restarts its swarm node after an error (moby, daemon/cluster/noderunner.go).
 # The pause before each restart doubles, up to 30 s. A leader that says so of a new network is detached.
+# There, engine 26.1 says "no VNI provided" instead.
 detached=75
 docker() {
   repeats=0
   until { refusal=$(command docker "$@" 2>&1 >&3); } 3>&1; do
     docker_code=$? repeats=$((repeats+1))
-    case $refusal in *'not a swarm manager'*)
+    case $refusal in *'not a swarm manager'* | *'no VNI provided'*)
       if [ "$1 $2" = 'network create' ] && [ "$repeats" -gt 5 ] && command docker node ls >/dev/null 2>&1; then return "$detached"; fi
       [ "$repeats" -gt 120 ] || { sleep 1; continue; } ;;
     esac
@@ -40,7 +41,8 @@ docker swarm update --snapshot-interval "$old" >/dev/null || exit
 for _ in 1 2 3 4 5; do
   if [ "$made" != "$detached" ] || [ "${may_restart:-}" != yes ]; then break; fi
   echo 'runbook: Docker makes no overlay networks since --force-new-cluster, and is restarted'
-  unlock_key=$(command docker swarm unlock-key --quiet 2>/dev/null)
+  unlock_key=$(command docker swarm unlock-key --quiet 2>&1) ||
+    case $unlock_key in *'no unlock key is set'*) unlock_key= ;; *) printf '%s\n' "$unlock_key" >&2; exit 1 ;; esac
   systemctl reset-failed docker 2>/dev/null; systemctl restart docker || exit
   [ -z "$unlock_key" ] || printf '%s\n' "$unlock_key" | command docker swarm unlock || exit
   await_leader; make_network

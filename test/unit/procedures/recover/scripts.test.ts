@@ -115,13 +115,19 @@ describe('founding the swarm anew', () => {
     expect((await one.calls(/snapshot-interval/)).at(-1)).toBe('docker swarm update --snapshot-interval 5000')
   })
 
-  it('asks for a restart, and still takes the snapshot, if the leader makes no overlay networks', async () => {
-    const one = host(`  "network create"*) echo 'This node is not a swarm manager.' >&2; exit 1 ;;${answers}`)
-    const { code, stderr } = await refound(one)
-    expect([code, stderr]).toEqual([1, expect.stringContaining('systemctl restart docker')])
-    const updates = await one.calls(/snapshot-interval|systemctl/)
-    expect(updates.map(call => call.split(' ').at(-1))).toEqual(['1', '1', '5000'])
-  })
+  it.each([
+    ['20.10', 'This node is not a swarm manager.'],
+    ['26.1', 'Error response from daemon: no VNI provided'],
+  ])(
+    'asks for a restart, and still takes the snapshot, if a leader on %s makes no overlay networks',
+    async (_, refusal) => {
+      const one = host(`  "network create"*) echo '${refusal}' >&2; exit 1 ;;${answers}`)
+      const { code, stderr } = await refound(one)
+      expect([code, stderr]).toEqual([1, expect.stringContaining('systemctl restart docker')])
+      const updates = await one.calls(/snapshot-interval|systemctl/)
+      expect(updates.map(call => call.split(' ').at(-1))).toEqual(['1', '1', '5000'])
+    },
+  )
 
   it('has not reached its goal if it fails between the election and the snapshot, and reaches it when repeated', async () => {
     const one = host(`
