@@ -179,6 +179,8 @@ function buildBackUpSwarmStep(backup: BackupContext, host: HostName): Step {
     host,
     is: { state: 'active', manager: true, quorum: true },
   }
+  // Stopping the leader costs an election. A manager that the playbook names may lead for months, so it is not waited out.
+  const asFollower = backup.spec.swarmHost === undefined && { leader: false }
   const withUnlock = createSwarmUnlockWrapperForOps(topology, facts, host)
   const recovered = [isManager, ...listPassingHealthChecks(topology, facts, host)]
   // The only manager loses touch with its workers. One that stays away is soon listed as down, and fails no backup.
@@ -191,9 +193,8 @@ function buildBackUpSwarmStep(backup: BackupContext, host: HostName): Step {
     title: `Archive the swarm's state on ${host}, with its engine stopped`,
     requires: [
       isManager,
-      // The backup stops Docker on this manager, so require that it is not the swarm leader, unless it is the only manager.
       ...(hasOtherManagers
-        ? [buildNodeByNameCheck(manager, host, { role: 'manager', reachability: 'reachable', leader: false })]
+        ? [buildNodeByNameCheck(manager, host, { role: 'manager', reachability: 'reachable', ...asFollower })]
         : []),
       ...managers
         .filter(other => other !== host)
