@@ -1,8 +1,10 @@
 import { getClusterSpec } from '../compile/clusterSpec.ts'
-import { type Facts, isBeforeFirstQuery } from '../plan/fact.ts'
+import { type Facts, isBeforeFirstQuery, lookUpAnswer } from '../plan/fact.ts'
 import type { HostName, Value, Op } from '../plan/step.ts'
 import type { Topology } from '../playbook/topology.ts'
 import { getSwarmField } from '../products/docker/engineState.ts'
+import { buildNodeKeyRef } from '../products/docker/nodeKey.ts'
+import { stoppedEngineQuery } from '../products/docker/stoppedEngine.ts'
 import { buildUnlockKeyRef, unlockAfterEachCommand } from '../products/docker/unlock.ts'
 import { hasManagerState, findManagersWithQuorum } from './hosts.ts'
 import { diagnoseSwarm } from './swarm.ts'
@@ -23,6 +25,19 @@ export function findSwarmUnlockKey(topology: Topology, facts: Facts, host: HostN
   if (keySource !== undefined) return buildUnlockKeyRef(keySource)
   const isSwarmLeaderless = !isBeforeFirstQuery(facts) && withQuorum.length === 0
   return isSwarmLeaderless && cluster.unlockKey ? { join: [cluster.unlockKey, '\n'] } : undefined
+}
+
+/** Returns the playbook's unlock key, or else a prompt for it. */
+export function getOperatorsUnlockKey(topology: Topology): { readonly secret: string } {
+  return getClusterSpec(topology)?.unlockKey ?? { secret: 'prompt:Key of the swarm (SWMKEY-1-...)' }
+}
+
+/** Returns what `--force-new-cluster` needs on a manager that has autolock and no leader, and so does not tell its unlock key. */
+export function findDecryptedNodeKey(topology: Topology, facts: Facts, host: HostName): Value | undefined {
+  const hasAutolock = lookUpAnswer(stoppedEngineQuery(host), facts)?.autolock === true
+  return hasAutolock && findManagersWithQuorum([host], facts).length === 0
+    ? buildNodeKeyRef(host, { unlockKey: getOperatorsUnlockKey(topology) })
+    : undefined
 }
 
 export function createSwarmUnlockWrapperForOps(

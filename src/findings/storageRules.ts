@@ -123,14 +123,6 @@ export const storageRulesDocs = {
     why: 'The swarm state can only be backed up on a manager, and the DTR metadata only on a host that runs a DTR replica.',
     fix: 'Name a manager in backup.swarmHost, and the host of a replica in backup.replica.',
   },
-  RB0526: {
-    title: 'A swarm with autolock cannot be restored',
-    severity: 'warning',
-    acceptable: true,
-    why: 'A restore of the swarm and a recovery of its majority need `docker swarm init --force-new-cluster`. With autolock, Docker refuses that even after an unlock (seen with 20.10 and 26.1). On a running swarm, volumes can still be restored.',
-    fix: 'Turn autolock off while the swarm has its majority, and make a new backup. Or accept that a lost swarm has to be built anew.',
-    sources: ['https://github.com/moby/moby/issues/36852'],
-  },
   RB1016: {
     severity: 'error',
     title: 'The S3 region is not a valid AWS region name',

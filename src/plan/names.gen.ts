@@ -215,6 +215,7 @@ export type FactName =
   | 'docker.members'
   | 'docker.networks'
   | 'docker.node'
+  | 'docker.nodekey'
   | 'docker.nodelabels'
   | 'docker.nodes'
   | 'docker.nodessettled'

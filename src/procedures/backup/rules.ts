@@ -9,11 +9,6 @@ export function warnOfQuorumLoss(managerCount: number, help = 'choose a quiet ho
   return [createFinding('RB0524', ['backup'], message, help)]
 }
 
-export function warnOfAutolock(path: readonly string[], howToTurnOff: string): Finding {
-  const message = 'a swarm with autolock cannot be restored from its backups'
-  return createFinding('RB0526', path, message, `${howToTurnOff}, then make a new backup`)
-}
-
 export function checkBackupSpec(topology: Topology): readonly Finding[] {
   const { backup, ucp, dtr, storage } = topology
   if (!backup) return []
@@ -40,8 +35,6 @@ export function checkBackupSpec(topology: Topology): readonly Finding[] {
     findings.push(createFinding('RB0523', ['backup'], message, "add 'encrypt: {recipients, identity}'"))
   }
   findings.push(...warnOfQuorumLoss(managers?.length ?? 0))
-  if (topology.swarm?.autolock === true)
-    findings.push(warnOfAutolock(['swarm', 'autolock'], "write 'autolock: false' and apply it"))
   if (swarmHost !== undefined && managers?.includes(swarmHost) !== true) {
     const message = `'${swarmHost}' is no manager`
     const help = `name one of ${getClusterSectionName(topology)}.managers`

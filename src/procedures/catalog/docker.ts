@@ -15,6 +15,7 @@ import { engineQuery, listDockerPreflightQueries } from '../../products/docker/e
 import { dockerFacts } from '../../products/docker/facts.ts'
 import { nodeCountFact, raftSnapshotFact, swarmObjectsFact } from '../../products/docker/forceNewCluster.ts'
 import { dockerStepKinds } from '../../products/docker/kinds.ts'
+import { nodeKeyFact } from '../../products/docker/nodeKey.ts'
 import { checkDockerSpec } from '../../products/docker/rules.ts'
 import { stoppedEngineFact } from '../../products/docker/stoppedEngine.ts'
 import { swarmStateFact } from '../../products/docker/swarmFacts.ts'
@@ -42,6 +43,7 @@ export const docker: Product = {
     nodeCountFact,
     swarmObjectsFact,
     unlockKeyFact,
+    nodeKeyFact,
     stoppedEngineFact,
     dataRootFact,
     clientFact,

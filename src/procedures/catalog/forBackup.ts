@@ -12,7 +12,6 @@ import type { FactRef, HostName } from '../../plan/step.ts'
 import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
 import { buildArchiveUploadedCheck } from '../../products/backupSets/facts.ts'
 import { archiveFileName } from '../../products/backupSets/backupSet.ts'
-import { getSwarmField } from '../../products/docker/engineState.ts'
 import { dtrPingQuery, getReplicaRunState } from '../../products/dtr/queries.ts'
 import { listHostsWithServiceData } from '../../products/customServices/data.ts'
 import { sharedMountQuery } from '../../products/registry/mount.ts'
@@ -26,7 +25,7 @@ import { type CreateBackupArgs, buildBackupSteps } from '../backup/create.ts'
 import { checkRegistryBackup, planRegistryBackup } from '../backup/openRegistry.ts'
 import { createBackupContext } from '../backup/plan.ts'
 import { withResticSetup } from '../backup/restic.ts'
-import { warnOfAutolock, warnOfQuorumLoss } from '../backup/rules.ts'
+import { warnOfQuorumLoss } from '../backup/rules.ts'
 import { products } from './products.ts'
 
 /** The products whose quorum is checked before a backup, because the backup briefly stops one of their members. */
@@ -84,7 +83,6 @@ export function productsForBackup(
         ...checkRegistryBackup(topology, facts),
         ...checkSwarmExists(topology, facts),
         ...checkManagerCount(topology, facts),
-        ...checkAutolock(topology, facts),
         ...(createBackupContext(topology, facts, backupName)?.data ?? []).flatMap(data => data.findings),
         ...checkManagersCanBeBackedUp(topology, facts, backupName),
         ...checkDtrReplicaCanBeBackedUp(topology, facts, backupName),
@@ -130,14 +128,6 @@ function checkManagerCount(topology: Topology, facts: Facts): readonly Finding[]
   const help =
     'first bring the swarm to three managers, as `runbook status FILE` advises; or choose a quiet hour'
   return warnOfQuorumLoss(actualManagers.length, help)
-}
-
-/** Warns of an autolock that was turned on by hand. The playbook's rules have warned if it declares one. */
-function checkAutolock(topology: Topology, facts: Facts): readonly Finding[] {
-  const managers = getClusterSpec(topology)?.managers ?? []
-  const isOn = managers.some(host => getSwarmField(facts, host, 'autolock'))
-  if (!isOn || topology.swarm?.autolock === true) return []
-  return [warnOfAutolock(['backup'], 'run `docker swarm update --autolock=false` on a manager')]
 }
 
 function describeManagerProblem(topology: Topology, facts: Facts, host: HostName): string | undefined {

@@ -1,7 +1,6 @@
-import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import type { StepPlanner } from '../../compile/product.ts'
 import { listLockedManagers } from '../../diagnosis/lostMembers.ts'
-import { findSwarmUnlockKey } from '../../diagnosis/unlockKey.ts'
+import { findSwarmUnlockKey, getOperatorsUnlockKey } from '../../diagnosis/unlockKey.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import type { HostName, Step, Value } from '../../plan/step.ts'
 import { withSwarmUnlock } from '../../products/docker/unlock.ts'
@@ -11,7 +10,6 @@ import { buildWaitStep } from './powerCut.ts'
 import type { Recipe, ClusterSection } from './recipe.ts'
 import { refuseRecovery, refuseRecoveryForOtherClusterKind } from './refusals.ts'
 
-const UNLOCK_KEY_PROMPT: Value = { join: [{ secret: 'prompt:Key of the swarm (SWMKEY-1-...)' }, '\n'] }
 /** Time for an unlocked manager to find the others. */
 const RETURN_SECONDS = 60
 
@@ -22,10 +20,8 @@ const RETURN_SECONDS = 60
 function planUnlockManagers(lost: readonly HostName[]): StepPlanner {
   return ({ topology, facts, after }) => {
     // A manager that was off while autolock was turned off still needs the old key, which the swarm no longer has.
-    const { unlockKey } = getClusterSpec(topology) ?? {}
     const unlockKeyOf = (host: HostName): Value =>
-      findSwarmUnlockKey(topology, facts, host) ??
-      (unlockKey ? { join: [unlockKey, '\n'] } : UNLOCK_KEY_PROMPT)
+      findSwarmUnlockKey(topology, facts, host) ?? { join: [getOperatorsUnlockKey(topology), '\n'] }
     const unlocks = listLockedManagers({ topology, facts, lost }).map((host): Step => ({
       ...stepDefaults,
       id: `docker.unlock@${host}`,

@@ -27,6 +27,7 @@ import {
 import { putBackIntoBalancers, takeOutOfBalancers } from '../../products/balancer/drain.ts'
 import { FATAL_LINE } from '../../products/docker/api.ts'
 import { engineRunningCheck } from '../../products/docker/engine.ts'
+import { buildNodeKeyRef } from '../../products/docker/nodeKey.ts'
 import {
   buildCertificateFlags,
   buildBootstrapperCommand,
@@ -125,6 +126,13 @@ export function buildRestoreSwarmStep(
   const record = { ...buildBackupRecord(source.set, true), ...(lostReleases.length > 0 && { lostReleases }) }
   const { host, address } = source.set.swarm
   const folder = restoreFolderOf(source)
+  const restore = topology.ucp
+    ? scriptCommand(RESTORE_SWARM, 'runbook-restore-swarm', [folder, address])
+    : scriptCommand(RESTORE_PLAIN_SWARM, 'runbook-restore-plain-swarm', [
+        folder,
+        address,
+        ...survivingWorkers,
+      ])
   return {
     ...stepDefaults,
     id: `restore.swarm@${host}`,
@@ -149,14 +157,10 @@ export function buildRestoreSwarmStep(
         mode: '0600',
       },
       // Nothing may follow, because a resumed run finds the goal met.
-      topology.ucp
-        ? scriptOp(RESTORE_SWARM, 'runbook-restore-swarm', [folder, address], 900)
-        : scriptOp(
-            RESTORE_PLAIN_SWARM,
-            'runbook-restore-plain-swarm',
-            [folder, address, ...survivingWorkers],
-            1800,
-          ),
+      {
+        exec: { ...restore, stdin: buildNodeKeyRef(host, { folder }) },
+        timeoutSeconds: topology.ucp ? 900 : 1800,
+      },
     ],
     goal: buildSwarmRestoredChecks(topology, source),
     withinSeconds: 120,

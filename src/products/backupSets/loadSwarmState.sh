@@ -7,14 +7,17 @@ state=$(docker info --format '{{.Swarm.LocalNodeState}}') || exit
 : >"$folder/@RESTORING_MARKER@" || exit
 . ./stopDocker.sh
 rm -rf "$root/swarm" && tar -C "$root" -xf "$folder/swarm.tar" || exit
+. ../docker/replaceNodeKey.sh
+# Without docker-state.json, the engine starts outside the swarm. A sole manager would lead at once, and encrypt its key again.
+autolock=
+if is_node_key_encrypted; then
+  autolock=--autolock
+  replace_node_key && rm -f "$root/swarm/docker-state.json" || exit
+fi
 trap - EXIT
 back || exit
 tries=0
-while :; do
-  state=$(docker info --format '{{.Swarm.LocalNodeState}}' 2>/dev/null)
-  # Without a majority the client waits for a leader, though the engine took the key.
-  [ "$state" != locked ] || timeout 30 docker swarm unlock <"$folder/unlock-key" || [ $? = 124 ] || exit
-  docker swarm init --force-new-cluster --advertise-addr "$address" >/dev/null 2>"$folder/.said" && break
+until docker swarm init --force-new-cluster $autolock --advertise-addr "$address" >/dev/null 2>"$folder/.said"; do
   tries=$((tries + 1))
   [ $tries -lt 20 ] || { cat "$folder/.said" >&2; exit 1; }
   sleep 3

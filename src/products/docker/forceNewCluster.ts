@@ -3,7 +3,7 @@ import { execOp } from '../../os/steps.ts'
 import { parseJson, requireStringArg } from '../../os/text.ts'
 import { factQuery, type Fact } from '../../plan/fact.ts'
 import { markerAbsentCheck, SET_MARKER_FOLDER } from '../../plan/markers.ts'
-import type { Check, Command, HostName, Op } from '../../plan/step.ts'
+import type { Check, Command, HostName, Op, Value } from '../../plan/step.ts'
 import { getNestedField } from './engineApi.ts'
 import { isNotSwarmManager } from '../dockerMessages.ts'
 import { nodeListFact, swarmStateFact } from './swarmFacts.ts'
@@ -123,8 +123,16 @@ export function buildNodesRemovedCheck(manager: HostName, names: readonly HostNa
   return { fact: nodeCountFact.name, host: manager, args: { pattern }, is: { count: 0 } }
 }
 
-export function buildForceNewClusterCommand(address: string): Command {
-  return { argv: ['sh', '-c', FORCE_NEW_CLUSTER_SCRIPT, 'runbook-docker-refound', address, { run: 'id' }] }
+export function buildForceNewClusterCommand(address: string, nodeKey: Value | undefined): Command {
+  const argv: Value[] = [
+    'sh',
+    '-c',
+    FORCE_NEW_CLUSTER_SCRIPT,
+    'runbook-docker-refound',
+    address,
+    { run: 'id' },
+  ]
+  return nodeKey === undefined ? { argv } : { argv: [...argv, '--autolock'], stdin: nodeKey }
 }
 
 export function buildSnapshotTakenChecks(manager: HostName): readonly Check[] {

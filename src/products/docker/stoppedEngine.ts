@@ -11,6 +11,8 @@ export type StoppedEngineState = {
   readonly readable: boolean
   readonly member: boolean
   readonly manager: boolean
+  /** True if the manager's key file is encrypted. Without a leader, the engine does not tell. */
+  readonly autolock?: true
   readonly containers: { readonly [name: string]: { readonly version: string; readonly httpsPort?: number } }
   /** The managers that the node knew last, as ADDRESS:PORT. */
   readonly peers?: readonly string[]
@@ -22,7 +24,7 @@ export const stoppedEngineFact: Fact<StoppedEngineState> = {
   name: 'docker.asleep',
   subject: (_, host) => `the data folder of Docker Engine on ${host}`,
   about:
-    "What an engine keeps on disk, read while it is off: {readable, member, manager, containers: {name: {version, httpsPort}}, peers?, writtenSeconds?}. Containers are those of UCP's controller and of DTR. peers: the managers that it knew. writtenSeconds: when DTR's database was last written there.",
+    "What an engine keeps on disk, read while it is off: {readable, member, manager, autolock?, containers: {name: {version, httpsPort}}, peers?, writtenSeconds?}. Containers are those of UCP's controller and of DTR. peers: the managers that it knew. writtenSeconds: when DTR's database was last written there.",
   scope: 'host',
   probe: () => ({ argv: ['sh', '-c', READ_DATA_FOLDER_SCRIPT, 'runbook-docker-asleep'] }),
   parse(exit) {
@@ -41,6 +43,7 @@ export const stoppedEngineFact: Fact<StoppedEngineState> = {
       readable: exit.code === 0 && lines.at(-1) === 'end' && !lines.includes('unreadable'),
       member: lines.includes('member'),
       manager: lines.includes('manager'),
+      ...(lines.includes('autolock') && { autolock: true }),
       containers: Object.fromEntries(containers.sort(([a], [b]) => (a < b ? -1 : 1))),
       ...(peers.length > 0 && { peers }),
       ...(written !== undefined && { writtenSeconds: Number(written) }),

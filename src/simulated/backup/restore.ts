@@ -3,6 +3,7 @@ import { exit } from '../../os/exit.ts'
 import type { Exit } from '../../plan/exit.ts'
 import { FINISHING_MARKER, RESTORING_MARKER } from '../../products/backupSets/scripts.ts'
 import type { Simulation, MutableJson, PendingCommand } from '../../simulator/simulation.ts'
+import { refuseEncryptedNodeKey } from '../docker/nodeKey.ts'
 import {
   ensureEngineState,
   isNodeUp,
@@ -22,9 +23,14 @@ function readJsonFromTar(simulation: Simulation, host: string, path: string, ent
   return name === undefined ? undefined : (JSON.parse(files?.[name] ?? 'null') as unknown)
 }
 
+export function readArchivedSwarm(folder: string, host: string, simulation: Simulation) {
+  return readJsonFromTar(simulation, host, `${folder}/swarm.tar`, /raft\/snap/) as SwarmState | undefined
+}
+
 export function simulateSwarmRestore(
   folder: string,
   address: string,
+  stdin: string | undefined,
   host: string,
   simulation: Simulation,
 ): Exit | PendingCommand {
@@ -32,47 +38,50 @@ export function simulateSwarmRestore(
   const marker = `${folder}/${RESTORING_MARKER}`
   if (findSwarmOfHost(simulation, host) && !files[marker])
     return exit(3, '', 'runbook: this host is in a swarm (active)\n')
-  const state = readJsonFromTar(simulation, host, `${folder}/swarm.tar`, /raft\/snap/) as
-    | SwarmState
-    | undefined
+  const state = readArchivedSwarm(folder, host, simulation)
   if (state === undefined) return exit(2, '', 'tar: This does not look like a tar archive\n')
   if (state.address !== address || getOsState(simulation, host).address !== address) {
     const stderr = 'Error response from daemon: could not find the address of this node in the raft log\n'
     return exit(1, '', stderr)
   }
   files[marker] = { content: '', mode: '0600' }
-  return {
-    tookMs: 20_000,
-    finish(laterSimulation) {
-      const engine = ensureEngineState(laterSimulation, host)
-      const swarm = structuredClone(state.swarm)
-      const ownNode = swarm.nodes[state.node]
-      if (!ownNode) return exit(1, '', 'Error response from daemon: the node is not in the raft log\n')
-      // After --force-new-cluster, the swarm has one manager; all other nodes become workers.
-      for (const [id, node] of Object.entries(swarm.nodes)) {
-        if (id !== state.node) node.role = 'worker'
-        node.joinedMs = laterSimulation.clockMs
-        node.readyMs = laterSimulation.clockMs
-      }
-      for (const [name, home] of Object.entries(swarm.homes ?? {})) {
-        const bornMs = state.volumeBirths?.[name]
-        // The time of the record itself differs between equal runs, so the earliest possible one stands in.
-        if (bornMs !== undefined) Object.assign(home, { bornMs, createdMs: bornMs })
-      }
-      const swarms = (laterSimulation.shared['swarms'] ??= {}) as unknown as { [id: string]: SimulatedSwarm }
-      swarms[state.id] = swarm
-      engine.swarm = state.id
-      engine.node = state.node
-      const hostFiles = laterSimulation.hosts[host]?.files ?? {}
-      for (const name of [`${folder}/swarm.tar`, marker]) Reflect.deleteProperty(hostFiles, name)
-      return exit(0)
-    },
-  }
+  return (
+    refuseEncryptedNodeKey(state.swarm, stdin) ?? {
+      tookMs: 20_000,
+      finish(laterSimulation) {
+        const engine = ensureEngineState(laterSimulation, host)
+        const swarm = structuredClone(state.swarm)
+        const ownNode = swarm.nodes[state.node]
+        if (!ownNode) return exit(1, '', 'Error response from daemon: the node is not in the raft log\n')
+        // After --force-new-cluster, the swarm has one manager; all other nodes become workers.
+        for (const [id, node] of Object.entries(swarm.nodes)) {
+          if (id !== state.node) node.role = 'worker'
+          node.joinedMs = laterSimulation.clockMs
+          node.readyMs = laterSimulation.clockMs
+        }
+        for (const [name, home] of Object.entries(swarm.homes ?? {})) {
+          const bornMs = state.volumeBirths?.[name]
+          // The time of the record itself differs between equal runs, so the earliest possible one stands in.
+          if (bornMs !== undefined) Object.assign(home, { bornMs, createdMs: bornMs })
+        }
+        const swarms = (laterSimulation.shared['swarms'] ??= {}) as unknown as {
+          [id: string]: SimulatedSwarm
+        }
+        swarms[state.id] = swarm
+        engine.swarm = state.id
+        engine.node = state.node
+        const hostFiles = laterSimulation.hosts[host]?.files ?? {}
+        for (const name of [`${folder}/swarm.tar`, marker]) Reflect.deleteProperty(hostFiles, name)
+        return exit(0)
+      },
+    }
+  )
 }
 
 export function simulatePlainSwarmRestore(
   folder: string,
   address: string,
+  stdin: string | undefined,
   host: string,
   simulation: Simulation,
 ): Exit | PendingCommand {
@@ -82,7 +91,7 @@ export function simulatePlainSwarmRestore(
     for (const name of ['swarm.tar', marker]) Reflect.deleteProperty(files, `${folder}/${name}`)
     return simulateRemovingStaleUcpState(host, simulation)
   }
-  const restore = simulateSwarmRestore(folder, address, host, simulation)
+  const restore = simulateSwarmRestore(folder, address, stdin, host, simulation)
   if (!('finish' in restore)) return restore
   return {
     ...restore,

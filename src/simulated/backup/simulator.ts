@@ -4,6 +4,7 @@ import { exit } from '../../os/exit.ts'
 import { parseScriptCall } from '../../os/scriptCall.ts'
 import type { Exit } from '../../plan/exit.ts'
 import type { Simulation, Simulator, PendingCommand } from '../../simulator/simulation.ts'
+import { simulateReadNodeKey } from '../docker/nodeKey.ts'
 import { commandNotFound } from '../docker/simulator.ts'
 import {
   isEngineUp,
@@ -26,6 +27,7 @@ import {
 import { archiveSimulatedImages } from './images.ts'
 import { simulateRegistryBackupScript } from './openRegistry.ts'
 import {
+  readArchivedSwarm,
   simulatePlainSwarmRestore,
   simulateRemovingStaleUcpState,
   simulateSwarmRestore,
@@ -134,10 +136,12 @@ function simulateDockerScript(
         `${folder}/images.tar`,
         archiveSimulatedImages(simulation, host, subject, ''),
       )
+    case 'runbook-restore-node-key':
+      return simulateReadNodeKey(readArchivedSwarm(folder, host, simulation)?.swarm)
     case 'runbook-restore-swarm':
-      return simulateSwarmRestore(folder, subject, host, simulation)
+      return simulateSwarmRestore(folder, subject, line.stdin, host, simulation)
     case 'runbook-restore-plain-swarm':
-      return simulatePlainSwarmRestore(folder, subject, host, simulation)
+      return simulatePlainSwarmRestore(folder, subject, line.stdin, host, simulation)
     case 'runbook-restore-clear':
     case 'runbook-restore-nodes':
       return simulateRemovingStaleUcpState(host, simulation)

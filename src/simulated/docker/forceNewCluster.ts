@@ -16,6 +16,7 @@ import {
   listServiceNames,
 } from '../state/docker.ts'
 import { daemonError } from './errors.ts'
+import { refuseEncryptedNodeKey, simulateReadNodeKey } from './nodeKey.ts'
 import { simulateSwarmCommand } from './swarm.ts'
 
 const NOT_A_MANAGER = 'This node is not a swarm manager.'
@@ -24,10 +25,13 @@ const FORCE_NEW_CLUSTER_MS = 20_000
 export function simulateSwarmRecoveryScript(
   scriptName: string,
   args: readonly string[],
+  stdin: string | undefined,
   host: string,
   simulation: Simulation,
 ): Exit | PendingCommand | undefined {
-  if (scriptName === 'runbook-docker-refound') return simulateForceNewCluster(host, simulation)
+  if (scriptName === 'runbook-docker-refound') return simulateForceNewCluster(stdin, host, simulation)
+  if (scriptName === 'runbook-docker-node-key')
+    return simulateReadNodeKey(findSwarmOfHost(simulation, host)?.swarm, stdin)
   if (scriptName === 'runbook-docker-forget') return simulateRemoveDeadNodes(args[0] ?? '', host, simulation)
   if (scriptName === 'runbook-docker-leave-any')
     return ensureEngineState(simulation, host).swarm
@@ -47,16 +51,21 @@ export function simulateStopDockerScript(host: string, simulation: Simulation): 
   return exit(0)
 }
 
-function simulateForceNewCluster(host: string, simulation: Simulation): Exit | PendingCommand {
+function simulateForceNewCluster(
+  stdin: string | undefined,
+  host: string,
+  simulation: Simulation,
+): Exit | PendingCommand {
   if (findNodeOfHost(simulation, host)?.node.role !== 'manager') return daemonError(NOT_A_MANAGER)
   return {
     tookMs: FORCE_NEW_CLUSTER_MS,
     finish: laterSimulation => {
       const membership = findSwarmOfHost(laterSimulation, host)
       if (!membership) return exit(1, '', 'the swarm is gone\n')
-      if (!hasQuorum(laterSimulation, membership.swarm))
-        splitOffOldManagers(laterSimulation, host, membership.id, membership.swarm)
-      return exit(0)
+      if (hasQuorum(laterSimulation, membership.swarm)) return exit(0)
+      const refusal = refuseEncryptedNodeKey(membership.swarm, stdin)
+      if (!refusal) splitOffOldManagers(laterSimulation, host, membership.id, membership.swarm)
+      return refusal ?? exit(0)
     },
   }
 }

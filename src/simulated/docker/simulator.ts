@@ -93,7 +93,7 @@ const simulateDockerScript: Simulator = ({ argv, env, stdin }, host, simulation,
   if (!isEngineUp(simulation, host)) return daemonUnreachable()
   if (scriptName === DOWNTIME_SCRIPT_NAME) return simulateNodeDowntimes(simulation, host)
   if (scriptName === 'runbook-docker-members') return simulateSwarmNodeAddressListing(host, simulation)
-  return simulateSwarmRecoveryScript(scriptName, args, host, simulation)
+  return simulateSwarmRecoveryScript(scriptName, args, stdin, host, simulation)
 }
 
 /** The simulation knows the time only of a fault that a drill or a sandbox has caused. */
@@ -111,6 +111,7 @@ function simulateNodeDowntimes(simulation: Simulation, host: string): Exit {
 function simulateReadDockerDataFolder(simulation: Simulation, host: string): Exit {
   const lines = readEngineState(simulation, host).swarm === null ? [] : ['member']
   if (findNodeOfHost(simulation, host)?.node.role === 'manager') lines.push('manager')
+  if (lines.includes('manager') && findSwarmOfHost(simulation, host)?.swarm.unlockKey) lines.push('autolock')
   for (const { role, addr } of Object.values(findSwarmOfHost(simulation, host)?.swarm.nodes ?? {}))
     if (role === 'manager') lines.push(`peer ${addr}:2377`)
   for (const name of Object.keys(readEngineState(simulation, host).volumes))

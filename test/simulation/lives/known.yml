@@ -396,6 +396,12 @@ no drill starts while a manager is missing from the swarm:
 every key of own steps is carried out:
   - 'steps: set vars.swappiness 30; set vars.users ["ann","bob"]; set vars.server "1.pool.example.org"; set vars.motd "Closed"; rotate APP_PASSWORD; apply'
   - apply 0 step.sysctl step.user
+a swarm with autolock gets its quorum back:
+  - 'swarm-ha: set swarm.autolock true; apply; power-off m2; power-off m3; follow-advice'
+  - recover swarm-quorum-loss 0 docker.refound@m1
+a swarm with autolock is restored:
+  - 'swarm-ha: set swarm.autolock true; apply; backup create; lose-all-hosts'
+  - restore 0 restore.swarm
 labels, availability and autolock of a swarm are set:
   - 'swarm-ha: set swarm.nodes.w1.labels.disk "hdd"; set swarm.nodes.m2 {"availability":"drain"}; set swarm.autolock true; apply'
   - apply 0 swarm.node@w1 swarm.node@m2 swarm.autolock

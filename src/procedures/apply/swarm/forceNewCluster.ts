@@ -1,6 +1,6 @@
 import { getClusterSectionName } from '../../../compile/clusterSpec.ts'
 import { stepDefaults, enableAndStartOps } from '../../../os/steps.ts'
-import type { Check, HostName, Op, Step, StepId } from '../../../plan/step.ts'
+import type { Check, HostName, Op, Step, StepId, Value } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { FATAL_LINE } from '../../../products/docker/api.ts'
 import { engineRunningCheck } from '../../../products/docker/engine.ts'
@@ -36,6 +36,7 @@ export function buildLeaveStaleSwarmOp({ ucp }: Pick<Topology, 'ucp'>): Op {
 export function buildForceNewClusterStep(
   { topology, host }: SurvivingManager,
   needs: readonly StepId[],
+  nodeKey?: Value,
 ): Step {
   const ucpDatabases = topology.ucp ? ['ucp-kv', 'ucp-auth-store'] : []
   return {
@@ -53,7 +54,12 @@ export function buildForceNewClusterStep(
       { fact: 'docker.swarm', host, is: { manager: true } },
       ...ucpDatabases.map(name => ({ fact: 'docker.container', host, args: { name }, is: {} })),
     ],
-    run: [{ exec: buildForceNewClusterCommand(topology.hosts[host]?.address ?? host), timeoutSeconds: 600 }],
+    run: [
+      {
+        exec: buildForceNewClusterCommand(topology.hosts[host]?.address ?? host, nodeKey),
+        timeoutSeconds: 600,
+      },
+    ],
     goal: [buildHasQuorumCheck(host), ...buildSnapshotTakenChecks(host)],
     withinSeconds: 120,
     risk: 'irreversible',

@@ -133,14 +133,25 @@ it('leaves the manager unlocked whose engine it stops, where autolock is on', as
   const swarms = setup.simulation.shared['swarms'] as unknown as { [id: string]: SimulatedSwarm }
   for (const swarm of Object.values(swarms)) swarm.unlockKey = `SWMKEY-1-${'k'.repeat(43)}`
   for (const host of Object.values(setup.simulation.hosts)) host.jobs = {}
-  const { plan, findings } = await planned(topology, setup, creating('dtr-ha'))
-  expect(findings.filter(({ code }) => code === 'RB0526')).toMatchObject([{ severity: 'warning' }])
+  const { plan } = await planned(topology, setup, creating('dtr-ha'))
   const made = await simulateRun(plan, setup, {})
   expect(made.events.filter(event => event.kind === 'step-failed')).toEqual([])
   expect(made.run.outcome).toBe('done')
   for (const host of topology.ucp?.managers ?? [])
     expect(ensureEngineState(made.simulation, host).halted, host).toBeUndefined()
   expect(JSON.stringify([plan, made.events])).not.toContain('kkkk')
+})
+
+it('archives the swarm on the manager that the playbook names, also while it is the leader', async () => {
+  const { topology, setup } = await standing('dtr-ha')
+  for (const host of Object.values(setup.simulation.hosts)) host.jobs = {}
+  const named = { ...topology, ...(topology.backup && { backup: { ...topology.backup, swarmHost: 'm1' } }) }
+  const { plan, facts } = await planned(named, setup, creating('dtr-ha'))
+  expect(facts.get('docker.nodes@m1')).toContainEqual(
+    expect.objectContaining({ hostname: 'm1', leader: true }),
+  )
+  expect(plan.steps.map(({ id }) => id)).toContain('backup.swarm@m1')
+  expect((await simulateRun(plan, setup, {})).run.outcome).toBe('done')
 })
 
 describe('a backup of a registry that is not as it should be', () => {

@@ -168,16 +168,21 @@ describe('the last of three managers', () => {
   }
 
   it('goes on alone also where its engine was restarted meanwhile, and stays unlocked with autolock on', async () => {
+    const unlockKey = `SWMKEY-1-${'k'.repeat(43)}`
+    const secret = (name: string) => (name.startsWith('prompt:') ? unlockKey : cluster.setup.secret(name))
     const simulation = alone(one => {
       ensureEngineState(one, 'm1').startedAlone = true
       const swarm = findSwarmOfHost(one, 'm1')?.swarm
-      if (swarm) swarm.unlockKey = `SWMKEY-1-${'k'.repeat(43)}`
+      if (swarm) swarm.unlockKey = unlockKey
     })
     const {
       observation,
       run,
       simulation: after,
-    } = await recovered(cluster, simulation, quorumLoss, ['m2', 'm3'])
+    } = await recovered({ ...cluster, setup: { ...cluster.setup, secret } }, simulation, quorumLoss, [
+      'm2',
+      'm3',
+    ])
     expect(observation.facts.get(factKey({ fact: 'docker.swarm', host: 'm1' }))).toMatchObject({
       state: 'pending',
     })

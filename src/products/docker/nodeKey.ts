@@ -1,0 +1,71 @@
+// With autolock, a manager's TLS key and the Raft keys in its PEM headers are encrypted with the unlock key.
+// `docker swarm init --force-new-cluster` takes no unlock key (moby/moby#36852), so it needs that file decrypted.
+// Docker encrypts it again, with the same unlock key, once the manager leads (swarmkit, manager/deks.go).
+import { createHash, createPrivateKey } from 'node:crypto'
+import { secretbox } from '@noble/ciphers/salsa.js'
+import { embedScript } from '../../embed/script.ts'
+import { scriptCommand } from '../../os/scriptCall.ts'
+import type { Fact } from '../../plan/fact.ts'
+import type { HostName, Value } from '../../plan/step.ts'
+
+export const READ_NODE_KEY_SCRIPT = embedScript('products/docker/readNodeKey.sh')
+
+/** The host's own key file with the operator's unlock key, or the two from a backup that was fetched into `folder`. */
+type NodeKeySource = { readonly unlockKey: { readonly secret: string } } | { readonly folder: string }
+
+export const nodeKeyFact: Fact<{ readonly line: string }> = {
+  name: 'docker.nodekey',
+  about:
+    "A manager's key file without its encryption, args {unlockKey} or {folder} of a fetched backup: {line}, the digest of the encrypted file and the decrypted one in base64. It is '' if the unlock key does not open the file.",
+  secret: true,
+  scope: 'host',
+  timeoutSeconds: 600,
+  // A `--format bash` script cannot decrypt.
+  picks: { line: 'cat >/dev/null; echo none' },
+  probe(args) {
+    const source = args as NodeKeySource
+    if ('folder' in source)
+      return scriptCommand(READ_NODE_KEY_SCRIPT, 'runbook-restore-node-key', [source.folder])
+    const stdin = { join: [source.unlockKey, '\n'] }
+    return { ...scriptCommand(READ_NODE_KEY_SCRIPT, 'runbook-docker-node-key', []), stdin }
+  },
+  parse({ code, stdout }) {
+    if (code !== 0) return undefined
+    const [, unlockKey = '', file = ''] = /SWMKEY-1-(\S+)\s+(-----BEGIN .*)/s.exec(stdout) ?? []
+    try {
+      const decrypted = Buffer.from(decryptNodeKey(file, Buffer.from(unlockKey, 'base64')))
+      return { line: `${createHash('sha256').update(file).digest('hex')} ${decrypted.toString('base64')}` }
+    } catch {
+      return { line: '' }
+    }
+  },
+}
+
+/** Returns the input of a script that includes replaceNodeKey.sh. It is read when the step runs, and never stored. */
+export function buildNodeKeyRef(host: HostName, source: NodeKeySource): Value {
+  return { join: [{ fact: { fact: nodeKeyFact.name, host, args: source }, pick: 'line' }, '\n'] }
+}
+
+const SWARM_HEADER = /^(kek-version|raft-dek[a-z-]*): (.*)\n/gm
+
+/** Leaves out `kek-version`, because Docker encrypts the file again only if the swarm's version is the higher one. */
+function decryptNodeKey(file: string, unlockKey: Buffer): string {
+  const headers = [...file.matchAll(SWARM_HEADER)].flatMap(([header, name, value = '']) => {
+    if (name === 'kek-version') return []
+    return name === 'raft-dek-needs-rotation' ? header : `${name}: ${decryptRaftKey(value, unlockKey)}\n`
+  })
+  const key = file.replaceAll(SWARM_HEADER, '').replace('-----\n\n', '-----\n')
+  const pem = createPrivateKey({ key, passphrase: unlockKey }).export({ type: 'pkcs8', format: 'pem' })
+  return String(pem).replace('\n', `\n${headers.join('')}\n`)
+}
+
+/**
+ * Turns swarmkit's protobuf message `MaybeEncryptedRecord` from a NaCl secretbox into its unencrypted form.
+ * The secretbox has the fields algorithm (1), data (48 bytes) and nonce (24 bytes). FIPS mode uses another algorithm.
+ */
+function decryptRaftKey(base64: string, unlockKey: Buffer): string {
+  const record = Buffer.from(base64, 'base64')
+  const raftKey = secretbox(unlockKey, record.subarray(-24)).open(record.subarray(4, -26))
+  const dataField = 0x12
+  return Buffer.from([dataField, raftKey.length, ...raftKey]).toString('base64')
+}
