@@ -29,10 +29,12 @@ export function listSecretReferences(value: unknown): readonly string[] {
 /**
  * Reads all secrets before the run starts and returns a lookup function. Throws with a list of the unreadable secrets.
  * Every secret that is read is masked from then on.
+ * @param possible secrets that may turn out to be needed. They are read, and missed, only when they are looked up
  */
 export async function fetchSecrets(
   references: readonly string[],
   sources: SecretSources,
+  possible: readonly string[] = [],
 ): Promise<(reference: string) => string> {
   const sandbox = requireSameSandbox(sources.folder)
   if (sandbox !== undefined)
@@ -40,7 +42,7 @@ export async function fetchSecrets(
       value: makeUpSecret(sandbox, reference.replace(EXACT_FILE, 'file:')),
     }))
   const decrypted = new Map<string, SecretResult>()
-  for (const reference of references) {
+  for (const reference of new Set([...references, ...possible])) {
     const [, path] = /^age:(.+)$/s.exec(reference) ?? []
     if (path !== undefined) decrypted.set(reference, await readSecretAge(path, sources))
   }

@@ -1078,7 +1078,7 @@ export interface UcpSection {
    */
   adminPassword: string
   /**
-   * Key that unlocks the swarm (`docker swarm unlock-key`), for when every manager is locked and none can tell it, as after a power cut. Default: asked at the terminal by `runbook recover ucp-locked`. A reference, never the secret itself: `env:NAME` (environment variable), `file:PATH` (relative to the playbook; a final line break is dropped), `age:PATH` (file encrypted with age to one of your identities), `cmd:COMMAND` (output of a password manager, run without a shell) or `prompt:QUESTION` (asked at the terminal).
+   * Key that unlocks the swarm (`docker swarm unlock-key`), for when no manager can tell it: all are locked, as after a power cut, or their majority is lost. Default: asked at the terminal. A reference, never the secret itself: `env:NAME` (environment variable), `file:PATH` (relative to the playbook; a final line break is dropped), `age:PATH` (file encrypted with age to one of your identities), `cmd:COMMAND` (output of a password manager, run without a shell) or `prompt:QUESTION` (asked at the terminal).
    */
   unlockKey?: string
   /**
@@ -1207,7 +1207,7 @@ export interface SwarmSection {
    */
   autolock?: boolean
   /**
-   * Key that unlocks the swarm (`docker swarm unlock-key`), for when every manager is locked and none can tell it, as after a power cut. Default: asked at the terminal by `runbook recover swarm-locked`. A reference, never the secret itself: `env:NAME` (environment variable), `file:PATH` (relative to the playbook; a final line break is dropped), `age:PATH` (file encrypted with age to one of your identities), `cmd:COMMAND` (output of a password manager, run without a shell) or `prompt:QUESTION` (asked at the terminal).
+   * Key that unlocks the swarm (`docker swarm unlock-key`), for when no manager can tell it: all are locked, as after a power cut, or their majority is lost. Default: asked at the terminal. A reference, never the secret itself: `env:NAME` (environment variable), `file:PATH` (relative to the playbook; a final line break is dropped), `age:PATH` (file encrypted with age to one of your identities), `cmd:COMMAND` (output of a password manager, run without a shell) or `prompt:QUESTION` (asked at the terminal).
    */
   unlockKey?: string
   /**

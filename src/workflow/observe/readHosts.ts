@@ -2,6 +2,7 @@ import { fetchSecrets, listSecretReferences } from '../../adapters/secrets/secre
 import { CommandError } from '../../adapters/terminal/exit.ts'
 import { insertPlaybookPath } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
+import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import type { Product } from '../../compile/product.ts'
 import { listRecordHosts, listRecordQueries } from '../../diagnosis/record.ts'
 import type { PinnedHostKeys } from '../../hosts/login/pins.ts'
@@ -87,7 +88,13 @@ export async function readHosts(
   const queries = offlineObservation.refs.map(ref => definitions.get(ref.fact)?.probe(ref.args))
   const steps = access === 'change' ? offlineObservation.plan.steps : []
   const secretReferences = listSecretReferences([hosts, offlineObservation.refs, queries, steps, alsoNeeded])
-  const secret = await fetchSecrets(secretReferences, { env: io.env, folder })
+  // Only the hosts' answers tell whether a step needs the unlock key.
+  const unlockKey = access === 'change' && getClusterSpec(topology)?.unlockKey
+  const secret = await fetchSecrets(
+    secretReferences,
+    { env: io.env, folder },
+    unlockKey ? [unlockKey.secret] : [],
+  )
   const isHurried = isUrgent && !playbook.hasOwnConnectTimeout
   const ssh = {
     ...topology.ssh,

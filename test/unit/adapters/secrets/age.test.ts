@@ -53,6 +53,11 @@ describe('age:', () => {
   it('opens a file encrypted to several recipients with the identity of one', async () => {
     expect((await read('age:both.age'))('age:both.age')).toBe('Pa55-phrase')
   })
+  it('opens a file that turns out to be needed, and misses one only when it is looked up', async () => {
+    const secret = await fetchSecrets([], { env, folder }, ['age:both.age', 'age:missing.age'])
+    expect(secret('age:both.age')).toBe('Pa55-phrase')
+    expect(() => secret('age:missing.age')).toThrow('there is no file')
+  })
   it('opens an armored one, and takes the last line end away only', async () => {
     expect((await read('age:armored.age'))('age:armored.age')).toBe('two\nlines')
   })
