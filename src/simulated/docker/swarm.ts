@@ -22,6 +22,7 @@ import {
 } from '../state/docker.ts'
 import { daemonError } from './errors.ts'
 import { printRows } from './output.ts'
+import { readGivenUnlockKey } from './nodeKey.ts'
 
 const NO_LEADER =
   "rpc error: code = Unknown desc = The swarm does not have a leader. It's possible that too few managers are online. Make sure more than half of the managers are online."
@@ -300,7 +301,7 @@ export function simulateSwarmUnlock(key: string, host: string, simulation: Simul
   if (!membership) return exit(1, '', 'Error: This node is not part of a swarm\n')
   if (readEngineState(simulation, host).halted?.state !== 'locked')
     return exit(1, '', 'Error: swarm is not locked\n')
-  if (key.trim() !== membership.swarm.unlockKey)
+  if (readGivenUnlockKey(membership.swarm, key) !== membership.swarm.unlockKey)
     return daemonError('swarm could not be unlocked: invalid key provided')
   delete ensureEngineState(simulation, host).halted
   return exit(0)
