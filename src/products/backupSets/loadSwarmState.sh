@@ -1,6 +1,6 @@
 # Restores the swarm state and makes this host the only manager. Needs `$folder` and `$address`.
 # It refuses to run on a host that is already in a swarm, except to resume its own interrupted run.
-# shellcheck disable=SC2154
+# shellcheck disable=SC2154,SC2086
 root=$(docker info --format '{{.DockerRootDir}}') || exit
 state=$(docker info --format '{{.Swarm.LocalNodeState}}') || exit
 [ "$state" = inactive ] || [ -e "$folder/@RESTORING_MARKER@" ] || { echo "runbook: this host is in a swarm ($state)" >&2; exit 3; }
@@ -9,11 +9,8 @@ state=$(docker info --format '{{.Swarm.LocalNodeState}}') || exit
 rm -rf "$root/swarm" && tar -C "$root" -xf "$folder/swarm.tar" || exit
 . ../docker/replaceNodeKey.sh
 # Without docker-state.json, the engine starts outside the swarm. A sole manager would lead at once, and encrypt its key again.
-autolock=
-if is_node_key_encrypted; then
-  autolock=--autolock
-  replace_node_key && rm -f "$root/swarm/docker-state.json" || exit
-fi
+if is_node_key_encrypted; then replace_node_key && rm -f "$root/swarm/docker-state.json" || exit; fi
+autolock=$(autolock_flag)
 trap - EXIT
 back || exit
 tries=0

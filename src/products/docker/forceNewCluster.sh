@@ -3,7 +3,7 @@
 # The output is discarded, because it contains the join token.
 # shellcheck disable=SC2154,SC2086
 set -u
-address=$1 run=$2 autolock=${3-}
+address=$1 run=$2
 leads() { docker node ls >/dev/null 2>&1; }
 # Defines `is_alone`, which succeeds if this manager knows of others and none accepts a connection.
 # curl also exits with 28 if a manager accepts and stays silent, but only after the 15 s that an election gets.
@@ -22,6 +22,7 @@ if ! leads; then
   root=$(docker info --format '{{.DockerRootDir}}') || exit
 . ./replaceNodeKey.sh
   ! is_node_key_encrypted || replace_node_key || exit
+  autolock=$(autolock_flag)
   (umask 077 && mkdir -p "$pending" && echo "$run" >"$pending/refound") || exit
   docker swarm init --force-new-cluster $autolock --advertise-addr "$address:2377" >/dev/null || exit
 fi

@@ -124,15 +124,10 @@ export function buildNodesRemovedCheck(manager: HostName, names: readonly HostNa
 }
 
 export function buildForceNewClusterCommand(address: string, nodeKey: Value | undefined): Command {
-  const argv: Value[] = [
-    'sh',
-    '-c',
-    FORCE_NEW_CLUSTER_SCRIPT,
-    'runbook-docker-refound',
-    address,
-    { run: 'id' },
-  ]
-  return nodeKey === undefined ? { argv } : { argv: [...argv, '--autolock'], stdin: nodeKey }
+  return {
+    argv: ['sh', '-c', FORCE_NEW_CLUSTER_SCRIPT, 'runbook-docker-refound', address, { run: 'id' }],
+    ...(nodeKey !== undefined && { stdin: nodeKey }),
+  }
 }
 
 export function buildSnapshotTakenChecks(manager: HostName): readonly Check[] {

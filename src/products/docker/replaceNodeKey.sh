@@ -1,8 +1,10 @@
 # Defines the functions that prepare a manager with autolock for `--force-new-cluster` (see nodeKey.ts). Needs `$root`.
-# That command must get `--autolock` then. Without it, Docker turns autolock off.
 # shellcheck disable=SC2154
 node_key=$root/swarm/certificates/swarm-node.key
 is_node_key_encrypted() { grep -qs ENCRYPTED "$node_key"; }
+# Without `--autolock`, that command turns autolock off. Only a file that runbook has decrypted has no `kek-version`,
+# so this also knows one that an earlier attempt has left.
+autolock_flag() { ! grep -qs '^raft-dek' "$node_key" || grep -q '^kek-version' "$node_key" || echo --autolock; }
 # Stdin: the digest of the encrypted file, and the decrypted file in base64.
 # A file that Docker has written since then may hold a newer Raft key, without which the swarm's state would be lost.
 replace_node_key() {

@@ -2,10 +2,13 @@ import { createHash } from 'node:crypto'
 import { mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
+import { makeUpSecret } from '../../../../src/adapters/secrets/madeUp.ts'
 import { exit } from '../../../../src/os/exit.ts'
 import { RESTORE_SWARM } from '../../../../src/products/backupSets/scripts.ts'
 import { FORCE_NEW_CLUSTER_SCRIPT } from '../../../../src/products/docker/forceNewCluster.ts'
 import { nodeKeyFact, READ_NODE_KEY_SCRIPT } from '../../../../src/products/docker/nodeKey.ts'
+import { simulateReadNodeKey } from '../../../../src/simulated/docker/nodeKey.ts'
+import type { SimulatedSwarm } from '../../../../src/simulated/state/docker.ts'
 import { bench } from '../../procedures/sh.ts'
 
 // Both were made by Docker 20.10.24, for a swarm that was thrown away.
@@ -48,6 +51,12 @@ describe("a manager's key file under autolock", () => {
   ])('gives no line for %s', (_, stdout) => {
     expect(parse(stdout)).toBe('')
   })
+
+  it("of a simulated swarm opens with a sandbox's made-up secret, but with no other wrong key", () => {
+    const swarm = { unlockKey: UNLOCK_KEY } as SimulatedSwarm
+    const opens = (key: string) => parse(simulateReadNodeKey(swarm, `${key}\n`).stdout) !== ''
+    expect([UNLOCK_KEY, makeUpSecret('/nowhere', 'env:KEY'), 'other'].map(opens)).toEqual([true, true, false])
+  })
 })
 
 describe('--force-new-cluster under autolock', () => {
@@ -70,7 +79,7 @@ esac`,
     writeFileSync(path, KEY_FILE)
     writeFileSync(`${host.dir}/root/swarm/docker-state.json`, '{}')
     const script = `HOME=${host.dir}\n${FORCE_NEW_CLUSTER_SCRIPT.replaceAll('/var/lib/runbook', '/nonexistent')}`
-    const recover = (line = '') => host.run(script, ['198.51.100.13', 'run-1', '--autolock'], `${line}\n`)
+    const recover = (line = '') => host.run(script, ['198.51.100.13', 'run-1'], `${line}\n`)
     return { ...host, path, recover, readInit: () => readFileSync(`${host.dir}/init`, 'utf8') }
   }
 
@@ -81,6 +90,16 @@ esac`,
     expect(readFileSync(manager.path, 'utf8')).toBe(decrypt(KEY_FILE))
     expect(statSync(manager.path).mode & 0o777).toBe(0o600)
     expect(manager.readInit()).toContain('--force-new-cluster --autolock ')
+  })
+
+  it.each([
+    ['keeps autolock on after an attempt that only decrypted the file', decrypt(KEY_FILE), true],
+    ['turns no autolock on', decrypt(KEY_FILE).replace('raft-dek', 'kek-version: 0\n$&'), false],
+  ])('%s', async (_, file, hasFlag) => {
+    const manager = createManager()
+    writeFileSync(manager.path, file)
+    expect((await manager.recover()).code).toBe(0)
+    expect(manager.readInit().includes('--autolock')).toBe(hasFlag)
   })
 
   it.each([
