@@ -15,7 +15,7 @@ const swarm = {
 "\${BROKEN:-none}"*) exit 1 ;;
 *RootDir*) echo /host ;;
 *NodeState*) echo "\${STATE:-inactive}" ;;
-'swarm unlock') cat >given ;;
+'swarm init'*) cp swarm/wal founded ;;
 esac`,
 }
 tryCases(
@@ -29,7 +29,7 @@ tryCases(
     'replaces no locked or leaderless swarm':
       'for STATE in locked pending error; do export STATE; ends 3 restore set h1; done; has swarm/wal live',
     'is restored again after a failure, and leaves no unlock key': `put set/unlock-key key; export BROKEN='swarm init'; ends 1 restore set h1
-BROKEN= STATE=locked restore set h1; has given key; rmdir set`,
+put swarm/wal half; BROKEN= STATE=locked restore set h1; has founded saved; rmdir set`,
     'has private archives, and no half ones': `put set/papers/a a; papers set; mode set/papers.tar 600; save set ucp.tar echo a; mode set/ucp.tar 600
 ends 1 save new ucp.tar false; rmdir new`,
     'notes a reset once in each record': `put set/a.json '{"a":1}'; note_reset set; put set/b.json '{"a":1}'; note_reset set
