@@ -3,7 +3,7 @@
 # The output is discarded, because it contains the join token.
 # shellcheck disable=SC2154,SC2086
 set -u
-address=$1 run=$2
+address=$1 run=$2 may_restart=${3-}
 leads() { docker node ls >/dev/null 2>&1; }
 # Defines `is_alone`, which succeeds if this manager knows of others and none accepts a connection.
 # curl also exits with 28 if a manager accepts and stays silent, but only after the 15 s that an election gets.

@@ -123,9 +123,10 @@ export function buildNodesRemovedCheck(manager: HostName, names: readonly HostNa
   return { fact: nodeCountFact.name, host: manager, args: { pattern }, is: { count: 0 } }
 }
 
-export function buildForceNewClusterCommand(address: string, nodeKey: Value | undefined): Command {
+export function buildForceNewClusterCommand(address: string, mayRestart: boolean, nodeKey?: Value): Command {
+  const args: Value[] = [address, { run: 'id' }, ...(mayRestart ? ['yes'] : [])]
   return {
-    argv: ['sh', '-c', FORCE_NEW_CLUSTER_SCRIPT, 'runbook-docker-refound', address, { run: 'id' }],
+    argv: ['sh', '-c', FORCE_NEW_CLUSTER_SCRIPT, 'runbook-docker-refound', ...args],
     ...(nodeKey !== undefined && { stdin: nodeKey }),
   }
 }

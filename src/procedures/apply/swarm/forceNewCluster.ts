@@ -39,6 +39,9 @@ export function buildForceNewClusterStep(
   nodeKey?: Value,
 ): Step {
   const ucpDatabases = topology.ucp ? ['ucp-kv', 'ucp-auth-store'] : []
+  const address = topology.hosts[host]?.address ?? host
+  // Only the recovery of UCP announces a restart of this engine. A plain swarm's containers keep running.
+  const mayRestart = topology.ucp !== undefined
   return {
     ...stepDefaults,
     id: `docker.refound@${host}`,
@@ -54,12 +57,7 @@ export function buildForceNewClusterStep(
       { fact: 'docker.swarm', host, is: { manager: true } },
       ...ucpDatabases.map(name => ({ fact: 'docker.container', host, args: { name }, is: {} })),
     ],
-    run: [
-      {
-        exec: buildForceNewClusterCommand(topology.hosts[host]?.address ?? host, nodeKey),
-        timeoutSeconds: 600,
-      },
-    ],
+    run: [{ exec: buildForceNewClusterCommand(address, mayRestart, nodeKey), timeoutSeconds: 600 }],
     goal: [buildHasQuorumCheck(host), ...buildSnapshotTakenChecks(host)],
     withinSeconds: 120,
     risk: 'irreversible',

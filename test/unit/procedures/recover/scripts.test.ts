@@ -129,6 +129,20 @@ describe('founding the swarm anew', () => {
     },
   )
 
+  it.each([
+    ['restarts an engine that makes no overlay networks under UCP', { ucp: {} }, 0],
+    ["leaves that restart to a plain swarm's operator", {}, 1],
+  ])('%s', async (_, cluster, code) => {
+    const one = host(`  "network create"*) grep -q 'restart docker' $BENCH/calls ||
+      { echo 'This node is not a swarm manager.' >&2; exit 1; } ;;${answers}`)
+    const topology = { hosts: {}, ...cluster } as Topology
+    const [op] = buildForceNewClusterStep({ topology, host: 'm3' }, []).run
+    const args = op && 'exec' in op ? op.exec.argv.slice(4) : []
+    const words = args.map(arg => (typeof arg === 'string' ? arg : 'run-1'))
+    expect((await one.runWithMarkers(FORCE_NEW_CLUSTER_SCRIPT, words)).code).toBe(code)
+    expect(await one.calls(/systemctl restart/)).toHaveLength(1 - code)
+  })
+
   it('has not reached its goal if it fails between the election and the snapshot, and reaches it when repeated', async () => {
     const one = host(`
   "swarm update"*) [ ! -e $BENCH/busy ] || exit 1 ;;${answers}`)
