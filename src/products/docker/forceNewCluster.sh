@@ -1,7 +1,7 @@
 # Runs `docker swarm init --force-new-cluster`, unless the swarm gets a leader within 15 s.
 # A manager that reaches no other does not wait, because no election can be under way.
 # The output is discarded, because it contains the join token.
-# shellcheck disable=SC2154,SC2086
+# shellcheck disable=SC2154
 set -u
 address=$1 run=$2 may_restart=${3-}
 leads() { docker node ls >/dev/null 2>&1; }
@@ -24,7 +24,7 @@ if ! leads; then
   ! is_node_key_encrypted || replace_node_key || exit
   autolock=$(autolock_flag)
   (umask 077 && mkdir -p "$pending" && echo "$run" >"$pending/refound") || exit
-  docker swarm init --force-new-cluster $autolock --advertise-addr "$address:2377" >/dev/null || exit
+  docker swarm init --force-new-cluster ${autolock:+"$autolock"} --advertise-addr "$address:2377" >/dev/null || exit
 fi
 . ./forceRaftSnapshot.sh
 rm -rf -- "$pending"
