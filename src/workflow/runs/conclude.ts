@@ -30,6 +30,7 @@ const REMINDERS = new Map([
 
 /** Reads the journal, as an earlier attempt of a resumed run may have done the step. */
 function listReminders({ at, plan }: Pick<StoredRun, 'at' | 'plan'>): readonly string[] {
+  if (!plan.steps.some(({ kind }) => REMINDERS.has(kind))) return []
   const { events } = readRunJournal(at)
   const hasRun = (id: string): boolean =>
     events.some(event => event.kind === 'op-started' && event.step === id)
