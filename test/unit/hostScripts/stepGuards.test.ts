@@ -91,6 +91,9 @@ const account = {
 tryCases('authorized keys', account, '', {
   'are read and written as their user': `add_key; has users 'ann\nann'; mode .ssh 700`,
   'are not added for a missing user': `stub getent 'exit 2'; ends 1 add_key; gone users`,
+  'are kept if their user cannot read them': `put .ssh/authorized_keys 'ssh-ed25519 AAAAold'
+stub cat 'case $* in *authorized_keys) echo "cat: $2: Permission denied" >&2; exit 1 ;; esac; exec /bin/cat "$@"'
+ends 3 add_key; says 'Permission denied'; grep -q AAAAold .ssh/authorized_keys`,
 })
 
 const member = {
