@@ -67,6 +67,18 @@ describe.skipIf(missing !== undefined)('between real registries', () => {
   beforeAll(() => Promise.all([old.start(), young.start()]))
   afterAll(() => Promise.all([old.done(), young.done()]))
 
+  it('the way back keeps a tag that a client pushes to the target while the layers are copied', async () => {
+    await young.push('overtaken', '1')
+    let pushed: Promise<string> | undefined
+    const target = await open(old, async ({ kind }) => {
+      if (kind === 'blobs/uploads') await (pushed ??= old.push('overtaken', '1'))
+      return false
+    })
+    const result = await copy(direct(young), target, 'overtaken', { reverse: true, keepNewer: true })
+    expect(await old.digest('overtaken', '1')).toBe(await pushed)
+    expect(result).toMatchObject({ copied: 0, failed: [] })
+  })
+
   describe('a target that lists images', () => {
     it.each([
       ['copy', {}],
