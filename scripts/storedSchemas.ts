@@ -221,7 +221,7 @@ export const storedSchemas: Properties = {
   ),
   release: object(
     { images: mapOf(text), variables: mapOf(text), given: mapOf(listOf(text)), fingerprint: text },
-    { returnsTo: number },
+    { returnsTo: number, isRepeat: boolean },
   ),
   /** A service's spec in a kept release or in a stack's undo record. The swarm checks the rest. */
   serviceSpec: object({ Name: word, TaskTemplate: taskTemplate, Mode: object({}) }),

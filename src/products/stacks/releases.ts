@@ -26,6 +26,8 @@ export type ReleaseContent = {
   readonly fingerprint: string
   /** The earlier release whose specs it deploys again. */
   readonly returnsTo?: number
+  /** True if a repair has only deployed the present release again, and nobody had returned to that one. */
+  readonly isRepeat?: boolean
 }
 
 export type Release = ReleaseContent & {
@@ -80,7 +82,7 @@ function parseReleases(exit: Exit, report?: ReportBadFile): readonly Release[] |
     const content = parseOrReport<ReleaseContent>('release', json, `config ${name}`, report)
     // Without this release, an earlier one would pass for the present one.
     if (!content) throw new Error(`config ${name} is damaged`)
-    const { images, variables, given, fingerprint, returnsTo } = content
+    const { images, variables, given, fingerprint, returnsTo, isRepeat } = content
     const findEndRecord = (outcome: Release['outcome']) => configs.get(`${name}_${outcome}`)
     const [specs, reason] = [findEndRecord('done'), findEndRecord('failed')].map(
       record => record && unzipConfigData(record, report),
@@ -99,6 +101,7 @@ function parseReleases(exit: Exit, report?: ReportBadFile): readonly Release[] |
       run: config.Spec.Labels?.[RUN_LABEL] ?? '',
       outcome: (['undone', 'done', 'failed'] as const).find(findEndRecord) ?? 'unfinished',
       ...{ images, variables, given, fingerprint, ...(returnsTo !== undefined && { returnsTo }) },
+      ...(isRepeat && { isRepeat }),
       ...(commands.length > 0 && { commands }),
       ...(specs === undefined
         ? reason && { reason: reason.trim() }
@@ -156,6 +159,11 @@ export function findPresentRelease(releases: readonly Release[] | null | undefin
     ({ outcome, commands = [] }) =>
       (outcome === 'done' || outcome === 'unfinished') && commands.every(({ hasSucceeded }) => hasSucceeded),
   )
+}
+
+/** True if somebody has chosen the release's values over the playbook's, by returning to an earlier release. */
+export function isRollback({ returnsTo, isRepeat }: Release): boolean {
+  return returnsTo !== undefined && !isRepeat
 }
 
 /** Returns the release to go back to: the newest done one before the current one. Undone releases are skipped. */

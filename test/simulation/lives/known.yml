@@ -1200,3 +1200,6 @@ a restored UCP that refuses its upgrade gets the backup that the hint names:
 an upgrade leads a service back to a copy that a stale swarm has forgotten:
   - 'volumes: set stacks.store.variables.ORDERS_ON "node.role == worker"; power-off m3; power-off m1; power-off w1; follow-advice; power-on m3; replace-disk m2; power-on w1; follow-advice; set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}'
   - status RB1444; apply 0 docker.upgrade@w2 stack.deploy; never apply 12 RB1442
+a repair that deploys the present release again does not hide a waiting edit:
+  - 'volumes: backup create; set stacks.store.variables.TAG "17"; next-run controller-lost 5 0; restore --volume store_uploads; stop-engines; follow-advice'
+  - converge 0 stack.deploy; apply 0 stack.deploy; never RB1334

@@ -6,15 +6,14 @@ import { quote } from '../../../plan/quote.ts'
 import type { StackSpec } from '../../../playbook/stacks.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { type DeclaredStack, readComposeFiles } from '../../../products/stacks/declared.ts'
-import type { Release, ReleaseContent } from '../../../products/stacks/releases.ts'
+import { isRollback, type Release, type ReleaseContent } from '../../../products/stacks/releases.ts'
 
 /** Lists the variables for which the present release's value counts. A value from `--set` comes first. */
 export function listPreservedVariables(spec: StackSpec, currentRelease?: Release): readonly string[] {
   const { keep, given: setOnCommandLine = {}, variables } = spec
   const names = [...(keep?.variables ?? [])]
   if (spec.keepsReleasedValues && currentRelease) {
-    const isRollback = Boolean(currentRelease.returnsTo)
-    const overridesOfRelease = isRollback ? currentRelease.variables : currentRelease.given
+    const overridesOfRelease = isRollback(currentRelease) ? currentRelease.variables : currentRelease.given
     names.push(...Object.keys({ ...overridesOfRelease }))
   }
   return names.filter(name => Object.hasOwn(variables, name) && !Object.hasOwn(setOnCommandLine, name))

@@ -10,7 +10,7 @@ import { getStackFolder, readDeclaredStack } from '../../../products/stacks/decl
 import { isJob } from '../../../products/stacks/judge.ts'
 import { withPin } from '../../../products/stacks/pin.ts'
 import { retainedReleaseQuery } from '../../../products/stacks/retainedRelease.ts'
-import { findPreviousRelease, releasesQuery } from '../../../products/stacks/releases.ts'
+import { findPreviousRelease, isRollback, releasesQuery } from '../../../products/stacks/releases.ts'
 import { returnScript } from '../../../products/stacks/scripts.ts'
 import { tasksQuery } from '../../../products/stacks/tasks.ts'
 import { describeRemoval, describeService, describeServices } from './notes.ts'
@@ -72,6 +72,7 @@ export function planReturn(
   } as const
   const call = { script: returnScript, args: [spec.name, getStackFolder(spec.name)] }
   const laterReleases = releases?.filter(({ number }) => number > release.number) ?? []
+  const isRepeat = target === spec.release && !isRollback(release)
   return {
     ...{ spec, manager, tasks, releases, services, removed },
     commands: [...new Set(laterReleases.flatMap(({ commands = [] }) => commands.map(({ text }) => text)))],
@@ -88,7 +89,12 @@ export function planReturn(
     goal: [{ ...query, is: { isDeployed: true } }],
     isGoalMet: answer.isDeployed,
     ops: [buildChangeOp(tasksQuery(spec.name, manager), change, call)],
-    values: { variables: release.variables, given: release.given, returnsTo: release.number },
+    values: {
+      variables: release.variables,
+      given: release.given,
+      returnsTo: release.number,
+      ...(isRepeat && { isRepeat }),
+    },
   }
 }
 

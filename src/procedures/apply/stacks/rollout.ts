@@ -48,7 +48,7 @@ export interface Rollout {
   /** The commands before this release, or before those that it takes back, each as `SERVICE: COMMAND`. */
   readonly commands: readonly string[]
   readonly ops: readonly Op[]
-  readonly values: Pick<ReleaseContent, 'variables' | 'given' | 'returnsTo'>
+  readonly values: Omit<ReleaseContent, 'images' | 'fingerprint'>
 }
 
 const MAX_NAMES_IN_TITLE = 3
