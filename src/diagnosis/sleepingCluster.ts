@@ -86,13 +86,18 @@ export function findEnginesToStart(topology: Topology, facts: Facts): readonly S
   if (hasFormerManager && (isUpgrade || hasFormerReplica)) return stoppedHosts
   const swarmHostnames = listSwarmNodes(spec, facts).map(node => node.hostname)
   // Only a running engine shows whose worker an unlisted host is: that of a swarm that removed it, or of another one.
+  // A host under `managers` is such a worker if it was demoted before its removal.
+  const nodeHosts = [...spec.managers, ...spec.workers]
   const strayWorkers = stoppedHosts.filter(
     ({ host, manager, readable }) =>
-      readable && !manager && spec.workers.includes(host) && !swarmHostnames.includes(host),
+      readable && !manager && nodeHosts.includes(host) && !swarmHostnames.includes(host),
   )
   // A site that is back with its old managers stays off, and `site-rejoin` starts its hosts one by one.
   const isSiteBack = spec.managers.some(
-    host => isEngineStopped(facts, host) && !diagnoseSwarm(topology, facts).voters.includes(host),
+    host =>
+      isEngineStopped(facts, host) &&
+      !holdsNoSwarmState(topology, facts, host) &&
+      !diagnoseSwarm(topology, facts).voters.includes(host),
   )
   if (!isSiteBack && swarmHostnames.length > 0 && strayWorkers.length > 0) return strayWorkers
   const stoppedSwarmHosts = stoppedHosts.filter(({ host }) => swarmHostnames.includes(host))

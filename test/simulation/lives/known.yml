@@ -1203,3 +1203,6 @@ an upgrade leads a service back to a copy that a stale swarm has forgotten:
 a repair that deploys the present release again does not hide a waiting edit:
   - 'volumes: backup create; set stacks.store.variables.TAG "17"; next-run controller-lost 5 0; restore --volume store_uploads; stop-engines; follow-advice'
   - converge 0 stack.deploy; apply 0 stack.deploy; never RB1334
+a stopped host that was removed as a manager is not taken for a new one:
+  - 'volumes: power-off m2; set swarm.managers ["m1"]; follow-advice; power-on m2; stop-engines; apply; set swarm.managers ["m1","m2","m3"]; apply'
+  - apply 12 RB0840; site-rejoin 0 swarm.rejoin@m2; never apply 15
