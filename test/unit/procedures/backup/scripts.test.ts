@@ -148,6 +148,7 @@ describe('the swarm', () => {
   ])('restored %s, is restarted and unlocked if it makes no overlay networks', async (_, script) => {
     const one = host(`"swarm unlock-key"*) echo SWMKEY-1-a ;;
 "swarm unlock") cat >$BENCH/key ;;
+*LocalNodeState*) grep -q 'restart docker' $BENCH/calls && [ ! -e $BENCH/key ] && echo locked || echo active ;;
 "network create"*) [ -e $BENCH/key ] || { echo 'This node is not a swarm manager.' >&2; exit 1; } ;;`)
     one.put('spool/.finishing', '')
     expect(await one.run(script, [one.at('spool'), '198.51.100.13'])).toMatchObject({ code: 0 })
