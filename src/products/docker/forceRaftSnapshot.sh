@@ -3,6 +3,7 @@
 # would ignore a leader that is not among them, which costs the quorum.
 # `--force-new-cluster` can also detach the engine's networking from the swarm until the engine restarts
 # (moby, libnetwork/agent.go: the old node's `agentClose` comes late). `may_restart=yes` allows that restart.
+. ../docker/unlock.sh
 await_leader() {
   i=0
   until command docker node ls >/dev/null 2>&1 && old=$(command docker info --format '{{.Swarm.Cluster.Spec.Raft.SnapshotInterval}}'); do
@@ -41,10 +42,10 @@ docker swarm update --snapshot-interval "$old" >/dev/null || exit
 for _ in 1 2 3 4 5; do
   if [ "$made" != "$detached" ] || [ "${may_restart:-}" != yes ]; then break; fi
   echo 'runbook: Docker makes no overlay networks since --force-new-cluster, and is restarted'
-  unlock_key=$(command docker swarm unlock-key --quiet 2>&1) ||
-    case $unlock_key in *'no unlock key is set'*) unlock_key= ;; *) printf '%s\n' "$unlock_key" >&2; exit 1 ;; esac
+  key=$(command docker swarm unlock-key --quiet 2>&1) ||
+    case $key in *'no unlock key is set'*) key= ;; *) printf '%s\n' "$key" >&2; exit 1 ;; esac
   systemctl reset-failed docker 2>/dev/null; systemctl restart docker || exit
-  [ -z "$unlock_key" ] || printf '%s\n' "$unlock_key" | command docker swarm unlock || exit
+  unlock || exit
   await_leader; make_network
 done
 [ "$made" != "$detached" ] || {

@@ -143,6 +143,17 @@ describe('founding the swarm anew', () => {
     expect(await one.calls(/systemctl restart/)).toHaveLength(1 - code)
   })
 
+  it('unlocks the engine that it restarts, also if the client waits in vain for a leader', async () => {
+    const one = host(`  "network create"*) [ -e $BENCH/key ] || { echo 'no VNI provided' >&2; exit 1; } ;;
+  "swarm unlock-key"*) echo SWMKEY-1-canary ;;
+  "swarm unlock") cat >$BENCH/key; echo 'context deadline exceeded' >&2; exit 1 ;;
+  *LocalNodeState*) [ -e $BENCH/key ] && echo active || echo locked ;;${answers}`)
+    const ended = await one.runWithMarkers(FORCE_NEW_CLUSTER_SCRIPT, ['198.51.100.13', 'run-1', 'yes'])
+    expect(ended).toMatchObject({ code: 0, stderr: '' })
+    expect(await one.sh('cat $1/key')).toBe('SWMKEY-1-canary\n')
+    expect(await one.calls(/canary/)).toEqual([])
+  })
+
   it('has not reached its goal if it fails between the election and the snapshot, and reaches it when repeated', async () => {
     const one = host(`
   "swarm update"*) [ ! -e $BENCH/busy ] || exit 1 ;;${answers}`)
