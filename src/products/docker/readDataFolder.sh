@@ -6,7 +6,9 @@ if [ ! -r "$root/containers" ]; then
 fi
 [ ! -e "$root/swarm/docker-state.json" ] || echo member
 [ -z "$(ls -A "$root/swarm/raft" 2>/dev/null)" ] || echo manager
-! grep -qs ENCRYPTED "$root/swarm/certificates/swarm-node.key" || echo autolock
+node_key=$root/swarm/certificates/swarm-node.key
+[ ! -e "$node_key" ] || cat "$node_key" >/dev/null || echo unreadable
+! grep -qs ENCRYPTED "$node_key" || echo autolock
 grep -soE '"addr":"[^"]+' "$root/swarm/state.json" | sed 's/^"addr":"/peer /'
 find "$root"/volumes/dtr-rethink-*/_data -type f ! -name log_file ! -name '*metadata' ! -path '*/_data/*tmp/*' -exec stat -c 'written %Y' {} + 2>/dev/null | sort | tail -n 1
 grep -lsE '"Name":"/(ucp-controller|dtr-[a-z-]+-[0-9a-f]{12})"' "$root"/containers/*/config.v2.json | while read -r file; do

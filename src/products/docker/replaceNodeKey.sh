@@ -1,6 +1,9 @@
 # Defines the functions that prepare a manager with autolock for `--force-new-cluster` (see nodeKey.ts). Needs `$root`.
+# Ends the script if the manager's key file is there and cannot be read.
 # shellcheck disable=SC2154
 node_key=$root/swarm/certificates/swarm-node.key
+[ ! -e "$node_key" ] || cat "$node_key" >/dev/null ||
+  { echo "runbook: $node_key cannot be read, so it is unknown whether the swarm has autolock" >&2; exit 1; }
 is_node_key_encrypted() { grep -qs ENCRYPTED "$node_key"; }
 # Without `--autolock`, that command turns autolock off. Only a file that runbook has decrypted has no `kek-version`,
 # so this also knows one that an earlier attempt has left.

@@ -16,6 +16,8 @@ tryCases('an engine', engine, 'root=/var/lib/docker', {
 ends 0 look; has out 'member\nend'; put $root/swarm/raft/wal a; ends 0 look; says manager`,
   'is not taken for empty if its own data folder has unknown content': `put /etc/docker/daemon.json '{"data-root": "/host/data"}'
 ends 0 look; has out end; put data/other a; ends 0 look; says unreadable`,
+  'is not taken for one without autolock if its key file cannot be read': `mkdir -p $root/containers $root/swarm/certificates/swarm-node.key
+ends 0 look; says unreadable`,
 })
 
 const controller = {

@@ -113,6 +113,14 @@ esac`,
     expect(manager.readInit).toThrow('ENOENT')
   })
 
+  it('founds nothing, which would turn autolock off, if the file cannot be read', async () => {
+    const manager = createManager()
+    await manager.run('rm "$1" && mkdir "$1"', [manager.path])
+    const { code, stderr } = await manager.recover()
+    expect([code, stderr]).toEqual([1, expect.stringContaining('cannot be read')])
+    expect(manager.readInit).toThrow('ENOENT')
+  })
+
   it("restores a backup with the backup's unlock key, on an engine that has not started that swarm", async () => {
     const manager = createManager()
     const { dir } = manager
