@@ -121,8 +121,9 @@ export const backupStepKinds: readonly KindDoc[] = [
     kind: 'restore.ucp',
     title: 'Restore UCP',
     when: '`runbook restore`, after the swarm.',
-    does: 'Restores UCP from the backup with the UCP installer, and waits until UCP is healthy. Before that, removes the old UCP services, containers, configs and nodes that came back with the restored swarm.',
+    does: 'Restores UCP from the backup with the UCP installer, and waits until UCP is healthy. Before that, removes the old UCP services, containers, configs and nodes that came back with the restored swarm, and restarts the engine if it makes no overlay networks.',
     care: 'On a new swarm all client bundles become invalid: everybody must download new ones. Controller certificates keep their old names.',
+    interrupts: 'the containers on the manager, if its engine has to restart',
     sources: ['https://github.com/docker/docs/commits/main/ee/admin/restore/restore-ucp.md'],
   },
   {

@@ -165,11 +165,12 @@ export function buildRestoreSwarmStep(
     goal: buildSwarmRestoredChecks(topology, source),
     withinSeconds: 120,
     risk: 'irreversible',
-    ...(survivingWorkers.length > 0 && {
-      interrupts: [
-        `the tasks on ${survivingWorkers.join(', ')} that the set lacks, or has in another release`,
-      ],
-    }),
+    interrupts: [
+      ...(survivingWorkers.length > 0
+        ? [`the tasks on ${survivingWorkers.join(', ')} that the set lacks, or has in another release`]
+        : []),
+      `the containers on ${host} while its engine restarts`,
+    ],
     takes: { p50Seconds: 60, p90Seconds: 300 },
   }
 }
