@@ -39,6 +39,8 @@ export interface Fact<Answer extends Json = Json> {
   readonly costly?: true
   /** For each field of the query's result, a shell command that extracts it. Shown to operators who run a plan by hand. */
   readonly picks?: { readonly [pick: string]: string }
+  /** The error message by which the command says that its picks are empty. A `--format bash` script then goes on. */
+  readonly emptyIfSays?: string
   /** Names what is being waited for in progress messages, such as 'UCP on m2'. */
   subject?(args: Json | undefined, host: HostName): string
   /** Explains to the user why the host has not reached the awaited state yet, or what to do about it. */

@@ -183,9 +183,10 @@ function renderRuntimeLookups(values: readonly Value[], script: ScriptScope): re
     const definition = script.facts.get(fact.fact)
     if (definition === undefined) return [`stop ${quote(`no question is called ${fact.fact}`)}`]
     const filter = definition.picks?.[pick] ?? ''
+    const emptyIfSays = definition.emptyIfSays === undefined ? '' : ` ${quote(definition.emptyIfSays)}`
     return [
       ...renderCommandAsBashVariables(definition.probe(fact.args), script),
-      `late ${name} ${quote(fact.host)} ${quote(`${fact.fact} ${pick}`)} ${definition.secret === true ? 'secret' : 'open'} ${quote(filter)}`,
+      `late ${name} ${quote(fact.host)} ${quote(`${fact.fact} ${pick}`)} ${definition.secret === true ? 'secret' : 'open'} ${quote(filter)}${emptyIfSays}`,
     ]
   })
 }

@@ -50,8 +50,9 @@ judge() { # held|needs|until HOST SECONDS WHAT: shows what words say until a per
     [ "$1" = held ] || sleep 2
   done
 }
-late() { # NAME HOST WHAT secret|open FILTER: a value that is known only now
+late() { # NAME HOST WHAT secret|open FILTER [EMPTY-IF-SAYS]: a value that is known only now
   local text
+  if [ -n "${'$'}{6-}" ] && [[ $(call "$2" 30 2>&1) == *"$6"* ]]; then printf -v "$1" %s ''; return; fi
   if [ -n "$5" ]; then
     text=$(call "$2" 30 | sh -c "$5") || stop "$3 could not be told on $2"
   else

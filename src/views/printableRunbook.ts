@@ -13,7 +13,10 @@ import type { PlanReport } from './planReport.ts'
 import { getStepPosition } from './stepLookup.ts'
 
 /** Definitions of the host queries, by name. Each provides the command with which an operator checks a step by hand. */
-export type FactDefinitions = ReadonlyMap<string, Pick<Fact, 'probe' | 'about' | 'secret' | 'picks'>>
+export type FactDefinitions = ReadonlyMap<
+  string,
+  Pick<Fact, 'probe' | 'about' | 'secret' | 'picks' | 'emptyIfSays'>
+>
 
 /** Renders the plan as a Markdown checklist for manual execution, with preconditions, commands and checks per step. */
 export function renderPrintableRunbook(rawReport: PlanReport, facts: FactDefinitions): string {

@@ -3,6 +3,8 @@ import type { Fact } from '../../plan/fact.ts'
 import type { Command, HostName, Op, Value } from '../../plan/step.ts'
 import { isNotSwarmManager } from '../dockerMessages.ts'
 
+const NO_UNLOCK_KEY = 'no unlock key is set'
+
 export const unlockKeyFact: Fact<{ readonly key: string }> = {
   name: 'docker.unlockkey',
   about:
@@ -10,10 +12,11 @@ export const unlockKeyFact: Fact<{ readonly key: string }> = {
   secret: true,
   scope: 'cluster',
   picks: { key: 'cat' },
+  emptyIfSays: NO_UNLOCK_KEY,
   probe: () => ({ argv: ['docker', 'swarm', 'unlock-key', '--quiet'] }),
   parse(exit) {
     if (isNotSwarmManager(exit)) return null
-    if (exit.code === 1 && /no unlock key is set/.test(exit.stderr)) return { key: '' }
+    if (exit.code === 1 && exit.stderr.includes(NO_UNLOCK_KEY)) return { key: '' }
     const key = exit.stdout.trim()
     return exit.code === 0 && /^SWMKEY-1-[A-Za-z0-9+/]{43}$/.test(key) ? { key } : undefined
   },

@@ -88,6 +88,15 @@ words=(sleep 5); on h 1 ''; echo $?`)
     expect(none).toMatchObject({ status: 1, stdout: '', stderr: 'STOP: x addr on h is empty\n' })
   })
 
+  it.each([
+    ['echo SWMKEY', 0, '<SWMKEY>'],
+    ['echo no unlock key is set >&2; exit 1', 0, '<>'],
+    ['echo no leader >&2; exit 1', 1, ''],
+  ])('take a late value for empty only if the host says that it has none: %s', (probe, status, stdout) => {
+    const late = `late key h 'x key' secret cat 'no unlock key is set'`
+    expect(run(`words=(sh -c '${probe}'); ${late}; printf '<%s>' "$key"`)).toMatchObject({ status, stdout })
+  })
+
   it('write JSON strings that are read back as they were', () => {
     const { stdout } = run(odd.map(value => `json ${quote(value)}; echo`).join('\n'))
     expect(
