@@ -1,12 +1,16 @@
 import { exits, CommandError } from '../adapters/terminal/exit.ts'
 import type { Io } from '../adapters/terminal/io.ts'
 import { parseDurationFlag } from '../adapters/terminal/seconds.ts'
+import { getClusterSpec } from '../compile/clusterSpec.ts'
 import { compilePlan } from '../compile/compile.ts'
 import { usedHosts } from '../compile/usedHosts.ts'
 import { findPossiblyWipedRegistry } from '../diagnosis/loss.ts'
 import { means } from '../findings/finding.ts'
+import type { Drill } from '../plan/drill.ts'
+import type { HostName } from '../plan/step.ts'
 import { products } from '../procedures/catalog/products.ts'
 import { recipes } from '../procedures/recover/recipes.ts'
+import { getSwarmField } from '../products/docker/engineState.ts'
 import type { DrillOutcome } from '../run/drillEvent.ts'
 import { wrapSessionsWithLockCheck } from '../run/lease.ts'
 import { lockHosts, unlockHosts } from '../workflow/runs/lock.ts'
@@ -18,6 +22,15 @@ import { type DrillSegment, runDrillSegment } from './runSegment.ts'
 
 /** Interval for renewing the host locks. Well below the time after which a lock counts as abandoned. */
 const HEARTBEAT_MS = 20_000
+
+/** True if a drill leaves the swarm without a leader. No manager then tells the unlock key. */
+function wouldLoseQuorum({ phases }: Drill, managers: readonly HostName[]): boolean {
+  return phases.some(phase => {
+    if (phase.kind !== 'fault') return 'recipe' in phase && phase.recipe.endsWith('-quorum-loss')
+    const stopped = phase.faults.filter(fault => fault.do === 'stop-engine').flatMap(({ hosts }) => hosts)
+    return 2 * managers.filter(host => stopped.includes(host)).length >= managers.length
+  })
+}
 
 /**
  * Runs a drill on real hosts, which stay locked for its whole duration, even while a fault makes one unreachable.
@@ -51,6 +64,11 @@ export async function runDrillWithLocks(
         `${unreachable.join(', ')} cannot be reached`,
         'all hosts must be reachable when a drill starts; nothing was done',
       )
+    // A missing unlock key must show before the fault is injected.
+    const { managers = [], unlockKey } = getClusterSpec(playbook.topology) ?? {}
+    const hasAutolock = managers.some(host => getSwarmField(observation.facts, host, 'autolock'))
+    if (job.past.length === 0 && unlockKey && hasAutolock && wouldLoseQuorum(drill, managers))
+      runtime.secret(unlockKey.secret)
     // Refuse to start a drill if the registry has lost its images. The drill pushes test images, so the registry would no
     // longer look empty and `runbook status` would stop reporting the loss.
     // While the playbook names another storage, a loss may go unseen. Then the lack of test images has to do as a sign.

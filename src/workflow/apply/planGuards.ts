@@ -1,11 +1,12 @@
 /** The guards between showing a plan and asking for its approval. Each throws before anything is changed. */
-import { fetchSecrets } from '../../adapters/secrets/secrets.ts'
+import { fetchSecrets, listSecretReferences } from '../../adapters/secrets/secrets.ts'
 import { requireWorkingDecryptionKey } from '../../adapters/stores/tryIdentity.ts'
 import { countPendingSteps } from '../../adapters/terminal/consent.ts'
 import { CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { parseDurationFlag } from '../../adapters/terminal/seconds.ts'
+import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import { isPlaceholderCommand, PLACEHOLDER_TAG } from '../../plan/placeholder.ts'
 import { findBackupThatPlanReliesOn } from '../../procedures/backup/backupRequired.ts'
 import { checkHealthyMembersStay } from '../../procedures/recover/healthyMembers.ts'
@@ -46,6 +47,14 @@ export async function requireReadyToRun(planned: PlannedRun): Promise<void> {
     await (await import('../bundle/verify.ts')).verifyBundleFiles(playbook, report, io)
   await requireBackupThatPlanReliesOn(playbook, hosts.observation, io)
   requireClusterSeen(report, playbook.file)
+  requireUnlockKeyIfNeeded(planned)
+}
+
+/** Throws if a step that is due needs the playbook's unlock key, and it cannot be read. Other secrets are read before the hosts. */
+function requireUnlockKeyIfNeeded({ request, hosts, report }: PlannedRun): void {
+  const reference = getClusterSpec(request.playbook.topology)?.unlockKey?.secret
+  if (reference !== undefined && listSecretReferences(listPendingSteps(report)).includes(reference))
+    hosts.runtime.secret(reference)
 }
 
 /**
