@@ -165,12 +165,11 @@ export function buildRestoreSwarmStep(
     goal: buildSwarmRestoredChecks(topology, source),
     withinSeconds: 120,
     risk: 'irreversible',
-    interrupts: [
-      ...(survivingWorkers.length > 0
-        ? [`the tasks on ${survivingWorkers.join(', ')} that the set lacks, or has in another release`]
-        : []),
-      `the containers on ${host} while its engine restarts`,
-    ],
+    ...(survivingWorkers.length > 0 && {
+      interrupts: [
+        `the tasks on ${survivingWorkers.join(', ')} that the set lacks, or has in another release`,
+      ],
+    }),
     takes: { p50Seconds: 60, p90Seconds: 300 },
   }
 }

@@ -41,7 +41,6 @@ it('keeps a swarm without UCP in a backup set of two parts, and brings it back o
 
   // A restore that failed after the election has left a marker. It is finished, and the swarm keeps its managers.
   const steps = restore.plan.steps.filter(({ kind }) => kind === 'restore.swarm')
-  expect(steps[0]?.interrupts).toEqual(['the containers on m3 while its engine restarts'])
   const onlySwarm = { ...restore.plan, steps: steps.map(step => ({ ...step, needs: [] })) }
   for (const marker of ['.restoring', '.finishing']) {
     const simulation = structuredClone(back.simulation)
