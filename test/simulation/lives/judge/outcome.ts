@@ -45,6 +45,14 @@ function isFaultHiddenByFormerBalancer({ simulation, playbook }: Site, command: 
   return command.includes('lb-loss.yml') && former.some(host => findRunningBalancer(simulation, host))
 }
 
+/** The shipped drills that abort below two managers rightly end in a cluster with one, as long as they break nothing. */
+function isDrillRuledOut({ playbook }: Site, command: string, { steps }: Screen): boolean {
+  const needsTwoManagers = /(ucp-manager|dtr-replica)-loss\.yml/.test(command)
+  return (
+    needsTwoManagers && playbook.ucp?.managers.length === 1 && !steps.some(step => step.startsWith('fault.'))
+  )
+}
+
 /** Notes the state before a command line. Returns the function that judges how the command has ended. */
 export function watchCommandLine(
   site: Site,
@@ -95,7 +103,7 @@ export function watchCommandLine(
         code === exits.ok && !hasOutage && !isUndoneByOther ? listUndoneWork(site, screen, before) : [],
       leftRefused: isOwnWork && !isTakenBack ? interruptions : [],
       leavesDroppedReplica: isOwnWork && listDroppedReplicas(site).some(id => !droppedReplicas.includes(id)),
-      isRoutine: isRoutine && !wasDamaged && !hadMishap,
+      isRoutine: isRoutine && !wasDamaged && !hadMishap && !isDrillRuledOut(site, command, screen),
       isRefusalPermitted: errors.length > 0 && errors.every(error => isRefusalPermitted(site, error)),
       advisedBy: hadMishap || wasAdviserOvertaken ? undefined : advisedBy,
       hasDoneWork:
