@@ -1,5 +1,6 @@
 import type { StepPlanner } from '../../../compile/product.ts'
 import { usedHosts } from '../../../compile/usedHosts.ts'
+import { listBackupRecordQueries } from '../../../diagnosis/backupFreshness.ts'
 import { isEngineStopped } from '../../../diagnosis/hosts.ts'
 import { type Facts, lookUpAnswer } from '../../../plan/fact.ts'
 import type { Check, Step } from '../../../plan/step.ts'
@@ -80,14 +81,19 @@ export const planBalancedLogins: StepPlanner = ({ topology, facts, after }) => {
   return [step]
 }
 
-/** True if the balancers still know DTR's replicas, or the storage has their markers. */
+/** True if the balancers still know DTR's replicas, the storage has their markers, or a manager remembers a backup of DTR. */
 function showsEarlierDtr({ topology, dtr }: DtrTopology, facts: Facts): boolean {
   const storage = toDirectlyAccessibleStorage(topology.storage)
   const seesMarkers = ({ host }: ReplicaSpec): boolean => {
     const answer = storage && lookUpAnswer(storageMarkersQuery(topology, storage, host), facts)
     return !!answer && 'marks' in answer && Object.keys(answer.marks ?? {}).length > 0
   }
-  return listServersInBalancers(topology, facts, 'dtr_https').length > 0 || dtr.replicas.some(seesMarkers)
+  const backups = listBackupRecordQueries(topology).flatMap(query => lookUpAnswer(query, facts) ?? [])
+  return (
+    listServersInBalancers(topology, facts, 'dtr_https').length > 0 ||
+    dtr.replicas.some(seesMarkers) ||
+    backups.some(({ parts }) => parts?.includes('dtr'))
+  )
 }
 
 /** Returns the checks under which the step is skipped: the replicas cannot use the balanced name when its turn comes. */
