@@ -23,6 +23,7 @@ const CHANGES: readonly (readonly [MemberChange, ...KindName[]])[] = [
   [{ reaches: 'its host', waitsInRestore: 'partial' }, 'ucp.sans'],
   [{ reaches: 'all managers', waitsInRestore: 'always' }, 'ucp.config'],
   [{ reaches: 'all managers', waitsInRestore: 'partial' }, 'ucp.license', 'ucp.recertify', 'swarm.autolock'],
+  [{ waitsInRestore: 'partial' }, 'dtr.balanceLogins'],
 ]
 
 export const classifyChange = (kind: KindName): MemberChange =>

@@ -11,8 +11,10 @@ import { sortByDependencies } from '../../plan/order.ts'
 import type { HostName, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { engineQuery } from '../../products/docker/engineState.ts'
+import { asDtrTopology } from '../../products/dtr/queries.ts'
 import { registryMemberQuery } from '../../products/registry/facts.ts'
 import { removeEngineVersionChecks } from '../apply/docker/anyVersion.ts'
+import { willChangeCertificate } from '../apply/dtr/weakPoint.ts'
 import { awaitsCommand } from '../apply/stacks/beforeRelease.ts'
 import { observeStacks } from '../apply/stacks/observation.ts'
 import { observeServices } from '../apply/stacks/returning.ts'
@@ -65,8 +67,11 @@ export function spareHealthyMembers(
   if (isBeforeFirstQuery(facts) || steps.length === 0) return steps
   const [brokenHosts, stacks] = [listBrokenHosts(topology, facts), listStacksToLeaveAlone(topology, facts)]
   const workersToPromote = topology.ucp ? listWorkersToPromote(topology, topology.ucp, facts) : []
+  const dtrTopology = asDtrTopology(topology)
   const isSpared = (step: Step): boolean => {
     if (!isDispensable(step)) return false
+    // Logins at the balanced name count on the managers' new certificates, whose steps are left out.
+    if (step.kind === 'dtr.balanceLogins') return !!dtrTopology && willChangeCertificate(dtrTopology, facts)
     if (step.kind === 'ucp.joinManager')
       return workersToPromote.some(({ hostname }) => hostname === step.host)
     const { reaches } = classifyChange(step.kind)
