@@ -7,6 +7,7 @@ import { usedHosts } from '../compile/usedHosts.ts'
 import { findPossiblyWipedRegistry } from '../diagnosis/loss.ts'
 import { means } from '../findings/finding.ts'
 import type { Drill } from '../plan/drill.ts'
+import { computeQuorumMargins } from '../plan/quorum.ts'
 import type { HostName } from '../plan/step.ts'
 import { products } from '../procedures/catalog/products.ts'
 import { recipes } from '../procedures/recover/recipes.ts'
@@ -81,6 +82,7 @@ export async function runDrillWithLocks(
     if (observation.knownLoss)
       await noteLossBeforeRun(playbook.topology, observation.knownLoss, { runtime, sessions }, io)
     const plan = compilePlan(playbook.topology, playbook.digest, products, observation.facts)
+    const allVoters = computeQuorumMargins(plan.quorums, observation.facts)
     const scope = usedHosts(playbook.topology).filter(host => !unreachable.includes(host))
     const lock = await lockHosts(scope, plan, sessions, {
       run: job.id,
@@ -106,7 +108,7 @@ export async function runDrillWithLocks(
       job.onHeld()
       const signal = AbortSignal.any([job.signal, lockLost.signal])
       const outcome = await runDrillSegment(
-        { ...job, signal, continued: lock.lease.continued },
+        { ...job, signal, allVoters, continued: lock.lease.continued },
         runtime,
         wrapSessionsWithLockCheck(sessions, lock.lease),
       )

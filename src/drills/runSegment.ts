@@ -19,6 +19,7 @@ import type { ValidPlaybook } from '../workflow/observe/load.ts'
 import { type Answers, getAnswer } from './answers.ts'
 import type { PhasePlan } from './engine/context.ts'
 import { runDrill } from './engine/runDrill.ts'
+import type { GroupCounts } from './engine/watch.ts'
 import { listQuorumsToMonitor } from './file/quorums.ts'
 import type { ValidDrill } from './load.ts'
 import { buildPhasePlan, buildStagePlan, buildUndoFaultsPlan, openBackupsOfDrill } from './phasePlan.ts'
@@ -33,6 +34,7 @@ export interface DrillSegment {
   readonly emit: (event: Event) => void
   readonly signal: AbortSignal
   readonly io: Io
+  readonly allVoters?: GroupCounts
   /** Hosts that no other run has locked since this drill last locked them. */
   readonly continued?: ReadonlySet<HostName>
   /** Returns the saved plan of a phase that has already started. */
@@ -76,6 +78,7 @@ export async function runDrillSegment(
     urlCanary: url === undefined ? undefined : buildUrlCanary(url, from),
     clientCanary: buildClientCanary(playbook.topology, drill.canaries),
     quorums: listQuorumsToMonitor(playbook.topology),
+    allVoters: job.allVoters,
     past: job.past,
     emit: job.emit,
     signal: job.signal,

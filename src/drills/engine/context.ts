@@ -3,7 +3,7 @@ import type { Facts } from '../../plan/fact.ts'
 import type { FactRef, HostName, Json, Plan, Quorum, StepId } from '../../plan/step.ts'
 import type { DrillEvent, PhaseOutcome } from '../../run/drillEvent.ts'
 import type { ActiveFault, DrillState } from './state.ts'
-import type { GroupCounts, DrillMonitor } from './watch.ts'
+import type { DrillMonitor, GroupCounts } from './watch.ts'
 import type { Event } from '../../run/event.ts'
 import { monotonicMs, type Sessions, type Runtime } from '../../run/runtime.ts'
 
@@ -36,6 +36,8 @@ export interface DrillContext {
   readonly urlCanary: CanaryRequest | undefined
   readonly clientCanary?: ClientCanary | undefined
   readonly quorums: readonly Quorum[]
+  /** The counts before the drill. Unlike `quorums`, they include the voters that the playbook does not name. */
+  readonly allVoters?: GroupCounts | undefined
   readonly past: readonly Event[]
   readonly emit: (event: Event) => void
   /** Stops the drill immediately, without undoing the faults that it injected. */

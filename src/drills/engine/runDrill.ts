@@ -52,7 +52,8 @@ export async function runDrill(setup: DrillContext): Promise<DrillOutcome> {
     await prepareCanariesWithRetry(canaryContext, before.next.pull)
     canaries = startCanaries(canaryContext, before, fail)
     backgroundChecks.push(enforceAbortRules(context, recorder, startedMs, () => isOver).catch(fail))
-    if (before.done.size === 0 && !hasStartedInjectingFault(setup)) await checkPreconditions(context)
+    if (before.done.size === 0 && !hasStartedInjectingFault(setup))
+      await checkPreconditions(context, recorder)
     for (const phase of drill.mode === 'readiness' ? [] : drill.phases) {
       if (state().done.has(phase.id)) continue
       await runPhaseAndRecordOutcome(phase, context, recorder)
@@ -179,7 +180,10 @@ function wereFaultsUndoneExternallyBeforeRecovery({ id, kind }: Phase, events: r
 type GuardResult = readonly [ok: boolean | null, detail: string]
 
 /** Checks the drill's preconditions (`guards.require` in the drill file). @throws PhaseEnd if one does not hold */
-async function checkPreconditions({ setup, record, monitor, signal }: PhaseContext): Promise<void> {
+async function checkPreconditions(
+  { setup, record, monitor, signal }: PhaseContext,
+  recorder: DrillRecorder,
+): Promise<void> {
   const { drill, runtime } = setup
   await monitor.refresh()
   let isGood: boolean | undefined
@@ -198,8 +202,15 @@ async function checkPreconditions({ setup, record, monitor, signal }: PhaseConte
         const shortages = setup.quorums
           .filter(({ name, voters }) => (counts[name]?.members ?? Infinity) < voters.length)
           .map(({ name, voters }) => `; ${name} should have ${voters.length} members`)
-        const isFull = monitor.areAllMembersUp() && areAllUp && shortages.length === 0
-        return [isFull, formatQuorumMemberCounts(counts) + shortages.join('')]
+        const unnamedDown = Object.entries(setup.allVoters ?? {})
+          .filter(([name, { up, members }]) => up < members && members > (counts[name]?.members ?? Infinity))
+          .map(
+            ([name, { up, members }]) =>
+              `; ${name} ${up}/${members} with those that the playbook does not name`,
+          )
+        const problems = [...shortages, ...unnamedDown].join('')
+        const isFull = monitor.areAllMembersUp() && areAllUp && problems === ''
+        return [isFull, formatQuorumMemberCounts(counts) + problems]
       }
       case 'business-hours':
         return [setup.isBusinessHours(), 'Monday to Friday, 9 to 17 here']
@@ -211,6 +222,12 @@ async function checkPreconditions({ setup, record, monitor, signal }: PhaseConte
     const [ok, detail] = await checkGuard(guard)
     record({ kind: 'guard', guard, ok, detail })
     if (ok === false) throw new PhaseEnd('failed', `${guard} is not so: ${detail}`)
+  }
+  const rule = monitor.findViolatedQuorumRule()
+  if (rule) {
+    const reason = `fewer than ${rule.below} of ${rule.quorum} are up before any fault`
+    recorder.abort(reason)
+    throw new PhaseEnd('failed', reason)
   }
   // Always wait for the registry's services to work, so that the drill's measurements start from a healthy state.
   await servicesAreGood()

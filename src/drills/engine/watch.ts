@@ -22,6 +22,8 @@ export interface DrillMonitor {
   readonly servicesAreGood: () => boolean
   readonly areAllMembersUp: () => boolean
   readonly groupsHaveMajority: () => boolean
+  /** Returns an abort rule whose quorum has too few members up right now. */
+  readonly findViolatedQuorumRule: () => AbortRule | undefined
   /** Returns an abort rule whose condition has held for its full duration, if any. */
   readonly findTriggeredAbortRule: (nowMs: number) => AbortRule | undefined
   /** Returns the first failure since the latest fault phase injected a fault. */
@@ -126,6 +128,7 @@ export function createDrillMonitor(context: MonitorContext): DrillMonitor {
         groups.every(([name, { up, members }]) => up >= countNeededMembers(findQuorum(name), members))
       )
     },
+    findViolatedQuorumRule: () => drill.abortWhen.find(rule => rule.quorum !== undefined && isViolated(rule)),
     findTriggeredAbortRule: nowMs =>
       drill.abortWhen.find(rule => {
         const from = violatedSinceMs.get(rule)
