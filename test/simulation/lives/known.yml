@@ -390,6 +390,15 @@ a former balancer is pruned although its configuration was deleted:
 a member that never started does not pin the registry to its export:
   - 'registry-ha: storage-down; set storage.url "nfs://198.51.100.41/export/registry"; replace-disk r3; set registry.hosts ["r3","r4"]; apply --prune'
   - apply --prune 15; person edits storage; converge 0 registry.member@r3; never restore
+a drill breaks nothing while its rule to abort already holds:
+  - 'dtr-ha: set ucp.managers ["m1"]; follow-advice; drill ucp-manager-loss'
+  - drill run 18; never fault.drill.stopEngine
+the drill of a manager's loss stops a present manager:
+  - 'dtr-ha: set ucp.managers ["m1","m2","m4"]; follow-advice; drill ucp-manager-loss'
+  - drill run 0 fault.drill.stopEngine@m4
+no drill starts while a manager that has left the playbook is down and still votes:
+  - 'dtr-ha: set ucp.managers ["m1","m2","m4"]; apply; stop m3 docker; drill ucp-manager-loss'
+  - drill run 12; never fault.drill.stopEngine
 no drill starts while a manager is missing from the swarm:
   - 'dtr-ha: power-off m2; follow-advice; power-on m2; drill ucp-manager-loss'
   - drill run 12
@@ -501,6 +510,9 @@ images that are missing after a reset and a new apply are restored:
 a manager whose engine is off gets the new authority too:
   - 'dtr-ha: stop m3 docker; set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}; apply'
   - apply 0 docker.engine@m3 ucp.recertify@m3 dtr.balanceLogins
+a repair leaves the logins to the apply that gives all managers one authority:
+  - 'dtr-ha: set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}; apply; set ucp.certificates null; set ucp.managers ["m1","m2","m4"]; apply --prune; set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}; wipe-replica d2'
+  - converge 0 dtr.join@d2; never converge dtr.balanceLogins
 a rebuilt manager gets the new authority too:
   - 'dtr-ha: replace-disk m1; set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}; apply'
   - apply 0 ucp.join@m1 ucp.recertify@m1 dtr.balanceLogins
@@ -633,6 +645,9 @@ no balancer is recovered for another port than that of DTR's logins:
 a balancer without a standby keeps the address while its program is replaced:
   - 'registry-ha: set loadBalancer.kind "nginx"; replace-disk lb1'
   - apply 0 loadBalancer.configure@lb2
+an install after a reset announces the move of the logins if only the backups tell of a registry:
+  - 'dtr-ha: reset; replace-disk lb1; set storage.url "nfs://198.51.100.41/export/dtr"'
+  - apply 0 dtr.install dtr.balanceLogins
 an install after a reset announces the move of the logins behind a new balancer too:
   - 'dtr-ha: reset; replace-disk lb1'
   - apply 0 dtr.install dtr.balanceLogins
