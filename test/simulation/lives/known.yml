@@ -1188,6 +1188,9 @@ status reports the removal of a stack that had left the playbook for a while, an
 a stack that was pruned and is listed again waits for apply:
   - 'swarm-ha: set stacks {"shop":{"files":["files/shop/compose.yml"],"variables":{"TAG":"1.27"},"secrets":{"api_token":"env:SHOP_API_TOKEN"},"volumes":{"cache":{"disposable":true}}}}; apply; set stacks {}; apply --prune; set stacks {"shop":{"files":["files/shop/compose.yml"],"variables":{"TAG":"1.27"},"secrets":{"api_token":"env:SHOP_API_TOKEN"},"volumes":{"cache":{"disposable":true}}}}'
   - apply --prune 0 stack.remove; status 0; apply 0 stack.deploy; never converge
+the operator of a declared service agrees to give up a host that dies as the repair begins:
+  - 'service: replace-disk w1; next-run host-dies 2 6; follow-advice; power-on w1; replace-disk w3; next-run host-dies 0 1; follow-advice'
+  - abandon 11; converge 0 step.package@w3:chrony; never repair 19
 an edit of the port does not hide that a repair would give the balancers a new scheme:
   - 'registry-ha: set registry.port 5001; set registry.certificates null; stop lb2 haproxy'
   - status 18 next:plan; apply 0 registry.member; never converge

@@ -18,6 +18,7 @@ import type { VolumeName } from './volumes.ts'
 
 /** The keys of a playbook that lives read. They are read from the YAML, independently of the program. */
 export interface Playbook {
+  readonly name: string
   readonly hosts: {
     readonly [name: string]: { readonly address: string; readonly roles?: readonly string[] }
   }

@@ -111,7 +111,7 @@ export class Terminal {
       env: this.site.env,
       interactive: true,
       clock: { now: () => time.now(), sleep: ms => controller.whileAlive(() => time.sleep(ms)) },
-      question: text => Promise.resolve(text.includes('[y/N]') ? 'y' : this.site.kind.name),
+      question: text => Promise.resolve(text.includes('[y/N]') ? 'y' : this.site.playbook.name),
       simulation: {
         connect: controller.guard(this.hosts.connect(this.createHooks(controller, command))),
         onPlan: report => (controller.plan = report),
