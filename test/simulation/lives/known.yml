@@ -1188,6 +1188,12 @@ status reports the removal of a stack that had left the playbook for a while, an
 a stack that was pruned and is listed again waits for apply:
   - 'swarm-ha: set stacks {"shop":{"files":["files/shop/compose.yml"],"variables":{"TAG":"1.27"},"secrets":{"api_token":"env:SHOP_API_TOKEN"},"volumes":{"cache":{"disposable":true}}}}; apply; set stacks {}; apply --prune; set stacks {"shop":{"files":["files/shop/compose.yml"],"variables":{"TAG":"1.27"},"secrets":{"api_token":"env:SHOP_API_TOKEN"},"volumes":{"cache":{"disposable":true}}}}'
   - apply --prune 0 stack.remove; status 0; apply 0 stack.deploy; never converge
+no repair moves the member that still serves at the old port of a half applied edit:
+  - 'registry-ha: set registry.port 5001; replace-disk lb1; next-run host-dies 2 8; apply; set registry.certificates null; replace-disk r3'
+  - apply 17 registry.member@r1; resume --replan 0 registry.member@r2; never recover registry-member-loss
+no repair moves the member that an interrupted apply has drained at the old port:
+  - 'registry-ha: set registry.port 5001; next-run killed 30 0; apply; replace-disk r3'
+  - apply 137 registry.member@r2; resume --replan 0 registry.member@r2; never recover registry-member-loss
 the operator of a declared service agrees to give up a host that dies as the repair begins:
   - 'service: replace-disk w1; next-run host-dies 2 6; follow-advice; power-on w1; replace-disk w3; next-run host-dies 0 1; follow-advice'
   - abandon 11; converge 0 step.package@w3:chrony; never repair 19
