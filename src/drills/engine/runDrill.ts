@@ -223,8 +223,9 @@ async function checkPreconditions(
     record({ kind: 'guard', guard, ok, detail })
     if (ok === false) throw new PhaseEnd('failed', `${guard} is not so: ${detail}`)
   }
+  const willInjectFault = drill.mode !== 'readiness' && drill.phases.some(({ kind }) => kind === 'fault')
   const rule = monitor.findViolatedQuorumRule()
-  if (rule) {
+  if (rule && willInjectFault) {
     const reason = `fewer than ${rule.below} of ${rule.quorum} are up before any fault`
     recorder.abort(reason)
     throw new PhaseEnd('failed', reason)

@@ -325,3 +325,13 @@ it('does not take a cluster that is not there for a whole one', async () => {
   expect(outcome).toBe('failed')
   expect(events.find(event => event.kind === 'guard')).toMatchObject({ guard: 'quorums-full', ok: false })
 })
+
+it('ends a readiness check well although an abort rule holds, as it injects no fault', async () => {
+  const abortWhen = [{ quorum: 'swarm raft', below: 4, forSeconds: 3600 }]
+  const { outcome } = await rehearse('dtr-replica-loss.yml', undefined, drill => ({
+    ...drill,
+    mode: 'readiness',
+    abortWhen,
+  }))
+  expect(outcome).toBe('done')
+})
