@@ -135,13 +135,18 @@ export async function readRunState(context: RunContext, io: Io): Promise<Unfinis
   return { advice, report }
 }
 
-/** Gives up an `apply` whose rest would carry out an edit on a damaged cluster, if a repair can do without that edit. */
+/**
+ * Gives up an `apply` whose rest would carry out an edit on a damaged cluster, if a repair can do without that edit.
+ * Gives up a repair whose new plan cannot do without an edit, since `status` would not advise to begin that plan either.
+ */
 async function putRepairBeforeEdit(
   state: RunState,
   { by, touchedHosts = [], busyHosts }: RunEvidence,
   { diagnosis, playbook, observation, isHealthy, adviseWithoutRun }: RunContext,
 ): Promise<RunState> {
   const { edit, mayStepsBeEdited, silent, isStorageAway } = diagnosis
+  if (by === 'converge' && state.is === 'outdated' && diagnosis.isEditEntangled)
+    return { is: 'toAbandon', why: 'a new plan of this repair would carry out only a part of an edit' }
   const wouldGoOn = ['resumable', 'outdated', 'waiting'].includes(state.is)
   if (by !== undefined || !wouldGoOn || isHealthy || !(edit ?? mayStepsBeEdited)) return state
   const mayRunUnseen = busyHosts?.some(host => silent.includes(host)) ?? true

@@ -1194,6 +1194,9 @@ no repair moves the member that still serves at the old port of a half applied e
 no repair moves the member that an interrupted apply has drained at the old port:
   - 'registry-ha: set registry.port 5001; next-run killed 30 0; apply; replace-disk r3'
   - apply 137 registry.member@r2; resume --replan 0 registry.member@r2; never recover registry-member-loss
+an interrupted repair is not planned anew with a secret that the serving members lack:
+  - 'registry-ha: replace-disk r3; next-run host-dies 13 7; follow-advice; power-on r3; rotate REGISTRY_SECRET'
+  - converge 17; abandon 0; apply 0 registry.member@r1; never resume --replan
 the operator of a declared service agrees to give up a host that dies as the repair begins:
   - 'service: replace-disk w1; next-run host-dies 2 6; follow-advice; power-on w1; replace-disk w3; next-run host-dies 0 1; follow-advice'
   - abandon 11; converge 0 step.package@w3:chrony; never repair 19
