@@ -72,7 +72,7 @@ describe.skipIf(missing !== undefined)('between real registries', () => {
     let pushed: Promise<string> | undefined
     const target = await open(old, async ({ kind }) => {
       if (kind === 'blobs/uploads') await (pushed ??= old.push('overtaken', '1'))
-      return false
+      return false as const
     })
     const result = await copy(direct(young), target, 'overtaken', { reverse: true, keepNewer: true })
     expect(await old.digest('overtaken', '1')).toBe(await pushed)
