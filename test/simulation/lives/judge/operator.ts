@@ -1,3 +1,4 @@
+import { decodeJournalCopy } from '../../../../src/run/replicate.ts'
 import { readEngineState } from '../../../../src/simulated/state/docker.ts'
 import { getSimulatedUcp } from '../../../../src/simulated/state/ucp.ts'
 import type { SimulatedHost } from '../../../../src/simulator/simulation.ts'
@@ -224,7 +225,11 @@ async function answerAsPerson(
   if (lockBreak !== undefined && listOutages(site).length === 0) {
     const [, lostRun = ''] = /"id":"([^"]+)","interrupted":true/.exec(text) ?? []
     const hasCopy = ({ custody }: SimulatedHost): boolean =>
-      ['plan', 'run', 'journal'].every(part => custody?.kept[`${lostRun}/${part}.kept`])
+      ['plan', 'run', 'journal'].every(part => custody?.kept[`${lostRun}/${part}.kept`]) &&
+      // A large plan arrives in chunks, and no run can be resumed from the first of them.
+      decodeJournalCopy(Buffer.from(custody?.kept[`${lostRun}/plan.kept`] ?? '', 'latin1'))
+        .toString()
+        .endsWith('\n}\n')
     if (Object.values(site.simulation.hosts).some(hasCopy))
       throw new DeadEnd('the lock is to be broken, although a host has a copy of the run')
     await terminal.type(`${lockBreak} 'no command runs any more'`)
