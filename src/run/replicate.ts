@@ -26,6 +26,14 @@ export function decodeJournalCopy(encoded: Buffer): Buffer {
 }
 
 const CHUNK_BYTES = 262_144
+
+/** True if the copy of an indented JSON file stops after a full chunk, before its last brace: the rest was never uploaded. */
+export function isPartlyUploaded(content: Buffer): boolean {
+  return (
+    content.length % CHUNK_BYTES === 0 && !content.toString('latin1', content.length - 3).endsWith('\n}\n')
+  )
+}
+
 /** When this many journal bytes are waiting, upload them immediately. This keeps the final upload at the end of the run small. */
 const URGENT_BACKLOG_BYTES = 65_536
 /** Minimum interval between journal uploads that are sent along with a command. */

@@ -10,7 +10,7 @@ import { parseStored, type StoredKind } from '../../plan/stored.ts'
 import type { Event } from '../../run/event.ts'
 import { applyEvents, createRunState } from '../../run/fold.ts'
 import { readLeases } from '../../run/leaseState.ts'
-import { downloadRunFile, listRunsStoredOnHost } from '../../run/replicate.ts'
+import { downloadRunFile, isPartlyUploaded, listRunsStoredOnHost } from '../../run/replicate.ts'
 import type { Sessions } from '../../run/runtime.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { openHostSessions } from '../observe/hostSessions.ts'
@@ -88,12 +88,17 @@ async function downloadRun(host: string, id: string, sessions: Sessions): Promis
   return plan && run && journal && { plan, run, journal }
 }
 
+/** Thrown for a copy whose plan, which is uploaded in chunks while the run begins, has not arrived in full. */
+class IncompleteCopy extends Error {}
+
 /** @throws Error if a part of the copy is malformed, or does not fit the others */
 function parseRun(id: string, { plan: planFile, run: runFile, journal }: RunCopy) {
   const parse = (part: string, kind: StoredKind, text: string): unknown => {
     const { content, problem } = parseStored(kind, text, MAX_RUN_CHARACTERS)
-    if (problem !== undefined) throw new Error(`its ${part} ${problem}`)
-    return content
+    if (problem === undefined) return content
+    if (part === 'plan' && isPartlyUploaded(planFile))
+      throw new IncompleteCopy('the upload of its plan has not finished')
+    throw new Error(`its ${part} ${problem}`)
   }
   const plan = parse('plan', 'runPlan', planFile.toString()) as Plan
   const origin = parse('run', 'runOrigin', runFile.toString()) as RunOrigin
@@ -128,7 +133,8 @@ export async function fetchRun(
       if (damaged && damaged.id !== id) break
       const noteDamage = (exit: ExitName) => (error: unknown) => {
         if (error instanceof Unreachable) throw error
-        const message = sanitizeOutput(`the copy of run ${id} on ${host} is damaged: ${errorMessage(error)}`)
+        const state = error instanceof IncompleteCopy ? 'incomplete' : 'damaged'
+        const message = sanitizeOutput(`the copy of run ${id} on ${host} is ${state}: ${errorMessage(error)}`)
         damaged ??= { id, exit, message }
         return undefined
       }

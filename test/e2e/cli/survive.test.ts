@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { gzipSync } from 'node:zlib'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import type { Io } from '../../../src/adapters/terminal/io.ts'
 import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
@@ -128,6 +129,21 @@ it('a copy that a host lost with its power is named, and another host has one', 
     })
     kept[name] = before
   }
+})
+
+it('a copy with only the first chunk of a large plan is called incomplete, not damaged', async () => {
+  const [host = ''] = Object.keys(cluster.simulation.hosts).sort()
+  const kept = cluster.simulation.hosts[host]?.custody?.kept ?? {}
+  const before = { ...kept }
+  const fetchWithPlanOf = (bytes: number): Promise<unknown> => {
+    for (const name of Object.keys(kept).filter(path => path.endsWith('/plan.kept')))
+      kept[name] = `${gzipSync('{'.padEnd(bytes)).toString('base64')}\n`
+    return run(io => resume({ ...running, run: file, fromHost: host, runsDir: 'elsewhere' }, io)).finally(
+      () => Object.assign(kept, before),
+    )
+  }
+  await expect(fetchWithPlanOf(1000)).rejects.toThrow('is damaged: its plan is not JSON')
+  await expect(fetchWithPlanOf(262_144)).rejects.toThrow('is incomplete: the upload of its plan')
 })
 
 it('somebody else goes on with it from an empty folder', async () => {
