@@ -45,8 +45,10 @@ function isFaultHiddenByFormerBalancer({ simulation, playbook }: Site, command: 
   return command.includes('lb-loss.yml') && former.some(host => findRunningBalancer(simulation, host))
 }
 
-/** The shipped drills that abort below two managers rightly end in a cluster with one, as long as they break nothing. */
-function isDrillRuledOut({ playbook }: Site, command: string, { steps }: Screen): boolean {
+/** A shipped drill rightly ends, before any fault, in a cluster that lacks its replica or the two managers that it needs. */
+function isDrillRuledOut({ playbook }: Site, command: string, { steps, text, effects }: Screen): boolean {
+  if (command.includes('dtr-replica-loss.yml') && !playbook.dtr?.replicas.some(({ host }) => host === 'd3'))
+    return effects === 0 && text.includes('RB0953')
   const needsTwoManagers = /(ucp-manager|dtr-replica)-loss\.yml/.test(command)
   return (
     needsTwoManagers && playbook.ucp?.managers.length === 1 && !steps.some(step => step.startsWith('fault.'))
