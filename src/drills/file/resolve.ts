@@ -52,7 +52,11 @@ export function resolveDrill(
       report(
         'RB0953',
         path,
-        'no host matches this selection',
+        selector.host !== undefined &&
+          selector.role !== undefined &&
+          !getOwn(topology.roles, selector.role)?.includes(selector.host)
+          ? `no host matches this selection: ${selector.host} does not have the role '${selector.role}'`
+          : 'no host matches this selection',
         'name a host, or a role and a site that have hosts in common',
       )
     return selected

@@ -372,6 +372,9 @@ a stopped host outside the swarm does not block the repair of DTR:
 a collection that cannot be planned again can be given up:
   - 'registry-ha: next-run link-lost 17 0; collect; replace-disk r1'
   - collect 17; abandon 0
+the drill of a lost replica is refused on a host that has left the replicas:
+  - 'dtr-ha: set dtr.replicas [{"host":"d1"},{"host":"d2"},{"host":"d4"}]; apply --prune; follow-advice; drill dtr-replica-loss'
+  - drill run 10 RB0953; never drill run 15
 a finished drill releases the host that was down at its end:
   - 'dtr-ha: set loadBalancer.hosts ["lb2"]; next-run host-dies 23 0; apply --prune; drill dtr-replica-loss'
   - drill run 0; drill resume 0; never lock break

@@ -17,6 +17,15 @@ phases:
 const { topology } = loadPlaybook(join(folder, 'dtr-ha.yml'))
 if (topology === undefined) throw new Error('playbooks/dtr-ha.yml has errors')
 
+it('the shipped loss of a replica is refused if its host has no replica', () => {
+  const { file } = loadDrill(join(folder, 'drills/dtr-replica-loss.yml'))
+  if (file === undefined) throw new Error('not read')
+  const moved = { ...topology, roles: { ...topology.roles, dtr: ['d1', 'd2', 'w2'] } }
+  expect(resolveDrill(file, moved, ['dtr-replica-loss']).findings).toMatchObject([
+    { code: 'RB0953', message: "no host matches this selection: d3 does not have the role 'dtr'" },
+  ])
+})
+
 describe('the file of a drill', () => {
   it('is read, with its defaults', () => {
     const { file, diagnostics } = readDrill(whole, 'd.yml')
