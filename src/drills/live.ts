@@ -25,7 +25,8 @@ import { type DrillSegment, runDrillSegment } from './runSegment.ts'
 const HEARTBEAT_MS = 20_000
 
 /** True if a drill leaves the swarm without a leader. No manager then tells the unlock key. */
-function wouldLoseQuorum({ phases }: Drill, managers: readonly HostName[]): boolean {
+function wouldLoseQuorum({ mode, phases }: Drill, managers: readonly HostName[]): boolean {
+  if (mode === 'readiness') return false
   return phases.some(phase => {
     if (phase.kind !== 'fault') return 'recipe' in phase && phase.recipe.endsWith('-quorum-loss')
     const stopped = phase.faults.filter(fault => fault.do === 'stop-engine').flatMap(({ hosts }) => hosts)

@@ -45,4 +45,5 @@ phases:
   const { code, text } = await site.type('runbook drill run drill.yml --mode live --yes')
   expect([code, text]).toEqual([exits.unanswered, expect.stringMatching(MISSING)])
   expect((await site.type('runbook status wiki.yml')).code).toBe(exits.ok)
+  expect((await site.type('runbook drill run drill.yml --mode readiness --yes')).text).not.toMatch(MISSING)
 })
