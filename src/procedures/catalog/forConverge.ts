@@ -11,6 +11,7 @@ import { sortByDependencies } from '../../plan/order.ts'
 import type { HostName, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { engineQuery } from '../../products/docker/engineState.ts'
+import { listManagersUnsafeToBalance } from '../../products/dtr/loginAddress.ts'
 import { asDtrTopology } from '../../products/dtr/queries.ts'
 import { registryMemberQuery } from '../../products/registry/facts.ts'
 import { removeEngineVersionChecks } from '../apply/docker/anyVersion.ts'
@@ -72,6 +73,9 @@ export function spareHealthyMembers(
     if (!isDispensable(step)) return false
     // Logins at the balanced name count on the managers' new certificates, whose steps are left out.
     if (step.kind === 'dtr.balanceLogins') return !!dtrTopology && willChangeCertificate(dtrTopology, facts)
+    // DTR's logins fail at a manager with another CA. Only `apply` moves them off the balancers before it adds one.
+    if (step.kind === 'loadBalancer.configure' && !brokenHosts.includes(step.host))
+      return !!dtrTopology && listManagersUnsafeToBalance(dtrTopology, facts).length > 0
     if (step.kind === 'ucp.joinManager')
       return workersToPromote.some(({ hostname }) => hostname === step.host)
     const { reaches } = classifyChange(step.kind)

@@ -20,6 +20,7 @@ import {
   findDangerToLoginAddress,
   listManagerCas,
   listManagerCaQueries,
+  listManagersUnsafeToBalance,
   loginAddressQuery,
   readLoginAddress,
 } from '../../products/dtr/loginAddress.ts'
@@ -194,9 +195,7 @@ function explainWhyLoginsWouldFail(topology: Topology, facts: Facts): string | u
   const isAddressChanged = loginAddress.at !== getBalancedAddress(topology)
   if (isAddressChanged && findDangerToLoginAddress(dtrTopology, facts) === 'closes')
     return `DTR checks logins at ${loginAddress.at}, and the balancers would close that port`
-  const managersInPool = listServersInBalancers(topology, facts, 'ucp_https')
-  const addedManagers = dtrTopology.ucp.managers.filter(host => !managersInPool.includes(host))
-  if (managersInPool.length === 0 || addedManagers.length === 0) return undefined
-  if (listManagerCas(dtrTopology, facts).length <= 1) return undefined
+  const addedManagers = listManagersUnsafeToBalance(dtrTopology, facts)
+  if (addedManagers.length === 0) return undefined
   return `the balancers would send DTR's logins to ${addedManagers.join(', ')} too, but the managers have different CAs, and DTR trusts only one`
 }

@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto'
 import { getProperty, parseJson, stringOrEmpty } from '../../os/text.ts'
 import { type Fact, factQuery, type Facts, lookUpAnswer } from '../../plan/fact.ts'
-import type { Check } from '../../plan/step.ts'
+import type { Check, HostName } from '../../plan/step.ts'
 import type { ReplicaSpec } from '../../playbook/topology.ts'
 import { listServersInBalancers } from '../balancer/facts.ts'
 import {
@@ -79,6 +79,14 @@ export function listManagerCaQueries({ ucp }: DtrTopology) {
 export function listManagerCas(dtrTopology: DtrTopology, facts: Facts): readonly string[] {
   const answers = listManagerCaQueries(dtrTopology).map(query => lookUpAnswer(query, facts))
   return [...new Set(answers.flatMap(answer => answer?.pem.trim() ?? []))]
+}
+
+/** Lists the managers that the balancers lack, if DTR checks logins there and the managers' CAs differ. DTR trusts only one. */
+export function listManagersUnsafeToBalance(dtrTopology: DtrTopology, facts: Facts): readonly HostName[] {
+  const current = readLoginAddress(dtrTopology, facts)
+  if (!current || current.manager !== undefined || listManagerCas(dtrTopology, facts).length <= 1) return []
+  const inPool = listServersInBalancers(dtrTopology.topology, facts, 'ucp_https')
+  return inPool.length === 0 ? [] : dtrTopology.ucp.managers.filter(host => !inPool.includes(host))
 }
 
 /**

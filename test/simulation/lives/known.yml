@@ -1236,3 +1236,6 @@ a repair that deploys the present release again does not hide a waiting edit:
 a stopped host that was removed as a manager is not taken for a new one:
   - 'volumes: power-off m2; set swarm.managers ["m1"]; follow-advice; power-on m2; stop-engines; apply; set swarm.managers ["m1","m2","m3"]; apply'
   - apply 12 RB0840; site-rejoin 0 swarm.rejoin@m2; never apply 15
+a repair adds no manager to the balancer whose CA DTR does not trust:
+  - 'dtr-ha: set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}; apply; set ucp.managers ["m1"]; apply; power-off d3; follow-advice; power-on d3; set ucp.managers ["m3","m4","m5"]'
+  - site-rejoin 0 ucp.rejoin@m4; apply 0 dtr.reconfigure@d1:before-joins loadBalancer.configure@lb1; never converge loadBalancer.configure
