@@ -1,8 +1,12 @@
 # The open lives: each fault as "RULE: WORDS" (judge/rules.ts), its shortest life, then the other lives of CI that show it.
 # CI fails if a listed life no longer shows its fault, or if any life shows a fault that is not listed for it.
 # `npm run lives -- --ci --update` rewrites this file.
+'as planned: dtr.login runs, but was done in the plan':
+  - 'dtr-ha: set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}; apply; set ucp.managers ["m1"]; apply; stop d3 docker; set ucp.managers ["m3","m4","m5"]'
 'served: the plan did not say that restore.swarm interrupts the rows of a volume':
   - 'volumes: set swarm.managers ["m1"]; set stacks.store.variables.UPLOADS_ON "node.role == worker"; apply; backup create; apply --prune; backup create; restore --volume store_uploads --to w1; replace-disk m1'
   - 'volumes: set swarm.managers ["m1"]; follow-advice; next-run ctrl-c 7 0; apply --prune; backup create; set swarm.nodes.w1.availability "active"; next-run second-operator 24 6; set stacks.store.volumes.uploads.stop true; next-run controller-lost 4 11; set swarm.nodes.w1.availability "drain"; backup create; backup create; power-off w2; delete-volume w2 store_orders; set swarm.nodes.w1.availability "active"; apply; set stacks.store.variables.TAG "16"; reboot w1; set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}; replace-disk m1; days-pass 40; next-run host-dies 0 1; reschedule w3 store_uploads; delete-volume w2 store_uploads'
 'served: the plan did not say that swarm.joinWorker interrupts the rows of a volume':
   - an upgrade leads a service back to a copy that a stale swarm has forgotten
+'served: the plan did not say that ucp.joinManager interrupts the registry':
+  - 'dtr-ha: set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}; apply; set ucp.managers ["m1"]; apply; stop d3 docker; set ucp.managers ["m3","m4","m5"]'
