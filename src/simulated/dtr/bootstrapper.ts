@@ -68,7 +68,7 @@ export function simulateRunScript(
   }
   const members = Object.keys(getSimulatedDtr(simulation)?.members ?? {})
   if (scriptName !== 'runbook-dtr-join' && members.join() === id && leftovers.includes(`dtr-nginx-${id}`))
-    return simulateStart(id, host, simulation)
+    return simulateStart(id, host, simulation, true)
   for (const name of leftovers) {
     Reflect.deleteProperty(engine.containers, name)
     Reflect.deleteProperty(engine.volumes, name)

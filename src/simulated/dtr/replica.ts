@@ -47,7 +47,13 @@ export function createReplicaContainers(
   }
 }
 
-export function simulateStart(id: string, host: string, simulation: Simulation): Exit | PendingCommand {
+/** `docker start` leaves a running container alone, and `docker restart` does not. */
+export function simulateStart(
+  id: string,
+  host: string,
+  simulation: Simulation,
+  restarts = false,
+): Exit | PendingCommand {
   const replicaContainers = Object.entries(ensureEngineState(simulation, host).containers).filter(
     ([name]) => name.startsWith('dtr-') && name.endsWith(`-${id}`),
   )
@@ -60,7 +66,7 @@ export function simulateStart(id: string, host: string, simulation: Simulation):
     finish: current => {
       for (const [name] of replicaContainers) {
         const container = ensureEngineState(current, host).containers[name]
-        if (container)
+        if (container && (restarts || container.exitCode !== null))
           Object.assign(container, {
             exitCode: null,
             startsMs: current.clockMs,

@@ -167,8 +167,9 @@ function simulateScript(
       return 'finish' in result ? result : { ...result, code: 0 }
     }
     case 'runbook-dtr-start':
-    case 'runbook-dtr-restart':
       return simulateStart(args[0] ?? '', host, simulation)
+    case 'runbook-dtr-restart':
+      return simulateStart(args[0] ?? '', host, simulation, true)
   }
   return undefined
 }

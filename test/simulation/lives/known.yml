@@ -1239,3 +1239,6 @@ a stopped host that was removed as a manager is not taken for a new one:
 a repair adds no manager to the balancer whose CA DTR does not trust:
   - 'dtr-ha: set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}; apply; set ucp.managers ["m1"]; apply; power-off d3; follow-advice; power-on d3; set ucp.managers ["m3","m4","m5"]'
   - site-rejoin 0 ucp.rejoin@m4; apply 0 dtr.reconfigure@d1:before-joins loadBalancer.configure@lb1; never converge loadBalancer.configure
+a replica that runs is not restarted by its start:
+  - 'dtr-ha: power-off d2; follow-advice; wipe-replica d2; power-off m3; follow-advice; drain-by-hand d3; stop-engines; power-on d2; power-off m1; power-on m3; stop-replica d1; follow-advice'
+  - recover power-cut 0 dtr.start@d1; converge 0 dtr.start@d1 dtr.join@d2
