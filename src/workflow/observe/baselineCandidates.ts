@@ -1,4 +1,5 @@
 /** Finds the description of the cluster that its healthy hosts agree with, among the record's versions and the playbook. */
+import { getClusterSectionName, getClusterSpec } from '../../compile/clusterSpec.ts'
 import {
   type ClusterSections,
   pickClusterSections,
@@ -20,6 +21,7 @@ import {
   listRegistryMountQueries,
   listRunningVersions,
 } from '../../diagnosis/runningValues.ts'
+import { checkHolds } from '../../plan/check.ts'
 import { factKey, type Facts } from '../../plan/fact.ts'
 import type { FactRef, HostName } from '../../plan/step.ts'
 import { compareVersions } from '../../plan/version.ts'
@@ -28,6 +30,7 @@ import { needsStorageMigration } from '../../procedures/apply/dtr/changes.ts'
 import { findSettingsOfHealthyDtr } from '../../procedures/apply/dtr/storageFindings.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import type { StorageSettings } from '../../products/dtr/settings.ts'
+import { buildNodeByNameCheck } from '../../products/swarm/checks.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
 import { indexFactDefinitions } from './connect.ts'
 import type { Connection } from './hostSessions.ts'
@@ -71,8 +74,12 @@ export async function chooseCandidate(
     const contradiction = isRecordUnused ? asApplied.contradictions[0]?.why : undefined
     return { ...candidate, ...(contradiction && { contradiction }) }
   }
-  if (asApplied.isAgreed) return asApplied.candidate
+  const { topology } = asApplied.candidate
+  const asBegun = await resolveRecorded(written, begun.sections)
+  const hasGrown = asBegun !== undefined && (await witness.hasManagerJoined(topology, asBegun.topology))
+  if (asApplied.isAgreed && !hasGrown) return asApplied.candidate
   const isReached = ([name]: readonly [string, unknown]) =>
+    (hasGrown && name === getClusterSectionName(topology)) ||
     asApplied.contradictions.some(({ key }) => key.split('.')[0] === name)
   const reached = Object.fromEntries(Object.entries(begun.sections).filter(isReached))
   const halfway = await tryVersion({ ...applied.sections, ...reached })
@@ -113,6 +120,16 @@ export function createWitness(
       return Object.entries(recorded.roles).some(([role, hosts]) =>
         hosts.some(host => isLost(host) && !written.topology.roles[role]?.includes(host)),
       )
+    },
+    /** True if the swarm lists a manager that only the begun change has. It counts toward the quorum even while it is stopped. */
+    async hasManagerJoined(applied: Topology, begun: Topology): Promise<boolean> {
+      const managers = getClusterSpec(applied)?.managers ?? []
+      const added = getClusterSpec(begun)?.managers.filter(host => !managers.includes(host)) ?? []
+      const checks = added.flatMap(host =>
+        managers.map(manager => buildNodeByNameCheck(manager, host, { role: 'manager' })),
+      )
+      const answers = await read(checks.map(({ is: _, ...query }) => query))
+      return checks.some(check => checkHolds(check, answers))
     },
     async contradict(topology: Topology, rivals: readonly Topology[]) {
       const contradictions: Contradiction[] = []

@@ -1242,3 +1242,6 @@ a repair adds no manager to the balancer whose CA DTR does not trust:
 a replica that runs is not restarted by its start:
   - 'dtr-ha: power-off d2; follow-advice; wipe-replica d2; power-off m3; follow-advice; drain-by-hand d3; stop-engines; power-on d2; power-off m1; power-on m3; stop-replica d1; follow-advice'
   - recover power-cut 0 dtr.start@d1; converge 0 dtr.start@d1 dtr.join@d2
+stopped managers that a failed apply has joined are started by a repair:
+  - 'dtr-ha: stop-engines; storage-down; set ucp.managers ["m1","m2","m3","m4","m5"]; apply; repair-storage; days-pass 40; set dtr.version "2.7.8"; stop-engines'
+  - apply 15 ucp.join@m5; converge 0 docker.engine@m5; apply 0 dtr.upgrade; never RB0846
