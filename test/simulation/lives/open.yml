@@ -3,6 +3,8 @@
 # `npm run lives -- --ci --update` rewrites this file.
 'as planned: dtr.login runs, but was done in the plan':
   - 'dtr-ha: set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}; apply; set ucp.managers ["m1"]; apply; stop d3 docker; set ucp.managers ["m3","m4","m5"]'
+'screen: status names site-rejoin, which is not in next':
+  - 'dtr-ha: power-off d2; follow-advice; power-off m3; follow-advice; stop-engines; power-on d2; power-off m1; power-on m3; stop-replica d1; follow-advice'
 'served: the plan did not say that restore.swarm interrupts the rows of a volume':
   - 'volumes: set swarm.managers ["m1"]; set stacks.store.variables.UPLOADS_ON "node.role == worker"; apply; backup create; apply --prune; backup create; restore --volume store_uploads --to w1; replace-disk m1'
   - 'volumes: set swarm.managers ["m1"]; follow-advice; next-run ctrl-c 7 0; apply --prune; backup create; set swarm.nodes.w1.availability "active"; next-run second-operator 24 6; set stacks.store.volumes.uploads.stop true; next-run controller-lost 4 11; set swarm.nodes.w1.availability "drain"; backup create; backup create; power-off w2; delete-volume w2 store_orders; set swarm.nodes.w1.availability "active"; apply; set stacks.store.variables.TAG "16"; reboot w1; set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}; replace-disk m1; days-pass 40; next-run host-dies 0 1; reschedule w3 store_uploads; delete-volume w2 store_uploads'
