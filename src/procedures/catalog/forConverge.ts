@@ -14,6 +14,7 @@ import { engineQuery } from '../../products/docker/engineState.ts'
 import { listManagersUnsafeToBalance } from '../../products/dtr/loginAddress.ts'
 import { asDtrTopology } from '../../products/dtr/queries.ts'
 import { registryMemberQuery } from '../../products/registry/facts.ts'
+import { listMembersLeftBehind } from '../../products/registry/rollout.ts'
 import { removeEngineVersionChecks } from '../apply/docker/anyVersion.ts'
 import { willChangeCertificate } from '../apply/dtr/weakPoint.ts'
 import { awaitsCommand } from '../apply/stacks/beforeRelease.ts'
@@ -76,6 +77,8 @@ export function spareHealthyMembers(
     // DTR's logins fail at a manager with another CA. Only `apply` moves them off the balancers before it adds one.
     if (step.kind === 'loadBalancer.configure' && !brokenHosts.includes(step.host))
       return !!dtrTopology && listManagersUnsafeToBalance(dtrTopology, facts).length > 0
+    if (step.kind === 'registry.member' && listMembersLeftBehind(topology, facts).includes(step.host))
+      return false
     if (step.kind === 'ucp.joinManager')
       return workersToPromote.some(({ hostname }) => hostname === step.host)
     const { reaches } = classifyChange(step.kind)

@@ -4,6 +4,7 @@ import type { Check, HostName } from '../../plan/step.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
 import { buildInServiceChecks } from '../balancer/drain.ts'
 import { listServersLeftInCharge, readBalancerServerStates } from '../balancer/facts.ts'
+import { balancerPrograms } from '../balancer/programs.ts'
 import { type Endpoint, registryPools } from '../balancer/registryPools.ts'
 import { type BalancerOps, planDrainAroundRestart, NO_OPS, type PoolState } from '../balancer/rolling.ts'
 import { renderRegistryConfig } from './config.ts'
@@ -83,6 +84,22 @@ export function hasIncompatibleSettings(spec: RegistrySpec, member: MemberState)
   return member.hasOldSecret || member.oldStorage !== undefined || hasOldScheme(spec, member)
 }
 
+/**
+ * Lists the members that would break uploads if a repair left them in service: those that are incompatible with a member
+ * that has the playbook's settings, or whose secret differs from that of a member that returns. None moves to another port.
+ */
+export function listMembersLeftBehind(topology: Topology, facts: Facts): readonly HostName[] {
+  const { registry: spec } = topology
+  if (!spec) return []
+  const order = listRegistryHostsInRestartOrder(topology, spec, facts)
+  const isAny = (wanted: MemberState['state']): boolean => order.some(({ state }) => state === wanted)
+  const isBehind = (member: MemberState): boolean =>
+    isAny('done')
+      ? hasIncompatibleSettings(spec, member) && (member.oldEndpoint?.port ?? spec.port) === spec.port
+      : isAny('out') && member.hasOldSecret && member.oldStorage === undefined && !member.oldEndpoint
+  return order.filter(isBehind).map(({ host }) => host)
+}
+
 /** True if a member's files or users differ from the playbook's. */
 export function hasOtherSettings(topology: Topology, spec: RegistrySpec, facts: Facts, host: HostName) {
   const ofUsers = spec.users ? [buildUsersMatchCheck(host, spec.users)] : []
@@ -138,6 +155,9 @@ export function balancerOpsFor(
     balancerViews.some(servers => servers[name] === 'down') &&
     balancerViews.every(servers => servers[name] !== 'up')
   const isChange = order.some(member => member.state === 'serving' || hasIncompatibleSettings(spec, member))
+  // NGINX does not show which members an interrupted run has drained, so each new configuration must drain them again.
+  const { kind = 'external' } = topology.loadBalancer ?? {}
+  const drainsByConfig = kind !== 'external' && !balancerPrograms[kind].runtime
   /** Returns the load balancer's intended pool after the first `count` registry hosts have been restarted. */
   const poolAfter = (count: number): PoolState | undefined => {
     const waiting = order.slice(count)
@@ -148,7 +168,7 @@ export function balancerOpsFor(
     const absent = waiting
       .filter(member => member.state === 'out' && isNew(member))
       .map(member => member.host)
-    const isSwitched = order.slice(0, count).some(({ state }) => state !== 'done')
+    const isSwitched = order.slice(0, count).some(({ state }) => drainsByConfig || state !== 'done')
     const drained = waiting.filter(
       member => hasIncompatibleSettings(spec, member) || (isChange && isOff(member)),
     )

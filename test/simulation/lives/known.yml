@@ -1200,6 +1200,12 @@ no repair moves the member that an interrupted apply has drained at the old port
 an interrupted repair is not planned anew with a secret that the serving members lack:
   - 'registry-ha: replace-disk r3; next-run host-dies 13 7; follow-advice; power-on r3; rotate REGISTRY_SECRET'
   - converge 17; abandon 0; apply 0 registry.member@r1; never resume --replan
+a repair also restarts the serving member whose secret differs from the others':
+  - 'registry-ha: delete-file r1 /etc/docker/registry/secrets.env; reboot r1; drain-by-hand r3'
+  - converge 0 registry.member@r1; never repair 18
+a repair lets no member with the old secret back into NGINX:
+  - 'registry-ha: set loadBalancer.kind "nginx"; apply --prune; rotate REGISTRY_SECRET; next-run ctrl-c 9 1; apply; set backup.keep 3; stop r3 docker-registry; stop lb2 nginx'
+  - apply 130 registry.member@r1; converge 0 registry.member@r2; never repair 18
 the operator of a declared service agrees to give up a host that dies as the repair begins:
   - 'service: replace-disk w1; next-run host-dies 2 6; follow-advice; power-on w1; replace-disk w3; next-run host-dies 0 1; follow-advice'
   - abandon 11; converge 0 step.package@w3:chrony; never repair 19
