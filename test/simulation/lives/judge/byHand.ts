@@ -76,8 +76,9 @@ const requests: readonly Request[] = [
   },
   {
     answer: 'makes the playbook fit a backup',
-    pattern: /first make the playbook fit the backup.*?--backup ([\w-]+)/g,
-    act: fitPlaybookToBackup,
+    pattern: /first make the playbook fit the backup(.*?)--backup ([\w-]+)/g,
+    act: (site, reasons, name) =>
+      fitPlaybookToBackup(site, name, /the swarm was archived on (\w+)/.exec(reasons)?.[1]),
   },
   {
     answer: 'changes the password again that a restore has brought back',

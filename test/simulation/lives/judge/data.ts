@@ -120,20 +120,24 @@ export function listDamagedBackupFiles(): readonly string[] {
   })
 }
 
-/** Edits the playbook so that it has the versions, manager, replica and storage of a backup set. Returns false if it has them. */
-export function fitPlaybookToBackup(site: Site, name: string): boolean {
+/**
+ * Edits the playbook so that it has the versions, manager, replica and storage of a backup set. Returns false if it has them.
+ * @param namedManager the manager that the advice names, which is another one if the swarm comes from a later set
+ */
+export function fitPlaybookToBackup(site: Site, name: string, namedManager?: string): boolean {
   const backupSet = readSet(name)
+  const manager = namedManager ?? backupSet.swarm.host
   const including = (hosts: readonly string[], host: string) =>
     hosts.includes(host) ? hosts : hosts.with(-1, host)
   const { ucp, swarm, dtr, docker } = site.playbook
   const minor = backupSet.versions.engine.split('.').slice(0, 2).join('.')
-  const managers = including(listManagers(site.playbook), backupSet.swarm.host)
+  const managers = including(listManagers(site.playbook), manager)
   const replicaHosts = including(dtr?.replicas.map(({ host }) => host) ?? [''], backupSet.dtr?.host ?? '')
   const replicas = replicaHosts.map(host => dtr?.replicas.find(replica => replica.host === host) ?? { host })
   const fitting = {
     ...site.playbook,
     ...(swarm && {
-      swarm: { ...swarm, managers, workers: swarm.workers.filter(host => host !== backupSet.swarm.host) },
+      swarm: { ...swarm, managers, workers: swarm.workers.filter(host => host !== manager) },
     }),
     ...(swarm &&
       compareVersions(docker?.version ?? '0', minor) < 0 && {
