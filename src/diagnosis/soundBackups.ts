@@ -145,15 +145,19 @@ export function chooseBackupWithNewestTags<Backup extends ListedBackup>(
 
 /**
  * Finds a later backup set of the same plain swarm that was passed over only for its volumes or services. It has the newer configs and
- * secrets. Its manager must still be one, because a swarm comes back only at that address.
+ * secrets.
+ * @param madeOn what the set's manager must be in today's playbook. A swarm comes back only on a manager at that address
  */
 export function findBackupWithNewerSwarm<Backup extends ListedBackup>(
   { swarm, hosts }: Topology,
   backupSets: readonly Backup[],
   { set: name, swarm: { clusterId } }: BackupSet,
+  madeOn: 'manager' | 'host' | 'anything' = 'manager',
 ): Backup | undefined {
-  const isManager = ({ host, address }: BackupSet['swarm']): boolean =>
-    swarm?.managers.includes(host) === true && hosts[host]?.address === address
+  if (!swarm) return undefined
+  const fits = ({ host, address }: BackupSet['swarm']): boolean =>
+    madeOn === 'anything' ||
+    (hosts[host]?.address === address && (madeOn === 'host' || swarm.managers.includes(host)))
   const index = backupSets.findIndex(backupSet => backupSet.name === name)
   const laterBackups = backupSets
     .slice(0, Math.max(index, 0))
@@ -161,7 +165,7 @@ export function findBackupWithNewerSwarm<Backup extends ListedBackup>(
   if (laterBackups.some(isSoundBackup)) return undefined
   return laterBackups.find(({ set: backupSet, missing, damage }) => {
     const isIntact = missing.length === 0 && SWARM_FILES.every(file => damage[file] === undefined)
-    return backupSet && isIntact && isManager(backupSet.swarm)
+    return backupSet && isIntact && fits(backupSet.swarm)
   })
 }
 

@@ -62,6 +62,13 @@ export async function withDataOfLaterBackups(
     data.push(isUsable ? { ...copy, laterSet: later.name } : part)
   }
   const withSwarm = findBackupWithNewerSwarm(topology, backupSets, source.set)
+  const newestSwarm = findBackupWithNewerSwarm(topology, backupSets, source.set, 'anything')
+  if (newestSwarm?.set && newestSwarm !== withSwarm) {
+    const { host, address } = newestSwarm.set.swarm
+    options.log?.(
+      `the later set ${newestSwarm.name} has a newer copy of the swarm, whose new configs and secrets this restore leaves out. To get them, first list ${host} (${address}) in swarm.managers again`,
+    )
+  }
   const isSwarmUsable =
     withSwarm && (await canUse(withSwarm, 'the swarm', file => SWARM_FILES.includes(file)))
   if (!isSwarmUsable || !withSwarm.set) return { ...source, data }

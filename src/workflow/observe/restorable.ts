@@ -182,8 +182,9 @@ function judgeLoss(
   const [best] = listCompleteBackupsBestFirst(topology, candidates)
   if (best === undefined) return undefined
   const chosen = chooseBackupWithNewestTags(candidates, best)
+  // If the newest swarm is from a host that is no manager any more, the advice is to make it one again, as for a sound set.
   const manifest =
-    chosen.set && withSwarmOf(findBackupWithNewerSwarm(topology, backupSets, chosen.set), chosen.set)
+    chosen.set && withSwarmOf(findBackupWithNewerSwarm(topology, backupSets, chosen.set, 'host'), chosen.set)
   const newest = { ...chosen, ...(manifest && { set: manifest }) }
   const restore = formatCommand({ verb: 'restore', file, flags: { backup: newest.name } })
   const mismatches = newest.set ? checkBackupIsRestorable(topology, newest.set, facts) : []

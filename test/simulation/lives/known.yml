@@ -1251,3 +1251,6 @@ a replica that runs is not restarted by its start:
 stopped managers that a failed apply has joined are started by a repair:
   - 'dtr-ha: stop-engines; storage-down; set ucp.managers ["m1","m2","m3","m4","m5"]; apply; repair-storage; days-pass 40; set dtr.version "2.7.8"; stop-engines'
   - apply 15 ucp.join@m5; converge 0 docker.engine@m5; apply 0 dtr.upgrade; never RB0846
+a lost swarm comes from a later marked set whose manager was removed since:
+  - 'volumes: set swarm.managers ["m1"]; apply --prune; backup create; set swarm.managers ["m1","m2","m3"]; apply; days-pass 1; delete-volume w2 store_uploads; backup create; restore --volume store_uploads; set swarm.managers ["m1"]; apply --prune; replace-disk m1'
+  - status RB1120 next:explain:RB0532; person fit backup; restore 0 restore.swarm@m3
