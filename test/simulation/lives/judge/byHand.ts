@@ -77,8 +77,10 @@ const requests: readonly Request[] = [
   {
     answer: 'makes the playbook fit a backup',
     pattern: /first make the playbook fit the backup(.*?)--backup ([\w-]+)/g,
-    act: (site, reasons, name) =>
-      fitPlaybookToBackup(site, name, /the swarm was archived on (\w+)/.exec(reasons)?.[1]),
+    act: (site, reasons, name) => {
+      const [, host, address] = /the swarm was archived on (\w+) at ([\d.]+)/.exec(reasons) ?? []
+      return fitPlaybookToBackup(site, name, host && address ? { host, address } : undefined)
+    },
   },
   {
     answer: 'changes the password again that a restore has brought back',

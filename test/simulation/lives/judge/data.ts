@@ -122,20 +122,25 @@ export function listDamagedBackupFiles(): readonly string[] {
 
 /**
  * Edits the playbook so that it has the versions, manager, replica and storage of a backup set. Returns false if it has them.
- * @param namedManager the manager that the advice names, which is another one if the swarm comes from a later set
+ * @param named the manager that the advice names, which is another one if the swarm comes from a later set
  */
-export function fitPlaybookToBackup(site: Site, name: string, namedManager?: string): boolean {
+export function fitPlaybookToBackup(
+  site: Site,
+  name: string,
+  named?: { host: string; address: string },
+): boolean {
   const backupSet = readSet(name)
-  const manager = namedManager ?? backupSet.swarm.host
+  const { host: manager, address } = named ?? backupSet.swarm
   const including = (hosts: readonly string[], host: string) =>
     hosts.includes(host) ? hosts : hosts.with(-1, host)
-  const { ucp, swarm, dtr, docker } = site.playbook
+  const { ucp, swarm, dtr, docker, hosts } = site.playbook
   const minor = backupSet.versions.engine.split('.').slice(0, 2).join('.')
   const managers = including(listManagers(site.playbook), manager)
   const replicaHosts = including(dtr?.replicas.map(({ host }) => host) ?? [''], backupSet.dtr?.host ?? '')
   const replicas = replicaHosts.map(host => dtr?.replicas.find(replica => replica.host === host) ?? { host })
   const fitting = {
     ...site.playbook,
+    ...(named && !hosts[manager] && { hosts: { ...hosts, [manager]: { address } } }),
     ...(swarm && {
       swarm: { ...swarm, managers, workers: swarm.workers.filter(host => host !== manager) },
     }),
