@@ -144,29 +144,29 @@ export function chooseBackupWithNewestTags<Backup extends ListedBackup>(
 }
 
 /**
- * Finds a later backup set of the same plain swarm that was passed over only for its volumes or services. It has the newer configs and
- * secrets.
- * @param madeOn what the set's manager must be in today's playbook. A swarm comes back only on a manager at that address
+ * Lists the later backup sets of the same plain swarm that were passed over only for their volumes or services, newest first. They have
+ * the newer configs and secrets.
  */
-export function findBackupWithNewerSwarm<Backup extends ListedBackup>(
-  { swarm, hosts }: Topology,
+export function listBackupsWithNewerSwarm<Backup extends ListedBackup>(
+  { swarm }: Topology,
   backupSets: readonly Backup[],
   { set: name, swarm: { clusterId } }: BackupSet,
-  madeOn: 'manager' | 'host' | 'anything' = 'manager',
-): Backup | undefined {
-  if (!swarm) return undefined
-  const fits = ({ host, address }: BackupSet['swarm']): boolean =>
-    madeOn === 'anything' ||
-    (hosts[host]?.address === address && (madeOn === 'host' || swarm.managers.includes(host)))
+): readonly Backup[] {
   const index = backupSets.findIndex(backupSet => backupSet.name === name)
   const laterBackups = backupSets
     .slice(0, Math.max(index, 0))
     .filter(({ set: backupSet }) => backupSet?.swarm.clusterId === clusterId)
-  if (laterBackups.some(isSoundBackup)) return undefined
-  return laterBackups.find(({ set: backupSet, missing, damage }) => {
-    const isIntact = missing.length === 0 && SWARM_FILES.every(file => damage[file] === undefined)
-    return backupSet && isIntact && fits(backupSet.swarm)
-  })
+  if (!swarm || laterBackups.some(isSoundBackup)) return []
+  return laterBackups.filter(
+    ({ missing, damage }) => missing.length === 0 && SWARM_FILES.every(file => damage[file] === undefined),
+  )
+}
+
+/** True if the backup set's swarm can come back: that takes a manager with the name and address that it was archived on. */
+export function isFromPresentManager({ swarm, hosts }: Topology, { set: backupSet }: ListedBackup): boolean {
+  if (!swarm || !backupSet) return false
+  const { host, address } = backupSet.swarm
+  return swarm.managers.includes(host) && hosts[host]?.address === address
 }
 
 /** The files of a backup set from which its swarm is restored. The papers have the unlock key. */

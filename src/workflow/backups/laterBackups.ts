@@ -5,10 +5,11 @@ import type { Io } from '../../adapters/terminal/io.ts'
 import {
   chooseBackupWithData,
   explainDamage,
-  findBackupWithNewerSwarm,
   isFileNeeded,
+  isFromPresentManager,
   isMarked,
   isSoundBackup,
+  listBackupsWithNewerSwarm,
   SWARM_FILES,
   withSwarmOf,
 } from '../../diagnosis/soundBackups.ts'
@@ -61,8 +62,9 @@ export async function withDataOfLaterBackups(
     const isUsable = isLoadable && (await canUse(later, part.name, file => isFileNeeded(later, file, wanted)))
     data.push(isUsable ? { ...copy, laterSet: later.name } : part)
   }
-  const withSwarm = findBackupWithNewerSwarm(topology, backupSets, source.set)
-  const newestSwarm = findBackupWithNewerSwarm(topology, backupSets, source.set, 'anything')
+  const newerSwarms = listBackupsWithNewerSwarm(topology, backupSets, source.set)
+  const [newestSwarm] = newerSwarms
+  const withSwarm = newerSwarms.find(later => isFromPresentManager(topology, later))
   if (newestSwarm?.set && newestSwarm !== withSwarm) {
     const { host, address } = newestSwarm.set.swarm
     options.log?.(

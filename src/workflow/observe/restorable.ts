@@ -11,7 +11,7 @@ import { type Loss, listLossQueries, findLosses, wouldHideLoss } from '../../dia
 import {
   chooseBackupWithNewestTags,
   explainDamage,
-  findBackupWithNewerSwarm,
+  listBackupsWithNewerSwarm,
   listCompleteBackupsBestFirst,
   type WantedData,
   withSwarmOf,
@@ -184,7 +184,7 @@ function judgeLoss(
   const chosen = chooseBackupWithNewestTags(candidates, best)
   // If the newest swarm is from a host that is no manager any more, the advice is to make it one again, as for a sound set.
   const manifest =
-    chosen.set && withSwarmOf(findBackupWithNewerSwarm(topology, backupSets, chosen.set, 'host'), chosen.set)
+    chosen.set && withSwarmOf(listBackupsWithNewerSwarm(topology, backupSets, chosen.set)[0], chosen.set)
   const newest = { ...chosen, ...(manifest && { set: manifest }) }
   const restore = formatCommand({ verb: 'restore', file, flags: { backup: newest.name } })
   const mismatches = newest.set ? checkBackupIsRestorable(topology, newest.set, facts) : []

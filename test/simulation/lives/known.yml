@@ -1254,3 +1254,6 @@ stopped managers that a failed apply has joined are started by a repair:
 a lost swarm comes from a later marked set whose manager was removed since:
   - 'volumes: set swarm.managers ["m1"]; apply --prune; backup create; set swarm.managers ["m1","m2","m3"]; apply; days-pass 1; delete-volume w2 store_uploads; backup create; restore --volume store_uploads; set swarm.managers ["m1"]; apply --prune; replace-disk m1'
   - status RB1120 next:explain:RB0532; person fit backup; restore 0 restore.swarm@m3
+a lost swarm comes from a later marked set whose manager has left the playbook:
+  - 'volumes: set swarm.managers ["m1"]; apply --prune; backup create; set swarm.managers ["m1","m2","m3"]; apply; days-pass 1; delete-volume w2 store_uploads; backup create; restore --volume store_uploads; set swarm.managers ["m1"]; apply --prune; set hosts.m3 null; replace-disk m1'
+  - status RB1120 next:explain:RB0532; person fit backup; restore 0 restore.swarm@m3

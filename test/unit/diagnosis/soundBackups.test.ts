@@ -5,7 +5,8 @@ import {
   chooseBackupWithData,
   chooseBackupWithNewestTags,
   explainDamage,
-  findBackupWithNewerSwarm,
+  isFromPresentManager,
+  listBackupsWithNewerSwarm,
   type ListedBackup,
   listLastProvedBackups,
   listMarks,
@@ -104,7 +105,9 @@ it.each<[string, Sets]>([
   ['is sound, and so was passed over on purpose', [{}]],
 ])('does not take the swarm from a later backup set that %s', (_, later) => {
   const find = (sets: Sets) =>
-    findBackupWithNewerSwarm(topology, list([...sets, {}]), manifest({ set: 'old' }).set)?.name
+    listBackupsWithNewerSwarm(topology, list([...sets, {}]), manifest({ set: 'old' }).set).find(backupSet =>
+      isFromPresentManager(topology, backupSet),
+    )?.name
   expect([find([markedFor('db')]), find(later)]).toEqual(['new', undefined])
 })
 
