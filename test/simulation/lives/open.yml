@@ -3,6 +3,10 @@
 # `npm run lives -- --ci --update` rewrites this file.
 'as planned: dtr.login runs, but was done in the plan':
   - 'dtr-ha: set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}; apply; set ucp.managers ["m1"]; apply; stop d3 docker; set ucp.managers ["m3","m4","m5"]'
+'no wait in vain: rollback waits five minutes or more and fails at undo':
+  - 'dtr-ha: set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}; next-run fails 2 1; apply; storage-down; stop-replica d1; rollback'
+'refusal: a permitted edit has to be taken back: status reports RB1442 and RB1445, and repair fails at swarm.join':
+  - 'volumes: backup create; set stacks.store.variables.ORDERS_ON "node.role == worker"; lose-all-hosts; stop-engines; power-off m1; follow-advice; power-cut; set stacks.store.variables.UPLOADS_ON "node.role == worker"; set swarm.workers ["w2","w3"]; replace-disk w2; stop-engines; replace-disk w3; next-run fails 24 0; follow-advice'
 'screen: status names site-rejoin, which is not in next':
   - 'dtr-ha: power-off d2; follow-advice; power-off m3; follow-advice; stop-engines; power-on d2; power-off m1; power-on m3; stop-replica d1; follow-advice'
 'served: the plan did not say that restore.swarm interrupts the rows of a volume':
@@ -12,3 +16,5 @@
   - an upgrade leads a service back to a copy that a stale swarm has forgotten
 'served: the plan did not say that ucp.joinManager interrupts the registry':
   - 'dtr-ha: set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}; apply; set ucp.managers ["m1"]; apply; stop d3 docker; set ucp.managers ["m3","m4","m5"]'
+'useful advice: status advises repair, which changes nothing and is refused with RB0862':
+  - 'dtr-ha: set dtr.replicas.1.httpsPort 4443; apply; set loadBalancer.ucp.port 8443; apply; replace-disk d3; next-run fails 5 1; apply; drain-by-hand d2; set dtr.replicas [{"host":"d2"},{"host":"d4"},{"host":"d5"}]'
