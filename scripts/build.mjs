@@ -10,7 +10,7 @@ import {
   statSync,
   writeFileSync,
 } from 'node:fs'
-import { basename, dirname, join } from 'node:path'
+import { basename, dirname, join, relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { build, transform } from 'esbuild'
 import { tsImport } from 'tsx/esm/api'
@@ -121,17 +121,26 @@ const { metafile, outputFiles } = await build({
 // esbuild can split only ES modules, but V8's code cache works only for scripts. So each chunk becomes a CommonJS function.
 const head = `(function (exports, require, module, __filename, __dirname, __url) {"use strict";${PROLOGUE}`
 for (const { path, text } of outputFiles) {
-  const { code, map } = await transform(linkByValue(text), {
-    banner: head,
-    footer: '})',
-    // Only `--debug` reads the map: src/cli/sourceLines.ts.
-    sourcemap: 'external',
+  const script = await transform(linkByValue(text), {
+    sourcemap: 'inline',
     sourcesContent: false,
     format: 'cjs',
     platform: 'node',
     target: 'node20',
     supported: { 'dynamic-import': false },
+    legalComments: 'inline',
+  })
+  const inputs = Object.keys(metafile.outputs[relative(root, path)].inputs)
+  const { code, map } = await transform(script.code, {
+    banner: head,
+    footer: '})',
+    // Only `--debug` reads the map: src/cli/sourceLines.ts.
+    sourcemap: 'external',
+    sourcesContent: false,
+    target: 'node20',
     legalComments: 'eof',
+    // A script keeps its top-level names, so only local ones get short. Not in libraries, which may read the names of their classes.
+    minifyIdentifiers: !inputs.some(input => input.includes('node_modules/')),
     minifySyntax: true,
     minifyWhitespace: true,
   })
