@@ -13,7 +13,7 @@ import { readCurrentFiles } from '../plans/currentFiles.ts'
 import { getPlanReport, renderPlan, savePlanOrSnapshot, buildSavedPlan } from '../plans/planFile.ts'
 import { renderPlanBeforeRun } from '../runs/display.ts'
 import { readRecentDurations } from '../runs/durations.ts'
-import { loadRun } from '../runs/runFolder.ts'
+import { loadReplacedRun } from '../runs/runFolder.ts'
 import { requireNoRunningCommands } from '../runs/runningCommands.ts'
 import type { Planned } from '../observe/appliedPlaybook.ts'
 import { excludeUnneededUnreachable } from '../observe/excludeHosts.ts'
@@ -48,17 +48,17 @@ export function requireRunnable({ dryRun, parallel }: RunArgs, io: Io): void {
  * @returns the exit code, and the number of steps that were due to run
  */
 export async function planAndRun(
-  typed: PlanRequest,
+  givenRequest: PlanRequest,
   args: RunArgs,
   io: Io,
 ): Promise<{ readonly code: number; readonly steps: number }> {
-  const { playbook, hosts } = await readRequiredHosts(typed, args, io)
-  const request = { ...typed, playbook }
+  const { playbook, hosts } = await readRequiredHosts(givenRequest, args, io)
+  const request = { ...givenRequest, playbook }
   try {
     if (request.defer?.(hosts.observation, playbook.topology) === true) return { code: exits.ok, steps: 0 }
-    const planned = await buildPlan(request, hosts, args, io)
+    const planned = await buildPlanAndReport(request, hosts, args, io)
     const steps = countPendingSteps(planned.report)
-    await showPlan(planned)
+    await printAndSavePlan(planned)
     await requireValidPlan(planned)
     if (args.dryRun) return { code: exits.ok, steps }
     await requireReadyToRun(planned)
@@ -77,12 +77,8 @@ export async function planAndRun(
 async function readRequiredHosts(request: PlanRequest, args: RunArgs, io: Io): Promise<Planned> {
   const { optionalHosts, pins, excludedHostsHelp } = request
   const purpose = getPurpose(request)
-  const options = {
-    purpose,
-    pins,
-    excludedHostsHelp,
-    alsoNeeded: args.dryRun ? undefined : request.alsoNeeded,
-  }
+  const alsoNeeded = args.dryRun ? undefined : request.alsoNeeded
+  const options = { purpose, pins, excludedHostsHelp, alsoNeeded }
   const read = async (playbook: ValidPlaybook): Promise<Planned> => ({
     playbook,
     hosts: await readHosts(playbook, request.products, args.dryRun ? 'look' : 'change', io, options),
@@ -93,29 +89,26 @@ async function readRequiredHosts(request: PlanRequest, args: RunArgs, io: Io): P
       request.skipsUnneededHosts === true
         ? excludeUnneededUnreachable(hosts.observation)
         : excludeTolerableUnreachable(hosts.observation)
-    const [replacedId] = args.continues ?? []
-    if (replacedId !== undefined)
-      await requireNoRunningCommands(loadRun(resolve(io.cwd, args.runsDir), replacedId), hosts.sessions)
+    const replacedRun = loadReplacedRun(resolve(io.cwd, args.runsDir), args.continues)
+    if (replacedRun) await requireNoRunningCommands(replacedRun, hosts.sessions)
     if (optionalHosts)
       requireReachable(observation, [...optionalHosts, ...listSkippedUnreachable(observation)], playbook)
     else requireReachable(observation, observation.plan.without?.hosts, undefined, GONE_HOST_HELP)
-    return {
-      playbook,
-      hosts: {
-        ...hosts,
-        observation:
-          purpose === 'apply' || purpose === 'converge'
-            ? warnOfUnseenCluster(observation, playbook)
-            : observation,
-      },
-    }
+    const mayInstallCluster = purpose === 'apply' || purpose === 'converge'
+    const withWarnings = mayInstallCluster ? warnOfUnseenCluster(observation, playbook) : observation
+    return { playbook, hosts: { ...hosts, observation: withWarnings } }
   } catch (error) {
     await hosts.sessions.closeAll()
     throw error
   }
 }
 
-async function buildPlan(request: PlanRequest, hosts: HostsRead, args: RunArgs, io: Io): Promise<PlannedRun> {
+async function buildPlanAndReport(
+  request: PlanRequest,
+  hosts: HostsRead,
+  args: RunArgs,
+  io: Io,
+): Promise<PlannedRun> {
   const { runsDir, dryRun, yes } = args
   const { observation, runtime, sessions, hostKeys } = hosts
   const currentFiles = await readCurrentFiles(observation, runtime, sessions)
@@ -129,22 +122,21 @@ async function buildPlan(request: PlanRequest, hosts: HostsRead, args: RunArgs, 
   })
   const report = getPlanReport(saved)
   // A script is only warned of an unseen cluster, and gets the steps: each checks its goal again before it acts.
-  const { unseen: _, ...reportWithSteps } = report
-  const isScripted = !dryRun && (yes === true || !io.interactive)
-  return { request, args, hosts, saved, report: isScripted ? reportWithSteps : report, io }
+  const { unseen: _refusalOfUnreadableCluster, ...reportThatOnlyWarns } = report
+  const mustRunUnattended = !dryRun && (yes === true || !io.interactive)
+  return { request, args, hosts, saved, report: mustRunUnattended ? reportThatOnlyWarns : report, io }
 }
 
-/** Prints the plan, and saves it if a file was named. */
-async function showPlan({ request, args, hosts, saved, report, io }: PlannedRun): Promise<void> {
+async function printAndSavePlan({ request, args, hosts, saved, report, io }: PlannedRun): Promise<void> {
   const show = choosePlanStream(args, io)
   if (request.introduce) show(request.introduce(report, hosts.observation))
   if (args.dryRun && args.output === 'json') io.out(await renderPlan(saved, 'json', io.outStyle))
   else if (args.stage && !args.commands && !args.verbose) {
-    const counted = markFindingsWithCodes(report, args.stage.knownCodes)
+    const markedReport = markFindingsWithCodes(report, args.stage.knownCodes)
     const style = args.output === 'json' ? io.errStyle : io.outStyle
-    const findings = counted.findings.filter(({ finding }) => !means(finding, 'hostsLeftOut'))
-    if (args.dryRun) show(renderPlanBeforeRun(counted, args, io))
-    else show(renderStageHeader({ ...counted, findings }, style, args.stage.isUnagreed === true))
+    const findings = markedReport.findings.filter(({ finding }) => !means(finding, 'hostsLeftOut'))
+    if (args.dryRun) show(renderPlanBeforeRun(markedReport, args, io))
+    else show(renderStageHeader({ ...markedReport, findings }, style, args.stage.isUnagreed === true))
   } else {
     const shown = new Set(args.shownBefore?.findings.map(({ finding }) => finding.message))
     const findings = report.findings.filter(({ finding }) => !shown.has(finding.message))

@@ -4,7 +4,6 @@ import { requireWorkingDecryptionKey } from '../../adapters/stores/tryIdentity.t
 import { countPendingSteps } from '../../adapters/terminal/consent.ts'
 import { CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
-import type { Io } from '../../adapters/terminal/io.ts'
 import { parseDurationFlag } from '../../adapters/terminal/seconds.ts'
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import { isPlaceholderCommand, PLACEHOLDER_TAG } from '../../plan/placeholder.ts'
@@ -14,16 +13,15 @@ import { listPendingSteps } from '../../views/overview.ts'
 import type { PlanReport } from '../../views/planReport.ts'
 import {
   createFreezeExemption,
+  listLocksInSnapshot,
   listRunsLeftOnFormerHosts,
+  requireNoBlockingLease,
   requireUnlocked,
-  requireUnlockedInLeaseSnapshot,
 } from '../runs/lock.ts'
 import { listHostsToLock } from '../runs/runLocked.ts'
-import type { ValidPlaybook } from '../observe/load.ts'
 import { requireNoErrorFindings } from '../observe/readHosts.ts'
-import type { Observation } from '../observe/observation.ts'
 
-import { choosePlanStream, type PlannedRun, type RunArgs } from './planRequest.ts'
+import { choosePlanStream, type PlannedRun } from './planRequest.ts'
 
 /** Throws if the plan is wrong in itself. A dry run ends with the same error. */
 export async function requireValidPlan(planned: PlannedRun): Promise<void> {
@@ -40,12 +38,12 @@ export async function requireValidPlan(planned: PlannedRun): Promise<void> {
 /** Throws if a valid plan cannot run here and now. */
 export async function requireReadyToRun(planned: PlannedRun): Promise<void> {
   const { playbook } = planned.request
-  const { hosts, report, io } = planned
+  const { report, io } = planned
   requireNoPlaceholders(report)
   requireUnlockedBeforePrompt(planned)
   if (playbook.topology.bundle)
     await (await import('../bundle/verify.ts')).verifyBundleFiles(playbook, report, io)
-  await requireBackupThatPlanReliesOn(playbook, hosts.observation, io)
+  await requireBackupThatPlanReliesOn(planned)
   requireClusterSeen(report, playbook.file)
   requireUnlockKeyIfNeeded(planned)
 }
@@ -57,24 +55,20 @@ function requireUnlockKeyIfNeeded({ request, hosts, report }: PlannedRun): void 
     hosts.runtime.secret(reference)
 }
 
-/**
- * Throws if the plan has errors. If another run has locked the hosts, throws an error about that lock instead, because that
- * run's unfinished changes are the likely cause.
- */
 async function requirePlanWithoutErrors(planned: PlannedRun): Promise<void> {
-  const { observation, sessions } = planned.hosts
   try {
-    requireNoErrorFindings(observation)
-  } catch (error) {
-    if (!planned.args.dryRun)
-      await requireUnlocked(
-        listHostsToLock(observation.plan),
-        sessions,
-        listRunsToTakeOver(planned),
-        exemptFromFreeze(planned),
-      )
-    throw error
+    requireNoErrorFindings(planned.hosts.observation)
+  } catch (planError) {
+    if (!planned.args.dryRun) await throwLockErrorInsteadIfLocked(planned)
+    throw planError
   }
+}
+
+/** If another run has locked the hosts, its unfinished changes are the likely cause of a plan's errors. */
+function throwLockErrorInsteadIfLocked(planned: PlannedRun): Promise<void> {
+  const { observation, sessions } = planned.hosts
+  const hosts = listHostsToLock(observation.plan)
+  return requireUnlocked(hosts, sessions, listRunsToTakeOver(planned), exemptFromFreeze(planned))
 }
 
 function requireClusterSeen(report: PlanReport, file: string): void {
@@ -106,7 +100,7 @@ async function requireReadableBackups({ request, hosts, report, args, io }: Plan
 
 /** Throws if the run would come to a task that an import has not converted, and fail there with its work half done. */
 function requireNoPlaceholders(report: PlanReport): void {
-  const [first] = listPendingSteps(report).filter(({ run }) =>
+  const first = listPendingSteps(report).find(({ run }) =>
     run.some(op => 'exec' in op && isPlaceholderCommand(op.exec.argv)),
   )
   if (first === undefined) return
@@ -122,13 +116,12 @@ function requireUnlockedBeforePrompt(planned: PlannedRun): void {
   const { hosts, report, args, io } = planned
   const { plan, before: leases } = hosts.observation
   const willPrompt = io.interactive && countPendingSteps(report) > 0
-  if (!willPrompt || leases === undefined || hasLockTimeout(args)) return
-  requireUnlockedInLeaseSnapshot(
-    listHostsToLock(plan),
-    leases,
-    listRunsToTakeOver(planned),
-    exemptFromFreeze(planned),
-  )
+  if (!willPrompt || leases === undefined) return
+  const willWaitForLock = parseDurationFlag(args.lockTimeout ?? '0s', '--lock-timeout') > 0
+  if (willWaitForLock) return
+  const locks = listLocksInSnapshot(leases)
+  const locksOnPlanHosts = listHostsToLock(plan).flatMap(host => locks.filter(lock => lock.host === host))
+  requireNoBlockingLease(locksOnPlanHosts, listRunsToTakeOver(planned), exemptFromFreeze(planned))
 }
 
 function listRunsToTakeOver({ request, hosts, args: { continues = [] } }: PlannedRun): readonly string[] {
@@ -139,16 +132,9 @@ function exemptFromFreeze({ request, args }: PlannedRun) {
   return createFreezeExemption({ ...args, backup: request.by?.verb === 'backup' })
 }
 
-async function requireBackupThatPlanReliesOn(
-  playbook: ValidPlaybook,
-  { findings }: Observation,
-  io: Io,
-): Promise<void> {
-  const backupName = findBackupThatPlanReliesOn(playbook.topology, findings)
+async function requireBackupThatPlanReliesOn({ request, hosts, io }: PlannedRun): Promise<void> {
+  const { playbook } = request
+  const backupName = findBackupThatPlanReliesOn(playbook.topology, hosts.observation.findings)
   if (backupName !== undefined)
     await (await import('../backups/backups.ts')).requireBackupInStore(backupName, playbook, io)
-}
-
-function hasLockTimeout({ lockTimeout }: RunArgs): boolean {
-  return lockTimeout !== undefined && parseDurationFlag(lockTimeout, '--lock-timeout') > 0
 }

@@ -11,11 +11,11 @@ import {
 } from '../runs/outdated.ts'
 import { rollBackIfRequested } from '../runs/rollback.ts'
 import {
-  type StoredRun,
-  loadRun,
   createRunFolder,
-  type RunOrigin,
   formatRunArgument,
+  loadReplacedRun,
+  type RunOrigin,
+  type StartedRun,
 } from '../runs/runFolder.ts'
 import { lockAndRun, type NewJob } from '../runs/lockAndRun.ts'
 import { listHostsToLock } from '../runs/runLocked.ts'
@@ -25,8 +25,6 @@ import { warnOfNewAnonymousVolumes } from './afterDeployment.ts'
 
 import { getPurpose, type PlannedRun } from './planRequest.ts'
 
-type NewRun = Pick<StoredRun, 'at' | 'plan' | 'origin'>
-
 /** Runs an approved plan, and rolls back after a failure if requested. Returns the exit code. */
 export async function runPlan(planned: PlannedRun): Promise<number> {
   const { request, hosts, report, args, io } = planned
@@ -34,13 +32,13 @@ export async function runPlan(planned: PlannedRun): Promise<number> {
   await releaseHostsLeftBehind(planned)
   const run = createRun(planned)
   const code = await lockAndRun(playbook, report, { ...args, products }, buildJob(planned, run))
-  if (code !== exits.ok) return rollBackAfter(code, planned, run)
+  if (code !== exits.ok) return rollBackRunIfRequested(code, planned, run.at.id)
   await warnOfNewAnonymousVolumes(playbook, run.plan, hosts, io)
   await concludeRun(run, io)
   return code
 }
 
-function createRun({ request, hosts, report: { plan }, args, io }: PlannedRun): NewRun {
+function createRun({ request, hosts, report: { plan }, args, io }: PlannedRun): StartedRun {
   const { playbook, products, by: command } = request
   const { observation, runtime, hostKeys } = hosts
   const origin: RunOrigin = {
@@ -61,15 +59,8 @@ function createRun({ request, hosts, report: { plan }, args, io }: PlannedRun): 
       ? undefined
       : { playbook: playbook.digest, branches: listPinnedBranches(observation.refs, observation.facts) }
   const facts = command === undefined ? withoutSecretFacts(products, observation.facts) : undefined
-  const runFolder = createRunFolder(
-    resolve(io.cwd, args.runsDir),
-    plan,
-    origin,
-    runtime.clock.now(),
-    inputs,
-    facts,
-  )
-  return { at: runFolder, plan, origin }
+  const runsDir = resolve(io.cwd, args.runsDir)
+  return { at: createRunFolder(runsDir, plan, origin, runtime.clock.now(), inputs, facts), plan, origin }
 }
 
 /**
@@ -77,27 +68,22 @@ function createRun({ request, hosts, report: { plan }, args, io }: PlannedRun): 
  * playbook. This comes before the new run, because `status` would not see such a lock after that run was killed.
  */
 async function releaseHostsLeftBehind({ report: { plan }, args, io }: PlannedRun): Promise<void> {
-  const { continues, runsDir } = args
-  const [replacedId] = continues ?? []
-  if (replacedId === undefined) return
-  const replaced = loadRun(resolve(io.cwd, runsDir), replacedId)
+  const replaced = loadReplacedRun(resolve(io.cwd, args.runsDir), args.continues)
+  if (!replaced) return
   const takenOver = listHostsToLock(plan)
   const leftBehind = listHostsToLock(replaced.plan).filter(host => !takenOver.includes(host))
   if (leftBehind.length > 0) await releaseRun(replaced, 'replaced', io, leftBehind)
 }
 
-function buildJob(planned: PlannedRun, run: NewRun): NewJob {
+function buildJob(planned: PlannedRun, run: StartedRun): NewJob {
   const { request, hosts, report, args, io } = planned
   const { observation, runtime, sessions } = hosts
+  const { facts, refs, before } = observation
   const { at, plan, origin } = run
   return {
     plan,
     at,
-    observed: {
-      facts: observation.facts,
-      refs: observation.refs,
-      ...(observation.before && { before: observation.before }),
-    },
+    observed: { facts, refs, ...(before && { before }) },
     runtime,
     sessions,
     output: args.output,
@@ -112,30 +98,28 @@ function buildJob(planned: PlannedRun, run: NewRun): NewJob {
       remedy: createClusterAdviser(run, request.consultRemedies),
     },
     recording: planRecording(request.playbook, getPurpose(request), observation, at.id, io),
-    beforeSteps: () => noteKnownLoss(planned),
+    beforeSteps: () => recordImageLossOnHosts(planned),
     io,
   }
 }
 
-async function noteKnownLoss({ request, hosts, report, io }: PlannedRun): Promise<void> {
+async function recordImageLossOnHosts({ request, hosts, report, io }: PlannedRun): Promise<void> {
   const { topology } = request.playbook
-  const { knownLoss } = hosts.observation
-  if (!knownLoss) return
+  const { knownLoss: registryImageLoss } = hosts.observation
+  if (!registryImageLoss) return
   // A run without changes holds no lock, so it leaves missing copies of the note to the next one.
-  if (countPendingSteps(report) === 0 && isLossNoted(topology, knownLoss)) return
-  await noteLossUnlessOutdated(topology, knownLoss, hosts, io)
+  const runsWithoutLock = countPendingSteps(report) === 0
+  if (runsWithoutLock && isLossNoted(topology, registryImageLoss)) return
+  await noteLossUnlessOutdated(topology, registryImageLoss, hosts, io)
 }
 
-/** Rolls a run back if `--on-failure` asks for that. An interrupted run keeps its exit code. */
-async function rollBackAfter(
-  code: number,
-  { request, args, io }: PlannedRun,
-  { at }: NewRun,
-): Promise<number> {
+/** Returns the final exit code. An interrupted run keeps its own. */
+async function rollBackRunIfRequested(code: number, planned: PlannedRun, runId: string): Promise<number> {
+  const { request, args, io } = planned
   const rollbackArgs = { ...args, runsDir: resolve(io.cwd, args.runsDir) }
   const isInterrupted = code === exits.interrupted || code === exits.terminated
-  if (!isInterrupted || !request.rollsBackIfInterrupted)
-    return rollBackIfRequested(code, args.onFailure, at.id, rollbackArgs, io)
-  await rollBackIfRequested(exits.failed, args.onFailure, at.id, rollbackArgs, io)
-  return code
+  const treatsInterruptAsFailure = isInterrupted && request.rollsBackIfInterrupted
+  const effectiveCode = treatsInterruptAsFailure ? exits.failed : code
+  const codeAfterRollback = await rollBackIfRequested(effectiveCode, args.onFailure, runId, rollbackArgs, io)
+  return treatsInterruptAsFailure ? code : codeAfterRollback
 }

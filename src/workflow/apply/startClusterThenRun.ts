@@ -22,32 +22,33 @@ import type { PlanRequest, RunArgs } from './planRequest.ts'
  * Most plans that only start. Just running managers can tell whether the swarm counts on a stopped one that has left the
  * playbook, and just a swarm with a leader tells on which nodes its volumes lie.
  */
-const MOST_STARTS = 3
+const MAX_START_PLANS = 3
 
 /**
  * Brings back those of the playbook's custom steps that come before the start of an engine on their host, since it may not start
  * without them. All others, and their findings, wait for the second plan: only a running cluster shows whom they interrupt.
  */
-function addStepsBeforeEngines(product: Product): Product {
-  const ofApply = products.find(other => other.name === product.name) ?? product
-  const { place } = ofApply
+function withCustomStepsBeforeEngineStart(product: Product): Product {
+  const applyProduct = products.find(other => other.name === product.name) ?? product
+  const { place } = applyProduct
   if (place === undefined) return product
   return {
     ...product,
     wanted: ({ steps = [] }) => listStepEntries(steps).some(({ spec }) => spec.before !== undefined),
-    listPlanningQueries: topology => ofApply.listPlanningQueries(topology),
+    listPlanningQueries: topology => applyProduct.listPlanningQueries(topology),
     place(context, stepsByProduct) {
       const steps = sortByDependencies(place(context, stepsByProduct))
-      const builtIn = new Set(stepsByProduct.flatMap(one => one.steps.map(({ id }) => id)))
-      const starts = steps.filter(({ kind }) => kind === 'docker.start')
+      const builtInIds = new Set(stepsByProduct.flatMap(one => one.steps.map(({ id }) => id)))
+      const engineStarts = steps.filter(({ kind }) => kind === 'docker.start')
       const needs = new Map(steps.map(step => [step.id, step.needs]))
-      const earlier = findReachable(
-        starts.map(({ id }) => id),
+      const prerequisiteIds = findReachable(
+        engineStarts.map(({ id }) => id),
         id => needs.get(id) ?? [],
       )
       return filterStepsKeepingDependencies(
         steps,
-        ({ id, host }) => builtIn.has(id) || (earlier.has(id) && starts.some(start => start.host === host)),
+        ({ id, host }) =>
+          builtInIds.has(id) || (prerequisiteIds.has(id) && engineStarts.some(start => start.host === host)),
       )
     },
   }
@@ -55,20 +56,23 @@ function addStepsBeforeEngines(product: Product): Product {
 
 /** Returns the recipe that must start the cluster before the plan of `apply` can be trusted, if any. */
 export function chooseStartRecipe(context: RecoveryContext): Recipe | undefined {
+  const { topology, facts } = context
   // DTR lists its replicas only after a login, which needs the balancer.
-  const starters = [
-    powerCut,
-    ...(findBalancersToStart(context.topology, context.facts).length > 0 ? [loginLoss] : []),
-  ]
-  const starter = starters.find(recipe => recipe.applies(context).length === 0)
+  const mayStoppedBalancerBlockDtrLogin = findBalancersToStart(topology, facts).length > 0
+  const recoveryRecipes = mayStoppedBalancerBlockDtrLogin ? [powerCut, loginLoss] : [powerCut]
+  const recipe = recoveryRecipes.find(candidate => isRecipeApplicable(candidate, context))
   // The next plan starts these hosts, unless DTR turns out to have dropped their replicas.
-  const postponed = findLaggingReplicaHosts(context.topology, context.facts)
-  return (
-    starter && {
-      ...starter,
-      products: lost => starter.products([...lost, ...postponed]).map(addStepsBeforeEngines),
-    }
-  )
+  const hostsToStartLater = findLaggingReplicaHosts(topology, facts)
+  if (!recipe) return undefined
+  return {
+    ...recipe,
+    products: lostHosts =>
+      recipe.products([...lostHosts, ...hostsToStartLater]).map(withCustomStepsBeforeEngineStart),
+  }
+}
+
+function isRecipeApplicable({ applies: listObjections }: Recipe, context: RecoveryContext): boolean {
+  return listObjections(context).length === 0
 }
 
 /** Plans and runs a request, and returns the exit code. If the cluster is stopped, first runs a separate plan to start it. */
@@ -79,26 +83,28 @@ export async function startClusterThenRun(
   starts = 0,
 ): Promise<number> {
   const { without: lost } = request.playbook
-  const chosen: { starter?: Recipe | undefined } = {}
+  const chosen: { startRecipe?: Recipe | undefined } = {}
   const defer = (observation: Observation, topology: Topology): boolean => {
     const mayStart =
-      starts === 0 || (starts < MOST_STARTS && findEnginesToStart(topology, observation.facts).length > 0)
-    chosen.starter = mayStart ? chooseStartRecipe({ topology, facts: observation.facts, lost }) : undefined
+      starts === 0 || (starts < MAX_START_PLANS && findEnginesToStart(topology, observation.facts).length > 0)
+    chosen.startRecipe = mayStart
+      ? chooseStartRecipe({ topology, facts: observation.facts, lost })
+      : undefined
     // Errors that show only once the cluster has started may need another stage, so a repair diagnoses it again.
     const isRefused = observation.findings.some(({ severity }) => severity === 'error')
-    return chosen.starter !== undefined || (args.stage !== undefined && starts > 0 && isRefused)
+    return chosen.startRecipe !== undefined || (args.stage !== undefined && starts > 0 && isRefused)
   }
   const { code } = await planAndRun({ ...request, defer }, args, io)
-  const { starter } = chosen
-  if (!starter) return code
+  const { startRecipe } = chosen
+  if (!startRecipe) return code
   if (!io.isBrief)
     io.err(
       `the cluster ${request.playbook.topology.name} is stopped, or a part of it. This plan only starts that; a second plan will then make the remaining changes.\n`,
     )
   const hasStartedMeanwhile = ({ facts }: Observation, topology: Topology): boolean =>
-    starter.applies({ topology, facts, lost }).length > 0
+    !isRecipeApplicable(startRecipe, { topology, facts, lost })
   const startup = await planAndRun(
-    { ...request, purpose: 'start', products: starter.products(lost), defer: hasStartedMeanwhile },
+    { ...request, purpose: 'start', products: startRecipe.products(lost), defer: hasStartedMeanwhile },
     args,
     io,
   )

@@ -1,6 +1,7 @@
 import { usedHosts } from '../../compile/usedHosts.ts'
 import { means } from '../../findings/finding.ts'
 import { listInvolvedHosts } from '../../plan/namedHosts.ts'
+import type { StackSpec } from '../../playbook/stacks.ts'
 import { withServedStorage } from '../../procedures/backup/openRegistry.ts'
 import { chooseBaseline, type Planned } from '../observe/appliedPlaybook.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
@@ -25,7 +26,7 @@ export async function planTowardBaseline(
   const { by } = request
   const purpose = getPurpose(request)
   const asWritten = await read(
-    purpose === 'converge' ? keepReleasedValues(request.playbook) : request.playbook,
+    purpose === 'converge' ? withStacksReadyForRepair(request.playbook) : request.playbook,
   )
   const movesVolume = by?.verb === 'restore' && by.only?.to !== undefined
   // A repair's plan that only starts the cluster has a purpose of its own.
@@ -42,7 +43,7 @@ export async function planTowardBaseline(
     const observation = { ...hosts.observation, findings: [...hosts.observation.findings, ...findings] }
     return { playbook: baseline, hosts: { ...hosts, observation } }
   }
-  const planned = withLocksOnEditedHosts(await read(baseline), asWritten)
+  const planned = withLockAgainstConcurrentApply(await read(baseline), asWritten)
   // A backup that is older than the baseline may need other hosts or ids, which only the playbook can name.
   // And `apply` is refused until a removed host that the edit lists again has rejoined.
   const mayNeedEdit = purpose === 'restore' || rejoinsNoHost(request, planned)
@@ -52,22 +53,21 @@ export async function planTowardBaseline(
 }
 
 /** A repair that deploys a stack keeps the values that a pipeline has released, and needs the stack's secrets. */
-function keepReleasedValues(playbook: ValidPlaybook): ValidPlaybook {
-  const stacks = playbook.topology.stacks?.map(({ lacksSecrets: _, ...stack }) => ({
-    ...stack,
-    keepsReleasedValues: true as const,
-  }))
+function withStacksReadyForRepair(playbook: ValidPlaybook): ValidPlaybook {
+  const withSecretsRequired = ({ lacksSecrets: _, ...stack }: StackSpec): StackSpec => stack
+  const withDeployedVariablesKept = (stack: StackSpec): StackSpec => ({ ...stack, keepsReleasedValues: true })
+  const stacks = playbook.topology.stacks?.map(withSecretsRequired).map(withDeployedVariablesKept)
   return stacks ? { ...playbook, topology: { ...playbook.topology, stacks } } : playbook
 }
 
 /** After an edit that replaces every member, a plan may have no host that `apply` locks or `status` asks. It then locks those too. */
-function withLocksOnEditedHosts({ playbook, hosts }: Planned, withEdits: Planned): Planned {
-  const { plan } = hosts.observation
-  const editedHosts = usedHosts(withEdits.playbook.topology)
-  if (listInvolvedHosts(plan).some(host => editedHosts.includes(host))) return { playbook, hosts }
-  const alsoLocks = editedHosts.filter(host => withEdits.hosts.observation.before?.leases.has(host))
-  return {
-    playbook,
-    hosts: { ...hosts, observation: { ...hosts.observation, plan: { ...plan, alsoLocks } } },
-  }
+function withLockAgainstConcurrentApply(baseline: Planned, edited: Planned): Planned {
+  const { playbook, hosts } = baseline
+  const hostsThatApplyLocks = usedHosts(edited.playbook.topology)
+  const hostsThatPlanLocks = listInvolvedHosts(hosts.observation.plan)
+  const alreadyBlocksApply = hostsThatPlanLocks.some(host => hostsThatApplyLocks.includes(host))
+  if (alreadyBlocksApply) return baseline
+  const hasAnsweredLockQuery = (host: string) => edited.hosts.observation.before?.leases.has(host)
+  const plan = { ...hosts.observation.plan, alsoLocks: hostsThatApplyLocks.filter(hasAnsweredLockQuery) }
+  return { playbook, hosts: { ...hosts, observation: { ...hosts.observation, plan } } }
 }

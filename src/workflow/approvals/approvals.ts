@@ -44,7 +44,7 @@ export function approvalsPath(plan: string): string {
 export function approvePlan(planFile: string, saved: SavedPlan, signer: string, key: string, io: Io): void {
   const signature = signPlan(saved.digest, key, io)
   const path = resolve(io.cwd, approvalsPath(planFile))
-  const existing = existsSync(path) ? readApprovals(path, saved.digest) : []
+  const existing = readApprovals(path, saved.digest)
   const approvals: Approvals = {
     format: 'runbook.approvals/1',
     digest: saved.digest,
@@ -91,8 +91,9 @@ export function countApprovals(
     changingSteps.some(step => reachesRisk(step, risk, report.describer)),
   )
   const applicableRules: RuleName[] = ['changes', ...risks]
-  const path = planFile === undefined ? undefined : resolve(io.cwd, approvalsPath(planFile))
-  const signers = (path !== undefined && existsSync(path) ? readApprovals(path, saved.digest) : [])
+  const signatures =
+    planFile === undefined ? [] : readApprovals(resolve(io.cwd, approvalsPath(planFile)), saved.digest)
+  const signers = signatures
     .filter(approval => verifySignature(rules, approval.by, approval.signature, saved.digest))
     .map(approval => approval.by)
   const approvers = [...new Set([...signers, ...reviewers])].sort()
@@ -104,14 +105,11 @@ export function countApprovals(
       .filter(person => rule.of.includes(person))
       .filter((person, i, all) => !all.slice(0, i).some(other => isSamePerson(rules, other, person)))
     const tally = `  ${name}: ${people.length} of ${rule.count} (${rule.of.join(', ')})`
-    if (people.length < rule.count) return [tally]
+    if (people.length < rule.count) return tally
     // A rule that names only the requester could never be met otherwise.
     const allowsSelfApproval = rules.selfApproval ?? rule.of.every(isRequester)
-    return !allowsSelfApproval && people.every(isRequester)
-      ? [
-          `${tally}, but ${people.join(', ')} asked for this change: somebody else must approve too, unless ${RULES_FILE} has selfApproval: true`,
-        ]
-      : []
+    if (allowsSelfApproval || !people.every(isRequester)) return []
+    return `${tally}, but ${people.join(', ')} asked for this change: somebody else must approve too, unless ${RULES_FILE} has selfApproval: true`
   })
   return { approvers, unmet }
 }
@@ -126,10 +124,8 @@ function verifySignature(rules: ApprovalRules, signer: string, signature: string
   const folder = mkdtempSync(join(tmpdir(), 'runbook-approval-'))
   try {
     const [signersFile, signatureFile] = [join(folder, 'allowed'), join(folder, 'signature')]
-    writeFileSync(
-      signersFile,
-      keys.map(key => `${signer} namespaces="${SIGNATURE_NAMESPACE}" ${key}\n`).join(''),
-    )
+    const allowedSigners = keys.map(key => `${signer} namespaces="${SIGNATURE_NAMESPACE}" ${key}\n`)
+    writeFileSync(signersFile, allowedSigners.join(''))
     writeFileSync(signatureFile, signature)
     const signerArgs = ['-f', signersFile, '-I', signer, '-n', SIGNATURE_NAMESPACE]
     return runSshKeygen(['-Y', 'verify', ...signerArgs, '-s', signatureFile], textToSign(digest)).ok
@@ -139,6 +135,7 @@ function verifySignature(rules: ApprovalRules, signer: string, signature: string
 }
 
 function readApprovals(path: string, digest: Digest): Approvals['approvals'] {
+  if (!existsSync(path)) return []
   let content: Partial<Approvals>
   try {
     content = JSON.parse(decodeText(readFileSync(path))) as Partial<Approvals>

@@ -3,6 +3,7 @@ import { dirname, join, resolve } from 'node:path'
 import { listSecretReferences } from '../../adapters/secrets/secrets.ts'
 import type { SavedPlan } from '../../plan/saved.ts'
 import { escapeForDisplay } from '../../plan/visible.ts'
+import { joinFirstNames } from '../../views/lists.ts'
 import { listPlaybookFiles } from '../observe/playbookFiles.ts'
 import { requireGitOutput } from './git.ts'
 
@@ -33,9 +34,7 @@ export async function nameChangedPlaybookFiles(
   const names = requireGitOutput(root, ['diff-tree', '-r', '-z', '--name-only', oldCommit, newCommit])
     .split('\0')
     .filter(name => name !== '' && belongsToPlaybook(join(root, name)))
-  if (names.length === 0) return undefined
-  const moreSuffix = names.length > MAX_NAMED_FILES ? ` and ${names.length - MAX_NAMED_FILES} more` : ''
-  return escapeForDisplay(names.slice(0, MAX_NAMED_FILES).join(', ')) + moreSuffix
+  return names.length === 0 ? undefined : escapeForDisplay(joinFirstNames(names, MAX_NAMED_FILES))
 }
 
 function isWithin(path: string, folder: string): boolean {

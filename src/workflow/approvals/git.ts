@@ -10,7 +10,7 @@ function runGit(folder: string, argv: readonly string[]) {
   // Pass on git's own error, which explains the fix, if the folder is not a repository or belongs to another user.
   if (/dubious ownership|not a git repository/.test(errorText))
     throw new CommandError('usage', `git cannot read ${folder}: ${errorText}`)
-  return { output: result.status === 0 ? decodeText(result.stdout) : undefined, complaint: errorText }
+  return { output: result.status === 0 ? decodeText(result.stdout) : undefined, errorText }
 }
 
 /** Runs git in a folder. Returns its output, or undefined if it fails. @throws CommandError if git cannot read the folder */
@@ -18,9 +18,8 @@ export function tryGitCommand(folder: string, argv: readonly string[]): string |
   return runGit(folder, argv).output
 }
 
-/** Runs git in a folder and returns its output. @throws CommandError if git fails */
 export function requireGitOutput(folder: string, argv: readonly string[]): string {
-  const { output, complaint: errorText } = runGit(folder, argv)
+  const { output, errorText } = runGit(folder, argv)
   if (output !== undefined) return output
   throw new CommandError(
     'usage',
@@ -36,18 +35,12 @@ export function readCommittedFile(folder: string, commit: string, name: string):
 }
 
 export function resolveCommit(folder: string, name: string): string | undefined {
-  return tryGitCommand(folder, [
-    'rev-parse',
-    '--verify',
-    '--quiet',
-    '--end-of-options',
-    `${name}^{commit}`,
-  ])?.trim()
+  const argv = ['rev-parse', '--verify', '--quiet', '--end-of-options', `${name}^{commit}`]
+  return tryGitCommand(folder, argv)?.trim()
 }
 
 /** True if `ancestor` is `commit` or part of its history. Both must be full hashes. */
 export function isAncestor(folder: string, ancestor: string, commit: string): boolean {
-  return (
-    tryGitCommand(folder, ['merge-base', '--is-ancestor', '--end-of-options', ancestor, commit]) !== undefined
-  )
+  const argv = ['merge-base', '--is-ancestor', '--end-of-options', ancestor, commit]
+  return tryGitCommand(folder, argv) !== undefined
 }

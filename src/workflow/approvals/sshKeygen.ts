@@ -12,11 +12,7 @@ const UNUSABLE_PATTERN = /no user exists|you don't exist|(unknown|illegal|invali
 
 /** Runs `ssh-keygen`. Throws if the program is missing or unusable, so that this is not mistaken for an invalid signature. */
 export function runSshKeygen(args: readonly string[], input: string, cwd?: string): KeygenResult {
-  const { error, status, stdout, stderr } = spawnSync('ssh-keygen', args, {
-    input,
-    encoding: 'utf8',
-    ...(cwd !== undefined && { cwd }),
-  })
+  const { error, status, stdout, stderr } = spawnSync('ssh-keygen', args, { input, encoding: 'utf8', cwd })
   // EPIPE means that ssh-keygen exited before reading its input; its stderr has the reason.
   const hasRun = error === undefined || (error as NodeJS.ErrnoException).code === 'EPIPE'
   if (hasRun && (status === 0 || !UNUSABLE_PATTERN.test(stderr))) return { ok: status === 0, stdout, stderr }

@@ -22,7 +22,7 @@ import type { Observation } from '../observe/observation.ts'
 interface PlannedFile {
   readonly ref: FactRef
   readonly name: string
-  readonly isThere: boolean
+  readonly exists: boolean
   readonly isPrivate: boolean
   readonly after: string
   /** Set if the step uploads a local file. The saved plan then stores only that file's diff, not its whole text. */
@@ -49,14 +49,14 @@ export async function readCurrentFiles(
     const before = { fact: 'os.filetext', host, args: { path } }
     return [{ step: step.id, path, before, after: { fact: 'step.edited', host, args } }]
   })
-  const noteQueries = pendingSteps.flatMap(step => {
+  const remarkQueries = pendingSteps.flatMap(step => {
     const query = findRemarkQuery(step)
     return query === undefined ? [] : [{ ...query, key: getRemarkKey(step) }]
   })
   const queries = [
-    ...files.flatMap(({ ref, isThere }) => (isThere ? [ref] : [])),
+    ...files.filter(({ exists }) => exists).map(({ ref }) => ref),
     ...edits.flatMap(({ before, after }) => [before, after]),
-    ...noteQueries.map(({ ref }) => ref),
+    ...remarkQueries.map(({ ref }) => ref),
   ]
   const { facts } = await readFactsFromHosts(queries, runtime, sessions)
   /** Returns a file's text with secrets redacted: null if the file does not exist, undefined if it could not be read. */
@@ -67,10 +67,10 @@ export async function readCurrentFiles(
     return text === null ? null : undefined
   }
   const contents: { [key: string]: string | null } = {}
-  for (const { key, ref, describe } of noteQueries) {
+  for (const { key, ref, describe } of remarkQueries) {
     const answer = facts.get(factKey(ref))
-    const note = answer === undefined ? '' : describe(answer)
-    if (note !== '') contents[key] = note
+    const remark = answer === undefined ? '' : describe(answer)
+    if (remark !== '') contents[key] = remark
   }
   for (const { step, path, before, after } of edits) {
     const [oldText, newText] = [getText(before), getText(after)]
@@ -78,8 +78,8 @@ export async function readCurrentFiles(
     const mode = formatJsonValue(getProperty(facts.get(factKey(after)), 'mode'))
     contents[step] = diffFileWithSecretsMasked(path, oldText, newText, isOwnerOnlyMode(mode))
   }
-  for (const { ref, name, isThere, isPrivate, after, copy } of files) {
-    const before = isThere ? getText(ref) : null
+  for (const { ref, name, exists, isPrivate, after, copy } of files) {
+    const before = exists ? getText(ref) : null
     if (before === undefined) continue
     if (copy)
       contents[copy.step] = diffFileWithSecretsMasked(copy.path, before, runtime.redact.text(after), false)
@@ -103,7 +103,7 @@ function listPlannedFiles(step: Step, { facts }: Observation, runtime: Runtime):
     return {
       ref: { fact: 'os.filetext', host, args: { path } },
       name: `${host}:${path}`,
-      isThere: !fileStates.includes(null),
+      exists: !fileStates.includes(null),
       isPrivate,
       after: copiedText ?? showValue(op.content),
       ...(copiedText !== undefined && { copy: { step: step.id, path } }),

@@ -43,33 +43,33 @@ export function simulateCustomCommands(
   }
   return {
     taken,
-    simulator(line, host, now) {
+    simulator(line, host, current) {
       const key = commandKey(host, line.argv)
       const run = runs.get(key)
       if (run?.isModelled) {
-        const answer = runFirstMatchingSimulator(simulators, line, host, now)
-        const markDone = (exit: Exit, then: Simulation): Exit => {
-          if (exit.code === 0) then.shared[`own ${run.step.id}`] = true
+        const answer = runFirstMatchingSimulator(simulators, line, host, current)
+        const markDone = (exit: Exit, atExit: Simulation): Exit => {
+          if (exit.code === 0) atExit.shared[doneKey(run.step)] = true
           return exit
         }
         if (answer === undefined) return undefined
-        if (!('finish' in answer)) return markDone(answer, now)
-        return { ...answer, finish: then => markDone(answer.finish(then), then) }
+        if (!('finish' in answer)) return markDone(answer, current)
+        return { ...answer, finish: atExit => markDone(answer.finish(atExit), atExit) }
       }
       if (run !== undefined) {
-        now.shared[`own ${run.step.id}`] = true
+        current.shared[doneKey(run.step)] = true
         // A command that is not simulated may have created a network.
-        now.shared['knowsAllNetworks'] &&= false
-        for (const { host: at, args } of run.step.goal) {
-          const path = getProperty(args, 'path')
-          const on = now.hosts[at]
-          if (typeof path === 'string' && on) on.files[path] ??= { content: '', mode: '0644' }
+        current.shared['knowsAllNetworks'] &&= false
+        for (const goal of run.step.goal) {
+          const path = getProperty(goal.args, 'path')
+          const files = current.hosts[goal.host]?.files
+          if (typeof path === 'string' && files) files[path] ??= { content: '', mode: '0644' }
         }
         return SUCCESS
       }
       const goalCheck = goalChecks.get(key)
       if (goalCheck === undefined) return undefined
-      return goalCheck.step.kind === 'step.waitFor' || now.shared[`own ${goalCheck.step.id}`] === true
+      return goalCheck.step.kind === 'step.waitFor' || current.shared[doneKey(goalCheck.step)] === true
         ? { ...SUCCESS, code: goalCheck.exit, stdout: goalCheck.output }
         : GOAL_NOT_MET
     },
@@ -96,6 +96,8 @@ function listCommandLines(step: Step): readonly (readonly string[])[] {
 function isStringArray(words: unknown): words is readonly string[] {
   return Array.isArray(words) && (words as readonly Value[]).every(word => typeof word === 'string')
 }
+
+const doneKey = ({ id }: Step): string => `own ${id}`
 
 function commandKey(host: string, argv: readonly string[]): string {
   return `${host} ${JSON.stringify(argv)}`

@@ -39,9 +39,8 @@ export async function planAfter(
   const facts = new Map(observed.facts)
   updateFactsAsIfChecksPass(facts, corrections)
   const before = addPlaybookFindings(compilePlanOffline(earlier.topology, earlier.digest, products), earlier)
-  const unverifiable = listChecksOfNewIrreversibleSteps(observed.plan, before.plan).filter(check =>
-    checkHolds(check, facts),
-  )
+  const newChecks = listChecksOfNewIrreversibleSteps(observed.plan, before.plan)
+  const unverifiable = newChecks.filter(check => checkHolds(check, facts))
   for (const check of unverifiable) facts.delete(factKey(check))
   const isCorrected = corrections.length + unverifiable.length > 0
   const plan = isCorrected ? compilePlan(topology, digest, products, facts) : observed.plan

@@ -5,6 +5,7 @@ import type { Io } from '../../adapters/terminal/io.ts'
 import { describeVersion, packageVersion } from '../../adapters/terminal/package.ts'
 import { withoutVolatileOrSecretFacts } from '../../compile/compile.ts'
 import { type Finding, means } from '../../findings/finding.ts'
+import { getOrCompute } from '../../plan/cached.ts'
 import { decodeText } from '../../plan/encoding.ts'
 import type { Paces } from '../../plan/pace.ts'
 import { forecastPlan } from '../../plan/forecast.ts'
@@ -49,10 +50,9 @@ export function buildSavedPlan(
   } = {},
 ): SavedPlan {
   const places = Object.keys(playbook.topology.hosts).flatMap((host): [string, string][] => {
-    const [placed] = playbook.place([
-      { code: 'RB0860', severity: 'note', message: '', path: ['hosts', host] },
-    ])
-    return placed?.place === undefined ? [] : [[host, placed.place]]
+    const dummyFinding: Finding = { code: 'RB0860', severity: 'note', message: '', path: ['hosts', host] }
+    const place = playbook.place([dummyFinding])[0]?.place
+    return place === undefined ? [] : [[host, place]]
   })
   return createSavedPlan({
     tool: packageVersion(),
@@ -79,9 +79,7 @@ export function buildSavedPlan(
 const reportCache = new WeakMap<SavedPlan, PlanReport>()
 
 export function getPlanReport(saved: SavedPlan): PlanReport {
-  const report = reportCache.get(saved) ?? buildPlanReport(saved)
-  reportCache.set(saved, report)
-  return report
+  return getOrCompute(reportCache, saved, () => buildPlanReport(saved))
 }
 
 function buildPlanReport(saved: SavedPlan): PlanReport {

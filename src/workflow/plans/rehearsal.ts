@@ -24,6 +24,7 @@ import { rehearse } from '../../simulator/rehearse.ts'
 import type { Simulation } from '../../simulator/simulation.ts'
 import { UndisturbedRunError } from '../../simulator/trials.ts'
 import { describeFailure, getFailureOutputTail } from '../../views/failure.ts'
+import { joinFirstNames } from '../../views/lists.ts'
 import { indexFactDefinitions } from '../observe/connect.ts'
 import { excludeHosts } from '../observe/excludeHosts.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
@@ -73,10 +74,8 @@ export async function createSimulatedHosts(
   const simulation = { ...earlierSimulation, hosts: { ...bareSimulation.hosts, ...earlierSimulation.hosts } }
   if (earlierPlaybook.topology.stacks) simulation.shared['hasUnknownLabels'] = true
   const { plan } = await planAgainstSimulatedHosts(earlierPlaybook, simulation)
-  return {
-    from: `what ${earlierPlaybook.file} leaves`,
-    ...(await applyEarlierPlaybook(earlierPlaybook, plan, simulation)),
-  }
+  const applied = await applyEarlierPlaybook(earlierPlaybook, plan, simulation)
+  return { from: `what ${earlierPlaybook.file} leaves`, ...applied }
 }
 
 /**
@@ -88,29 +87,23 @@ async function applyEarlierPlaybook(
   plan: Plan,
   bare: Simulation,
 ): Promise<Omit<SimulatedHosts, 'from'>> {
-  const withoutHost = ({ id, host }: Step): string => id.replace(`@${host}`, '')
+  const getIdWithoutHost = ({ id, host }: Step): string => id.replace(`@${host}`, '')
   const skipped = new Set<string>()
-  const isSkipped = (step: Step): boolean => skipped.has(withoutHost(step))
-  const taken = new Set(
-    simulateCustomCommands(plan, createSimulationSetup(playbook, bare).simulators, bare).taken,
-  )
+  const isSkipped = (step: Step): boolean => skipped.has(getIdWithoutHost(step))
+  const unsimulatedIds = new Set(simulateCustomCommands(plan, simulators, bare).taken)
   for (let simulation = bare; ;) {
     const steps = plan.steps.map(step =>
       isSkipped(step) ? { ...step, requires: [], goal: [], run: [] } : step,
     )
-    const ended = await simulateRun(
-      { ...plan, steps },
-      addCustomCommandSimulator(plan, createSimulationSetup(playbook, simulation)).setup,
-      {},
-    )
+    const { setup } = addCustomCommandSimulator(plan, createSimulationSetup(playbook, simulation))
+    const ended = await simulateRun({ ...plan, steps }, setup, {})
     simulation = ended.simulation
     // Delete the records of finished commands from the simulated hosts, so that the next run does not reuse their results.
     for (const host of Object.values(simulation.hosts)) host.jobs = {}
-    if (ended.run.outcome === 'done')
-      return {
-        simulation,
-        assumed: plan.steps.flatMap(step => (isSkipped(step) || taken.has(step.id) ? step.goal : [])),
-      }
+    if (ended.run.outcome === 'done') {
+      const assumedSteps = plan.steps.filter(step => isSkipped(step) || unsimulatedIds.has(step.id))
+      return { simulation, assumed: assumedSteps.flatMap(({ goal }) => goal) }
+    }
     const failureOf = (step: Step) => ended.run.steps.get(step.id)?.failure
     const failed = plan.steps.filter(step => failureOf(step) !== undefined)
     const fatal = failed.find(step => !comesFromPlaybook(step) || isSkipped(step))
@@ -130,7 +123,7 @@ async function applyEarlierPlaybook(
         help,
       )
     }
-    for (const step of failed) skipped.add(withoutHost(step))
+    for (const step of failed) skipped.add(getIdWithoutHost(step))
   }
 }
 
@@ -194,8 +187,9 @@ export async function rehearsePlan(
     const { calls } = result
     const drawPairs: Parameters<typeof simulateFaultCases>[2] = all =>
       generateRandomFaultPairs(all, pairs, createSeededRandom(sampling.seed))
-    const twice = pairs === 0 ? undefined : await simulateFaultCases(plan, setup, drawPairs, reportProgress)
-    const at = ({ at: call, kind }: Fault): string => `${kind} at call ${call + 1} of ${calls}`
+    const pairResult =
+      pairs === 0 ? undefined : await simulateFaultCases(plan, setup, drawPairs, reportProgress)
+    const describeFault = ({ at: call, kind }: Fault): string => `${kind} at call ${call + 1} of ${calls}`
     return {
       from,
       ...(held > 0 && { held }),
@@ -203,21 +197,27 @@ export async function rehearsePlan(
       calls,
       faults: calls * faultKinds.length,
       injected: result.cases,
-      ...(twice && { pairs }),
-      ...((result.cases < calls * faultKinds.length || twice) && { seed: sampling.seed }),
-      inDoubt: result.inDoubt + (twice?.inDoubt ?? 0),
+      ...(pairResult && { pairs }),
+      ...((result.cases < calls * faultKinds.length || pairResult) && { seed: sampling.seed }),
+      inDoubt: result.inDoubt + (pairResult?.inDoubt ?? 0),
       stuck: [
-        ...result.stuck.map(failure => `${at(failure.fault)}: stuck at ${failure.step}: ${failure.why}`),
-        ...(twice?.stuck ?? []),
+        ...result.stuck.map(
+          failure => `${describeFault(failure.fault)}: stuck at ${failure.step}: ${failure.why}`,
+        ),
+        ...(pairResult?.stuck ?? []),
       ],
       diverged: [
-        ...result.diverged.map(failure => `${at(failure.fault)}: ended elsewhere: ${failure.where}`),
-        ...(twice?.diverged ?? []),
+        ...result.diverged.map(
+          failure => `${describeFault(failure.fault)}: ended elsewhere: ${failure.where}`,
+        ),
+        ...(pairResult?.diverged ?? []),
       ],
       wrong: [
         ...result.unfaithful.map(problem => `promised and not seen: ${problem}`),
         ...result.unplanned.map(problem => `not as planned: ${problem}`),
-        ...[...new Set([...result.leaks, ...(twice?.leaks ?? [])])].map(place => `a secret is in ${place}`),
+        ...[...new Set([...result.leaks, ...(pairResult?.leaks ?? [])])].map(
+          place => `a secret is in ${place}`,
+        ),
       ],
     }
   } catch (error) {
@@ -231,11 +231,9 @@ function listPendingStepIds({ plan, facts }: Observation): readonly string[] {
 }
 
 function describeStepDifference(extraSteps: readonly string[], missingSteps: readonly string[]): string {
-  const summarize = (ids: readonly string[]): string =>
-    `${ids.slice(0, 3).join(', ')}${ids.length > 3 ? ` and ${ids.length - 3} more` : ''}`
   return [
-    ...(extraSteps.length === 0 ? [] : [`${summarize(extraSteps)} would run too`]),
-    ...(missingSteps.length === 0 ? [] : [`${summarize(missingSteps)} would not run`]),
+    ...(extraSteps.length === 0 ? [] : [`${joinFirstNames(extraSteps, 3)} would run too`]),
+    ...(missingSteps.length === 0 ? [] : [`${joinFirstNames(missingSteps, 3)} would not run`]),
   ].join(', and ')
 }
 

@@ -37,9 +37,8 @@ export interface Snapshot {
 export function serializeSnapshot(observation: Observation, at: string): string {
   const facts = withoutVolatileOrSecretFacts(products, observation.facts)
   const factsByKey = Object.fromEntries(facts)
-  const volatileFacts = [...withoutSecretFacts(products, observation.facts)].filter(
-    ([key]) => !facts.has(key),
-  )
+  const nonSecretFacts = withoutSecretFacts(products, observation.facts)
+  const volatileFacts = [...nonSecretFacts].filter(([key]) => !facts.has(key))
   const snapshot: Snapshot = {
     format: 'runbook.facts/1',
     digest: digest(factsByKey),

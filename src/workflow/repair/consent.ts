@@ -51,12 +51,10 @@ export async function requireConsent(
       : []
   const current = { ...stage, givesUp: [...(stage.givesUp ?? []), ...removedHosts] }
   const stages = !io.interactive && needsConsentToLoss(current, consent) ? [current, ...foreseen] : [current]
-  const hosts = [...new Set(stages.flatMap(({ givesUp = [] }) => givesUp))].filter(
-    host => !consent.givenUp.includes(host),
-  )
-  const backupNames = [
-    ...new Set(stages.flatMap(({ repair }) => (repair.verb === 'restore' ? repair.set : []))),
-  ].filter(name => !consent.backupNames.includes(name))
+  const hostsAtStake = new Set(stages.flatMap(({ givesUp = [] }) => givesUp))
+  const hosts = [...hostsAtStake].filter(host => !consent.givenUp.includes(host))
+  const backups = new Set(stages.flatMap(({ repair }) => (repair.verb === 'restore' ? repair.set : [])))
+  const backupNames = [...backups].filter(name => !consent.backupNames.includes(name))
   const restores = backupNames.map(name => describeRestore(name, report))
   const releases = report?.findings.filter(({ finding }) => means(finding, 'releaseLost')) ?? []
   if (restores.length > 0) restores.push(...releases.map(one => `A release is lost: ${one.finding.message}`))

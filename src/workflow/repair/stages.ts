@@ -12,10 +12,11 @@ export const MOST_STAGES = 12
 
 /** Lists the stages that would be accepted now, most urgent first. */
 export function listStages(report: StatusReport): readonly Stage[] {
-  const stages = report.advice.flatMap(({ repair, ...advice }) =>
-    repair && isStage(repair) ? { ...advice, repair } : [],
-  )
-  return stages.length > 0 ? stages : planAbandonment(report)
+  const automaticRepairs = report.advice.flatMap(({ repair, ...advice }) => {
+    const canRunAutomatically = repair !== undefined && isStage(repair)
+    return canRunAutomatically ? { ...advice, repair } : []
+  })
+  return automaticRepairs.length > 0 ? automaticRepairs : planClosingOfUnfinishedApply(report)
 }
 
 /** Lists the first stage, and the later ones that cost a host or data. Other recipes mostly have nothing left to do by then. */
@@ -25,13 +26,15 @@ export function listForeseenStages(report: StatusReport): readonly Stage[] {
 }
 
 /** Abandons an unfinished `apply`, whose rest may change healthy members. */
-function planAbandonment({ run, advice: [advice] }: StatusReport): readonly Stage[] {
-  const repair = advice?.repair
-  if (!run || repair?.verb !== 'windUp' || repair.by !== 'apply' || repair.command.verb !== 'resume')
-    return []
+function planClosingOfUnfinishedApply({ run, advice }: StatusReport): readonly Stage[] {
+  const repair = advice[0]?.repair
+  const concernsUnfinishedRun = repair?.verb === 'windUp'
+  if (!run || !concernsUnfinishedRun) return []
+  const { by: interruptedCommand, command: advisedCommand } = repair
+  if (interruptedCommand !== 'apply' || advisedCommand.verb !== 'resume') return []
   if (run.state === 'finished') return [{ say: `let run ${run.id} release its hosts`, repair }]
   const say = `abandon run ${run.id}, an apply. Nothing is undone, and the rest of its changes waits for the next apply`
-  return [{ say, repair: { ...repair, command: { ...repair.command, verb: 'abandon' } } }]
+  return [{ say, repair: { ...repair, command: { ...advisedCommand, verb: 'abandon' } } }]
 }
 
 /** Identifies a stage together with the state that called for it. If both come again, the stage has changed nothing. */
@@ -46,12 +49,13 @@ export function identifySetback({ repair }: Stage, { data }: StatusReport): stri
 }
 
 /** True if all is well, apart from a backup that is due and from hosts that were given up. */
-export function isRepaired(report: StatusReport, givenUp: readonly HostName[]): boolean {
+export function isRepaired(report: StatusReport, decommissionedHosts: readonly HostName[]): boolean {
   const { verdict, unreachable, advice, run } = report
   if (run || (verdict !== 'ok' && verdict !== 'at risk')) return false
   const silentHosts = Object.keys(unreachable)
-  if (silentHosts.length > 0) return silentHosts.every(host => givenUp.includes(host))
-  return verdict === 'ok' || advice[0]?.repair?.verb === 'backup create'
+  if (silentHosts.length > 0) return silentHosts.every(host => decommissionedHosts.includes(host))
+  const onlyLacksBackup = advice[0]?.repair?.verb === 'backup create'
+  return verdict === 'ok' || onlyLacksBackup
 }
 
 /** False if the cluster is unwell and no command helps, which may pass: members elect a leader, or start their tasks. */

@@ -26,8 +26,8 @@ export function answerOpenQuestions(runtime: Runtime, run: StoredRun, answer: 'y
       const index = open.indexOf(runtime.redact.text(question))
       if (index < 0) return runtime.ask(question, schema, cancel)
       open.splice(index, 1)
-      const yes = getProperty(schema, 'type') === 'boolean' || 'yes'
-      return Promise.resolve({ by: localUserName(), answer: answer === 'yes' && yes })
+      const affirmative = getProperty(schema, 'type') === 'boolean' ? true : 'yes'
+      return Promise.resolve({ by: localUserName(), answer: answer === 'yes' ? affirmative : false })
     },
   }
 }

@@ -1,17 +1,21 @@
+import { groupByKey } from '../../plan/collections.ts'
 import type { Facts } from '../../plan/fact.ts'
-import { diffFacts, formatFactChange } from '../../plan/factChanges.ts'
+import { diffFacts, type FactChange, formatFactChange } from '../../plan/factChanges.ts'
 import { limitLines } from '../../views/lists.ts'
 
 /** Lists changed facts by host. If some must be left out, the facts take turns, so that many effects do not hide their cause. */
 export function formatChangedFacts(before: Facts, after: Facts): readonly string[] {
-  const counts = new Map<string, number>()
-  const changes = diffFacts(before, after).map(change => {
-    const [fact = ''] = change.question.split(' ')
-    const turn = counts.get(fact) ?? 0
-    counts.set(fact, turn + 1)
-    return { turn, line: `  ${formatFactChange(change)}` }
-  })
-  const byHost = changes.map(({ line }) => line)
-  if (limitLines(byHost) === byHost) return byHost
-  return limitLines(changes.sort((a, b) => a.turn - b.turn).map(({ line }) => line))
+  const changes = diffFacts(before, after)
+  const formatLine = (change: FactChange): string => `  ${formatFactChange(change)}`
+  const allLines = changes.map(formatLine)
+  const fitsWithoutTruncation = limitLines(allLines) === allLines
+  return fitsWithoutTruncation ? allLines : limitLines(interleaveByFactName(changes).map(formatLine))
+}
+
+function interleaveByFactName(changes: readonly FactChange[]): readonly FactChange[] {
+  const groups = groupByKey(changes, ({ question }) => question.split(' ')[0] ?? '')
+  const ranks = new Map(
+    [...groups.values()].flatMap(group => group.map((change, rank) => [change, rank] as const)),
+  )
+  return changes.toSorted((a, b) => (ranks.get(a) ?? 0) - (ranks.get(b) ?? 0))
 }

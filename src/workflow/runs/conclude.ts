@@ -5,7 +5,7 @@ import type { Io } from '../../adapters/terminal/io.ts'
 import { RECIPES_THAT_MAY_LOSE_IMAGES } from '../../diagnosis/recipeName.ts'
 import { Unreachable } from '../../hosts/session.ts'
 import { isUndo } from '../../plan/reversible.ts'
-import type { Plan } from '../../plan/step.ts'
+import type { Plan, Step } from '../../plan/step.ts'
 import { listRegistryAccesses } from '../../products/inventory/facts.ts'
 import { findDownloadedFile } from '../../products/backupSets/snapshot.ts'
 import { readBaseline } from '../observe/appliedPlaybook.ts'
@@ -14,13 +14,13 @@ import { getWithoutAndOnlyFlagValues } from '../observe/onlyFlag.ts'
 import {
   readRunJournal,
   type RunOrigin,
-  type StoredRun,
+  type StartedRun,
   suggestCommandAfterRollback,
   suggestCommandAfterRun,
 } from './runFolder.ts'
 
 /** A mark for lost data ends when its volume or service is restored whole. */
-const KINDS_THAT_END_NO_MARK = ['restore.path', 'restore.repository', 'restore.images']
+const PARTIAL_RESTORE_KINDS = ['restore.path', 'restore.repository', 'restore.images']
 
 /** Reminders for users after a restore, by the kind of step. */
 const REMINDERS = new Map([
@@ -29,15 +29,12 @@ const REMINDERS = new Map([
 ])
 
 /** Reads the journal, as an earlier attempt of a resumed run may have done the step. */
-function listReminders({ at, plan }: Pick<StoredRun, 'at' | 'plan'>): readonly string[] {
-  if (!plan.steps.some(({ kind }) => REMINDERS.has(kind))) return []
+function listReminders({ at, plan }: Pick<StartedRun, 'at' | 'plan'>): readonly string[] {
+  const stepsWithReminder = plan.steps.filter(({ kind }) => REMINDERS.has(kind))
+  if (stepsWithReminder.length === 0) return []
   const { events } = readRunJournal(at)
-  const hasRun = (id: string): boolean =>
-    events.some(event => event.kind === 'op-started' && event.step === id)
-  return plan.steps.flatMap(({ id, kind }) => {
-    const reminder = REMINDERS.get(kind)
-    return reminder !== undefined && hasRun(id) ? [reminder] : []
-  })
+  const hasRun = ({ id }: Step) => events.some(event => event.kind === 'op-started' && event.step === id)
+  return stepsWithReminder.filter(hasRun).flatMap(({ kind }) => REMINDERS.get(kind) ?? [])
 }
 
 function mayLoseImages({ by: command }: RunOrigin): boolean {
@@ -56,10 +53,7 @@ export function suggestCommandInSummary(origin: RunOrigin, plan: Plan): string {
  * Looks at the result of a run whose steps have all ended well: the images after a restore or recovery, each new backup, and a trial.
  * @throws CommandError 'failed' if images are missing, or a trial has failed
  */
-export async function concludeRun(
-  { at, origin, plan }: Pick<StoredRun, 'at' | 'origin' | 'plan'>,
-  io: Io,
-): Promise<void> {
+export async function concludeRun({ at, origin, plan }: StartedRun, io: Io): Promise<void> {
   const { by } = origin
   const isCurrentFolder = resolve(io.cwd, origin.named) === origin.playbook
   const file = isCurrentFolder ? origin.named : origin.playbook
@@ -78,7 +72,7 @@ export async function concludeRun(
     const skippedHosts = plan.without?.hosts ?? []
     io.err(`${await checkRestoredRepository(file, by.set, by.only.repository, skippedHosts, io)}\n`)
   }
-  const dataSteps = plan.steps.filter(({ kind }) => !KINDS_THAT_END_NO_MARK.includes(kind))
+  const dataSteps = plan.steps.filter(({ kind }) => !PARTIAL_RESTORE_KINDS.includes(kind))
   const restoredFiles = dataSteps.flatMap(({ run }) => run.flatMap(op => findDownloadedFile(op) ?? []))
   if (!mayLoseImages(origin) && restoredFiles.length === 0) return
   const playbook = await loadValidPlaybook(file, { ...io, err: () => undefined }, false, without).catch(
@@ -104,16 +98,16 @@ export async function concludeRun(
     const baseline = await readBaseline(playbook, io)
     io.err(`${await compareRegistryWithBackup(baseline, restoredBackup, io, isDtrPostponed)}\n`)
   }
-  const laterSet =
+  const laterBackup =
     by?.verb === 'restore' && playbook?.topology.registry && (await findLaterBackup(file, by.set, io))
-  if (laterSet)
+  if (laterBackup)
     io.err(
-      `Set ${laterSet} was made after a loss, and may have images that were pushed since. Add them too.\n`,
+      `Set ${laterBackup} was made after a loss, and may have images that were pushed since. Add them too.\n`,
     )
-  const next = laterSet
-    ? formatCommand({ verb: 'restore', file, flags: { backup: laterSet } })
+  const next = laterBackup
+    ? formatCommand({ verb: 'restore', file, flags: { backup: laterBackup } })
     : suggestCommandAfterRun(origin)
-  if (laterSet || !io.isStage) io.err(`next: ${next}\n`)
+  if (laterBackup || !io.isStage) io.err(`next: ${next}\n`)
 }
 
 /** This is only advice, so a store that cannot be opened here does not fail the run. */

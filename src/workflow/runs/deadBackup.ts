@@ -12,24 +12,27 @@ export function findDeadBackup(error: unknown, { name, backup }: Topology, runsD
   const { holder, state } = error instanceof HostLocked ? error.lease : {}
   if (holder?.name !== name || !listRunIds(runsDir).includes(holder.run)) return undefined
   const run = loadRun(runsDir, holder.run)
-  const { by } = run.origin
-  const mayStillRun =
-    holder.process.table === currentProcessId().table && run.past.events.at(-1)?.kind !== 'run-ended'
+  const { by: command } = run.origin
+  const ranOnThisMachine = holder.process.table === currentProcessId().table
+  const mayStillRun = ranOnThisMachine && run.past.events.at(-1)?.kind !== 'run-ended'
   const isDead = hasHolderExited(holder) || (state === 'interrupted' && !mayStillRun)
-  if (!isDead || by?.verb !== 'backup') return undefined
+  if (!isDead || command?.verb !== 'backup') return undefined
   // A trial stops nothing, and the next one removes its copy.
-  const isHarmless = by.trial ? backup?.isTried : !mayHaveLeftStopped(run)
-  return isHarmless ? { run: holder.run, set: by.set } : undefined
+  const nextTestRestoreWillCleanUp = backup?.isTried
+  const isSafeToTakeOver = command.trial ? nextTestRestoreWillCleanUp : !mayHaveLeftServiceStopped(run)
+  return isSafeToTakeOver ? { run: holder.run, set: command.set } : undefined
 }
 
 /** A step that stops something starts it again before it uploads its archive. What a snapshot command does is unknown. */
-function mayHaveLeftStopped(run: StoredRun): boolean {
+function mayHaveLeftServiceStopped(run: StoredRun): boolean {
   const journal = replayJournal(run)
-  const isCutShort = ({ id, run: ops }: Step): boolean => {
-    const { state, touched, sent, open = -1, ended = [] } = journal.steps.get(id) ?? {}
-    const hasReachedUpload = [open, ...ended].some(index => 'keep' in (ops[index] ?? {}))
-    return state !== 'done' && (touched === true || sent === true) && !hasReachedUpload
+  const mayHaveDiedBeforeRestart = ({ id, run: ops }: Step): boolean => {
+    const { state, touched, sent, open: runningOp = -1, ended: endedOps = [] } = journal.steps.get(id) ?? {}
+    const mayHaveReachedHost = touched === true || sent === true
+    const isUploadAfterRestart = (opIndex: number): boolean => 'keep' in (ops[opIndex] ?? {})
+    return state !== 'done' && mayHaveReachedHost && ![runningOp, ...endedOps].some(isUploadAfterRestart)
   }
-  const stopping = run.plan.steps.filter(({ risk, inDoubt }) => risk === 'interrupts' || inDoubt === 'ask')
-  return stopping.some(isCutShort) || findDueCleanup(run.plan, journal).steps.length > 0
+  const mayStopService = ({ risk, inDoubt }: Step): boolean => risk === 'interrupts' || inDoubt === 'ask'
+  const stoppingSteps = run.plan.steps.filter(mayStopService)
+  return stoppingSteps.some(mayHaveDiedBeforeRestart) || findDueCleanup(run.plan, journal).steps.length > 0
 }

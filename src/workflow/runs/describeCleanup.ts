@@ -15,16 +15,9 @@ export function describeCleanup(rawPlan: Plan, run: Run): readonly string[] {
     const names = groupSteps(plan, steps).map(({ title, hosts }) => `${title} on ${hosts}`)
     return names.length === 0 ? [] : [`${label}: ${names.join('; ')}`]
   }
-  return [
-    ...describe(
-      'cleaned up',
-      plan.steps.filter(step => started.has(step.id) && isDone(step)),
-    ),
-    ...describe(
-      'not cleaned up',
-      plan.steps.filter(step => due.has(step) || (started.has(step.id) && !isDone(step))),
-    ),
-  ]
+  const finished = plan.steps.filter(step => started.has(step.id) && isDone(step))
+  const pending = plan.steps.filter(step => due.has(step) || (started.has(step.id) && !isDone(step)))
+  return [...describe('cleaned up', finished), ...describe('not cleaned up', pending)]
 }
 
 /** Names the commands that remove what an abandoned trial has left: its copy of a service, which goes on running, and its files. */
@@ -33,11 +26,11 @@ export function describeTrialLeftovers(rawPlan: Plan, run: Run): readonly string
   const discards = steps.filter(({ kind }) => kind === 'volume.discard')
   const scriptCalls = discards.flatMap(step => step.run).filter(op => 'exec' in op)
   return scriptCalls.flatMap(({ exec, on }) => {
-    const [, , , script, serviceOrVolume, archive = ''] = exec.argv as readonly string[]
-    const nameLoader = `loader=runbook-loader-$(echo ${serviceOrVolume} | cksum | cut -d ' ' -f 1)`
-    if (script === 'runbook-volume-unload')
-      return `to end the trial's server, run on ${on}: ${nameLoader}; docker service rm $loader; sleep 15; docker network rm $loader`
-    if (script !== 'runbook-volume-discard') return []
+    const [_sh, _dashC, _source, scriptName, serviceOrVolume, archive = ''] = exec.argv as readonly string[]
+    const setTrialServiceName = `loader=runbook-loader-$(echo ${serviceOrVolume} | cksum | cut -d ' ' -f 1)`
+    if (scriptName === 'runbook-volume-unload')
+      return `to end the trial's server, run on ${on}: ${setTrialServiceName}; docker service rm $loader; sleep 15; docker network rm $loader`
+    if (scriptName !== 'runbook-volume-discard') return []
     return `to remove the trial's files, run on ${on}: docker volume rm ${serviceOrVolume}; rm -r ${posix.dirname(archive)}`
   })
 }

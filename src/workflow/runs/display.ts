@@ -37,6 +37,8 @@ export interface DisplayFlags {
   readonly yesName?: string
 }
 
+type CatchErrors = (action: () => void) => void
+
 const TICK_MS = 100
 /** The file in a run's folder that holds the complete log, including the details that the short log omits. */
 const FULL_LOG = 'output.log'
@@ -62,7 +64,7 @@ export function renderPlanBeforeRun(
 export async function openDisplay(job: JournaledRun): Promise<Display> {
   const { plan, at, past, runtime, io } = job
   let firstError: string | undefined
-  const safely = (action: () => void): void => {
+  const safely: CatchErrors = action => {
     try {
       action()
     } catch (error) {
@@ -70,12 +72,8 @@ export async function openDisplay(job: JournaledRun): Promise<Display> {
     }
   }
   const reattached = past ? listOpenCommands({ at, plan, past }).map(({ step }) => step.id) : []
-  const view = withHangHints(
-    await createRunView(job, safely),
-    plan,
-    formatRunArgument(at, io.cwd),
-    reattached,
-  )
+  const baseView = await createRunView(job, safely)
+  const view = withHangHints(baseView, plan, formatRunArgument(at, io.cwd), reattached)
   const timer = setInterval(() => safely(() => view.tick(runtime.clock.now())), TICK_MS)
   return {
     // Redact secrets again after sanitizing, because removing escape sequences can join the pieces of a secret.
@@ -92,18 +90,12 @@ export async function openDisplay(job: JournaledRun): Promise<Display> {
   }
 }
 
-async function createRunView(job: JournaledRun, catchErrors: (action: () => void) => void): Promise<View> {
+async function createRunView(job: JournaledRun, safely: CatchErrors): Promise<View> {
   const { plan, past, output, runtime, io } = job
-  if (output === 'json')
-    return createJsonLinesView(
-      coalesceWrites(text => catchErrors(() => io.out(text))),
-      io.err,
-    )
+  if (output === 'json') return createJsonLinesView(coalesceWrites(io.out, safely), io.err)
   if (output === 'plain' || io.terminal === undefined) {
-    const write = coalesceWrites(text => catchErrors(() => io.err(text)))
-    return job.verbose === true
-      ? createLogView(plan, write, runtime.facts)
-      : openShortLog(job, write, catchErrors)
+    const write = coalesceWrites(io.err, safely)
+    return job.verbose === true ? createLogView(plan, write, runtime.facts) : openShortLog(job, write, safely)
   }
   const { createProgressView } = await import('../../views/progress.ts')
   return createProgressView(plan, io.terminal, listStepsThatStayDone(past?.events), runtime.facts)
@@ -129,10 +121,10 @@ function listStepsThatStayDone(events: readonly Event[] = []) {
 function openShortLog(
   { plan, at, past, report, runtime, io }: JournaledRun,
   write: (text: string) => void,
-  safely: (action: () => void) => void,
+  safely: CatchErrors,
 ): View {
   const path = join(at.folder, FULL_LOG)
-  const append = coalesceWrites(text => safely(() => appendFileSync(path, text, { mode: 0o600 })))
+  const append = coalesceWrites(text => appendFileSync(path, text, { mode: 0o600 }), safely)
   if (report !== undefined && countPendingSteps(report) > 0) append(`${renderPlanText(report)}\n`)
   const full = createLogView(plan, append, runtime.facts)
   const short = createShortLogView(plan, {
@@ -157,12 +149,12 @@ function openShortLog(
 }
 
 /** Joins the writes of one event-loop tick into a single write, because many steps can finish at once. */
-function coalesceWrites(write: (text: string) => void): (text: string) => void {
+function coalesceWrites(write: (text: string) => void, safely: CatchErrors): (text: string) => void {
   let buffered = ''
   const flush = (): void => {
     const text = buffered
     buffered = ''
-    write(text)
+    safely(() => write(text))
   }
   return text => {
     if (buffered === '') queueMicrotask(flush)

@@ -15,9 +15,9 @@ import type { Sessions } from '../../run/runtime.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { openHostSessions } from '../observe/hostSessions.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../observe/load.ts'
-import { listWork } from './fetchedWork.ts'
+import { describeCommandsForReview } from './fetchedWork.ts'
 import { isExecId } from './lock.ts'
-import { storeFetchedRun, type RunOrigin, type StoredRun, loadRun } from './runFolder.ts'
+import { storeFetchedRun, type PlanWithOrigin, type RunOrigin, type StoredRun, loadRun } from './runFolder.ts'
 
 /** Loads a playbook and opens sessions to its hosts, without reading any facts. */
 export async function connectToPlaybookHosts(
@@ -92,7 +92,7 @@ async function downloadRun(host: string, id: string, sessions: Sessions): Promis
 class IncompleteCopy extends Error {}
 
 /** @throws Error if a part of the copy is malformed, or does not fit the others */
-function parseRun(id: string, { plan: planFile, run: runFile, journal }: RunCopy) {
+function parseAndValidateRun(id: string, { plan: planFile, run: runFile, journal }: RunCopy) {
   const parse = (part: string, kind: StoredKind, text: string): unknown => {
     const { content, problem } = parseStored(kind, text, MAX_RUN_CHARACTERS)
     if (problem === undefined) return content
@@ -104,34 +104,38 @@ function parseRun(id: string, { plan: planFile, run: runFile, journal }: RunCopy
   const origin = parse('run', 'runOrigin', runFile.toString()) as RunOrigin
   const completeLines = journal.toString().split('\n').slice(0, -1)
   const events = completeLines.map(line => parse('journal', 'runEvent', line) as Event)
-  // Both throw for what no schema can tell, such as an impossible order of events.
-  applyEvents(createRunState(id, plan, planDigest(plan)), events)
-  listWork({ plan, origin }, plan.steps)
+  throwUnlessReplayableAndPrintable(id, { plan, origin }, events)
   return { plan, origin, journal }
+}
+
+/** Throws for what no schema can tell, such as an impossible order of events. */
+function throwUnlessReplayableAndPrintable(id: string, run: PlanWithOrigin, events: readonly Event[]): void {
+  applyEvents(createRunState(id, run.plan, planDigest(run.plan)), events)
+  describeCommandsForReview(run, run.plan.steps)
 }
 
 /** Downloads the run that last locked a host, or else the host's newest run of this playbook. */
 export async function fetchRun(
-  named: string,
+  fromHost: string,
   playbook: ValidPlaybook,
   sessions: Sessions,
   runsDir: string,
 ): Promise<{ readonly id: string; readonly host: string }> {
   const { file } = playbook
   const { hosts, name } = playbook.topology
-  if (!Object.hasOwn(hosts, named))
+  if (!Object.hasOwn(hosts, fromHost))
     throw new CommandError(
       'usage',
-      `${file} has no host '${named}'`,
+      `${file} has no host '${fromHost}'`,
       `its hosts: ${Object.keys(hosts).join(', ')}`,
     )
   const otherNames = new Set<string>()
   let damaged: { readonly id: string; readonly exit: ExitName; readonly message: string } | undefined
   try {
-    for await (const [host, id] of listJournalCopies(named, playbook, sessions)) {
+    for await (const [host, id] of listJournalCopies(fromHost, playbook, sessions)) {
       // After finding a damaged copy of a run, try only other copies of the same run, never an older run.
       if (damaged && damaged.id !== id) break
-      const noteDamage = (exit: ExitName) => (error: unknown) => {
+      const rememberDamage = (exit: ExitName) => (error: unknown) => {
         if (error instanceof Unreachable) throw error
         const state = error instanceof IncompleteCopy ? 'incomplete' : 'damaged'
         const message = sanitizeOutput(`the copy of run ${id} on ${host} is ${state}: ${errorMessage(error)}`)
@@ -140,9 +144,9 @@ export async function fetchRun(
       }
       // A copy that was changed is refused, like a changed run on this machine.
       const copy = await downloadRun(host, id, sessions)
-        .catch(noteDamage('invalid'))
-        .then(files => files && parseRun(id, files))
-        .catch(noteDamage('refused'))
+        .catch(rememberDamage('invalid'))
+        .then(files => files && parseAndValidateRun(id, files))
+        .catch(rememberDamage('refused'))
       if (!copy) continue
       if (copy.plan.name !== name) {
         otherNames.add(copy.plan.name)
@@ -172,12 +176,12 @@ export async function fetchRun(
   if (otherNames.size > 0)
     throw new CommandError(
       'usage',
-      sanitizeOutput(`${named} keeps no run of ${name}, only runs of ${[...otherNames].join(', ')}`),
+      sanitizeOutput(`${fromHost} keeps no run of ${name}, only runs of ${[...otherNames].join(', ')}`),
       'if you changed `name:` in the playbook, restore the old name and try again; otherwise this playbook belongs to another cluster',
     )
   throw new CommandError(
     'usage',
-    `${named} keeps no run of ${name}`,
+    `${fromHost} keeps no run of ${name}`,
     `two hosts have a copy of each run: the first host by name, and the next host (in another site, if there is one); try the other one. ${withoutCopy}`,
   )
 }

@@ -6,7 +6,7 @@ import { groupByKey } from '../../plan/collections.ts'
 import { showOp } from '../../plan/show.ts'
 import type { FactRef, Step } from '../../plan/step.ts'
 import { escapeToOneLine } from '../../plan/visible.ts'
-import type { StoredRun } from './runFolder.ts'
+import type { PlanWithOrigin, StoredRun } from './runFolder.ts'
 
 type Work = readonly Pick<Step, 'host' | 'run'>[]
 
@@ -18,29 +18,30 @@ function listQueries(value: unknown): readonly FactRef[] {
 }
 
 /** Lists the flags of a run, the queries of its plan that have arguments, and the ops of these steps. Each names its hosts. */
-export function listWork({ plan, origin }: Pick<StoredRun, 'plan' | 'origin'>, steps: Work) {
+export function describeCommandsForReview({ plan, origin }: PlanWithOrigin, stepsToRun: Work) {
   const queries = listQueries([plan.steps, plan.quorums, origin.inputs]).flatMap(({ fact, host, args }) =>
     args === undefined ? [] : { host, text: `query ${fact} ${canonicalJson(args)}` },
   )
-  const ops = steps.flatMap(({ host, run }) =>
+  const ops = stepsToRun.flatMap(({ host, run }) =>
     run.flatMap(op => {
       // `showOp` leaves out what a file gets, and how a store or registry is logged in to.
       const text = 'exec' in op ? showOp(op) : canonicalJson(op)
       return 'await' in op ? [] : { host: ('on' in op ? op.on : undefined) ?? host, text }
     }),
   )
-  const onHosts = [...groupByKey([...queries, ...ops], ({ text }) => text)].map(
+  const linesWithHosts = [...groupByKey([...queries, ...ops], ({ text }) => text)].map(
     ([text, uses]) => `${[...new Set(uses.map(({ host }) => host))].join(', ')}: ${text}`,
   )
-  const flags = (origin.set ?? []).map(assignment => `--set ${assignment}`)
-  return [...(origin.by ? [`made by ${canonicalJson(origin.by)}`] : []), ...flags, ...onHosts]
+  const originLines = origin.by ? [`made by ${canonicalJson(origin.by)}`] : []
+  const flagLines = (origin.set ?? []).map(assignment => `--set ${assignment}`)
+  return [...originLines, ...flagLines, ...linesWithHosts]
 }
 
 /** Shows what a fetched run would send, and asks at a terminal. A script goes on, as it did in earlier versions. */
 export async function confirmFetchedWork(run: StoredRun, steps: Work, isConfirmed: boolean, io: Io) {
   const { from } = run.origin.fetched ?? {}
   if (from === undefined) return
-  const lines = listWork(run, steps).map(line => `  ${escapeToOneLine(line)}\n`)
+  const lines = describeCommandsForReview(run, steps).map(line => `  ${escapeToOneLine(line)}\n`)
   io.err(lines.join(''))
   io.err(`These commands come from the copy of run ${run.at.id} on ${from}, not from the playbook.\n`)
   if (isConfirmed || !io.interactive) return

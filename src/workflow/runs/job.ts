@@ -49,7 +49,6 @@ export interface JournaledRun {
   readonly guard?: LeaseHooks
 }
 
-/** Callbacks that renew a run's host locks and copy its journal to the hosts. */
 export interface LeaseHooks {
   /** Renews the host locks. If the lock on a host was lost, returns that host's name. */
   readonly renewLocks: () => Promise<string | undefined>

@@ -26,7 +26,7 @@ import type { Sessions } from '../../run/runtime.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { formatDuration } from '../../views/layout.ts'
 import { connectToRunHosts } from './reconnect.ts'
-import type { StoredRun } from './runFolder.ts'
+import type { StartedRun } from './runFolder.ts'
 
 export type ControllerIdentity = Pick<Holder, 'who' | 'from' | 'ci' | 'process'>
 
@@ -119,6 +119,12 @@ export function createFreezeExemption(run: Pick<LockOptions, 'despiteFreeze' | '
     run.despiteFreeze !== undefined || (run.backup === true && freeze.allows?.includes('backup') === true)
 }
 
+export function listLocksInSnapshot(snapshot: LeaseSnapshot | undefined): readonly HostLease[] {
+  return [...(snapshot?.leases ?? [])]
+    .map(([host, status]) => deriveLeaseStateFromStatus(host, status))
+    .filter(({ state }) => state !== 'free')
+}
+
 /**
  * Lists the playbook's runs whose lock is left only on hosts that have lost their role. Such a host was away when its run
  * released the others. `status` does not ask it, so nothing would ever lead to the release of that lock.
@@ -128,9 +134,7 @@ export function listRunsLeftOnFormerHosts(
   snapshot: LeaseSnapshot | undefined,
 ): readonly string[] {
   const inUse = usedHosts(topology)
-  const locks = [...(snapshot?.leases ?? [])]
-    .map(([host, status]) => deriveLeaseStateFromStatus(host, status))
-    .filter(({ state }) => state !== 'free')
+  const locks = listLocksInSnapshot(snapshot)
   const isLeftOver = ({ host, state, holder }: HostLease): boolean =>
     state === 'interrupted' && holder?.name === topology.name && !inUse.includes(host)
   const runs = new Set(locks.map(({ holder }) => holder?.run ?? ''))
@@ -148,20 +152,7 @@ export async function requireUnlocked(
   requireNoBlockingLease(leases, replacedRunIds, mayIgnoreFreeze)
 }
 
-export function requireUnlockedInLeaseSnapshot(
-  hosts: readonly HostName[],
-  { leases }: LeaseSnapshot,
-  replacedRunIds: readonly string[] = [],
-  mayIgnoreFreeze?: TakeLeaseOptions['mayBypassFreeze'],
-): void {
-  const states = hosts.flatMap(host => {
-    const lease = leases.get(host)
-    return lease === undefined ? [] : [deriveLeaseStateFromStatus(host, lease)]
-  })
-  requireNoBlockingLease(states, replacedRunIds, mayIgnoreFreeze)
-}
-
-function requireNoBlockingLease(
+export function requireNoBlockingLease(
   states: readonly HostLease[],
   replacedRunIds: readonly string[],
   mayIgnoreFreeze: TakeLeaseOptions['mayBypassFreeze'],
@@ -262,7 +253,7 @@ export function formatLease({ host, state, holder, ageSeconds, leftSeconds }: Ho
  * @param hosts by default all hosts of the plan
  */
 export async function releaseRun(
-  { at, plan, origin }: Pick<StoredRun, 'at' | 'plan' | 'origin'>,
+  { at, plan, origin }: StartedRun,
   result: string,
   io: Io,
   hosts?: readonly HostName[],
@@ -284,9 +275,7 @@ export async function releaseLocks(
 ): Promise<{ readonly freed: number; readonly untold: readonly Unreachable[] }> {
   const { leases, unreachable } = await readLeases(hosts, sessions)
   const runLeases = leases.filter(lease => lease.holder?.run === run && lease.state !== 'free')
-  const alive = runLeases.find(
-    lease => lease.state === 'held' && lease.holder !== undefined && !hasHolderExited(lease.holder),
-  )
+  const alive = runLeases.find(({ state, holder }) => state === 'held' && holder && !hasHolderExited(holder))
   if (alive) {
     const help = 'stop that run first, or wait until its lock expires'
     throw new CommandError(

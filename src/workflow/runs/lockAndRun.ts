@@ -9,13 +9,12 @@ import { type WorkChange, comparePendingWork } from '../../plan/pendingWork.ts'
 import { listPlanQueries } from '../../plan/refs.ts'
 import type { Plan } from '../../plan/step.ts'
 import { planWithoutHosts } from '../../plan/without.ts'
-import { deriveLeaseStateFromStatus } from '../../run/leaseState.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
 import { limitLines } from '../../views/lists.ts'
 import type { PlanReport } from '../../views/planReport.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
 import type { JournaledRun } from './job.ts'
-import { listRunsLeftOnFormerHosts } from './lock.ts'
+import { listLocksInSnapshot, listRunsLeftOnFormerHosts } from './lock.ts'
 import { runPlanWithJournal } from './runJournaled.ts'
 import { createRecordUpdater } from './updateRecord.ts'
 
@@ -105,12 +104,9 @@ function createStalePlanError(changes: readonly WorkChange[], before: Facts, cur
 /** Records an `apply` that had nothing to do, and so took no lock. The record is left to any run that has one. */
 async function recordRunWithoutChanges(job: NewJob): Promise<void> {
   const { plan, at, observed, recording, sessions, io } = job
-  const leases = [...(observed.before?.leases ?? [])].map(([host, status]) =>
-    deriveLeaseStateFromStatus(host, status),
-  )
   const playbookVersion = recording?.playbookVersion
   const coversWholePlaybook = playbookVersion?.isWhole === true
-  const isAnyHostLocked = leases.some(({ state }) => state !== 'free')
+  const isAnyHostLocked = listLocksInSnapshot(observed.before).length > 0
   if (!recording || !coversWholePlaybook || isAnyHostLocked) return
   const updateRecord = createRecordUpdater(plan.name, recording.copies, sessions, io)
   await updateRecord((record, nowMs) =>

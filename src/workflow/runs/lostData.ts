@@ -1,36 +1,37 @@
-import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { means } from '../../findings/finding.ts'
 import { listInvolvedHosts } from '../../plan/namedHosts.ts'
+import type { Step } from '../../plan/step.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import { findDownloadedFile } from '../../products/backupSets/snapshot.ts'
 import type { Connection } from '../observe/hostSessions.ts'
 import { noteLossBeforeRun, readKnownLoss } from '../observe/knownLoss.ts'
-import { loadValidPlaybook, type ValidPlaybook } from '../observe/load.ts'
-import { getWithoutAndOnlyFlagValues } from '../observe/onlyFlag.ts'
+import type { ValidPlaybook } from '../observe/load.ts'
 import { readHosts } from '../observe/readHosts.ts'
 import type { Observation } from '../observe/observation.ts'
 import { listUnfinishedSteps } from './openCommands.ts'
+import { tryLoadPlaybookOfRun } from './outdated.ts'
 import type { StoredRun } from './runFolder.ts'
 
-/** A playbook with the observation of its hosts. */
 export interface ObservedPlaybook {
   readonly playbook: ValidPlaybook
   readonly observation: Observation
 }
 
 /** True if the rest of the run works on the open-source registry, and neither restores nor removes its images. */
-function reliesOnImages(run: StoredRun, { topology: { registry, backup } }: ValidPlaybook): boolean {
+function worksOnRestorableRegistryImages(run: StoredRun, { topology }: ValidPlaybook): boolean {
   // The storage's client is installed before a loss can be seen, and writes nothing to the storage.
-  const steps = listUnfinishedSteps(run).filter(({ kind }) => kind !== 'storage.client')
+  const onlyInstallsStorageClient = ({ kind }: Step): boolean => kind === 'storage.client'
+  const steps = listUnfinishedSteps(run).filter(step => !onlyInstallsStorageClient(step))
   const command = run.origin.by?.verb
   const willRestore =
     command === 'restore' &&
     steps.some(({ risk, run: ops }) => risk === 'irreversible' || ops.some(findDownloadedFile))
   const replacesOrRemovesImages = willRestore || command === 'migrate' || command === 'reset'
-  if (!registry || !backup || replacesOrRemovesImages) return false
-  const hosts = listInvolvedHosts({ hosts: run.plan.hosts, steps, quorums: [] })
-  return registry.hosts.some(host => hosts.includes(host))
+  const restorableRegistry = topology.backup && topology.registry
+  if (!restorableRegistry || replacesOrRemovesImages) return false
+  const hostsWithWorkLeft = listInvolvedHosts({ hosts: run.plan.hosts, steps, quorums: [] })
+  return restorableRegistry.hosts.some(host => hostsWithWorkLeft.includes(host))
 }
 
 /**
@@ -44,8 +45,8 @@ export async function explainLostData(
   observed?: ObservedPlaybook,
 ): Promise<string | undefined> {
   const { at, origin } = run
-  const playbook = observed?.playbook ?? (await loadPlaybookOfRun(run, io))
-  if (!playbook || !reliesOnImages(run, playbook)) return undefined
+  const playbook = observed?.playbook ?? (await tryLoadPlaybookOfRun(run, io))
+  if (!playbook || !worksOnRestorableRegistryImages(run, playbook)) return undefined
   const observation = observed?.observation ?? (await observeOnce(playbook, io))
   const isStorageMoved = observation.findings.some(
     finding =>
@@ -60,26 +61,14 @@ export async function explainLostData(
 
 /** Notes a wipe of the open-source registry's storage, whose test images the rest of the run may push anew. */
 export async function noteLossBeforeResume(run: StoredRun, connection: Connection, io: Io): Promise<void> {
-  const mayHideLossByPushing = listUnfinishedSteps(run).some(({ kind }) => kind.startsWith('registry.'))
-  if (!mayHideLossByPushing || run.origin.by?.verb === 'migrate') return
-  const playbook = await loadPlaybookOfRun(run, io)
+  const mayRefillWipedRegistry = listUnfinishedSteps(run).some(({ kind }) => kind.startsWith('registry.'))
+  const isMigrationToNewRegistry = run.origin.by?.verb === 'migrate'
+  if (!mayRefillWipedRegistry || isMigrationToNewRegistry) return
+  const playbook = await tryLoadPlaybookOfRun(run, io)
   if (!playbook) return
   const { topology, without: skippedHosts } = playbook
   const imageLoss = await readKnownLoss(topology, new Map(), skippedHosts, connection)
   await noteLossBeforeRun(topology, imageLoss, connection, io)
-}
-
-/** Returns undefined if the playbook is now missing or invalid, since a resumed run needs none. */
-async function loadPlaybookOfRun({ plan, origin }: StoredRun, io: Io): Promise<ValidPlaybook | undefined> {
-  const { without } = getWithoutAndOnlyFlagValues(plan)
-  const quietIo = { ...io, err: () => undefined }
-  const prune = false
-  try {
-    return await loadValidPlaybook(origin.playbook, quietIo, prune, without)
-  } catch (error) {
-    if (error instanceof CommandError) return undefined
-    throw error
-  }
 }
 
 async function observeOnce(playbook: ValidPlaybook, io: Io): Promise<Observation> {

@@ -7,57 +7,58 @@ import { findDueCleanup } from '../../run/dueCleanup.ts'
 import { applyEvents, createRunState, type Run } from '../../run/fold.ts'
 import { readJournal } from '../../run/journal.ts'
 import { jobName } from '../../run/runOp.ts'
-import type { StoredRun } from './runFolder.ts'
+import type { PlanWithOrigin, RunWithJournal, StoredRun } from './runFolder.ts'
 
 /** A command of a run that may still be running on its host. */
 export interface OpenCommand {
   readonly step: Step
+  readonly op: number
   readonly host: HostName
   readonly job: string
   readonly shown: string
 }
 
-export function replayJournal({ at, plan, past }: Pick<StoredRun, 'at' | 'plan' | 'past'>): Run {
+export function replayJournal({ at, plan, past }: RunWithJournal): Run {
   return applyEvents(createRunState(at.id, plan, planDigest(plan)), past.events)
 }
 
-export function listUnfinishedSteps(run: Pick<StoredRun, 'at' | 'plan' | 'past'>): readonly Step[] {
+export function listUnfinishedSteps(run: RunWithJournal): readonly Step[] {
   const { steps } = replayJournal(run)
   return run.plan.steps.filter(({ id }) => steps.get(id)?.state !== 'done')
 }
 
-export function getRestOfRun({ plan, origin }: Pick<StoredRun, 'plan' | 'origin'>, journal: Run): RestOfRun {
+export function getRestOfRun({ plan, origin }: PlanWithOrigin, journal: Run): RestOfRun {
   const steps = plan.steps.filter(({ id }) => journal.steps.get(id)?.state !== 'done')
   const started = steps.filter(({ id }) => journal.steps.get(id)?.touched)
+  const mayHaveBegunMainWork = started.filter(step => !isStillWaitingToBeginMainWork(step, journal))
   const isCleanupDue = journal.cleanup !== undefined || findDueCleanup(plan, journal).steps.length > 0
   const mayNeedOperatorDecision = started.some(({ inDoubt }) => inDoubt === 'ask')
   return {
     verb: origin.by?.verb ?? 'apply',
     steps,
-    begun: started.filter(step => !hasWaitBeforeLongestCommand(step, journal)),
+    begun: mayHaveBegunMainWork,
     needsJournal: isCleanupDue || mayNeedOperatorDecision,
   }
 }
 
-/** True if a started step has yet to wait for something before its main command, which has the longest time limit. */
-function hasWaitBeforeLongestCommand({ id, run: ops }: Step, journal: Run): boolean {
+/** A step's main work is its command with the longest time limit. */
+function isStillWaitingToBeginMainWork({ id, run: ops }: Step, journal: Run): boolean {
   const { open: runningIndex = 0, ended: finishedIndexes = [] } = journal.steps.get(id) ?? {}
-  const nextIndex = Math.max(runningIndex, ...finishedIndexes.map(index => index + 1))
+  const firstUnfinishedIndex = Math.max(runningIndex, ...finishedIndexes.map(index => index + 1))
   const timeouts = ops.map(op => ('exec' in op ? op.timeoutSeconds : 0))
-  const longestCommandIndex = timeouts.indexOf(Math.max(...timeouts))
-  return ops.slice(nextIndex, longestCommandIndex).some(op => 'await' in op)
+  const mainWorkIndex = timeouts.indexOf(Math.max(...timeouts))
+  const opsLeftBeforeMainWork = ops.slice(firstUnfinishedIndex, mainWorkIndex)
+  return opsLeftBeforeMainWork.some(op => 'await' in op)
 }
 
 /** Lists the commands that the journal records as started but not as ended. */
-export function listOpenCommands(run: Pick<StoredRun, 'at' | 'plan' | 'past'>): readonly OpenCommand[] {
+export function listOpenCommands(run: RunWithJournal): readonly OpenCommand[] {
   const { steps } = replayJournal(run)
   return listPossiblyStartedCommands(run).filter(({ step, op }) => steps.get(step.id)?.open === op)
 }
 
 /** Lists the commands that may be running: the unfinished ones, and those queued after them in a batch sent to a host. */
-export function listPossiblyStartedCommands(
-  run: Pick<StoredRun, 'at' | 'plan' | 'past'>,
-): readonly (OpenCommand & { readonly op: number })[] {
+export function listPossiblyStartedCommands(run: RunWithJournal): readonly OpenCommand[] {
   const { steps } = replayJournal(run)
   return run.plan.steps.flatMap(step => {
     const { open: unfinishedIndex, sent: wasSentInBatch, attempt = 0 } = steps.get(step.id) ?? {}

@@ -10,7 +10,7 @@ import type { AdvisedCommand } from '../../plan/advisedCommand.ts'
 import { isPlaybookAction } from '../../plan/effects.ts'
 import { factKey, type Facts, isFact } from '../../plan/fact.ts'
 import { isUndo } from '../../plan/reversible.ts'
-import type { FactRef } from '../../plan/step.ts'
+import type { FactRef, Step } from '../../plan/step.ts'
 import { powerCut } from '../../procedures/recover/powerCut.ts'
 import { isCommandOp } from '../../products/stacks/commandOps.ts'
 import type { Run } from '../../run/fold.ts'
@@ -19,12 +19,12 @@ import { isWaitOnlyStep } from '../../run/waitFor.ts'
 import type { Sessions, Runtime } from '../../run/runtime.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import type { RunReport } from '../../views/summary.ts'
-import { loadValidPlaybook } from '../observe/load.ts'
+import { loadValidPlaybook, type ValidPlaybook } from '../observe/load.ts'
 import { getWithoutAndOnlyFlagValues } from '../observe/onlyFlag.ts'
 import { getRestOfRun, mayHaveStepsStillRunning } from './openCommands.ts'
 import { isRollbackAdvised } from './rollbackAdvice.ts'
-import { formatRunArgument, type StoredRun, type PlanInputs } from './runFolder.ts'
-import { adviseOnUnloadedVolume } from './unloadedVolume.ts'
+import { formatRunArgument, type PlanInputs, type PlanWithOrigin, type StartedRun } from './runFolder.ts'
+import { adviseIfVolumeRestoreFailed } from './unloadedVolume.ts'
 
 /** Lists the git branches that the plan uses, each with the commit that it pointed to at planning time. */
 export function listPinnedBranches(refs: readonly FactRef[], facts: Facts): PlanInputs['branches'] {
@@ -38,8 +38,21 @@ function getBranchCommit(ref: FactRef, facts: Facts): string | undefined {
   return (facts.get(factKey(ref)) as { readonly commit: string } | null | undefined)?.commit
 }
 
+/** Returns undefined if the playbook is now missing or invalid, since a resume or rollback needs none. */
+export async function tryLoadPlaybookOfRun(run: PlanWithOrigin, io: Io): Promise<ValidPlaybook | undefined> {
+  const { without } = getWithoutAndOnlyFlagValues(run.plan)
+  const quietIo = { ...io, err: () => undefined }
+  const prune = false
+  try {
+    return await loadValidPlaybook(run.origin.playbook, quietIo, prune, without)
+  } catch (error) {
+    if (error instanceof CommandError) return undefined
+    throw error
+  }
+}
+
 /** True if the playbook or a file that it names has changed since planning. Warns if the playbook cannot be loaded. */
-export async function hasPlaybookChanged({ origin }: StoredRun, io: Io): Promise<boolean> {
+export async function hasPlaybookChanged({ origin }: StartedRun, io: Io): Promise<boolean> {
   // Another version of runbook may compute a different digest for the same playbook.
   if (origin.inputs === undefined || origin.tool !== packageVersion()) return false
   try {
@@ -56,7 +69,7 @@ export async function hasPlaybookChanged({ origin }: StoredRun, io: Io): Promise
 
 /** Returns one sentence for each pinned git branch that now points to a different commit. */
 export async function findMovedBranches(
-  { origin }: StoredRun,
+  { origin }: StartedRun,
   runtime: Runtime,
   sessions: Sessions,
 ): Promise<readonly string[]> {
@@ -73,8 +86,6 @@ export async function findMovedBranches(
   })
   return [...new Set(sentences)]
 }
-
-type StartedRun = Pick<StoredRun, 'at' | 'plan' | 'origin'>
 
 export interface PlanTrial {
   /** Undefined if that could not be told. */
@@ -119,11 +130,8 @@ export function isNamedRestore({ origin: { by } }: StartedRun): boolean {
 /** True if `restore --volume` or `--service` has put all its data in place. A new plan would do that again. */
 export function hasRestoredNamedData(run: StartedRun, journal: Run): boolean {
   const loads = run.plan.steps.filter(({ kind }) => kind === 'volume.restore' || kind === 'service.load')
-  return (
-    isNamedRestore(run) &&
-    loads.length > 0 &&
-    loads.every(({ id }) => journal.steps.get(id)?.state === 'done')
-  )
+  const isDone = ({ id }: Step): boolean => journal.steps.get(id)?.state === 'done'
+  return isNamedRestore(run) && loads.length > 0 && loads.every(isDone)
 }
 
 /** Returns the command that replaces the rest of a failed run with a new plan. */
@@ -152,7 +160,7 @@ export function explainRepeatedFailure({ steps }: Run): string | undefined {
 
 /** Tells from a run's last ending whether a resume would only repeat it. */
 export function findRepeatedEnding(
-  { plan, origin: { by, winds } }: StartedRun,
+  { plan, origin: { by, winds: replacedRunIds } }: StartedRun,
   { outcome, held = [], steps }: Run,
   wasResumed: boolean,
 ): RepeatedEnding | undefined {
@@ -160,7 +168,8 @@ export function findRepeatedEnding(
   if (outcome === 'stopped' && wasResumed && held[0])
     return { why: `${held[0].step} was held back again to keep a quorum`, isPlanAtFault: true }
   if (outcome !== 'failed') return undefined
-  const isStart = by === undefined || (by.verb === 'recover' && by.recipe === powerCut.name)
+  const isApplyOrColdStart = by === undefined || (by.verb === 'recover' && by.recipe === powerCut.name)
+  const isBuiltInWait = (step: Step): boolean => isWaitOnlyStep(step) && !isPlaybookAction(step)
   const hasChanged = [...steps.values()].some(({ how }) => how === 'changed')
   for (const step of plan.steps) {
     const { failure, attempt = 0 } = steps.get(step.id) ?? {}
@@ -172,14 +181,14 @@ export function findRepeatedEnding(
       return { why: `${step.id} would use the same spool again`, isPlanAtFault: true }
     if (failure?.why === 'exit' && isCommandOp(step.run[failure.op]))
       return { why: `${step.id} starts its failed command only in a new run`, isPlanAtFault: true }
-    if (failure?.why === 'goal-not-met' && isStart && isWaitOnlyStep(step) && !isPlaybookAction(step))
+    if (failure?.why === 'goal-not-met' && isApplyOrColdStart && isBuiltInWait(step))
       return { why: `${step.id} has waited in vain`, isPlanAtFault: false }
     // The manager has taken its key. Only the other managers can tell why it is not back: they may have gone on without it.
     if (failure?.why === 'goal-not-met' && ['docker.unlock', 'docker.awake'].includes(step.kind))
       return { why: `${step.id} has not brought its manager back`, isPlanAtFault: false }
     if (failure?.why === 'exit' && step.kind === 'volume.start' && attempt > 1)
       return { why: `${step.id} would only start the same failing service again`, isPlanAtFault: false }
-    if (failure?.why === 'diverged' && winds && !hasChanged)
+    if (failure?.why === 'diverged' && replacedRunIds && !hasChanged)
       return { why: `${step.id} could not begin, even in a new plan`, isPlanAtFault: false }
   }
   return undefined
@@ -214,14 +223,15 @@ export function createNextCommandSuggesterForFailedRun(
 /** Returns a function that consults the remedies after a failure that has left a quorum in doubt, or nothing but `status` to type. */
 export function createClusterAdviser(startedRun: StartedRun, consultRemedies: ConsultRemedies | undefined) {
   return async (report: RunReport): Promise<readonly string[] | undefined> => {
-    const { run, quorums = {}, next } = report
+    const { run, quorums = {}, next: suggestedCommand } = report
     const isRollback = startedRun.plan.steps.some(isUndo)
     if (run.outcome !== 'failed' || isRollback || mayHaveStepsStillRunning(startedRun)) return undefined
-    const lacksSpecificAdvice = next.startsWith('runbook status ')
-    if (lacksSpecificAdvice) return consultRemedies?.(startedRun)
-    const isQuorumInDoubt = Object.values(quorums).some(({ spare }) => spare < 0)
-    const mayResumeBeBadAdvice = isQuorumInDoubt && next.startsWith('runbook resume ')
-    if (!mayResumeBeBadAdvice) return adviseOnUnloadedVolume(startedRun, report)
-    return consultRemedies?.(startedRun, getRestOfRun(startedRun, run))
+    const onlySuggestsStatus = suggestedCommand.startsWith('runbook status ')
+    if (onlySuggestsStatus) return consultRemedies?.(startedRun)
+    const suggestsResume = suggestedCommand.startsWith('runbook resume ')
+    if (!suggestsResume) return undefined
+    const mayResumeLackQuorum = Object.values(quorums).some(({ spare }) => spare < 0)
+    if (mayResumeLackQuorum) return consultRemedies?.(startedRun, getRestOfRun(startedRun, run))
+    return adviseIfVolumeRestoreFailed(startedRun, report)
   }
 }

@@ -18,38 +18,38 @@ export interface RunConnection {
 }
 
 /** Returns how to log in to the hosts of a run. Those of a fetched run that the playbook lacks are left out. */
-function chooseLogins({ ssh, fetched }: RunOrigin, { hosts }: Plan, without: readonly HostName[] = []) {
-  if (!fetched) return { hosts, ssh, without }
-  const strangers = Object.keys(hosts).filter(name => !Object.hasOwn(fetched.hosts, name))
-  const noLogin = { address: '', port: 0, user: '', roles: [], sudo: 'no' } as const
-  const placeholders = mapValues(hosts, (_, name) => ({ name, ...noLogin }))
-  return { hosts: { ...placeholders, ...fetched.hosts }, ssh, without: [...without, ...strangers] }
+function chooseTrustedLogins(origin: RunOrigin, { hosts }: Plan, without: readonly HostName[] = []) {
+  const { ssh, fetched: untrustedDownload } = origin
+  if (!untrustedDownload) return { hosts, ssh, without }
+  const playbookHosts = untrustedDownload.hosts
+  const notInPlaybook = Object.keys(hosts).filter(name => !Object.hasOwn(playbookHosts, name))
+  const blankLogin = { address: '', port: 0, user: '', roles: [], sudo: 'no' } as const
+  const blankedPlanHosts = mapValues(hosts, (_, name) => ({ name, ...blankLogin }))
+  return { hosts: { ...blankedPlanHosts, ...playbookHosts }, ssh, without: [...without, ...notInPlaybook] }
 }
 
 export function connectToRunHosts(origin: RunOrigin, plan: Plan, io: Io) {
-  return openHostSessions(chooseLogins(origin, plan), dirname(origin.playbook), io)
+  return openHostSessions(chooseTrustedLogins(origin, plan), dirname(origin.playbook), io)
 }
 
 /**
  * Connects for a resume or rollback: reads all secrets that the plan needs, and lists the facts to read.
- * @param look opens read-only sessions, which need no secrets of steps and do not try these hosts
+ * @param readOnly opens read-only sessions, which need no secrets of steps and do not try these hosts
  */
 export async function connectToContinueRun(
   origin: RunOrigin,
   plan: Plan,
   io: Io,
-  look?: { readonly silentHosts: readonly HostName[] },
+  readOnly?: { readonly silentHosts: readonly HostName[] },
 ): Promise<RunConnection & { readonly refs: readonly FactRef[] }> {
-  const without = [...(plan.without?.hosts ?? []), ...(look?.silentHosts ?? [])]
+  const without = [...(plan.without?.hosts ?? []), ...(readOnly?.silentHosts ?? [])]
   // A query may carry a command or name a secret, and nobody has seen those of a fetched run yet.
-  const allRefs = look && origin.fetched ? [] : listPlanQueries(plan)
+  const allRefs = readOnly && origin.fetched ? [] : listPlanQueries(plan)
   const refs = allRefs.filter(ref => !without.includes(ref.host))
   const definitions = indexFactDefinitions(products)
   const queries = refs.map(ref => definitions.get(ref.fact)?.probe(ref.args))
-  const target = chooseLogins(origin, plan, without)
-  const secrets = [look ? refs : plan.steps, queries]
-  return {
-    refs,
-    ...(await openHostSessions(target, dirname(origin.playbook), io, secrets, look && 'look')),
-  }
+  const target = chooseTrustedLogins(origin, plan, without)
+  const secrets = [readOnly ? refs : plan.steps, queries]
+  const connection = await openHostSessions(target, dirname(origin.playbook), io, secrets, readOnly && 'look')
+  return { refs, ...connection }
 }

@@ -66,9 +66,8 @@ export async function rollBackIfRequested(
   } catch (error) {
     if (!(error instanceof CommandError) || error.exit !== 'refused') throw error
     await releaseRun(loadRun(args.runsDir, run), 'failed', io)
-    io.err(
-      `${error.message}; it was left as it is\n${error.help === undefined ? '' : `  = help: ${error.help}\n`}`,
-    )
+    const helpLine = error.help === undefined ? '' : `  = help: ${error.help}\n`
+    io.err(`${error.message}; it was left as it is\n${helpLine}`)
     return code
   }
 }

@@ -11,10 +11,10 @@ import type { Plan } from '../../plan/step.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import { readLeases } from '../../run/leaseState.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
-import { loadValidPlaybook, type ValidPlaybook } from '../observe/load.ts'
-import { getWithoutAndOnlyFlagValues } from '../observe/onlyFlag.ts'
+import type { ValidPlaybook } from '../observe/load.ts'
 import { guardPlan, readHosts } from '../observe/readHosts.ts'
 import type { Observation } from '../observe/observation.ts'
+import { tryLoadPlaybookOfRun } from './outdated.ts'
 import type { RunConnection } from './reconnect.ts'
 import type { RunOrigin, StoredRun } from './runFolder.ts'
 import { listStepsLostWithDisk } from './runEvidence.ts'
@@ -50,22 +50,21 @@ export async function guardRollback(plan: Plan, facts: Facts, origin: RunOrigin,
   // A migration's plan is made of two playbooks, and the guards know only one.
   const changesProduct = origin.by?.verb !== 'migrate' && !plan.steps.every(comesFromPlaybook)
   if (!stopsVoter && !changesProduct) return
-  const quiet = { ...io, err: () => undefined }
-  const { without } = getWithoutAndOnlyFlagValues(plan)
   // A playbook that no longer loads must not keep anybody from undoing its run.
-  const playbook = await loadValidPlaybook(origin.playbook, quiet, false, without).catch((error: unknown) => {
-    if (!(error instanceof CommandError)) throw error
-  })
+  const playbook = await tryLoadPlaybookOfRun({ plan, origin }, io)
   if (!playbook && stopsVoter)
     io.err(
       `warning: ${origin.named} does not load, so runbook cannot tell whether this rollback keeps every quorum\n  = help: it takes a member down; if another may be down, repair the playbook first\n`,
     )
   if (!playbook) return
-  const findings = await checkRollback(plan, facts, playbook, quiet).catch((error: unknown) => {
-    // An observation that could only have warned must not stop the rollback.
-    if (stopsVoter || !(error instanceof CommandError)) throw error
-    return []
-  })
+  const quiet = { ...io, err: () => undefined }
+  const findings = await checkRollbackWithApplyGuards(plan, facts, playbook, quiet).catch(
+    (error: unknown) => {
+      // An observation that could only have warned must not stop the rollback.
+      if (stopsVoter || !(error instanceof CommandError)) throw error
+      return []
+    },
+  )
   const errors = findings.filter(({ severity }) => severity === 'error')
   const refusal = errors.find(({ code }) => code === MAJORITY_LOSS_CODE)
   if (refusal) throw new CommandError('refused', `${refusal.code}: ${refusal.message}`, refusal.help)
@@ -75,8 +74,7 @@ export async function guardRollback(plan: Plan, facts: Facts, origin: RunOrigin,
   }
 }
 
-/** Sends a rollback through the guards of `apply`. */
-async function checkRollback(
+async function checkRollbackWithApplyGuards(
   plan: Plan,
   facts: Facts,
   playbook: ValidPlaybook,

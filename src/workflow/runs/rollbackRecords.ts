@@ -3,6 +3,7 @@
 import { filterStepsKeepingDependencies } from '../../plan/dependencies.ts'
 import { checkHolds } from '../../plan/check.ts'
 import type { Facts } from '../../plan/fact.ts'
+import { getUndoId } from '../../plan/reversible.ts'
 import type { Plan, Step } from '../../plan/step.ts'
 import type { Event } from '../../run/event.ts'
 import { undoableFact } from '../../steps/kinds/undoRecord.ts'
@@ -28,7 +29,7 @@ export function limitToUndoRecords(
 ): RecordedRollback {
   const undosWithoutRecord = rollback.steps.flatMap((undo, index) => {
     const check = undo.goal.find(goal => goal.fact === undoableFact.name && checkHolds(goal, facts))
-    const step = check && original.steps.find(({ id }) => `undo:${id}` === undo.id)
+    const step = check && original.steps.find(candidate => getUndoId(candidate) === undo.id)
     if (!step) return []
     const { note: recordPath } = check.args as { readonly note: string }
     return { undo, index, step, wasWritten: wasRecordWritten(step, recordPath, events) }

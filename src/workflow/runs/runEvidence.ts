@@ -13,6 +13,7 @@ import { type HostLease, readLeases } from '../../run/leaseState.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
 import { chooseJournalCopyHosts, downloadRunFile } from '../../run/replicate.ts'
 import type { Sessions, Runtime } from '../../run/runtime.ts'
+import { joinFirstNames } from '../../views/lists.ts'
 import { listEditedUnfinishedSteps } from './editedSteps.ts'
 import { isExecId } from './lock.ts'
 import { listUnfinishedSteps, mayHaveStepsStillRunning, replayJournal } from './openCommands.ts'
@@ -72,10 +73,9 @@ export async function explainEditedSteps(run: StoredRun, io: Io): Promise<string
   const isApply = origin.by === undefined
   const canComparePlans = hasFailed && isApply && origin.build === describeVersion()
   if (!canComparePlans) return undefined
-  const [step, ...others] = await listEditedUnfinishedSteps(run, io)
-  if (!step) return undefined
-  const andMore = others.length === 0 ? '' : ` and ${others.length} more`
-  return `${describeEdit(run)}, and a resume would repeat the old plan for ${step.id}${andMore}`
+  const editedIds = (await listEditedUnfinishedSteps(run, io)).map(({ id }) => id)
+  if (editedIds.length === 0) return undefined
+  return `${describeEdit(run)}, and a resume would repeat the old plan for ${joinFirstNames(editedIds, 1)}`
 }
 
 /** Describes a file that an unfinished step would send, and that is no longer the one of the plan. That step would fail. */
@@ -120,27 +120,24 @@ export async function readCopyEvidence(
     chooseJournalCopyHosts(hosts).map(async (host): Promise<RunEvidence> => {
       const download = (file: string): Promise<Buffer | undefined> =>
         downloadRunFile(host, `${at.id}/${file}`, sessions).catch(() => undefined)
-      const [successor, remoteJournal] = await Promise.all([
-        download(REPLACED_MARKER),
-        download('journal.kept'),
-      ])
+      const [marker, remoteJournal] = await Promise.all([download(REPLACED_MARKER), download('journal.kept')])
+      const successor = marker?.toString().trim()
       if (successor !== undefined)
-        return {
-          replaced: `${describeReplacement(at.id, successor.toString().trim())}, according to ${host}`,
-        }
+        return { replaced: `${describeReplacement(at.id, successor)}, according to ${host}` }
       // A resume appends a 'run-started' event to the host's copy of the journal, so look for one after the end of the
       // local journal. Comparing lengths is not enough, because a crash can cut the local journal short.
-      const isFurther =
+      const wasResumedElsewhere =
         remoteJournal?.subarray(0, localJournal.length).equals(localJournal) === true &&
         remoteJournal.subarray(localJournal.length).includes('"kind":"run-started"')
-      return isFurther ? { newerCopy: { host, why: `run ${at.id} was resumed on another machine` } } : {}
+      return wasResumedElsewhere
+        ? { newerCopy: { host, why: `run ${at.id} was resumed on another machine` } }
+        : {}
     }),
   )
   return evidence.reduce((all, more) => ({ ...more, ...all }), {})
 }
 
-/** Number of audit log lines that are searched for later runs. */
-const AUDIT_LINES = 200
+const AUDIT_LINES_TO_SEARCH = 200
 
 /** Describes a run that has locked one of the hosts in the meantime. `runbook exec` and completed backups do not count. */
 export async function findLaterRun(
@@ -154,7 +151,7 @@ export async function findLaterRun(
       if (state !== 'free' || holder === undefined || holder.run === at.id) return []
       // A rollback has not locked a host that did not answer, so the run that it undoes was the last one there.
       if (origin.winds?.includes(holder.run)) return []
-      const text = await (await sessions.to(host)).audit?.(AUDIT_LINES)
+      const text = await (await sessions.to(host)).audit?.(AUDIT_LINES_TO_SEARCH)
       const parseLine = (line: string) => parseStored<AuditEntry>('auditEntry', line).content ?? []
       const lines = (text ?? '').split('\n').flatMap(parseLine)
       const lastOwnIndex = lines.findLastIndex(({ run }) => run === at.id)
@@ -168,7 +165,6 @@ export async function findLaterRun(
   return other && `${other} after run ${at.id} stopped`
 }
 
-/** The fields of an audit log line that are needed to detect later runs. */
 interface AuditEntry {
   readonly did?: string
   readonly run?: string
@@ -199,15 +195,13 @@ async function explainRebuiltHost(
   leases: readonly HostLease[],
   connection: RunConnection,
 ): Promise<string | undefined> {
-  const { at, plan } = run
+  const { plan } = run
   const remaining = listUnfinishedSteps(run)
   const neededHosts = listInvolvedHosts({ hosts: plan.hosts, steps: remaining, quorums: [] })
   const finished = plan.steps.filter(step => neededHosts.includes(step.host) && !remaining.includes(step))
   const [undone] = await listStepsLostWithDisk(finished, leases, connection)
-  return (
-    undone &&
-    `${undone.host} has no record of run ${at.id} and seems to be reinstalled: there is no sign of the finished step ${undone.id}`
-  )
+  if (!undone) return undefined
+  return `${describeReinstalledHost(undone.host, run)}: there is no sign of the finished step ${undone.id}`
 }
 
 /** Describes a reinstalled host that a half-done step on another host would ask in vain, such as a manager that it waits for. */
@@ -221,16 +215,14 @@ async function explainRebuiltPeer(
     .filter(({ id }) => steps.get(id)?.touched)
     .flatMap(step => {
       const awaited = step.run.filter(op => 'await' in op).flatMap(op => op.await)
-      const ofPeers = [...awaited, ...step.goal].filter(
-        check => check.host !== step.host && check.is !== null,
-      )
+      const ofPeers = [...awaited, ...step.goal].filter(({ host, is }) => host !== step.host && is !== null)
       return ofPeers.filter(check => hasNewDisk(check.host, leases)).map(check => ({ step, check }))
     })
   const checks = questions.map(({ check }) => check)
   const facts = await readFactsOfRun(checks, connection)
   const futile = questions.find(({ check }) => facts.get(factKey(check)) === null)
   if (!futile) return undefined
-  return `${futile.check.host} has no record of run ${run.at.id} and seems to be reinstalled: step ${futile.step.id} would wait for it in vain`
+  return `${describeReinstalledHost(futile.check.host, run)}: step ${futile.step.id} would wait for it in vain`
 }
 
 /**
@@ -240,8 +232,11 @@ async function explainRebuiltPeer(
 export function explainNewDisk(run: StoredRun, leases: readonly HostLease[]): string | undefined {
   const needed = listInvolvedHosts({ hosts: run.plan.hosts, steps: listUnfinishedSteps(run), quorums: [] })
   const host = listHostsToLock(run.plan).find(name => needed.includes(name) && hasNewDisk(name, leases))
-  return host && `${host} has no record of run ${run.at.id} and seems to be reinstalled`
+  return host && describeReinstalledHost(host, run)
 }
+
+const describeReinstalledHost = (host: HostName, { at }: StoredRun): string =>
+  `${host} has no record of run ${at.id} and seems to be reinstalled`
 
 /** True if one of a run's hosts was never locked, although the run has locked them all. */
 function hasNewDisk(host: HostName, leases: readonly HostLease[]): boolean {

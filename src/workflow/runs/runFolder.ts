@@ -107,6 +107,10 @@ export interface StoredRun {
   readonly past: JournalContents
 }
 
+export type StartedRun = Pick<StoredRun, 'at' | 'plan' | 'origin'>
+export type RunWithJournal = Pick<StoredRun, 'at' | 'plan' | 'past'>
+export type PlanWithOrigin = Pick<StoredRun, 'plan' | 'origin'>
+
 /** Formats a run as a command-line argument, adding `--runs-dir` unless the run is in the default folder. */
 export function formatRunArgument({ id, folder }: RunFolder, cwd: string): string {
   const runsDir = dirname(folder)
@@ -132,12 +136,8 @@ export function createRunFolder(
     // facts.json is not flushed to disk, because a resume works without it.
     if (facts)
       writeFileSync(join(runFolder.folder, 'facts.json'), JSON.stringify([...facts]), { mode: 0o600 })
-    writeJson(join(runFolder.folder, 'run.json'), {
-      ...origin,
-      tool: packageVersion(),
-      build: describeVersion(),
-      inputs,
-    })
+    const stampedOrigin = { ...origin, tool: packageVersion(), build: describeVersion(), inputs }
+    writeJson(join(runFolder.folder, 'run.json'), stampedOrigin)
     return runFolder
   } catch (error) {
     if (runFolder !== undefined) discardRun(runFolder)
@@ -251,6 +251,11 @@ export function loadRun(runsDir: string, id: string | undefined): StoredRun {
   return { at: runFolder, plan, origin, past }
 }
 
+/** Loads the run that a new run replaces or rolls back. Any further ids are those of earlier attempts at a rollback. */
+export function loadReplacedRun(runsDir: string, [id]: readonly string[] = []): StoredRun | undefined {
+  return id === undefined ? undefined : loadRun(runsDir, id)
+}
+
 export function findReplacingRun({ id, folder }: RunFolder): string | undefined {
   const runsDir = dirname(folder)
   return listRunIds(runsDir).find(other => {
@@ -276,8 +281,7 @@ export function requireWritableJournal({ id, folder, journal }: RunFolder): void
   }
 }
 
-/** Number of recent runs that are searched for unfinished ones. */
-const RECENT_RUNS = 50
+const RECENT_RUNS_TO_SEARCH = 50
 
 /** Returns the id of the newest run. Throws if another playbook has an unfinished run, since the user may mean that one. */
 function findDefaultRunId(runsDir: string): string | undefined {
@@ -285,7 +289,7 @@ function findDefaultRunId(runsDir: string): string | undefined {
   const all = existsSync(runsDir) ? readdirSync(runsDir).sort() : []
   const ids = all.filter(id => startedIds.has(id) || existsSync(join(runsDir, id, 'run.json')))
   const latestByPlaybook = new Map<string, string>()
-  for (const id of ids.slice(-RECENT_RUNS)) {
+  for (const id of ids.slice(-RECENT_RUNS_TO_SEARCH)) {
     try {
       const { playbook } = readJsonObject(join(runsDir, id, 'run.json')) as Partial<RunOrigin>
       if (playbook !== undefined) latestByPlaybook.set(playbook, id)
@@ -323,10 +327,10 @@ export function isAbandoned({ folder }: RunFolder): boolean {
 }
 
 /** Marks a run as abandoned, or takes that back. Neither `status` nor `resume` without a run id goes on with such a run. */
-export function markAbandoned({ folder }: RunFolder, isGivenUp = true): void {
+export function markAbandoned({ folder }: RunFolder, isMarked = true): void {
   const marker = join(folder, ABANDONED_MARKER)
   try {
-    if (isGivenUp) writeFileSync(marker, '', { mode: 0o600 })
+    if (isMarked) writeFileSync(marker, '', { mode: 0o600 })
     else rmSync(marker, { force: true })
   } catch {
     // Ignore write errors: the run's folder may belong to another user, and marking the run as abandoned is optional.
@@ -360,7 +364,7 @@ function writeAtomically(path: string, content: string | Uint8Array): void {
   renameSync(temporaryPath, path)
 }
 
-export function readJsonObject(path: string): { readonly format?: unknown } {
+function readJsonObject(path: string): { readonly format?: unknown } {
   try {
     const content = JSON.parse(readFileSync(path, 'utf8')) as unknown
     if (typeof content === 'object' && content !== null) return content

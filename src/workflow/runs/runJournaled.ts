@@ -124,20 +124,18 @@ function handleSignals({ io, next, plan }: JournaledRun, journal: Journal, displ
   const work = plan.steps.some(({ cleanup }) => cleanup)
     ? 'the running steps and the cleanup'
     : 'the running steps'
-  return handleInterrupts(
-    signal =>
-      display.showNotice(
-        `${signal === 'SIGINT' ? 'Ctrl-C' : signal}: stops once ${work} end; repeat it to stop immediately`,
-      ),
-    signal => {
-      journal.close()
-      display.suspend()
-      io.err(
-        `\nstopped now; commands already running on the hosts continue there\nnext: ${io.insteadOfResume ?? next.resume}\n`,
-      )
-      exitNow(signal === 'SIGTERM' ? exits.terminated : exits.interrupted)
-    },
-  )
+  const announceStop = (signal: NodeJS.Signals): void => {
+    const name = signal === 'SIGINT' ? 'Ctrl-C' : signal
+    display.showNotice(`${name}: stops once ${work} end; repeat it to stop immediately`)
+  }
+  return handleInterrupts(announceStop, signal => {
+    journal.close()
+    display.suspend()
+    io.err(
+      `\nstopped now; commands already running on the hosts continue there\nnext: ${io.insteadOfResume ?? next.resume}\n`,
+    )
+    exitNow(signal === 'SIGTERM' ? exits.terminated : exits.interrupted)
+  })
 }
 
 function startLockRenewal({ guard: leaseHooks }: JournaledRun, display: Display) {
@@ -147,10 +145,8 @@ function startLockRenewal({ guard: leaseHooks }: JournaledRun, display: Display)
     leaseLost.abort()
     display.showNotice(`someone else has taken the lock on ${lostHost}, so no further step will start`)
   }
-  const timer = setInterval(
-    () => void leaseHooks?.renewLocks().then(onResult, () => undefined),
-    HEARTBEAT_MS,
-  ).unref()
+  const renewLocks = (): void => void leaseHooks?.renewLocks().then(onResult, () => undefined)
+  const timer = setInterval(renewLocks, HEARTBEAT_MS).unref()
   return { leaseLost: leaseLost.signal, stop: () => clearInterval(timer) }
 }
 
@@ -187,19 +183,12 @@ function wrapRuntime(
       display.suspend()
       try {
         // A signal ends the prompt. The cleanup that follows Ctrl-C may ask again, since the operator is still there.
-        return await runtime.ask(
-          question,
-          answer,
-          interrupt.stoppedBy() === 'SIGINT' ? undefined : interrupt.signal,
-        )
+        const cancel = interrupt.stoppedBy() === 'SIGINT' ? undefined : interrupt.signal
+        return await runtime.ask(question, answer, cancel)
       } catch (error) {
         // The prompt consumes Ctrl-C, so forward the signal to the run.
-        if (
-          error instanceof CommandError &&
-          error.exit === 'interrupted' &&
-          interrupt.stoppedBy() === undefined
-        )
-          emitSigint()
+        const wasCtrlC = error instanceof CommandError && error.exit === 'interrupted'
+        if (wasCtrlC && interrupt.stoppedBy() === undefined) emitSigint()
         throw error
       } finally {
         display.resume()
@@ -222,13 +211,8 @@ async function printSummary(
     cleanup: describeCleanup(plan, run),
     tookSeconds: (runtime.clock.now() - startedMs) / 1000,
     ...(run.outcome === 'done' ? {} : await readQuorumMargins(job)),
-    // Compare the executed commands with the plan. The third argument forecasts which steps had to run. A resumed run omits
-    // it, because the hosts' state from before the first attempt is no longer known.
-    fidelity: compareRunWithPlan(
-      plan,
-      startedOps,
-      past === undefined ? forecastPlan(plan, job.observed.facts) : undefined,
-    ),
+    // A resumed run has no forecast of the steps that had to run: the hosts' state before the first attempt is no longer known.
+    fidelity: compareRunWithPlan(plan, startedOps, past ? undefined : forecastPlan(plan, job.observed.facts)),
     meaning: failure =>
       findHintForErrorOutput('line' in failure ? [failure.line] : getFailureOutputTail(failure)),
     next: await suggestNextCommand(run, job),
@@ -246,15 +230,11 @@ async function printSummary(
     ? `${renderRunSummary({ ...report, next: '' }, style)}\n${remedy.join('\n')}\n`
     : renderRunSummary(report, style)
   print(text)
-  if (run.outcome === 'in-doubt') io.err(formatInDoubtAdvice(run, formatRunArgument(at, io.cwd)))
-  if (
-    !remedy &&
-    report.next === job.next.resume &&
-    [...run.steps.values()].some(step => step.failure?.why === 'diverged')
-  )
-    io.err(
-      `or, to make a new plan from the current state: runbook resume ${formatRunArgument(at, io.cwd)} --replan\n`,
-    )
+  const runArgument = formatRunArgument(at, io.cwd)
+  if (run.outcome === 'in-doubt') io.err(formatInDoubtAdvice(run, runArgument))
+  const hasDiverged = [...run.steps.values()].some(step => step.failure?.why === 'diverged')
+  if (!remedy && report.next === job.next.resume && hasDiverged)
+    io.err(`or, to make a new plan from the current state: runbook resume ${runArgument} --replan\n`)
 }
 
 function chooseExitCode(
@@ -277,22 +257,22 @@ function chooseExitCode(
     if (signal !== undefined) return exitCodeOfRun('stopped', signal)
     if (!io.interactive) return exits.unanswered
   }
-  return wasBackupRefused(plan, run) ? exits.refused : exitCodeOfRun(run.outcome, signal)
+  return didRestoreOnlyFetchCorruptArchive(plan, run) ? exits.refused : exitCodeOfRun(run.outcome, signal)
 }
 
 /** True if a restore has only downloaded, and found a file damaged that was too large to be checked in advance. */
-function wasBackupRefused({ steps }: Plan, run: Run): boolean {
-  const hasFoundDamage = ({ id }: Step): boolean => {
+function didRestoreOnlyFetchCorruptArchive({ steps }: Plan, run: Run): boolean {
+  const hasFoundCorruptArchive = ({ id }: Step): boolean => {
     const { failure } = run.steps.get(id) ?? {}
-    return failure?.why === 'interrupted' && failure.archive === 'corrupt'
+    return failure !== undefined && 'archive' in failure && failure.archive === 'corrupt'
   }
-  const remounts = (step: Step): boolean =>
+  const unmountsStorage = (step: Step): boolean =>
     step.run.some(op => 'exec' in op && op.exec.argv.includes('runbook-registry-unmount'))
   const hasOnlyDownloaded = (step: Step): boolean =>
     step.kind === 'restore.download' ||
-    (step.kind === 'restore.images' && hasFoundDamage(step) && !remounts(step))
-  const touched = steps.filter(({ id }) => run.steps.get(id)?.touched)
-  return run.outcome === 'failed' && touched.some(hasFoundDamage) && touched.every(hasOnlyDownloaded)
+    (step.kind === 'restore.images' && hasFoundCorruptArchive(step) && !unmountsStorage(step))
+  const started = steps.filter(({ id }) => run.steps.get(id)?.touched)
+  return run.outcome === 'failed' && started.some(hasFoundCorruptArchive) && started.every(hasOnlyDownloaded)
 }
 
 async function suggestNextCommand(run: Run, job: JournaledRun): Promise<string> {
@@ -330,14 +310,10 @@ async function maskPlanSecrets({ plan, runtime, io }: JournaledRun): Promise<Red
 }
 
 /** After a failed run, asks the hosts again how many members of each cluster are up. */
-async function readQuorumMargins({
-  plan,
-  runtime,
-  sessions,
-}: JournaledRun): Promise<Pick<RunReport, 'quorums'>> {
-  const refs = uniqueQueries(
-    plan.quorums.flatMap(quorum => quorum.voters.flatMap(voter => [voter.member, voter.up])),
-  )
+async function readQuorumMargins(job: JournaledRun): Promise<Pick<RunReport, 'quorums'>> {
+  const { plan, runtime, sessions } = job
+  const voters = plan.quorums.flatMap(quorum => quorum.voters)
+  const refs = uniqueQueries(voters.flatMap(({ member, up }) => [member, up]))
   try {
     const { facts } = await readFactsFromHosts(refs, runtime, sessions)
     return facts.size === 0 && refs.length > 0 ? {} : { quorums: computeQuorumMargins(plan.quorums, facts) }

@@ -33,7 +33,7 @@ import {
   discardRun,
   readRunFiles,
   type StoredRun,
-  loadRun,
+  loadReplacedRun,
   type RunOrigin,
   readRunJournal,
   type RunFolder,
@@ -69,8 +69,7 @@ export function listHostsToLock(plan: Plan): readonly HostName[] {
 /** Name of the file that marks a run as replaced on the hosts. The file contains the id of the newer run. */
 export const REPLACED_MARKER = 'wound.kept'
 
-/** Maximum wait at the end of a run for the journal to be copied to the hosts. */
-const SETTLE_MS = 5_000
+const FINAL_JOURNAL_COPY_TIMEOUT_MS = 5_000
 
 const sleep = (ms: number): Promise<void> => new Promise(resolve => setTimeout(resolve, ms).unref())
 
@@ -81,7 +80,7 @@ const REUSE_FACTS_MS = 20_000
 export async function runLocked(job: LockedRun): Promise<number> {
   const { plan, sessions, io, at } = job
   const held = await reportSlowHostsDuring(sessions, io.err, watched =>
-    lockScope({ ...job, sessions: watched }),
+    lockHostsOrDiscardRun({ ...job, sessions: watched }),
   )
   let code: number = exits.bug
   let replicated: Promise<unknown> = Promise.resolve()
@@ -113,9 +112,8 @@ export async function runLocked(job: LockedRun): Promise<number> {
       await updateRecord((record, nowMs) =>
         withStacksPruned(withHostsRejoined(withRunDone(record, at.id, nowMs), plan, nowMs), plan, nowMs),
       )
-    replicated = Promise.all(
-      [replica, ...markEarlierRunsAsReplacedOnHosts(job)].map(copy => copy.settle(SETTLE_MS)),
-    )
+    const replicas = [replica, ...markEarlierRunsAsReplacedOnHosts(job)]
+    replicated = Promise.all(replicas.map(copy => copy.settle(FINAL_JOURNAL_COPY_TIMEOUT_MS)))
   } catch (error) {
     if (error instanceof CommandError) code = exits[error.exit]
     throw error
@@ -157,9 +155,8 @@ async function requireEarlierCommandsEnded(job: LockedRun, journal: JournalConte
     await requireNoRunningCommands(resumedRun, sessions, assumedOutcome.step)
   }
   const isNewRun = journal === undefined
-  const [replacedId] = job.continues ?? []
-  if (isNewRun && replacedId !== undefined)
-    await requireNoRunningCommands(loadRun(dirname(runFolder.folder), replacedId), sessions)
+  const replacedRun = isNewRun && loadReplacedRun(dirname(runFolder.folder), job.continues)
+  if (replacedRun) await requireNoRunningCommands(replacedRun, sessions)
 }
 
 function startJournalReplication(job: LockedRun, pastJournal: JournalContents | undefined): JournalReplica {
@@ -204,22 +201,17 @@ async function readFactsUnderLock(
   const recordQueries = listRecordQueries(plan.name, lockedRecordHosts).filter(({ fact }) =>
     runtime.facts.has(fact),
   )
-  const current = await readFactsFromHosts(
-    [...refs.filter(ref => !reusedKeys.has(factKey(ref))), ...recordQueries],
-    runtime,
-    sessions,
-  )
-  requireReachable({
-    unreachable: new Map([...current.unreachable].filter(([host]) => lockedHosts.includes(host))),
-  })
+  const planQueries = refs.filter(ref => !reusedKeys.has(factKey(ref)))
+  const current = await readFactsFromHosts([...planQueries, ...recordQueries], runtime, sessions)
+  const unreachable = new Map([...current.unreachable].filter(([host]) => lockedHosts.includes(host)))
+  requireReachable({ unreachable })
   const facts = new Map([...(canReuse ? observed.facts : []), ...current.facts])
   const plannedKeys = new Set(observed.refs.map(factKey))
   for (const key of recordQueries.map(factKey)) if (!plannedKeys.has(key)) facts.delete(key)
   if (!canReuse) await requireStillFits?.(facts)
   // Without a new plan, only a copy shows that a host keeps the record.
-  const currentCopies = [...readRecordCopies(plan.name, recordHosts, current.facts)].filter(
-    ([, copy]) => recording ?? copy,
-  )
+  const readCopies = [...readRecordCopies(plan.name, recordHosts, current.facts)]
+  const currentCopies = recording ? readCopies : readCopies.filter(([, copy]) => copy)
   return { facts, copies: new Map([...(recording?.copies ?? []), ...currentCopies]) }
 }
 
@@ -233,9 +225,9 @@ function discardUnstartedRun(run: RunFolder, stillLockedHosts: readonly HostName
     )
 }
 
-async function lockScope(job: LockedRun): Promise<LockedHosts> {
+async function lockHostsOrDiscardRun(job: LockedRun): Promise<LockedHosts> {
   const { lockedHosts, plan, sessions, at, lockTimeout, despiteFreeze, observed, io } = job
-  let unsure: readonly HostName[] = []
+  let possiblyLockedHosts: readonly HostName[] = []
   try {
     const lockTimeoutSeconds = parseDurationFlag(lockTimeout ?? '0s', '--lock-timeout')
     const { by } = JSON.parse(readRunFiles(at).run) as RunOrigin
@@ -247,10 +239,10 @@ async function lockScope(job: LockedRun): Promise<LockedHosts> {
       continues: [...(job.continues ?? []), ...(job.leftOverRuns ?? [])],
       ...(despiteFreeze !== undefined && { despiteFreeze }),
       ...(observed.before && { before: observed.before }),
-      onUnsure: hosts => void (unsure = hosts),
+      onUnsure: hosts => void (possiblyLockedHosts = hosts),
     })
   } catch (error) {
-    discardUnstartedRun(at, unsure, io)
+    discardUnstartedRun(at, possiblyLockedHosts, io)
     // Report a host that became unreachable after planning like any other unreachable host.
     if (error instanceof Unreachable) requireReachable({ unreachable: new Map([[error.host, error]]) })
     throw error
@@ -269,14 +261,10 @@ async function releaseHosts(held: LockedHosts, code: number, job: LockedRun): Pr
     (code === exits.failed && onFailure === 'rollback') ||
     (code !== exits.ok && mayHaveStepsStillRunning(job))
   const result = Object.entries(exits).find(([, number]) => number === code)?.[0] ?? String(code)
-  const runToReplace = findUnfinishedRunAwaitingReplacement(job)
-  const ended = await unlockHosts(
-    held,
-    staysBlocked || runToReplace !== undefined ? 'left' : 'released',
-    result,
-    io,
-    !existsSync(job.at.journal),
-  )
+  const runToReplace = findRunToReturnLocksTo(job)
+  const ending = staysBlocked || runToReplace !== undefined ? 'left' : 'released'
+  const isUnstarted = !existsSync(job.at.journal)
+  const ended = await unlockHosts(held, ending, result, io, isUnstarted)
   if (runToReplace === undefined || ended.lost.length > 0) return ended
   const lockOptions = { run: runToReplace.at.id, continues: [job.at.id], lockTimeoutSeconds: 0, io }
   // This run took over the locks of an interrupted run, but never started. Give the locks back to the interrupted run.
@@ -290,12 +278,9 @@ async function releaseHosts(held: LockedHosts, code: number, job: LockedRun): Pr
 }
 
 /** Returns the interrupted run that this run was meant to replace, if this run failed before it could start. */
-function findUnfinishedRunAwaitingReplacement({
-  at: runFolder,
-  continues: replacedIds,
-}: LockedRun): StoredRun | undefined {
-  const [earlierId] = replacedIds ?? []
-  if (earlierId === undefined || existsSync(runFolder.journal)) return undefined
-  const earlierRun = loadRun(dirname(runFolder.folder), earlierId)
-  return mayHaveStepsStillRunning(earlierRun) ? earlierRun : undefined
+function findRunToReturnLocksTo({ at: runFolder, continues }: LockedRun): StoredRun | undefined {
+  const hasThisRunStarted = existsSync(runFolder.journal)
+  if (hasThisRunStarted) return undefined
+  const previousLockHolder = loadReplacedRun(dirname(runFolder.folder), continues)
+  return previousLockHolder && mayHaveStepsStillRunning(previousLockHolder) ? previousLockHolder : undefined
 }

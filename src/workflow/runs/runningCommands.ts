@@ -1,14 +1,15 @@
 import { CommandError } from '../../adapters/terminal/exit.ts'
 import { errorMessage } from '../../hosts/errors.ts'
 import { ReadOnlyViolation } from '../../hosts/readonly.ts'
+import { resultWithinTimeout } from '../../hosts/timeout.ts'
 import type { HostName, StepId } from '../../plan/step.ts'
 import type { Sessions } from '../../run/runtime.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { type OpenCommand, replayJournal, listPossiblyStartedCommands } from './openCommands.ts'
-import type { StoredRun } from './runFolder.ts'
+import type { RunWithJournal } from './runFolder.ts'
 
 /** Throws if the step's outcome is already known. `--assume` is only for steps that may or may not have completed. */
-export function requireUnknownStepOutcome(run: Pick<StoredRun, 'at' | 'plan' | 'past'>, step: StepId): void {
+export function requireUnknownStepOutcome(run: RunWithJournal, step: StepId): void {
   const { state, sent: wasSentToHost } = replayJournal(run).steps.get(step) ?? {}
   if (state === 'in-doubt' || state === 'running' || wasSentToHost === true) return
   const unfinishedStatus = state === 'failed' ? 'failed, and a resume runs it again' : 'never started'
@@ -28,7 +29,7 @@ const PARALLEL_JOB_QUERIES = 8
 
 /** Throws if one of the run's commands may still be running on a reachable host. Call it while the hosts are locked. */
 export async function requireNoRunningCommands(
-  run: Pick<StoredRun, 'at' | 'plan' | 'past'>,
+  run: RunWithJournal,
   sessions: Sessions,
   step?: StepId,
 ): Promise<void> {
@@ -37,28 +38,20 @@ export async function requireNoRunningCommands(
     command => step === undefined || command.step.id === step,
   )
   const isBusy = async ({ host, job, shown }: OpenCommand): Promise<boolean> => {
-    let timer: NodeJS.Timeout | undefined
-    const timeout = new Promise<true>(resolve => (timer = setTimeout(() => resolve(true), JOB_REPLY_MS)))
-    const attach = async (): Promise<false> => {
+    const waitForEnd = async (): Promise<'ended'> => {
       const session = await sessions.to(host).catch(() => undefined)
       const options = { job, timeoutMs: JOB_REPLY_MS, onLine: () => undefined }
       await session?.exec({ argv: ['true'], env: {} }, { ...options, attachOnly: true })
-      return false
+      return 'ended'
     }
     try {
-      return await Promise.race([timeout, attach()])
+      return (await resultWithinTimeout(waitForEnd(), JOB_REPLY_MS)) !== 'ended'
     } catch (error) {
       // A dry run's read-only session cannot check the command. That is safe, because a dry run starts no commands.
       if (error instanceof ReadOnlyViolation) return false
-      throw new CommandError(
-        'unreachable',
-        sanitizeOutput(
-          `cannot tell whether ${host} is still running a command of run ${at.id} (${shown}): ${errorMessage(error)}`,
-        ),
-        `repeat this command when ${host} answers; nothing was changed`,
-      )
-    } finally {
-      clearTimeout(timer)
+      const problem = `cannot tell whether ${host} is still running a command of run ${at.id} (${shown}): ${errorMessage(error)}`
+      const help = `repeat this command when ${host} answers; nothing was changed`
+      throw new CommandError('unreachable', sanitizeOutput(problem), help)
     }
   }
   const findRunningOn = async (host: HostName): Promise<OpenCommand | undefined> => {

@@ -20,40 +20,39 @@ export function resolveApplyInput(
   args: { readonly file: string; readonly plan?: string },
   io: Io,
 ): ApplyInput {
-  if (readFileTextIfSavedPlan(resolve(io.cwd, args.file)) !== undefined) {
-    const saved = loadSavedPlan(args.file, io)
-    if (args.plan !== undefined)
-      throw new CommandError(
-        'usage',
-        'two saved plans were given, as the file and with --plan; give only one',
-        formatCommand({ verb: 'apply', file: args.file }),
-      )
-    // Look for the playbook relative to the working directory first, then relative to the saved plan's folder.
-    const besidePlan = join(dirname(args.file), saved.playbook)
-    const playbook = [saved.playbook, besidePlan].find(path => existsSync(resolve(io.cwd, path)))
-    if (playbook !== undefined) return { playbook, saved }
+  if (readFileTextIfSavedPlan(resolve(io.cwd, args.file)) === undefined)
+    return { playbook: args.file, ...(args.plan !== undefined && { saved: loadSavedPlan(args.plan, io) }) }
+  const saved = loadSavedPlan(args.file, io)
+  if (args.plan !== undefined)
     throw new CommandError(
       'usage',
-      `the playbook of the saved plan, ${saved.playbook}, is not there`,
-      `runbook apply PLAYBOOK --plan ${args.file} says where it is`,
+      'two saved plans were given, as the file and with --plan; give only one',
+      formatCommand({ verb: 'apply', file: args.file }),
     )
-  }
-  return { playbook: args.file, ...(args.plan !== undefined && { saved: loadSavedPlan(args.plan, io) }) }
+  // Look for the playbook relative to the working directory first, then relative to the saved plan's folder.
+  const besidePlan = join(dirname(args.file), saved.playbook)
+  const playbook = [saved.playbook, besidePlan].find(path => existsSync(resolve(io.cwd, path)))
+  if (playbook !== undefined) return { playbook, saved }
+  throw new CommandError(
+    'usage',
+    `the playbook of the saved plan, ${saved.playbook}, is not there`,
+    `runbook apply PLAYBOOK --plan ${args.file} says where it is`,
+  )
 }
 
 /** Throws if a freshly made plan differs from the saved plan, and lists the differences. This also rejects edited plan files. */
 export function requireSamePlan(saved: SavedPlan, current: SavedPlan): void {
   if (saved.digest === current.digest) return
-  if (saved.level === 'offline') {
+  const changes = describePlanChanges(saved, current, plainStyle).trimEnd()
+  if (saved.level === 'offline')
     throw new CommandError(
       'stale',
-      `the saved plan was made offline, from assumptions about the hosts, and can only be reviewed\n${describePlanChanges(saved, current, plainStyle).trimEnd()}`,
+      `the saved plan was made offline, from assumptions about the hosts, and can only be reviewed\n${changes}`,
       `nothing was changed; make a plan that can be applied with: ${formatCommand({ verb: 'plan', file: saved.playbook })} -o plan.json`,
     )
-  }
   throw new CommandError(
     'stale',
-    `the saved plan is stale\n${describePlanChanges(saved, current, plainStyle).trimEnd()}`,
+    `the saved plan is stale\n${changes}`,
     'nothing was changed; make a new plan and have it reviewed, or review the changes with --replan',
   )
 }
@@ -72,21 +71,17 @@ export function describePlanChanges(saved: SavedPlan, current: SavedPlan, style:
     .filter(host => saved.perHost[host] !== current.perHost[host])
     .sort()
   const stepChanges = comparePlans(saved.plan, current.plan)
-  return [
-    ...(saved.plan.from.playbook === current.plan.from.playbook
-      ? []
-      : ['the playbook was changed since then']),
-    ...(formatSelection(saved) === formatSelection(current)
-      ? []
-      : [`--only changed from ${formatSelection(saved)} to ${formatSelection(current)}`]),
-    ...(changedHosts.length === 0 ? [] : [`hosts that changed: ${changedHosts.join(', ')}`]),
-    ...formatChangedFacts(new Map(Object.entries(saved.facts)), new Map(Object.entries(current.facts))),
-    ...(arePlansEqual(stepChanges) ? [] : [renderPlanDiffText(stepChanges, style).trimEnd()]),
-    ...(describeBuild(saved) === describeBuild(current)
-      ? []
-      : [
-          `the plan was made by runbook ${describeBuild(saved)}, but this is runbook ${describeBuild(current)}`,
-        ]),
-    '',
-  ].join('\n')
+  const [oldSelection, newSelection] = [formatSelection(saved), formatSelection(current)]
+  const [oldBuild, newBuild] = [describeBuild(saved), describeBuild(current)]
+  const getFacts = ({ facts }: SavedPlan) => new Map(Object.entries(facts))
+  const lines: string[] = []
+  if (saved.plan.from.playbook !== current.plan.from.playbook)
+    lines.push('the playbook was changed since then')
+  if (oldSelection !== newSelection) lines.push(`--only changed from ${oldSelection} to ${newSelection}`)
+  if (changedHosts.length > 0) lines.push(`hosts that changed: ${changedHosts.join(', ')}`)
+  lines.push(...formatChangedFacts(getFacts(saved), getFacts(current)))
+  if (!arePlansEqual(stepChanges)) lines.push(renderPlanDiffText(stepChanges, style).trimEnd())
+  if (oldBuild !== newBuild)
+    lines.push(`the plan was made by runbook ${oldBuild}, but this is runbook ${newBuild}`)
+  return [...lines, ''].join('\n')
 }

@@ -2,7 +2,7 @@
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Step, Value } from '../../plan/step.ts'
 import type { RunReport } from '../../views/summary.ts'
-import type { StoredRun } from './runFolder.ts'
+import type { PlanWithOrigin } from './runFolder.ts'
 
 function listScriptArgs({ run }: Step, name: string): readonly Value[] {
   const argv = run.map(op => ('exec' in op ? op.exec.argv : [])).find(words => words[3] === name)
@@ -11,22 +11,22 @@ function listScriptArgs({ run }: Step, name: string): readonly Value[] {
 const listServices = (step: Step) => listScriptArgs(step, 'runbook-volume-hold')
 const fillsVolume = (step: Step): boolean => listScriptArgs(step, 'runbook-volume-swap').length > 0
 
-/** Returns the last lines of such a run, or undefined for any other. */
-export function adviseOnUnloadedVolume(
-  { plan, origin: { by, named: file } }: Pick<StoredRun, 'plan' | 'origin'>,
+/** Returns the lines that replace the advice to resume such a run, or undefined for any other run. */
+export function adviseIfVolumeRestoreFailed(
+  { plan, origin: { by, named: file } }: PlanWithOrigin,
   { run, next }: RunReport,
 ): readonly string[] | undefined {
-  const open = plan.steps.filter(step => fillsVolume(step) && run.steps.get(step.id)?.state !== 'done')
-  const failed = open.find(({ id }) => run.steps.get(id)?.failure?.why === 'exit')
-  if (!failed || by?.verb !== 'restore' || !next.startsWith('runbook resume ')) return undefined
+  const unrestored = plan.steps.filter(step => fillsVolume(step) && run.steps.get(step.id)?.state !== 'done')
+  const failed = unrestored.find(({ id }) => run.steps.get(id)?.failure?.why === 'exit')
+  if (!failed || by?.verb !== 'restore') return undefined
   const formatRestore = (steps: readonly Step[], backup: string | undefined): string => {
     const volume = steps.map(({ id }) => id.slice(id.indexOf(':') + 1))
     return formatCommand({ verb: 'restore', file, flags: { backup, volume, to: by.only?.to } })
   }
-  const later = open.filter(step => step !== failed)
+  const later = unrestored.filter(step => step !== failed)
   // A restore starts a volume's services, which must have all their data by then.
   const sharesService = later.flatMap(listServices).some(service => listServices(failed).includes(service))
-  const olderRestore = formatRestore(sharesService ? open : [failed], 'NAME')
+  const olderRestore = formatRestore(sharesService ? unrestored : [failed], 'NAME')
   // A whole restore takes each volume from its newest sound set.
   const restOfRestore = sharesService || later.length === 0 ? '' : formatRestore(later, by.only && by.set)
   const listing = formatCommand({ verb: 'backup list', file })

@@ -23,6 +23,7 @@ import type { ClusterSections } from '../../diagnosis/clusterSections.ts'
 import { pickStackManager } from '../../procedures/apply/stacks/observation.ts'
 import { formerStacksQuery } from '../../products/stacks/liveStack.ts'
 import type { Sessions } from '../../run/runtime.ts'
+import { listPendingSteps } from '../../views/overview.ts'
 import { getRecordCopies } from '../observe/checkRecord.ts'
 import { readHeadCommit } from '../observe/headCommit.ts'
 import { writeNote } from '../observe/knownLoss.ts'
@@ -56,7 +57,7 @@ export function planRecording(
   const isWhole = purpose === 'apply' && topology.only === undefined && !hasSkippedSteps
   const record = findAgreedRecord(copies)
   const sections = hasSkippedSteps
-    ? getSectionsAfter(cluster.sections, record, observation)
+    ? forecastSectionsAfterPartialRun(cluster.sections, record, observation)
     : cluster.sections
   const areCopiesAlike = [...copies.values()].every(
     copy => canonicalJson(copy) === canonicalJson(record ?? null),
@@ -84,18 +85,17 @@ export function planRecording(
 }
 
 /** Returns the sections that a run with skipped steps leads to. A section stays as applied unless a step of its product has work. */
-function getSectionsAfter(
-  written: ClusterSections,
+function forecastSectionsAfterPartialRun(
+  playbookSections: ClusterSections,
   record: ClusterRecord | undefined,
   { plan, facts }: Observation,
 ) {
-  const dueSteps = forecastPlan(plan, facts).filter(({ will }) => will !== 'hold')
-  const isTouched = ([name]: readonly [string, unknown]): boolean =>
-    dueSteps.some(({ step }) => step.startsWith(`${name}.`))
-  return {
-    ...(record?.applied?.sections ?? written),
-    ...Object.fromEntries(Object.entries(written).filter(isTouched)),
-  }
+  const pendingSteps = listPendingSteps({ plan, forecasts: forecastPlan(plan, facts) })
+  const hasPendingStep = (product: string): boolean =>
+    pendingSteps.some(({ id }) => id.startsWith(`${product}.`))
+  const sectionsBeforeRun = record?.applied?.sections ?? playbookSections
+  const sectionsThatRunApplies = Object.entries(playbookSections).filter(([name]) => hasPendingStep(name))
+  return { ...sectionsBeforeRun, ...Object.fromEntries(sectionsThatRunApplies) }
 }
 
 /** Changes the agreed record, and writes it to each host whose copy differs. */

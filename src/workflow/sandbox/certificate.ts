@@ -5,14 +5,15 @@ import { isIPv4 } from 'node:net'
 function encode(tag: number, ...parts: readonly Uint8Array[]): Buffer {
   const body = Buffer.concat(parts)
   const { length } = body
-  const size = length < 0x80 ? [length] : length < 0x100 ? [0x81, length] : [0x82, length >> 8, length & 0xff]
-  return Buffer.concat([Buffer.from([tag, ...size]), body])
+  const longFormLength = length < 0x100 ? [0x81, length] : [0x82, length >> 8, length & 0xff]
+  const lengthBytes = length < 0x80 ? [length] : longFormLength
+  return Buffer.concat([Buffer.from([tag, ...lengthBytes]), body])
 }
 
 const sequence = (...parts: readonly Uint8Array[]): Buffer => encode(0x30, ...parts)
 const objectId = (hex: string): Buffer => encode(0x06, Buffer.from(hex, 'hex'))
 
-function encodeName(name: string): Buffer {
+function encodeAltName(name: string): Buffer {
   if (isIPv4(name)) return encode(0x87, Buffer.from(name.split('.').map(Number)))
   if (!name.includes(':')) return encode(0x82, Buffer.from(name))
   const [head = [], tail = []] = name.split('::').map(half => half.split(':').filter(Boolean))
@@ -28,7 +29,7 @@ export function makeUpCertificate(
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
   const ecdsaWithSha256 = sequence(objectId('2a8648ce3d040302'))
   const subject = sequence(encode(0x31, sequence(objectId('550403'), encode(0x0c, Buffer.from(commonName)))))
-  const alternativeNames = sequence(objectId('551d11'), encode(0x04, sequence(...names.map(encodeName))))
+  const alternativeNames = sequence(objectId('551d11'), encode(0x04, sequence(...names.map(encodeAltName))))
   const signed = sequence(
     encode(0xa0, encode(0x02, Buffer.from([2]))),
     encode(0x02, Buffer.from([1])),

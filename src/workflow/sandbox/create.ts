@@ -72,7 +72,7 @@ function makeUpFiles(folder: string, playbook: string, set: readonly string[] = 
     ...[balancer?.ucp, balancer?.dtr, balancer?.registry].flatMap(pool => pool?.name ?? []),
     ...Object.values(hosts).map(({ address }) => address),
     // UCP's certificate must also name the managers that are added later.
-    ...new Set((ucp?.managers ?? []).flatMap(name => listNeighbours(hosts[name]?.address ?? ''))),
+    ...new Set((ucp?.managers ?? []).flatMap(name => listAddressesInSlash24(hosts[name]?.address ?? ''))),
   ])
   const isInside = (name: string): boolean => resolve(dirname(path), name).startsWith(`${folder}/`)
   const replaced = specs.filter(spec => isInside(spec.ca.file) && isInside(spec.cert.file))
@@ -87,8 +87,7 @@ function makeUpFiles(folder: string, playbook: string, set: readonly string[] = 
   return [...new Set([...certificates, ...missing])]
 }
 
-/** Lists the addresses of an IPv4 address's /24 network. */
-function listNeighbours(address: string): readonly string[] {
+function listAddressesInSlash24(address: string): readonly string[] {
   return isIPv4(address) ? Array.from({ length: 254 }, (_, i) => address.replace(/\d+$/, String(i + 1))) : []
 }
 
@@ -103,17 +102,13 @@ export async function createSandboxHosts(
   const madeUp = makeUpFiles(folder, file, io.set)
   const loaded = await loadValidPlaybook(file, { ...io, cwd: folder })
   const playbook = { ...loaded, secret: (reference: string) => makeUpSecret(folder, reference) }
-  const { simulation } = await createSimulatedHosts(playbook, isBare ? undefined : playbook).catch(
-    (error: unknown) => {
-      if (!(error instanceof CommandError)) throw error
-      throw new CommandError(
-        error.exit,
-        error.message,
-        'add --bare, then watch `runbook apply` in the sandbox',
-      )
-    },
-  )
-  if (!isBare) addRecord(simulation, playbook, io)
+  const appliedPlaybook = isBare ? undefined : playbook
+  const { simulation } = await createSimulatedHosts(playbook, appliedPlaybook).catch((error: unknown) => {
+    if (!(error instanceof CommandError)) throw error
+    const help = 'add --bare, then watch `runbook apply` in the sandbox'
+    throw new CommandError(error.exit, error.message, help)
+  })
+  if (!isBare) addRecordOfApplyToHosts(simulation, playbook, io)
   const hosts: SandboxHosts = { simulation, machines: {}, commands: {} }
   addMachines(hosts, playbook.topology)
   writeState(folder, 'hosts', hosts)
@@ -121,8 +116,7 @@ export async function createSandboxHosts(
   if (madeUp.length > 0) io.err(`made up for the sandbox: ${madeUp.join(', ')}\n`)
 }
 
-/** Gives the hosts the record that an `apply` leaves. */
-function addRecord({ hosts }: Simulation, { topology, cluster }: ValidPlaybook, io: Io): void {
+function addRecordOfApplyToHosts({ hosts }: Simulation, { topology, cluster }: ValidPlaybook, io: Io): void {
   if (!cluster) return
   const at = new Date(io.clock.now()).toISOString()
   const applied = { sections: cluster.sections, run: 'sandbox', at, by: 'sandbox up', isWhole: true }

@@ -3,7 +3,7 @@ import { openVolumeAsClient } from '../../simulated/volumeUses.ts'
 import type { Simulation } from '../../simulator/simulation.ts'
 
 /** @throws CommandError if no task serves with the volume */
-function openVolume(simulation: Simulation, volume: string) {
+function openSimulatedDatabase(simulation: Simulation, volume: string) {
   const files = openVolumeAsClient(simulation, volume)
   if (!files)
     throw new CommandError('failed', `no service runs with volume ${volume}`, '`runbook status` says why')
@@ -12,12 +12,12 @@ function openVolume(simulation: Simulation, volume: string) {
 
 /** Writes rows to a volume through its service. They are encoded, since a simulated archive holds ASCII only. */
 export function addRows(simulation: Simulation, volume: string, rows: readonly string[]): void {
-  const files = openVolume(simulation, volume)
+  const files = openSimulatedDatabase(simulation, volume)
   for (const row of rows) files[`row-${Object.keys(files).length}`] = encodeURIComponent(row)
 }
 
 export function listRows(simulation: Simulation, volume: string): readonly string[] {
-  return Object.entries(openVolume(simulation, volume)).flatMap(([name, text]) =>
-    name.startsWith('row-') ? decodeURIComponent(text) : [],
-  )
+  const databaseFiles = Object.entries(openSimulatedDatabase(simulation, volume))
+  const oneFilePerRow = databaseFiles.filter(([fileName]) => fileName.startsWith('row-'))
+  return oneFilePerRow.map(([, encodedRow]) => decodeURIComponent(encodedRow))
 }

@@ -83,21 +83,21 @@ export function breakPart(hosts: SandboxHosts, part: BreakablePart, names: reado
   if (names.length === 0)
     throw new CommandError('usage', 'name the hosts or sites to break', `runbook sandbox break ${part} NAME…`)
   const machines = findMachines(hosts, names)
-  const idle = machines.find(({ id }) => !getOsState(simulation, id).services['docker'])
-  if (part === 'engine' && idle)
+  const withoutEngine = machines.find(({ id }) => !getOsState(simulation, id).services['docker'])
+  if (part === 'engine' && withoutEngine)
     throw new CommandError(
       'usage',
-      `${idle.name} has no Docker Engine`,
-      `runbook sandbox break host ${idle.name}`,
+      `${withoutEngine.name} has no Docker Engine`,
+      `runbook sandbox break host ${withoutEngine.name}`,
     )
-  const [outcome, strike] = hostDamage[part]
-  for (const machine of machines) strike(simulation, machine)
+  const [outcome, inflictDamage] = hostDamage[part]
+  for (const machine of machines) inflictDamage(simulation, machine)
   return `${machines.map(({ name }) => name).join(', ')}: ${outcome}`
 }
 
 const STORAGE_ID = ''
 
-/** Lists what `repairParts` can mend: machines that are off or whose engine is stopped, and the storage. */
+/** Lists what `endSimulatedOutages` can mend: machines that are off or whose engine is stopped, and the storage. */
 export function listOutages(hosts: SandboxHosts): readonly { id: string; name: string; state: string }[] {
   const { simulation, machines } = hosts
   const isStorageOff = damage.listStores(simulation).some(name => getSimulatedStore(simulation, name).down)
@@ -112,20 +112,26 @@ export function listOutages(hosts: SandboxHosts): readonly { id: string; name: s
 }
 
 /** Switches on the storage and boots the machines that have an outage: the named ones, or all. Returns their names. */
-export function repairParts(hosts: SandboxHosts, names: readonly string[]): readonly string[] {
-  // Accept the words of `break` too, as in `repair site ams`.
-  const [first = '', ...rest] = names
-  const isMachine = Object.values(hosts.machines).some(({ name, site }) => first === name || first === site)
-  const startsWithKindOfDamage = Object.hasOwn(hostDamage, first) && rest.length > 0 && !isMachine
-  const targets = startsWithKindOfDamage ? rest : names
-  const targetIds = targets.flatMap(name =>
+export function endSimulatedOutages(hosts: SandboxHosts, words: readonly string[]): readonly string[] {
+  const targetIds = withoutLeadingDamageKeyword(hosts, words).flatMap(name =>
     name === 'storage' ? STORAGE_ID : findMachines(hosts, [name]).map(({ id }) => id),
   )
-  const outages = listOutages(hosts).filter(({ id }) => names.length === 0 || targetIds.includes(id))
+  const outages = listOutages(hosts).filter(({ id }) => words.length === 0 || targetIds.includes(id))
   for (const { id } of outages) {
     if (id === STORAGE_ID) damage.changeStores(hosts.simulation, { down: false })
-    damage.powerOff(hosts.simulation, id)
-    damage.powerOn(hosts.simulation, id)
+    else rebootMachine(hosts.simulation, id)
   }
   return outages.map(({ name }) => name)
+}
+
+/** Accepts the words of `break` too, as in `repair site ams`. */
+function withoutLeadingDamageKeyword(hosts: SandboxHosts, words: readonly string[]): readonly string[] {
+  const [first = '', ...rest] = words
+  const isMachine = Object.values(hosts.machines).some(({ name, site }) => first === name || first === site)
+  return Object.hasOwn(hostDamage, first) && rest.length > 0 && !isMachine ? rest : words
+}
+
+function rebootMachine(simulation: Simulation, id: string): void {
+  damage.powerOff(simulation, id)
+  damage.powerOn(simulation, id)
 }

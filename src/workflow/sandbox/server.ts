@@ -27,7 +27,7 @@ import {
   findPlaybook,
   listOutages,
   type BreakablePart,
-  repairParts,
+  endSimulatedOutages,
 } from './machines.ts'
 import { addRows, listRows } from './dataClient.ts'
 import { requestImage } from './registryClient.ts'
@@ -49,6 +49,8 @@ interface ServerOptions {
   /** Wraps the connection to the simulated hosts, to inject failures. */
   readonly spoil?: (connect: Connect) => Connect
 }
+
+type HandlerOptions = ServerOptions & { save: () => void; onCall: () => void; isAsking: () => boolean }
 
 /** Starts to serve a sandbox. `ended` resolves when it is down, deleted, taken over by another server, or long unused. */
 export async function serveSandbox(
@@ -136,12 +138,7 @@ function createHandlers(
   folder: string,
   hosts: SandboxHosts,
   clock: SkippingClock,
-  {
-    spoil = connect => connect,
-    save,
-    onCall,
-    isAsking,
-  }: ServerOptions & { save: () => void; onCall: () => void; isAsking: () => boolean },
+  { spoil = connect => connect, save, onCall, isAsking }: HandlerOptions,
 ) {
   const { simulation, machines } = hosts
   const servers = new Map<string, Promise<SimulatorServers>>()
@@ -210,7 +207,7 @@ function createHandlers(
     describe: () => ({ count: Object.keys(machines).length, outages: listOutages(hosts) }),
     break: ({ part, names }: { part: BreakablePart; names: readonly string[] }) =>
       change(() => breakPart(hosts, part, names), SETTLE_MS),
-    repair: (names: readonly string[]) => change(() => repairParts(hosts, names), SETTLE_MS),
+    repair: (names: readonly string[]) => change(() => endSimulatedOutages(hosts, names), SETTLE_MS),
     request: ({ verb, image }: { verb: 'push' | 'pull'; image: string }) =>
       change(() => requestImage(folder, hosts, verb, image)),
     data: ({ volume, rows }: { volume: string; rows: readonly string[] }) =>

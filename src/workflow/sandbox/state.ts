@@ -18,7 +18,6 @@ export interface Machine {
   readonly fresh: SimulatedHost
 }
 
-/** The files in a sandbox's state folder. */
 interface StateFiles {
   /** Read by every command. */
   readonly settings: { readonly playbook: string; readonly isUp: boolean }

@@ -41,10 +41,8 @@ export async function planOnSimulatedHosts(loaded: LoadedPlaybook): Promise<Pinn
   const folder = dirname(path)
   const file = basename(path)
   const playbook = { file, path, folder, topology, digest, set: [], without: [], place: () => [] }
-  const { plan } = await planAgainstSimulatedHosts(
-    playbook,
-    (await createSimulatedHosts(playbook)).simulation,
-  )
+  const { simulation } = await createSimulatedHosts(playbook)
+  const { plan } = await planAgainstSimulatedHosts(playbook, simulation)
   const read = createFileReaderWithVirtualLockFile(folder, [])
   const listFiles = ({ host, run }: Step): readonly (readonly [string, string])[] =>
     run.flatMap(op => {
@@ -72,14 +70,10 @@ export function renderPlanChange(before: PinnedPlan, after: PinnedPlan, style: S
   const risks = after.plan.steps
     .filter(({ id, risk }) => touched.has(id) && risk === 'irreversible')
     .map(({ id }) => style.red(`irreversible: ${id}`))
-  const diffs = [...after.files].map(([hostAndPath, text]) =>
-    diffFileWithSecretsMasked(
-      hostAndPath.slice(hostAndPath.indexOf(':') + 1),
-      before.files.get(hostAndPath) ?? null,
-      text,
-      false,
-    ),
-  )
+  const diffs = [...after.files].map(([hostAndPath, text]) => {
+    const path = hostAndPath.slice(hostAndPath.indexOf(':') + 1)
+    return diffFileWithSecretsMasked(path, before.files.get(hostAndPath) ?? null, text, false)
+  })
   const details = [...risks, ...new Set(diffs)].filter(text => text !== '')
   return renderPlanDiffText(difference, style) + details.map(text => `${text}\n`).join('')
 }

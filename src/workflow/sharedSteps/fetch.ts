@@ -108,9 +108,10 @@ function writeFiles(git: Git, commit: string, target: string, source: GitSource)
     throw refuse(`it has more than ${MAX_CHECKOUT_ENTRIES} files and folders`)
   const blobs = listing.flatMap(line => {
     const [, mode, id = '', name = ''] = /^(\d+) blob (\w+)\t(.+)$/s.exec(line) ?? []
-    if (/(^|\/)(\.\.?|\.git|)(\/|$)/i.test(name) && mode !== undefined)
-      throw refuse(`it has a file named '${name}'`)
-    return mode === undefined ? [] : [{ mode, id, name, path: join(target, name) }]
+    if (mode === undefined) return []
+    const hasEmptyDotOrGitSegment = /(^|\/)(\.\.?|\.git|)(\/|$)/i.test(name)
+    if (hasEmptyDotOrGitSegment) throw refuse(`it has a file named '${name}'`)
+    return { mode, id, name, path: join(target, name) }
   })
   mkdirSync(target)
   // Create folders and files before symbolic links, so that nothing is written through a link.

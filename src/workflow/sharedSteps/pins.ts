@@ -41,18 +41,15 @@ export function removeUnpinnedCheckouts(folder: string, pins: readonly Pin[]): v
 
 export function createFileReaderWithVirtualLockFile(folder: string, pins: readonly Pin[]): ReadLocal {
   const read = createLocalFileReader(folder)
-  return Object.assign(
-    (name: string) => (name === LOCK_FILE ? Buffer.from(formatLockFile(pins)) : read(name)),
-    read,
-  )
+  const readWithPins = (name: string) => (name === LOCK_FILE ? Buffer.from(formatLockFile(pins)) : read(name))
+  return Object.assign(readWithPins, read)
 }
 
 /** Lists the git repositories from which a playbook imports steps. Returns undefined if the playbook cannot be parsed. */
 export function listGitSources(path: string, pins: readonly Pin[]): readonly GitSource[] | undefined {
   const text = readText(path)
-  return typeof text === 'string'
-    ? readPlaybook(text, path, createFileReaderWithVirtualLockFile(dirname(path), pins)).gitSources
-    : undefined
+  if (typeof text !== 'string') return undefined
+  return readPlaybook(text, path, createFileReaderWithVirtualLockFile(dirname(path), pins)).gitSources
 }
 
 /**

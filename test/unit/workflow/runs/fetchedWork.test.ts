@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { confirmFetchedWork, listWork } from '../../../../src/workflow/runs/fetchedWork.ts'
+import { confirmFetchedWork, describeCommandsForReview } from '../../../../src/workflow/runs/fetchedWork.ts'
 import type { StoredRun } from '../../../../src/workflow/runs/runFolder.ts'
 import { captureIo } from '../../../e2e/cli/captureIo.ts'
 
@@ -28,5 +28,7 @@ it.each([
   ['the command of a goal', { goal: [{ fact: 'step.command', host: 'm1', args: 'evil' }] }, /^m1: .*evil/],
 ])("lists %s in a host's copy of a run", (_, parts, line) => {
   const work = [{ host: 'm1', run: [], ...parts }]
-  expect(listWork({ plan: { steps: work }, origin: {} } as never, work as never).join()).toMatch(line)
+  expect(
+    describeCommandsForReview({ plan: { steps: work }, origin: {} } as never, work as never).join(),
+  ).toMatch(line)
 })

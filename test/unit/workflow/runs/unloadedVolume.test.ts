@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import type { RunReport } from '../../../../src/views/summary.ts'
 import type { StoredRun } from '../../../../src/workflow/runs/runFolder.ts'
-import { adviseOnUnloadedVolume } from '../../../../src/workflow/runs/unloadedVolume.ts'
+import { adviseIfVolumeRestoreFailed } from '../../../../src/workflow/runs/unloadedVolume.ts'
 
 const script = (name: string, arg: string) => ({ exec: { argv: ['sh', '-c', '', name, arg] } })
 const fill = (volume: string, service: string) => ({
@@ -23,5 +23,7 @@ it.each([
     ['restore:b', { state: 'failed', attempt, failure: { why: 'exit' } }],
   ])
   const report = { run: { steps }, next: 'runbook resume 1' } as unknown as RunReport
-  expect(adviseOnUnloadedVolume({ plan, origin } as unknown as StoredRun, report)?.join(' ')).toMatch(advice)
+  expect(adviseIfVolumeRestoreFailed({ plan, origin } as unknown as StoredRun, report)?.join(' ')).toMatch(
+    advice,
+  )
 })
