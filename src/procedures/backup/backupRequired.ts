@@ -107,10 +107,7 @@ export function deferBackupError(finding: Finding, topology: Topology, facts: Fa
   return { ...finding, severity: 'warning', message, help: 'run `runbook backup create FILE` before `apply`' }
 }
 
-/**
- * Returns the name of the recent backup thanks to which the plan may run irreversible steps.
- * Returns undefined if the plan relies on no backup.
- */
+/** Returns the name of the recent backup thanks to which the plan may run irreversible steps. */
 export function findBackupThatPlanReliesOn(
   topology: Topology,
   findings: readonly Finding[],

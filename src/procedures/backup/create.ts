@@ -1,9 +1,9 @@
 import { createSwarmUnlockWrapperForOps } from '../../diagnosis/unlockKey.ts'
-import { scriptOp } from '../../os/scriptCall.ts'
-import { stepDefaults } from '../../os/steps.ts'
+import { scriptCommand, scriptOp } from '../../os/scriptCall.ts'
+import { execOp, stepDefaults } from '../../os/steps.ts'
 import { factQuery } from '../../plan/fact.ts'
 import { listAnsweringHosts } from '../../plan/factChanges.ts'
-import type { Check, HostName, Op, Step, StepId, Value } from '../../plan/step.ts'
+import type { Command, HostName, Op, Step, StepId, Value } from '../../plan/step.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'
 import type { UcpSpec, ReplicaSpec } from '../../playbook/topology.ts'
 import { buildArchiveUploadedCheck, BACKUP_RECORDS_DIR } from '../../products/backupSets/facts.ts'
@@ -106,7 +106,7 @@ function buildStepForBackupPart(
   backup: BackupContext,
   part: PartName,
   host: HostName,
-  fields: Pick<Step, 'title' | 'requires' | 'run' | 'takes'> & Partial<Step> & { readonly kind: string },
+  fields: Pick<Step, 'kind' | 'title' | 'run' | 'takes'> & Partial<Step>,
 ): Step {
   return {
     ...stepDefaults,
@@ -174,11 +174,7 @@ function buildBackUpConfigStep(backup: BackupContext, { playbook, deadSet }: Cre
 function buildBackUpSwarmStep(backup: BackupContext, host: HostName): Step {
   const { topology, facts, manager, managers, folder, ucp } = backup
   const hasOtherManagers = managers.length > 1
-  const isManager: Check = {
-    fact: 'docker.swarm',
-    host,
-    is: { state: 'active', manager: true, quorum: true },
-  }
+  const isManager = buildHasQuorumCheck(host)
   // Stopping the leader costs an election. A manager that the playbook names may lead for months, so it is not waited out.
   const asFollower = backup.spec.swarmHost === undefined && { leader: false }
   const withUnlock = createSwarmUnlockWrapperForOps(topology, facts, host)
@@ -319,67 +315,44 @@ function buildBackUpDtrMetadataStep(
   })
 }
 
-function describeImageBackup({ spec }: BackupContext, host: HostName): string {
-  return spec.restic
-    ? `Send the new images from ${host} to the restic repository`
-    : `Archive the images as ${host} sees them`
-}
-
-/** Builds the op that sends the images to restic and leaves the pointer in the spool. Returns undefined without restic. */
-function buildSnapshotImagesOp(
-  { spec, set: backupSet, folder }: BackupContext,
-  storageArgs: readonly string[],
-): Op | undefined {
-  if (!spec.restic) return undefined
-  const args = [`${folder}/${namePartFile(backupSet, 'images')}`, ...storageArgs]
-  const exec = buildResticCommand(spec.restic, 'save-images', args, nameSnapshot(backupSet, 'images'))
-  return { exec, timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS }
+/** @param resticArgs the arguments of backUpImages.sh after the path of the pointer, which it leaves in the spool */
+function buildBackUpImagesStep(
+  backup: BackupContext,
+  host: HostName,
+  archiveWithoutRestic: Command,
+  resticArgs: readonly string[],
+): Step {
+  const { restic } = backup.spec
+  const pointer = `${backup.folder}/${namePartFile(backup.set, 'images')}`
+  const exec = restic
+    ? buildResticCommand(restic, 'save-images', [pointer, ...resticArgs], nameSnapshot(backup.set, 'images'))
+    : archiveWithoutRestic
+  return buildStepForBackupPart(backup, 'images', host, {
+    kind: 'backup.images',
+    title: restic
+      ? `Send the new images from ${host} to the restic repository`
+      : `Archive the images as ${host} sees them`,
+    run: [{ exec, timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS }, ...buildUploadArchiveOps(backup, 'images')],
+    takes: { p50Seconds: 600, p90Seconds: 7200 },
+  })
 }
 
 function buildBackUpDtrImagesStep(backup: BackupContext, replica: ReplicaSpec): Step {
-  const { topology, folder } = backup
-  const { storage } = topology
+  const { storage } = backup.topology
   const storagePath = storage.kind === 'path' ? storage.path : ''
   const storageArgs = [replica.id, storagePath, storage.kind === 'local' ? '' : 'shared']
-  return buildStepForBackupPart(backup, 'images', replica.host, {
-    kind: 'backup.images',
-    title: describeImageBackup(backup, replica.host),
-    requires: [],
-    run: [
-      buildSnapshotImagesOp(backup, storageArgs) ??
-        scriptOp(
-          ARCHIVE_DTR_IMAGES,
-          'runbook-backup-images',
-          [folder, ...storageArgs],
-          ARCHIVE_TIMEOUT_SECONDS,
-        ),
-      ...buildUploadArchiveOps(backup, 'images'),
-    ],
-    takes: { p50Seconds: 600, p90Seconds: 7200 },
-  })
+  const archive = scriptCommand(ARCHIVE_DTR_IMAGES, 'runbook-backup-images', [backup.folder, ...storageArgs])
+  return buildBackUpImagesStep(backup, replica.host, archive, storageArgs)
 }
 
-function buildBackUpRegistryImagesStep(backup: BackupContext, openRegistry: RegistryBackup): Step {
-  const { topology, folder } = backup
-  const { storage } = topology
-  const nfsCacheSeconds = storage.kind === 'local' ? 0 : NFS_CACHE_SECONDS
-  const [imageFolder, seconds] = [getStorageFolder(storage) ?? '', String(nfsCacheSeconds)]
-  return buildStepForBackupPart(backup, 'images', openRegistry.host, {
-    kind: 'backup.images',
-    title: describeImageBackup(backup, openRegistry.host),
-    requires: [openRegistry.acceptsPushes],
-    run: [
-      buildSnapshotImagesOp(backup, ['', imageFolder, '', seconds]) ??
-        scriptOp(
-          ARCHIVE_REGISTRY_IMAGES,
-          'runbook-backup-open-images',
-          [folder, imageFolder, seconds],
-          ARCHIVE_TIMEOUT_SECONDS,
-        ),
-      ...buildUploadArchiveOps(backup, 'images'),
-    ],
-    takes: { p50Seconds: 600, p90Seconds: 7200 },
-  })
+function buildBackUpRegistryImagesStep(backup: BackupContext, { host, acceptsPushes }: RegistryBackup): Step {
+  const { storage } = backup.topology
+  const imageFolder = getStorageFolder(storage) ?? ''
+  const nfsCacheSeconds = String(storage.kind === 'local' ? 0 : NFS_CACHE_SECONDS)
+  const archiveArgs = [backup.folder, imageFolder, nfsCacheSeconds]
+  const archive = scriptCommand(ARCHIVE_REGISTRY_IMAGES, 'runbook-backup-open-images', archiveArgs)
+  const step = buildBackUpImagesStep(backup, host, archive, ['', imageFolder, '', nfsCacheSeconds])
+  return { ...step, requires: [acceptsPushes] }
 }
 
 /** Builds the step that runs the user's storage snapshot command. runbook cannot see snapshots, so a marker file records success. */
@@ -389,12 +362,8 @@ function buildTakeSnapshotStep(backup: BackupContext, host: HostName, command: r
   return buildStepForBackupPart(backup, 'images', host, {
     kind: 'backup.snapshot',
     title: 'Take a snapshot of the images',
-    requires: [],
     run: [
-      {
-        exec: { argv: substituteBackupName(command, backupSet.set) },
-        timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS,
-      },
+      execOp(substituteBackupName(command, backupSet.set), ARCHIVE_TIMEOUT_SECONDS),
       scriptOp(markDoneScript, 'runbook-backup-kept', [folder, archiveFileName('images')], 60),
     ],
     takes: { p50Seconds: 60, p90Seconds: 1800 },

@@ -21,23 +21,21 @@ import { buildHandOverOps } from '../../products/customServices/handOver.ts'
 import { identityQuery } from '../../products/customServices/identity.ts'
 import { buildCaptureStep, type DataBackup, type BackupDestination } from './data.ts'
 
-/** Plans one copy or dump of each declared service. */
 export function planServiceBackup(topology: Topology, facts: Facts, target: BackupDestination): DataBackup {
   const choices = listBackedUpServices(topology).map(service => ({
     service,
     member: chooseMemberToBackUp(service, facts),
   }))
   const sources = choices.flatMap(({ service, member }) => (member ? { service, member } : []))
+  const servicesWithoutSource = choices.filter(({ member }) => !member).map(({ service }) => service)
   return {
-    parts: sources.map(({ service, member }) => describePart(service, member)),
+    parts: sources.map(({ service, member }) => buildManifestEntry(service, member)),
     steps: sources.map(({ service, member }) => buildServiceStep(target, service, member, facts)),
-    findings: choices.flatMap(({ service, member }) => {
+    findings: servicesWithoutSource.map(service => {
       const why =
         explainMissingServiceData(service, facts) ?? explainDisagreement(compareClusters(service, facts))
       const message = `${service.name} cannot be backed up: it ${why ?? 'has no healthy member'}`
-      return member
-        ? []
-        : createFinding('RB1425', service.path, message, '`runbook status FILE` says what to do')
+      return createFinding('RB1425', service.path, message, '`runbook status FILE` says what to do')
     }),
   }
 }
@@ -46,14 +44,15 @@ export function planServiceBackup(topology: Topology, facts: Facts, target: Back
 function chooseMemberToBackUp(service: CustomService, facts: Facts): ServiceMember | undefined {
   if (explainMissingServiceData(service, facts) !== undefined) return undefined
   const { is: verdict, trustedHosts } = compareClusters(service, facts)
-  const isFit = (member: ServiceMember): boolean =>
+  const isHealthyAndTrusted = (member: ServiceMember): boolean =>
     (verdict === 'agreed' || trustedHosts.includes(member.host)) &&
     listBackupSourceChecks(service, member, facts).every(check => checkHolds(check, facts))
-  const healthy = service.members.filter(member => isBeforeFirstQuery(facts) || isFit(member))
+  const healthy = service.members.filter(member => isBeforeFirstQuery(facts) || isHealthyAndTrusted(member))
   const leaders = listLeaders(service, facts)
-  const isLeaderUnlessBackupStopsIt = ({ host }: ServiceMember) =>
-    leaders.includes(host) === !service.data?.stop
-  return healthy.find(isLeaderUnlessBackupStopsIt) ?? healthy[0]
+  const leader = healthy.find(({ host }) => leaders.includes(host))
+  const follower = healthy.find(({ host }) => !leaders.includes(host))
+  const backupStopsMember = service.data?.stop
+  return (backupStopsMember ? follower : leader) ?? healthy[0]
 }
 
 /** Lists the checks that a member is healthy, belongs to the noted cluster, and serves a client as the others do. */
@@ -68,7 +67,7 @@ function listBackupSourceChecks(
   return [buildHealthyCheck(service, member), ...sameClusterChecks, ...clientChecks]
 }
 
-function describePart(service: CustomService, { host }: ServiceMember): DataPart {
+function buildManifestEntry(service: CustomService, { host }: ServiceMember): DataPart {
   const { copy, count } = service.data ?? {}
   const part = { name: nameServiceData(service), host }
   return copy === undefined
@@ -88,7 +87,7 @@ function buildServiceStep(
     dump === undefined
       ? buildDataCommand('copy', service, member, stop)
       : buildDataCommand('dump', service, member, target.folder, dump, count)
-  const step = buildCaptureStep(target, describePart(service, member), command)
+  const step = buildCaptureStep(target, buildManifestEntry(service, member), command)
   const healthy = [buildHealthyCheck(service, member)]
   const requires = listBackupSourceChecks(service, member, facts)
   if (stop === '') return { ...step, requires, ...(dump !== undefined && { notes: [dump] }) }

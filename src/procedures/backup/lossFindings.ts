@@ -25,10 +25,7 @@ export function warnOfInstallAfterReset(loss: Loss, backupName: string): Finding
   }
 }
 
-/**
- * Builds the error that tells the user to restore a backup instead of reinstalling.
- * @param mismatches differences between the playbook and the backup, which the user must fix first
- */
+/** @param mismatches differences between the playbook and the backup, which the user must fix first */
 export function reportRestorableBackup(
   loss: Loss,
   backupSet: { readonly name: string; readonly keptAt?: string },

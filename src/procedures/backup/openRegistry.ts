@@ -30,7 +30,7 @@ function imageBackupMethod({ storage, backup }: Topology): BackupSpec['images'] 
 }
 
 /** Returns the folder or bucket that all running members have loaded, if the topology names another. */
-function findOtherServedLocation(topology: Topology, facts: Facts): string | undefined {
+function findStorageLocationBeforeEdit(topology: Topology, facts: Facts): string | undefined {
   const { registry: spec } = topology
   if (!spec || spec.mirrorOf) return undefined
   const locations = spec.hosts.flatMap(host => lookUpAnswer(runningQuery(spec, host), facts)?.storage ?? [])
@@ -40,27 +40,29 @@ function findOtherServedLocation(topology: Topology, facts: Facts): string | und
 }
 
 /** Returns the folder or export that the members serve, if the topology names another folder, or a bucket. */
-function findServedStorage(topology: Topology, facts: Facts): StorageSpec | undefined {
-  const path = /^rootdirectory "([^"\\]+)"$/.exec(findOtherServedLocation(topology, facts) ?? '')?.[1]
+function findFolderStorageBeforeEdit(topology: Topology, facts: Facts): StorageSpec | undefined {
+  const filesystemDriverSetting = /^rootdirectory "([^"\\]+)"$/
+  const path = filesystemDriverSetting.exec(findStorageLocationBeforeEdit(topology, facts) ?? '')?.[1]
   if (path === undefined) return undefined
   const hosts = topology.registry?.hosts ?? []
   if (path === registryPaths.data && hosts.length === 1) return { kind: 'local' }
-  const mounts = hosts.map(host => getProperty(lookUpAnswer(sharedMountQuery(host), facts), 'now'))
-  const mount = mounts.find(one => getProperty(one, 'type') === 'nfs')
-  const source = getProperty(mount, 'source')
-  const isExport = path === registryPaths.shared && typeof source === 'string'
-  return isExport ? { kind: 'nfs', url: toNfsUrl(source) } : { kind: 'path', path }
+  const currentMounts = hosts.map(host => getProperty(lookUpAnswer(sharedMountQuery(host), facts), 'now'))
+  const nfsMount = currentMounts.find(mount => getProperty(mount, 'type') === 'nfs')
+  const source = getProperty(nfsMount, 'source')
+  const isNfsExport = path === registryPaths.shared && typeof source === 'string'
+  return isNfsExport ? { kind: 'nfs', url: toNfsUrl(source) } : { kind: 'path', path }
 }
 
 /** Gives a backup the storage that the members serve while an edit waits. Returns the same object if none does. */
 export function withServedStorage(topology: Topology, facts: Facts): Topology {
   const { backup } = topology
-  const storage = findServedStorage(topology, facts)
-  if (!storage || !backup) return topology
+  const folderStillInUse = findFolderStorageBeforeEdit(topology, facts)
+  if (!folderStillInUse || !backup) return topology
+  const editMovesToBucket = getStorageFolder(topology.storage) === undefined
   // Beside a bucket, `elsewhere` says how that bucket is kept safe, which has no images yet.
-  const isAboutBucket =
-    backup.images?.kind === 'elsewhere' && getStorageFolder(topology.storage) === undefined
-  return { ...topology, storage, backup: isAboutBucket ? { ...backup, images: { kind: 'copy' } } : backup }
+  const wouldProtectOnlyEmptyBucket = editMovesToBucket && backup.images?.kind === 'elsewhere'
+  if (!wouldProtectOnlyEmptyBucket) return { ...topology, storage: folderStillInUse }
+  return { ...topology, storage: folderStillInUse, backup: { ...backup, images: { kind: 'copy' } } }
 }
 
 /**
@@ -127,11 +129,11 @@ export function checkRegistryBackup(topology: Topology, facts: Facts): readonly 
     const help = 'repair the registry first, as `runbook status FILE` advises; then make a new backup'
     return [createFinding('RB0538', ['backup'], message, help)]
   }
-  const served = findOtherServedLocation(topology, facts) ?? ''
-  const isStillInBucket = /^(bucket|container) /.test(served)
+  const locationInUse = findStorageLocationBeforeEdit(topology, facts) ?? ''
+  const isStillInBucket = /^(bucket|container) /.test(locationInUse)
   if (getStorageFolder(storage) !== undefined) {
     if (!isStillInBucket || source?.images.kind !== 'copy') return []
-    const message = `the images cannot be copied, since the members still serve them from ${served}`
+    const message = `the images cannot be copied, since the members still serve them from ${locationInUse}`
     const help = "apply the edit of 'storage' first, or take it back"
     return [createFinding('RB0521', ['storage'], message, help)]
   }

@@ -27,12 +27,15 @@ export function queueCopiesByNode(copiesByStack: readonly (readonly Step[])[]): 
   const nodes = [...new Set(copiesByStack.flat().map(({ host }) => host))]
   const findQueue = ({ host }: Step): number => nodes.indexOf(host) % MAX_CONCURRENT_COPIES
   const lastByQueue = new Map<number, StepId>()
-  return copiesByStack.flatMap(copies => {
-    const earlier = [...new Set(copies.flatMap(copy => lastByQueue.get(findQueue(copy)) ?? []))]
-    return copies.map(copy => {
-      const last = lastByQueue.get(findQueue(copy))
+  const queued: Step[] = []
+  for (const copies of copiesByStack) {
+    const copiesOfEarlierStacks = [...new Set(copies.flatMap(copy => lastByQueue.get(findQueue(copy)) ?? []))]
+    for (const copy of copies) {
+      const previous = lastByQueue.get(findQueue(copy))
+      const followsCopyOfSameStack = previous !== undefined && !copiesOfEarlierStacks.includes(previous)
+      queued.push({ ...copy, needs: followsCopyOfSameStack ? [previous] : copiesOfEarlierStacks })
       lastByQueue.set(findQueue(copy), copy.id)
-      return { ...copy, needs: last === undefined || earlier.includes(last) ? earlier : [last] }
-    })
-  })
+    }
+  }
+  return queued
 }

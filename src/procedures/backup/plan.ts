@@ -56,50 +56,48 @@ export interface BackupContext {
   readonly folder: string
 }
 
-/** @param hasLogin false if the registry's password is not at hand, so that its tags cannot be listed */
+/** @param hasRegistryPassword false if the password is not at hand, so that the registry's tags cannot be listed */
 export function createBackupContext(
   topology: Topology,
   facts: Facts,
   name: string,
-  hasLogin = true,
+  hasRegistryPassword = true,
 ): BackupContext | undefined {
   const sources = chooseBackupSources(topology, facts, name)
-  const backup = sources && withRepositoryNamed(addApplications(sources))
-  const { dtrSource, openRegistry } = backup ?? {}
+  if (!sources) return undefined
+  const backup = withResticPointersInManifest(withVolumeAndServiceData(sources))
+  const { dtrSource, openRegistry, set: manifest } = backup
   const registryAccess = dtrSource
     ? accessDtrReplica(dtrSource, dtrSource.replica)
     : openRegistry && accessRegistryMember(openRegistry.spec, openRegistry.host, facts)
-  if (!backup || !registryAccess || !hasLogin) return backup
-  return { ...backup, registryAccess, set: { ...backup.set, inventory: true } }
+  const canTakeTagInventory = hasRegistryPassword && registryAccess !== undefined
+  return canTakeTagInventory ? { ...backup, registryAccess, set: { ...manifest, inventory: true } } : backup
 }
 
-/** Adds the applications' data to a backup, and the images that they run with. */
-function addApplications(backup: BackupContext): BackupContext {
-  const { topology, facts, spec, folder, set: backupSet, manager } = backup
-  const data = [planVolumeBackup, planServiceBackup].map(plan =>
-    plan(topology, facts, { spec, set: backupSet, folder, manager }),
-  )
-  const parts = data.flatMap(({ parts }) => parts)
-  const images = (lookUpAnswer(allServicesQuery(manager), facts) ?? []).flatMap(({ name, stack, image }) =>
-    topology.stacks?.some(declared => declared.name === stack) ? [[name, image] as const] : [],
-  )
-  const additions = {
-    ...(parts.length > 0 && { data: parts }),
-    ...(images.length > 0 && { services: Object.fromEntries(images) }),
+function withVolumeAndServiceData(backup: BackupContext): BackupContext {
+  const { topology, facts, spec, folder, set: manifest, manager } = backup
+  const destination = { spec, set: manifest, folder, manager }
+  const dataBackups = [planVolumeBackup, planServiceBackup].map(plan => plan(topology, facts, destination))
+  const dataFiles = dataBackups.flatMap(({ parts }) => parts)
+  const imageByService = (lookUpAnswer(allServicesQuery(manager), facts) ?? [])
+    .filter(({ stack }) => topology.stacks?.some(declared => declared.name === stack))
+    .map(({ name, image }) => [name, image] as const)
+  const manifestEntries = {
+    ...(dataFiles.length > 0 && { data: dataFiles }),
+    ...(imageByService.length > 0 && { services: Object.fromEntries(imageByService) }),
   }
-  return { ...backup, data, set: { ...backupSet, ...additions } }
+  return { ...backup, data: dataBackups, set: { ...manifest, ...manifestEntries } }
 }
 
-/** Names the restic repository in the manifest, and the pointer files in the place of the data's. */
-function withRepositoryNamed(backup: BackupContext): BackupContext {
+function withResticPointersInManifest(backup: BackupContext): BackupContext {
   const { restic } = backup.spec
-  const { parts, data } = backup.set
-  if (!restic || !(data ?? parts.includes('images'))) return backup
-  const pointers = data && { data: data.map(part => ({ ...part, file: namePointerFile(part.file) })) }
-  return {
-    ...backup,
-    set: { ...backup.set, format: 'runbook.backup/2', restic: identifyRepository(restic), ...pointers },
-  }
+  const { parts, data: dataFiles } = backup.set
+  const hasContentForRestic = dataFiles !== undefined || parts.includes('images')
+  if (!restic || !hasContentForRestic) return backup
+  const pointersToSnapshots = dataFiles?.map(entry => ({ ...entry, file: namePointerFile(entry.file) }))
+  const resticEntries = { format: 'runbook.backup/2', restic: identifyRepository(restic) } as const
+  const dataEntries = pointersToSnapshots && { data: pointersToSnapshots }
+  return { ...backup, set: { ...backup.set, ...resticEntries, ...dataEntries } }
 }
 
 function chooseBackupSources(topology: Topology, facts: Facts, name: string): BackupContext | undefined {
@@ -118,13 +116,8 @@ function chooseBackupSources(topology: Topology, facts: Facts, name: string): Ba
       const addresses = hosts.map(host => topology.hosts[host]?.address ?? '')
       return manager === undefined ? undefined : { ...common, managers, manager, set: { ...set, addresses } }
     }
-    return {
-      ...common,
-      openRegistry,
-      managers: listReachableRegistryHosts(openRegistry, facts),
-      manager: openRegistry.host,
-      set,
-    }
+    const managers = listReachableRegistryHosts(openRegistry, facts)
+    return { ...common, openRegistry, managers, manager: openRegistry.host, set }
   }
   const manager = pickPrimaryManager(cluster, facts)
   const swarmHost = spec.swarmHost ?? pickManagerPreferringNonLeader(cluster, manager, facts)

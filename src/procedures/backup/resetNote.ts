@@ -29,5 +29,6 @@ export function wasResetSince(topology: Topology, facts: Facts, backupName: stri
   const records = listBackupRecordQueries(topology)
     .flatMap(query => lookUpAnswer(query, facts) ?? [])
     .filter(record => record.set === backupName)
-  return records.length > 0 && records.every(({ reset }) => reset === true)
+  const haveAllNoteOfClusterReset = records.every(({ reset }) => reset === true)
+  return records.length > 0 && haveAllNoteOfClusterReset
 }

@@ -154,7 +154,8 @@ function buildSetupSteps(
     const snapshots = [...new Set(usesOnHost.flatMap(({ snapshot }) => snapshot ?? []))]
     // A further host that finds no repository sees another folder than the first.
     const mayCreate = index === 0 && !wasRepositoryUsed(topology, facts, restic)
-    const purpose = snapshots.length > 0 ? 'read' : mayCreate ? 'create' : 'write'
+    const writeAccess = mayCreate ? 'create' : 'write'
+    const purpose = snapshots.length > 0 ? 'read' : writeAccess
     const open = buildResticCommand(restic, 'open', [purpose, ...snapshots])
     return [
       {

@@ -23,7 +23,6 @@ interface EngineStop {
   readonly waits: readonly Step[]
 }
 
-/** Plans for a stop of the engine on a manager. */
 export function planEngineStop(topology: Topology, facts: Facts, manager: HostName): EngineStop {
   const node = getSwarmField(facts, manager, 'nodeId') ?? ''
   const stacks = (topology.stacks ?? []).map(spec => {
@@ -32,44 +31,35 @@ export function planEngineStop(topology: Topology, facts: Facts, manager: HostNa
       .filter(([, { fragileOn }]) => fragileOn?.includes(node))
       // Starting a task takes an update of the service, which would set a stopped release going again.
       .map(([name, { older = 0, ready }]) => ({ name, ready, isRevived: older === 0 }))
-    return { spec, fragile, isUntold: answer === undefined && node !== '' }
+    return { spec, fragile, isUnanswered: answer === undefined && node !== '' }
   })
   return {
-    findings: stacks.flatMap(({ spec, fragile, isUntold }) => {
-      const warn = (message: string, help: string) =>
-        createFinding(
-          'RB1322',
-          ['stacks', spec.name],
-          `${message} after the engine on ${manager} stops`,
-          help,
-        )
-      if (isUntold)
+    findings: stacks.flatMap(({ spec, fragile, isUnanswered }) => {
+      const warn = (risk: string, help: string) =>
+        createFinding('RB1322', ['stacks', spec.name], `${risk} after the engine on ${manager} stops`, help)
+      if (isUnanswered)
         return warn(
           `could not tell whether the services of stack ${spec.name} come back`,
           'look at them afterwards with `runbook status FILE`',
         )
-      return fragile.map(({ name, isRevived }) =>
-        warn(
-          `the swarm may not restart service ${name} of stack ${spec.name}`,
-          isRevived
-            ? 'runbook starts its ended tasks again. The swarm does so itself with `restart_policy: { condition: any }`'
-            : 'its update is not finished, so its tasks on that host stay down: finish the release or roll it back first',
-        ),
-      )
+      return fragile.map(({ name, isRevived }) => {
+        const help = isRevived
+          ? 'runbook starts its ended tasks again. The swarm does so itself with `restart_policy: { condition: any }`'
+          : 'its update is not finished, so its tasks on that host stay down: finish the release or roll it back first'
+        return warn(`the swarm may not restart service ${name} of stack ${spec.name}`, help)
+      })
     }),
     revivals: stacks.flatMap(({ spec, fragile }) => {
-      const names = fragile.flatMap(({ name, isRevived }) => (isRevived ? `${spec.name}_${name}` : []))
+      const names = fragile.filter(({ isRevived }) => isRevived).map(({ name }) => `${spec.name}_${name}`)
+      if (names.length === 0) return []
       const query = tasksQuery(spec.name, manager)
-      return names.length > 0
-        ? buildChangeOp(query, { change: 'revive', names }, { script: reviveScript })
-        : []
+      return buildChangeOp(query, { change: 'revive', names }, { script: reviveScript })
     }),
     waits: stacks.flatMap(({ spec, fragile }) => {
-      const names = fragile.flatMap(({ name, ready }) => (ready ? name : []))
+      const names = fragile.filter(({ ready }) => ready).map(({ name }) => name)
+      if (names.length === 0) return []
       const step = buildWaitStep(spec, tasksQuery(spec.name, manager, names))
-      return names.length > 0
-        ? { ...step, id: `backup.services@${manager}:${spec.name}`, section: 'Backup' }
-        : []
+      return { ...step, id: `backup.services@${manager}:${spec.name}`, section: 'Backup' }
     }),
   }
 }

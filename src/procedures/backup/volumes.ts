@@ -1,6 +1,6 @@
 import { isAccepted } from '../../compile/accept.ts'
 import { findCopy, locateVolumes } from '../../diagnosis/volumes.ts'
-import { createFinding } from '../../findings/finding.ts'
+import { createFinding, type Finding } from '../../findings/finding.ts'
 import { DATA_LOST } from '../../findings/volumes.ts'
 import { scriptCommand } from '../../os/scriptCall.ts'
 import { stepDefaults } from '../../os/steps.ts'
@@ -46,7 +46,7 @@ interface Source {
   readonly host: HostName
   readonly copy: Copy
   readonly record: VolumeHostRecord | undefined
-  readonly doubt?: string
+  readonly suspectedLoss?: string
 }
 
 /**
@@ -58,7 +58,8 @@ export function planVolumeBackup(topology: Topology, facts: Facts, target: Backu
   const choices = locateVolumes(topology, facts)
     .filter(({ volume, is }) => isBackedUp(volume.decision) && is !== 'none')
     .map(located => chooseSource(topology, facts, located))
-  const sources = choices.flatMap(choice => ('obstacle' in choice ? [] : choice))
+  const sources = choices.filter(choice => 'volume' in choice)
+  const refusals = choices.filter(choice => 'code' in choice)
   const buildStep = (source: Source): Step => buildVolumeStep(topology, target, source)
   const live = sources.filter(({ volume }) => !volume.decision?.stop)
   const liveCopies = [...groupByKey(live, ({ volume }) => volume.stack.name).values()].map(stackCopies =>
@@ -74,30 +75,19 @@ export function planVolumeBackup(topology: Topology, facts: Facts, target: Backu
       step.kind === 'volume.stop' ? { ...step, requires: listReadyChecks(manager, services) } : step,
     )
   })
-  const obstacles = choices.flatMap(choice => {
-    if (!('obstacle' in choice)) return []
-    const message = `volume ${choice.volume.name} cannot be backed up: ${choice.obstacle}`
-    return createFinding(
-      'RB1445',
-      getVolumePath(choice.volume),
-      message,
-      '`runbook status FILE` says what to do',
-    )
-  })
   return {
-    parts: sources.map(describePart),
+    parts: sources.map(buildManifestEntry),
     steps: [[...buildRecordStep(topology, manager, sources), ...queueCopiesByNode(liveCopies)], ...pauses],
-    findings: [...obstacles, ...checkServicesCanStop(topology, facts, listServicesToHold(stopping))],
+    findings: [...refusals, ...checkServicesCanStop(topology, facts, listServicesToHold(stopping))],
   }
 }
 
-function chooseSource(
-  topology: Topology,
-  facts: Facts,
-  located: Located,
-): Source | { readonly volume: Volume; readonly obstacle: string } {
+function chooseSource(topology: Topology, facts: Facts, located: Located): Source | Finding {
   const { volume, runsOn, record } = located
-  const refuse = (obstacle: string) => ({ volume, obstacle })
+  const refuse = (why: string): Finding => {
+    const message = `volume ${volume.name} cannot be backed up: ${why}`
+    return createFinding('RB1445', getVolumePath(volume), message, '`runbook status FILE` says what to do')
+  }
   const isDump = findDumpCommands(volume.decision) !== undefined
   if (located.is === 'unknown') return refuse('no manager says where it lies')
   if (located.is === 'stranded')
@@ -108,22 +98,25 @@ function chooseSource(
   if (copy === undefined) return refuse(`${host ?? ''} does not answer`)
   if (host === undefined || !copy || (isDump && runsOn.length === 0))
     return refuse(located.is === 'lost' ? `it ${located.why}` : 'its service does not run')
-  const isDoubtful = located.is === 'lost' && !isAccepted(topology, DATA_LOST)
-  return { volume, host, copy, record, ...(isDoubtful && { doubt: `volume ${volume.name} ${located.why}` }) }
+  const source = { volume, host, copy, record }
+  if (located.is !== 'lost' || isAccepted(topology, DATA_LOST)) return source
+  return { ...source, suspectedLoss: `volume ${volume.name} ${located.why}` }
 }
 
-function describePart({ volume, host, copy: { born }, doubt }: Source): DataPart {
-  const database = volume.decision?.database
-  const commands = findDumpCommands(volume.decision)
+function buildManifestEntry({ volume, host, copy, suspectedLoss }: Source): DataPart {
+  const { decision: backupSettings } = volume
+  const { born: volumeCreatedAt } = copy
+  const database = backupSettings?.database
+  const dumpCommands = findDumpCommands(backupSettings)
   return {
     name: nameVolumeData(volume),
-    file: `volume-${toPlainName(volume.name)}.${commands ? 'dump' : 'tar'}`,
-    how: commands ? 'dump' : 'copy',
+    file: `volume-${toPlainName(volume.name)}.${dumpCommands ? 'dump' : 'tar'}`,
+    how: dumpCommands ? 'dump' : 'copy',
     ...(database && { database }),
     host,
-    unit: commands?.unit ?? (database ? 'rows' : 'files'),
-    born,
-    ...(doubt && { doubt }),
+    unit: dumpCommands?.unit ?? (database ? 'rows' : 'files'),
+    born: volumeCreatedAt,
+    ...(suspectedLoss && { doubt: suspectedLoss }),
   }
 }
 
@@ -150,15 +143,11 @@ function buildVolumeStep(topology: Topology, target: BackupDestination, source: 
   const { volume } = source
   const { dump, database } = volume.decision ?? {}
   const service = findDumpingUser(volume)?.spec.Name ?? ''
-  const part = describePart(source)
+  const part = buildManifestEntry(source)
   const isPlainCopy = part.how === 'copy' && !database
+  const command = buildCaptureCommand(volume, service)
   return {
-    ...buildCaptureStep(
-      target,
-      part,
-      buildCaptureCommand(volume, service),
-      isPlainCopy ? listCopyArgs(volume) : undefined,
-    ),
+    ...buildCaptureStep(target, part, command, isPlainCopy ? listCopyArgs(volume) : undefined),
     ...(part.how === 'dump' && {
       notes: [`in ${service}: ${dump ?? `all data and users of ${database ?? ''}`}`],
       mayPrint: listDumpSecrets(topology, volume),
@@ -172,7 +161,7 @@ const isRecorded = ({ host, copy, record }: Source): boolean =>
 /** Records the copies in a step of its own, because a step that acts on the manager keeps all others from it. */
 function buildRecordStep(topology: Topology, manager: HostName, sources: readonly Source[]): readonly Step[] {
   // The record of a lost volume stays, so that `status` goes on reporting the loss.
-  const due = sources.filter(source => !isRecorded(source) && !source.doubt)
+  const due = sources.filter(source => !isRecorded(source) && !source.suspectedLoss)
   if (due.length === 0) return []
   const lines = due.map(
     ({ volume, host, copy, record }) =>

@@ -1,6 +1,6 @@
 import { findDroppedReplicasAtRest, findGivenUpHostsAtRest } from '../../diagnosis/givenUpAtRest.ts'
 import { withRunningUcpVersion, withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
-import { type Finding, selectFindingsFor } from '../../findings/finding.ts'
+import { selectFindingsFor } from '../../findings/finding.ts'
 import type { BlockedCommand } from '../../findings/doc.ts'
 import { filterStepsKeepingDependencies } from '../../plan/dependencies.ts'
 import { lookUpAnswer, type Facts, isFact } from '../../plan/fact.ts'
@@ -44,40 +44,35 @@ export function reuseApplySteps(
   const withoutLost = (topology: Topology): Topology => withoutLostHosts(withoutMove(topology), lostHosts)
   const effectiveTopology = (topology: Topology, facts: Facts): Topology =>
     adjustTopology(withoutDroppedReplicas(withRunningUcpVersion(withoutLost(topology), facts), facts), facts)
-  return products.flatMap((product): readonly RecipePart[] => {
+  return products.flatMap((product): RecipePart | [] => {
     const allowedKinds = kinds[product.name]
     if (!allowedKinds) return []
     const work: BlockedCommand[] = ['recover']
     if (allowedKinds.length > 0) work.push('rebuild')
     if (allowedKinds.some(kind => MANAGER_JOIN_KINDS.includes(kind))) work.push('joinManager')
-    const isWanted = (topology: Topology): boolean => product.wanted(topology)
+    const isWanted = (topology: Topology): boolean => product.wanted(withoutLost(topology))
     // A recovery must not upgrade Docker, nor leave a replica drained, so prefer a product's planner 'present'.
     const planner = product.planners['present'] ?? product.planners.converge
-    return [
-      {
-        productName: product.name,
-        listQueries: topology =>
-          isWanted(withoutLost(topology)) ? product.listPlanningQueries(withoutLost(topology)) : [],
-        planner: context => {
-          const topology = effectiveTopology(context.topology, context.facts)
-          const facts = markLostNodesDown(context.facts, lostHosts)
-          const givenUp = findGivenUpHostsAtRest(context.topology, facts)
-          return filterStepsKeepingDependencies(
-            isWanted(topology) ? planner({ ...context, topology, facts }) : [],
-            ({ kind, host }) => allowedKinds.includes(kind) && !givenUp.includes(host),
-          )
-        },
-        quorums: (topology, facts) =>
-          isWanted(withoutLost(topology)) ? product.quorums(effectiveTopology(topology, facts), facts) : [],
-        findings: (topology, facts): readonly Finding[] =>
-          isWanted(withoutLost(topology))
-            ? selectFindingsFor(
-                work,
-                product.findings(effectiveTopology(topology, facts), markLostNodesDown(facts, lostHosts)),
-              )
-            : [],
+    return {
+      productName: product.name,
+      listQueries: topology => (isWanted(topology) ? product.listPlanningQueries(withoutLost(topology)) : []),
+      planner: context => {
+        const topology = effectiveTopology(context.topology, context.facts)
+        const facts = markLostNodesDown(context.facts, lostHosts)
+        const givenUp = findGivenUpHostsAtRest(context.topology, facts)
+        return filterStepsKeepingDependencies(
+          product.wanted(topology) ? planner({ ...context, topology, facts }) : [],
+          ({ kind, host }) => allowedKinds.includes(kind) && !givenUp.includes(host),
+        )
       },
-    ]
+      quorums: (topology, facts) =>
+        isWanted(topology) ? product.quorums(effectiveTopology(topology, facts), facts) : [],
+      findings: (topology, facts) => {
+        if (!isWanted(topology)) return []
+        const currentFacts = markLostNodesDown(facts, lostHosts)
+        return selectFindingsFor(work, product.findings(effectiveTopology(topology, facts), currentFacts))
+      },
+    }
   })
 }
 

@@ -63,36 +63,28 @@ export const balancerLoss: Recipe = defineRecoveryRecipe({
     return refuseRecovery('lb-loss', reason, ['loadBalancer'])
   },
   parts: lostHosts =>
-    reuseApplySteps(
-      {
-        os: [],
-        loadBalancer: balancerKinds,
-      },
-      lostHosts,
-      withDownServers,
-    ).map(part => ({
+    reuseApplySteps({ os: [], loadBalancer: balancerKinds }, lostHosts, withDownServers).map(part => ({
       ...part,
       planner: context =>
-        part.planner({ ...context, topology: withOnlyLostPools(context.topology, lostHosts) }),
+        part.planner({ ...context, topology: withWhollyLostPoolsKept(context.topology, lostHosts) }),
       listQueries: (topology, facts = new Map()) => [
         ...(part.listQueries?.(topology) ?? []),
         ...listMemberQueries(topology),
-        ...listLoginQueries(topology, facts),
+        ...listQueriesOnDtrLoginsThroughBalancer(topology, facts),
       ],
     })),
 })
 
 /** Keeps a pool in the configuration if all its servers are lost, so that clients are served as soon as one returns. */
-function withOnlyLostPools(topology: Topology, lostHosts: readonly HostName[]): Topology {
+function withWhollyLostPoolsKept(topology: Topology, lostHosts: readonly HostName[]): Topology {
   const { loadBalancer } = topology
-  const pools = listPools(topology)
-    .map(({ servers }) => servers.map(({ host }) => host))
-    .filter(hosts => hosts.every(host => lostHosts.includes(host)))
-    .flat()
-  if (!loadBalancer || loadBalancer.kind === 'external' || pools.length === 0) return topology
-  const leftOut = lostHosts.filter(host => !pools.includes(host))
-  const configuredFrom = withoutLostHosts(withoutMove(topology), leftOut)
-  return { ...topology, loadBalancer: { ...loadBalancer, configuredFrom } }
+  const hostsByPool = listPools(topology).map(({ servers }) => servers.map(({ host }) => host))
+  const whollyLostPools = hostsByPool.filter(hosts => hosts.every(host => lostHosts.includes(host)))
+  const hostsToKeep = whollyLostPools.flat()
+  if (!loadBalancer || loadBalancer.kind === 'external' || hostsToKeep.length === 0) return topology
+  const hostsToDrop = lostHosts.filter(host => !hostsToKeep.includes(host))
+  const topologyForConfigFile = withoutLostHosts(withoutMove(topology), hostsToDrop)
+  return { ...topology, loadBalancer: { ...loadBalancer, configuredFrom: topologyForConfigFile } }
 }
 
 /** Names the members that no balancer can bring up. DTR's replicas may be down only because they lack the balancer. */
@@ -115,7 +107,6 @@ function listMemberQueries(topology: Topology) {
   return [...servingQueries, ...registryHosts.map(endpointQuery)]
 }
 
-/** Lists, for each member that the playbook has in a pool, the check that the member serves. */
 function listServingChecks({ ucp, dtr, registry }: Topology, { product, name }: Pool): readonly Check[] {
   if (product === 'ucp' && ucp) return ucp.managers.map(host => buildUcpHealthyCheck(ucp, host))
   if (product === 'dtr' && dtr && name !== MIGRATED_POOL) return dtr.replicas.map(buildPingHealthyCheck)
@@ -133,9 +124,9 @@ function listDownMembers(topology: Topology, facts: Facts, pool: Pool): readonly
 /** The recipe loads the playbook's servers. After an edit that no `apply` has carried out, none of them may serve. */
 function explainWhyClientsWouldBeCutOff(topology: Topology, facts: Facts): string | undefined {
   const { registry } = topology
-  const isServed = (pool: Pool): boolean =>
+  const hasServingMember = (pool: Pool): boolean =>
     listServingChecks(topology, pool).some(check => checkHolds(check, facts))
-  const unservedPools = listPools(topology).filter(pool => !isServed(pool))
+  const unservedPools = listPools(topology).filter(pool => !hasServingMember(pool))
   const formerMembers = unservedPools.flatMap(pool =>
     listServersLeftInCharge(topology, facts, pool, listDownMembers(topology, facts, pool)),
   )
@@ -176,12 +167,15 @@ function explainWhyReplicasWouldNotAnswer({ dtr, loadBalancer }: Topology, facts
 }
 
 /** Asks where DTR checks logins only if they may be at stake, since that needs the administrator's password. */
-function listLoginQueries(topology: Topology, facts: Facts) {
+function listQueriesOnDtrLoginsThroughBalancer(topology: Topology, facts: Facts) {
   const dtrTopology = asDtrTopology(topology)
-  if (!dtrTopology || listServersInBalancers(topology, facts, 'ucp_https').length === 0) return []
-  const doManagerCasDiffer = listManagerCas(dtrTopology, facts).length > 1
-  const mayLoginsFail = isBalancedNameDown(topology, facts) || doManagerCasDiffer
+  if (!dtrTopology) return []
+  const isUcpBehindBalancer = listServersInBalancers(topology, facts, 'ucp_https').length > 0
+  if (!isUcpBehindBalancer) return []
+  const mayDtrDistrustSomeManager = listManagerCas(dtrTopology, facts).length > 1
+  const isUcpUnreachableFromDtr = isBalancedNameDown(topology, facts)
   const queries = [...listRouteOpenChecks(topology), ...listManagerCaQueries(dtrTopology)]
+  const mayLoginsFail = isUcpUnreachableFromDtr || mayDtrDistrustSomeManager
   if (!mayLoginsFail) return queries
   return [...queries, ...dtrTopology.dtr.replicas.map(replica => loginAddressQuery(dtrTopology, replica))]
 }

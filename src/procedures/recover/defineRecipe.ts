@@ -1,9 +1,6 @@
 import { disableProduct } from '../../compile/idle.ts'
 import type { StepPlanner, Product } from '../../compile/product.ts'
-import type { Finding } from '../../findings/finding.ts'
-import type { Facts } from '../../plan/fact.ts'
-import type { HostName, Quorum } from '../../plan/step.ts'
-import type { Topology } from '../../playbook/topology.ts'
+import type { HostName } from '../../plan/step.ts'
 import { removeEngineVersionChecks } from '../apply/docker/anyVersion.ts'
 import { products } from '../catalog/products.ts'
 import { spareNodesWithData } from '../catalog/spareNodes.ts'
@@ -14,28 +11,25 @@ export interface RecipePart {
   readonly productName: string
   readonly planner: StepPlanner
   readonly listQueries?: Product['listPlanningQueries']
-  readonly quorums?: (topology: Topology, facts: Facts) => readonly Quorum[]
-  readonly findings?: (topology: Topology, facts: Facts) => readonly Finding[]
+  readonly quorums?: Product['quorums']
+  readonly findings?: Product['findings']
 }
 
 type RecipeDefinition = Omit<Recipe, 'products'> & {
   readonly parts: (lostHosts: readonly HostName[]) => readonly RecipePart[]
 }
 
-export function defineRecoveryRecipe({ parts, ...recipe }: RecipeDefinition): Recipe {
-  return {
-    ...recipe,
-    products: lostHosts => buildRecoveryProducts(parts(lostHosts), recipe.applies, lostHosts),
-  }
+export function defineRecoveryRecipe({ parts: listPlannersByProduct, ...recipe }: RecipeDefinition): Recipe {
+  const { applies: checkPreconditions } = recipe
+  const listProductPlugins = (lostHosts: readonly HostName[]) =>
+    plugRecoveryIntoProducts(listPlannersByProduct(lostHosts), checkPreconditions, lostHosts)
+  return { ...recipe, products: listProductPlugins }
 }
 
-/**
- * Returns the product plugins, with their normal steps replaced by the recovery's steps.
- * The recovery's preconditions (`applies`) must be checked only once, so only the last plugin in `parts` checks them.
- */
-function buildRecoveryProducts(
+/** The recovery's preconditions must be checked only once, so only the last product in `parts` checks them. */
+function plugRecoveryIntoProducts(
   parts: readonly RecipePart[],
-  applies: Recipe['applies'],
+  checkPreconditions: Recipe['applies'],
   lost: readonly HostName[],
 ): readonly Product[] {
   const last = parts.at(-1)?.productName
@@ -51,7 +45,7 @@ function buildRecoveryProducts(
       quorums: part.quorums ?? (() => []),
       findings: (topology, facts) => [
         ...(part.findings?.(topology, facts) ?? []),
-        ...(isLastPart ? applies({ topology, facts, lost }) : []),
+        ...(isLastPart ? checkPreconditions({ topology, facts, lost }) : []),
       ],
     })
   })

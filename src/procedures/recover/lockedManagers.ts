@@ -8,7 +8,7 @@ import { reuseApplySteps } from './applySteps.ts'
 import { defineRecoveryRecipe } from './defineRecipe.ts'
 import { buildWaitStep } from './powerCut.ts'
 import type { Recipe, ClusterSection } from './recipe.ts'
-import { refuseRecovery, refuseRecoveryForOtherClusterKind } from './refusals.ts'
+import { refuseRecovery, onlyForClusterKind } from './refusals.ts'
 
 /** Time for an unlocked manager to find the others. */
 const RETURN_SECONDS = 60
@@ -49,7 +49,6 @@ function planUnlockManagers(lost: readonly HostName[]): StepPlanner {
   }
 }
 
-/** Builds the recovery procedure for swarm managers that Docker's autolock feature has locked after a restart. */
 function lockedManagersRecipe(section: ClusterSection): Recipe {
   const name = `${section}-locked` as const
   return defineRecoveryRecipe({
@@ -62,12 +61,10 @@ function lockedManagersRecipe(section: ClusterSection): Recipe {
       'nobody has the key: each backup set has it, in the file papers.tar; without one, the managers have to be given up (`--without`)',
     ],
     source: 'https://docs.docker.com/engine/swarm/swarm_manager_locking/',
-    applies: context => {
-      const mismatch = refuseRecoveryForOtherClusterKind(context, section, name)
-      return mismatch.length > 0 || listLockedManagers(context).length > 0
-        ? mismatch
-        : refuseRecovery(name, 'no manager says that it is locked', [section, 'managers'])
-    },
+    applies: onlyForClusterKind(section, name, context => {
+      if (listLockedManagers(context).length > 0) return []
+      return refuseRecovery(name, 'no manager says that it is locked', [section, 'managers'])
+    }),
     parts: lostHosts =>
       reuseApplySteps({ docker: [], [section]: [] }, lostHosts).map(part => ({
         ...part,

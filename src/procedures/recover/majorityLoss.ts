@@ -143,6 +143,7 @@ export function checkRepairPreconditions(
   const { topology, facts, lost } = context
   const dtrTopology = asDtrTopology(withoutLostHosts(topology, lost))
   const assessment = assessDtr(context)
+  const refuse = (reason: string) => refuseRecovery(recipe, reason, path)
   if (!dtrTopology || !assessment)
     return topology.dtr
       ? [createFinding('RB0864', path, 'no host of a replica is left', 'dtr-total-loss restores a backup')]
@@ -153,34 +154,31 @@ export function checkRepairPreconditions(
   const refused = responses.map(response => response?.code).find(code => code === 401 || code === 403)
   const { verdict } = assessment.diagnosis
   const candidates = rankSurvivorsByLastWrite(dtrTopology, facts)
-  if (refused !== undefined)
-    return refuseRecovery(recipe, `the registry answers ${refused} to its administrator`, path)
+  if (refused !== undefined) return refuse(`the registry answers ${refused} to its administrator`)
   if (verdict === 'none' && candidates.length === 0)
-    return refuseRecovery(recipe, 'no host that answers carries a part of a registry', path)
+    return refuse('no host that answers carries a part of a registry')
   if (verdict === 'healthy' || verdict === 'degraded' || verdict === 'ghost')
-    return refuseRecovery(recipe, `the registry has its quorum and is ${verdict}`, path)
+    return refuse(`the registry has its quorum and is ${verdict}`)
   const connected = dtrTopology.dtr.replicas.filter(
     replica => lookUpAnswer(dtrPingQuery(replica), facts)?.database === true,
   )
   if (verdict === 'no-login') {
     const reason = `the database has its quorum (seen from ${formatHostList(connected.map(({ host }) => host))}), and only logins fail: that is dtr-login-loss`
-    return refuseRecovery(recipe, reason, path)
+    return refuse(reason)
   }
   if (connected.length > 0 || responses.some(response => response?.writable)) {
     const reason =
       'the database accepts writes, so it has its quorum: look for another cause of the unhealthy replicas'
-    return refuseRecovery(recipe, reason, path)
+    return refuse(reason)
   }
   // Only the playbook's replicas are asked, on the playbook's ports. Others may have the majority, or newer data.
   const unlisted = findUnlistedInstalledReplicas(dtrTopology, assessment.membership).map(({ host }) => host)
   if (unlisted.length > 0)
-    return refuseRecovery(
-      recipe,
+    return refuse(
       `${formatHostList(unlisted)} may have newer data: list the replica there in the playbook, or give it up with --without`,
-      path,
     )
   if (checkReplicaPorts(dtrTopology, assessment, facts).length > 0)
-    return refuseRecovery(recipe, 'no replica listens on its port in the playbook', path)
+    return refuse('no replica listens on its port in the playbook')
   if (candidates.length === 0) {
     const message = 'no host that answers has the database of a replica'
     const help = 'bring one back with its disk; else dtr-total-loss restores a backup'

@@ -6,7 +6,7 @@ import { reuseApplySteps, hostSetupKinds } from './applySteps.ts'
 import { defineRecoveryRecipe } from './defineRecipe.ts'
 import { buildDtrLoginRecoveryPart } from './loginLoss.ts'
 import type { Recipe, ClusterSection } from './recipe.ts'
-import { formatHostList, refuseRecovery, refuseRecoveryForOtherClusterKind } from './refusals.ts'
+import { formatHostList, refuseRecovery, onlyForClusterKind } from './refusals.ts'
 
 function managerLossRecipe(section: ClusterSection): Recipe {
   const name = `${section}-manager-loss` as const
@@ -24,9 +24,7 @@ function managerLossRecipe(section: ClusterSection): Recipe {
       `there is no leader any more: ${section}-quorum-loss`,
     ],
     source: `docker/docs engine/swarm/admin_guide.md${isUcp ? ', ee/ucp/admin/configure/scale-your-cluster.md' : ''}`,
-    applies: context => {
-      const mismatch = refuseRecoveryForOtherClusterKind(context, section, name)
-      if (mismatch.length > 0) return mismatch
+    applies: onlyForClusterKind(section, name, context => {
       const state = getSwarmHealth(context)
       if (state === 'lost')
         return refuseRecovery(name, `no manager sees a leader: that is ${section}-quorum-loss`, path)
@@ -43,7 +41,7 @@ function managerLossRecipe(section: ClusterSection): Recipe {
       if (hasRebuiltManager || listLostManagers(context).length > 0) return []
       const outages = checkSwarmOutages(context.topology, context.facts)
       return outages.length > 0 ? outages : refuseRecovery(name, 'every manager is there and reachable', path)
-    },
+    }),
     parts: lostHosts => [
       ...reuseApplySteps({ ...hostSetupKinds, [section]: stepKinds }, lostHosts),
       ...(isUcp ? [buildDtrLoginRecoveryPart(lostHosts)] : []),

@@ -36,8 +36,7 @@ function refuseRecoveryWithoutRegistryHosts({ topology }: RecoveryContext, recip
   return refuseRecovery(recipe, reason, path)
 }
 
-/** Reuses the given kinds of steps from `runbook apply`, limited to the registry hosts that need a repair. */
-function repairUnhealthyMembers(
+function reuseApplyStepsOnUnhealthyMembers(
   kinds: { readonly storage: readonly KindName[]; readonly registry: readonly KindName[] },
   lost: readonly HostName[],
 ): readonly RecipePart[] {
@@ -67,12 +66,14 @@ function repairUnhealthyMembers(
 }
 
 /** Sets the balancers up if the members get another scheme. Otherwise their steps stay out, and so do the guards of those steps. */
-function withBalancerUpdateOnSchemeChange(leaveBalancers: RecipePart, lost: readonly HostName[]): RecipePart {
-  const [updateBalancers = leaveBalancers] = reuseApplySteps({ loadBalancer: balancerKinds }, lost)
+function withBalancerUpdateOnSchemeChange(idlePart: RecipePart, lost: readonly HostName[]): RecipePart {
+  const [updatingPart] = reuseApplySteps({ loadBalancer: balancerKinds }, lost)
   const choose = (topology: Topology, facts: Facts): RecipePart =>
-    doBalancersNeedNewScheme(withoutLostHosts(topology, lost), facts) ? updateBalancers : leaveBalancers
+    updatingPart && doBalancersNeedNewScheme(withoutLostHosts(topology, lost), facts)
+      ? updatingPart
+      : idlePart
   return {
-    ...leaveBalancers,
+    ...idlePart,
     planner: context => choose(context.topology, context.facts).planner(context),
     findings: (topology, facts) => choose(topology, facts).findings?.(topology, facts) ?? [],
   }
@@ -110,11 +111,12 @@ function explainWhyMembersWouldNotStart({ topology, facts, lost }: RecoveryConte
 function explainWhyUploadsWouldFail({ topology, facts }: RecoveryContext): string | undefined {
   const { registry, loadBalancer: spec } = topology
   if (!registry || !spec || spec.kind === 'external') return undefined
-  const canDropFormerMembers =
-    spec.hosts.some(host => lookUpAnswer(balancerQuery(spec.kind, host), facts)) &&
-    listFormerBalancers(topology, spec, facts).length === 0
-  const order = listRegistryHostsInRestartOrder(topology, registry, facts)
-  if (canDropFormerMembers || !leavesOldSecretOnFormerMembers(topology, facts, order)) return undefined
+  const hasRunningBalancer = spec.hosts.some(host => lookUpAnswer(balancerQuery(spec.kind, host), facts))
+  const canDropFormerMembers = hasRunningBalancer && listFormerBalancers(topology, spec, facts).length === 0
+  if (canDropFormerMembers) return undefined
+  const members = listRegistryHostsInRestartOrder(topology, registry, facts)
+  const wouldSignUploadsWithTwoSecrets = leavesOldSecretOnFormerMembers(topology, facts, members)
+  if (!wouldSignUploadsWithTwoSecrets) return undefined
   return 'former members would keep the old secret and their clients, so uploads would fail. An apply with --prune also stops them'
 }
 
@@ -149,7 +151,7 @@ export const memberLoss: Recipe = defineRecoveryRecipe({
     return refuseRecovery(name, reasons[state], path)
   },
   parts: lostHosts =>
-    repairUnhealthyMembers(
+    reuseApplyStepsOnUnhealthyMembers(
       { storage: ['storage.client'], registry: ['registry.mount', 'registry.install', 'registry.member'] },
       lostHosts,
     ),
@@ -178,7 +180,7 @@ export const openRegistryStorageLoss: Recipe = defineRecoveryRecipe({
   },
   parts: lostHosts =>
     withWarningWhileStorageIsAway(
-      repairUnhealthyMembers(
+      reuseApplyStepsOnUnhealthyMembers(
         {
           storage: ['storage.client', 'storage.mark', 'storage.prove'],
           registry: ['registry.mount', 'registry.member'],

@@ -107,6 +107,10 @@ function startReplicas(lostHosts: readonly HostName[]): StepPlanner {
     const [first] = planned
     if (!first) return starts
     const needs = [...after, ...starts.map(({ id }) => id)]
+    const startAndWaitUntil = (description: string, goal: readonly Check[], timeoutSeconds?: number) => [
+      ...starts,
+      buildWaitStep({ kind: 'dtr.awake' }, first.host, description, goal, needs, timeoutSeconds),
+    ]
     // A minority has a quorum only if the missing replicas were never members. Its first answer tells.
     if (completeReplicas.length <= countPossibleDtrMembers(context) / 2) {
       const started = planned.map(replica => ({
@@ -114,17 +118,7 @@ function startReplicas(lostHosts: readonly HostName[]): StepPlanner {
         fact: startedFact.name,
         is: { started: true },
       }))
-      return [
-        ...starts,
-        buildWaitStep(
-          { kind: 'dtr.awake' },
-          first.host,
-          'the replicas answer',
-          started,
-          needs,
-          MINORITY_TIMEOUT_SECONDS,
-        ),
-      ]
+      return startAndWaitUntil('the replicas answer', started, MINORITY_TIMEOUT_SECONDS)
     }
     // A replica that runs and does not even answer may have been dropped, and then never will.
     const mute = completeReplicas
@@ -151,28 +145,27 @@ function startReplicas(lostHosts: readonly HostName[]): StepPlanner {
       ...awaited.map(replica => ({ ...dtrPingQuery(replica), is: { database: true } })),
       ...reporters.map(replica => ({ ...dtrClusterQuery(dtrTopology, replica), is: { members } })),
     ]
-    return [
-      ...starts,
-      buildWaitStep({ kind: 'dtr.awake' }, first.host, 'the replicas see each other again', goal, needs),
-    ]
+    return startAndWaitUntil('the replicas see each other again', goal)
   }
 }
 
 /** Leaves out the replicas that have missed writes, if the record says that a recovery has given them up. */
-function withoutGivenUpReplicas(
-  planStart: (lost: readonly HostName[]) => StepPlanner,
-  lost: readonly HostName[],
+function treatGivenUpReplicasAsLost(
+  createPlanner: (lostHosts: readonly HostName[]) => StepPlanner,
+  lostHosts: readonly HostName[],
 ): StepPlanner {
   return context => {
     const { topology, facts } = context
-    const recorded = listHostsRecordedAsGivenUp(topology, facts)
-    const givenUp = findLaggingReplicaHosts(topology, facts).filter(host => recorded.includes(host))
-    return planStart([...lost, ...givenUp])(context)
+    const removedByRecovery = listHostsRecordedAsGivenUp(topology, facts)
+    const hostsThatMissedWrites = findLaggingReplicaHosts(topology, facts)
+    const alsoLost = hostsThatMissedWrites.filter(host => removedByRecovery.includes(host))
+    const planWithoutThem = createPlanner([...lostHosts, ...alsoLost])
+    return planWithoutThem(context)
   }
 }
 
-/** Keeps the quorums of a swarm with a leader. The plan then locks its managers, and so excludes other runs on the cluster. */
-function filterHeldQuorums({ quorums }: RecipePart): NonNullable<RecipePart['quorums']> {
+/** With its quorums, the plan locks the managers, and so excludes other runs on the cluster. */
+function keepQuorumsIfSwarmHasLeader({ quorums }: RecipePart): NonNullable<RecipePart['quorums']> {
   return (topology, facts) =>
     quorums && diagnoseSwarm(topology, facts).quorum === 'held' ? quorums(topology, facts) : []
 }
@@ -219,12 +212,12 @@ export const powerCut: Recipe = defineRecoveryRecipe({
     ...reuseApplySteps({ os: [], docker: [], ucp: [], swarm: [] }, lostHosts).map(part => ({
       ...part,
       // Skip the preflight checks: they need a running cluster.
-      ...(part.productName !== 'os' && { findings: () => [], quorums: filterHeldQuorums(part) }),
-      ...(part.productName === 'docker' && { planner: withoutGivenUpReplicas(startEngines, lostHosts) }),
+      ...(part.productName !== 'os' && { findings: () => [], quorums: keepQuorumsIfSwarmHasLeader(part) }),
+      ...(part.productName === 'docker' && { planner: treatGivenUpReplicasAsLost(startEngines, lostHosts) }),
     })),
     {
       productName: 'dtr',
-      planner: withoutGivenUpReplicas(startReplicas, lostHosts),
+      planner: treatGivenUpReplicasAsLost(startReplicas, lostHosts),
       listQueries: (topology, facts) => listDtrQueries(withoutLostHosts(topology, lostHosts), facts),
     },
     {

@@ -48,7 +48,7 @@ import { reuseApplySteps } from './applySteps.ts'
 import { type RecipePart, defineRecoveryRecipe } from './defineRecipe.ts'
 import { buildDtrLoginRecoveryPart } from './loginLoss.ts'
 import type { Recipe, ClusterSection } from './recipe.ts'
-import { formatHostList, refuseRecovery, refuseRecoveryForOtherClusterKind } from './refusals.ts'
+import { formatHostList, refuseRecovery, onlyForClusterKind } from './refusals.ts'
 import { checkStateOfGivenUpManagers } from './secondSwarm.ts'
 
 function pickSurvivorToRebuildFrom(
@@ -225,10 +225,7 @@ export const quorumLoss: Recipe = defineRecoveryRecipe({
   source:
     'docker/docs ee/admin/disaster-recovery.md, engine/swarm/admin_guide.md; the repair in place: dockerpac/dr, 6 and 12 (public drill of UCP 3.2)',
   includes: ['ucp-manager-loss', 'dtr-login-loss'],
-  applies: context => {
-    const mismatch = refuseRecoveryForOtherClusterKind(context, 'ucp', 'ucp-quorum-loss')
-    return mismatch.length > 0 ? mismatch : checkNewClusterPreconditions(context, 'ucp-quorum-loss')
-  },
+  applies: onlyForClusterKind('ucp', 'ucp-quorum-loss', checkNewClusterPreconditions),
   parts: lostHosts => [...buildSwarmQuorumRecoveryParts(lostHosts), buildDtrLoginRecoveryPart(lostHosts)],
 })
 
@@ -245,9 +242,6 @@ export const swarmQuorumLoss: Recipe = defineRecoveryRecipe({
   ],
   source: 'docker/docs engine/swarm/admin_guide.md',
   includes: ['swarm-manager-loss'],
-  applies: context => {
-    const mismatch = refuseRecoveryForOtherClusterKind(context, 'swarm', 'swarm-quorum-loss')
-    return mismatch.length > 0 ? mismatch : checkNewClusterPreconditions(context, 'swarm-quorum-loss')
-  },
+  applies: onlyForClusterKind('swarm', 'swarm-quorum-loss', checkNewClusterPreconditions),
   parts: lostHosts => buildSwarmQuorumRecoveryParts(lostHosts, 'swarm'),
 })

@@ -15,7 +15,7 @@ export interface Recipe {
   readonly outline: readonly string[]
   readonly source: string
   /**
-   * True if this procedure restores a backup after a total loss.
+   * True if this procedure restores a backup after a total loss. It has no steps of its own, and refers to `runbook restore`.
    * runbook never suggests it, because hosts that have lost everything look just like new hosts that await installation.
    */
   readonly restores?: true

@@ -7,7 +7,7 @@ import type { Facts } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { RecipePart } from './defineRecipe.ts'
-import type { ClusterSection } from './recipe.ts'
+import type { ClusterSection, Recipe } from './recipe.ts'
 
 /** Refuses to add DTR replicas while an interrupted upgrade has left mixed versions. `runbook apply` must finish the upgrade first. */
 export function reportDtrJoinDuringUnfinishedUpgrade(context: RecoveryContext): readonly Finding[] {
@@ -28,30 +28,31 @@ export function reportDtrJoinDuringUnfinishedUpgrade(context: RecoveryContext): 
 
 /** Adds to a recipe's parts a warning while the storage refuses a host. `status` and `repair` do not choose the recipe then. */
 export function withWarningWhileStorageIsAway(parts: readonly RecipePart[], lost: readonly HostName[]) {
-  const warn = (topology: Topology, facts: Facts): readonly Finding[] => {
-    const hosts = listHostsRefusedByStorage({ topology, facts, lost })
-    const help = 'repair the storage first (server, export, network), then repeat this command'
-    const message = `the storage still refuses ${formatHostList(hosts)}, so this recipe will fail at its first step`
-    return hosts.length > 0 ? [createFinding('RB1288', ['storage'], message, help)] : []
-  }
   return parts.map((part): RecipePart => {
     if (part.productName !== 'storage') return part
-    const findings = (topology: Topology, facts: Facts) => [
-      ...(part.findings?.(topology, facts) ?? []),
-      ...warn(topology, facts),
-    ]
+    const findings = (topology: Topology, facts: Facts): readonly Finding[] => {
+      const ofStorage = part.findings?.(topology, facts) ?? []
+      const hosts = listHostsRefusedByStorage({ topology, facts, lost })
+      if (hosts.length === 0) return ofStorage
+      const message = `the storage still refuses ${formatHostList(hosts)}, so this recipe will fail at its first step`
+      const help = 'repair the storage first (server, export, network), then repeat this command'
+      return [...ofStorage, createFinding('RB1288', ['storage'], message, help)]
+    }
     return { ...part, findings }
   })
 }
 
 /** Refuses a recovery procedure for UCP if the playbook has a plain swarm, and vice versa. */
-export function refuseRecoveryForOtherClusterKind(
-  { topology }: RecoveryContext,
+export function onlyForClusterKind(
   section: ClusterSection,
   recipe: RecipeName,
-): readonly Finding[] {
-  const isSectionMissing = (topology.swarm ? 'swarm' : 'ucp') !== section
-  return isSectionMissing ? refuseRecovery(recipe, `the playbook has no '${section}'`, [section]) : []
+  checkPreconditions: (context: RecoveryContext, recipe: RecipeName) => readonly Finding[],
+): Recipe['applies'] {
+  return context => {
+    const sectionInPlaybook = context.topology.swarm ? 'swarm' : 'ucp'
+    if (sectionInPlaybook === section) return checkPreconditions(context, recipe)
+    return refuseRecovery(recipe, `the playbook has no '${section}'`, [section])
+  }
 }
 
 export function refuseRecovery(

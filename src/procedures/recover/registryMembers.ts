@@ -43,13 +43,10 @@ function refuseWhileUnlistedReplicaIsUnhealthy(
   name: Recipe['name'],
   context: RecoveryContext,
 ): readonly Finding[] {
-  return listUnhealthyUnlistedReplicas(context).flatMap(({ id }) =>
-    refuseRecovery(
-      name,
-      `replica ${id} is unhealthy and not in the playbook: list it again, or remove it with --prune`,
-      ['dtr'],
-    ),
-  )
+  return listUnhealthyUnlistedReplicas(context).flatMap(({ id }) => {
+    const reason = `replica ${id} is unhealthy and not in the playbook: list it again, or remove it with --prune`
+    return refuseRecovery(name, reason, ['dtr'])
+  })
 }
 
 export const replicaLoss: Recipe = defineRecoveryRecipe({

@@ -32,7 +32,8 @@ export function checkStateOfGivenUpManagers(
   const findings = givenUp.flatMap((host): readonly Finding[] => {
     if (holdsNoSwarmState(topology, facts, host)) return []
     const secondSwarm = listManagersOfOwnSwarm(topology, facts, host)
-    const obstacle = secondSwarm.length > 0 && describeObstacle(facts, primary, host, secondSwarm)
+    const obstacle =
+      secondSwarm.length > 0 && explainWhySecondSwarmCannotBeDissolved(facts, primary, host, secondSwarm)
     if (!obstacle) {
       const message = `${host} still has the swarm state from when it was given up. Anything that clients have written to that old swarm since is discarded`
       return [{ ...createFinding('RB0542', path, message), host }]
@@ -46,15 +47,18 @@ export function checkStateOfGivenUpManagers(
   return [...distinct.values()]
 }
 
-function describeObstacle(
+function explainWhySecondSwarmCannotBeDissolved(
   facts: Facts,
   primary: HostName,
-  host: HostName,
-  secondSwarm: readonly HostName[],
+  secondSwarmHost: HostName,
+  secondSwarmManagers: readonly HostName[],
 ): string | undefined {
-  const [kept, discarded] = [primary, host].map(manager => lookUpAnswer(swarmObjectsQuery(manager), facts))
-  if (!kept || !discarded) return `its content could not be compared with the swarm of ${primary}`
-  const unique = discarded.filter(name => !kept.includes(name))
-  if (unique.length > 0) return `has what the swarm of ${primary} lacks: ${unique.join(', ')}`
-  return secondSwarm.length === 1 ? 'runbook never clears a manager that sees a leader' : undefined
+  const primaryObjects = lookUpAnswer(swarmObjectsQuery(primary), facts)
+  const secondObjects = lookUpAnswer(swarmObjectsQuery(secondSwarmHost), facts)
+  if (!primaryObjects || !secondObjects)
+    return `its content could not be compared with the swarm of ${primary}`
+  const wouldBeLost = secondObjects.filter(name => !primaryObjects.includes(name))
+  if (wouldBeLost.length > 0) return `has what the swarm of ${primary} lacks: ${wouldBeLost.join(', ')}`
+  const isAlwaysItsOwnLeader = secondSwarmManagers.length === 1
+  return isAlwaysItsOwnLeader ? 'runbook never clears a manager that sees a leader' : undefined
 }

@@ -5,7 +5,6 @@ import { defineRecoveryRecipe } from './defineRecipe.ts'
 import type { Recipe } from './recipe.ts'
 import { refuseRecovery } from './refusals.ts'
 
-/** The recovery procedure for the loss of a declared service's data. It has no steps of its own and refers to `runbook restore`. */
 export const serviceLoss: Recipe = defineRecoveryRecipe({
   name: 'service-loss',
   title: 'A service of your own has lost its data, which must be restored from a backup',

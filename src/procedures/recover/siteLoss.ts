@@ -71,14 +71,14 @@ function planDtrRecovery(lostHosts: readonly HostName[]): StepPlanner {
 }
 
 /** Removes the nodes of the lost replica hosts last, when the swarm has seen that they are down. */
-function planRemovalOfReplicaHosts({ topology, facts, lost }: RecoveryContext, needs: readonly StepId[]) {
+function planRemovalOfLostReplicaNodes(context: RecoveryContext, needs: readonly StepId[]) {
+  const { topology, facts, lost } = context
   const remaining = withoutLostHosts(topology, lost)
-  const replicaHosts = lost.filter(host => topology.roles['dtr']?.includes(host))
-  if (!remaining.ucp || replicaHosts.length === 0) return []
-  const survivor =
-    needsNewManagerCluster({ topology, facts, lost }) && chooseSurvivingManager({ topology, facts, lost })
-  const host = survivor || pickPrimaryManager(remaining.ucp, facts)
-  const step = buildRemoveLostManagersStep({ topology: remaining, host }, replicaHosts, needs)
+  const lostReplicaHosts = lost.filter(host => topology.roles['dtr']?.includes(host))
+  if (!remaining.ucp || lostReplicaHosts.length === 0) return []
+  const managerOfNewCluster = needsNewManagerCluster(context) ? chooseSurvivingManager(context) : undefined
+  const manager = managerOfNewCluster ?? pickPrimaryManager(remaining.ucp, facts)
+  const step = buildRemoveLostManagersStep({ topology: remaining, host: manager }, lostReplicaHosts, needs)
   return [{ ...step, id: `${step.id}:replicas`, section: 'Hosts of the lost replicas' }]
 }
 
@@ -87,7 +87,7 @@ function planLossOfReplicas(lost: readonly HostName[]): StepPlanner {
   return context => {
     const steps = planDtrRecovery(lost)(context)
     const needs = steps.length > 0 ? steps.slice(-1).map(({ id }) => id) : context.after
-    return [...steps, ...planRemovalOfReplicaHosts({ ...context, lost }, needs)]
+    return [...steps, ...planRemovalOfLostReplicaNodes({ ...context, lost }, needs)]
   }
 }
 

@@ -40,23 +40,21 @@ import { reportDtrJoinDuringUnfinishedUpgrade, formatHostList, refuseRecovery } 
 import { checkStateOfGivenUpManagers, listManagersOfOwnSwarm } from './secondSwarm.ts'
 
 /** Starts all engines but those of removed managers, which start when they rejoin. */
-function planEngineStarts(lost: readonly HostName[]): StepPlanner {
+function planEngineStartsOfReturningHosts(lost: readonly HostName[]): StepPlanner {
   return context => {
     const { facts } = context
     const topology = withoutLostHosts(context.topology, lost)
-    const staysOff = [
-      ...listRemovedManagers({ ...context, lost }),
-      ...findHostsThatWaitForDtr(topology, facts),
-    ]
-    const steps = ensureEnginesRunning({ ...context, topology }).filter(
-      ({ kind, host }) => kind !== 'docker.start' || !staysOff.includes(host),
-    )
-    return deleteDroppedReplicasAtStart(steps, topology, facts)
+    const couldReviveOldSwarm = listRemovedManagers({ ...context, lost })
+    const couldReviveOldRegistry = listHostsOfPossiblyDroppedReplicas(topology, facts)
+    const mustStayOff = [...couldReviveOldSwarm, ...couldReviveOldRegistry]
+    const isUnsafeStart = ({ kind, host }: Step) => kind === 'docker.start' && mustStayOff.includes(host)
+    const safeSteps = ensureEnginesRunning({ ...context, topology }).filter(step => !isUnsafeStart(step))
+    return deleteDroppedReplicasAtStart(safeSteps, topology, facts)
   }
 }
 
 /** Returns the hosts whose replicas seem to be dropped. They are deleted only once DTR's list of members confirms that. */
-function findHostsThatWaitForDtr(topology: Topology, facts: Facts): readonly HostName[] {
+function listHostsOfPossiblyDroppedReplicas(topology: Topology, facts: Facts): readonly HostName[] {
   const isListed = assessDtr({ topology, facts, lost: [] })?.membership.database === 'listed'
   return isListed ? [] : findDroppedReplicasAtRest(topology, facts).map(({ host }) => host)
 }
@@ -106,7 +104,7 @@ function planNodeRejoin(lost: readonly HostName[]): StepPlanner {
     )
     const joinKinds: readonly KindName[] = [`${section}.joinManager`, `${section}.joinWorker`]
     const awaitingRestore = listWorkersWithLostVolume(topology, facts)
-    const waiting = [...findHostsThatWaitForDtr(topology, facts), ...awaitingRestore]
+    const waiting = [...listHostsOfPossiblyDroppedReplicas(topology, facts), ...awaitingRestore]
     const leaveSteps = listRemovedWorkersStillConnected({ topology: context.topology, facts, lost })
       .filter(host => awaitingRestore.includes(host))
       .map(host => ({
@@ -149,11 +147,13 @@ function withLeaveOldSwarmFirst(joinStep: Step, topology: Topology, facts: Facts
 function planReplicaRejoin(lostHosts: readonly HostName[]): StepPlanner {
   return context => {
     const topology = withoutLostHosts(context.topology, lostHosts)
-    const recovery = { topology, facts: context.facts, lost: [] }
-    const { verdict = 'none' } = assessDtr(recovery)?.diagnosis ?? {}
-    const hasQuorum = ['healthy', 'degraded', 'ghost'].includes(verdict)
-    const canJoin = hasQuorum && listUnhealthyUnlistedReplicas(recovery).length === 0
-    if (!canJoin) return []
+    const remainingCluster = { topology, facts: context.facts, lost: [] }
+    const { verdict = 'none' } = assessDtr(remainingCluster)?.diagnosis ?? {}
+    const onlyListsVanishedReplica = verdict === 'ghost'
+    const hasQuorum = verdict === 'healthy' || verdict === 'degraded' || onlyListsVanishedReplica
+    if (!hasQuorum) return []
+    const replicasThatBlockJoins = listUnhealthyUnlistedReplicas(remainingCluster)
+    if (replicasThatBlockJoins.length > 0) return []
     const wipesOldReplicaData = true
     return filterStepsByKind(recoverDtr({ ...context, topology }, wipesOldReplicaData), dtrMembershipKinds)
   }
@@ -162,7 +162,7 @@ function planReplicaRejoin(lostHosts: readonly HostName[]): StepPlanner {
 function adaptRecoveryPartToSiteRejoin(part: RecipePart, lost: readonly HostName[]): RecipePart {
   const planRejoin: StepPlanner = context =>
     getClusterSectionName(context.topology) === part.productName ? planNodeRejoin(lost)(context) : []
-  if (part.productName === 'docker') return { ...part, planner: planEngineStarts(lost) }
+  if (part.productName === 'docker') return { ...part, planner: planEngineStartsOfReturningHosts(lost) }
   if (part.productName !== 'ucp' && part.productName !== 'swarm') return part
   const getClusterSection = (topology: Topology) =>
     getClusterSectionName(topology) === part.productName
@@ -208,11 +208,8 @@ export const siteRejoin: Recipe = defineRecoveryRecipe({
       return refuseRecovery('site-rejoin', 'the swarm has no leader, so no host can rejoin it', path)
     const removed = listRemovedManagers(context)
     const removedReplicas = listReplicaHostsMissingFromDtr(context)
-    if (
-      removed.length === 0 &&
-      removedReplicas.length === 0 &&
-      listRemovedWorkersStillConnected(context).length === 0
-    )
+    const hasRemovedMembers = removed.length > 0 || removedReplicas.length > 0
+    if (!hasRemovedMembers && listRemovedWorkersStillConnected(context).length === 0)
       return refuseRecovery('site-rejoin', 'no reachable host was removed from the swarm or the registry')
     // Two removed managers that both run may form a quorum of the old swarm (split brain), so warn the operator.
     const running = removed.filter(host => diagnoseHost(context.facts, host).runsAsManager)

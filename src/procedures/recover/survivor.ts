@@ -19,7 +19,7 @@ export function rankSurvivorsByLastWrite({ dtr }: DtrTopology, facts: Facts): re
     const running = getReplicaRunState(replica, facts) === 'running'
     return [{ replica, writtenSeconds: lastWrite?.writtenSeconds, running }]
   })
-  return [...survivors].sort(
+  return survivors.sort(
     (a, b) => (b.writtenSeconds ?? 0) - (a.writtenSeconds ?? 0) || Number(b.running) - Number(a.running),
   )
 }

@@ -10,10 +10,9 @@ import { reuseApplySteps } from './applySteps.ts'
 import { defineRecoveryRecipe } from './defineRecipe.ts'
 import { buildDtrRepairPart } from './majorityLoss.ts'
 import type { Recipe, ClusterSection } from './recipe.ts'
-import { formatHostList, refuseRecovery, refuseRecoveryForOtherClusterKind } from './refusals.ts'
+import { formatHostList, refuseRecovery, onlyForClusterKind } from './refusals.ts'
 import { rankSurvivorsByLastWrite } from './survivor.ts'
 
-/** The recovery procedure for the loss of all DTR replicas. It has no steps of its own and refers to `runbook restore`. */
 export const dtrTotalLoss: Recipe = defineRecoveryRecipe({
   name: 'dtr-total-loss',
   title: 'All DTR replicas are lost, so the registry must be restored from a backup',
@@ -53,7 +52,6 @@ export const dtrTotalLoss: Recipe = defineRecoveryRecipe({
   ],
 })
 
-/** The recovery procedure for the loss of all registry images. It has no steps of its own and refers to `runbook restore`. */
 export const openRegistryTotalLoss: Recipe = defineRecoveryRecipe({
   name: 'registry-total-loss',
   title: 'The images of the open-source registry are lost',
@@ -84,7 +82,6 @@ export const openRegistryTotalLoss: Recipe = defineRecoveryRecipe({
         const imagesQuery = storedImagesQuery(withoutLostHosts(topology, lostHosts))
         return imagesQuery === undefined ? [] : [imagesQuery]
       },
-      findings: () => [],
     },
   ],
 })
@@ -109,9 +106,7 @@ function totalLossRecipe(section: ClusterSection): Recipe {
         ],
     source: 'docker/docs ee/admin/restore/*',
     restores: true,
-    applies: context => {
-      const mismatch = refuseRecoveryForOtherClusterKind(context, section, name)
-      if (mismatch.length > 0) return mismatch
+    applies: onlyForClusterKind(section, name, context => {
       if (!getClusterSpec(context.topology))
         return refuseRecovery(name, 'the playbook has no managers', [section])
       const outages = checkSwarmOutages(context.topology, context.facts)
@@ -120,7 +115,7 @@ function totalLossRecipe(section: ClusterSection): Recipe {
       if (survivors.length === 0) return []
       const reason = `${formatHostList(survivors)} still ${survivors.length === 1 ? 'is a manager' : 'are managers'}`
       return refuseRecovery(name, reason, [section, 'managers'])
-    },
+    }),
     parts: lostHosts =>
       reuseApplySteps({ os: [], docker: [], [section]: [] }, lostHosts).map(part =>
         part.productName === section ? { ...part, findings: () => [] } : part,

@@ -5,7 +5,6 @@ import { defineRecoveryRecipe } from './defineRecipe.ts'
 import type { Recipe } from './recipe.ts'
 import { refuseRecovery } from './refusals.ts'
 
-/** The recovery procedure for the loss of a volume. It has no steps of its own and refers to `runbook restore`. */
 export const volumeLoss: Recipe = defineRecoveryRecipe({
   name: 'volume-loss',
   title: 'A node has lost the volume of a service, which must be restored from a backup',

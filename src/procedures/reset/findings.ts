@@ -1,4 +1,5 @@
 import { getClusterSectionName, getClusterSpec } from '../../compile/clusterSpec.ts'
+import { listNodeHosts } from '../../diagnosis/volumes.ts'
 import type { Finding } from '../../findings/finding.ts'
 import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
 import type { FactRef } from '../../plan/step.ts'
@@ -12,13 +13,13 @@ import {
 import { ucpNodeQuery, ucpPingQuery } from '../../products/ucp/facts.ts'
 import { checkForeignSwarms } from '../apply/swarm/foreign.ts'
 import { checkDuplicateNodeNames } from '../apply/swarm/identity.ts'
-import { listSwarmHosts, pickActiveManager, listUnknownManagersBlockingUninstall } from './planners.ts'
+import { pickActiveManager, listUncheckedUninstallerCandidates } from './planners.ts'
 
 /** Lists the queries that tell a reset how to uninstall UCP, and whether the hosts belong to this cluster. */
 export function listResetQueries(topology: Topology): readonly FactRef[] {
   const { ucp } = topology
   return [
-    ...listSwarmHosts(topology).map(swarmQuery),
+    ...listNodeHosts(topology).map(swarmQuery),
     ...(getClusterSpec(topology)?.managers ?? []).flatMap(host => [
       factQuery(swarmServicesFact, host),
       swarmNodesQuery(host),
@@ -35,7 +36,7 @@ export function checkReset(topology: Topology, facts: Facts): readonly Finding[]
   if (!spec) return []
   const help =
     'name them in the playbook, those that are gone for good under absent.nodes; or take them out of the swarm first'
-  const unknownManagers = ucp ? listUnknownManagersBlockingUninstall(ucp, facts) : []
+  const uncheckedManagers = ucp ? listUncheckedUninstallerCandidates(ucp, facts) : []
   const manager = pickActiveManager(spec, facts)
   const runningServices =
     spec.managers
@@ -47,7 +48,7 @@ export function checkReset(topology: Topology, facts: Facts): readonly Finding[]
     ...(runningServices.length > 0
       ? [warnOfRunningServices(runningServices, getClusterSectionName(topology))]
       : []),
-    ...unknownManagers.map((host): Finding => ({
+    ...uncheckedManagers.map((host): Finding => ({
       code: 'RB0836',
       severity: 'error',
       message: `could not check whether ${host} can run UCP's uninstaller, and no other manager can run it`,

@@ -1,7 +1,8 @@
 import { type ClusterSpec, getClusterSpec } from '../../compile/clusterSpec.ts'
-import type { Context, StepPlanner } from '../../compile/product.ts'
+import type { StepPlanner } from '../../compile/product.ts'
 import { diagnoseHost, reportsNoSwarm, isActiveNode } from '../../diagnosis/hosts.ts'
 import { pickPrimaryManager } from '../../diagnosis/primaryManager.ts'
+import { listNodeHosts } from '../../diagnosis/volumes.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import { chainSteps } from '../../plan/dependencies.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
@@ -23,7 +24,7 @@ const irreversibleStep = { ...stepDefaults, risk: 'irreversible' } as const
 
 /** Removes DTR's containers and volumes from every host. Images on shared storage are kept. */
 export const removeDtr: StepPlanner = ({ topology, after }) =>
-  (topology.ucp ? listSwarmHosts(topology) : []).map((host): Step => ({
+  (topology.ucp ? listNodeHosts(topology) : []).map((host): Step => ({
     ...irreversibleStep,
     id: `dtr.sweep@${host}`,
     kind: 'dtr.sweep',
@@ -57,10 +58,10 @@ export const uninstallUcp: StepPlanner = ({ topology, facts, after }) => {
       needs: after,
       requires: [
         { fact: 'docker.swarm', host: manager.host, is: { state: 'active', manager: true, quorum: true } },
-        ...listSwarmHosts(topology).map(host => ({ ...dtrReplicaQuery({ host }), is: null })),
+        ...listNodeHosts(topology).map(host => ({ ...dtrReplicaQuery({ host }), is: null })),
       ],
       run: [runInstallerOp(buildUninstallCommand(manager.image, manager.host))],
-      goal: listSwarmHosts(topology).map((host): Check => ({ fact: 'ucp.node', host, is: null })),
+      goal: listNodeHosts(topology).map((host): Check => ({ fact: 'ucp.node', host, is: null })),
       withinSeconds: 300,
       takes: { p50Seconds: 120, p90Seconds: 600 },
     },
@@ -78,7 +79,7 @@ export const removeSharedAddress: StepPlanner = ({ topology: { loadBalancer: spe
     : []
 
 /** Makes the workers, then each manager, leave the swarm, and removes UCP's leftovers from each host. */
-export const dissolveSwarm: StepPlanner = ({ topology, facts, after }: Context) => {
+export const dissolveSwarm: StepPlanner = ({ topology, facts, after }) => {
   const { ucp } = topology
   const spec = getClusterSpec(topology)
   if (!spec) return []
@@ -155,25 +156,15 @@ function findUcpUninstallerHostAndImage(
   return { host, version, image: `${repository}/ucp:${version}` }
 }
 
-/**
- * If no manager is known to be able to run UCP's uninstaller, returns the managers that could not be queried.
- * Otherwise returns an empty list.
- */
-export function listUnknownManagersBlockingUninstall(ucp: UcpSpec, facts: Facts): readonly HostName[] {
-  if (findUcpUninstallerHostAndImage(ucp, facts) !== undefined) return []
+export function listUncheckedUninstallerCandidates(ucp: UcpSpec, facts: Facts): readonly HostName[] {
+  const hasConfirmedUninstallerHost = findUcpUninstallerHostAndImage(ucp, facts) !== undefined
+  if (hasConfirmedUninstallerHost) return []
   return ucp.managers.filter(host => {
-    const { is, engine, seesLeader } = diagnoseHost(facts, host)
-    return (
-      is === 'unknown' ||
-      engine === 'stopped' ||
-      (seesLeader && lookUpAnswer(ucpNodeQuery(host), facts) === undefined)
-    )
+    const { is: state, engine, seesLeader } = diagnoseHost(facts, host)
+    const isSwarmStateUnread = state === 'unknown' || engine === 'stopped'
+    const isUcpStateUnread = seesLeader && lookUpAnswer(ucpNodeQuery(host), facts) === undefined
+    return isSwarmStateUnread || isUcpStateUnread
   })
-}
-
-export function listSwarmHosts(topology: Topology): readonly HostName[] {
-  const spec = getClusterSpec(topology)
-  return spec ? [...new Set([...spec.managers, ...spec.workers])] : []
 }
 
 export function pickActiveManager(spec: ClusterSpec, facts: Facts): HostName {

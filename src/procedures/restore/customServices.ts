@@ -25,7 +25,7 @@ import { buildNoteOp, readIdAtRunTime } from '../../products/customServices/iden
 import { customServices } from '../catalog/customServices.ts'
 import { buildServiceStep } from '../customServices/steps.ts'
 import { buildFetchDataOp, splitOffDownload } from './download.ts'
-import { restoreFolderOf, type RestoreSource, SET_ASIDE } from './steps.ts'
+import { restoreFolderOf, type RestoreSource, SEE_OTHER_SETS, SET_ASIDE } from './steps.ts'
 
 /** Adds two products in front of that of the services: one before the playbook's custom steps, and one after them. */
 export function withServiceRestore(products: readonly Product[], source: RestoreSource): readonly Product[] {
@@ -35,13 +35,11 @@ export function withServiceRestore(products: readonly Product[], source: Restore
     wanted: topology => listBackedUpServices(topology).length > 0,
     listPlanningQueries: topology => customServices.listPlanningQueries(topology),
     planners: {
-      converge: ({ topology, facts, after }) =>
-        chainSteps(
-          after,
-          chooseTargets(topology, facts, source).targets.flatMap(
-            ({ service, part }) => buildSteps(service, part, facts, source)[when],
-          ),
-        ),
+      converge({ topology, facts, after }) {
+        const { targets } = chooseTargets(topology, facts, source)
+        const steps = targets.flatMap(({ service, part }) => buildSteps(service, part, facts, source)[when])
+        return chainSteps(after, steps)
+      },
     },
     ...(when === 'late' && {
       followsCustomSteps: true,
@@ -74,11 +72,11 @@ function chooseTargets(topology: Topology, facts: Facts, { set: backupSet, data 
   for (const service of listBackedUpServices(topology)) {
     const part = data.find(({ name }) => name === nameServiceData(service))
     const isMissing = isBeforeFirstQuery(facts) || explainMissingServiceData(service, facts) !== undefined
-    if (only ? only.service !== service.name : !part || !isMissing) continue
+    const isWanted = only ? only.service === service.name : part && isMissing
+    if (!isWanted) continue
     const refuse = (why: string, help: string) =>
       findings.push(createFinding('RB1426', service.path, `${service.name} cannot be restored: ${why}`, help))
-    if (!part)
-      refuse(`set ${backupSet.set} does not have it`, '`runbook backup list FILE` shows the sets that do')
+    if (!part) refuse(`set ${backupSet.set} does not have it`, SEE_OTHER_SETS)
     else if (backupSet.cluster !== topology.name)
       refuse(`set ${backupSet.set} is of ${backupSet.cluster}`, 'use the playbook that was backed up')
     else if (service.data?.[part.how] === undefined)
@@ -109,7 +107,7 @@ function buildStartOps(service: CustomService): readonly Op[] {
     : service.members.map(member => run('start', member))
 }
 
-/** Sets the service up anew, with `lead` as its leader. Custom steps or an earlier try may have filled the folders since they were cleared. */
+/** Sets the service up anew, led by `leader`. Custom steps or an earlier try may have filled the folders since they were cleared. */
 function buildFreshStartOps(service: CustomService, leader: ServiceMember): readonly Op[] {
   const buildOp = createOpBuilder(service)
   const { members, needed, withinSeconds } = service

@@ -3,12 +3,11 @@ import { archiveFileName, namePartFile, type StoredDataPart } from '../../produc
 import { ARCHIVE_TIMEOUT_SECONDS } from '../../products/backupSets/limits.ts'
 import { findDownloadedFile } from '../../products/backupSets/snapshot.ts'
 import { buildFetchSnapshotOp } from '../../products/restic/commands.ts'
-import { buildFetchArchiveOp, locateDataPart, restoreFolderOf, type RestoreSource } from './steps.ts'
+import { buildFetchArchiveOp, getDataPathInStore, restoreFolderOf, type RestoreSource } from './steps.ts'
 
-/** Builds the op that downloads a dump or an archive of data to the path `to`. */
 export function buildFetchDataOp(source: RestoreSource, part: StoredDataPart, to: string): Op {
   const { sha256, snapshot } = part
-  const fetch = locateDataPart(source, part)
+  const fetch = getDataPathInStore(source, part)
   if (snapshot) return buildFetchSnapshotOp(source.restic, 'fetch-file', snapshot, fetch, [to, snapshot.path])
   return { fetch, to, mode: '0600', sha256, store: source.store, timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS }
 }
@@ -24,7 +23,7 @@ export function buildFetchVolumeOp(
   const { snapshot } = part
   if (snapshot?.kind !== 'folder') return buildFetchDataOp(source, part, archive)
   const args = [volume, archive, snapshot.path, path]
-  return buildFetchSnapshotOp(source.restic, 'fetch-volume', snapshot, locateDataPart(source, part), args)
+  return buildFetchSnapshotOp(source.restic, 'fetch-volume', snapshot, getDataPathInStore(source, part), args)
 }
 
 /**
@@ -38,12 +37,12 @@ export function buildFetchImagesOps(
 ): readonly Op[] {
   const { restic, imagesSnapshot: snapshot } = source
   if (!snapshot) return [buildFetchArchiveOp(source, 'images')]
-  const pointer = `${source.set.set}/${namePartFile(source.set, 'images')}`
-  const links = buildFetchSnapshotOp(restic, 'fetch-file', snapshot, pointer, [archive, snapshot.path])
-  const hasBlobs = snapshot.kind === 'images'
-  return hasBlobs
-    ? [links, buildFetchSnapshotOp(restic, 'fetch-blobs', snapshot, pointer, storageArgs)]
-    : [links]
+  const snapshotIdFile = `${source.set.set}/${namePartFile(source.set, 'images')}`
+  const archiveArgs = [archive, snapshot.path]
+  const fetchArchive = buildFetchSnapshotOp(restic, 'fetch-file', snapshot, snapshotIdFile, archiveArgs)
+  const hasLayersBesideArchive = snapshot.kind === 'images'
+  if (!hasLayersBesideArchive) return [fetchArchive]
+  return [fetchArchive, buildFetchSnapshotOp(restic, 'fetch-blobs', snapshot, snapshotIdFile, storageArgs)]
 }
 
 /**

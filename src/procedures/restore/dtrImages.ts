@@ -50,7 +50,7 @@ export function buildRestoreImageSteps(
       needs,
       goal: isDamaged ? [] : goal,
       run: [
-        buildRequireDiskSpaceOp(source),
+        buildRequireDiskSpaceOp(folder, source.imagesMb),
         ...buildFetchImagesOps(source, storageArgs),
         scriptOp(RESTORE_IMAGES, 'runbook-restore-images', [folder, ...storageArgs], ARCHIVE_TIMEOUT_SECONDS),
       ],

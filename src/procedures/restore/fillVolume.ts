@@ -42,34 +42,44 @@ export interface VolumeRestore {
   readonly isTrial?: true
 }
 
-export const WRITE_LOAD =
+const NO_COUNT_COMMAND = ''
+
+export const HELP_TO_WRITE_LOAD_COMMAND =
   "write 'dump' and 'load' that suit this set. The playbook in its papers.tar has those that made it"
 
-/** Returns the commands that load a dump, and the count to expect. A backup set is loaded and counted as it was made. */
-export function findLoading(
-  { decision }: Volume,
-  { how, database, unit, count, bytes }: StoredDataPart,
+/** A known database's load would put another dump into the wrong place. */
+const isCustomDumpOfKnownDatabase = ({ decision: playbookSettings }: Volume, backedUp: StoredDataPart) =>
+  playbookSettings?.database !== undefined && backedUp.database === undefined
+
+/** `expected` is the count that the loaded data must have. A backup set is loaded and counted as it was made. */
+export function findCommandsToLoadDump(
+  volume: Volume,
+  backedUp: StoredDataPart,
 ): (DumpCommands & { readonly expected: string }) | undefined {
-  // A known database's load would put another dump into the wrong place.
-  if (how === 'copy' || (decision?.database && !database)) return undefined
-  const commands = findDumpCommands(database === decision?.database ? decision : database && { database })
+  if (backedUp.how === 'copy' || isCustomDumpOfKnownDatabase(volume, backedUp)) return undefined
+  const { decision: playbookSettings } = volume
+  const { database, unit, count, bytes } = backedUp
+  const wasMadeWithOtherDatabase = database !== undefined && database !== playbookSettings?.database
+  const commands = findDumpCommands(wasMadeWithOtherDatabase ? { database } : playbookSettings)
   if (!commands) return undefined
-  if (unit === 'bytes') return { ...commands, count: '', expected: String(count) }
-  return { ...commands, expected: String(commands.count === '' ? bytes : count) }
+  const wasMeasuredBySize = unit === 'bytes'
+  if (wasMeasuredBySize) return { ...commands, count: NO_COUNT_COMMAND, expected: String(count) }
+  return { ...commands, expected: String(commands.count === NO_COUNT_COMMAND ? bytes : count) }
 }
 
 export function canFill(volume: Volume, part: StoredDataPart): boolean {
-  return part.how === 'copy' || (findLoading(volume, part) && findDumpingUser(volume)) !== undefined
+  if (part.how === 'copy') return true
+  return findCommandsToLoadDump(volume, part) !== undefined && findDumpingUser(volume) !== undefined
 }
 
-export function describeUnloadableDump({ decision }: Volume, { database }: StoredDataPart): string {
-  if (decision?.database && !database)
-    return "the set has the output of a 'dump' command, which 'database' cannot load"
-  return 'the set has a dump of it'
+export function explainWhyDumpCannotBeLoaded(volume: Volume, backedUp: StoredDataPart): string {
+  const ifPlaybookLacksLoadCommand = 'the set has a dump of it'
+  return isCustomDumpOfKnownDatabase(volume, backedUp)
+    ? "the set has the output of a 'dump' command, which 'database' cannot load"
+    : ifPlaybookLacksLoadCommand
 }
 
-/** Lists the arguments by which a script knows the room for an archive and its new volume. */
-export function listSizeArgs({ volume, part, staging, archive }: VolumeRestore): readonly string[] {
+export function listDiskSpaceArgs({ volume, part, staging, archive }: VolumeRestore): readonly string[] {
   const archiveMegabytes = Math.ceil(part.bytes / 1024 ** 2)
   const dataMegabytes = part.megabytes ?? (part.how === 'copy' ? archiveMegabytes : '')
   const spoolMegabytes = part.snapshot?.kind === 'folder' ? 0 : archiveMegabytes
@@ -87,10 +97,12 @@ const RESTORE_SCRIPTS = {
  * Returns the service's user, such as '1000:1000', if the new volume must be handed to it: only root can take a volume over from
  * the image's user. With custom commands, a named volume may need the image's files instead.
  */
-function findVolumeOwner({ spec }: VolumeUser, { volume, part }: VolumeRestore): string | undefined {
+function findUserToChownVolumeTo({ spec }: VolumeUser, { volume, part }: VolumeRestore): string | undefined {
   const { User: user = '' } = spec.TaskTemplate.ContainerSpec
-  const needsNoImageFiles = isFolder(volume.name) || part.database !== undefined
-  return needsNoImageFiles && /^\d+(:\d+)?$/.test(user) ? user : undefined
+  const mayNeedDockerToPopulateVolume = !isFolder(volume.name) && part.database === undefined
+  if (mayNeedDockerToPopulateVolume) return undefined
+  const isUidOrUidAndGid = /^\d+(:\d+)?$/.test(user)
+  return isUidOrUidAndGid ? user : undefined
 }
 
 /** Builds the op that starts a loader on the new volume, in place of the one that runs. */
@@ -107,7 +119,7 @@ function buildStartLoaderOp(
   const loader = {
     ...({ change: 'loader', stack: user.stack.name, service: user.spec.Name } as const),
     ...{ host, isIsolated: isTrial === true, volume: volume.name, staging, disposable },
-    ...(findVolumeOwner(user, volumeRestore) !== undefined && { keepsOwner: true as const }),
+    ...(findUserToChownVolumeTo(user, volumeRestore) !== undefined && { keepsOwner: true as const }),
   }
   const args = [user.spec.Name, host, String(timeoutSeconds), isTrial ? 'isolated' : '']
   return volumeScriptOp(manager, startLoaderScript, 'loader', args, {
@@ -132,7 +144,7 @@ export function buildFillOps(
     ...long,
     ...(isTrial && { env: buildComparisonEnv(volume.name, source.keptAt, hasCustomDump) }),
   }
-  const [user, loading] = [findDumpingUser(volume), findLoading(volume, part)]
+  const [user, loading] = [findDumpingUser(volume), findCommandsToLoadDump(volume, part)]
   if (!user || !loading) {
     const changed = part.warnings?.includes(CHANGED_DURING_COPY) ? 'changed' : ''
     const args = [staging, archive, String(part.count), part.name, part.unit, changed]
@@ -142,22 +154,12 @@ export function buildFillOps(
   const { expected, dump, load, count, unit, ready, check, inventory } = loading
   // A load may take effect only with the next start. A restore by own commands leaves that start to the service itself.
   const isRestarted = isTrial ?? part.database !== undefined
-  const args = [
-    staging,
-    archive,
-    expected,
-    part.name,
-    dump,
-    load,
-    count,
-    unit,
-    ready,
-    String(user.stack.timeoutSeconds),
-    isRestarted ? 'restart' : '',
-  ]
+  const restart = isRestarted ? 'restart' : ''
+  const timeout = String(user.stack.timeoutSeconds)
+  const args = [staging, archive, expected, part.name, dump, load, count, unit, ready, timeout, restart]
   const { settings } = findServer(part.database) ?? {}
   const { renewLogin = '', versionFile = '' } = settings ?? {}
-  const owner = findVolumeOwner(user, volumeRestore)
+  const owner = findUserToChownVolumeTo(user, volumeRestore)
   const seedArgs = [staging, archive, volume.name, owner ?? '', part.database ?? '', renewLogin && 'settings']
   const configure = volumeScriptOp(host, scripts.configure, 'configure', args, {
     ...long,

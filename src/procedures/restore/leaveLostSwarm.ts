@@ -4,7 +4,7 @@ import { holdsNoSwarmState } from '../../diagnosis/orphans.ts'
 import { diagnoseSwarm } from '../../diagnosis/swarm.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import { type Facts, isFact } from '../../plan/fact.ts'
-import type { HostName, Step, StepId } from '../../plan/step.ts'
+import type { Check, HostName, Step, StepId } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { BackupSet } from '../../products/backupSets/backupSet.ts'
 import { buildLeaveAnySwarmOp } from '../../products/docker/forceNewCluster.ts'
@@ -24,12 +24,15 @@ export function findNodesToClear(
   facts: Facts,
 ): readonly HostName[] {
   const { managers = [], workers = [] } = getClusterSpec(topology) ?? {}
-  if (!backupSet.parts.includes('swarm') || !managers.every(host => holdsNoSwarmState(topology, facts, host)))
-    return []
-  const { orphans } = diagnoseSwarm(topology, facts)
+  if (!backupSet.parts.includes('swarm')) return []
+  const isSwarmLost = managers.every(host => holdsNoSwarmState(topology, facts, host))
+  if (!isSwarmLost) return []
+  const { orphans: stillInLostSwarm } = diagnoseSwarm(topology, facts)
+  const isStoppedSwarmNode = (host: HostName) => diagnoseHost(facts, host).is === 'asleep'
+  const reconnectsByItself = (host: HostName) => isWorkerOfBackedUpManager(host, backupSet, facts)
   return [
-    ...managers.filter(host => orphans.includes(host) || diagnoseHost(facts, host).is === 'asleep'),
-    ...workers.filter(host => orphans.includes(host) && !isWorkerOfBackedUpManager(host, backupSet, facts)),
+    ...managers.filter(host => stillInLostSwarm.includes(host) || isStoppedSwarmNode(host)),
+    ...workers.filter(host => stillInLostSwarm.includes(host) && !reconnectsByItself(host)),
   ]
 }
 
@@ -53,13 +56,14 @@ export function buildLeaveLostSwarmStep({ ucp }: Topology, host: HostName, needs
 }
 
 /** A surviving worker finds its place by itself. Its join has work only if it came after the backup, and then it must leave first. */
-export function withLeaveOfUnknownWorker(topology: Topology, { undo: _, ...join }: Step): Step {
+export function leaveLostSwarmBeforeJoining(topology: Topology, { undo: _, ...join }: Step): Step {
   const leave = buildLeaveLostSwarmStep(topology, join.host, [])
-  const others = join.requires.filter(({ fact, host }) => !isFact(fact, 'docker.swarm') || host !== join.host)
+  const isAboutOwnSwarmState = ({ fact, host }: Check) => isFact(fact, 'docker.swarm') && host === join.host
+  const titleIfJoinedAfterBackup = `Join ${join.host} again, if it is newer than the set`
   return {
     ...join,
-    title: `Join ${join.host} again, if it is newer than the set`,
-    requires: [...others, ...leave.requires],
+    title: titleIfJoinedAfterBackup,
+    requires: [...join.requires.filter(check => !isAboutOwnSwarmState(check)), ...leave.requires],
     run: [...leave.run, ...join.run],
     risk: 'interrupts',
   }

@@ -12,15 +12,14 @@ export function findStoppedWorkers(topology: Topology, facts: Facts): readonly H
   )
 }
 
-/**
- * Plans the cluster so that only a worker's own steps wait for its engine. While it starts, the engine waits 20 s for a manager
- * for each container on an overlay network.
- */
-export function putManagersFirst(context: Context, planCluster: StepPlanner): readonly Step[] {
-  const workers = findStoppedWorkers(context.topology, context.facts)
-  const startOf = (host: HostName) => `docker.engine@${host}`
-  const starts = workers.map(startOf).filter(id => context.after.includes(id))
-  return planCluster({ ...context, after: context.after.filter(id => !starts.includes(id)) }).map(step =>
-    starts.includes(startOf(step.host)) ? { ...step, needs: [...step.needs, startOf(step.host)] } : step,
-  )
+/** While a worker's engine starts, it waits 20 s for a manager for each container on an overlay network. */
+export function planWithoutWaitingForStoppedWorkers(context: Context, plan: StepPlanner): readonly Step[] {
+  const engineStartOf = (host: HostName) => `docker.engine@${host}`
+  const workerStarts = findStoppedWorkers(context.topology, context.facts).map(engineStartOf)
+  const prerequisitesOfAllSteps = context.after.filter(id => !workerStarts.includes(id))
+  return plan({ ...context, after: prerequisitesOfAllSteps }).map(step => {
+    const ownStart = engineStartOf(step.host)
+    const runsOnStartingWorker = workerStarts.includes(ownStart) && context.after.includes(ownStart)
+    return runsOnStartingWorker ? { ...step, needs: [...step.needs, ownStart] } : step
+  })
 }

@@ -6,7 +6,7 @@ import { type Finding, createFinding } from '../../findings/finding.ts'
 import { scriptOp } from '../../os/scriptCall.ts'
 import { checkHolds } from '../../plan/check.ts'
 import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
-import type { FactRef, Step, StepId, Check } from '../../plan/step.ts'
+import type { FactRef, Op, Step, StepId, Check } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { storedImagesFact, storedImagesQuery } from '../../products/backupSets/facts.ts'
 import { RESTORE_OPEN_IMAGES } from '../../products/backupSets/openScripts.ts'
@@ -18,7 +18,7 @@ import { findOutdatedNfsExport, planNfsMount } from '../../products/registry/mou
 import { folderScript, registryScriptOp, unmountScript } from '../../products/registry/scripts.ts'
 import { exportRemainsQuery } from '../../products/storage/facts.ts'
 import { ARCHIVE_TIMEOUT_SECONDS } from '../../products/backupSets/limits.ts'
-import { buildSnapshotSteps, inspectSnapshotTarget, listSnapshotTargetQueries } from './openSnapshot.ts'
+import { buildSnapshotSteps, inspectSnapshotTarget, listEmptyStorageQueries } from './openSnapshot.ts'
 import { checkSnapshotCommand, reportSkippedSnapshot } from './snapshotFindings.ts'
 import { buildFetchImagesOps } from './download.ts'
 import {
@@ -33,7 +33,7 @@ export function listImageRestoreQueries(topology: Topology, source: RestoreSourc
   const hasRestorableImages = (source.set.images?.kind ?? 'elsewhere') !== 'elsewhere'
   return [
     ...(imagesQuery && hasRestorableImages ? [imagesQuery] : []),
-    ...listSnapshotTargetQueries(topology, source),
+    ...listEmptyStorageQueries(topology, source),
     ...listFormerStorageIsEmptyChecks(topology, source),
     ...listImageLossQueries(topology, new Map()),
   ]
@@ -91,15 +91,13 @@ export function checkRegistryRestore(
 
 function checkFormerStorage(topology: Topology, facts: Facts, source: RestoreSource): readonly Finding[] {
   const { set: backupName, registry } = source.set
-  if (registry && registry.storage !== nameStorage(topology.storage)) {
-    const message = `set ${backupName} was made of ${registry.storage}, but the playbook names ${nameStorage(topology.storage)}`
-    const hasSurvived = listFormerStorageIsEmptyChecks(topology, source).some(check =>
-      checkHolds({ ...check, is: { hasImages: true } }, facts),
-    )
-    const help = `${hasSurvived ? `${registry.storage} still exists, and` : `if ${registry.storage} still exists, it`} may have newer images: name it in the playbook instead of restoring`
-    return [createFinding(hasSurvived ? 'RB1057' : 'RB0552', ['storage'], message, help)]
-  }
-  return []
+  if (!registry || registry.storage === nameStorage(topology.storage)) return []
+  const message = `set ${backupName} was made of ${registry.storage}, but the playbook names ${nameStorage(topology.storage)}`
+  const hasSurvived = listFormerStorageIsEmptyChecks(topology, source).some(check =>
+    checkHolds({ ...check, is: { hasImages: true } }, facts),
+  )
+  const help = `${hasSurvived ? `${registry.storage} still exists, and` : `if ${registry.storage} still exists, it`} may have newer images: name it in the playbook instead of restoring`
+  return [createFinding(hasSurvived ? 'RB1057' : 'RB0552', ['storage'], message, help)]
 }
 
 /**
@@ -130,6 +128,9 @@ export function withImageRestoreStep(source: RestoreSource, planSteps: StepPlann
     return [...preparations, ...restoreSteps.map(guard), ...steps.filter(isRegistryStart).map(afterRestore)]
   }
 }
+
+export const buildUnpackImagesOp = (args: readonly string[]): Op =>
+  scriptOp(RESTORE_OPEN_IMAGES, 'runbook-restore-open-images', args, ARCHIVE_TIMEOUT_SECONDS)
 
 function buildImageRestoreStep(
   { topology, facts }: Context,
@@ -182,18 +183,13 @@ function buildImageRestoreStep(
     // Without the playbook's export in that place, the images would land on the host's own disk or in a former export.
     requires: remount ? [] : isMounted,
     run: [
-      buildRequireDiskSpaceOp(source),
+      buildRequireDiskSpaceOp(folder, source.imagesMb),
       ...(remount
         ? [registryScriptOp(unmountScript, 'unmount', [], { timeoutSeconds: 150 }), ...remount.run]
         : []),
       scriptOp(folderScript, 'runbook-registry-folder', [imageFolder, uid], 60),
       ...buildFetchImagesOps(source, ['', imageFolder, uid, `.runbook-restore-${source.set.set}.begun`]),
-      scriptOp(
-        RESTORE_OPEN_IMAGES,
-        'runbook-restore-open-images',
-        [folder, imageFolder, uid],
-        ARCHIVE_TIMEOUT_SECONDS,
-      ),
+      buildUnpackImagesOp([folder, imageFolder, uid]),
     ],
     // The marker of an earlier restore says nothing of tags that were lost since.
     goal:

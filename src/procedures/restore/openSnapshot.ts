@@ -24,21 +24,20 @@ type SnapshotTarget =
   /** The storage may be empty. The checks tell when the plan runs: by the storage itself, or by a member that serves by then. */
   | { readonly is: 'storage' | 'member'; readonly isEmpty: Check; readonly isFilled: Check }
 
-function queryStorage(topology: Topology): FactRef | undefined {
+function findImagesInStorageQuery(topology: Topology): FactRef | undefined {
   return storedImagesQuery(topology) ?? bucketImagesQuery(topology)
 }
 
-function buildPendingCheck({ registry }: Topology, source: RestoreSource): Check {
+function buildUnfinishedRestoreCheck({ registry }: Topology, source: RestoreSource): Check {
   return buildSnapshotPendingCheck(registry?.hosts[0] ?? '', source)
 }
 
-export function listSnapshotTargetQueries(topology: Topology, source: RestoreSource): readonly FactRef[] {
+export function listEmptyStorageQueries(topology: Topology, source: RestoreSource): readonly FactRef[] {
   if (!topology.registry || source.set.images?.kind !== 'snapshot') return []
-  return [
-    ...[queryStorage(topology) ?? []].flat(),
-    ...listSampleQueriesOfAllHosts(topology),
-    buildPendingCheck(topology, source),
-  ]
+  const askStorage = findImagesInStorageQuery(topology)
+  const askMembersForTags = listSampleQueriesOfAllHosts(topology)
+  const queries = [...askMembersForTags, buildUnfinishedRestoreCheck(topology, source)]
+  return askStorage ? [askStorage, ...queries] : queries
 }
 
 /** Looks into the storage itself, or else asks a member that serves. */
@@ -47,8 +46,8 @@ export function inspectSnapshotTarget(
   facts: Facts,
   source: RestoreSource,
 ): SnapshotTarget {
-  if (checkHolds(buildPendingCheck(topology, source), facts)) return { is: 'begun' }
-  const storage = queryStorage(topology)
+  if (checkHolds(buildUnfinishedRestoreCheck(topology, source), facts)) return { is: 'begun' }
+  const storage = findImagesInStorageQuery(topology)
   const stored = storage && lookUpAnswer(storage, facts)
   if (storage && stored === null)
     return { is: 'storage', isEmpty: { ...storage, is: null }, isFilled: { ...storage, is: 'some' } }
@@ -75,32 +74,27 @@ export function buildSnapshotSteps(
   const target = inspectSnapshotTarget(topology, facts, source)
   const snapshot = findSnapshotRestore(topology)
   if (target.is === 'filled' || !snapshot) return []
-  const isPending = buildPendingCheck(topology, source)
+  const isPending = buildUnfinishedRestoreCheck(topology, source)
   const { host } = isPending
   const folder = restoreFolderOf(source)
-  const claim: readonly Step[] =
-    'isEmpty' in target
-      ? [
-          {
-            ...imageRestoreDefaults,
-            id: `restore.claim@${host}`,
-            kind: 'restore.claim',
-            title: `Check on ${host} that the storage has no images, which the snapshot would replace`,
-            host,
-            needs,
-            requires: [target.isEmpty],
-            onlyFor: [target.isFilled],
-            run: [scriptOp(MARK_IMAGES_PENDING, 'runbook-restore-wanted', [folder], 60)],
-            goal: [isPending],
-            withinSeconds: 10,
-            takes: { p50Seconds: 1, p90Seconds: 10 },
-          },
-        ]
-      : []
-  const restore = buildRestoreSnapshotStep(source, snapshot, claim[0] ? [claim[0].id] : needs)
   const unmark = { ...scriptOp(UNMARK_IMAGES_PENDING, 'runbook-restore-unwanted', [folder], 60), on: host }
-  return [
-    ...claim,
-    { ...restore, run: [...restore.run, unmark], goal: [{ ...isPending, is: null }], withinSeconds: 10 },
-  ]
+  const step = buildRestoreSnapshotStep(source, snapshot, needs)
+  const goal = [{ ...isPending, is: null }]
+  const restore: Step = { ...step, run: [...step.run, unmark], goal, withinSeconds: 10 }
+  if (!('isEmpty' in target)) return [restore]
+  const claim: Step = {
+    ...imageRestoreDefaults,
+    id: `restore.claim@${host}`,
+    kind: 'restore.claim',
+    title: `Check on ${host} that the storage has no images, which the snapshot would replace`,
+    host,
+    needs,
+    requires: [target.isEmpty],
+    onlyFor: [target.isFilled],
+    run: [scriptOp(MARK_IMAGES_PENDING, 'runbook-restore-wanted', [folder], 60)],
+    goal: [isPending],
+    withinSeconds: 10,
+    takes: { p50Seconds: 1, p90Seconds: 10 },
+  }
+  return [claim, { ...restore, needs: [claim.id] }]
 }

@@ -3,7 +3,6 @@ import { emptyProduct } from '../../compile/idle.ts'
 import type { Product } from '../../compile/product.ts'
 import { locateVolumes } from '../../diagnosis/volumes.ts'
 import { createFinding, type Finding } from '../../findings/finding.ts'
-import { scriptOp } from '../../os/scriptCall.ts'
 import { digest } from '../../plan/canonical.ts'
 import { checkHolds } from '../../plan/check.ts'
 import { chainSteps } from '../../plan/dependencies.ts'
@@ -11,8 +10,6 @@ import { factQuery, type Facts, isBeforeFirstQuery, lookUpAnswer } from '../../p
 import type { ArchiveSelection, Op, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { ARCHIVE_TIMEOUT_SECONDS } from '../../products/backupSets/limits.ts'
-import { RESTORE_OPEN_IMAGES } from '../../products/backupSets/openScripts.ts'
-import { REQUIRE_DISK_SPACE } from '../../products/backupSets/scripts.ts'
 import { getStorageFolder } from '../../products/registry/config.ts'
 import { registryMemberQuery } from '../../products/registry/facts.ts'
 import { runningQuery } from '../../products/registry/running.ts'
@@ -24,9 +21,15 @@ import { volumeScriptOp } from '../../products/volumes/ops.ts'
 import { listVolumeQueries } from '../apply/volumes/converge.ts'
 import { planRegistryBackup } from '../backup/openRegistry.ts'
 import { buildFetchImagesOps, buildFetchVolumeOp } from './download.ts'
-import { imageRestoreDefaults, locateDataPart, type RestoreSource } from './steps.ts'
+import { buildUnpackImagesOp } from './openImages.ts'
+import {
+  buildRequireDiskSpaceOp,
+  imageRestoreDefaults,
+  getDataPathInStore,
+  type RestoreSource,
+  SEE_OTHER_SETS,
+} from './steps.ts'
 
-/** Returns the product that plans a partial restore. */
 export function createPartialRestore(source: RestoreSource, selection: ArchiveSelection): Product {
   const plan = (topology: Topology, facts: Facts): Step | Finding | undefined =>
     'path' in selection
@@ -39,16 +42,15 @@ export function createPartialRestore(source: RestoreSource, selection: ArchiveSe
     listPlanningQueries(topology, facts = new Map()) {
       const { registry } = topology
       if ('path' in selection) {
-        const names = [nameNewVolume(source, selection.path)]
+        const names = [nameVolumeForRestoredPath(source, selection.path)]
         const earlierRestores = topology.docker.hosts.map(host => factQuery(copiesFact, host, names))
         return [...listVolumeQueries(topology, facts), ...earlierRestores]
       }
-      return (
-        registry?.hosts.flatMap(host => [
-          registryMemberQuery(registry, host),
-          runningQuery(registry, host),
-        ]) ?? []
-      )
+      if (!registry) return []
+      return registry.hosts.flatMap(host => [
+        registryMemberQuery(registry, host),
+        runningQuery(registry, host),
+      ])
     },
     planners: {
       converge({ topology, facts, after }) {
@@ -66,14 +68,14 @@ export function createPartialRestore(source: RestoreSource, selection: ArchiveSe
 /** Neither step has a goal: only the archive tells what is missing, and both can be repeated. */
 const partialDefaults = { ...imageRestoreDefaults, needs: [], goal: [], withinSeconds: 0 } as const
 
-/** Builds the op that reads an archive of the backup set, and sends only the selection to the host. */
-function buildPickOp(
+function buildExtractFromBackupArchiveOp(
   { store }: RestoreSource,
-  archive: { readonly fetch: string; readonly sha256: string },
-  pick: ArchiveSelection,
-  to: string,
+  archiveInStore: { readonly fetch: string; readonly sha256: string },
+  pathOrRepository: ArchiveSelection,
+  fileOnHost: string,
 ): Op {
-  return { ...archive, pick, to, mode: '0600', store, timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS }
+  const timeoutSeconds = ARCHIVE_TIMEOUT_SECONDS
+  return { ...archiveInStore, pick: pathOrRepository, to: fileOnHost, mode: '0600', store, timeoutSeconds }
 }
 
 function planRepositoryRestore(
@@ -88,27 +90,20 @@ function planRepositoryRestore(
   const refuse = (why: string, help: string): Finding =>
     createFinding('RB0575', ['registry'], `repository ${repository} cannot be restored: ${why}`, help)
   if (!backedUp || images?.kind !== 'copy')
-    return refuse(
-      `set ${backupName} has no copy of the images`,
-      '`runbook backup list FILE` shows the sets that do',
-    )
+    return refuse(`set ${backupName} has no copy of the images`, SEE_OTHER_SETS)
   if (!registry || storageFolder === undefined)
     return refuse(
       'the playbook has no registry whose images are backed up as files',
       "use the set's playbook",
     )
   const { host, acceptsPushes, spec } = registry
-  if (
-    !isBeforeFirstQuery(facts) &&
-    lookUpAnswer(acceptsPushes, facts) !== undefined &&
-    !checkHolds(acceptsPushes, facts)
-  )
+  const hasAnswered = !isBeforeFirstQuery(facts) && lookUpAnswer(acceptsPushes, facts) !== undefined
+  if (hasAnswered && !checkHolds(acceptsPushes, facts))
     return refuse('no member serves and accepts pushes', '`runbook status FILE` says what to do')
   // The folder of a whole restore would mark the storage as restored.
   const folder = `${source.spool}/repository-${backupName}`
   const archive = { fetch: `${backupName}/images.tar`, sha256: source.sha256.images ?? '' }
   const file = `${folder}/images.tar`
-  const args = [folder, storageFolder, String(spec.uid), repository]
   return {
     ...partialDefaults,
     id: `restore.repository@${host}`,
@@ -118,16 +113,16 @@ function planRepositoryRestore(
     host,
     requires: [acceptsPushes],
     run: [
-      scriptOp(REQUIRE_DISK_SPACE, 'runbook-restore-room', [folder, '0'], ARCHIVE_TIMEOUT_SECONDS),
+      buildRequireDiskSpaceOp(folder),
       ...(source.imagesSnapshot
         ? buildFetchImagesOps(source, ['', storageFolder, String(spec.uid), '', file, repository], file)
-        : [buildPickOp(source, archive, { repository }, file)]),
-      scriptOp(RESTORE_OPEN_IMAGES, 'runbook-restore-open-images', args, ARCHIVE_TIMEOUT_SECONDS),
+        : [buildExtractFromBackupArchiveOp(source, archive, { repository }, file)]),
+      buildUnpackImagesOp([folder, storageFolder, String(spec.uid), repository]),
     ],
   }
 }
 
-function nameNewVolume({ set: backupSet, only }: RestoreSource, path: string): string {
+function nameVolumeForRestoredPath({ set: backupSet, only }: RestoreSource, path: string): string {
   return `${toPlainName(only?.volumes[0] ?? '')}.restored-${digest([backupSet.set, path]).slice(0, 6)}`
 }
 
@@ -141,31 +136,24 @@ function planPathRestore(
   const located = locateVolumes(topology, facts).find(({ volume }) => only?.volumes.includes(volume.name))
   if (!located) return undefined
   const { volume } = located
+  const refusal = `${path} of volume ${volume.name} cannot be restored`
   const refuse = (why: string, help: string): Finding =>
-    createFinding(
-      'RB1446',
-      getVolumePath(volume),
-      `${path} of volume ${volume.name} cannot be restored: ${why}`,
-      help,
-    )
+    createFinding('RB1446', getVolumePath(volume), `${refusal}: ${why}`, help)
   const part = data.find(({ name }) => name === nameVolumeData(volume))
-  if (!part)
-    return refuse(
-      `set ${backupSet.set} does not have it`,
-      '`runbook backup list FILE` shows the sets that do',
-    )
+  if (!part) return refuse(`set ${backupSet.set} does not have it`, SEE_OTHER_SETS)
   if (part.how === 'dump')
     return refuse('the set has a dump of it, and no files', 'leave out --path to load the whole dump')
   const host = only?.to ?? ('host' in located ? located.host : part.host)
   if (!topology.docker.hosts.includes(host))
     return refuse(`${host} is no node of the playbook`, 'name a node with --to')
-  const newVolume = nameNewVolume(source, path)
+  const newVolume = nameVolumeForRestoredPath(source, path)
   // Somebody may have worked on these files since.
   if (lookUpAnswer(factQuery(copiesFact, host, [newVolume]), facts)?.[0]?.isFilled)
     return refuse(
       `an earlier restore has put it into volume ${newVolume} on ${host}, which would be replaced`,
       `take it from there, or run \`docker volume rm ${newVolume}\` on ${host} and restore again`,
     )
+  const archive = { fetch: getDataPathInStore(source, part), sha256: part.sha256 }
   const file = `${source.spool}/${newVolume}.tar`
   return {
     ...partialDefaults,
@@ -176,7 +164,7 @@ function planPathRestore(
     run: [
       part.snapshot
         ? buildFetchVolumeOp(source, part, newVolume, file, path)
-        : buildPickOp(source, { fetch: locateDataPart(source, part), sha256: part.sha256 }, { path }, file),
+        : buildExtractFromBackupArchiveOp(source, archive, { path }, file),
       volumeScriptOp(host, unpackBesideScript, 'beside', [newVolume, file, path], {
         timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS,
       }),

@@ -42,10 +42,10 @@ import { swarm as swarmProduct } from '../catalog/swarm.ts'
 import { ucp as ucpProduct } from '../catalog/ucp.ts'
 import { volumes } from '../catalog/volumes.ts'
 import { buildRestoreImageSteps } from './dtrImages.ts'
-import { noteEndOfVote } from './endOfVote.ts'
+import { forecastVoteLossOfDemotedManager } from './endOfVote.ts'
 import { checkSwarmRestore, listRestoreQueries } from './findings.ts'
 import { findNodesToClear, isWorkerOfBackedUpManager } from './leaveLostSwarm.ts'
-import { putManagersFirst } from './managersFirst.ts'
+import { planWithoutWaitingForStoppedWorkers } from './managersFirst.ts'
 import { listImageRestoreQueries, checkRegistryRestore, withImageRestoreStep } from './openImages.ts'
 import { createPartialRestore } from './partial.ts'
 import { withServiceRestore } from './customServices.ts'
@@ -79,8 +79,8 @@ const ADAPTERS = new Map<string, (product: Product, source: RestoreSource) => Pr
   [dtrProduct.name, adaptDtrToRestore],
   [registry.name, adaptRegistryToRestore],
   [loadBalancer.name, adaptBalancersToRestore],
-  [dtrLogins.name, adaptLoginsToRestore],
-  [acceptance.name, adaptAcceptanceToRestore],
+  [dtrLogins.name, adaptDtrLoginSwitchToRestore],
+  [acceptance.name, adaptTestImagePushToRestore],
   // Broken images are what a restore repairs, so they must not refuse it.
   [inventory.name, disableProduct],
   [stacks.name, adaptStacksToRestore],
@@ -90,25 +90,31 @@ const ADAPTERS = new Map<string, (product: Product, source: RestoreSource) => Pr
 
 /** Returns the product definitions for `runbook restore`: those of `apply`, with install steps replaced by restore steps. */
 export function productsForRestore(source: RestoreSource): readonly Product[] {
-  const adapted = adaptProducts(source)
+  const adapted = adaptProductsToRestoreScope(source)
   return hasSnapshots(source) ? adapted.map(withResticSetup) : adapted
 }
 
-function adaptProducts(source: RestoreSource): readonly Product[] {
-  const { path, repository } = source.only ?? {}
-  const selection = path === undefined ? repository !== undefined && { repository } : { path }
-  if (selection) return [...products.map(disableProduct), createPartialRestore(source, selection)]
-  if (source.only?.service !== undefined) return withServiceRestore(products.map(disableProduct), source)
-  if (source.only)
+function adaptProductsToRestoreScope(source: RestoreSource): readonly Product[] {
+  const { only: scope, isStage: isPartOfRepair } = source
+  const { path, repository, service } = scope ?? {}
+  const listIdleProducts = () => products.map(disableProduct)
+  if (path !== undefined) return [...listIdleProducts(), createPartialRestore(source, { path })]
+  if (repository !== undefined) return [...listIdleProducts(), createPartialRestore(source, { repository })]
+  if (service !== undefined) return withServiceRestore(listIdleProducts(), source)
+  const restoresOnlyVolumes = scope !== undefined
+  if (restoresOnlyVolumes)
     return products.map(product =>
       product === volumes ? adaptVolumesToRestore(product, source) : disableProduct(product),
     )
-  return withServiceRestore(products, source)
+  const wholeRestore = withServiceRestore(products, source)
     .map(withOnlyRestoreFindings)
     .map(spareNodesWithData)
     .map(product => ADAPTERS.get(product.name)?.(product, source) ?? product)
     .map(product => leaveOutOutdatedManagers(product, source.set))
-    .map(product => (source.isStage ? withoutEdits(withoutEngineUpgrades(product, source), source) : product))
+  if (!isPartOfRepair) return wholeRestore
+  return wholeRestore
+    .map(product => withoutEngineUpgrades(product, source))
+    .map(product => withoutChangesToHealthyMembers(product, source))
 }
 
 /** Leaves the rest of a half-applied engine upgrade to `apply`, unless the swarm itself has to be restored. */
@@ -138,37 +144,43 @@ function withoutEngineUpgrades(product: Product, source: RestoreSource): Product
   }
 }
 
-function withoutEdits(product: Product, { set: backupSet }: RestoreSource): Product {
-  const { place, planners } = product
-  const spare = (context: Context, steps: readonly Step[]): readonly Step[] => {
-    const hasSurvived = hasClusterSurvived(context.topology, context.facts, backupSet)
-    const isDispensable = (step: Step): boolean => {
-      const { waitsInRestore } = classifyChange(step.kind)
-      return comesFromPlaybook(step) || waitsInRestore === 'always' || (hasSurvived && !!waitsInRestore)
+function withoutChangesToHealthyMembers(product: Product, { set: backupSet }: RestoreSource): Product {
+  const { place: insertCustomSteps, planners } = product
+  const dropChanges = (context: Context, steps: readonly Step[]): readonly Step[] => {
+    const isClusterRunning = hasClusterSurvived(context.topology, context.facts, backupSet)
+    const canWaitForNextApply = (step: Step): boolean => {
+      const { waitsInRestore: postponedIn } = classifyChange(step.kind)
+      const isPostponed = postponedIn === 'always' || (postponedIn === 'partial' && isClusterRunning)
+      return comesFromPlaybook(step) || isPostponed
     }
-    return spareHealthyMembers(context, steps, isDispensable)
+    return spareHealthyMembers(context, steps, canWaitForNextApply)
   }
   return {
-    ...withPlanner(product, context => spare(context, planners.converge(context))),
-    ...(place && {
-      place: (context, ofProducts) => spare(context, sortByDependencies(place(context, ofProducts))),
+    ...withPlanner(product, context => dropChanges(context, planners.converge(context))),
+    ...(insertCustomSteps && {
+      place: (context, builtIn) =>
+        dropChanges(context, sortByDependencies(insertCustomSteps(context, builtIn))),
     }),
   }
 }
 
 function adaptRegistryToRestore(product: Product, source: RestoreSource): Product {
-  const { converge } = product.planners
-  const plan = source.set.registry ? withImageRestoreStep(source, converge) : converge
-  return withPlanner(product, context =>
-    keepServingMembers(context, source, plan({ ...context, topology: withoutMove(context.topology) })),
-  )
+  const { converge: planInstall } = product.planners
+  const isRegistryInBackup = source.set.registry !== undefined
+  const plan = isRegistryInBackup ? withImageRestoreStep(source, planInstall) : planInstall
+  return withPlanner(product, context => {
+    const steps = plan({ ...context, topology: withoutMove(context.topology) })
+    return postponeRestartsOfServingMembers(context, source, steps)
+  })
 }
 
-function adaptLoginsToRestore(product: Product, { set: backupSet }: RestoreSource): Product {
+function adaptDtrLoginSwitchToRestore(product: Product, { set: backupSet }: RestoreSource): Product {
   return withPlanner(product, context => {
     if (mustPostponeDtr(context.topology, context.facts, backupSet)) return []
     // Unlike in a first installation, clients are waiting, and are served before this step.
-    return product.planners.converge(context).map(step => ({ ...step, risk: 'interrupts' }))
+    const warnThatDtrAlreadyHasClients = (step: Step): Step => ({ ...step, risk: 'interrupts' })
+    const stepsThatPointLoginsAtBalancer = product.planners.converge(context)
+    return stepsThatPointLoginsAtBalancer.map(warnThatDtrAlreadyHasClients)
   })
 }
 
@@ -197,7 +209,8 @@ function adaptBackupToRestore(product: Product, source: RestoreSource): Product 
 
 /** The playbook's custom steps run in a restore as they do in `apply`, so all their findings stay. */
 function withOnlyRestoreFindings(product: Product): Product {
-  if (product.place) return product
+  const runsCustomSteps = product.place !== undefined
+  if (runsCustomSteps) return product
   return {
     ...product,
     findings: (topology, facts) =>
@@ -213,15 +226,15 @@ function adaptClusterToRestore(product: Product, source: RestoreSource): Product
   const { converge } = product.planners
   const restore = replaceSteps(source, converge, replaceClusterInstall)
   return {
-    ...withPlanner(product, context =>
-      stopServicesFirst(
-        context,
-        source,
-        hasClusterSurvived(context.topology, context.facts, source.set)
-          ? converge({ ...context, topology: withRunningUcpVersion(context.topology, context.facts) })
-          : putManagersFirst(context, restore).map(step => noteEndOfVote(context, step)),
-      ),
-    ),
+    ...withPlanner(product, context => {
+      const { topology, facts } = context
+      const steps = hasClusterSurvived(topology, facts, source.set)
+        ? converge({ ...context, topology: withRunningUcpVersion(topology, facts) })
+        : planWithoutWaitingForStoppedWorkers(context, restore).map(step =>
+            forecastVoteLossOfDemotedManager(context, step),
+          )
+      return stopServicesFirst(context, source, steps)
+    }),
     findings(topology, facts) {
       const adapted = hasClusterSurvived(topology, facts, source.set)
         ? withRunningUcpVersion(topology, facts)
@@ -268,12 +281,8 @@ function restoreImagesOfSurvivingDtr(
 ): readonly Step[] {
   const { topology, facts, after } = context
   const dtrTopology = asDtrTopology(topology)
-  if (
-    !dtrTopology ||
-    source.set.images?.kind !== 'copy' ||
-    dtrSteps.some(({ kind }) => kind === 'restore.images')
-  )
-    return []
+  const areImagesPlanned = dtrSteps.some(({ kind }) => kind === 'restore.images')
+  if (!dtrTopology || source.set.images?.kind !== 'copy' || areImagesPlanned) return []
   // Without UCP no image can be pulled to see whether they are there. A storage that has its markers was not wiped.
   const target = toDirectlyAccessibleStorage(topology.storage)
   const hasMarker = ({ host }: ReplicaSpec): boolean =>
@@ -282,12 +291,8 @@ function restoreImagesOfSurvivingDtr(
   const last = dtrSteps.at(-1)
   // Without steps that start a replica, only a path of the host is sure to be mounted.
   if (!last && topology.storage.kind !== 'path') return []
-  return buildRestoreImageSteps(
-    context,
-    source,
-    chooseContactReplica(dtrTopology, facts),
-    last ? [last.id] : after,
-  )
+  const replica = chooseContactReplica(dtrTopology, facts)
+  return buildRestoreImageSteps(context, source, replica, last ? [last.id] : after)
 }
 
 const isAddressConflict = (topology: Topology, finding: Finding): boolean =>
@@ -305,9 +310,9 @@ function mustPostponeBalancers({ topology, facts }: Context): boolean {
  * While the balancers are left as they are, serving members keep their port and scheme, or no client would find them.
  * In a repair they keep their files and users, unless the storage is another, or a repaired member brings another secret.
  */
-function keepServingMembers(
+function postponeRestartsOfServingMembers(
   context: Context,
-  { isStage }: RestoreSource,
+  { isStage: isPartOfRepair }: RestoreSource,
   steps: readonly Step[],
 ): readonly Step[] {
   const { topology, facts } = context
@@ -319,7 +324,7 @@ function keepServingMembers(
   const hasOldEndpoint = serving.some(({ oldEndpoint }) => oldEndpoint)
   const isOneOut = serving.length < spec.hosts.length
   const mustChange = serving.some(one => one.oldStorage !== undefined || (one.hasOldSecret && isOneOut))
-  const mustKeepSettings = hasOldEndpoint ? mustPostponeBalancers(context) : isStage && !mustChange
+  const mustKeepSettings = hasOldEndpoint ? mustPostponeBalancers(context) : isPartOfRepair && !mustChange
   if (!mustKeepSettings) return steps
   const kept = serving.filter(({ host }) => hasOldEndpoint || hasOtherSettings(topology, spec, facts, host))
   const findKept = ({ kind, host }: Step) => kind === 'registry.member' && kept.find(one => one.host === host)
@@ -395,38 +400,34 @@ function checkDtrSnapshot(topology: Topology, facts: Facts, source: RestoreSourc
     : checkSnapshotCommand(topology, source.set)
 }
 
-/** Marks the steps that push a test image as possibly unnecessary, because the restored backup may already contain that image. */
-function adaptAcceptanceToRestore(product: Product, { set: backupSet }: RestoreSource): Product {
-  return withPlanner(product, context =>
-    mustPostponeDtr(context.topology, context.facts, backupSet) || mustPostponeBalancers(context)
-      ? []
-      : product.planners.converge(context).map(step => ({
-          ...step,
-          mayFollow: { checks: step.goal, hosts: [backupSet.swarm.host] },
-        })),
-  )
+/** Lets the plan show a step as "only if still needed", because the restored backup may already contain its result. */
+function markAsPossiblyDoneByRestore(step: Step, { set: backupSet }: RestoreSource): Step {
+  return { ...step, mayFollow: { checks: step.goal, hosts: [backupSet.swarm.host] } }
 }
+
+function adaptTestImagePushToRestore(product: Product, source: RestoreSource): Product {
+  return withPlanner(product, context => {
+    if (mayRegistryStayUnreachable(context, source)) return []
+    return product.planners.converge(context).map(step => markAsPossiblyDoneByRestore(step, source))
+  })
+}
+
+const mayRegistryStayUnreachable = (context: Context, { set: backupSet }: RestoreSource): boolean =>
+  mustPostponeDtr(context.topology, context.facts, backupSet) || mustPostponeBalancers(context)
 
 /** Stacks come last, when the registry serves their images again. Their services come back with the swarm. */
 function adaptStacksToRestore(product: Product, source: RestoreSource): Product {
-  const { set: backupSet } = source
   const notes = ['its services come back with the swarm; those that differ from the playbook are updated']
   return withPlanner(product, context => {
     const { topology, facts } = context
-    if (mustPostponeDtr(topology, facts, backupSet) || mustPostponeBalancers(context)) return []
+    if (mayRegistryStayUnreachable(context, source)) return []
     const isSwarmLost =
-      backupSet.parts.includes('swarm') && observeStacks(topology, facts).some(({ live }) => !live)
+      source.set.parts.includes('swarm') && observeStacks(topology, facts).some(({ live }) => !live)
     return planStacksOfRestore(context, source).deployments.map((step): Step => {
       if (!isSwarmLost) return step
-      const mayFollow = { checks: step.goal, hosts: [backupSet.swarm.host] }
-      if (step.kind !== 'stack.deploy') return { ...step, notes, mayFollow }
-      return {
-        ...step,
-        notes,
-        mayFollow,
-        risk: 'interrupts',
-        interrupts: ['the services that differ from the set'],
-      }
+      const marked = markAsPossiblyDoneByRestore({ ...step, notes }, source)
+      if (step.kind !== 'stack.deploy') return marked
+      return { ...marked, risk: 'interrupts', interrupts: ['the services that differ from the set'] }
     })
   })
 }

@@ -18,21 +18,25 @@ import { swarm } from '../catalog/swarm.ts'
 import { ucp } from '../catalog/ucp.ts'
 import type { RestoreSource } from './steps.ts'
 
-const listNodeProducts = (topology: Topology) =>
+const listProductsThatSetUpNode = (topology: Topology) =>
   [os, docker, images, ucp, swarm].filter(product => product.wanted(topology))
 
 /** Lists the wiped workers whose lost volumes all come back, so that no service starts there without its data. */
-export function listWorkersToRejoin(topology: Topology, facts: Facts, { only }: RestoreSource) {
+export function listWipedWorkersSafeToRejoin(
+  topology: Topology,
+  facts: Facts,
+  { only: requested }: RestoreSource,
+) {
   // Custom steps that precede a product may prepare the host, such as by mounting the disk of its volumes.
-  const mayNeedCustomSetupFirst = listStepEntries(topology.steps ?? []).some(
-    ({ spec }) => spec.before !== undefined,
-  )
-  if (!only || mayNeedCustomSetupFirst) return []
+  const customSteps = listStepEntries(topology.steps ?? [])
+  const mayNeedCustomSetupFirst = customSteps.some(({ spec: { before: product } }) => product !== undefined)
+  if (!requested || mayNeedCustomSetupFirst) return []
   const missing = listMissingVolumes(topology, facts).filter(({ volume }) => isBackedUp(volume.decision))
   return (getClusterSpec(topology)?.workers ?? []).filter(worker => {
-    const lostVolumes = missing.filter(({ host }) => host === worker).map(({ volume }) => volume.name)
-    const areAllRestored = lostVolumes.length > 0 && lostVolumes.every(name => only.volumes.includes(name))
-    return reportsNoSwarm(facts, worker) && areAllRestored
+    const lost = missing.filter(({ host }) => host === worker).map(({ volume }) => volume.name)
+    const willGetAllDataBack = lost.length > 0 && lost.every(name => requested.volumes.includes(name))
+    const wasWiped = reportsNoSwarm(facts, worker)
+    return wasWiped && willGetAllDataBack
   })
 }
 
@@ -41,8 +45,8 @@ export function listRejoinQueries(
   facts: Facts,
   source: RestoreSource,
 ): readonly FactRef[] {
-  if (listWorkersToRejoin(topology, facts, source).length === 0) return []
-  return listNodeProducts(topology).flatMap(product => product.listPlanningQueries(topology, facts))
+  if (listWipedWorkersSafeToRejoin(topology, facts, source).length === 0) return []
+  return listProductsThatSetUpNode(topology).flatMap(product => product.listPlanningQueries(topology, facts))
 }
 
 export function checkRejoin(
@@ -51,7 +55,7 @@ export function checkRejoin(
   workers: readonly HostName[],
 ): readonly Finding[] {
   if (workers.length === 0) return []
-  const findings = listNodeProducts(topology).flatMap(product => product.findings(topology, facts))
+  const findings = listProductsThatSetUpNode(topology).flatMap(product => product.findings(topology, facts))
   return selectFindingsFor(['restore'], findings).filter(({ host = '' }) => workers.includes(host))
 }
 
@@ -62,7 +66,7 @@ export function buildRejoinSteps(
 ): readonly Step[] {
   if (workers.length === 0) return []
   const context = { topology: withRunningUcpVersion(topology, facts), facts, after: [] }
-  const steps = listNodeProducts(topology).flatMap(({ planners }) =>
+  const steps = listProductsThatSetUpNode(topology).flatMap(({ planners }) =>
     (planners['present'] ?? planners.converge)(context),
   )
   const oldNodes = findNodesToRemove(topology, facts).filter(({ name }) => workers.includes(name))

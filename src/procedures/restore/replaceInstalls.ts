@@ -14,7 +14,7 @@ import {
   buildLeaveLostSwarmStep,
   findNodesToClear,
   isWorkerOfBackedUpManager,
-  withLeaveOfUnknownWorker,
+  leaveLostSwarmBeforeJoining,
 } from './leaveLostSwarm.ts'
 import { findStoppedWorkers } from './managersFirst.ts'
 import {
@@ -26,7 +26,7 @@ import {
   buildLoginStep,
   withNfsExport,
 } from './steps.ts'
-import { listLostReleases } from './volumes.ts'
+import { listRunningImagesLostByRestore } from './volumes.ts'
 
 /** The kinds of steps that configure settings which a restored backup already contains. */
 const RESTORED_SETTING_KINDS: readonly KindName[] = [
@@ -77,7 +77,7 @@ export function replaceSteps(
 export const replaceClusterInstall: StepReplacer = ({ topology, facts }, source, step) => {
   const { ucp } = topology
   if (step.kind.endsWith('.joinWorker') && isWorkerOfBackedUpManager(step.host, source.set, facts))
-    return [withLeaveOfUnknownWorker(topology, step)]
+    return [leaveLostSwarmBeforeJoining(topology, step)]
   if ((step.kind !== 'ucp.install' && step.kind !== 'swarm.init') || !source.set.parts.includes('swarm'))
     return undefined
   const stoppedWorkers = findStoppedWorkers(topology, facts)
@@ -88,7 +88,7 @@ export const replaceClusterInstall: StepReplacer = ({ topology, facts }, source,
     buildLeaveLostSwarmStep(topology, host, step.needs),
   )
   const needs = [...step.needs, ...leaves.map(({ id }) => id)]
-  const lostReleases = listLostReleases(topology, facts, source)
+  const lostReleases = listRunningImagesLostByRestore(topology, facts, source)
   const swarm = buildRestoreSwarmStep(topology, { ...source, lostReleases }, needs, survivingWorkers)
   if (!ucp) return [...leaves, swarm]
   const restored = buildRestoreUcpStep(topology, ucp, source, [swarm.id], survivingWorkers)

@@ -10,7 +10,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import type { BackupSet } from '../../products/backupSets/backupSet.ts'
 import { getSwarmField } from '../../products/docker/engineState.ts'
 import { asDtrTopology, dtrReplicaQuery, interruptedRunQuery } from '../../products/dtr/queries.ts'
-import { nameVolumeData } from '../../products/volumes/declared.ts'
+import { nameVolumeData, type Volume } from '../../products/volumes/declared.ts'
 
 /** A restore brings back only the part that is lost. The other part may have changed in any way since the backup. */
 
@@ -26,21 +26,16 @@ export function hasUcpSurvived({ ucp }: Topology, facts: Facts, backupSet: Backu
 
 /** True if the restore is for a volume, in a swarm that works without the manager or the UCP of the backup, or was made anew. */
 export function isSwarmKeptForVolumes(topology: Topology, facts: Facts, backupSet: BackupSet): boolean {
-  const working = (getClusterSpec(topology)?.managers ?? []).filter(
-    host => diagnoseHost(facts, host).seesLeader,
-  )
-  const hasBackedUpManager =
-    working.includes(backupSet.swarm.host) &&
-    getSwarmField(facts, backupSet.swarm.host, 'clusterId') === backupSet.swarm.clusterId
-  const isKept = topology.ucp
-    ? hasUcpSurvived(topology, facts, backupSet)
-    : working.length > 0 && !hasBackedUpManager
-  return (
-    isKept &&
-    listMissingVolumes(topology, facts).some(({ volume }) =>
-      backupSet.data?.some(({ name }) => name === nameVolumeData(volume)),
-    )
-  )
+  const { managers = [] } = getClusterSpec(topology) ?? {}
+  const workingManagers = managers.filter(host => diagnoseHost(facts, host).seesLeader)
+  const { host: backedUpManager, clusterId } = backupSet.swarm
+  const isStillAsBackedUp =
+    workingManagers.includes(backedUpManager) &&
+    getSwarmField(facts, backedUpManager, 'clusterId') === clusterId
+  const hasMovedOnSinceBackup = workingManagers.length > 0 && !isStillAsBackedUp
+  const mustKeepSwarm = topology.ucp ? hasUcpSurvived(topology, facts, backupSet) : hasMovedOnSinceBackup
+  const isInBackup = (volume: Volume) => backupSet.data?.some(({ name }) => name === nameVolumeData(volume))
+  return mustKeepSwarm && listMissingVolumes(topology, facts).some(({ volume }) => isInBackup(volume))
 }
 
 export const hasClusterSurvived = (topology: Topology, facts: Facts, backupSet: BackupSet): boolean =>
@@ -66,12 +61,8 @@ export function hasDtrSurvived(topology: Topology, facts: Facts, backupSet: Back
 /** True if DTR outlived UCP, but needs changes. These cannot be planned yet: without UCP, DTR does not list its members. */
 export function mustPostponeDtr(topology: Topology, facts: Facts, backupSet: BackupSet): boolean {
   const dtrTopology = asDtrTopology(topology)
-  if (
-    !dtrTopology ||
-    hasUcpSurvived(topology, facts, backupSet) ||
-    !hasDtrSurvived(topology, facts, backupSet)
-  )
-    return false
+  if (!dtrTopology || hasUcpSurvived(topology, facts, backupSet)) return false
+  if (!hasDtrSurvived(topology, facts, backupSet)) return false
   const { replicas, version } = dtrTopology.dtr
   const { installed } = readDtrMembership(dtrTopology, facts)
   const asDeclared = installed.filter(

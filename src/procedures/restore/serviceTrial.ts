@@ -28,11 +28,10 @@ export function buildServiceTrial(source: RestoreSource, names: readonly string[
     wanted: () => names.length > 0,
     listPlanningQueries: topology => customServices.listPlanningQueries(topology),
     planners: {
-      converge: ({ topology, facts, after }) =>
-        chainSteps(
-          after,
-          listTriableServices(topology).flatMap(service => planService(service, facts)),
-        ),
+      converge({ topology, facts, after }) {
+        const steps = listTriableServices(topology).flatMap(service => planService(service, facts))
+        return chainSteps(after, steps)
+      },
     },
   }
 }

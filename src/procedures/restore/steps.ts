@@ -83,8 +83,9 @@ export const SET_ASIDE = 'is set aside as'
 /** The start of a note on data that stays on a host where it is no longer used. */
 export const LEFT_BEHIND = 'is left behind:'
 
-/** Returns the path of a part's file in the backup store. */
-export function locateDataPart(
+export const SEE_OTHER_SETS = '`runbook backup list FILE` shows the sets that do'
+
+export function getDataPathInStore(
   { set: backupSet }: RestoreSource,
   { laterSet, file }: StoredDataPart,
 ): string {
@@ -126,13 +127,10 @@ export function buildRestoreSwarmStep(
   const record = { ...buildBackupRecord(source.set, true), ...(lostReleases.length > 0 && { lostReleases }) }
   const { host, address } = source.set.swarm
   const folder = restoreFolderOf(source)
+  const args = [folder, address]
   const restore = topology.ucp
-    ? scriptCommand(RESTORE_SWARM, 'runbook-restore-swarm', [folder, address])
-    : scriptCommand(RESTORE_PLAIN_SWARM, 'runbook-restore-plain-swarm', [
-        folder,
-        address,
-        ...survivingWorkers,
-      ])
+    ? scriptCommand(RESTORE_SWARM, 'runbook-restore-swarm', args)
+    : scriptCommand(RESTORE_PLAIN_SWARM, 'runbook-restore-plain-swarm', [...args, ...survivingWorkers])
   return {
     ...stepDefaults,
     id: `restore.swarm@${host}`,
@@ -331,14 +329,9 @@ export const imageRestoreDefaults = {
   takes: { p50Seconds: 600, p90Seconds: 7200 },
 } as const
 
-export function buildRequireDiskSpaceOp(source: RestoreSource): Op {
-  const neededMb = String(source.imagesMb ?? 0)
-  return scriptOp(
-    REQUIRE_DISK_SPACE,
-    'runbook-restore-room',
-    [restoreFolderOf(source), neededMb],
-    ARCHIVE_TIMEOUT_SECONDS,
-  )
+export function buildRequireDiskSpaceOp(folder: string, neededMb = 0): Op {
+  const args = [folder, String(neededMb)]
+  return scriptOp(REQUIRE_DISK_SPACE, 'runbook-restore-room', args, ARCHIVE_TIMEOUT_SECONDS)
 }
 
 /** Returns the host and command that restore a snapshot. They come from the playbook, since whoever writes the store could choose a backup set's. */

@@ -24,11 +24,7 @@ export function checkRestoreStorage(
     ({ containers }) => containers > 0,
   )
   if (isDtrStillInstalled || isSameStorageLocation(topology.storage, backedUpStorage)) return []
-  const finding = createFinding(
-    STORAGE_DIFFERS,
-    ['storage'],
-    `the images of backup set ${backupSet.set} were stored in ${describeStorage(backedUpStorage)}, but the playbook names ${describeStorage(buildStorageLocationSettings(topology.storage))}`,
-    `set the original storage in the playbook. If the images were copied to the new storage, accept ${STORAGE_DIFFERS} instead, and give that as the reason`,
-  )
-  return [finding]
+  const message = `the images of backup set ${backupSet.set} were stored in ${describeStorage(backedUpStorage)}, but the playbook names ${describeStorage(buildStorageLocationSettings(topology.storage))}`
+  const help = `set the original storage in the playbook. If the images were copied to the new storage, accept ${STORAGE_DIFFERS} instead, and give that as the reason`
+  return [createFinding(STORAGE_DIFFERS, ['storage'], message, help)]
 }

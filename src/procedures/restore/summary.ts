@@ -7,7 +7,7 @@ import type { PartName } from '../../products/backupSets/backupSet.ts'
 import { findDownloadedFile } from '../../products/backupSets/snapshot.ts'
 import { isJoinStep } from '../apply/swarm/join.ts'
 import { listDataOutsideBackups } from '../catalog/endpoints.ts'
-import { LEFT_BEHIND, locateDataPart, type RestoreSource, SET_ASIDE } from './steps.ts'
+import { LEFT_BEHIND, getDataPathInStore, type RestoreSource, SET_ASIDE } from './steps.ts'
 
 const NOTHING_REPLACED = 'no existing data is replaced'
 
@@ -69,7 +69,7 @@ function listContents(source: RestoreSource, pending: readonly Step[]) {
   })
   const fetched = pending.flatMap(step => step.run).map(findDownloadedFile)
   const dataContents = data.map(part => {
-    const isRestored = fetched.includes(locateDataPart(source, part))
+    const isRestored = fetched.includes(getDataPathInStore(source, part))
     return { name: isRestored ? describeDataPart(part) : part.name, isRestored }
   })
   return [...clusterContents, ...dataContents]

@@ -36,10 +36,10 @@ import { volumes } from '../catalog/volumes.ts'
 import {
   buildFillOps,
   canFill,
-  describeUnloadableDump,
+  explainWhyDumpCannotBeLoaded,
   type VolumeRestore,
-  listSizeArgs,
-  WRITE_LOAD,
+  listDiskSpaceArgs,
+  HELP_TO_WRITE_LOAD_COMMAND,
 } from './fillVolume.ts'
 import { buildServiceTrial } from './serviceTrial.ts'
 import type { RestoreSource } from './steps.ts'
@@ -62,16 +62,14 @@ export function productsForTrial(
       ...listVolumeQueries(topology, facts),
     ],
     findings: (topology, facts) =>
-      listFillings(topology, facts, source).flatMap(volumeRestore =>
-        checkCanBeTried(topology, facts, volumeRestore),
+      listTrialRestores(topology, facts, source).flatMap(restore =>
+        checkTrialRestoreCanRun(topology, facts, restore),
       ),
     planners: {
       converge({ topology, facts, after }) {
-        const fillings = listFillings(topology, facts, source)
-        return chainSteps(
-          after,
-          fillings.flatMap(volumeRestore => buildTrialSteps(topology, facts, source, volumeRestore)),
-        )
+        const restores = listTrialRestores(topology, facts, source)
+        const steps = restores.flatMap(restore => buildTrialSteps(topology, facts, source, restore))
+        return chainSteps(after, steps)
       },
     },
   }
@@ -82,34 +80,39 @@ export function productsForTrial(
 }
 
 /** A volume is best tried on its own node, which has its service's image and other mounts. */
-function listFillings(
+function listTrialRestores(
   topology: Topology,
   facts: Facts,
-  { data = [], only, spool }: RestoreSource,
+  { data: backedUp = [], only: requested, spool: tempFolder }: RestoreSource,
 ): readonly VolumeRestore[] {
   return locateVolumes(topology, facts).flatMap(located => {
-    const { volume, runsOn } = located
-    const part = data.find(({ name }) => name === nameVolumeData(volume))
-    if (!part || !only?.volumes.includes(volume.name)) return []
-    const nodes = [...runsOn, 'host' in located ? located.host : '', part.host]
-    const volumeHost =
-      nodes.find(node => topology.docker.hosts.includes(node)) ?? pickStackManager(topology, facts)
-    const host = chooseTrialNode(topology, facts, volume, volumeHost)
+    const { volume, runsOn: taskHosts } = located
+    const part = backedUp.find(({ name }) => name === nameVolumeData(volume))
+    if (!part || !requested?.volumes.includes(volume.name)) return []
+    const { host: hostAtBackupTime } = part
+    const candidates = [...taskHosts, ...('host' in located ? [located.host] : []), hostAtBackupTime]
+    const preferredHost =
+      candidates.find(node => topology.docker.hosts.includes(node)) ?? pickStackManager(topology, facts)
+    const host = chooseTrialNode(topology, facts, volume, preferredHost)
     const staging = `${toPlainName(volume.name)}.trial`
-    return { volume, part, host, staging, archive: `${spool}/${staging}/${part.file}`, isTrial: true }
+    return { volume, part, host, staging, archive: `${tempFolder}/${staging}/${part.file}`, isTrial: true }
   })
 }
 
-function checkCanBeTried(topology: Topology, facts: Facts, { volume, part }: VolumeRestore): Finding | [] {
+function checkTrialRestoreCanRun(
+  topology: Topology,
+  facts: Facts,
+  { volume, part }: VolumeRestore,
+): Finding | [] {
   const refuse = (why: string, help: string) =>
     createFinding('RB1462', getVolumePath(volume), `${part.name} cannot be tried: ${why}`, help)
-  if (!canFill(volume, part)) return refuse(describeUnloadableDump(volume, part), WRITE_LOAD)
+  if (!canFill(volume, part))
+    return refuse(explainWhyDumpCannotBeLoaded(volume, part), HELP_TO_WRITE_LOAD_COMMAND)
+  if (part.how === 'copy') return []
   const service = findDumpingUser(volume)?.spec.Name ?? ''
-  if (part.how === 'copy' || readVolumeUses(topology, facts)?.services?.[service]) return []
-  return refuse(
-    `no manager shows service ${service}, which loads its dump`,
-    '`runbook status FILE` says what to do',
-  )
+  const isDeployed = readVolumeUses(topology, facts)?.services?.[service]
+  const why = `no manager shows service ${service}, which loads its dump`
+  return isDeployed ? [] : refuse(why, '`runbook status FILE` says what to do')
 }
 
 function buildTrialSteps(
@@ -141,7 +144,7 @@ function buildTrialSteps(
     title: `Restore ${describeDataPart(part)} on trial, beside the live one`,
     run: [
       ...removeLoader,
-      volumeScriptOp(host, beginScript, 'begin', listSizeArgs(volumeRestore), long),
+      volumeScriptOp(host, beginScript, 'begin', listDiskSpaceArgs(volumeRestore), long),
       ...buildFillOps(topology, manager, source, volumeRestore),
     ],
     within: [group],

@@ -29,11 +29,11 @@ import {
 import { prepareScript, roomScript, setAsideScript, swapScript } from '../../products/volumes/scripts.ts'
 import { pickStackManager } from '../apply/stacks/observation.ts'
 import { splitOffDownload } from './download.ts'
-import { buildFillOps, type VolumeRestore, findLoading, listSizeArgs } from './fillVolume.ts'
+import { buildFillOps, type VolumeRestore, findCommandsToLoadDump, listDiskSpaceArgs } from './fillVolume.ts'
 import { LEFT_BEHIND, restoreFolderOf, type RestoreSource, SET_ASIDE } from './steps.ts'
-import { chooseVolumeTargets, type VolumeTarget } from './volumeTargets.ts'
+import { chooseVolumeTargets, isSwarmLost, type VolumeTarget } from './volumeTargets.ts'
 
-const LONG = { timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS }
+const LONG_TIMEOUT = { timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS }
 
 /** Returns the manager through which the volumes are restored. A restored swarm has only one at first. */
 export function pickRestoreManager(
@@ -41,9 +41,8 @@ export function pickRestoreManager(
   facts: Facts,
   { set: backupSet }: RestoreSource,
 ): HostName {
-  const isSwarmLost =
-    readVolumeUses(topology, facts) === null && topology.docker.hosts.includes(backupSet.swarm.host)
-  return isSwarmLost ? backupSet.swarm.host : pickStackManager(topology, facts)
+  const isRestoredFirst = isSwarmLost(topology, facts) && topology.docker.hosts.includes(backupSet.swarm.host)
+  return isRestoredFirst ? backupSet.swarm.host : pickStackManager(topology, facts)
 }
 
 /** Builds the steps that stop the services, restore the volumes, start the services and count their data, without their order. */
@@ -53,7 +52,7 @@ export function buildVolumeRestoreSteps(
   source: RestoreSource,
 ): readonly Step[] {
   const chosen = chooseVolumeTargets(topology, facts, source).targets
-  const loaded = chosen.filter(target => !keepsCopy(topology, facts, target))
+  const loaded = chosen.filter(target => !hasNewerDataThanBackup(topology, facts, target))
   // A load may fail, which must not hold up the volumes that need none.
   const targets = [...chosen.filter(target => !loaded.includes(target)), ...loaded]
   const manager = pickRestoreManager(topology, facts, source)
@@ -74,7 +73,7 @@ export function buildVolumeRestoreSteps(
     const downloadsFirst = source.only !== undefined && measurable.includes(target)
     const step = buildRestoreStep(topology, facts, source, manager, target, downloadsFirst)
     return downloadsFirst
-      ? splitOffDownload(step, target.part.name, [buildPrepareOp(source, target)])
+      ? splitOffDownload(step, target.part.name, [buildClearStagingAreaOp(source, target)])
       : { load: step }
   })
   const steps = pauseServices(topology, {
@@ -96,7 +95,7 @@ export function buildVolumeRestoreSteps(
     ...steps.map(step => {
       if (step.kind !== 'volume.stop') return step
       const stop = withAnonymousVolumesSetAside(topology, facts, services, step)
-      return { ...stop, run: [...buildRoomOps(source, measurable), ...stop.run] }
+      return { ...stop, run: [...buildDiskSpaceCheckOps(source, measurable), ...stop.run] }
     }),
     ...loaded.flatMap(target => buildCountStep(topology, manager, target)),
   ]
@@ -124,15 +123,17 @@ function withAnonymousVolumesSetAside(
 }
 
 /** True if the target host has newer data than the backup set: the volume has moved there, or has moved away from there and is lost. */
-function keepsCopy(
+function hasNewerDataThanBackup(
   topology: Topology,
   facts: Facts,
-  { located, volume, part, host, hasMovedHere }: VolumeTarget,
+  { located, volume, part: backedUp, host, hasMovedHere: hasMovedHereSinceBackup }: VolumeTarget,
 ): boolean {
-  if (hasMovedHere) return true
-  const copy = findCopy(topology, facts, volume, host)
-  if (located.is !== 'lost' || !copy?.isFilled) return false
-  const wasBackedUpFromThisCopy = part.host === host && part.born === copy.born
+  if (hasMovedHereSinceBackup) return true
+  const copyOnHost = findCopy(topology, facts, volume, host)
+  const isLostOnItsCurrentHost = located.is === 'lost'
+  if (!isLostOnItsCurrentHost || !copyOnHost?.isFilled) return false
+  const hasSameCreationTime = backedUp.born === copyOnHost.born
+  const wasBackedUpFromThisCopy = backedUp.host === host && hasSameCreationTime
   return wasBackedUpFromThisCopy
 }
 
@@ -145,7 +146,7 @@ export function listStoppedServices(targets: readonly VolumeTarget[]): readonly 
   return listServicesToHold(locations)
 }
 
-function locateFilling(source: RestoreSource, { volume, part, host }: VolumeTarget): VolumeRestore {
+function chooseStagingPaths(source: RestoreSource, { volume, part, host }: VolumeTarget): VolumeRestore {
   const staging = `${toPlainName(volume.name)}.restoring`
   return { volume, part, host, staging, archive: `${restoreFolderOf(source)}/${part.file}` }
 }
@@ -157,19 +158,22 @@ function identifyRestore({ set: backupSet }: RestoreSource, { located, volume, p
   return { restore, copyId: digest([restore, part.sha256, volume.decision?.load ?? '']).slice(0, 12) }
 }
 
-/** Builds an op for each node that checks the room for all its volumes, while their services still run. */
-function buildRoomOps(source: RestoreSource, targets: readonly VolumeTarget[]) {
-  const listArgs = (target: VolumeTarget) =>
-    listSizeArgs(locateFilling(source, target)).concat(identifyRestore(source, target).copyId)
-  return [...groupByKey(targets, ({ host }) => host)].map(([host, ofHost]) =>
-    volumeScriptOp(host, roomScript, 'room', ofHost.flatMap(listArgs), LONG),
+/** The check is made while the services still run. */
+function buildDiskSpaceCheckOps(source: RestoreSource, targets: readonly VolumeTarget[]) {
+  const listArgs = (target: VolumeTarget) => {
+    const { copyId: idOfRestoredCopy } = identifyRestore(source, target)
+    return [...listDiskSpaceArgs(chooseStagingPaths(source, target)), idOfRestoredCopy]
+  }
+  return [...groupByKey(targets, ({ host }) => host)].map(([host, targetsOnHost]) =>
+    volumeScriptOp(host, roomScript, 'room', targetsOnHost.flatMap(listArgs), LONG_TIMEOUT),
   )
 }
 
-function buildPrepareOp(source: RestoreSource, target: VolumeTarget, keepsArchive = false): Op {
-  const args = [...listSizeArgs(locateFilling(source, target)), '']
+function buildClearStagingAreaOp(source: RestoreSource, target: VolumeTarget, keepsArchive = false): Op {
+  const noIdOfRestoredCopy = ''
+  const args = [...listDiskSpaceArgs(chooseStagingPaths(source, target)), noIdOfRestoredCopy]
   const env = keepsArchive && { env: { KEEPS_ARCHIVE: '1' } }
-  return volumeScriptOp(target.host, prepareScript, 'prepare', args, { ...LONG, ...env })
+  return volumeScriptOp(target.host, prepareScript, 'prepare', args, { ...LONG_TIMEOUT, ...env })
 }
 
 function buildRestoreStep(
@@ -182,7 +186,8 @@ function buildRestoreStep(
 ): Step {
   const { located, volume, part, host } = target
   const { name, stack } = volume
-  const volumeRestore = locateFilling(source, target)
+  const volumeRestore = chooseStagingPaths(source, target)
+  const { staging } = volumeRestore
   const hold = buildHoldOp(manager, listStoppedServices([target]))
   const { restore, copyId } = identifyRestore(source, target)
   const born = { fact: factQuery(copiesFact, host, [name]), pick: '0.born' }
@@ -218,11 +223,11 @@ function buildRestoreStep(
       // restic downloads a copied volume into the staging volume, which preparing would remove.
       ...(isDownloaded && part.snapshot?.kind === 'folder'
         ? []
-        : [buildPrepareOp(source, target, isDownloaded)]),
+        : [buildClearStagingAreaOp(source, target, isDownloaded)]),
       ...buildFillOps(topology, manager, source, volumeRestore),
       // Holding the services again removes the copy of the service that has loaded a dump.
       hold,
-      volumeScriptOp(host, swapScript, 'swap', [name, volumeRestore.staging, stack.name, copyId], LONG),
+      volumeScriptOp(host, swapScript, 'swap', [name, staging, stack.name, copyId], LONG_TIMEOUT),
       rehome,
     ],
     goal: [{ ...usesQuery(topology, manager), is: { volumes: { [name]: { home: { restore } } } } }],
@@ -230,7 +235,7 @@ function buildRestoreStep(
     takes: { p50Seconds: 60, p90Seconds: 1800 },
     ...(part.how === 'dump' && { mayPrint: listDumpSecrets(topology, volume) }),
   }
-  if (!keepsCopy(topology, facts, target)) return step
+  if (!hasNewerDataThanBackup(topology, facts, target)) return step
   return {
     ...step,
     title: target.hasMovedHere
@@ -253,19 +258,11 @@ function buildCountStep(
   { volume, part, host }: VolumeTarget,
 ): Step | [] {
   const user = findDumpingUser(volume)
-  const loading = findLoading(volume, part)
+  const loading = findCommandsToLoadDump(volume, part)
   if (!loading || !user) return []
   const { expected, dump, count, unit } = loading
-  const args = [
-    volume.name,
-    user.spec.Name,
-    expected,
-    part.name,
-    dump,
-    count,
-    String(user.stack.timeoutSeconds),
-    unit,
-  ]
+  const timeout = String(user.stack.timeoutSeconds)
+  const args = [volume.name, user.spec.Name, expected, part.name, dump, count, timeout, unit]
   const env = { REPLICAS: { fact: dumperQuery(topology, manager, volume), pick: 'replicas' } }
   return {
     ...stepDefaults,
@@ -275,7 +272,7 @@ function buildCountStep(
     section: 'Restore',
     host,
     needs: [],
-    run: [volumeScriptOp(host, countScript, 'count', args, { env, timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS })],
+    run: [volumeScriptOp(host, countScript, 'count', args, { env, ...LONG_TIMEOUT })],
     goal: [],
     withinSeconds: 10,
     takes: { p50Seconds: 2, p90Seconds: 300 },

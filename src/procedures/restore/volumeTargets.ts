@@ -24,9 +24,9 @@ import { pickStackManager } from '../apply/stacks/observation.ts'
 import { checkServicesCanStop } from '../backup/anonymousVolumes.ts'
 import { adviseOtherNode } from '../apply/volumes/otherNode.ts'
 import { fitsNode } from '../apply/volumes/placement.ts'
-import { canFill, describeUnloadableDump, WRITE_LOAD } from './fillVolume.ts'
-import { listWorkersToRejoin } from './rejoinWorkers.ts'
-import type { RestoreSource } from './steps.ts'
+import { canFill, explainWhyDumpCannotBeLoaded, HELP_TO_WRITE_LOAD_COMMAND } from './fillVolume.ts'
+import { listWipedWorkersSafeToRejoin } from './rejoinWorkers.ts'
+import { type RestoreSource, SEE_OTHER_SETS } from './steps.ts'
 
 type Located = ReturnType<typeof locateVolumes>[number]
 
@@ -45,6 +45,8 @@ interface Obstacle {
   readonly help: string
 }
 
+export const isSwarmLost = (topology: Topology, facts: Facts) => readVolumeUses(topology, facts) === null
+
 /** Chooses the volumes that `--volume` names, or else those that are lost. */
 export function chooseVolumeTargets(topology: Topology, facts: Facts, source: RestoreSource) {
   const { set: backupSet, data = [], only } = source
@@ -58,10 +60,7 @@ export function chooseVolumeTargets(topology: Topology, facts: Facts, source: Re
     if (!isWanted) continue
     const choice = part
       ? chooseTarget(topology, facts, located, part, source)
-      : {
-          why: `set ${backupSet.set} does not have it`,
-          help: '`runbook backup list FILE` shows the sets that do',
-        }
+      : { why: `set ${backupSet.set} does not have it`, help: SEE_OTHER_SETS }
     if (choice === undefined) continue
     if ('why' in choice) {
       const message = `volume ${volume.name} cannot be restored: ${choice.why}`
@@ -70,7 +69,7 @@ export function chooseVolumeTargets(topology: Topology, facts: Facts, source: Re
   }
   findings.push(
     ...checkServicesCanStop(topology, facts, listServicesToHold(targets)),
-    ...targets.flatMap(checkInnerMounts),
+    ...targets.flatMap(checkMountsNestedInRestoredVolume),
   )
   return { targets, findings }
 }
@@ -85,20 +84,23 @@ function chooseTarget(
 ): VolumeTarget | Obstacle | undefined {
   const { volume } = located
   const { only } = source
-  const places = listPlaces(topology, facts, located, source)
+  const eligibleHosts = listHostsForVolume(topology, facts, located, source)
   const unread =
-    !only && located.is === 'none' && findHostWithUnreadCopy(topology, facts, located, part, places)
-  if (unread) return describeUnreadCopy(facts, located, unread)
-  const survivor = findSurvivingHost(topology, facts, located, part, source)
+    !only &&
+    located.is === 'none' &&
+    findHostThatMayHideNewerData(topology, facts, located, part, eligibleHosts)
+  if (unread) return explainWhyHostMayHideNewerData(facts, located, unread)
+  const survivor = findHostWithNewerDataThanBackup(topology, facts, located, part, source)
   if (survivor === part.host && listNodeHosts(topology).includes(survivor)) return undefined
-  if (survivor && places.includes(survivor))
+  if (survivor && eligibleHosts.includes(survivor))
     return { located, volume, part, host: survivor, hasMovedHere: true }
   if (survivor)
     return {
       why: `${survivor} has newer data, but is no active node that meets the constraints of its services`,
       help: `make ${survivor} such a node until the restore is done. To go on without that data, remove the volume there`,
     }
-  if (!canFill(volume, part)) return { why: describeUnloadableDump(volume, part), help: WRITE_LOAD }
+  if (!canFill(volume, part))
+    return { why: explainWhyDumpCannotBeLoaded(volume, part), help: HELP_TO_WRITE_LOAD_COMMAND }
   const deployed = readVolumeUses(topology, facts)?.services
   const dumper = findDumpingUser(volume)?.spec.Name ?? ''
   if (part.how === 'dump' && only && deployed && !deployed[dumper])
@@ -107,15 +109,16 @@ function chooseTarget(
       help: '`runbook status FILE` says how to bring it back',
     }
   const volumeHost = 'host' in located ? [located.host] : []
-  const preferred = only?.to ? [only.to] : [...volumeHost, ...located.runsOn, part.host, ...places]
+  const preferred = only?.to ? [only.to] : [...volumeHost, ...located.runsOn, part.host, ...eligibleHosts]
   const assumed = isBeforeFirstQuery(facts) ? topology.docker.hosts[0] : undefined
-  const host = preferred.find(name => places.includes(name)) ?? assumed
-  if (host === undefined) return describeLackOfNode(topology, facts, located, places, only?.to)
+  const host = preferred.find(name => eligibleHosts.includes(name)) ?? assumed
+  if (host === undefined)
+    return explainWhyNoNodeCanTakeVolume(topology, facts, located, eligibleHosts, only?.to)
   const target = { located, volume, part, host }
-  return (only && findPartingOfVolumes(topology, facts, target, only.volumes)) ?? target
+  return (only && explainWhyServiceWouldLackOtherVolume(topology, facts, target, only.volumes)) ?? target
 }
 
-function describeUnreadCopy(facts: Facts, { volume }: Located, host: HostName): Obstacle {
+function explainWhyHostMayHideNewerData(facts: Facts, { volume }: Located, host: HostName): Obstacle {
   if (isEngineStopped(facts, host))
     return {
       why: `${host} may still have newer data, which its stopped engine does not show`,
@@ -127,105 +130,109 @@ function describeUnreadCopy(facts: Facts, { volume }: Located, host: HostName): 
   }
 }
 
-function describeLackOfNode(
+function explainWhyNoNodeCanTakeVolume(
   topology: Topology,
   facts: Facts,
   { volume }: Located,
-  places: readonly HostName[],
+  eligibleHosts: readonly HostName[],
   wantedHost: HostName | undefined,
 ): Obstacle {
   const subject = wantedHost ? `${wantedHost} is not an` : 'there is no'
   const why = `${subject} active node that answers and meets the constraints of its services`
-  if (places.length > 0)
-    return { why, help: `choose one of ${places.join(', ')}, or change the constraints in the Compose file` }
+  const helpToChoose = `choose one of ${eligibleHosts.join(', ')}, or change the constraints in the Compose file`
+  if (eligibleHosts.length > 0) return { why, help: helpToChoose }
   const generalHelp = 'change the constraints in the Compose file, or bring a node that meets them'
   return { why, help: adviseOtherNode(topology, facts, volume) ?? generalHelp }
 }
 
-/** Refuses to take a service to a host that lacks another of its volumes. */
-function findPartingOfVolumes(
+function explainWhyServiceWouldLackOtherVolume(
   topology: Topology,
   facts: Facts,
   { volume, host }: VolumeTarget,
   restoredNames: readonly string[],
 ): Obstacle | undefined {
   const services = volume.users.map(({ spec }) => spec.Name)
-  const others = locateVolumes(topology, facts).filter(other => !restoredNames.includes(other.volume.name))
-  const elsewhere = others.filter(other => other.is === 'home' && other.copy?.isFilled && other.host !== host)
-  const left = elsewhere.find(other => other.volume.users.some(({ spec }) => services.includes(spec.Name)))
-  if (!left) return undefined
+  const sharesService = (other: Located) =>
+    other.volume.users.some(({ spec }) => services.includes(spec.Name))
+  const hasDataOnOtherHost = (other: Located) =>
+    other.is === 'home' && other.copy?.isFilled && other.host !== host
+  const staying = locateVolumes(topology, facts).filter(other => !restoredNames.includes(other.volume.name))
+  const leftBehind = staying.filter(hasDataOnOtherHost).find(sharesService)?.volume
+  if (!leftBehind) return undefined
   return {
-    why: `on ${host} its service would lack the data of volume ${left.volume.name}`,
-    help: `restore both, with --volume ${[...restoredNames, left.volume.name].join()}, or declare ${left.volume.key} \`disposable\``,
+    why: `on ${host} its service would lack the data of volume ${leftBehind.name}`,
+    help: `restore both, with --volume ${[...restoredNames, leftBehind.name].join()}, or declare ${leftBehind.key} \`disposable\``,
   }
 }
 
 /** Refuses to load a dump through a mount inside of its volume's folder. The loading copy of the service may only read that mount. */
-function checkInnerMounts({ volume, part }: VolumeTarget): readonly Finding[] {
+function checkMountsNestedInRestoredVolume({ volume, part }: VolumeTarget): readonly Finding[] {
   if (part.how !== 'dump') return []
   const mounts = findDumpingUser(volume)?.spec.TaskTemplate.ContainerSpec.Mounts ?? []
-  const folder = mounts.find(mount => nameMount(mount) === volume.name)?.Target?.replace(/\/?$/, '/')
-  const shared = mounts.filter(mount => ![volume.name, ''].includes(nameMount(mount)) && !mount.ReadOnly)
-  const inner = shared.filter(({ Target }) => folder && Target?.startsWith(folder))
-  return inner.map(({ Source = '', Target = '' }) =>
-    createFinding(
-      'RB1451',
-      getVolumePath(volume),
-      `the load of volume ${volume.name} may have to write to ${Source}, which is mounted inside of it at ${Target} and is read-only meanwhile`,
-      `if the load does not write to ${Target}, accept RB1451`,
-    ),
-  )
+  const mountPoint = mounts.find(mount => nameMount(mount) === volume.name)?.Target
+  const pathPrefix = mountPoint?.replace(/\/?$/, '/')
+  const otherNamedMounts = mounts.filter(mount => ![volume.name, ''].includes(nameMount(mount)))
+  const normallyWritable = otherNamedMounts.filter(mount => !mount.ReadOnly)
+  const nested = normallyWritable.filter(({ Target }) => pathPrefix && Target?.startsWith(pathPrefix))
+  return nested.map(({ Source = '', Target = '' }) => {
+    const dumpLoadMayFail = `the load of volume ${volume.name} may have to write to ${Source}, which is mounted inside of it at ${Target} and is read-only meanwhile`
+    const help = `if the load does not write to ${Target}, accept RB1451`
+    return createFinding('RB1451', getVolumePath(volume), dumpLoadMayFail, help)
+  })
 }
 
 /** Finds a host that may have the volume and answers, but not about that: its engine is stopped, or hangs. */
-function findHostWithUnreadCopy(
+function findHostThatMayHideNewerData(
   topology: Topology,
   facts: Facts,
   { volume }: Located,
-  { host: oldHome }: StoredDataPart,
-  places: readonly HostName[],
+  { host: hostAtBackupTime }: StoredDataPart,
+  eligibleHosts: readonly HostName[],
 ): HostName | undefined {
-  const isSwarmLost = readVolumeUses(topology, facts) === null
-  const laterHosts = isSwarmLost ? places.filter(host => diagnoseHost(facts, host).is !== 'empty') : []
-  const answering = listAnsweringHosts(facts)
-  const asked = [oldHome, ...laterHosts].filter(
-    host => topology.docker.hosts.includes(host) && answering.has(host),
-  )
-  return asked.find(
-    host => isEngineStopped(facts, host) || findCopy(topology, facts, volume, host) === undefined,
-  )
+  const isNewMachine = (host: HostName) => diagnoseHost(facts, host).is === 'empty'
+  const mayHaveMovedTo = isSwarmLost(topology, facts) ? eligibleHosts.filter(host => !isNewMachine(host)) : []
+  const reachable = listAnsweringHosts(facts)
+  const cannotListVolumes = (host: HostName) =>
+    isEngineStopped(facts, host) || findCopy(topology, facts, volume, host) === undefined
+  return [hostAtBackupTime, ...mayHaveMovedTo]
+    .filter(host => topology.docker.hosts.includes(host) && reachable.has(host))
+    .find(cannotListVolumes)
 }
 
 /** Finds the host that has outlived the swarm with newer data than the backup set: the volume's host then, or where it has moved since. */
-function findSurvivingHost(
+function findHostWithNewerDataThanBackup(
   topology: Topology,
   facts: Facts,
   { volume }: Located,
-  { host, born }: StoredDataPart,
-  { only, keptAt }: RestoreSource,
+  { host: hostAtBackupTime, born: createdAt }: StoredDataPart,
+  { only: requestedVolumes, keptAt: uploadedAt }: RestoreSource,
 ): HostName | undefined {
-  if (only || readVolumeUses(topology, facts) !== null) return undefined
-  const uploadedAtSeconds = keptAt === undefined ? Infinity : Date.parse(keptAt) / 1000
-  const backedUpAt = Math.max(born ?? 0, uploadedAtSeconds - CLOCK_SKEW_SECONDS)
-  const moved = findCopyRestoredSince(topology, facts, volume, backedUpAt)
-  if (moved) return moved.host
-  const copy = findCopy(topology, facts, volume, host)
-  return copy?.isFilled && born !== undefined && continuesCopy(copy, born) ? host : undefined
+  if (requestedVolumes || !isSwarmLost(topology, facts)) return undefined
+  const uploadedAtSeconds = uploadedAt === undefined ? Infinity : Date.parse(uploadedAt) / 1000
+  const earliestBackupTime = Math.max(createdAt ?? 0, uploadedAtSeconds - CLOCK_SKEW_SECONDS)
+  const movedSinceBackup = findCopyRestoredSince(topology, facts, volume, earliestBackupTime)
+  if (movedSinceBackup) return movedSinceBackup.host
+  const copy = findCopy(topology, facts, volume, hostAtBackupTime)
+  const stillHasOriginal = copy?.isFilled && createdAt !== undefined && continuesCopy(copy, createdAt)
+  return stillHasOriginal ? hostAtBackupTime : undefined
 }
 
-/** Lists the hosts that can take the volume. A restore of volumes alone lets a wiped worker join only if no present node can. */
-function listPlaces(topology: Topology, facts: Facts, { volume }: Located, source: RestoreSource) {
+/** A restore of volumes alone lets a wiped worker join only if no present node can. */
+function listHostsForVolume(topology: Topology, facts: Facts, { volume }: Located, source: RestoreSource) {
   const manager = pickStackManager(topology, facts)
-  const planned = (listPlannedNodes(topology, facts, manager) ?? []).filter(({ closed }) => !closed)
+  const nodesAfterPlan = listPlannedNodes(topology, facts, manager) ?? []
+  const schedulableAfterPlan = nodesAfterPlan.filter(({ closed: whyUnschedulable }) => !whyUnschedulable)
   const listFitting = (nodes: readonly Parameters<typeof fitsNode>[1][]): readonly HostName[] => {
     const fitting = nodes.filter(node => volume.users.every(user => fitsNode(user, node)))
     return fitting.map(node => node.name).filter(host => topology.docker.hosts.includes(host))
   }
-  if (!source.only) return listFitting(planned)
-  const active = (lookUpAnswer(nodesQuery(manager), facts) ?? [])
+  const isWholeRestore = source.only === undefined
+  if (isWholeRestore) return listFitting(schedulableAfterPlan)
+  const activeNow = (lookUpAnswer(nodesQuery(manager), facts) ?? [])
     .filter(({ hostname, availability }) => availability === 'active' && isActiveNode(facts, hostname))
     .map(node => ({ ...node, name: node.hostname }))
-  const present = listFitting(active)
-  const wiped = listWorkersToRejoin(topology, facts, source)
-  return present.length > 0 ? present : listFitting(planned).filter(host => wiped.includes(host))
+  const fittingNow = listFitting(activeNow)
+  if (fittingNow.length > 0) return fittingNow
+  const rejoiningWorkers = listWipedWorkersSafeToRejoin(topology, facts, source)
+  return listFitting(schedulableAfterPlan).filter(host => rejoiningWorkers.includes(host))
 }

@@ -27,7 +27,12 @@ import { listAnonymousQueries } from '../backup/anonymousVolumes.ts'
 import { listVolumeQueries, withRecordOfVolumes } from '../apply/volumes/converge.ts'
 import { fitsNode } from '../apply/volumes/placement.ts'
 import { listRestoreQueries } from './findings.ts'
-import { buildRejoinSteps, checkRejoin, listRejoinQueries, listWorkersToRejoin } from './rejoinWorkers.ts'
+import {
+  buildRejoinSteps,
+  checkRejoin,
+  listRejoinQueries,
+  listWipedWorkersSafeToRejoin,
+} from './rejoinWorkers.ts'
 import type { RestoreSource } from './steps.ts'
 import { buildVolumeRestoreSteps, listStoppedServices, pickRestoreManager } from './volumeSteps.ts'
 import { chooseVolumeTargets } from './volumeTargets.ts'
@@ -38,7 +43,7 @@ const isStop = ({ kind }: Step): boolean => kind === 'volume.stop'
 export function adaptVolumesToRestore(product: Product, source: RestoreSource): Product {
   const listJoiningWorkers = (topology: Topology, facts: Facts) => {
     const { targets } = chooseVolumeTargets(topology, facts, source)
-    return listWorkersToRejoin(topology, facts, source).filter(worker =>
+    return listWipedWorkersSafeToRejoin(topology, facts, source).filter(worker =>
       targets.some(({ host }) => host === worker),
     )
   }
@@ -53,7 +58,7 @@ export function adaptVolumesToRestore(product: Product, source: RestoreSource): 
         ...[nodesQuery(manager), allServicesQuery(manager)],
         ...(source.only ? [...listRestoreQueries(topology), ...managers.map(swarmNodesQuery)] : []),
         ...listRejoinQueries(topology, facts, source),
-        ...listSurvivorQueries(topology, facts),
+        ...listSurvivingTaskQueries(topology, facts),
       ]
     },
     planners: {
@@ -77,23 +82,22 @@ export function adaptVolumesToRestore(product: Product, source: RestoreSource): 
     findings: (topology, facts) => [
       ...chooseVolumeTargets(topology, facts, source).findings,
       ...checkRejoin(topology, facts, listJoiningWorkers(topology, facts)),
-      ...(source.only ? [] : locateVolumes(topology, facts)).flatMap(({ volume, is }) =>
-        is === 'unknown' && source.data?.length
-          ? createFinding(
-              'RB1446',
-              ['stacks'],
-              `no manager says whether volume ${volume.name} is lost`,
-              '`runbook status FILE` says what to do',
-            )
-          : [],
-      ),
+      ...(source.only || !source.data?.length ? [] : checkVolumeLocationsAreKnown(topology, facts)),
       ...(source.only ? [] : checkRedeployedServicesReachVolumes(topology, facts)),
       ...warnOfOtherRelease(topology, facts, source),
-      ...listLostReleases(topology, facts, source).map(({ service, lost, restored }) =>
+      ...listRunningImagesLostByRestore(topology, facts, source).map(({ service, lost, restored }) =>
         createFinding('RB1456', ['stacks'], `${service} goes from ${lost} to ${restored || 'nothing'}`),
       ),
     ],
   }
+}
+
+function checkVolumeLocationsAreKnown(topology: Topology, facts: Facts): readonly Finding[] {
+  const unlocated = locateVolumes(topology, facts).filter(({ is }) => is === 'unknown')
+  return unlocated.map(({ volume }) => {
+    const message = `no manager says whether volume ${volume.name} is lost`
+    return createFinding('RB1446', ['stacks'], message, '`runbook status FILE` says what to do')
+  })
 }
 
 /** Stops the services of lost volumes as soon as there is a swarm, before a node joins on which they could start. */
@@ -144,12 +148,9 @@ function checkRedeployedServicesReachVolumes(topology: Topology, facts: Facts): 
     const service = misplaced.find(({ spec }) => !deployed[spec.Name])
     const isVolumeIntact = located.is === 'home'
     if (!service || !isVolumeIntact) return []
-    return createFinding(
-      'RB1446',
-      getVolumePath(located.volume),
-      `the restore would start service ${service.key} without volume ${located.volume.name}, which lies on ${located.host}`,
-      `give the service the constraint \`node.hostname == ${located.host}\` until the restore is done`,
-    )
+    const message = `the restore would start service ${service.key} without volume ${located.volume.name}, which lies on ${located.host}`
+    const help = `give the service the constraint \`node.hostname == ${located.host}\` until the restore is done`
+    return createFinding('RB1446', getVolumePath(located.volume), message, help)
   })
 }
 
@@ -199,7 +200,9 @@ function listStacksUnsafeToRedeploy(
     ...listServicesPlacedAwayFromData(topology, facts),
   ]
   const stackNames = servicesWithoutData.map(service => service.stack.name)
-  const edited = listSurvivors(topology, facts).filter(({ declared, images }) => !images.includes(declared))
+  const edited = listServicesWithSurvivingTasks(topology, facts).filter(
+    ({ declared, images }) => !images.includes(declared),
+  )
   const isInSet = ({ name }: StackSpec): boolean =>
     Object.keys(source.set.services ?? {}).some(service => service.startsWith(`${name}_`))
   return (topology.stacks ?? []).filter(stack => {
@@ -211,31 +214,37 @@ function listStacksUnsafeToRedeploy(
   })
 }
 
-function listSurvivorQueries(topology: Topology, facts: Facts) {
+function listSurvivingTaskQueries(topology: Topology, facts: Facts) {
   if (lookUpAnswer(allServicesQuery(pickStackManager(topology, facts)), facts) !== null) return []
   return (getClusterSpec(topology)?.workers ?? []).map(host => factQuery(nodeTasksFact, host))
 }
 
-/** Lists the services whose tasks have outlived the managers, with their images. Docker may print a bare id, which says nothing. */
-function listSurvivors(topology: Topology, facts: Facts) {
-  const answers = listSurvivorQueries(topology, facts).map(query => lookUpAnswer(query, facts)?.lines)
-  const tasks = [...answers.join('\n').matchAll(/^\S+ (\S+) ([^@\s]+:[^@\s]+)/gm)]
+/** The tasks have outlived the managers. In place of an image, Docker may print a bare id, which says nothing. */
+function listServicesWithSurvivingTasks(topology: Topology, facts: Facts) {
+  const listings = listSurvivingTaskQueries(topology, facts).map(query => lookUpAnswer(query, facts)?.lines)
+  const taskIdServiceAndTaggedImage = /^\S+ (\S+) ([^@\s]+:[^@\s]+)/gm
+  const matches = [...listings.join('\n').matchAll(taskIdServiceAndTaggedImage)]
+  const tasks = matches.map(([, service, image = '']) => ({ service, image }))
   return observeStacks(topology, facts).flatMap(({ spec, services }) =>
     services.flatMap(({ name, image: declared }) => {
       const service = `${spec.name}_${name}`
-      const images = tasks.filter(task => task[1] === service).map(([, , image = '']) => image)
+      const images = tasks.filter(task => task.service === service).map(({ image }) => image)
       return images.length > 0 ? { stack: spec.name, service, declared, images: images.sort() } : []
     }),
   )
 }
 
-/** Lists the images that surviving tasks run, and that the restore replaces. Only the managers had the rest of those releases. */
-export function listLostReleases(topology: Topology, facts: Facts, source: RestoreSource) {
-  const { services: backedUp } = source.set
-  if (source.only || !backedUp) return []
-  const undeployed = listStacksUnsafeToRedeploy(topology, facts, source).map(({ name }) => name)
-  return listSurvivors(topology, facts).flatMap(({ stack, service, declared, images }) => {
-    const restored = undeployed.includes(stack) ? (getOwn(backedUp, service)?.split('@')[0] ?? '') : declared
+const withoutDigest = (image: string | undefined) => image?.split('@')[0]
+
+/** Surviving tasks show only their images. The lost managers had the rest of those releases. */
+export function listRunningImagesLostByRestore(topology: Topology, facts: Facts, source: RestoreSource) {
+  const { services: imagesInBackup } = source.set
+  const isWholeRestore = source.only === undefined
+  if (!isWholeRestore || !imagesInBackup) return []
+  const stacksLeftAsBackedUp = listStacksUnsafeToRedeploy(topology, facts, source).map(({ name }) => name)
+  return listServicesWithSurvivingTasks(topology, facts).flatMap(({ stack, service, declared, images }) => {
+    const backedUp = withoutDigest(getOwn(imagesInBackup, service)) ?? ''
+    const restored = stacksLeftAsBackedUp.includes(stack) ? backedUp : declared
     return images.includes(restored) ? [] : { service, lost: images[0] ?? '', restored }
   })
 }
@@ -246,7 +255,6 @@ function warnOfOtherRelease(topology: Topology, facts: Facts, source: RestoreSou
   const running = lookUpAnswer(allServicesQuery(pickStackManager(topology, facts)), facts)
   const keeping = listStacksUnsafeToRedeploy(topology, facts, source).map(({ name }) => name)
   const isSwarmLost = running === null || readVolumeUses(topology, facts) === null
-  const withoutDigest = (image: string | undefined) => image?.split('@')[0]
   return observeStacks(topology, facts).flatMap(({ spec, services }) => {
     const stack = spec.name
     const isKept = keeping.includes(stack)
@@ -259,11 +267,12 @@ function warnOfOtherRelease(topology: Topology, facts: Facts, source: RestoreSou
       return `${name} had ${before}, ${isSwarmLost ? 'the playbook has' : 'and now has'} ${after}`
     })
     if (differences.length === 0 || !(isKept || isSwarmLost)) return []
-    const outcome = !isSwarmLost
-      ? `it keeps the release that runs; \`runbook rollback --stack ${stack}\` returns to an earlier one`
-      : isKept
-        ? `it comes back with the backup's release; \`runbook apply FILE\` then deploys the playbook's${hasKeptValues(spec) ? ', with the kept values' : ''}`
-        : "the restore deploys the playbook's release"
+    const outcomeWithRestoredSwarm = isKept
+      ? `it comes back with the backup's release; \`runbook apply FILE\` then deploys the playbook's${hasKeptValues(spec) ? ', with the kept values' : ''}`
+      : "the restore deploys the playbook's release"
+    const outcome = isSwarmLost
+      ? outcomeWithRestoredSwarm
+      : `it keeps the release that runs; \`runbook rollback --stack ${stack}\` returns to an earlier one`
     const message = `set ${backupName} has another release of stack ${stack}: ${differences.join('; ')}`
     return createFinding('RB1447', ['stacks', stack], message, outcome)
   })

@@ -97,7 +97,8 @@ export function identifyCluster({ swarm, registry, addresses }: BackupSet): stri
 
 /** Returns the name under which a backup of the open-source registry records its storage. */
 export function nameStorage(storage: StorageSpec): string {
-  return storage.kind === 'nfs' ? storage.url : storage.kind === 'path' ? storage.path : storage.kind
+  if (storage.kind === 'nfs') return storage.url
+  return storage.kind === 'path' ? storage.path : storage.kind
 }
 
 export function substituteBackupName(command: readonly string[], backupName: string): readonly string[] {

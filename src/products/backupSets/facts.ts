@@ -1,3 +1,4 @@
+import { createScriptProbe, scriptCommand } from '../../os/scriptCall.ts'
 import { parseKeyValueLines, getProperty, requireStringArg } from '../../os/text.ts'
 import { factQuery, type Fact, type TypedQuery } from '../../plan/fact.ts'
 import type { Check, HostName, Json } from '../../plan/step.ts'
@@ -22,10 +23,7 @@ export const backupPartFact: Fact<{ readonly kept: boolean; readonly staged: boo
   about:
     'An archive of a set on the host that makes it, args {folder, file}: null, or {kept: it is in the store, staged: it lies here}.',
   scope: 'host',
-  probe(args) {
-    const [folder, file] = [requireStringArg(args, 'folder'), requireStringArg(args, 'file')]
-    return { argv: ['sh', '-c', PRINT_ARCHIVE_STATE, 'runbook-backup-part', folder, file] }
-  },
+  probe: createScriptProbe(PRINT_ARCHIVE_STATE, 'runbook-backup-part', ['folder', 'file']),
   parse(exit) {
     const fields = parseKeyValueLines(exit.stdout)
     if (exit.code !== 0 || fields.get('end') !== '1') return undefined
@@ -39,16 +37,11 @@ export const backupSetFact: Fact = {
   about:
     'A backup set as this host remembers it, args {set}: null, or {set, complete, verified, parts, versions}.',
   scope: 'host',
-  probe: args => ({
-    argv: [
-      'sh',
-      '-c',
-      PRINT_BACKUP_RECORD,
-      'runbook-backup-set',
+  probe: args =>
+    scriptCommand(PRINT_BACKUP_RECORD, 'runbook-backup-set', [
       BACKUP_RECORDS_DIR,
       requireStringArg(args, 'set'),
-    ],
-  }),
+    ]),
   parse(exit) {
     const lines = exit.stdout.split('\n').filter(line => line !== '')
     if (exit.code !== 0 || lines.pop() !== 'end=1') return undefined
@@ -98,7 +91,7 @@ export const backupSetsFact: Fact<readonly BackupRecord[]> = {
     'All backup sets that this host remembers, newest first: [{set, complete, verified, parts, versions, ageSeconds}]. Changes by itself, so it is used only for findings.',
   scope: 'host',
   volatile: true,
-  probe: () => ({ argv: ['sh', '-c', PRINT_BACKUP_RECORDS, 'runbook-backup-sets', BACKUP_RECORDS_DIR] }),
+  probe: () => scriptCommand(PRINT_BACKUP_RECORDS, 'runbook-backup-sets', [BACKUP_RECORDS_DIR]),
   parse(exit, _args, _masked, report) {
     const lines = exit.stdout.split('\n').filter(line => line !== '')
     const now = Number(/^now=(\d+)$/.exec(lines[0] ?? '')?.[1] ?? Number.NaN)
@@ -124,14 +117,18 @@ export const backupNamesFact: Fact<readonly string[]> = {
   about: 'The names of all backup sets that were ever begun from here, sorted: a new set takes another.',
   scope: 'host',
   volatile: true,
-  probe: () => ({ argv: ['sh', '-c', PRINT_BACKUP_NAMES, 'runbook-backup-names', BACKUP_RECORDS_DIR] }),
+  probe: () => scriptCommand(PRINT_BACKUP_NAMES, 'runbook-backup-names', [BACKUP_RECORDS_DIR]),
   parse(exit) {
     const lines = exit.stdout.split('\n').filter(line => line !== '')
     return exit.code === 0 && lines.pop() === 'end=1' ? lines.sort() : undefined
   },
 }
 
-export const storedImagesFact: Fact<'some' | 'begun' | 'restored'> = {
+type ImagePresenceOrRestoreProgress = 'some' | 'begun' | 'restored'
+
+const ANY_BACKUP = ''
+
+export const storedImagesFact: Fact<ImagePresenceOrRestoreProgress> = {
   name: 'backup.stored',
   subject: (_, host) => `the images in the storage, seen from ${host}`,
   about:
@@ -140,7 +137,7 @@ export const storedImagesFact: Fact<'some' | 'begun' | 'restored'> = {
   probe(args) {
     const [folder, backupName] = [requireStringArg(args, 'at'), requireStringArg(args, 'set')]
     const tests = getProperty(args, 'countsTests') === true ? ['tests'] : []
-    return { argv: ['sh', '-c', PRINT_STORAGE_STATE, 'runbook-backup-stored', folder, backupName, ...tests] }
+    return scriptCommand(PRINT_STORAGE_STATE, 'runbook-backup-stored', [folder, backupName, ...tests])
   },
   parse({ code, stdout }, args) {
     const state = /^(none|some|begun|restored)\n$/.exec(stdout)?.[1]
@@ -171,19 +168,15 @@ export function buildArchiveUploadedCheck(host: HostName, folder: string, file: 
   return { ...factQuery(backupPartFact, host, { folder, file }), is: { kept: true, staged: false } }
 }
 
-/**
- * Builds the query for whether the registry's storage has images. It runs on the first registry host by default.
- * @param backupSet name of the backup whose restore progress to report; '' for any backup
- */
 export function storedImagesQuery(
   topology: Topology,
-  backupSet = '',
+  backupBeingRestored = ANY_BACKUP,
   host?: HostName,
-): TypedQuery<'some' | 'begun' | 'restored'> | undefined {
+): TypedQuery<ImagePresenceOrRestoreProgress> | undefined {
   const storageFolder = getStorageFolder(topology.storage)
   const [firstHost] = topology.registry?.hosts ?? []
   if (firstHost === undefined || storageFolder === undefined) return undefined
-  return factQuery(storedImagesFact, host ?? firstHost, { at: storageFolder, set: backupSet })
+  return factQuery(storedImagesFact, host ?? firstHost, { at: storageFolder, set: backupBeingRestored })
 }
 
 /** Builds the query for whether the storage has any images, counting runbook's test images. */

@@ -435,7 +435,7 @@
 - name: a backup overwrites the record of a lost volume
   area: restore
   blind: true
-  right: '!isRecorded(source) && !source.doubt'
+  right: '!isRecorded(source) && !source.suspectedLoss'
   wrong: '!isRecorded(source)'
   test: cli/volumes.test.ts
   title: still counts as lost after a backup
@@ -507,8 +507,8 @@
 - name: a dump is taken from a follower although the leader is healthy
   area: restore
   blind: true
-  right: leaders.includes(host) === !service.data?.stop
-  wrong: leaders.includes(host) !== !service.data?.stop
+  right: '(backupStopsMember ? follower : leader)'
+  wrong: '(backupStopsMember ? leader : follower)'
   test: cli/dataSources.test.ts
   title: from its leader
 
@@ -599,7 +599,7 @@
 - name: a backup records the empty replacement of a lost volume as its home
   area: restore
   blind: true
-  right: '!isRecorded(source) && !source.doubt'
+  right: '!isRecorded(source) && !source.suspectedLoss'
   wrong: '!isRecorded(source)'
   test: cli/volumes.test.ts
   title: still counts as lost after a backup
@@ -819,8 +819,8 @@
 - name: a volume's restore prefers the node where the backup was made over the node where the volume now lives
   area: restore
   blind: true
-  right: '[...volumeHost, ...located.runsOn, part.host, ...places]'
-  wrong: '[part.host, ...volumeHost, ...located.runsOn, ...places]'
+  right: '[...volumeHost, ...located.runsOn, part.host, ...eligibleHosts]'
+  wrong: '[part.host, ...volumeHost, ...located.runsOn, ...eligibleHosts]'
   test: volumeTargets.test.ts
   title: has moved since the backup
 
