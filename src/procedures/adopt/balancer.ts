@@ -12,13 +12,15 @@ type BalancerSection = NonNullable<Playbook['loadBalancer']>
 
 const GENERATED_CONFIG_HEADER = '# Written by runbook for '
 
-const queryHaproxyConfig = (host: HostName) => factQuery(fileTextFact, host, { path: haproxyPaths.config })
+const fileTextQuery = (host: HostName, path: string) => factQuery(fileTextFact, host, { path })
 
-const queryKeepalivedConfig = (host: HostName) =>
-  factQuery(fileTextFact, host, { path: keepalivedPaths.config })
+const readFileText = (host: HostName, path: string, facts: Facts): string =>
+  lookUpAnswer(fileTextQuery(host, path), facts)?.text ?? ''
 
 export function listBalancerConfigQueries(hosts: readonly HostName[]): readonly FactRef[] {
-  return hosts.flatMap(host => [queryHaproxyConfig(host), queryKeepalivedConfig(host)])
+  return hosts.flatMap(host =>
+    [haproxyPaths, keepalivedPaths].map(({ config }) => fileTextQuery(host, config)),
+  )
 }
 
 /** Builds the playbook's `loadBalancer` section from HAProxy's configuration. Adds a to-do instead if runbook did not write that file. */
@@ -27,7 +29,7 @@ export function draftBalancerSection(
   facts: Facts,
   todo: AddPlaybookComment,
 ): BalancerSection | undefined {
-  const texts = hosts.map(host => lookUpAnswer(queryHaproxyConfig(host), facts)?.text ?? '')
+  const texts = hosts.map(host => readFileText(host, haproxyPaths.config, facts))
   const foreign = hosts.filter((_, i) => !texts[i]?.startsWith(GENERATED_CONFIG_HEADER))
   if (foreign.length > 0) {
     todo(
@@ -48,9 +50,7 @@ export function draftBalancerSection(
       ['loadBalancer'],
       'the load balancers have different configurations; this section follows the first one',
     )
-  const address = parseVirtualAddress(
-    hosts.map(host => lookUpAnswer(queryKeepalivedConfig(host), facts)?.text ?? ''),
-  )
+  const address = parseVirtualAddress(hosts.map(host => readFileText(host, keepalivedPaths.config, facts)))
   return {
     kind: 'haproxy',
     hosts: [...hosts],
@@ -68,7 +68,7 @@ export function readHaproxyPoolServerAddresses(
   facts: Facts,
 ): { readonly [host: HostName]: string } {
   for (const host of balancerHosts) {
-    const haproxyConfig = lookUpAnswer(queryHaproxyConfig(host), facts)?.text ?? ''
+    const haproxyConfig = readFileText(host, haproxyPaths.config, facts)
     const backend = new RegExp(`^backend ${pool}\\n((?: .*\\n)*)`, 'm').exec(haproxyConfig)?.[1] ?? ''
     const servers = [...backend.matchAll(/^ +server (\S+) \[?([^\s\]]+?)\]?:\d+ /gm)]
     if (servers.length > 0)

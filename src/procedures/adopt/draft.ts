@@ -19,33 +19,37 @@ import {
   listDtrReplicasOnHosts,
   queryDtrSettings,
 } from './questions.ts'
-import { type AddPlaybookComment, createPlaybookCommentCollector } from './remarks.ts'
+import { type AddPlaybookComment, createPlaybookCommentCollector, type PlaybookComments } from './remarks.ts'
 import { type ComposeFile, draftStacks } from './stacks.ts'
 import { draftStorageSection } from './storage.ts'
 
-/** Everything discovered about a cluster, and how its hosts were reached. */
-export interface DiscoveredCluster {
+/** What is discovered about a cluster or a registry alike, and how its hosts were reached. */
+export interface Discovery {
   readonly name: string
   /** Explains how the cluster's name was chosen. Written as a comment into the generated playbook. */
   readonly nameFrom: string
   readonly ssh: SshDefaults
-  readonly nodes: readonly MemberNode[]
   /** Load balancers named by the user, as a map from host name to address. */
   readonly balancers: { readonly [host: HostName]: string }
+  readonly facts: Facts
+  readonly head: readonly string[]
+}
+
+export interface DiscoveredCluster extends Discovery {
+  readonly nodes: readonly MemberNode[]
   readonly unreachable: { readonly [host: HostName]: string }
   readonly admin: Admin
   /** Tells the user why runbook did not log in as the UCP administrator. Undefined if it did log in. */
   readonly noLogin?: string
-  readonly facts: Facts
   readonly composeFiles?: readonly ComposeFile[]
   readonly publicRepository: (product: 'ucp' | 'dtr', version: string) => string
-  readonly head: readonly string[]
 }
 
 /** Drafts a playbook for the discovered cluster. Every guessed or missing value gets a YAML comment. */
 export function draftClusterPlaybook(cluster: DiscoveredCluster): Draft {
   const { nodes, facts, unreachable, admin } = cluster
-  const { remarks, todo, note } = createPlaybookCommentCollector()
+  const comments = createPlaybookCommentCollector()
+  const { remarks, todo, note } = comments
   note(['name'], cluster.nameFrom)
   const isWindows = (node: MemberNode): boolean => node.os.toLowerCase() === 'windows'
   const linuxNodes = nodes.filter(node => !isWindows(node))
@@ -65,7 +69,7 @@ export function draftClusterPlaybook(cluster: DiscoveredCluster): Draft {
   const replicas = listDtrReplicasOnHosts(names, facts)
   const replicaHosts = new Set(replicas.map(replica => replica.host))
   const workers = names.filter(name => !managers.includes(name) && !replicaHosts.has(name))
-  const ucpSection = draftUcpSection(cluster, managers, workers, names, todo, note)
+  const ucpSection = draftUcpSection(cluster, managers, workers, names, comments)
   const keepNodesSetting = keepNodes.length > 0 && { keepNodes }
   const ucp = ucpSection && { ...ucpSection, ...keepNodesSetting }
   // Conclude that the swarm has no UCP only if a manager was reachable. Unreachable managers could be running UCP unnoticed.
@@ -73,12 +77,10 @@ export function draftClusterPlaybook(cluster: DiscoveredCluster): Draft {
   const swarm = isPlainSwarm
     ? { ...draftSwarmSection(managers, workers, facts), ...keepNodesSetting }
     : undefined
-  if (keepNodes.length > 0)
-    note(
-      ucp ? ['ucp', 'keepNodes'] : swarm ? ['swarm', 'keepNodes'] : ['hosts'],
-      `runbook leaves Windows nodes alone: ${keepNodes.join(', ')}`,
-    )
-  const dtr = ucp && draftDtrSection(cluster, replicas, todo, note)
+  const clusterSection = ucp ? 'ucp' : 'swarm'
+  const keepNodesPath = ucp || swarm ? [clusterSection, 'keepNodes'] : ['hosts']
+  if (keepNodes.length > 0) note(keepNodesPath, `runbook leaves Windows nodes alone: ${keepNodes.join(', ')}`)
+  const dtr = ucp && draftDtrSection(cluster, replicas, comments)
   const balancers = Object.keys(cluster.balancers)
   const loadBalancer = draftBalancerSection(balancers, facts, todo)
   if (balancers.length === 0 && !swarm)
@@ -100,7 +102,7 @@ export function draftClusterPlaybook(cluster: DiscoveredCluster): Draft {
     ...(ucp && { ucp }),
     ...(swarm && { swarm }),
     ...(dtr && { dtr }),
-    ...(dtr && { storage: draftStorageSection(findDtrSettings(cluster, replicas)?.storage, todo, note) }),
+    ...(dtr && { storage: draftStorageSection(findDtrSettings(cluster, replicas)?.storage, comments) }),
     ...(loadBalancer && { loadBalancer }),
     ...(Object.keys(stacks).length > 0 && { stacks }),
   }
@@ -146,8 +148,7 @@ function draftUcpSection(
   managers: readonly HostName[],
   workers: readonly HostName[],
   names: readonly HostName[],
-  todo: AddPlaybookComment,
-  note: AddPlaybookComment,
+  { todo, note }: PlaybookComments,
 ): UcpSection | undefined {
   const { facts, nodes, admin } = cluster
   const ucpNodes = names.flatMap(host => lookUpAnswer(ucpNodeQuery(host), facts) ?? [])
@@ -183,7 +184,7 @@ function draftUcpSection(
   ])
   const sansByManager = managers
     .map(host => lookUpAnswer(factQuery(certificateNamesFact, host, { port: port ?? 443 }), facts)?.names)
-    .filter(names => names !== undefined)
+    .filter(list => list !== undefined)
   // Keep only the certificate names that all managers have; the other names belong to a single host.
   const sans = [...new Set(sansByManager.flat())]
     .filter(name => !defaultSans.has(name) && sansByManager.every(list => list.includes(name)))
@@ -223,12 +224,10 @@ function draftUcpSection(
 function draftDtrSection(
   cluster: DiscoveredCluster,
   replicas: readonly FoundReplica[],
-  todo: AddPlaybookComment,
-  note: AddPlaybookComment,
+  { todo, note }: PlaybookComments,
 ): DtrSection | undefined {
-  const versions = [...new Set(replicas.map(replica => replica.version).filter(text => text !== ''))].sort(
-    compareVersions,
-  )
+  const knownVersions = replicas.map(replica => replica.version).filter(text => text !== '')
+  const versions = [...new Set(knownVersions)].sort(compareVersions)
   const version = versions.at(-1)
   if (version === undefined) return undefined
   if (versions.length > 1)

@@ -1,4 +1,5 @@
 import { stringOrEmpty } from '../../os/text.ts'
+import { mapValues } from '../../plan/collections.ts'
 import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
 import type { FactRef, HostName } from '../../plan/step.ts'
 import type { SwarmNetwork, SwarmNode, SwarmSection } from '../../playbook/generated/schema.gen.ts'
@@ -32,20 +33,9 @@ export function draftSwarmSection(
 ): SwarmSection {
   const manager = findManagerWithQuorum(managers, facts) ?? ''
   const settings = lookUpAnswer(swarmSettingsQuery(manager), facts)
-  const nodes = [...managers, ...workers].flatMap((host): readonly (readonly [HostName, SwarmNode])[] => {
-    const labels = Object.entries(
-      lookUpAnswer(factQuery(nodeLabelsFact, manager, { name: host }), facts)?.labels ?? {},
-    )
-    const { availability } =
-      (lookUpAnswer(swarmNodesQuery(manager), facts) ?? []).find(node => node.hostname === host) ?? {}
-    const nodeSettings: SwarmNode = {
-      ...(labels.length > 0 && {
-        labels: Object.fromEntries(labels.map(([name, value]) => [name, stringOrEmpty(value)])),
-      }),
-      ...((availability === 'drain' || availability === 'pause') && { availability }),
-    }
-    return Object.keys(nodeSettings).length > 0 ? [[host, nodeSettings]] : []
-  })
+  const nodes = [...managers, ...workers]
+    .map(host => [host, draftNode(host, manager, facts)] as const)
+    .filter(([, node]) => Object.keys(node).length > 0)
   const networks = Object.entries(lookUpAnswer(networksQuery(manager), facts) ?? {})
     .filter(([, { labels }]) => !Object.hasOwn(labels, STACK_LABEL))
     .map(([name, network]) => [name, draftNetwork(network)] as const)
@@ -60,6 +50,16 @@ export function draftSwarmSection(
     ...(settings?.autolock === true && { autolock: true }),
     ...(nodes.length > 0 && { nodes: Object.fromEntries(nodes) }),
     ...(networks.length > 0 && { networks: Object.fromEntries(networks) }),
+  }
+}
+
+function draftNode(host: HostName, manager: HostName, facts: Facts): SwarmNode {
+  const labels = lookUpAnswer(factQuery(nodeLabelsFact, manager, { name: host }), facts)?.labels ?? {}
+  const node = lookUpAnswer(swarmNodesQuery(manager), facts)?.find(({ hostname }) => hostname === host)
+  const availability = node?.availability
+  return {
+    ...(Object.keys(labels).length > 0 && { labels: mapValues(labels, stringOrEmpty) }),
+    ...((availability === 'drain' || availability === 'pause') && { availability }),
   }
 }
 

@@ -76,15 +76,14 @@ export function listProductQueries(
 ): readonly FactRef[] {
   const port = findControllerPort(hosts, facts)
   const managers = hosts.filter(host => lookUpAnswer(factQuery(controllerPortFact, host), facts))
+  const certificateQueries =
+    port === undefined ? [] : managers.map(host => factQuery(certificateNamesFact, host, { port }))
+  if (admin === undefined) return certificateQueries
   return [
-    ...(port === undefined ? [] : managers.map(host => factQuery(certificateNamesFact, host, { port }))),
-    ...(port === undefined || admin === undefined
-      ? []
-      : managers.slice(0, 1).map(host => queryPodRange(host, port, admin))),
-    ...listDtrReplicasOnHosts(hosts, facts).flatMap(replica =>
-      admin === undefined || replica.httpsPort === null
-        ? []
-        : [queryDtrSettings(replica.host, replica.httpsPort, admin)],
+    ...certificateQueries,
+    ...(port === undefined ? [] : managers.slice(0, 1).map(host => queryPodRange(host, port, admin))),
+    ...listDtrReplicasOnHosts(hosts, facts).flatMap(({ host, httpsPort }) =>
+      httpsPort === null ? [] : queryDtrSettings(host, httpsPort, admin),
     ),
   ]
 }

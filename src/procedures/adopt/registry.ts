@@ -3,12 +3,13 @@ import { getProperty, objectOrEmpty, stringOrEmpty } from '../../os/text.ts'
 import { lookUpAnswer, factQuery, factKey, type Facts } from '../../plan/fact.ts'
 import type { FactRef, HostName, Json } from '../../plan/step.ts'
 import type { Draft } from '../../playbook/draft.ts'
-import type { Playbook, RegistrySection, SshDefaults } from '../../playbook/generated/schema.gen.ts'
+import type { Playbook, RegistrySection } from '../../playbook/generated/schema.gen.ts'
 import { registryPaths } from '../../products/registry/paths.ts'
 import { registrySettingsQuery, type RegistrySettings } from '../../products/registry/settings.ts'
 import { mountFact } from '../../steps/kinds/mount.ts'
 import { draftBalancerSection, readHaproxyPoolServerAddresses } from './balancer.ts'
-import { type AddPlaybookComment, createPlaybookCommentCollector } from './remarks.ts'
+import type { Discovery } from './draft.ts'
+import { type AddPlaybookComment, createPlaybookCommentCollector, type PlaybookComments } from './remarks.ts'
 import { draftStorageSection } from './storage.ts'
 
 export function listRegistryQueries(host: HostName): readonly FactRef[] {
@@ -27,14 +28,8 @@ export function listFolderQueries(host: HostName, facts: Facts): readonly FactRe
   return path.startsWith('/') ? [factQuery(mountFact, host, { path })] : []
 }
 
-export interface DiscoveredRegistry {
-  readonly name: string
-  readonly nameFrom: string
-  readonly ssh: SshDefaults
+export interface DiscoveredRegistry extends Discovery {
   readonly address: string
-  readonly balancers: { readonly [host: HostName]: string }
-  readonly facts: Facts
-  readonly head: readonly string[]
 }
 
 /**
@@ -45,17 +40,18 @@ export function draftRegistryPlaybook(discovered: DiscoveredRegistry): Draft {
   const { facts, address, balancers } = discovered
   const settings = lookUpAnswer(registrySettingsQuery(address), facts)
   if (!settings) throw new Error(`no registry was found on ${address}`)
-  const { remarks, todo: addTodo, note: addNote } = createPlaybookCommentCollector()
-  addNote(['name'], discovered.nameFrom)
+  const comments = createPlaybookCommentCollector()
+  const { remarks, todo, note } = comments
+  note(['name'], discovered.nameFrom)
   const balancerHosts = Object.keys(balancers)
-  const loadBalancer = draftBalancerSection(balancerHosts, facts, addTodo)
+  const loadBalancer = draftBalancerSection(balancerHosts, facts, todo)
   const servers = Object.entries(readHaproxyPoolServerAddresses(balancerHosts, 'registry', facts))
   const ownHostname = lookUpAnswer(machineQuery(address), facts)?.hostname ?? address
   const members = servers.some(([, hostAddress]) => hostAddress === address)
     ? servers
     : [[ownHostname, address] as const, ...servers]
   if (servers.length === 0)
-    addTodo(
+    todo(
       ['registry', 'hosts'],
       'only this registry host was found: add the others, or run init with --balancer NAME=ADDRESS to read them from the load balancer',
     )
@@ -66,8 +62,8 @@ export function draftRegistryPlaybook(discovered: DiscoveredRegistry): Draft {
     name: discovered.name,
     ssh: discovered.ssh,
     hosts: Object.fromEntries(allHosts.map(([host, hostAddress]) => [host, { address: hostAddress }])),
-    registry: draftRegistrySection(settings, memberNames, addTodo, addNote),
-    storage: draftRegistryStorage(settings, findFstabEntry(address, facts), addTodo, addNote),
+    registry: draftRegistrySection(settings, memberNames, comments),
+    storage: draftRegistryStorage(settings, findFstabEntry(address, facts), comments),
     ...(loadBalancer && { loadBalancer }),
   }
   return { playbook, remarks, head: discovered.head }
@@ -76,31 +72,30 @@ export function draftRegistryPlaybook(discovered: DiscoveredRegistry): Draft {
 function draftRegistrySection(
   settings: RegistrySettings,
   hosts: readonly HostName[],
-  addTodo: AddPlaybookComment,
-  addNote: AddPlaybookComment,
+  { todo, note }: PlaybookComments,
 ): RegistrySection {
   const { port, uid, users, tls, mirrorOf, image, tokenServer } = settings
-  addTodo(
+  todo(
     ['registry', 'secret'],
     "runbook does not read the registry's secret: set this variable to the hosts' current REGISTRY_HTTP_SECRET or http.secret, or to a new value, which apply gives to all hosts",
   )
   const hasUsers = users !== null && users.length > 0
   if (hasUsers)
-    addTodo(
+    todo(
       ['registry', 'users'],
       "set these variables to the users' current passwords; apply changes every password that differs",
     )
   if (tls)
-    addTodo(
+    todo(
       ['registry', 'certificates'],
       `copy the TLS certificate, its key and its CA certificate to these paths (on the registry hosts: ${registryPaths.certificate}, ${registryPaths.key})`,
     )
   if (tokenServer)
-    addTodo(
+    todo(
       ['registry', 'tokenServer'],
       `copy the certificates or keys that verify the tokens to these paths (on the registry hosts: ${registryPaths.tokenCertificates}, ${registryPaths.tokenKeys}), and name a user who may push to 'runbook/check'`,
     )
-  addNote(
+  note(
     ['registry'],
     "apply replaces all other settings in the registry's configuration file: `runbook plan` shows the difference",
   )
@@ -109,7 +104,7 @@ function draftRegistrySection(
     version: settings.version.split('.').slice(0, 2).join('.'),
     secret: 'env:REGISTRY_SECRET',
     ...(port !== 5000 && { port }),
-    ...adoptExternalUrl(settings, addTodo),
+    ...adoptExternalUrl(settings, todo),
     ...(settings.redirect !== undefined && { redirect: settings.redirect }),
     ...(hasUsers && { users: Object.fromEntries(users.map(name => [name, passwordReferenceFor(name)])) }),
     ...(tls && {
@@ -144,17 +139,17 @@ function draftRegistrySection(
 /** Turns the registry's `http.host` setting into `externalUrl`. Adds a to-do for a URL that a playbook cannot express. */
 function adoptExternalUrl(
   { externalUrl, prefix }: RegistrySettings,
-  addTodo: AddPlaybookComment,
+  todo: AddPlaybookComment,
 ): Pick<RegistrySection, 'externalUrl'> {
   if (prefix !== undefined)
-    addTodo(
+    todo(
       ['registry'],
       `the registry's http.prefix is ${prefix}, but after apply it serves /v2/ without a prefix: change the proxy in front of the registry first`,
     )
   if (externalUrl === undefined) return {}
   const isPlainOrigin = /^https?:\/\/[a-z0-9]([a-z0-9.-]*[a-z0-9])?(:\d{1,5})?\/?$/i.test(externalUrl)
   if (isPlainOrigin) return { externalUrl }
-  addTodo(
+  todo(
     ['registry'],
     `http.host is ${externalUrl}, which is not https://name[:port]: write 'externalUrl', or the registry will answer with relative URLs`,
   )
@@ -175,10 +170,9 @@ function findFstabEntry(host: HostName, facts: Facts): { readonly [name: string]
 function draftRegistryStorage(
   { driver, storage }: RegistrySettings,
   mount: { readonly [name: string]: Json },
-  addTodo: AddPlaybookComment,
-  addNote: AddPlaybookComment,
+  comments: PlaybookComments,
 ): NonNullable<Playbook['storage']> {
-  if (driver !== 'filesystem') return draftStorageSection({ ...storage, kind: driver }, addTodo, addNote)
+  if (driver !== 'filesystem') return draftStorageSection({ ...storage, kind: driver }, comments)
   const folder = stringOrEmpty(storage['rootdirectory'])
   const options = stringOrEmpty(mount['options'])
   const [, server, path] = /^(.+?):(\/.*)$/.exec(stringOrEmpty(mount['source'])) ?? []

@@ -37,7 +37,7 @@ export function draftStacks(
     const candidates = listFittingFiles(stack, images, files)
     const [file] = candidates
     if (file && candidates.length === 1) {
-      const variables = readImageVariables(file, images) ?? {}
+      const variables = inferVariablesFromRunningImages(file, images) ?? {}
       stacks[stack] = { files: [file.path], ...(Object.keys(variables).length > 0 && { variables }) }
       return
     }
@@ -61,26 +61,31 @@ function listFittingFiles(
 ): readonly ComposeFile[] {
   const joinNames = (services: Texts): string => Object.keys(services).sort().join()
   const fitting = files.filter(
-    file => joinNames(file.images) === joinNames(images) && readImageVariables(file, images),
+    file => joinNames(file.images) === joinNames(images) && inferVariablesFromRunningImages(file, images),
   )
   const named = fitting.filter(({ path }) => path.includes(stack))
   return named.length > 0 ? named : fitting
 }
 
-/** Returns the variables with which a file names the running images, or undefined if no values do that. */
-function readImageVariables(file: ComposeFile, runningImages: Texts): Texts | undefined {
+/** Returns undefined if no values make the file name the running images. */
+function inferVariablesFromRunningImages(file: ComposeFile, runningImages: Texts): Texts | undefined {
   const variables = new Map<string, string>()
-  for (const [service, written] of Object.entries(file.images)) {
-    const names = [...written.matchAll(VARIABLE)].map(([, bare, braced]) => bare ?? braced ?? '')
-    const literals = toFamiliarName(written)
-      .replace(VARIABLE, '\0')
-      .replace(/[^\w\0]/g, '\\$&')
-    const pattern = new RegExp(`^${literals.replaceAll('\0', '([^@]*)')}(?::latest)?(?:@.*)?$`)
-    const [match, ...values] = pattern.exec(toFamiliarName(runningImages[service] ?? '')) ?? []
-    if (match === undefined) return undefined
+  for (const [service, imageTemplate] of Object.entries(file.images)) {
+    const runningImage = toFamiliarName(runningImages[service] ?? '')
+    const values = buildRegExpThatCapturesVariables(imageTemplate).exec(runningImage)?.slice(1)
+    if (!values) return undefined
+    const names = [...imageTemplate.matchAll(VARIABLE)].map(([, bare, braced]) => bare ?? braced ?? '')
     for (const [i, name] of names.entries()) variables.set(name, values[i] ?? '')
   }
   return Object.fromEntries(variables)
+}
+
+function buildRegExpThatCapturesVariables(imageTemplate: string): RegExp {
+  const textsAroundVariables = toFamiliarName(imageTemplate).replace(VARIABLE, '\0').split('\0')
+  const escapedTexts = textsAroundVariables.map(text => text.replace(/\W/g, '\\$&'))
+  const captureValue = '([^@]*)'
+  const optionalLatestAndDigest = '(?::latest)?(?:@.*)?'
+  return new RegExp(`^${escapedTexts.join(captureValue)}${optionalLatestAndDigest}$`)
 }
 
 const toFamiliarName = (image: string): string => image.replace(/^(docker\.io\/)?(library\/)?/, '')

@@ -1,7 +1,7 @@
 import { stringOrEmpty } from '../../os/text.ts'
 import type { Json } from '../../plan/step.ts'
 import type { Playbook } from '../../playbook/generated/schema.gen.ts'
-import type { AddPlaybookComment } from './remarks.ts'
+import type { PlaybookComments } from './remarks.ts'
 
 type StorageSection = NonNullable<Playbook['storage']>
 
@@ -11,8 +11,7 @@ const MISSING_KEYS_REMARK =
 /** Builds the `storage` section from a registry's storage settings, which are undefined if unreadable. */
 export function draftStorageSection(
   storage: { readonly [name: string]: Json } | undefined,
-  todo: AddPlaybookComment,
-  note: AddPlaybookComment,
+  { todo, note }: PlaybookComments,
 ): StorageSection {
   const text = (name: string): string => stringOrEmpty(storage?.[name])
   switch (text('kind')) {
@@ -26,7 +25,7 @@ export function draftStorageSection(
         'options: the NFS mount options cannot be read from the registry; add them if they are not the defaults',
       )
       return { kind: 'nfs', url: text('url') }
-    case 's3': {
+    case 's3':
       todo(
         ['storage'],
         `${MISSING_KEYS_REMARK}; delete accessKey and secretKey if the hosts get access through an IAM role`,
@@ -43,7 +42,6 @@ export function draftStorageSection(
         ...(storage?.['skipverify'] === true && { skipVerify: true }),
         ...(storage?.['v4auth'] === false && { v4auth: false }),
       }
-    }
     case 'azure':
       todo(['storage'], MISSING_KEYS_REMARK)
       return {

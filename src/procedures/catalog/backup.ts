@@ -1,3 +1,4 @@
+import { emptyProduct } from '../../compile/idle.ts'
 import type { Product } from '../../compile/product.ts'
 import { listBackupRecordQueries, listFormerManagerRecordQueries } from '../../diagnosis/backupFreshness.ts'
 import { backupFacts } from '../../products/backupSets/facts.ts'
@@ -8,6 +9,7 @@ import { buildBackupStatusRows, listBackupProblems } from '../status/backup.ts'
 
 /** The backup plugin: host queries, help texts and simulator. Backup and restore steps are planned in procedures/backup and procedures/restore. */
 export const backup: Product = {
+  ...emptyProduct,
   name: 'backup',
   wanted: topology => topology.backup !== undefined,
   facts: [...backupFacts, resticProgramFact],
@@ -15,12 +17,8 @@ export const backup: Product = {
     ...listBackupRecordQueries(topology),
     ...listFormerManagerRecordQueries(topology),
   ],
-  planners: { converge: () => [] },
-  quorums: () => [],
-  healthy: () => [],
   status: buildBackupStatusRows,
   listProblems: listBackupProblems,
   rules: checkBackupSpec,
-  findings: () => [],
   kinds: backupStepKinds,
 }

@@ -12,7 +12,7 @@ import {
   healthFact,
   healthQuery,
   listReplyQueries,
-  replyFact,
+  commandResultFact,
 } from '../../products/customServices/facts.ts'
 import { identityFact, identityQuery } from '../../products/customServices/identity.ts'
 import { customServiceStepKinds } from '../../products/customServices/kinds.ts'
@@ -49,7 +49,7 @@ export const customServices: Product = {
   name: 'services',
   wanted: topology => topology.services !== undefined,
   followsCustomSteps: true,
-  facts: [healthFact, replyFact, dataFact, identityFact, rosterFact],
+  facts: [healthFact, commandResultFact, dataFact, identityFact, rosterFact],
   listPlanningQueries: (topology, facts = new Map()) =>
     listCustomServices(topology).flatMap(service => listServiceQueries(topology, service, facts)),
   planners: { converge: convergeServices },

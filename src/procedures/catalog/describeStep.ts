@@ -3,7 +3,7 @@ import type { KindName } from '../../plan/names.gen.ts'
 import { comesFromPlaybook } from '../../plan/only.ts'
 import type { Command, Step } from '../../plan/step.ts'
 import { unwrapExternalBalancerCommand } from '../../products/balancer/facts.ts'
-import { listAskedCommands } from '../../products/customServices/facts.ts'
+import { listProbedUserCommands } from '../../products/customServices/facts.ts'
 import { listFactCommands } from '../../steps/language/factCommands.ts'
 import { describeGoal, listPlaybookStepCommands } from '../customSteps/describe.ts'
 import { isRemoval } from '../removals.ts'
@@ -11,7 +11,6 @@ import { products } from './products.ts'
 
 const docsByKind = new Map(products.flatMap(product => product.kinds).map(doc => [doc.kind, doc]))
 
-/** Step kinds whose first command is the user's own snapshot command from the playbook. */
 const SNAPSHOT_KINDS: readonly KindName[] = ['backup.snapshot', 'restore.snapshot']
 /**
  * Built-in step kinds for which the plan also prints the desired state, because their title omits details such as mount options.
@@ -31,8 +30,8 @@ export const stepDescriber: StepDescriber = {
   playbookCommands: step =>
     comesFromPlaybook(step)
       ? listPlaybookStepCommands(step)
-      : listSnapshotAndBalancerCommands(step).map(command => ({ label: '$', command })),
-  factCommands: (plan, facts) => [...listFactCommands(plan, facts), ...listAskedCommands(facts)],
+      : listUserCommandsInsideBuiltInStep(step).map(command => ({ label: '$', command })),
+  factCommands: (plan, facts) => [...listFactCommands(plan, facts), ...listProbedUserCommands(facts)],
   goalLines: (step, facts, diffed) =>
     comesFromPlaybook(step) || KINDS_WITH_VISIBLE_GOAL.includes(step.kind)
       ? describeGoal(step, facts, diffed)
@@ -41,10 +40,9 @@ export const stepDescriber: StepDescriber = {
 
 export const printsResult = ({ kind }: Step): boolean => docsByKind.get(kind)?.printsResult === true
 
-/** Returns the user-written commands that a built-in step runs: those for snapshots and for an external load balancer. */
-function listSnapshotAndBalancerCommands({ kind, run }: Step): readonly Command[] {
+function listUserCommandsInsideBuiltInStep({ kind, run }: Step): readonly Command[] {
   const commands = run.flatMap(op => ('exec' in op ? [op.exec] : []))
-  return SNAPSHOT_KINDS.includes(kind)
-    ? commands.slice(0, 1)
-    : commands.flatMap(command => unwrapExternalBalancerCommand(command) ?? [])
+  const startsWithUserSnapshotCommand = SNAPSHOT_KINDS.includes(kind)
+  if (startsWithUserSnapshotCommand) return commands.slice(0, 1)
+  return commands.flatMap(command => unwrapExternalBalancerCommand(command) ?? [])
 }

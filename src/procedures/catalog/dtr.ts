@@ -32,11 +32,11 @@ import { dtrStatus } from '../status/dtr.ts'
 import { assessDtrHealth, listDtrStatusQueries } from '../status/dtrHealth.ts'
 import { listDtrDataItems, listDtrEndpoints, listDtrProblems } from '../status/dtrEndpoint.ts'
 
-function withDeadEnd(fact: Fact): Fact {
-  const findDeadEnd = { [pingFact.name]: findDtrReplicaDeadEnd, [clusterFact.name]: findDtrClusterDeadEnd }[
-    fact.name
-  ]
-  return findDeadEnd ? { ...fact, findDeadEnd, listCauseQueries: listDtrCauseQueries } : fact
+function withDiagnosisThatEndsHopelessWaits(fact: Fact): Fact {
+  const listCauseQueries = listDtrCauseQueries
+  if (fact.name === pingFact.name) return { ...fact, findDeadEnd: findDtrReplicaDeadEnd, listCauseQueries }
+  if (fact.name === clusterFact.name) return { ...fact, findDeadEnd: findDtrClusterDeadEnd, listCauseQueries }
+  return fact
 }
 
 /** Everything that runbook needs to manage Docker Trusted Registry (DTR), later renamed Mirantis Secure Registry 2.x. */
@@ -44,7 +44,7 @@ export const dtr: Product = {
   name: 'dtr',
   wanted: topology => asDtrTopology(topology) !== undefined,
   facts: [
-    ...dtrFacts.map(withDeadEnd),
+    ...dtrFacts.map(withDiagnosisThatEndsHopelessWaits),
     databaseWorksFact,
     loginWorksFact,
     majorityFact,

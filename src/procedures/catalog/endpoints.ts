@@ -19,11 +19,15 @@ export function listDataOutsideBackups(
   topology: Topology,
   backupSet: BackupSet | undefined,
 ): readonly string[] {
-  return listDataItems(topology).flatMap(({ name, inBackup, isDataPart, excuse }) => {
-    if (isDataPart ? backupSet?.data?.some(part => part.name === name) : inBackup !== 'no' && !excuse)
-      return []
-    return excuse ? `${name} (${excuse})` : name
-  })
+  return listDataItems(topology)
+    .filter(item => !isCoveredByBackup(item, backupSet))
+    .map(({ name, excuse: whyExcluded }) => (whyExcluded ? `${name} (${whyExcluded})` : name))
+}
+
+function isCoveredByBackup(item: DataItem, backupSet: BackupSet | undefined): boolean {
+  const { name, inBackup, isDataPart: needsOwnArchive, excuse: whyExcluded } = item
+  if (needsOwnArchive) return (backupSet?.data ?? []).some(archive => archive.name === name)
+  return inBackup !== 'no' && !whyExcluded
 }
 
 export function describeDataOutsideBackups(topology: Topology, backupSet: BackupSet | undefined): string {

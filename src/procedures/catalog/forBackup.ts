@@ -23,7 +23,7 @@ import { listVolumeQueries } from '../apply/volumes/converge.ts'
 import { listEngineStopQueries, planEngineStop } from '../backup/stackServices.ts'
 import { type CreateBackupArgs, buildBackupSteps } from '../backup/create.ts'
 import { checkRegistryBackup, planRegistryBackup } from '../backup/openRegistry.ts'
-import { createBackupContext } from '../backup/plan.ts'
+import { type BackupContext, createBackupContext } from '../backup/plan.ts'
 import { withResticSetup } from '../backup/restic.ts'
 import { warnOfQuorumLoss } from '../backup/rules.ts'
 import { products } from './products.ts'
@@ -42,24 +42,15 @@ export function productsForBackup(
 ): readonly Product[] {
   return products.map(product => {
     const { name } = product
-    const wanted = (topology: Topology): boolean => product.wanted(topology)
+    const withoutSteps: Product = { ...disableProduct(product), wanted: topology => product.wanted(topology) }
     if (quorumProducts.includes(name))
-      return {
-        ...disableProduct(product),
-        wanted,
-        quorums: (topology, facts) => product.quorums(topology, facts),
-      }
+      return { ...withoutSteps, quorums: (topology, facts) => product.quorums(topology, facts) }
     // Keep the load balancer's queries, because the backup takes a manager out of the load balancer before stopping it.
     if (name === 'loadBalancer')
-      return {
-        ...disableProduct(product),
-        wanted,
-        listPlanningQueries: topology => product.listPlanningQueries(topology),
-      }
+      return { ...withoutSteps, listPlanningQueries: topology => product.listPlanningQueries(topology) }
     if (name === 'stacks')
       return {
-        ...disableProduct(product),
-        wanted,
+        ...withoutSteps,
         listPlanningQueries: (topology, facts = new Map()) => [
           ...listEngineStopQueries(topology),
           ...listVolumeQueries(topology, facts),
@@ -79,14 +70,7 @@ export function productsForBackup(
     return withResticSetup({
       ...product,
       listPlanningQueries: listQueriesOfBackedUpProducts,
-      findings: (topology, facts) => [
-        ...checkRegistryBackup(topology, facts),
-        ...checkSwarmExists(topology, facts),
-        ...checkManagerCount(topology, facts),
-        ...(createBackupContext(topology, facts, backupName)?.data ?? []).flatMap(data => data.findings),
-        ...checkManagersCanBeBackedUp(topology, facts, backupName),
-        ...checkDtrReplicaCanBeBackedUp(topology, facts, backupName),
-      ],
+      findings: (topology, facts) => checkBackupIsPossible(topology, facts, backupName),
       planners: {
         converge: ({ topology, facts, after }) => {
           const backup = createBackupContext(topology, facts, backupName, hasLogin)
@@ -107,6 +91,18 @@ function listQueriesOfBackedUpProducts(topology: Topology): readonly FactRef[] {
     .concat(registry?.hosts.map(sharedMountQuery) ?? [])
     .concat(listHostsWithServiceData(topology).map(machineQuery))
     .concat(topology.backup?.restic ? listBackupRecordQueries(topology) : [])
+}
+
+function checkBackupIsPossible(topology: Topology, facts: Facts, backupName: string): readonly Finding[] {
+  const backup = createBackupContext(topology, facts, backupName)
+  return [
+    ...checkRegistryBackup(topology, facts),
+    ...checkSwarmExists(topology, facts),
+    ...checkManagerCount(topology, facts),
+    ...(backup?.data ?? []).flatMap(data => data.findings),
+    ...(backup ? checkManagerHealth(topology, facts, backup) : []),
+    ...(backup ? checkReplicaHealth(topology, facts, backup) : []),
+  ]
 }
 
 /** Reports that there is nothing to back up if every manager says that it belongs to no swarm. */
@@ -139,13 +135,8 @@ function describeManagerProblem(topology: Topology, facts: Facts, host: HostName
   return ping === null || ping?.healthy === false ? `UCP on ${host} is not healthy` : undefined
 }
 
-function checkManagersCanBeBackedUp(
-  topology: Topology,
-  facts: Facts,
-  backupName: string,
-): readonly Finding[] {
-  const backup = createBackupContext(topology, facts, backupName)
-  const managers = backup?.swarmHost === undefined ? [] : backup.managers
+function checkManagerHealth(topology: Topology, facts: Facts, backup: BackupContext): readonly Finding[] {
+  const managers = backup.swarmHost === undefined ? [] : backup.managers
   const problems = managers.flatMap(host => describeManagerProblem(topology, facts, host) ?? [])
   if (problems.length === 0) return []
   const message = `the cluster cannot be backed up: ${problems.join('; ')}`
@@ -161,13 +152,8 @@ function describeReplicaProblem(replica: ReplicaSpec, facts: Facts): string | un
   return ping?.database === true ? `is not healthy (${ping.error})` : 'has no working database'
 }
 
-function checkDtrReplicaCanBeBackedUp(
-  topology: Topology,
-  facts: Facts,
-  backupName: string,
-): readonly Finding[] {
-  const backup = createBackupContext(topology, facts, backupName)
-  if (!backup?.dtrSource || checkSwarmExists(topology, facts).length > 0) return []
+function checkReplicaHealth(topology: Topology, facts: Facts, backup: BackupContext): readonly Finding[] {
+  if (!backup.dtrSource || checkSwarmExists(topology, facts).length > 0) return []
   const { replica } = backup.dtrSource
   const metadataUploaded = buildArchiveUploadedCheck(replica.host, backup.folder, archiveFileName('dtr'))
   if (checkHolds(metadataUploaded, facts)) return []

@@ -18,7 +18,7 @@ import { listMembersLeftBehind } from '../../products/registry/rollout.ts'
 import { removeEngineVersionChecks } from '../apply/docker/anyVersion.ts'
 import { willChangeCertificate } from '../apply/dtr/weakPoint.ts'
 import { awaitsCommand } from '../apply/stacks/beforeRelease.ts'
-import { observeStacks } from '../apply/stacks/observation.ts'
+import { observeStacks, type ServiceObservation } from '../apply/stacks/observation.ts'
 import { observeServices } from '../apply/stacks/returning.ts'
 import { listEditedStacks, wouldMoveData } from '../apply/stacks/rollout.ts'
 import { listWorkersToPromote } from '../apply/ucp/promote.ts'
@@ -44,20 +44,20 @@ export const listBrokenHosts = cacheByPair((topology: Topology, facts: Facts): r
   return [...broken.map(({ host }) => host), ...closedHosts, ...emptyNodes]
 })
 
-/** Lists the stacks whose deployment would carry out an edit, need a command, move data, or change a service that works. */
-function listStacksToLeaveAlone(topology: Topology, facts: Facts): readonly string[] {
-  const withChanges = (topology.stacks ?? []).filter(spec =>
-    observeServices(topology, facts, spec).services.some(
-      service =>
-        wouldMoveData(service) ||
-        (service.progress?.ready && service.progress.wanted && service.difference?.changes.length),
-    ),
-  )
-  const withNews = [
-    ...listEditedStacks(topology, facts),
-    ...observeStacks(topology, facts).filter(awaitsCommand),
-  ]
-  return [...withChanges, ...withNews.map(({ spec }) => spec)].map(({ name }) => name)
+function wouldChangeWorkingService({ progress, difference }: ServiceObservation): boolean {
+  const hasHealthyTasks = progress?.ready === true && progress.wanted > 0
+  return hasHealthyTasks && Boolean(difference?.changes.length)
+}
+
+function listStacksThatRepairMustNotDeploy(topology: Topology, facts: Facts): readonly string[] {
+  const riskyToDeploy = (topology.stacks ?? []).filter(spec => {
+    const { services } = observeServices(topology, facts, spec)
+    return services.some(service => wouldMoveData(service) || wouldChangeWorkingService(service))
+  })
+  const editedInPlaybook = listEditedStacks(topology, facts)
+  const withPendingHook = observeStacks(topology, facts).filter(awaitsCommand)
+  const withNewRelease = [...editedInPlaybook, ...withPendingHook].map(({ spec }) => spec)
+  return [...riskyToDeploy, ...withNewRelease].map(({ name }) => name)
 }
 
 /** Leaves out the steps that would change a healthy member, as far as they are dispensable. */
@@ -67,7 +67,8 @@ export function spareHealthyMembers(
   isDispensable: (step: Step) => boolean = () => true,
 ): readonly Step[] {
   if (isBeforeFirstQuery(facts) || steps.length === 0) return steps
-  const [brokenHosts, stacks] = [listBrokenHosts(topology, facts), listStacksToLeaveAlone(topology, facts)]
+  const brokenHosts = listBrokenHosts(topology, facts)
+  const sparedStacks = listStacksThatRepairMustNotDeploy(topology, facts)
   const workersToPromote = topology.ucp ? listWorkersToPromote(topology, topology.ucp, facts) : []
   const dtrTopology = asDtrTopology(topology)
   const isSpared = (step: Step): boolean => {
@@ -87,7 +88,7 @@ export function spareHealthyMembers(
       return listMembers(topology, facts).some(
         ({ mayBeEdited, group }) => mayBeEdited && step.id.endsWith(`:${group?.name}`),
       )
-    if (step.kind.startsWith('stack.')) return stacks.some(name => step.id.endsWith(`:${name}`))
+    if (step.kind.startsWith('stack.')) return sparedStacks.some(name => step.id.endsWith(`:${name}`))
     return (reaches === 'its host' || comesFromPlaybook(step)) && !brokenHosts.includes(step.host)
   }
   // A custom step may use a value that a step on another host registers.
@@ -100,14 +101,10 @@ export function spareHealthyMembers(
 /** Takes every installed engine for the wanted one, so that none is upgraded, and none refuses the plan. */
 export const withEnginesAsWanted = cacheByPair((topology: Topology, facts: Facts): Facts => {
   const outdated = topology.docker.hosts.flatMap(host => {
-    const engine = lookUpAnswer(engineQuery(topology, host), facts)
+    const query = engineQuery(topology, host)
+    const engine = lookUpAnswer(query, facts)
     if (!engine || engine.asWanted) return []
-    return [
-      [
-        factKey(engineQuery(topology, host)),
-        { ...engine, asWanted: true, version: topology.docker.version },
-      ] as const,
-    ]
+    return [[factKey(query), { ...engine, asWanted: true, version: topology.docker.version }] as const]
   })
   return outdated.length === 0 ? facts : new Map([...facts, ...outdated])
 })

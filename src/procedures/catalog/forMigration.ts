@@ -35,7 +35,7 @@ export function productsForOpenRegistryCutover(migration: Migration): readonly P
     selection: migration,
     quietSeconds: 0,
   } as const
-  return replaceProductsByDtrMigration({
+  return disableProductsExceptDtr({
     listQueries: dtrTopology => [
       ...listDtrQueries(dtrTopology),
       ...listDtrMigrationQueries(dtrTopology, asCopy),
@@ -52,7 +52,7 @@ export function productsForOpenRegistryCutover(migration: Migration): readonly P
 /** Returns the product definitions for a migration from DTR to a registry that is not behind DTR's balancer. */
 export function productsForHandover(handover: Handover): readonly Product[] {
   const { way } = handover
-  return replaceProductsByDtrMigration({
+  return disableProductsExceptDtr({
     listQueries: dtrTopology => [
       ...listDtrQueries(dtrTopology),
       ...listDtrMigrationQueries(dtrTopology, handover),
@@ -69,16 +69,13 @@ export function productsForHandover(handover: Handover): readonly Product[] {
   })
 }
 
-/** Returns product plugins that plan no steps and only query DTR's state or, with `search`, find out who uses DTR. */
-export function buildProductsThatOnlyQueryDtr(search?: ClientSearch): readonly Product[] {
-  return replaceProductsByDtrMigration({
-    listQueries: dtrTopology =>
-      search ? listClientQueries(dtrTopology, search) : listDtrQueries(dtrTopology),
-  })
+export function buildProductsThatOnlyQueryDtr(searchForDtrUsers?: ClientSearch): readonly Product[] {
+  const listQueries = (dtrTopology: DtrTopology) =>
+    searchForDtrUsers ? listClientQueries(dtrTopology, searchForDtrUsers) : listDtrQueries(dtrTopology)
+  return disableProductsExceptDtr({ listQueries })
 }
 
-/** Disables all product plugins except DTR's, whose steps are replaced by the migration's steps. */
-function replaceProductsByDtrMigration(parts: {
+function disableProductsExceptDtr(dtrOverrides: {
   readonly listQueries: (dtrTopology: DtrTopology) => readonly FactRef[]
   readonly planner?: StepPlanner
   readonly findings?: (dtrTopology: DtrTopology, facts: Facts) => readonly Finding[]
@@ -90,12 +87,12 @@ function replaceProductsByDtrMigration(parts: {
       wanted: topology => topology.dtr !== undefined,
       listPlanningQueries(topology) {
         const dtrTopology = asDtrTopology(topology)
-        return dtrTopology ? parts.listQueries(dtrTopology) : []
+        return dtrTopology ? dtrOverrides.listQueries(dtrTopology) : []
       },
-      planners: { converge: parts.planner ?? (() => []) },
+      planners: { converge: dtrOverrides.planner ?? (() => []) },
       findings(topology, facts) {
         const dtrTopology = asDtrTopology(topology)
-        return (dtrTopology && parts.findings?.(dtrTopology, facts)) ?? []
+        return (dtrTopology && dtrOverrides.findings?.(dtrTopology, facts)) ?? []
       },
     }
   })

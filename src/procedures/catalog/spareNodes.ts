@@ -8,7 +8,7 @@ import type { Topology } from '../../playbook/topology.ts'
 /** Leaves it to `apply`, which has the guards for that, to drain or upgrade a node that still has a service's data. */
 export function spareNodesWithData(product: Product): Product {
   const converge = (context: Context) => {
-    const hosts = listNodesWithData(context)
+    const hosts = listActiveNodesWithVolumeData(context)
     const steps = product.planners.converge({ ...context, topology: withoutDrains(context.topology, hosts) })
     const isKept = ({ kind, host }: Step): boolean => kind !== 'docker.upgrade' || !hosts.includes(host)
     return steps.every(isKept) ? steps : filterStepsKeepingDependencies(steps, isKept)
@@ -16,10 +16,12 @@ export function spareNodesWithData(product: Product): Product {
   return { ...product, planners: { ...product.planners, converge } }
 }
 
-function listNodesWithData({ topology, facts }: Context): readonly HostName[] {
-  const hosts = locateVolumes(topology, facts).flatMap(located => {
-    if (located.is === 'none') return listHostsWithData(topology, facts, located.volume)
-    return 'copy' in located ? located.host : []
+function listActiveNodesWithVolumeData({ topology, facts }: Context): readonly HostName[] {
+  const hosts = locateVolumes(topology, facts).flatMap(location => {
+    const isAssignedToOneHost = location.is === 'home' || location.is === 'stranded'
+    if (isAssignedToOneHost) return location.host
+    const isUnknownToSwarm = location.is === 'none'
+    return isUnknownToSwarm ? listHostsWithData(topology, facts, location.volume) : []
   })
   return hosts.filter(host => isActiveNode(facts, host))
 }

@@ -25,9 +25,10 @@ import {
 } from '../../products/customServices/facts.ts'
 import { expandSteps } from '../customSteps/expand.ts'
 import { isLeftStopped } from '../customSteps/outages.ts'
+import { idsOf } from '../customSteps/place.ts'
 import { checkColdStart } from './coldStart.ts'
 import { checkAgreement, planRecordingClusterId } from './identity.ts'
-import { describeMembers, explainInconclusiveCommand, planOpenings } from './members.ts'
+import { describeMembers, explainInconclusiveCommand, planMembershipStepsBeforeStart } from './members.ts'
 import { planMemberChanges } from './membership.ts'
 import { buildServiceStep } from './steps.ts'
 
@@ -35,25 +36,27 @@ import { buildServiceStep } from './steps.ts'
 export const convergeServices: StepPlanner = ({ topology, facts, after }) =>
   listCustomServices(topology).flatMap(service => {
     const awaited = listAwaitedMembers(topology, service, facts)
-    const openings = awaited.length === 0 ? [] : chainSteps(after, planOpenings(topology, service, facts))
-    const opened = openings.length === 0 ? after : listIds(openings.slice(-1))
+    const memberChanges =
+      awaited.length === 0 ? [] : chainSteps(after, planMembershipStepsBeforeStart(topology, service, facts))
+    const afterChanges = memberChanges.length === 0 ? after : idsOf(memberChanges.slice(-1))
     const hasId = findExpectedClusterId(service, facts) !== undefined
     const ofMembers = awaited.flatMap(member => {
       const title = `Wait until ${service.name} is healthy on ${member.host}`
       const wait = buildWaitStep(service, buildHealthyCheck(service, member), { kind: 'service.wait', title })
-      return chainSteps(opened, [wait, ...(hasId ? planRecordingClusterId(service, member, facts) : [])])
+      const recordId = hasId ? planRecordingClusterId(service, member, facts) : []
+      return chainSteps(afterChanges, [wait, ...recordId])
     })
-    const removals = chainSteps(listIds(ofMembers), planMemberChanges(topology, service, facts).last)
-    return [...openings, ...ofMembers, ...removals]
+    const removals = chainSteps(idsOf(ofMembers), planMemberChanges(topology, service, facts).last)
+    return [...memberChanges, ...ofMembers, ...removals]
   })
 
 /** Steps with `after: services` may create the id of a new cluster, and what its client reads. Both are awaited after them. */
 export const finishServices: StepPlanner = context => [
-  ...noteNewClusters(context),
+  ...recordIdsOfNewClusters(context),
   ...awaitServiceClients(context),
 ]
 
-const noteNewClusters: StepPlanner = ({ topology, facts, after }) =>
+const recordIdsOfNewClusters: StepPlanner = ({ topology, facts, after }) =>
   listCustomServices(topology)
     .filter(service => findExpectedClusterId(service, facts) === undefined)
     .flatMap(service =>
@@ -73,11 +76,8 @@ const awaitServiceClients: StepPlanner = ({ topology, facts, after }) =>
       mayNeedLeader && hasCommand(service, 'leader') ? buildLeaderServesCheck : buildServesCheck
     return awaited.map(member => {
       const title = `Wait until ${service.name} answers a client on ${member.host}`
-      return buildWaitStep(service, buildCheck(service, member), {
-        kind: 'service.answer',
-        title,
-        needs: after,
-      })
+      const check = buildCheck(service, member)
+      return buildWaitStep(service, check, { kind: 'service.answer', title, needs: after })
     })
   })
 
@@ -103,8 +103,6 @@ function planWaitForAnyMember(
   })
   return [step]
 }
-
-const listIds = (steps: readonly Step[]): readonly StepId[] => steps.map(({ id }) => id)
 
 /** Lists the members that custom steps do not stop on purpose. */
 function listAwaitedMembers(

@@ -35,11 +35,11 @@ export function planRecordingClusterId(
   // A healthy member may still be fetching the data that has the id.
   const awaited = new Set(id === undefined ? [referenceMember, member] : [member])
   const hasId = [...awaited].flatMap(one => listHasIdChecks(service, one))
-  const note = buildNoteOp(service, member, id ?? readIdAtRunTime(service, referenceMember))
+  const recordId = buildNoteOp(service, member, id ?? readIdAtRunTime(service, referenceMember))
   const step = buildServiceStep(service, member.host, {
     kind: 'service.note',
     title: `Note on ${member.host} which cluster ${service.name} is`,
-    run: [{ await: hasId, withinSeconds: service.withinSeconds }, note],
+    run: [{ await: hasId, withinSeconds: service.withinSeconds }, recordId],
     goal: [{ ...identityQuery(service, member), is: { isNoted: true, ...(id !== undefined && { id }) } }],
     undo: NO_UNDO,
   })
@@ -52,12 +52,6 @@ export function checkAgreement(topology: Topology, service: CustomService, facts
   const isLossAccepted =
     isAccepted(topology, 'RB1427') && explainMissingServiceData(service, facts) !== undefined
   if (disagreement === undefined || isLossAccepted) return []
-  return [
-    createFinding(
-      NOT_ONE_CLUSTER,
-      service.path,
-      `${service.name} ${disagreement}`,
-      adviseOnDisagreement(service, agreement),
-    ),
-  ]
+  const help = adviseOnDisagreement(service, agreement)
+  return [createFinding(NOT_ONE_CLUSTER, service.path, `${service.name} ${disagreement}`, help)]
 }

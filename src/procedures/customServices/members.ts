@@ -18,42 +18,51 @@ import {
   type ServiceMember,
 } from '../../products/customServices/declared.ts'
 import {
-  clientQuery,
+  commandResultQuery,
   describeHealth,
   healthQuery,
   listReplyQueries,
 } from '../../products/customServices/facts.ts'
 import { buildHandOverOps } from '../../products/customServices/handOver.ts'
 import { identityQuery, listHasIdChecks, NO_ID } from '../../products/customServices/identity.ts'
+import { idsOf } from '../customSteps/place.ts'
 import { planColdStart } from './coldStart.ts'
 import { planMemberChanges } from './membership.ts'
 import { listReturnChecks } from './returnChecks.ts'
 
 export function listServiceMembers(topology: Topology, facts: Facts): readonly Member[] {
   return listCustomServices(topology).flatMap(service => {
-    const openingSteps = planOpenings(topology, service, facts).map(({ id }) => id)
-    const doubted = listHostsWithUnprovenDeclaration(topology, service, facts)
+    const openingSteps = idsOf(planMembershipStepsBeforeStart(topology, service, facts))
+    const failingDueToEdit = listHostsThatMayFailDueToPlaybookEdit(topology, service, facts)
     return describeMembers(service, facts).map(member => ({
       ...member,
       openingSteps,
-      mayBeEdited: doubted.includes(member.host),
+      mayBeEdited: failingDueToEdit.includes(member.host),
     }))
   })
 }
 
 /** No record has `services`. An edit shows as a unit that no host has, or as a quorum that runs without a healthy member. */
-function listHostsWithUnprovenDeclaration(topology: Topology, service: CustomService, facts: Facts) {
+function listHostsThatMayFailDueToPlaybookEdit(topology: Topology, service: CustomService, facts: Facts) {
   const hosts = service.members.map(({ host }) => host)
   const answers = service.members.map(member => lookUpAnswer(healthQuery(service, member), facts))
-  // Only a restore installs a service with a backup on all members, and it asks first.
-  if (answers.every(health => health === null))
-    return listBackedUpServices(topology).includes(service) ? [] : hosts
-  const running = hosts.filter((_, i) => answers[i]?.unit === 'running')
-  return running.length >= service.needed && !answers.some(health => health?.healthy) ? running : []
+  const isUnitMissingEverywhere = answers.every(health => health === null)
+  if (isUnitMissingEverywhere) {
+    // Only a restore installs a service with a backup on all members, and it asks first.
+    const isLeftToRestore = listBackedUpServices(topology).includes(service)
+    return isLeftToRestore ? [] : hosts
+  }
+  const runningHosts = hosts.filter((_, i) => answers[i]?.unit === 'running')
+  const isQuorumRunning = runningHosts.length >= service.needed
+  const mayHealthCommandBeWrong = isQuorumRunning && !answers.some(health => health?.healthy)
+  return mayHealthCommandBeWrong ? runningHosts : []
 }
 
-/** Plans the steps that come before custom steps start a member. */
-export function planOpenings(topology: Topology, service: CustomService, facts: Facts): readonly Step[] {
+export function planMembershipStepsBeforeStart(
+  topology: Topology,
+  service: CustomService,
+  facts: Facts,
+): readonly Step[] {
   return [...planColdStart(service, facts), ...planMemberChanges(topology, service, facts).first]
 }
 
@@ -67,7 +76,7 @@ export function describeMembers(service: CustomService, facts: Facts): readonly 
     const query = healthQuery(service, member)
     const health = lookUpAnswer(query, facts)
     const isDown = health !== undefined && health?.healthy !== true
-    const doubt = findDoubt(service, member, facts)
+    const doubt = findUnexplainedFault(service, member, facts)
     return units.map(unit => ({
       host: member.host,
       group: { name, needs, isSetUpByCustomSteps: true },
@@ -79,7 +88,7 @@ export function describeMembers(service: CustomService, facts: Facts): readonly 
       isLeader: leaders.includes(member.host),
       handOver: hasQuorum ? buildHandOverOps(service, member) : [],
       // A member can become healthy on its own once another one is healthy.
-      isMissed: state.up > 0 && (isDown || describeRefusal(service, member, facts) !== undefined),
+      isMissed: state.up > 0 && (isDown || explainWhyClientsAreRefused(service, member, facts) !== undefined),
       ...(doubt && { doubt }),
     }))
   })
@@ -100,7 +109,7 @@ export function explainInconclusiveCommand(
   if (findClusterIdOfMember(service, member, facts) === NO_ID)
     return "runs without data: 'identity' prints nothing"
   const hasClusterId = listHasIdChecks(service, member).every(check => checkHolds(check, facts))
-  if (!hasClusterId && !lacksFirstId(service, member, facts))
+  if (!hasClusterId && !isClusterIdYetToBeCreated(service, member, facts))
     return "could not tell its cluster: 'identity' fails, or prints nothing"
   const leaderQuery = listReplyQueries(service, 'leader').find(({ host }) => host === member.host)
   const reply = leaderQuery && lookUpAnswer(leaderQuery, facts)
@@ -108,32 +117,32 @@ export function explainInconclusiveCommand(
 }
 
 /** True if no member has ever had an id, and `identity` prints none here: a later step may create it. */
-function lacksFirstId(service: CustomService, member: ServiceMember, facts: Facts): boolean {
-  const { notedId, observedId } = compareClusters(service, facts)
-  const printsNothing = lookUpAnswer(identityQuery(service, member), facts)?.id === NO_ID
-  return printsNothing && notedId === undefined && observedId === undefined
+function isClusterIdYetToBeCreated(service: CustomService, member: ServiceMember, facts: Facts): boolean {
+  const { notedId: idRecordedByEarlierRun, observedId: idOnAnyMember } = compareClusters(service, facts)
+  const memberReportsNoId = lookUpAnswer(identityQuery(service, member), facts)?.id === NO_ID
+  return memberReportsNoId && idRecordedByEarlierRun === undefined && idOnAnyMember === undefined
 }
 
 /** Says that a healthy member does not serve a client as the others do, to follow "NAME on HOST". */
-export function describeRefusal(
+export function explainWhyClientsAreRefused(
   service: CustomService,
   member: ServiceMember,
   facts: Facts,
 ): string | undefined {
   if (!doFollowersServeClients(service, facts)) return undefined
   const isHealthy = lookUpAnswer(healthQuery(service, member), facts)?.healthy === true
-  const reply = lookUpAnswer(clientQuery(service, member), facts)
+  const reply = lookUpAnswer(commandResultQuery(service, member, 'client.read'), facts)
   return isHealthy && reply?.passes === false
     ? `serves no client: 'client.read' ${reply.why ?? 'fails'}`
     : undefined
 }
 
-function findDoubt(service: CustomService, member: ServiceMember, facts: Facts): Member['doubt'] {
+function findUnexplainedFault(service: CustomService, member: ServiceMember, facts: Facts): Member['doubt'] {
   const { host } = member
-  const untold = explainInconclusiveCommand(service, member, facts)
-  if (untold !== undefined)
-    return { text: `the member on ${host} ${untold}`, help: `correct the command, or repair ${host}` }
-  const refusal = describeRefusal(service, member, facts)
+  const whyUnknown = explainInconclusiveCommand(service, member, facts)
+  if (whyUnknown !== undefined)
+    return { text: `the member on ${host} ${whyUnknown}`, help: `correct the command, or repair ${host}` }
+  const refusal = explainWhyClientsAreRefused(service, member, facts)
   if (refusal !== undefined)
     return { text: `the member on ${host} ${refusal}`, help: `correct the setting that has reached ${host}` }
   if (diagnoseColdStart(service, facts) === 'due') return undefined

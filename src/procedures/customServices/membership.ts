@@ -9,7 +9,7 @@ import { factQuery, type Facts, lookUpAnswer } from '../../plan/fact.ts'
 import { countNeededMembers, countQuorum } from '../../plan/quorum.ts'
 import type { Op, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { buildAddOps, buildRemoveOp } from '../../products/customServices/clusterOps.ts'
+import { buildAddAndStartMemberOps, buildRemoveMemberOp } from '../../products/customServices/clusterOps.ts'
 import { hasCommand, type CustomService, type ServiceMember } from '../../products/customServices/declared.ts'
 import { buildHealthyCheck, healthQuery } from '../../products/customServices/facts.ts'
 import { buildHandOverOps } from '../../products/customServices/handOver.ts'
@@ -94,7 +94,7 @@ function buildAddStep(
     title: `Add ${member.host} to ${name}`,
     notes: [`by: ${member.commands['members.add'] ?? 'its settings'}`],
     run: [
-      ...buildAddOps(service, peer, member),
+      ...buildAddAndStartMemberOps(service, peer, member),
       { await: listReturnChecks(service, member, facts), withinSeconds },
     ],
     goal: [
@@ -118,7 +118,7 @@ function buildRemoveWipedMemberStep(
     notes: [`by: ${peer.commands['members.remove'] ?? ''}`],
     // Its package may have started the member since the plan.
     onlyFor: [buildHealthyCheck(service, member)],
-    run: [buildRemoveOp(service, peer, listNameAndAddress(member))],
+    run: [buildRemoveMemberOp(service, peer, listNameAndAddress(member))],
     goal: [buildListedCheck(service, peer, listNameAndAddress(member), isListed)],
     ...RETRIES,
   })
@@ -140,7 +140,7 @@ function buildRemoveStep(
     title: `Remove ${host ?? word} from ${service.name}`,
     ...(command !== undefined && { notes: [`by: ${command}`] }),
     run: [
-      ...(command === undefined ? [] : [buildRemoveOp(service, peer, [word])]),
+      ...(command === undefined ? [] : [buildRemoveMemberOp(service, peer, [word])]),
       ...units.map(unit => execOp(['systemctl', 'disable', '--now', unit], service.withinSeconds, host)),
     ],
     goal: [

@@ -14,7 +14,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import { listBackedUpServices, nameServiceData } from '../../products/customServices/data.ts'
 import { listCustomServices, type CustomService } from '../../products/customServices/declared.ts'
 import { describeHealth, healthQuery, listReplyQueries } from '../../products/customServices/facts.ts'
-import { describeRefusal, explainInconclusiveCommand } from './members.ts'
+import { explainWhyClientsAreRefused, explainInconclusiveCommand } from './members.ts'
 
 export function listServiceEndpoints(topology: Topology): readonly ClientEndpoint[] {
   return listCustomServices(topology).map(service => ({
@@ -84,7 +84,7 @@ export function buildServiceStatusRows(topology: Topology, facts: Facts): readon
     service.members.map((member): StatusRow => {
       const health = lookUpAnswer(healthQuery(service, member), facts)
       const whyUnknown = explainInconclusiveCommand(service, member, facts)
-      const whyNotServing = describeRefusal(service, member, facts)
+      const whyNotServing = explainWhyClientsAreRefused(service, member, facts)
       const row = {
         item: service.name,
         host: member.host,
@@ -102,7 +102,7 @@ export function listServiceProblems(topology: Topology, facts: Facts): readonly 
     state === 'ok' ? [] : { host, text: `${item} ${detail}` },
   )
   return [
-    ...listCustomServices(topology).flatMap(service => findServiceProblem(service, facts) ?? []),
+    ...listCustomServices(topology).flatMap(service => findQuorumOrClientProblem(service, facts) ?? []),
     ...ofMembers,
     ...listCustomServices(topology).flatMap(service => listFormerMemberProblems(service, facts)),
   ]
@@ -113,18 +113,19 @@ function listFormerMemberProblems(service: CustomService, facts: Facts): readonl
   return former.map(({ host, word }) => ({ text: `${service.name} still has the member ${host ?? word}` }))
 }
 
-function findServiceProblem(service: CustomService, facts: Facts): Problem | undefined {
-  const { name, needed, whenLost } = service
-  const { is, up, members } = diagnoseCustomService(service, facts)
-  const firstLine = whenLost?.trim().replace(/\n[^]*/, ' …')
-  const procedure = firstLine === undefined ? '' : `. Your procedure: ${firstLine}`
-  const addsToMemberProblems = members > 1 || procedure !== ''
-  if (is === 'lost' && addsToMemberProblems)
+function findQuorumOrClientProblem(service: CustomService, facts: Facts): Problem | undefined {
+  const { name, needed, whenLost: recoveryProcedure } = service
+  const { is: state, up, members } = diagnoseCustomService(service, facts)
+  const firstLine = recoveryProcedure?.trim().replace(/\n[^]*/, ' …')
+  const advice = firstLine === undefined ? '' : `. Your procedure: ${firstLine}`
+  const saysMoreThanMemberStatus = members > 1 || advice !== ''
+  if (state === 'lost' && saysMoreThanMemberStatus)
     return {
-      text: `${name} has lost its quorum: ${up} of ${members} members are healthy, and it needs ${needed}${procedure}`,
+      text: `${name} has lost its quorum: ${up} of ${members} members are healthy, and it needs ${needed}${advice}`,
     }
+  const isExpectedToServe = up >= needed
   const replies = listReplyQueries(service, 'client.read').map(query => lookUpAnswer(query, facts))
-  if (up < needed || replies.some(reply => reply?.passes)) return undefined
+  if (!isExpectedToServe || replies.some(reply => reply?.passes)) return undefined
   const readError = replies.find(reply => reply?.why)?.why
   return readError ? { text: `${name} is healthy, but 'client.read' ${readError}` } : undefined
 }

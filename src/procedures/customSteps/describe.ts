@@ -1,4 +1,4 @@
-import { formatJsonValue } from '../../os/text.ts'
+import { formatJsonValue, objectOrEmpty } from '../../os/text.ts'
 import { checkHolds, isObject, matchesSubset } from '../../plan/check.ts'
 import { factKey, type Facts, isFact } from '../../plan/fact.ts'
 import type { StepDescriber } from '../../plan/kind.ts'
@@ -21,39 +21,39 @@ type LabelledCommands = ReturnType<StepDescriber['playbookCommands']>
 export function listPlaybookStepCommands(step: Step): LabelledCommands {
   if (!step.run.some(op => 'exec' in op) && !step.goal.some(({ fact }) => fact === commandFact.name))
     return []
-  const handOvers = step.run.flatMap(op => readHandOverCommand(op) ?? [])
-  const run = step.run.filter(op => readHandOverCommand(op) === undefined && !isOutageOp(op))
-  const commands = listOpsBeforeRejoin({ ...step, run }).flatMap(op => ('exec' in op ? [op.exec] : []))
+  const leaderHandOvers = step.run.flatMap(op => readHandOverCommand(op) ?? [])
+  const actionCommands = listOpsWithoutClusterSafeguards(step).flatMap(op => ('exec' in op ? [op.exec] : []))
   const goalCommands = step.goal.flatMap(({ fact, args }) =>
     fact === commandFact.name && isObject(args) ? [{ argv: args['argv'] as readonly string[] }] : [],
   )
+  const labelAs = (label: string, all: readonly Command[]) => all.map(command => ({ label, command }))
   return [
-    ...handOvers.map(command => ({ label: 'a leader first hands over by', command })),
-    ...extractFileValidationCommands(step, commands).map(command => ({ label: 'validated by', command })),
-    ...listUserWrittenCommands(step, commands).map(command => ({ label: '$', command })),
-    ...goalCommands.map(command => ({ label: 'checked by', command })),
+    ...labelAs('a leader first hands over by', leaderHandOvers),
+    ...labelAs('validated by', extractFileValidationCommands(step, actionCommands)),
+    ...labelAs('$', listUserWrittenCommands(step, actionCommands)),
+    ...labelAs('checked by', goalCommands),
   ]
 }
 
 /** A `command` step waits only for members of a group. What follows the wait after its command brings those back. */
-function listOpsBeforeRejoin({ kind, run }: Step): Step['run'] {
-  const start = run.findIndex(op => 'exec' in op)
-  const end = kind === 'step.command' ? run.findIndex((op, i) => i > start && 'await' in op) : -1
-  return end < 0 ? run : run.slice(0, end)
+function listOpsWithoutClusterSafeguards({ kind, run }: Step): Step['run'] {
+  const ops = run.filter(op => readHandOverCommand(op) === undefined && !isOutageOp(op))
+  if (kind !== 'step.command') return ops
+  const userCommandIndex = ops.findIndex(op => 'exec' in op)
+  const appendedSafeguardsIndex = ops.findIndex((op, i) => i > userCommandIndex && 'await' in op)
+  return appendedSafeguardsIndex < 0 ? ops : ops.slice(0, appendedSafeguardsIndex)
 }
 
-/**
- * Returns the commands that the user wrote in a step, for display in the plan.
- * A user's command is never hidden just because it resembles one of runbook's own scripts.
- */
+/** A user's command is never hidden just because it resembles one of runbook's own scripts. */
 function listUserWrittenCommands(step: Step, commands: readonly Command[]): readonly Command[] {
   if (step.kind === 'steps.drain') return listUserDrainCommands(step)
   if (step.kind !== 'step.command') return []
-  const withoutBookkeeping = commands.filter(command => stripHandlerBookkeeping(command) !== undefined)
-  if (withoutBookkeeping.length === 0) return commands
-  return isTriggeredByChange(step)
-    ? withoutBookkeeping.flatMap(command => stripHandlerBookkeeping(command) ?? [])
-    : withoutBookkeeping
+  const isBookkeeping = (command: Command): boolean => stripHandlerBookkeeping(command) === undefined
+  const userCommandLooksLikeBookkeeping = commands.every(isBookkeeping)
+  if (userCommandLooksLikeBookkeeping) return commands
+  const isWrappedInBookkeeping = isTriggeredByChange(step)
+  if (isWrappedInBookkeeping) return commands.flatMap(command => stripHandlerBookkeeping(command) ?? [])
+  return commands.filter(command => !isBookkeeping(command))
 }
 
 function isTriggeredByChange({ goal }: Step): boolean {
@@ -65,12 +65,13 @@ const VALIDATE_WRAPPER_ARG_COUNT = 5
 /** Extracts the user's `validate` commands, which follow the arguments of runbook's wrapper script. */
 function extractFileValidationCommands({ kind }: Step, commands: readonly Command[]): readonly Command[] {
   if (kind === 'step.command') return []
-  return commands.flatMap(({ argv }, i) => {
-    const [, , script, scriptName] = argv
+  const getScript = ({ argv: [, , script] }: Command) => script
+  return commands.flatMap((dryRun, i) => {
+    const [, , , scriptName] = dryRun.argv
     if (scriptName !== VALIDATE_SCRIPT_NAME) return []
-    const editWithSameScript = commands.slice(i + 1).find(later => later.argv[2] === script)
-    const wrapperArgCount = editWithSameScript?.argv.length ?? VALIDATE_WRAPPER_ARG_COUNT
-    return [{ argv: argv.slice(wrapperArgCount) }]
+    const sameCallWithoutValidator = commands.slice(i + 1).find(edit => getScript(edit) === getScript(dryRun))
+    const argCountBeforeValidator = sameCallWithoutValidator?.argv.length ?? VALIDATE_WRAPPER_ARG_COUNT
+    return [{ argv: dryRun.argv.slice(argCountBeforeValidator) }]
   })
 }
 
@@ -93,17 +94,17 @@ export function describeGoal(step: Step, facts: Facts, diffedPaths: ReadonlySet<
   const checks = step.goal.filter(({ fact }) => !UNDESCRIBED_FACTS.includes(fact))
   const unmet = checks.filter(check => !checkHolds(check, facts))
   const upgrades = describePackageUpgrades(step)
-  const subjectsByState = new Map<string, Set<string>>()
+  const resourcesByState = new Map<string, Set<string>>()
   for (const check of unmet.length + upgrades.length > 0 || isTriggeredByChange(step) ? unmet : checks) {
-    const isShownAsDiff = isFact(check.fact, ...PATH_FACTS) && diffedPaths.has(getSubjectName(check))
+    const isShownAsDiff = isFact(check.fact, ...PATH_FACTS) && diffedPaths.has(getResourceName(check))
     const state = describeWantedState(check, facts.get(factKey(check)), isShownAsDiff)
     if (state === '') continue
-    const key = `${getSubjectNoun(check)}\0${state}`
-    subjectsByState.set(key, (subjectsByState.get(key) ?? new Set()).add(getSubjectName(check)))
+    const key = `${getResourceType(check)}\0${state}`
+    resourcesByState.set(key, (resourcesByState.get(key) ?? new Set()).add(getResourceName(check)))
   }
   return [
     ...describeTriggeredAction(step, checks),
-    ...[...subjectsByState].map(([key, names]) => {
+    ...[...resourcesByState].map(([key, names]) => {
       const [noun = '', state = ''] = key.split('\0')
       return `${`${noun} ${[...names].join(', ')}`.trim()}: ${state}`
     }),
@@ -114,7 +115,7 @@ export function describeGoal(step: Step, facts: Facts, diffedPaths: ReadonlySet<
 
 function describeTriggeredAction(step: Step, [service]: readonly Check[]): readonly string[] {
   if (step.kind !== 'step.service' || service === undefined || !isTriggeredByChange(step)) return []
-  return [`service ${getSubjectName(service)}: ${inferHandlerVerb(step)}`]
+  return [`service ${getResourceName(service)}: ${inferHandlerVerb(step)}`]
 }
 
 function listUrls({ run }: Step): readonly string[] {
@@ -122,36 +123,37 @@ function listUrls({ run }: Step): readonly string[] {
   return [...new Set(args.filter(arg => /^\w+:\/\/\S+$/.test(arg)))]
 }
 
-const SUBJECT_ARGUMENTS = ['name', 'path', 'url', 'port']
+const NAMING_ARGUMENTS = ['name', 'path', 'url', 'port']
 
-function getSubjectNoun({ fact }: Check): string {
+function getResourceType({ fact }: Check): string {
   return isFact(fact, ...PATH_FACTS) ? '' : fact.replace(/^\w+\./, '')
 }
 
-function findSubjectArgument({ args }: Check): string | undefined {
-  return SUBJECT_ARGUMENTS.find(name => isObject(args) && typeof args[name] === 'string')
+function findArgumentThatNamesResource({ args }: Check): string | undefined {
+  return NAMING_ARGUMENTS.find(name => isObject(args) && typeof args[name] === 'string')
 }
 
-function getSubjectName(check: Check): string {
-  const name = findSubjectArgument(check)
+function getResourceName(check: Check): string {
+  const name = findArgumentThatNamesResource(check)
   return name !== undefined && isObject(check.args) ? formatValue(check.args[name] ?? '') : ''
 }
 
 /** Describes the state that a check wants. Returns '' if the file's diff already shows the change. */
 function describeWantedState(check: Check, actual: Json | undefined, isShownAsDiff: boolean): string {
-  const { args, is: wanted } = check
+  const { is: wanted } = check
   if (wanted === null) return 'removed'
-  const specialDescription = isShownAsDiff ? undefined : describeKnownCheck(check, actual)
-  if (specialDescription !== undefined) return specialDescription
-  const settings = Object.entries(isObject(args) ? args : {}).filter(
-    ([name]) => ![findSubjectArgument(check), 'content', 'ifMissing'].includes(name),
+  const changedFields = isObject(wanted) ? listChangedFields(wanted, actual, isShownAsDiff) : []
+  if (isShownAsDiff) return changedFields.join(', ')
+  const genericDescription = [...describeOptions(check), ...changedFields].join(', ') || 'present'
+  return describeKnownCheck(check, actual) ?? genericDescription
+}
+
+function describeOptions(check: Check): readonly string[] {
+  const hiddenNames = [findArgumentThatNamesResource(check), 'content', 'ifMissing']
+  const options = Object.entries(objectOrEmpty(check.args)).filter(([name]) => !hiddenNames.includes(name))
+  return options.map(([name, value]) =>
+    name === getResourceType(check) ? formatValue(value) : `${name} ${formatValue(value)}`,
   )
-  const fields = isObject(wanted) ? listChangedFields(wanted, actual, isShownAsDiff) : []
-  if (isShownAsDiff) return fields.join(', ')
-  const settingTexts = settings.map(([name, value]) =>
-    name === getSubjectNoun(check) ? formatValue(value) : `${name} ${formatValue(value)}`,
-  )
-  return [...settingTexts, ...fields].join(', ') || 'present'
 }
 
 function listChangedFields(

@@ -35,14 +35,13 @@ const HAPROXY_FACTS = [balancerFact.name, haproxyFact.name]
 /** The scripts that keep a drain's marker files. A user's command may share a script's name, so the text decides. */
 const MARKER_SCRIPTS: readonly unknown[] = [WRITE_MARKERS_SCRIPT, CLEAR_MARKERS_SCRIPT]
 
-/**
- * Returns the user-written commands of a step that drains a host from a load balancer. There are none if runbook drives
- * the balancer itself: then the step checks HAProxy's server states, or writes NGINX's configuration.
- */
 export function listUserDrainCommands({ goal, run }: Step): readonly Command[] {
   const checks = [...goal, ...run.flatMap(op => ('await' in op ? op.await : []))]
-  if (checks.some(({ fact }) => HAPROXY_FACTS.includes(fact)) || run.some(op => 'write' in op)) return []
-  return run.flatMap(op => ('exec' in op && !MARKER_SCRIPTS.includes(op.exec.argv[2]) ? [op.exec] : []))
+  const runbookDrainsHaproxyItself = checks.some(({ fact }) => HAPROXY_FACTS.includes(fact))
+  const runbookRewritesNginxConfig = run.some(op => 'write' in op)
+  if (runbookDrainsHaproxyItself || runbookRewritesNginxConfig) return []
+  const isRunbookBookkeeping = ({ argv: [, , script] }: Command) => MARKER_SCRIPTS.includes(script)
+  return run.flatMap(op => ('exec' in op && !isRunbookBookkeeping(op.exec) ? [op.exec] : []))
 }
 
 /** Step kinds that change nothing, so a host is not drained for them. */
@@ -57,6 +56,7 @@ interface DrainTarget {
   readonly read: ValueReader
   readonly path: ExpandedEntry['path']
   readonly section: string
+  readonly changingSteps: readonly Step[]
 }
 
 /** Commands that drain a host and bring it back, and the check that it is drained. */
@@ -107,16 +107,13 @@ function wrapGroupsInDrains(
     const depth = first.groups.indexOf(group)
     const path = [...first.path.slice(0, 2 * (depth + 1)), 'drain']
     const slug = buildGroupSlug(group, first.groups.slice(0, depth))
-    const changingSteps = new Map(group.hosts.map(host => [host, listStepsThatChangeHost(inside, host)]))
-    const targets = group.hosts
-      .filter(
-        host =>
-          (changingSteps.get(host) ?? []).length > 0 && (drain !== true || isPoolMember(topology, host)),
-      )
-      .map((host): DrainTarget => {
-        const section = changingSteps.get(host)?.[0]?.section ?? group.name
-        return { host, slug, drain, topology, read: createReader(group, host), path, section }
-      })
+    const targets = group.hosts.flatMap((host): DrainTarget | [] => {
+      const changingSteps = listStepsThatChangeHost(inside, host)
+      const [firstChange] = changingSteps
+      if (!firstChange || (drain === true && !isPoolMember(topology, host))) return []
+      const read = createReader(group, host)
+      return { host, slug, drain, topology, read, path, section: firstChange.section, changingSteps }
+    })
     const entry = (direction: 'out' | 'back', all: readonly Step[]): ExpandedEntry => ({
       spec: {
         name: `${group.name} ${direction}`,
@@ -133,8 +130,7 @@ function wrapGroupsInDrains(
       slug: `${slug}-${direction}`,
       steps: all,
     })
-    const drainSteps = targets.map(target => buildDrainStep(target, changingSteps.get(target.host) ?? []))
-    const out = entry('out', drainSteps)
+    const out = entry('out', targets.map(buildDrainStep))
     const back = entry('back', targets.map(buildUndrainStep))
     return steps.flatMap(item => [...(item === first ? [out] : []), item, ...(item === last ? [back] : [])])
   }, expanded)
@@ -184,9 +180,8 @@ function warnIfGroupLacksDrain({ spec, path, groups }: StepEntry, topology: Topo
   if (changesNothing || balancedHosts.length === 0) return []
   const verb = balancedHosts.length === 1 ? 'stays' : 'stay'
   const message = `${balancedHosts.join(', ')} ${verb} in the load balancer while '${name}' changes something there`
-  return [
-    createFinding('RB0922', path, message, "write 'drain: true', or 'drain: false' if that is intended"),
-  ]
+  const help = "write 'drain: true', or 'drain: false' if that is intended"
+  return [createFinding('RB0922', path, message, help)]
 }
 
 function listStepsThatChangeHost(entries: readonly ExpandedEntry[], host: HostName): readonly Step[] {
@@ -196,13 +191,13 @@ function listStepsThatChangeHost(entries: readonly ExpandedEntry[], host: HostNa
     .filter(step => step.host === host && !PASSIVE_KINDS.includes(step.kind))
 }
 
-export function undrainMarkerName(playbook: string, slug: string, host: HostName): MarkerName {
-  return `${playbook}/${slug}-back@${host}`
+function nameUndrainMarker({ topology, slug, host }: DrainTarget): MarkerName {
+  return `${topology.name}/${slug}-back@${host}`
 }
 
-function buildDrainStep(target: DrainTarget, changingSteps: readonly Step[]): Step {
-  const { host, topology, slug } = target
-  const undrainMarker = undrainMarkerName(topology.name, slug, host)
+function buildDrainStep(target: DrainTarget): Step {
+  const { host, changingSteps } = target
+  const undrainMarker = nameUndrainMarker(target)
   const { out, isOut, mark } = buildDrainCommands(target)
   return {
     ...buildCommonFields(target, 'out', `Take ${host} out of ${describeBalancer(target)}`),
@@ -222,8 +217,8 @@ function buildDrainStep(target: DrainTarget, changingSteps: readonly Step[]): St
 }
 
 function buildUndrainStep(target: DrainTarget): Step {
-  const { host, topology, slug } = target
-  const undrainMarker = undrainMarkerName(topology.name, slug, host)
+  const { host } = target
+  const undrainMarker = nameUndrainMarker(target)
   const { back, mark } = buildDrainCommands(target)
   const change = {
     goal: [markerAbsentCheck(host, undrainMarker)],

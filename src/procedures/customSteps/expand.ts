@@ -151,14 +151,9 @@ function expandStepsUncached(topology: Topology, facts: Facts): Expansion {
         const trigger = locatePendingMarkersOfHandler(entry, { host, slug }, entries, topology.name)
         const createdPaths = isPruneStep(entry) ? listPathsCreatedOnHost(host, otherEntries) : undefined
         const site = { host, slug, facts, ...(trigger && { trigger }), createdPaths }
-        return buildHostStep(
-          { entry, name },
-          site,
-          topology,
-          scope,
-          selectExpressionLanguage(scope, language),
-          error => reportUndecided(path, host, error),
-        )
+        const hostLanguage = selectExpressionLanguage(scope, language)
+        const onUndecided = (error: UndecidedError) => reportUndecided(path, host, error)
+        return buildHostStep(instance, site, topology, scope, hostLanguage, onUndecided)
       } catch (error) {
         if (!(error instanceof StepError)) throw error
         reportError([...path, ...error.path], error)
@@ -182,7 +177,7 @@ function expandStepsUncached(topology: Topology, facts: Facts): Expansion {
   const withoutPrune = new Map(
     instances.filter(({ entry }) => !isPruneStep(entry)).map(instance => [instance, expand(instance)]),
   )
-  const made = instances.map(
+  const allEntries = instances.map(
     instance => withoutPrune.get(instance) ?? expand(instance, [...withoutPrune.values()]),
   )
   const readerOn = (group: StepSpec, host: HostName): ValueReader => {
@@ -193,17 +188,15 @@ function expandStepsUncached(topology: Topology, facts: Facts): Expansion {
     const scope = inside?.scopes.get(host) ?? scopeOf(host)
     return createValueReader(selectExpressionLanguage(scope, language), scope)
   }
-  const { chosen, others: unselectedEntries } = splitIntoSelectedAndOtherSteps(
-    addTriggerMarkers(made, topology.name),
-    topology,
-  )
+  const withMarkers = addTriggerMarkers(allEntries, topology.name)
+  const { chosen, others: unselectedEntries } = splitIntoSelectedAndOtherSteps(withMarkers, topology)
   const withDrains = addDrainSteps(chosen, topology, readerOn, error => reportError(error.path, error))
   const findings = errors.flatMap(({ path, error }) => {
     if (!(error instanceof FailedFactError)) return [toFinding(path, error, error.help)]
     // A fact may fail as long as `--only` leaves out the steps that use it.
     const hosts = topology.only?.hosts ?? Object.keys(topology.hosts)
     if (!hosts.some(host => isLocationInSelectedSteps(path, host, topology))) return []
-    return [toFinding(path, error, adviseOnFailedFact(error, path, made))]
+    return [toFinding(path, error, adviseOnFailedFact(error, path, allEntries))]
   })
   return {
     selectedEntries: attachFailedHostLimitsToSteps(attachCleanupGroups(withDrains), topology),
@@ -272,7 +265,7 @@ function selectTargetHosts(
 }
 
 function buildHostStep(
-  { entry, name }: Pick<StepInstance, 'entry' | 'name'>,
+  { entry, name }: StepInstance,
   site: Omit<HostContext, 'read'>,
   topology: Topology,
   scope: Scope,
@@ -304,26 +297,21 @@ function buildHostStep(
   const context: HostContext = { read, ...site }
   const action = omitNullKeys(spec.actions[0] ?? evaluateWholeAction(spec, read), read)
   let decidingQuery: FactRef | undefined
-  const draft =
-    ((scope.itemsOf !== undefined && draftUndecidedStep(context, action, entry, topology, language)) ||
-      catchUndecided(
-        () => draftStepToleratingMissingValue(action, context, undecidedConditions),
-        error => {
-          // The step cannot be built without the result of a host query. Remember that query, so that planning runs it and tries again.
-          if (
-            error.missingQuery !== undefined &&
-            (GIT_AND_PRUNE_FACTS.has(error.missingQuery.fact) || spec.whole)
-          )
-            decidingQuery = error.missingQuery
-          onUndecided(error)
-        },
-      )) ??
-    draftUndecidedStep(context, action, entry, topology, language, decidingQuery)
+  const rememberMissingQuery = (error: UndecidedError): void => {
+    // The step cannot be built without the result of a host query. Remember that query, so that planning runs it and tries again.
+    const query = error.missingQuery
+    if (query && (GIT_AND_PRUNE_FACTS.has(query.fact) || spec.whole)) decidingQuery = query
+    onUndecided(error)
+  }
+  const tryToDraft = () => draftStepToleratingMissingValue(action, context, undecidedConditions)
+  const areLoopItemsKnown = scope.itemsOf === undefined
+  const realDraft = areLoopItemsKnown ? catchUndecided(tryToDraft, rememberMissingQuery) : undefined
+  const draft = realDraft ?? draftUndecidedStep(context, action, entry, topology, language, decidingQuery)
   const baseStep = assembleStep(entry, name, action, { host, slug }, draft, topology)
   const step = runtimeConditions.length === 0 ? baseStep : addRuntimeConditions(baseStep, runtimeConditions)
   if (undecidedConditions.length === 0) return [{ step, draft, action }]
   const given = { condition: undecidedConditions.join(' && '), ask: missingQuery ?? machineQuery(host) }
-  const requires = [buildAlwaysFailingCheck(host, slug, null), ...step.requires]
+  const requires = [buildAlwaysFailingCheck(host, slug), ...step.requires]
   return [{ step: { ...step, requires, given }, draft, action }]
 }
 
@@ -360,8 +348,8 @@ function catchUndecided<T>(compute: () => T, onUndecided: (error: UndecidedError
   }
 }
 
-function buildAlwaysFailingCheck(host: HostName, slug: string, secrets: Json): Check {
-  const args = { step: slug, ...(secrets !== null && { secrets }) }
+function buildAlwaysFailingCheck(host: HostName, slug: string, secrets: readonly Json[] = []): Check {
+  const args = { step: slug, ...(secrets.length > 0 && { secrets }) }
   return { fact: decidedFact.name, host, args, is: true }
 }
 
@@ -375,13 +363,13 @@ function draftUndecidedStep(
   { spec, groups }: StepEntry,
   topology: Topology,
   language: ExpressionLanguage,
-  missingQuery?: FactRef,
+  missingQuery: FactRef | undefined,
 ): StepDraft {
   const { host, slug } = context
   const loopsAndIncludes = [...groups, spec].map(({ forEach, uses }) => [forEach, uses])
   const parts = [action, loopsAndIncludes, topology.vars, topology.hostVars?.[host]]
   const secrets = findMentionedSecrets(parts).map(secret => ({ secret }))
-  const isDecided = buildAlwaysFailingCheck(host, slug, secrets.length === 0 ? null : secrets)
+  const isDecided = buildAlwaysFailingCheck(host, slug, secrets)
   return {
     requires: [isDecided],
     goal: [

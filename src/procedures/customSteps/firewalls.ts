@@ -38,20 +38,18 @@ export function findInactiveFirewalls(expanded: readonly ExpandedEntry[], facts:
     handledHosts.add(host)
     const message = `no firewall is active on ${host}, so all its ports are reachable`
     const help = "install ufw or firewalld, and write 'enable: true'"
-    return [{ ...createFinding('RB0923', path, message, help), host }]
+    return [createFinding('RB0923', path, message, help, host)]
   })
 }
 
 /** The way in which a step makes a firewall stricter: it switches one on, or deletes rules. */
-type FirewallRestriction = Omit<RemainingRulesArgs, 'needed'> & { readonly isEnabling: boolean }
+interface FirewallRestriction {
+  readonly isEnabling: boolean
+  readonly ruleChange: Omit<RemainingRulesArgs, 'needed'>
+}
 
 function findRestriction(step: Step): FirewallRestriction | undefined {
-  const enable = (backend: string): FirewallRestriction => ({
-    backend,
-    from: '',
-    without: [],
-    isEnabling: true,
-  })
+  const enable = (backend: string) => ({ isEnabling: true, ruleChange: { backend, from: '', without: [] } })
   const [check] = step.goal
   const read = (name: string): string => stringOrEmpty(getProperty(check?.args, name))
   if (step.kind === 'step.command') {
@@ -66,16 +64,11 @@ function findRestriction(step: Step): FirewallRestriction | undefined {
   if (isActivating) return enable(read('backend'))
   const isDeleting = getProperty(check.is, 'rule') === false
   const without = isDeleting ? listRules([step]).map(({ port }) => port) : []
+  const [from, zone] = [read('from'), read('zone')]
   // A rule for one source promises that the port is closed to others, which may not hold beside Docker.
-  return isDeleting || read('from') !== ''
-    ? {
-        backend: read('backend'),
-        from: read('from'),
-        without,
-        isEnabling: false,
-        ...(read('zone') && { zone: read('zone') }),
-      }
-    : undefined
+  if (!isDeleting && from === '') return undefined
+  const ruleChange = { backend: read('backend'), from, without, ...(zone !== '' && { zone }) }
+  return { isEnabling: false, ruleChange }
 }
 
 function listRules(steps: readonly Step[]) {
@@ -96,13 +89,9 @@ function listPortsNeededOn(topology: Topology, host: HostName): readonly NeededP
   return getOrCompute(neededPortsCache, topology, groupByHost).get(host) ?? []
 }
 
-function buildRemainingRulesQuery(
-  topology: Topology,
-  host: HostName,
-  { isEnabling: _, ...rules }: FirewallRestriction,
-) {
-  const needed = listPortsNeededOn(topology, host).flatMap(({ ports }) => ports)
-  return factQuery(remainingRulesFact, host, { ...rules, needed: [...new Set(needed)] })
+function queryPortsBlockedAfter({ ruleChange }: FirewallRestriction, topology: Topology, host: HostName) {
+  const neededPorts = listPortsNeededOn(topology, host).flatMap(({ ports }) => ports)
+  return factQuery(remainingRulesFact, host, { ...ruleChange, needed: [...new Set(neededPorts)] })
 }
 
 export function listFirewallQueries(topology: Topology): readonly FactRef[] {
@@ -110,7 +99,7 @@ export function listFirewallQueries(topology: Topology): readonly FactRef[] {
     steps.flatMap(step => {
       const restriction = findRestriction(step)
       return [
-        ...(restriction ? [buildRemainingRulesQuery(topology, step.host, restriction)] : []),
+        ...(restriction ? [queryPortsBlockedAfter(restriction, topology, step.host)] : []),
         ...(step.kind === 'step.firewall' ? [zonesQuery(step.host)] : []),
       ]
     }),
@@ -137,9 +126,9 @@ export function forecastFirewall(topology: Topology, context: ForecastContext): 
   const restriction = findRestriction(step)
   if (!restriction || !isPending(context)) return []
   const { host } = step
-  const { isEnabling, without } = restriction
+  const { isEnabling, ruleChange } = restriction
   // A step whose ports depend on the host's answers was not known when the queries were sent.
-  const answer = lookUpAnswer(buildRemainingRulesQuery(topology, host, restriction), facts)
+  const answer = lookUpAnswer(queryPortsBlockedAfter(restriction, topology, host), facts)
   const rules = listRules(listPendingSteps()).filter(({ isOpen }) => isOpen)
   const addressOf = (peer: HostName | undefined) => topology.hosts[peer ?? '']?.address
   // Clients may arrive in any zone.
@@ -149,8 +138,8 @@ export function forecastFirewall(topology: Topology, context: ForecastContext): 
     isEnabling
       ? answer?.active !== true
       : answer?.active !== false &&
-        reaches(peer, restriction.zone) &&
-        without.some(range => coversPort(range, port))
+        reaches(peer, ruleChange.zone) &&
+        ruleChange.without.some(range => coversPort(range, port))
   const isOpenedTo = (peer: HostName | undefined, port: string): boolean =>
     rules.some(
       rule =>
@@ -159,7 +148,7 @@ export function forecastFirewall(topology: Topology, context: ForecastContext): 
         (rule.from === '' || isAddressInNetwork(addressOf(peer), rule.from) !== false),
     )
   const backend =
-    [restriction.backend, answer?.backend].find(name => name === 'firewalld' || name === 'nftables') ?? 'ufw'
+    [ruleChange.backend, answer?.backend].find(name => name === 'firewalld' || name === 'nftables') ?? 'ufw'
   const blocked = listPortsNeededOn(topology, host).flatMap((need): readonly Caveat[] => {
     const ports = mergePortRanges(
       need.ports.filter(
@@ -172,7 +161,7 @@ export function forecastFirewall(topology: Topology, context: ForecastContext): 
     if (ports.length === 0) return []
     const message = `after this step the firewall blocks ${ports.join(', ')}, and so cuts off ${need.use}. Open connections last, so that may show only at the next restart`
     const zone =
-      need.from === undefined ? restriction.zone : findOtherZone(topology, facts, host, addressOf(need.from))
+      need.from === undefined ? ruleChange.zone : findOtherZone(topology, facts, host, addressOf(need.from))
     const help = ports.includes('vrrp')
       ? adviseAllowingVrrp(backend, zone)
       : `add an earlier step, with 'from: NETWORK' to let only that network in: ${formatFirewallAction(ports, zone)}`

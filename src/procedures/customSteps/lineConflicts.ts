@@ -32,21 +32,17 @@ export function checkLineConflicts(expanded: readonly ExpandedEntry[]): readonly
   for (const { entry, check, place } of edits) {
     const path = requireStringArg(check.args, 'path')
     const writer = writers.get(place)
-    if (writer !== undefined)
-      report(
-        entry,
-        `it edits ${path}, which '${writer.spec.name}' writes whole: each apply would change the file twice`,
-        'add the line to the content of that step',
-      )
+    if (writer !== undefined) {
+      const message = `it edits ${path}, which '${writer.spec.name}' writes whole: each apply would change the file twice`
+      report(entry, message, 'add the line to the content of that step')
+    }
     const other = editsByFile
       .get(place)
       ?.find(edit => edit.entry !== entry && removesLineThatOtherEditWants(edit.check, check))
-    if (other !== undefined)
-      report(
-        entry,
-        `'${other.entry.spec.name}' takes its line out of ${path} again: each apply would change the file twice`,
-        "let 'match' of each find its own line alone",
-      )
+    if (other !== undefined) {
+      const message = `'${other.entry.spec.name}' takes its line out of ${path} again: each apply would change the file twice`
+      report(entry, message, "let 'match' of each find its own line alone")
+    }
   }
   const verdicts = new Map<string, readonly number[]>()
   for (const fileEdits of editsByFile.values()) {
@@ -86,18 +82,22 @@ function listEditsThatNeverConverge(edits: readonly Check['args'][]): readonly n
   }
 }
 
+function editsPlainLine(args: Check['args']): boolean {
+  const keysOfReplacementsAndBlocks = ['with', 'begin', 'occurrence']
+  return keysOfReplacementsAndBlocks.every(name => getProperty(args, name) === undefined)
+}
+
 function removesLineThatOtherEditWants({ args: edit }: Check, { args: otherEdit }: Check): boolean {
-  const isPlainLine = (args: Check['args']): boolean =>
-    ['with', 'begin', 'occurrence'].every(name => getProperty(args, name) === undefined)
-  if (!isPlainLine(edit) || !isPlainLine(otherEdit)) return false
+  if (!editsPlainLine(edit) || !editsPlainLine(otherEdit)) return false
   const wantedLine = requireStringArg(otherEdit, 'text')
-  const differs = (name: string): boolean =>
-    formatJsonValue(getProperty(edit, name)) !== formatJsonValue(getProperty(otherEdit, name))
+  const haveSame = (name: string): boolean =>
+    formatJsonValue(getProperty(edit, name)) === formatJsonValue(getProperty(otherEdit, name))
   const otherWantsOneLine = getProperty(otherEdit, 'state') !== 'absent' && !wantedLine.includes('\n')
-  const isInOtherSection = getProperty(edit, 'section') !== undefined && differs('section')
+  const isInOtherSection = getProperty(edit, 'section') !== undefined && !haveSame('section')
   if (!otherWantsOneLine || isInOtherSection) return false
   const pattern = getProperty(edit, 'match')
-  const matchesWantedLine = typeof pattern === 'string' && compileLinePattern(pattern, [])(wantedLine)
-  const deletesItsLine = getProperty(edit, 'state') === 'absent'
-  return differs('text') ? matchesWantedLine : deletesItsLine
+  const patternHitsWantedLine = typeof pattern === 'string' && compileLinePattern(pattern, [])(wantedLine)
+  const deletesWantedLine = haveSame('text') && getProperty(edit, 'state') === 'absent'
+  const overwritesWantedLine = !haveSame('text') && patternHitsWantedLine
+  return deletesWantedLine || overwritesWantedLine
 }

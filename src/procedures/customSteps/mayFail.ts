@@ -1,24 +1,25 @@
 import type { Step } from '../../plan/step.ts'
-import type { StepSpec } from '../../playbook/steps.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { ExpandedEntry } from './expansion.ts'
+
+const WHOLE_PLAYBOOK = ''
 
 /** Sets on each step how many hosts may fail, from the playbook-wide limit or else from the innermost group with `mayFail`. */
 export function attachFailedHostLimitsToSteps(
   expanded: readonly ExpandedEntry[],
-  { mayFail }: Topology,
+  { mayFail: maxFailedHosts }: Topology,
 ): readonly ExpandedEntry[] {
+  const globalLimit =
+    maxFailedHosts === undefined ? undefined : { group: WHOLE_PLAYBOOK, hosts: maxFailedHosts }
   return expanded.map(entry => {
-    const group = entry.groups.findLast(enclosing => enclosing.mayFail !== undefined)
-    const limit: Step['mayFail'] =
-      mayFail === undefined ? computeMaxFailedHosts(group) : { group: '', hosts: mayFail }
-    return limit === undefined
-      ? entry
-      : { ...entry, steps: entry.steps.map(step => ({ ...step, mayFail: limit })) }
+    const limit = globalLimit ?? findLimitOfInnermostGroup(entry)
+    if (limit === undefined) return entry
+    return { ...entry, steps: entry.steps.map(step => ({ ...step, mayFail: limit })) }
   })
 }
 
-function computeMaxFailedHosts(group: StepSpec | undefined): Step['mayFail'] {
+function findLimitOfInnermostGroup({ groups }: ExpandedEntry): Step['mayFail'] {
+  const group = groups.findLast(({ mayFail }) => mayFail !== undefined)
   if (group?.mayFail === undefined) return undefined
   const { name, hosts, mayFail } = group
   const maxHosts = typeof mayFail === 'number' ? mayFail : (hosts.length * Number.parseInt(mayFail, 10)) / 100

@@ -25,18 +25,18 @@ import {
   withTasksMovedFirst,
 } from '../apply/stacks/serviceCare.ts'
 import type { ExpandedEntry } from './expansion.ts'
-import { createAwaitedMembershipStepLookup } from './openings.ts'
+import { createLookupOfEarlierMembershipSteps } from './openings.ts'
 import { findOutages, listStartsOfStoppedPeers, type Outage, type ExpectedCluster } from './outages.ts'
 import { listPendingSteps } from './pendingSteps.ts'
 import { findReachable, type Placement } from './place.ts'
 import {
   buildServicesStep,
-  excuseServicesWithVolume,
+  skipWaitForServicesWithVolume,
   placeServicesStep,
-  planOutageCare,
+  planEvacuationIfEngineGoesDown,
   warnOfUnawaitedServices,
 } from './swarmServices.ts'
-import { holdCausesUntilTheirTurn, type ListAncestors, sortOutages } from './turns.ts'
+import { delayTriggersUntilPeerIsBack, type ListAncestors, sortOutages } from './turns.ts'
 
 const PEERS_SECONDS = 300
 const RETURN_SECONDS = 900
@@ -47,6 +47,7 @@ export function takeMembersDownOneAtATime(
   topology: Topology,
   facts: Facts,
   products: readonly Product[],
+  customServiceMembers: readonly Member[],
 ): Placement {
   const entries = new Map(
     expanded.flatMap(entry => [...(entry.disruptions?.keys() ?? [])].map(id => [id, entry] as const)),
@@ -64,40 +65,31 @@ export function takeMembersDownOneAtATime(
   let pendingIds: ReadonlySet<StepId> | undefined
   const mayRun = ({ id }: Step): boolean =>
     (pendingIds ??= new Set(listPendingSteps(sorted, topology, facts).map(step => step.id))).has(id)
-  const listOpeningsBefore = createAwaitedMembershipStepLookup(sorted, topology, facts, products)
+  const listEarlierMembershipSteps = createLookupOfEarlierMembershipSteps(sorted, customServiceMembers)
   const disrupting = sorted.flatMap(step => {
     const entry = entries.get(step.id)
     if (entry === undefined) return []
-    const place = [entry.spec.after, entry.spec.before, ...listOpeningsBefore(step.id)].join()
+    const place = [entry.spec.after, entry.spec.before, ...listEarlierMembershipSteps(step.id)].join()
     const expectedCluster = (): ExpectedCluster =>
       getOrCompute(clusterByPlace, place, () => {
         const ancestors = listAncestors(step.id)
-        return forecastFactsAndMembersAfter(
-          sorted.filter(({ id }) => ancestors.has(id)),
-          topology,
-          facts,
-          products,
-        )
+        const earlierSteps = sorted.filter(({ id }) => ancestors.has(id))
+        return forecastFactsAndMembersAfter(earlierSteps, topology, facts, products)
       })
-    return [
-      {
-        step,
-        disruptions: entry.disruptions?.get(step.id) ?? [],
-        expectedCluster,
-        mayRun: () => mayRun(step),
-      },
-    ]
+    const disruptions = entry.disruptions?.get(step.id) ?? []
+    return [{ step, disruptions, expectedCluster, mayRun: () => mayRun(step) }]
   })
   const outages = findOutages(disrupting)
-  const careByOutage = new Map<Outage, ServiceCare>()
+  const evacuations = new Map<Outage, ServiceCare>()
   const serviceFindings: Finding[] = []
   for (const outage of outages) {
-    const [care, entry] = [planOutageCare(outage, topology, facts), entries.get(outage.first.id)]
-    if (typeof care === 'object') careByOutage.set(outage, care)
-    if (entry) serviceFindings.push(...warnOfUnawaitedServices(care, entry))
+    const evacuation = planEvacuationIfEngineGoesDown(outage, topology, facts)
+    const entry = entries.get(outage.first.id)
+    if (typeof evacuation === 'object') evacuations.set(outage, evacuation)
+    if (entry) serviceFindings.push(...warnOfUnawaitedServices(evacuation, entry))
   }
   const ofGroups = sortOutages(
-    outages.filter(outage => careByOutage.has(outage) || [...outage.members].some(({ group }) => group)),
+    outages.filter(outage => evacuations.has(outage) || [...outage.members].some(({ group }) => group)),
     listAncestors,
   )
   const addNeed = (id: StepId, need: StepId): void => update(id, ({ needs }) => ({ needs: [...needs, need] }))
@@ -109,9 +101,9 @@ export function takeMembersDownOneAtATime(
     )
     for (const { id } of starts) addNeed(first.id, id)
     if (starts.length > 0)
-      update(first.id, ({ run }) => ({ run: [...buildWaitForSilentPeers(outage), ...run] }))
+      update(first.id, ({ run }) => ({ run: [...buildWaitForPeersNeededForQuorum(outage), ...run] }))
   }
-  holdCausesUntilTheirTurn(ofGroups, sorted, listAncestors, addNeed)
+  delayTriggersUntilPeerIsBack(ofGroups, sorted, listAncestors, addNeed)
   // Services cannot be awaited while another node is down too, and a cleanup must not wait for them.
   const canAwaitServices = (outage: Outage): boolean =>
     overlaps.get(outage)?.length === 0 && outage.last !== undefined && !outage.last.cleanup
@@ -119,12 +111,13 @@ export function takeMembersDownOneAtATime(
     const members = [...outage.members]
     const during = dropDuplicates(members.flatMap(({ down = [] }) => down))
     const isAlone = overlaps.get(outage)?.length === 0 && outage.last !== undefined
-    const care = careByOutage.get(outage)
+    const evacuation = evacuations.get(outage)
     const interrupts = dropDuplicates([
-      ...members.map(({ group, livesOn }) =>
-        group ? group.name + (isAlone ? describePace(group, outage) : '') : `what runs on ${livesOn.unit}`,
-      ),
-      ...(care ? listInterruptedServices(care, canAwaitServices(outage)) : []),
+      ...members.map(({ group, livesOn }) => {
+        if (!group) return `what runs on ${livesOn.unit}`
+        return isAlone ? group.name + describeRestartOrder(group, outage) : group.name
+      }),
+      ...(evacuation ? listInterruptedServices(evacuation, canAwaitServices(outage)) : []),
     ])
     for (const { id } of outage.causes)
       update(id, ({ risk }) => ({ during, interrupts, risk: risk === 'none' ? 'interrupts' : risk }))
@@ -137,18 +130,13 @@ export function takeMembersDownOneAtATime(
     const entry = entries.get(first.id)
     const isDrained = entry?.groups.some(({ drain = false }) => drain !== false) === true
     const others = overlaps.get(outage) ?? []
-    const isWrapped = canPassSecretAcrossOutage(outage, entry)
-    const waits = planWaits(
-      outage,
-      others,
-      returned,
-      isWrapped,
-      ({ host }) => !isDrained && !commandHosts.has(host),
-    )
+    const carriesUnlockKey = canRestartCommandCarryUnlockKey(outage, entry)
+    const sendsClients = ({ host }: Check): boolean => !isDrained && !commandHosts.has(host)
+    const waits = planWaits(outage, others, returned, carriesUnlockKey, sendsClients)
     const doubts = entry && outage.mayRun() ? reportDoubtfulPeers(outage, returned, entry) : []
     for (const member of outage.members)
       if (member.isMissed && last && outage.mayRun()) returned.add(identifyMember(member))
-    for (const { withOwnSecret: { wrap } = {} } of isWrapped ? outage.members : [])
+    for (const { withOwnSecret: { wrap } = {} } of carriesUnlockKey ? outage.members : [])
       if (wrap)
         update(first.id, ({ run, undo }) => ({
           run: wrap(run),
@@ -162,19 +150,19 @@ export function takeMembersDownOneAtATime(
     }))
     if (last) update(last.id, step => addReturn(step, outage, waits.after))
     if (!entry) return []
-    const lockedOut = isWrapped ? [] : reportLockedOut(outage, entry).filter(outage.mayRun)
+    const lockedOut = carriesUnlockKey ? [] : reportAutolockWithoutKey(outage, entry).filter(outage.mayRun)
     return [...reportGroupsLeftEmpty(outage, others, ofGroups, entry), ...lockedOut, ...doubts]
   })
-  for (const [outage, care] of careByOutage) {
+  for (const [outage, evacuation] of evacuations) {
     const { first, last } = outage
     if (!last || !canAwaitServices(outage)) continue
-    update(first.id, step => withTasksMovedFirst(step, care, first === last))
-    const next = ofGroups.slice(ofGroups.indexOf(outage) + 1).find(other => careByOutage.has(other))
+    update(first.id, step => withTasksMovedFirst(step, evacuation, first === last))
+    const next = ofGroups.slice(ofGroups.indexOf(outage) + 1).find(other => evacuations.has(other))
     const { follows, precedes, deferred } = placeServicesStep(last, next?.first, [...byId.values()])
     const entry = entries.get(first.id)
-    const excused = deferred && entry && excuseServicesWithVolume(care, entry, deferred)
-    serviceFindings.push(...(excused?.warnings ?? []))
-    const servicesStep = buildServicesStep(last, follows, excused?.care ?? care)
+    const reduced = deferred && entry && skipWaitForServicesWithVolume(evacuation, entry, deferred)
+    serviceFindings.push(...(reduced?.warnings ?? []))
+    const servicesStep = buildServicesStep(last, follows, reduced?.evacuation ?? evacuation)
     for (const { id } of precedes) addNeed(id, servicesStep.id)
     byId.set(servicesStep.id, servicesStep)
   }
@@ -197,11 +185,11 @@ function withPeersAwaited(
 
 const identifyMember = ({ group, host }: Member): string => `${group?.name ?? ''}@${host}`
 
-function describePace(group: NonNullable<Member['group']>, outage: Outage): string {
+function describeRestartOrder(group: NonNullable<Member['group']>, outage: Outage): string {
   if (!group.isSetUpByCustomSteps) return ', one at a time'
-  const peers = listPeersByGroup(outage, []).find(one => one.group.name === group.name)?.all ?? []
-  const { expected } = outage.expectedCluster
-  const isGroupInService = peers.some(peer => peer.isMissed === true || checkHolds(peer.running, expected))
+  const peers = listPeersByGroup(outage).find(one => one.group.name === group.name)?.all ?? []
+  const { facts } = outage.expectedCluster
+  const isGroupInService = peers.some(peer => peer.isMissed === true || checkHolds(peer.running, facts))
   if (!isGroupInService) return ''
   const leader = [...peers, ...outage.members].find(
     member => member.group?.name === group.name && member.isLeader,
@@ -219,35 +207,30 @@ function reportDoubtfulPeers(
   returned: ReadonlySet<string>,
   { path, name }: ExpandedEntry,
 ): readonly Finding[] {
-  return listPeersByGroup(outage, []).flatMap(({ group, all }) => {
+  return listPeersByGroup(outage).flatMap(({ group, all }) => {
     if ([...outage.members].some(member => member.group?.name === group.name && member.isMissed)) return []
     const { doubt } = all.find(peer => peer.doubt && !returned.has(identifyMember(peer))) ?? {}
-    return doubt
-      ? createFinding(
-          'RB1423',
-          path,
-          `'${name}' takes a member of ${group.name} down, but ${doubt.text}`,
-          doubt.help,
-        )
-      : []
+    if (!doubt) return []
+    const message = `'${name}' takes a member of ${group.name} down, but ${doubt.text}`
+    return createFinding('RB1423', path, message, doubt.help)
   })
 }
 
 /** True if the outage begins and ends within a command that outlives it, and whose input is free for a secret. */
-function canPassSecretAcrossOutage({ first, last }: Outage, entry: ExpandedEntry | undefined): boolean {
-  const isSingleStep = first === last
+function canRestartCommandCarryUnlockKey({ first, last }: Outage, entry: ExpandedEntry | undefined): boolean {
+  const stopsAndStartsInOneStep = first === last
   const disruptions = entry?.disruptions?.get(first.id)
-  if (!isSingleStep || !disruptions) return false
-  const takesHostDown = disruptions.some(({ on }) => on === 'host')
-  const isStdinTaken = first.run.some(op => 'exec' in op && op.exec.stdin !== undefined)
-  return !takesHostDown && !isStdinTaken
+  if (!stopsAndStartsInOneStep || !disruptions) return false
+  const wouldRebootLoseKey = disruptions.some(({ on }) => on === 'host')
+  const isStdinFreeForKey = !first.run.some(op => 'exec' in op && op.exec.stdin !== undefined)
+  return isStdinFreeForKey && !wouldRebootLoseKey
 }
 
-function reportLockedOut({ members }: Outage, { path, name }: ExpandedEntry): readonly Finding[] {
-  return [...members].flatMap(({ host, withOwnSecret: unlockWithOwnKey, rejoin: unlockThroughPeer }) => {
-    if (!unlockWithOwnKey || unlockThroughPeer) return []
+function reportAutolockWithoutKey({ members }: Outage, { path, name }: ExpandedEntry): readonly Finding[] {
+  return [...members].flatMap(({ host, withOwnSecret: autolock, rejoin: opsToUnlockWithKeyOfPeer }) => {
+    if (!autolock || opsToUnlockWithKeyOfPeer) return []
     const message = `after '${name}' ${host} would wait for a key that no other host can tell`
-    return createFinding('RB1252', path, message, unlockWithOwnKey.help, host)
+    return createFinding('RB1252', path, message, autolock.help, host)
   })
 }
 
@@ -265,7 +248,7 @@ function forecastFactsAndMembersAfter(
   const expected = new Map(facts)
   updateFactsAsIfChecksPass(expected, certainGoals)
   const members = products.flatMap(product => product.listMembers?.(topology, expected) ?? [])
-  return { expected, membersByHost: groupByKey(members, ({ host }) => host) }
+  return { facts: expected, membersByHost: groupByKey(members, ({ host }) => host) }
 }
 
 /**
@@ -298,7 +281,7 @@ function chainOutages(
 }
 
 /** Lists the groups of an outage, each with its members on other hosts: all of them, and those that stay up. */
-function listPeersByGroup(outage: Outage, concurrentOutages: readonly Outage[]) {
+function listPeersByGroup(outage: Outage, concurrentOutages: readonly Outage[] = []) {
   const affectedGroups = [...outage.members].flatMap(member => member.group ?? [])
   const groupsByName = new Map(affectedGroups.map(group => [group.name, group]))
   const clusterMembers = [...outage.expectedCluster.membersByHost.values()].flat()
@@ -322,13 +305,15 @@ function lacksQuorum({ needs = 0 }: NonNullable<Member['group']>, up: number, ho
  * Waits for the peers that have not answered, if the others alone cannot keep the quorum that their starts bring back.
  * A plan `--without` these peers then leaves the outage undone.
  */
-function buildWaitForSilentPeers(outage: Outage): readonly Op[] {
-  const isSilent = (peer: Member): boolean => !outage.expectedCluster.expected.has(factKey(peer.running))
-  const checks = listPeersByGroup(outage, []).flatMap(({ group, all: peers }) => {
-    const silentPeers = peers.filter(isSilent)
-    const answeringCount = countHosts(peers) - countHosts(silentPeers)
+function buildWaitForPeersNeededForQuorum(outage: Outage): readonly Op[] {
+  const { facts } = outage.expectedCluster
+  const hasAnswered = (peer: Member): boolean => facts.has(factKey(peer.running))
+  const checks = listPeersByGroup(outage).flatMap(({ group, all: peers }) => {
+    const unreachablePeers = peers.filter(peer => !hasAnswered(peer))
+    const reachableCount = countHosts(peers) - countHosts(unreachablePeers)
     const sizeWithOwnHost = countHosts(peers) + 1
-    return lacksQuorum(group, answeringCount, sizeWithOwnHost) ? silentPeers.map(peer => peer.running) : []
+    const areNeeded = lacksQuorum(group, reachableCount, sizeWithOwnHost)
+    return areNeeded ? unreachablePeers.map(peer => peer.running) : []
   })
   return checks.length === 0 ? [] : [{ await: dropDuplicates(checks), withinSeconds: PEERS_SECONDS }]
 }
@@ -342,7 +327,7 @@ function planWaits(
   outage: Outage,
   others: readonly Outage[],
   returned: ReadonlySet<string>,
-  isWrapped: boolean,
+  carriesUnlockKey: boolean,
   sendsClients: (inService: Check) => boolean,
 ): { readonly before: readonly Op[]; readonly after: readonly Op[] } {
   const peers = listPeersByGroup(outage, others)
@@ -350,12 +335,13 @@ function planWaits(
     lacksQuorum(group, countHosts(staying) + 1, countHosts(all) + 1),
   )
   if (isQuorumLost) return { before: [], after: [] }
+  const stayingPeers = peers.flatMap(({ staying }) => staying)
   const comingBack = [
     ...[...outage.members].filter(({ isMissed }) => isMissed),
-    ...peers.flatMap(({ staying }) => staying).filter(peer => returned.has(identifyMember(peer))),
+    ...stayingPeers.filter(peer => returned.has(identifyMember(peer))),
   ]
   const expected = factsAfterChecksPass(
-    outage.expectedCluster.expected,
+    outage.expectedCluster.facts,
     comingBack.flatMap(({ running, up = [] }) => [running, ...up]),
   )
   const downHosts = others.map(({ first }) => first.host).filter(host => host !== outage.first.host)
@@ -367,19 +353,16 @@ function planWaits(
   const members = [...outage.members].filter(({ running }) => checkHolds(running, expected))
   const limit = (fallback: number): number =>
     Math.max(...[...outage.members].map(({ returnSeconds = fallback }) => returnSeconds))
+  const peerChecks = stayingPeers.flatMap(peer => [peer.running, ...listBackChecks(peer)])
+  const runningChecks = members.map(({ running }) => running)
+  const rejoinOps = members.flatMap(({ rejoin = [], withOwnSecret }) =>
+    withOwnSecret && carriesUnlockKey ? [] : rejoin,
+  )
   return {
-    before: waitUntil(
-      peers.flatMap(({ staying }) => staying).flatMap(peer => [peer.running, ...listBackChecks(peer)]),
-      limit(PEERS_SECONDS),
-    ),
+    before: waitUntil(peerChecks, limit(PEERS_SECONDS)),
     after: [
-      ...waitUntil(
-        members.map(({ running }) => running),
-        limit(RETURN_SECONDS),
-      ),
-      ...dropDuplicates(
-        members.flatMap(({ rejoin = [], withOwnSecret }) => (withOwnSecret && isWrapped ? [] : rejoin)),
-      ),
+      ...waitUntil(runningChecks, limit(RETURN_SECONDS)),
+      ...dropDuplicates(rejoinOps),
       ...waitUntil(members.flatMap(listBackChecks), limit(RETURN_SECONDS)),
     ],
   }
@@ -395,7 +378,7 @@ function addReturn(
   const isFirstStep = id === first.id
   const upChecks = [...members].flatMap(({ up = [], isMissed }) => {
     if (isMissed) return up
-    return up.filter(check => !isFirstStep && checkHolds(check, expectedCluster.expected))
+    return up.filter(check => !isFirstStep && checkHolds(check, expectedCluster.facts))
   })
   // The rollback of a restart leaves a stopped unit stopped. A member that the run has made fail must come back, though.
   const units = kind === 'step.service' ? dropDuplicates([...members].map(({ livesOn }) => livesOn.unit)) : []
@@ -420,14 +403,11 @@ function reportGroupsLeftEmpty(
   const earlier = others.filter(other => inOrder.indexOf(other) < inOrder.indexOf(outage))
   return listPeersByGroup(outage, earlier)
     .filter(({ group, all, staying }) => group.needs === undefined && all.length > 0 && staying.length === 0)
-    .map(({ group }) =>
-      createFinding(
-        'RB1251',
-        path,
-        `after '${name}' all of ${group.name} are down at the same time, and no client is served`,
-        "write 'state: restarted', or start the unit again in a later step with the same hosts",
-      ),
-    )
+    .map(({ group }) => {
+      const message = `after '${name}' all of ${group.name} are down at the same time, and no client is served`
+      const help = "write 'state: restarted', or start the unit again in a later step with the same hosts"
+      return createFinding('RB1251', path, message, help)
+    })
 }
 
 function dropDuplicates<Item extends Check | Op | Finding | string>(items: readonly Item[]): readonly Item[] {

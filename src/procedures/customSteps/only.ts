@@ -9,9 +9,8 @@ import type { ExpandedEntry } from './expansion.ts'
 const selectionCache = new WeakMap<Topology, ReadonlySet<StepSpec>>()
 
 function isSelected({ spec }: StepEntry, topology: Topology): boolean {
-  return getOrCompute(selectionCache, topology, () => selectSteps(topology.steps ?? [], topology.only)).has(
-    spec,
-  )
+  const select = () => selectSteps(topology.steps ?? [], topology.only)
+  return getOrCompute(selectionCache, topology, select).has(spec)
 }
 
 export function splitIntoSelectedAndOtherSteps(
@@ -44,9 +43,13 @@ export function isLocationInSelectedSteps(
   if (only === undefined) return true
   if (!only.hosts.includes(host)) return false
   // A problem in a group concerns every step inside the group.
-  const isStepIndex = (_: unknown, i: number): boolean => /^(steps|rescue|always)$/.test(String(path[i - 1]))
-  const stepPath = path.slice(0, path.findLastIndex(isStepIndex) + 1)
-  return listStepEntries(steps).some(
-    entry => isSelected(entry, topology) && stepPath.every((key, i) => key === entry.path[i]),
-  )
+  const stepPath = getPathOfEnclosingStepOrGroup(path)
+  const isAtOrBelowStepPath = (entry: StepEntry) => stepPath.every((key, i) => key === entry.path[i])
+  return listStepEntries(steps).some(entry => isSelected(entry, topology) && isAtOrBelowStepPath(entry))
+}
+
+function getPathOfEnclosingStepOrGroup(path: StepEntry['path']): StepEntry['path'] {
+  const isStepList = (key: unknown) => key === 'steps' || key === 'rescue' || key === 'always'
+  const positionOfLastStepIndex = path.findLastIndex((_, i) => isStepList(path[i - 1]))
+  return path.slice(0, positionOfLastStepIndex + 1)
 }

@@ -1,14 +1,12 @@
 /** Moves the built-in steps that found a group, or change its members, between the custom steps that install and start them. */
 import type { Member } from '../../compile/member.ts'
-import type { Product } from '../../compile/product.ts'
 import { checkHolds } from '../../plan/check.ts'
 import { groupByKey } from '../../plan/collections.ts'
 import type { Facts } from '../../plan/fact.ts'
 import type { Step, StepId } from '../../plan/step.ts'
-import type { Topology } from '../../playbook/topology.ts'
 import type { ExpandedEntry } from './expansion.ts'
 import { startsUnitOf } from './outages.ts'
-import { findReachable } from './place.ts'
+import { findReachable, indexDirectDependents } from './place.ts'
 
 export function moveMembershipStepsBeforeStarts(
   steps: readonly Step[],
@@ -24,15 +22,15 @@ export function moveMembershipStepsBeforeStarts(
   )
 }
 
-/** The openings wait for all that precedes the start of a member that is down. Every member's start waits for them. */
+/** The membership steps wait for all that precedes the start of a member that is down. Every member's start waits for them. */
 function moveMembershipStepsOfGroup(
   steps: readonly Step[],
   expanded: readonly ExpandedEntry[],
   members: readonly Member[],
   facts: Facts,
 ): readonly Step[] {
-  const openings = members[0]?.openingSteps ?? []
-  const [first = '', last = ''] = [openings[0], openings.at(-1)]
+  const membershipSteps = members[0]?.openingSteps ?? []
+  const [first = '', last = ''] = [membershipSteps[0], membershipSteps.at(-1)]
   const needsById = new Map(steps.map(({ id, needs }) => [id, needs]))
   const getNeeds = (id: StepId): readonly StepId[] => needsById.get(id) ?? []
   const listStarts = (member: Member) => listStartsOf(member, expanded).filter(id => needsById.has(id))
@@ -40,14 +38,14 @@ function moveMembershipStepsOfGroup(
   const starts = members.flatMap(listStarts).filter(id => stepsBefore.has(id))
   const down = members.filter(({ up = [] }) => !up.every(check => checkHolds(check, facts)))
   if (starts.length === 0 || down.some(member => listStarts(member).length === 0)) return steps
-  const fromFirstStart = new Set([...starts, ...collectDependentSteps(starts, steps)])
+  const fromFirstStart = new Set([...starts, ...findReachable(starts, indexDirectDependents(steps))])
   const preparations = [...findReachable(down.flatMap(listStarts), getNeeds)]
   const earlier = preparations.filter(id => !fromFirstStart.has(id))
   return steps.map(step => {
     if (step.id === first) return { ...step, needs: earlier }
     if (starts.includes(step.id)) return { ...step, needs: [...step.needs, last] }
-    const followsOpenings = step.needs.includes(last)
-    return followsOpenings ? { ...step, needs: [...new Set([...step.needs, ...getNeeds(first)])] } : step
+    const followsMovedSteps = step.needs.includes(last)
+    return followsMovedSteps ? { ...step, needs: [...new Set([...step.needs, ...getNeeds(first)])] } : step
   })
 }
 
@@ -58,22 +56,15 @@ function listStartsOf(member: Member, expanded: readonly ExpandedEntry[]): reado
   })
 }
 
-function collectDependentSteps(ids: readonly StepId[], steps: readonly Step[]): ReadonlySet<StepId> {
-  const edges = steps.flatMap(({ id, needs }) => needs.map(need => ({ id, need })))
-  const edgesByNeed = groupByKey(edges, ({ need }) => need)
-  return findReachable(ids, need => edgesByNeed.get(need)?.map(({ id }) => id) ?? [])
-}
-
-/** Creates a function that lists the openings for which a step waits. Steps on either side of one find other members up. */
-export function createAwaitedMembershipStepLookup(
+/** Steps on either side of a membership step find other members up. */
+export function createLookupOfEarlierMembershipSteps(
   steps: readonly Step[],
-  topology: Topology,
-  facts: Facts,
-  products: readonly Product[],
+  members: readonly Member[],
 ): (id: StepId) => readonly StepId[] {
-  const serviceProducts = products.filter(product => product.followsCustomSteps)
-  const members = serviceProducts.flatMap(product => product.listMembers?.(topology, facts) ?? [])
-  const membershipSteps = [...new Set(members.flatMap(({ openingSteps = [] }) => openingSteps))]
-  const dependentsByStep = new Map(membershipSteps.map(step => [step, collectDependentSteps([step], steps)]))
-  return id => membershipSteps.filter(step => dependentsByStep.get(step)?.has(id))
+  const membershipSteps = new Set(members.flatMap(({ openingSteps = [] }) => openingSteps))
+  const withLaterSteps = [...membershipSteps].map(membershipStep => ({
+    membershipStep,
+    laterSteps: findReachable([membershipStep], indexDirectDependents(steps)),
+  }))
+  return id => withLaterSteps.filter(({ laterSteps }) => laterSteps.has(id)).map(one => one.membershipStep)
 }

@@ -43,7 +43,7 @@ function findOrphanedMarkers(
 export function reportOrphanedMarkers(topology: Topology, facts: Facts): readonly Finding[] {
   return findOrphanedMarkers(topology, facts).map(({ host, step, run }) => {
     const message = `'${step.replace('@', "' on ")} has been pending since run ${run}, but the playbook no longer has an onChange step of that name there`
-    return { ...createFinding('RB0918', ['steps'], message, 'restart the affected service yourself'), host }
+    return createFinding('RB0918', ['steps'], message, 'restart the affected service yourself', host)
   })
 }
 

@@ -11,7 +11,7 @@ import type { ExpandedEntry } from './expansion.ts'
 
 /** The cluster as a step finds it: after the built-in steps that it waits for. */
 export interface ExpectedCluster {
-  readonly expected: Facts
+  readonly facts: Facts
   readonly membersByHost: ReadonlyMap<HostName, readonly Member[]>
 }
 
@@ -57,7 +57,7 @@ export function findOutages(steps: readonly DisruptingStep[]): readonly Outage[]
       },
       stopped: new Map<string, UnitEffect>(),
     }
-    const { expected, membersByHost } = outage.expectedCluster
+    const { facts: expected, membersByHost } = outage.expectedCluster
     for (const disruption of disruptions)
       for (const member of membersByHost.get(step.host) ?? []) {
         const { unit } = member.livesOn
@@ -110,7 +110,7 @@ function findEffectOnMember(
  * which would otherwise take away the majority that the first of them makes.
  */
 export function listStartsOfStoppedPeers(
-  { first, members, expectedCluster: { expected, membersByHost } }: Outage,
+  { first, members, expectedCluster: { facts: expected, membersByHost } }: Outage,
   steps: readonly DisruptingStep[],
 ): readonly Step[] {
   const groups = [...members].flatMap(member => member.group ?? [])

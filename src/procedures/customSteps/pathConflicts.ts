@@ -47,17 +47,9 @@ function listPathGoals(entry: ExpandedEntry): readonly PathGoal[] {
     goal.flatMap(({ fact, host, args, is: expected }): readonly PathGoal[] => {
       const path = getProperty(args, 'path')
       const tree = getProperty(args, 'tree')
-      return PATH_FACTS.has(fact) && typeof path === 'string'
-        ? [
-            {
-              entry,
-              host,
-              path: path.replace(/(?<=.)\/$/, ''),
-              is: expected,
-              ...(tree !== undefined && { tree }),
-            },
-          ]
-        : []
+      if (!PATH_FACTS.has(fact) || typeof path !== 'string') return []
+      const withoutFinalSlash = path.replace(/(?<=.)\/$/, '')
+      return [{ entry, host, path: withoutFinalSlash, is: expected, ...(tree !== undefined && { tree }) }]
     }),
   )
 }
@@ -99,11 +91,8 @@ function findAttributeConflicts(goals: readonly PathGoal[]): readonly Finding[] 
 
 function findRemovalConflicts(goals: readonly PathGoal[]): readonly Finding[] {
   const keyOf = (host: string, path: string): string => `${host} ${path}`
-  const removals = new Map(
-    goals
-      .filter(({ is: expected }) => expected === null)
-      .map(pathGoal => [keyOf(pathGoal.host, pathGoal.path), pathGoal]),
-  )
+  const removalGoals = goals.filter(({ is: expected }) => expected === null)
+  const removals = new Map(removalGoals.map(goal => [keyOf(goal.host, goal.path), goal]))
   const findings = new Map<ExpandedEntry, Finding>()
   if (removals.size === 0) return []
   for (const { entry, host, path, is: expected } of goals) {

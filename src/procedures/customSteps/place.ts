@@ -52,20 +52,17 @@ export function insertPlaybookSteps(
     const windows = { after: {} as InsertionWindow, before: {} as InsertionWindow }
     const problems = (['after', 'before'] as const).flatMap(key => {
       const anchorName = first.spec[key]
-      const window = anchorName === undefined ? {} : windowOf(key, anchorName)
+      if (anchorName === undefined) return []
+      const window = windowOf(key, anchorName)
       if (window === 'none')
-        return reportOnGroup(
-          'RB0912',
-          key,
-          `this plan has no step '${anchorName ?? ''}', so the step is left out`,
-        )
+        return reportOnGroup('RB0912', key, `this plan has no step '${anchorName}', so the step is left out`)
       if (window !== 'unknown') {
         windows[key] = window
         return []
       }
       const names = [...products.map(({ name }) => name), ...kinds()].sort()
       const help = `products and kinds of steps here: ${names.join(', ')}`
-      return reportOnGroup('RB0910', key, `nothing here is called '${anchorName ?? ''}'`, help)
+      return reportOnGroup('RB0910', key, `nothing here is called '${anchorName}'`, help)
     })
     findings.push(...problems)
     if (problems.length > 0) continue
@@ -112,7 +109,7 @@ function findNeighbourStepsForInsertion(
   return later === undefined ? {} : { before: idsOf(later.steps) }
 }
 
-function idsOf(steps: readonly Step[]): readonly StepId[] {
+export function idsOf(steps: readonly Step[]): readonly StepId[] {
   return steps.map(step => step.id)
 }
 
@@ -127,22 +124,15 @@ function insertGroup(
   before: readonly StepId[] | undefined,
 ): void {
   const group = expanded.filter(({ steps }) => steps.length > 0)
-  const last = group.at(-1)
-  if (last === undefined) return
-  const entry =
-    after !== undefined
-      ? graph.lastOf(after)
-      : before !== undefined
-        ? graph.dependenciesOfFirst(before)
-        : graph.finalSteps()
-  const dependents =
-    before !== undefined ? graph.firstOf(before) : after !== undefined ? graph.firstDependentsOf(after) : []
+  const lastEntry = group.at(-1)
+  if (lastEntry === undefined) return
+  const { dependencies, dependents } = graph.neighboursOfGap(after, before)
   /** The most recently inserted step on each host. */
   let previous = new Map<HostName, Step>()
   for (const stage of mergeLoopIterationsIntoOneEntry(group)) {
     const hosts = new Set(stage.steps.map(({ host }) => host))
     const sameHosts = isSameHostList([...hosts], [...previous.keys()])
-    const predecessors = previous.size === 0 ? entry : idsOf([...previous.values()])
+    const predecessors = previous.size === 0 ? dependencies : idsOf([...previous.values()])
     const needs = sameHosts
       ? []
       : graph.joinWithBarrierIfMany(predecessors, hosts.size, () =>
@@ -158,7 +148,7 @@ function insertGroup(
   }
   const exits = idsOf([...previous.values()])
   const needs = graph.joinWithBarrierIfMany(exits, dependents.length, () =>
-    createBarrierStep('after', last, exits),
+    createBarrierStep('after', lastEntry, exits),
   )
   for (const dependent of dependents) graph.addDependencies(dependent, needs)
 }
@@ -217,6 +207,13 @@ class StepGraph {
     this.add(barrierStep)
     return [barrierStep.id]
   }
+  /** Returns the steps that an insertion between `after` and `before` waits for, and those that wait for it. */
+  neighboursOfGap(after: readonly StepId[] | undefined, before: readonly StepId[] | undefined) {
+    if (after && before) return { dependencies: this.lastOf(after), dependents: this.firstOf(before) }
+    if (after) return { dependencies: this.lastOf(after), dependents: this.firstDependentsOf(after) }
+    if (before) return { dependencies: this.dependenciesOfFirst(before), dependents: this.firstOf(before) }
+    return { dependencies: this.finalSteps(), dependents: [] }
+  }
   finalSteps(): readonly StepId[] {
     const needed = new Set(this.steps().flatMap(step => step.needs))
     return [...this.#steps.keys()].filter(id => !needed.has(id))
@@ -259,11 +256,15 @@ class StepGraph {
     return findReachable(ids, id => this.#steps.get(id)?.needs ?? [])
   }
   #transitiveDependents(ids: readonly StepId[]): ReadonlySet<StepId> {
-    const dependents = new Map<StepId, StepId[]>()
-    for (const { id, needs } of this.#steps.values())
-      for (const need of needs) getOrCompute(dependents, need, () => []).push(id)
-    return findReachable(ids, id => dependents.get(id) ?? [])
+    return findReachable(ids, indexDirectDependents(this.#steps.values()))
   }
+}
+
+export function indexDirectDependents(steps: Iterable<Step>): (id: StepId) => readonly StepId[] {
+  const dependents = new Map<StepId, StepId[]>()
+  for (const { id, needs } of steps)
+    for (const need of needs) getOrCompute(dependents, need, () => []).push(id)
+  return id => dependents.get(id) ?? []
 }
 
 export function findReachable(

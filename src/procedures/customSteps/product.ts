@@ -6,6 +6,7 @@
  * 4. `rules.ts` reports errors in the playbook, and `caveats.ts` what the kinds forecast on the hosts.
  */
 import { buildProductSteps } from '../../compile/compile.ts'
+import { emptyProduct } from '../../compile/idle.ts'
 import type { Product, ProductSteps } from '../../compile/product.ts'
 import { type Finding, means } from '../../findings/finding.ts'
 import type { Facts } from '../../plan/fact.ts'
@@ -16,7 +17,7 @@ import type { RankHosts } from './batches.ts'
 import { listCaveatQueries, reportCaveats } from './caveats.ts'
 import { decidedFact, listQueriesNeededToBuildSteps, expandSteps } from './expand.ts'
 import { linkRuntimeFacts } from './knownAfter.ts'
-import { allowStartByPackage } from './newUnits.ts'
+import { markStartOfNewUnitAsMaybeNeeded } from './newUnits.ts'
 import { takeMembersDownOneAtATime } from './oneAtATime.ts'
 import { moveMembershipStepsBeforeStarts } from './openings.ts'
 import {
@@ -35,6 +36,7 @@ export function createPlaybookStepsProduct(products: readonly Product[]): Produc
   const placeSteps = (topology: Topology, facts: Facts): GuardedPlacement =>
     insertUserStepsAmongBuiltInSteps(topology, facts, buildProductSteps(topology, products, facts), products)
   return {
+    ...emptyProduct,
     name: 'steps',
     wanted: topology => (topology.steps ?? []).length > 0,
     facts: [...playbookStepFacts, decidedFact],
@@ -44,10 +46,6 @@ export function createPlaybookStepsProduct(products: readonly Product[]): Produc
       ...listCaveatQueries(topology),
       ...listOutageQueries(topology, expandSteps(topology, facts).selectedEntries),
     ],
-    planners: { converge: () => [] },
-    quorums: () => [],
-    healthy: () => [],
-    status: () => [],
     rules: topology => [
       ...validatePlaybookSteps(topology),
       ...(hasStepTools() ? checkStepOrder(topology, placeSteps) : []),
@@ -62,17 +60,13 @@ export function createPlaybookStepsProduct(products: readonly Product[]): Produc
       ]
     },
     kinds: playbookStepKindDocs,
-    place: ({ topology, facts }, stepsByProduct) => [
-      ...insertUserStepsAmongBuiltInSteps(
-        topology,
-        facts,
-        stepsByProduct.filter(({ name }) => name !== 'steps'),
-        products,
-      ).steps,
+    place({ topology, facts }, stepsByProduct) {
+      const builtIn = stepsByProduct.filter(({ name }) => name !== 'steps')
+      const { steps } = insertUserStepsAmongBuiltInSteps(topology, facts, builtIn, products)
       // Add steps that discard pending `onChange` actions whose step was removed from the playbook.
       // Do not do so with `--only`, because a step that was merely not selected would look removed.
-      ...(topology.only === undefined ? buildMarkerCleanupSteps(topology, facts) : []),
-    ],
+      return topology.only === undefined ? [...steps, ...buildMarkerCleanupSteps(topology, facts)] : steps
+    },
     listUnselectedHandlers,
   }
 }
@@ -92,11 +86,11 @@ function insertUserStepsAmongBuiltInSteps(
   )
   const rank: RankHosts = hosts => rankMembers(members.filter(({ host }) => hosts.includes(host)))
   const { steps, findings } = insertPlaybookSteps(stepsByProduct, expanded, listStepKinds, rank)
-  const opened = moveMembershipStepsBeforeStarts(steps, expanded, members, facts)
-  const linked = linkRuntimeFacts(opened, expanded, stepsByProduct, topology, listStepKinds)
-  const guarded = takeMembersDownOneAtATime(linked.steps, expanded, topology, facts, products)
+  const reordered = moveMembershipStepsBeforeStarts(steps, expanded, members, facts)
+  const linked = linkRuntimeFacts(reordered, expanded, stepsByProduct, topology, listStepKinds)
+  const guarded = takeMembersDownOneAtATime(linked.steps, expanded, topology, facts, products, members)
   return {
-    steps: guarded.steps.map(step => allowStartByPackage(step, topology, facts)),
+    steps: guarded.steps.map(step => markStartOfNewUnitAsMaybeNeeded(step, topology, facts)),
     findings: [...findings, ...linked.findings],
     outages: guarded.findings,
   }

@@ -166,14 +166,10 @@ function checkVariableNames({ vars = {}, hostVars = {}, facts = {} }: Topology):
   return sections.flatMap(([path, values]) => {
     const noun = path[0] === 'facts' ? 'fact' : 'variable'
     const invalidNames = Object.keys(values).filter(name => !/^[A-Za-z_][A-Za-z0-9_]*$/.test(name))
-    return invalidNames.map(name =>
-      createFinding(
-        'RB0907',
-        [...path, name],
-        `'${name}' cannot be the name of a ${noun}`,
-        'letters, digits and _',
-      ),
-    )
+    return invalidNames.map(name => {
+      const message = `'${name}' cannot be the name of a ${noun}`
+      return createFinding('RB0907', [...path, name], message, 'letters, digits and _')
+    })
   })
 }
 
@@ -213,7 +209,7 @@ export function checkStepsAgainstFacts(topology: Topology, facts: Facts): readon
       const help = chosen.includes(asked)
         ? (advice ?? `see that ${asked} answers, then plan again`)
         : `--only leaves ${asked} out, which has to answer: name it too`
-      return { ...createFinding('RB0909', path, `${why}, and it did not say`, help), host }
+      return createFinding('RB0909', path, `${why}, and it did not say`, help, host)
     })
   return [
     ...errors.filter(finding => !staticErrors.has(findingKey(finding))),
@@ -251,7 +247,7 @@ function checkUnitCanBeEnabled(
       ? ['it has no unit file of its own', "write one for it; 'enabled: false' would disable it at boot"]
       : ['other units start it', "write 'enabled: false'"]
   const message = `${unit} is ${unitFileState} on ${host}: it cannot be enabled, ${reason}`
-  return [{ ...createFinding('RB0915', [...path, 'service'], message, help), host }]
+  return [createFinding('RB0915', [...path, 'service'], message, help, host)]
 }
 
 function isUnitFileWritten(unit: string, host: string, expanded: readonly ExpandedEntry[]): boolean {
@@ -313,9 +309,8 @@ function rejectStepOnlyKeysOnGroup(group: StepSpec, path: KeyPath): readonly Fin
   const misplacedKey = listActions(group)[0]?.kind ?? stepOnlyKey
   if (misplacedKey === undefined) return []
   const message = `'${group.name}' is a group of steps, so it cannot have '${misplacedKey}'`
-  return [
-    createFinding('RB0901', [...path, misplacedKey], message, `write '${misplacedKey}' on one of its steps`),
-  ]
+  const help = `write '${misplacedKey}' on one of its steps`
+  return [createFinding('RB0901', [...path, misplacedKey], message, help)]
 }
 
 function validateStepShape(spec: StepSpec, path: KeyPath): readonly Finding[] {
@@ -371,13 +366,10 @@ function typeCheckStep(
   if (when !== undefined) {
     const keyPath = [...path, 'when']
     check(keyPath, () => {
-      if (when.includes('${{'))
-        throw new StepError(
-          'RB0904',
-          keyPath,
-          "'when' is an expression as it is, without ${{ }}",
-          'delete ${{ and }}',
-        )
+      if (when.includes('${{')) {
+        const message = "'when' is an expression as it is, without ${{ }}"
+        throw new StepError('RB0904', keyPath, message, 'delete ${{ and }}')
+      }
       const type = language.typeOf(when)
       if (type !== 'bool' && type !== 'dyn')
         throw new StepError('RB0904', keyPath, `'${when}' is no condition but gives ${type}`)

@@ -1,7 +1,6 @@
 /** Finds the custom steps that take a swarm node down, and places the wait for its services among the steps that follow. */
 import { createFinding, type Finding } from '../../findings/finding.ts'
 import { NO_UNDO, stepDefaults } from '../../os/steps.ts'
-import { groupByKey } from '../../plan/collections.ts'
 import type { Facts } from '../../plan/fact.ts'
 import type { FactRef, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
@@ -14,7 +13,7 @@ import {
 } from '../apply/stacks/serviceCare.ts'
 import type { ExpandedEntry } from './expansion.ts'
 import { listHostsThatMayGoDown, type Outage } from './outages.ts'
-import { findReachable } from './place.ts'
+import { findReachable, idsOf, indexDirectDependents } from './place.ts'
 
 /** The kinds of steps that can bring back what a reboot takes from a volume, such as its disk. */
 const REVIVING_KINDS = new Set(['step.command', 'step.mount', 'step.service'])
@@ -25,21 +24,21 @@ export function listOutageQueries(topology: Topology, entries: readonly Expanded
   return listHostsThatMayGoDown(entries, listEngineMembers(topology, new Map())).size > 0 ? queries : []
 }
 
-export function planOutageCare(outage: Outage, topology: Topology, facts: Facts) {
-  if (![...outage.members].some(({ livesOn }) => livesOn === ENGINE)) return undefined
-  return planServiceCare(outage.first.host, topology, facts, () =>
-    outage.mayRun() ? outage.expectedCluster.expected : undefined,
-  )
+export function planEvacuationIfEngineGoesDown(outage: Outage, topology: Topology, facts: Facts) {
+  const takesDockerEngineDown = [...outage.members].some(({ livesOn }) => livesOn === ENGINE)
+  if (!takesDockerEngineDown) return undefined
+  const forecastFactsIfOutageHappens = () => (outage.mayRun() ? outage.expectedCluster.facts : undefined)
+  return planServiceCare(outage.first.host, topology, facts, forecastFactsIfOutageHappens)
 }
 
 export function warnOfUnawaitedServices(
-  care: ServiceCare | 'unknown' | undefined,
+  evacuation: ServiceCare | 'unknown' | undefined,
   { path, name }: ExpandedEntry,
 ): readonly Finding[] {
   const messages =
-    care === 'unknown'
+    evacuation === 'unknown'
       ? [`no manager has told which services run, so '${name}' neither moves nor awaits any`]
-      : (care?.broken ?? []).map(
+      : (evacuation?.broken ?? []).map(
           one => `service ${one.name} ${one.problem} already, so '${name}' does not wait for it`,
         )
   return messages.map(message => createFinding('RB1253', path, message))
@@ -53,13 +52,8 @@ export function warnOfUnawaitedServices(
  */
 export function placeServicesStep(last: Step, next: Step | undefined, steps: readonly Step[]) {
   const byId = new Map(steps.map(step => [step.id, step]))
-  const edges = steps.flatMap(({ id, needs }) => needs.map(need => ({ id, need })))
-  const edgesByNeed = groupByKey(edges, ({ need }) => need)
-  const findDescendants = (from: readonly Step[]) =>
-    findReachable(
-      from.map(({ id }) => id),
-      need => (edgesByNeed.get(need) ?? []).map(({ id }) => id),
-    )
+  const listDependents = indexDirectDependents(steps)
+  const findDescendants = (from: readonly Step[]) => findReachable(idsOf(from), listDependents)
   const afterLast = findDescendants([last])
   const beforeNext = findReachable(next ? [next.id] : [], id => byId.get(id)?.needs ?? [])
   const preparesNext = ({ id, host }: Step) => host === next?.host && host !== last.host && beforeNext.has(id)
@@ -75,28 +69,28 @@ export function placeServicesStep(last: Step, next: Step | undefined, steps: rea
   return { follows, precedes, deferred }
 }
 
-/** Leaves the node's services with a volume out of the wait, since they might wait for `deferred` in vain. */
-export function excuseServicesWithVolume(care: ServiceCare, restart: ExpandedEntry, deferred: Step) {
-  const { broken } = care.args
-  const withVolume = care.stopping.filter(({ hasVolume, placement }) => hasVolume && !placement.Mode.Global)
+/** The node's services with a volume might wait for `laterStep` in vain. */
+export function skipWaitForServicesWithVolume(
+  evacuation: ServiceCare,
+  restart: ExpandedEntry,
+  laterStep: Step,
+) {
+  const { stopping, args } = evacuation
+  const withVolume = stopping.filter(({ hasVolume, placement }) => hasVolume && !placement.Mode.Global)
   const names = withVolume.map(({ name }) => name)
-  const warn = (name: string): Finding =>
-    createFinding(
-      'RB1253',
-      restart.path,
-      `service ${name} may need '${deferred.title}', which follows the last node's turn, so '${restart.name}' does not wait for the service`,
-      'to have it awaited, put both steps into a group with `atOnce: 1`',
-    )
-  return {
-    care: { ...care, args: { ...care.args, broken: [...broken, ...names] } },
-    warnings: names.map(warn),
-  }
+  const warnings = names.map(name => {
+    const message = `service ${name} may need '${laterStep.title}', which follows the last node's turn, so '${restart.name}' does not wait for the service`
+    const help = 'to have it awaited, put both steps into a group with `atOnce: 1`'
+    return createFinding('RB1253', restart.path, message, help)
+  })
+  const servicesNotAwaited = [...args.broken, ...names]
+  return { evacuation: { ...evacuation, args: { ...args, broken: servicesNotAwaited } }, warnings }
 }
 
 /** Builds the step after an outage. It is a step of its own, since a resume passes over a reboot that has happened. */
-export function buildServicesStep(last: Step, follows: readonly Step[], care: ServiceCare): Step {
+export function buildServicesStep(last: Step, follows: readonly Step[], evacuation: ServiceCare): Step {
   const { id, host, section, mayFail } = last
-  const { query, bringBack } = buildCareOps(care)
+  const { query, bringBack } = buildCareOps(evacuation)
   // The step is no part of a group whose cleanup comes before it.
   const within = last.within?.filter(group => !follows.some(({ cleanup }) => cleanup?.group === group)) ?? []
   return {
@@ -106,7 +100,7 @@ export function buildServicesStep(last: Step, follows: readonly Step[], care: Se
     title: `Wait for the swarm's services on ${host}`,
     section,
     host,
-    needs: [id, ...follows.map(step => step.id)],
+    needs: [id, ...idsOf(follows)],
     ...(mayFail && { mayFail }),
     ...(within.length > 0 && { within }),
     goal: [{ ...query, is: { short: [], constrained: [] } }],

@@ -39,7 +39,7 @@ export function sortOutages(outages: readonly Outage[], listAncestors: ListAnces
 }
 
 /** Makes the steps that make a member's restart due wait until the member before it is back. */
-export function holdCausesUntilTheirTurn(
+export function delayTriggersUntilPeerIsBack(
   outages: readonly Outage[],
   steps: readonly Step[],
   listAncestors: ListAncestors,
@@ -52,14 +52,12 @@ export function holdCausesUntilTheirTurn(
     const causes = steps.filter(
       step => step.host === host && step.leaves?.some(left => markers.has(factKey(left))),
     )
+    const earlierOnOtherHosts = outages.slice(0, i).filter(({ first }) => first.host !== host)
+    const earlierEnds = earlierOnOtherHosts.flatMap(({ last }) => last?.id ?? [])
     for (const cause of causes) {
-      const { last } =
-        outages
-          .slice(0, i)
-          .findLast(
-            other => other.first.host !== host && other.last && !listAncestors(other.last.id).has(cause.id),
-          ) ?? {}
-      if (last && !listAncestors(cause.id).has(last.id)) addNeed(cause.id, last.id)
+      const previousEnd = earlierEnds.findLast(id => !listAncestors(id).has(cause.id))
+      if (previousEnd !== undefined && !listAncestors(cause.id).has(previousEnd))
+        addNeed(cause.id, previousEnd)
     }
   }
 }

@@ -10,18 +10,12 @@ export function listUnselectedHandlers(topology: Topology, facts: Facts): readon
   const runIdByMarker = new Map(
     listPendingHandlerQueries(topology).flatMap(query => Object.entries(lookUpAnswer(query, facts) ?? {})),
   )
-  return expandSteps(topology, facts).unselectedEntries.flatMap(entry =>
-    entry.spec.onChange === undefined
-      ? []
-      : entry.steps.map(({ host }) => {
-          const markerName = buildPendingHandlerMarkerName(entry, entry.slug, host, topology.name)
-          const triggeringRun = runIdByMarker.get(markerName.slice(topology.name.length + 1))
-          return {
-            owed: markerName,
-            name: entry.name,
-            host,
-            ...(triggeringRun !== undefined && { since: triggeringRun }),
-          }
-        }),
+  const handlers = expandSteps(topology, facts).unselectedEntries.filter(({ spec }) => spec.onChange)
+  return handlers.flatMap(entry =>
+    entry.steps.map(({ host }) => {
+      const markerName = buildPendingHandlerMarkerName(entry, entry.slug, host, topology.name)
+      const since = runIdByMarker.get(markerName.slice(topology.name.length + 1))
+      return { owed: markerName, name: entry.name, host, ...(since !== undefined && { since }) }
+    }),
   )
 }

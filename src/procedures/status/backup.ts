@@ -24,8 +24,7 @@ export function buildBackupStatusRows(topology: Topology, facts: Facts): readonl
   const flaws = listBackupFlaws(topology, facts).map(({ text }) => text)
   if (flaws.length > 0) return [{ item: 'backup', state: 'degraded', detail: flaws.join('; ') }]
   if (rating === 'fresh') return [{ item: 'backup', state: 'ok', detail: summary }]
-  const state = rating === 'unknown' ? 'unknown' : 'degraded'
-  return [{ item: 'backup', state, detail: summary }]
+  return [{ item: 'backup', state: rating === 'unknown' ? 'unknown' : 'degraded', detail: summary }]
 }
 
 export function listBackupProblems(topology: Topology, facts: Facts): readonly Problem[] {

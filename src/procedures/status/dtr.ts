@@ -1,7 +1,7 @@
 import type { StatusRow } from '../../compile/product.ts'
 import { readDtrMembership } from '../../diagnosis/dtrMembers.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
-import type { Topology } from '../../playbook/topology.ts'
+import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
 import { isMemberHealthy, MAX_REPORT_AGE_SECONDS } from '../../products/dtr/clusterStatus.ts'
 import { listRequiredContainers, type ReplicaContainers } from '../../products/dtr/containers.ts'
 import {
@@ -18,41 +18,40 @@ import {
 export function dtrStatus(topology: Topology, facts: Facts): readonly StatusRow[] {
   const dtrTopology = asDtrTopology(topology)
   if (!dtrTopology) return []
-  const rows: StatusRow[] = dtrTopology.dtr.replicas.map((replica): StatusRow => {
-    const row = { item: `DTR replica ${replica.id}`, host: replica.host }
-    const onHost = lookUpAnswer(dtrReplicaQuery(replica), facts)
-    if (onHost === undefined) return { ...row, state: 'unknown', detail: 'could not tell' }
-    if (onHost === null) return { ...row, state: 'absent', detail: 'not installed' }
-    const containers = onHost[replica.id]
-    if (!containers) return { ...row, state: 'absent', detail: 'another replica is on this host' }
-    const { version } = containers
-    if (!containers.running)
-      return { ...row, state: 'degraded', detail: `${version}: ${describeRunningContainers(containers)}` }
-    const ping = lookUpAnswer(dtrPingQuery(replica), facts)
-    if (ping === undefined)
-      return { ...row, state: 'unknown', detail: `${version}: its /_ping endpoint could not be queried` }
-    if (ping?.code === 200)
-      return {
-        ...row,
-        state: 'ok',
-        detail: version + describeHealthReportAge(dtrTopology, replica.id, facts),
-      }
-    const answer = ping ? `${ping.code} ${ping.error}`.trimEnd() : 'refused'
-    return { ...row, state: 'degraded', detail: `${version}: _ping ${answer}` }
-  })
-  const contactReplica = chooseContactReplica(dtrTopology, facts)
-  rows.push(...buildCertificateStatusRows(dtrTopology, facts))
-  const cluster = lookUpAnswer(dtrClusterQuery(dtrTopology, contactReplica), facts)
-  const row = { item: 'DTR database' }
+  return [
+    ...dtrTopology.dtr.replicas.map(replica => buildReplicaStatusRow(dtrTopology, replica, facts)),
+    ...buildCertificateStatusRows(dtrTopology, facts),
+    buildDatabaseStatusRow(dtrTopology, facts),
+  ]
+}
+
+function buildReplicaStatusRow(dtrTopology: DtrTopology, replica: ReplicaSpec, facts: Facts): StatusRow {
+  const row = { item: `DTR replica ${replica.id}`, host: replica.host }
+  const onHost = lookUpAnswer(dtrReplicaQuery(replica), facts)
+  if (onHost === undefined) return { ...row, state: 'unknown', detail: 'could not tell' }
+  if (onHost === null) return { ...row, state: 'absent', detail: 'not installed' }
+  const containers = onHost[replica.id]
+  if (!containers) return { ...row, state: 'absent', detail: 'another replica is on this host' }
+  const { version } = containers
+  if (!containers.running)
+    return { ...row, state: 'degraded', detail: `${version}: ${describeRunningContainers(containers)}` }
+  const ping = lookUpAnswer(dtrPingQuery(replica), facts)
+  if (ping === undefined)
+    return { ...row, state: 'unknown', detail: `${version}: its /_ping endpoint could not be queried` }
+  if (ping?.code === 200)
+    return { ...row, state: 'ok', detail: version + describeHealthReportAge(dtrTopology, replica.id, facts) }
+  const answer = ping ? `${ping.code} ${ping.error}`.trimEnd() : 'refused'
+  return { ...row, state: 'degraded', detail: `${version}: _ping ${answer}` }
+}
+
+function buildDatabaseStatusRow(dtrTopology: DtrTopology, facts: Facts): StatusRow {
+  const item = 'DTR database'
+  const cluster = lookUpAnswer(dtrClusterQuery(dtrTopology, chooseContactReplica(dtrTopology, facts)), facts)
   if (readDtrMembership(dtrTopology, facts).database === 'no-login')
-    return [
-      ...rows,
-      { ...row, state: 'degraded', detail: 'has its quorum; logins fail, so members cannot be listed' },
-    ]
-  if (cluster === undefined) return [...rows, { ...row, state: 'unknown', detail: 'could not tell' }]
-  if (cluster === null) return [...rows, { ...row, state: 'absent', detail: 'no replica answers' }]
-  if (cluster.code !== undefined)
-    return [...rows, { ...row, state: 'degraded', detail: `answers ${cluster.code}` }]
+    return { item, state: 'degraded', detail: 'has its quorum; logins fail, so members cannot be listed' }
+  if (cluster === undefined) return { item, state: 'unknown', detail: 'could not tell' }
+  if (cluster === null) return { item, state: 'absent', detail: 'no replica answers' }
+  if (cluster.code !== undefined) return { item, state: 'degraded', detail: `answers ${cluster.code}` }
   const withoutCopies = cluster.ids.filter(id => cluster.members[id]?.copies === false)
   const notes = [
     ...(withoutCopies.length > 0 ? [`tables without a copy on ${withoutCopies.join(', ')}`] : []),
@@ -67,7 +66,7 @@ export function dtrStatus(topology: Topology, facts: Facts): readonly StatusRow[
   const healthy = cluster.healthy - unconfirmed.length
   const detail = [`${healthy} of ${cluster.count} members healthy`, ...notes].join('; ')
   const isWell = cluster.whole && !cluster.even && unconfirmed.length === 0
-  return [...rows, { ...row, state: isWell ? 'ok' : 'degraded', detail }]
+  return { item, state: isWell ? 'ok' : 'degraded', detail }
 }
 
 function describeRunningContainers({ version, containers, up, half }: ReplicaContainers): string {

@@ -15,7 +15,7 @@ import { countMembers, hasLeader, NOT_INSTALLED } from './swarmEndpoint.ts'
 
 export const NO_REQUEST_WORKS: Service = { state: 'down', detail: 'pulls and pushes fail' }
 
-export function offerRegistry(address: string, judge: ClientEndpoint['judge']): ClientEndpoint {
+export function buildRegistryClientEndpoint(address: string, judge: ClientEndpoint['judge']): ClientEndpoint {
   const name = address.startsWith('registry') ? address : `registry ${address}`
   return { name, use: `pull or push at ${address}`, testClients: ['pull', 'push'], judge }
 }
@@ -33,11 +33,11 @@ export function listDtrEndpoints(topology: Topology): readonly ClientEndpoint[] 
     if (isDtrGone(membership, facts)) return NOT_INSTALLED
     return {
       ...(judgeByClientTest(topology, facts, membership, name) ??
-        judgeByParts(dtrTopology, facts, membership)),
+        inferFromReplicas(dtrTopology, facts, membership)),
       ...countMembers('replica', getDtrQuorums(topology, facts), facts),
     }
   }
-  return [offerRegistry(name, judge)]
+  return [buildRegistryClientEndpoint(name, judge)]
 }
 
 function judgeByClientTest(
@@ -54,14 +54,12 @@ function judgeByClientTest(
   if (explainClientPushFailure(topology, facts) !== undefined) return describeRefusedPushes(name)
   if (test.push !== undefined) return { state: 'served', detail: 'pulls and pushes work' }
   if (test.pulled === 'whole') return { state: 'served', detail: 'pulls work' }
-  return {
-    state: 'served',
-    detail: `logins work${hasOrWillGetLicense({ topology, facts }) ? '' : '; no licence'}`,
-  }
+  const licenseNote = hasOrWillGetLicense({ topology, facts }) ? '' : '; no licence'
+  return { state: 'served', detail: `logins work${licenseNote}` }
 }
 
 /** Infers from the replicas and the balancers what clients get, where no host could try it. */
-function judgeByParts({ topology, dtr }: DtrTopology, facts: Facts, membership: DtrMembership): Service {
+function inferFromReplicas({ topology, dtr }: DtrTopology, facts: Facts, membership: DtrMembership): Service {
   const isHealthy = (replica: ReplicaSpec): boolean | undefined => {
     const ping = lookUpAnswer(dtrPingQuery(replica), facts)
     if (['none', 'stopped'].includes(diagnoseHost(facts, replica.host).engine) || ping === null) return false
@@ -104,36 +102,31 @@ export function listDtrProblems(topology: Topology, facts: Facts): readonly Prob
   const dtrTopology = asDtrTopology(topology)
   if (!dtrTopology) return []
   const membership = readDtrMembership(dtrTopology, facts)
-  const { members, installed, leftovers, unreadableHosts } = membership
+  const { members, installed, leftovers, unreadableHosts, failingManagers } = membership
   const { verdict, hasEvenReplicaCount } = diagnoseRegistry(membership)
   const { replicas } = dtrTopology.dtr
   const blame = (hosts: readonly { readonly host: string }[], text: string): readonly Problem[] =>
     hosts.map(({ host }) => ({ host, text }))
-  const { failingManagers } = membership
   const failing =
     failingManagers.length === 0 ? '' : `, which is not healthy on ${failingManagers.join(', ')}`
-  const ofWhole = {
+  const clusterProblems = {
     'DTR has no quorum': verdict === 'lost',
     [`DTR cannot check logins with UCP${failing}`]: verdict === 'no-login',
     'the number of DTR replicas is even': hasEvenReplicaCount,
   }
   const lacksReplica = ({ host }: ReplicaSpec): boolean =>
     !unreadableHosts.includes(host) && !installed.some(replica => replica.host === host)
+  const stoppedReplicas = installed.filter(({ running }) => !running)
+  const silentReplicas = replicas.filter(replica => lookUpAnswer(dtrPingQuery(replica), facts)?.code === 0)
   return [
     ...blame(findReplicasWithStorageErrors(topology, facts), 'DTR cannot reach its storage'),
     ...members.flatMap(({ id, host = id, state }) =>
       state === 'healthy' ? [] : { host, text: MEMBER_PROBLEMS[state] },
     ),
     ...blame(leftovers, 'has leftovers of a replica that DTR does not list'),
-    ...blame(
-      installed.filter(({ running }) => !running),
-      MEMBER_PROBLEMS.stopped,
-    ),
+    ...blame(stoppedReplicas, MEMBER_PROBLEMS.stopped),
     ...blame(replicas.filter(lacksReplica), 'no DTR replica'),
-    ...blame(
-      replicas.filter(replica => lookUpAnswer(dtrPingQuery(replica), facts)?.code === 0),
-      "DTR's health request gets no answer",
-    ),
-    ...Object.entries(ofWhole).flatMap(([text, isSo]) => (isSo ? { text } : [])),
+    ...blame(silentReplicas, "DTR's health request gets no answer"),
+    ...Object.entries(clusterProblems).flatMap(([text, isSo]) => (isSo ? { text } : [])),
   ]
 }

@@ -38,16 +38,10 @@ export function assessDtrHealth(topology: Topology, facts: Facts): ProductHealth
   const membership = readDtrMembership(dtrTopology, facts)
   const diagnosis = diagnoseRegistry(membership)
   const { verdict, hasEvenReplicaCount, leftoverIds } = diagnosis
-  const versions = [
-    ...new Set(membership.members.map(member => member.version).filter(version => version !== '')),
-  ]
-  const knownVersions =
-    versions.length > 0 ? versions : membership.version === undefined ? [] : [membership.version]
-  const common = {
-    product: 'DTR',
-    versions: knownVersions.sort(compareVersions),
-    wanted: dtrTopology.dtr.version,
-  }
+  const memberVersions = membership.members.map(({ version }) => version).filter(version => version !== '')
+  const fallbackVersions = membership.version === undefined ? [] : [membership.version]
+  const versions = memberVersions.length > 0 ? [...new Set(memberVersions)] : fallbackVersions
+  const common = { product: 'DTR', versions: versions.sort(compareVersions), wanted: dtrTopology.dtr.version }
   const isUnread = verdict === 'none' && membership.unreadableHosts.length > 0
   if (isUnread || checkClockSkew(dtrTopology, membership, facts).length > 0)
     return { ...common, state: 'unknown', verdict: [VERDICT_LABELS.unknown] }
@@ -55,23 +49,15 @@ export function assessDtrHealth(topology: Topology, facts: Facts): ProductHealth
     explainClientPullFailure(topology, facts) ??
     explainBrokenImages(topology, facts) ??
     explainClientPushFailure(topology, facts)
+  const allows = ALLOWED_OPERATIONS[verdict]
   if (verdict === 'healthy' && (failure !== undefined || isFrontOpen(topology, facts, 'dtr') === false))
-    return {
-      ...common,
-      state: 'degraded',
-      verdict: [VERDICT_LABELS.degraded],
-      allows: ALLOWED_OPERATIONS[verdict],
-    }
-  return {
-    ...common,
-    state: toHealthState(diagnosis),
-    verdict: [
-      VERDICT_LABELS[verdict],
-      ...(leftoverIds.length > 0 ? ['stray'] : []),
-      ...(hasEvenReplicaCount ? ['even'] : []),
-    ],
-    allows: ALLOWED_OPERATIONS[verdict],
-  }
+    return { ...common, state: 'degraded', verdict: [VERDICT_LABELS.degraded], allows }
+  const labels = [
+    VERDICT_LABELS[verdict],
+    ...(leftoverIds.length > 0 ? ['stray'] : []),
+    ...(hasEvenReplicaCount ? ['even'] : []),
+  ]
+  return { ...common, state: toHealthState(diagnosis), verdict: labels, allows }
 }
 
 function toHealthState(diagnosis: DtrDiagnosis): ProductHealth['state'] {

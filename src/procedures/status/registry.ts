@@ -52,9 +52,7 @@ export function registryHealth(topology: Topology, facts: Facts): ProductHealth 
   const { registry } = topology
   if (!registry) throw new Error('the playbook wants no registry')
   const members = registry.hosts.map(host => lookUpAnswer(registryMemberQuery(registry, host), facts))
-  const versions = [...new Set(members.flatMap(member => (member ? [member.version] : [])))].sort(
-    compareVersions,
-  )
+  const versions = [...new Set(members.flatMap(member => member?.version ?? []))].sort(compareVersions)
   const common = { product: 'registry', versions, wanted: registry.version }
   const rows = [...buildRegistryStatusRows(topology, facts), ...buildSampleRows(topology, facts)]
   const allRowsAre = (state: StatusRow['state']): boolean => rows.every(row => row.state === state)

@@ -11,7 +11,7 @@ import { listBrokenTags } from '../../products/inventory/inventory.ts'
 import { listClientResults, saysNothingOfClients } from '../../products/registry/client.ts'
 import { registryMemberQuery } from '../../products/registry/facts.ts'
 import { describeStorage, storageStatus } from '../../products/storage/status.ts'
-import { describeRefusedPushes, NO_REQUEST_WORKS, offerRegistry } from './dtrEndpoint.ts'
+import { describeRefusedPushes, NO_REQUEST_WORKS, buildRegistryClientEndpoint } from './dtrEndpoint.ts'
 import { buildRegistryStatusRows } from './registry.ts'
 import { NOT_INSTALLED } from './swarmEndpoint.ts'
 import { planRegistryBackup } from '../backup/openRegistry.ts'
@@ -40,7 +40,7 @@ export function listRegistryEndpoints(topology: Topology): readonly ClientEndpoi
     const isDown = results.length > 0 || isFrontOpen(topology, facts, 'registry') === false
     return { ...(isDown ? NO_REQUEST_WORKS : { state: 'unknown', detail: 'could not tell' }), members }
   }
-  return [offerRegistry(name, judge)]
+  return [buildRegistryClientEndpoint(name, judge)]
 }
 
 export function listRegistryProblems(topology: Topology, facts: Facts): readonly Problem[] {
@@ -54,26 +54,33 @@ export function listRegistryProblems(topology: Topology, facts: Facts): readonly
 
 export function listStorageProblems(topology: Topology, facts: Facts): readonly Problem[] {
   // A new host only lacks the storage's client.
-  const isInUse = topology.dtr
+  const isRegistryFailingOnStorage = topology.dtr
     ? isDtrStorageFailing({ topology, facts, lost: [] })
     : diagnoseOpenRegistry({ topology, facts, lost: [] }) === 'storageFailing'
-  return (isInUse ? storageStatus(topology, facts) : []).flatMap(({ host, state }) =>
+  if (!isRegistryFailingOnStorage) return []
+  return storageStatus(topology, facts).flatMap(({ host, state }) =>
     state === 'degraded' && host !== undefined
       ? { host, text: `cannot read the storage ${describeStorage(topology.storage)}` }
       : [],
   )
 }
 
-/** A mirror has no images of its own. */
 export function listImageDataItems(topology: Topology): readonly DataItem[] {
-  if (!topology.dtr && topology.registry?.mirrorOf) return []
+  const isOnlyMirror = !topology.dtr && topology.registry?.mirrorOf
+  if (isOnlyMirror) return []
   const judge: DataItem['judge'] = facts => {
-    const { tags } = getSample(topology, facts) ?? {}
-    if (!tags?.length) return tags ? 'absent' : 'unknown'
+    const tags = getSample(topology, facts)?.tags
+    if (!tags) return 'unknown'
+    if (tags.length === 0) return 'absent'
     return listBrokenTags({ tags }).length > 0 && !acceptsLostImages(topology) ? 'lost' : 'there'
   }
-  const { kind } =
-    (topology.backup && (planRegistryBackup(topology, new Map()) ?? topology.backup).images) ?? {}
-  const inBackup = kind === undefined ? 'no' : kind === 'copy' ? kind : 'elsewhere'
+  const inBackup = classifyImageBackup(topology)
   return [{ name: 'images', inBackup, lostWith: ['images', 'openRegistry'], judge }]
+}
+
+function classifyImageBackup(topology: Topology): DataItem['inBackup'] {
+  if (!topology.backup) return 'no'
+  const { images: backupMethod } = planRegistryBackup(topology, new Map()) ?? topology.backup
+  if (!backupMethod) return 'no'
+  return backupMethod.kind === 'copy' ? 'copy' : 'elsewhere'
 }

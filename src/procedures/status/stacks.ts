@@ -14,14 +14,17 @@ import { observeServices } from '../apply/stacks/returning.ts'
 
 /** Lists the releases that a restore has taken back, as `IMAGE of SERVICE`, until their services get that image or a later one. */
 export function listReleasesToRedeploy(topology: Topology, facts: Facts): readonly string[] {
-  const records = listBackupRecordQueries(topology).flatMap(query => lookUpAnswer(query, facts) ?? [])
-  const notes = records.flatMap(({ lostReleases = [] }) => lostReleases)
-  return (notes.length > 0 ? observeStacks(topology, facts) : []).flatMap(({ spec, services, releases }) =>
-    services.flatMap(({ name, before }) => {
-      const { service, lost, restored } = notes.find(note => note.service === `${spec.name}_${name}`) ?? {}
-      const wasRedeployed = releases?.some(({ images }) => getOwn(images, name)?.split('@')[0] === lost)
-      const isWaiting = restored === (before?.spec.TaskTemplate.ContainerSpec.Image ?? '') && !wasRedeployed
-      return isWaiting ? `${lost} of ${service}` : []
+  const backupRecords = listBackupRecordQueries(topology).flatMap(query => lookUpAnswer(query, facts) ?? [])
+  const revertsByRestore = backupRecords.flatMap(({ lostReleases = [] }) => lostReleases)
+  if (revertsByRestore.length === 0) return []
+  return observeStacks(topology, facts).flatMap(({ spec: stack, services, releases }) =>
+    services.flatMap(({ name, before: liveService }) => {
+      const revert = revertsByRestore.find(({ service }) => service === `${stack.name}_${name}`)
+      if (!revert) return []
+      const { service, lost: newerImage, restored: olderImage } = revert
+      const stillRunsOlderImage = olderImage === (liveService?.spec.TaskTemplate.ContainerSpec.Image ?? '')
+      const wasRedeployed = releases?.some(({ images }) => getOwn(images, name)?.split('@')[0] === newerImage)
+      return stillRunsOlderImage && !wasRedeployed ? `${newerImage} of ${service}` : []
     }),
   )
 }
@@ -42,13 +45,16 @@ export function buildStackStatusRows(topology: Topology, facts: Facts): readonly
   })
 }
 
-/** True if a service should answer clients, and has no healthy task. */
-function isDown({ wanted, progress, difference }: ServiceObservation): boolean {
-  if (mayFinish(wanted.spec)) return false
+function isServiceDown({ wanted: declared, progress, difference }: ServiceObservation): boolean {
+  if (mayFinish(declared.spec)) return false
+  const isDeployed = difference !== undefined
+  if (!isDeployed) return true
+  if (!progress || countServingTasks(progress) !== 0) return false
+  const swarmExpectsTasks = progress.wanted > 0
   // A service that was scaled to 0 differs from the playbook, unless an autoscaler may do that.
-  const isWanted =
-    !!progress?.wanted || (!!wanted.spec.Mode.Replicated?.Replicas && !!difference?.changes.length)
-  return !difference || (!!progress && isWanted && countServingTasks(progress) === 0)
+  const playbookExpectsTasks = (declared.spec.Mode.Replicated?.Replicas ?? 0) > 0
+  const differsFromPlaybook = difference.changes.length > 0
+  return swarmExpectsTasks || (playbookExpectsTasks && differsFromPlaybook)
 }
 
 export function listStackEndpoints(topology: Topology): readonly ClientEndpoint[] {
@@ -66,12 +72,14 @@ export function listStackEndpoints(topology: Topology): readonly ClientEndpoint[
           ? { state: 'unknown', detail: 'could not tell' }
           : { state: 'down', detail: 'no swarm node runs' }
       }
-      const down = services.filter(isDown).map(({ name }) => name)
+      const down = services.filter(isServiceDown).map(({ name }) => name)
       const tags = services.flatMap(({ name }) => {
         const image = getOwn(live, name)?.spec.TaskTemplate.ContainerSpec.Image
         return image === undefined ? [] : `${name} ${/:([^:/@]+)(@.*)?$/.exec(image)?.[1] ?? 'latest'}`
       })
-      const up = services.filter(one => (mayFinish(one.wanted.spec) ? one.progress?.ready : !isDown(one)))
+      const up = services.filter(one =>
+        mayFinish(one.wanted.spec) ? one.progress?.ready : !isServiceDown(one),
+      )
       const observed = { detail: `${up.length} of ${services.length} services run`, runs: tags.join(', ') }
       if (down.length === 0) return { ...observed, state: 'served' }
       return { ...observed, state: 'down', refused: `use ${down.join(', ')} of stack ${spec.name}` }

@@ -61,10 +61,6 @@ export function buildNodeStatusRow(
   const { state, availability } = listedNode
   if (state !== 'ready') return { item, host, state: 'degraded', detail: state }
   const detail = availability === 'active' ? 'ready' : `ready, ${availability}`
-  return refineReadyRow({
-    item,
-    host,
-    state: availability === wantedAvailability ? 'ok' : 'degraded',
-    detail,
-  })
+  const isAsWanted = availability === wantedAvailability
+  return refineReadyRow({ item, host, state: isAsWanted ? 'ok' : 'degraded', detail })
 }

@@ -38,19 +38,22 @@ export function countMembers(noun: string, quorums: readonly Quorum[], facts: Fa
 
 /** Tells whether the swarm has a leader; undefined if a majority of the managers could not be asked. */
 export function hasLeader(topology: Topology, facts: Facts): boolean | undefined {
-  const { quorum, givenUp } = diagnoseSwarm(topology, facts)
+  const { quorum, givenUp: removedByRecovery } = diagnoseSwarm(topology, facts)
   const { managers = [] } = getClusterSpec(topology) ?? {}
   // Managers that were given up know nothing of the swarm that has gone on without them.
-  const seesStaleLeader = (host: string) => diagnoseHost(facts, host).seesLeader && givenUp.includes(host)
-  if (quorum === 'lost' && managers.some(seesStaleLeader)) return undefined
+  const hasOutdatedView = (host: string) =>
+    diagnoseHost(facts, host).seesLeader && removedByRecovery.includes(host)
+  const isQuorumLossUnreliable = quorum === 'lost' && managers.some(hasOutdatedView)
+  if (isQuorumLossUnreliable) return undefined
   if (quorum !== 'unknown') return quorum === 'held'
-  const mayFormerManagersLead = findManagersWithQuorum(Object.keys(topology.hosts), facts).length > 0
-  if (mayFormerManagersLead) return undefined
-  const unseen = managers.filter(host => {
-    const { is, engine } = diagnoseHost(facts, host)
-    return is === 'unknown' && engine !== 'stopped' && engine !== 'none'
+  const mayLeaderBeOnOtherHost = findManagersWithQuorum(Object.keys(topology.hosts), facts).length > 0
+  if (mayLeaderBeOnOtherHost) return undefined
+  const unreachableManagers = managers.filter(host => {
+    const { is: state, engine } = diagnoseHost(facts, host)
+    return state === 'unknown' && engine !== 'stopped' && engine !== 'none'
   })
-  return unseen.length > managers.length / 2 ? undefined : false
+  const mayUnreachableMajorityHaveLeader = unreachableManagers.length > managers.length / 2
+  return mayUnreachableMajorityHaveLeader ? undefined : false
 }
 
 const UNKNOWN: Service = { state: 'unknown', detail: 'could not tell' }

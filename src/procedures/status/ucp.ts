@@ -25,22 +25,21 @@ export function buildUcpStatusRows(topology: Topology, facts: Facts): readonly S
 }
 
 function buildManagerStatusRow(ucp: UcpSpec, host: HostName, facts: Facts): StatusRow {
-  const item = 'UCP manager'
+  const row = { item: 'UCP manager', host }
   const node = lookUpAnswer(ucpNodeQuery(host), facts)
   const ping = lookUpAnswer(ucpPingQuery(ucp, host), facts)
-  if (node === undefined) return { item, host, state: 'unknown', detail: 'could not be determined' }
+  if (node === undefined) return { ...row, state: 'unknown', detail: 'could not be determined' }
   const swarmOutage = getHalt(facts, host)
-  if (swarmOutage) return { item, host, state: 'degraded', detail: swarmOutageLabels[swarmOutage] }
-  if (node === null) return { item, host, state: 'absent', detail: 'UCP is not installed' }
+  if (swarmOutage) return { ...row, state: 'degraded', detail: swarmOutageLabels[swarmOutage] }
+  if (node === null) return { ...row, state: 'absent', detail: 'UCP is not installed' }
   const { version } = node
   if (ping === undefined)
-    return { item, host, state: 'unknown', detail: `${version}, health could not be determined` }
+    return { ...row, state: 'unknown', detail: `${version}, health could not be determined` }
   if (ping === null)
-    return { item, host, state: 'degraded', detail: `${version}, does not listen on ${ucp.controllerPort}` }
-  if (!ping.healthy)
-    return { item, host, state: 'degraded', detail: `${version}, /_ping answers ${ping.status}` }
+    return { ...row, state: 'degraded', detail: `${version}, does not listen on ${ucp.controllerPort}` }
+  if (!ping.healthy) return { ...row, state: 'degraded', detail: `${version}, /_ping answers ${ping.status}` }
   const detail = `${version}, ${version === ucp.version ? 'healthy' : `wanted ${ucp.version}`}`
-  return { item, host, state: 'ok', detail }
+  return { ...row, state: 'ok', detail }
 }
 
 function addUcpToWorkerRow(host: HostName, row: StatusRow, facts: Facts): StatusRow {

@@ -7,7 +7,7 @@ import { factQuery } from '../../plan/fact.ts'
 import type { Op, Value } from '../../plan/step.ts'
 import { listServiceArgs, SHELL_FUNCTIONS } from './data.ts'
 import type { CustomService, ServiceMember } from './declared.ts'
-import { buildHealthyCheck, COMMAND_TIMEOUT_SECONDS, describeGroup } from './facts.ts'
+import { buildHealthyCheck, COMMAND_TIMEOUT_SECONDS, serializeClusterForSimulator } from './facts.ts'
 import { listNameAndAddress, rosterQuery } from './roster.ts'
 
 export const CLUSTER_SCRIPT_PREFIX = 'runbook-service-cluster-'
@@ -42,7 +42,7 @@ export MEMBER="$2"
 run "$1" </dev/null >/dev/null || fail "'members.remove' of $name has failed"`,
 }
 
-function buildOp(
+function buildClusterScriptOp(
   script: keyof typeof SCRIPTS,
   service: CustomService,
   member: ServiceMember,
@@ -51,7 +51,7 @@ function buildOp(
   const command = scriptCommand(
     `${SHELL_FUNCTIONS}\nshift\n${SCRIPTS[script]}`,
     CLUSTER_SCRIPT_PREFIX + script,
-    [...listServiceArgs(service, member), describeGroup(service), ...args],
+    [...listServiceArgs(service, member), serializeClusterForSimulator(service), ...args],
   )
   // A script may stop a member and then run a command, and each may take its time.
   return { exec: { ...command, env: member.env }, on: member.host, timeoutSeconds: 2 * service.withinSeconds }
@@ -71,33 +71,40 @@ export function buildColdStartOps(service: CustomService): readonly Op[] {
   return [
     ...members.map(member => {
       const { healthy = '', position = '', identity = '' } = member.commands
-      return buildOp('measure', service, member, healthy, position, identity)
+      return buildClusterScriptOp('measure', service, member, healthy, position, identity)
     }),
-    ...members.map((member, i) =>
-      buildOp('found', service, member, member.commands.bootstrap ?? '', String(i + 1), ...positions),
-    ),
+    ...members.map((member, i) => {
+      const { bootstrap = '' } = member.commands
+      return buildClusterScriptOp('found', service, member, bootstrap, String(i + 1), ...positions)
+    }),
     ...members.flatMap(member => buildUnitStartOps(service, member)),
     { await: members.map(member => buildHealthyCheck(service, member)), withinSeconds },
   ]
 }
 
-function readListedWord(service: CustomService, peer: ServiceMember, sought: readonly string[]): Value {
-  return { fact: rosterQuery(service, peer, sought), pick: 'listedAs' }
+function readNameInMemberList(service: CustomService, peer: ServiceMember, names: readonly string[]): Value {
+  return { fact: rosterQuery(service, peer, names), pick: 'listedAs' }
 }
 
-export function buildAddOps(
+export function buildAddAndStartMemberOps(
   service: CustomService,
-  peer: ServiceMember,
-  member: ServiceMember,
+  healthyPeer: ServiceMember,
+  newMember: ServiceMember,
 ): readonly Op[] {
-  const listedAs = readListedWord(service, peer, listNameAndAddress(member))
+  const addCommand = newMember.commands['members.add'] ?? ''
+  const nameIfAlreadyAdded = readNameInMemberList(service, healthyPeer, listNameAndAddress(newMember))
   return [
-    buildOp('add', service, member, member.commands['members.add'] ?? '', listedAs, peer.address),
-    ...buildUnitStartOps(service, member),
+    buildClusterScriptOp('add', service, newMember, addCommand, nameIfAlreadyAdded, healthyPeer.address),
+    ...buildUnitStartOps(service, newMember),
   ]
 }
 
-export function buildRemoveOp(service: CustomService, peer: ServiceMember, sought: readonly string[]): Op {
-  const listedAs = readListedWord(service, peer, sought)
-  return buildOp('remove', service, peer, peer.commands['members.remove'] ?? '', listedAs)
+export function buildRemoveMemberOp(
+  service: CustomService,
+  peer: ServiceMember,
+  sought: readonly string[],
+): Op {
+  const nameIfStillListed = readNameInMemberList(service, peer, sought)
+  const removeCommand = peer.commands['members.remove'] ?? ''
+  return buildClusterScriptOp('remove', service, peer, removeCommand, nameIfStillListed)
 }

@@ -22,9 +22,8 @@ export function listTriableServices(topology: Topology): readonly CustomService[
 }
 
 export function listHostsWithServiceData(topology: Topology): readonly HostName[] {
-  return [
-    ...new Set(listBackedUpServices(topology).flatMap(({ members }) => members.map(({ host }) => host))),
-  ]
+  const members = listBackedUpServices(topology).flatMap(service => service.members)
+  return [...new Set(members.map(({ host }) => host))]
 }
 
 export const nameServiceData = ({ name }: CustomService): string => `service ${name}`
@@ -95,13 +94,10 @@ export function buildDataCommand(
   ...args: readonly string[]
 ): Command {
   const needsEnv = ['dump', 'reset', 'load', 'count'].includes(script) && Object.keys(member.env).length > 0
-  return {
-    ...scriptCommand(`${SHELL_FUNCTIONS}\n${SCRIPTS[script]}`, `${DATA_SCRIPT_PREFIX}${script}`, [
-      ...listServiceArgs(service, member),
-      ...args,
-    ]),
-    ...(needsEnv && { env: member.env }),
-  }
+  const scriptArgs = [...listServiceArgs(service, member), ...args]
+  const text = `${SHELL_FUNCTIONS}\n${SCRIPTS[script]}`
+  const command = scriptCommand(text, DATA_SCRIPT_PREFIX + script, scriptArgs)
+  return needsEnv ? { ...command, env: member.env } : command
 }
 
 const RESTORE_STAGES = ['begun', 'cleared', 'loaded', 'done']

@@ -13,10 +13,10 @@ export const COMMAND_TIMEOUT_SECONDS = 10
 export const ASK_SCRIPT_NAME = 'runbook-service-ask'
 export const CLIENT_SCRIPT_NAME = 'runbook-service-client'
 
-const ASK_SCRIPT = embedScript('products/customServices/ask.sh', { COMMAND_TIMEOUT_SECONDS })
+const PROBE_SCRIPT = embedScript('products/customServices/ask.sh', { COMMAND_TIMEOUT_SECONDS })
 
 /** The result of a command. `passes` is null if it could not tell, and `why` completes "the command …". */
-type Reply = { readonly passes: boolean | null; readonly why?: string }
+type CommandResult = { readonly passes: boolean | null; readonly why?: string }
 
 type Health = {
   readonly unit: 'running' | 'starting' | 'stopped'
@@ -46,10 +46,10 @@ function explainUnusableResult(
   return USAGE.test(output) ? 'printed its usage, or that it does not know an argument' : undefined
 }
 
-export function parseReply(
+export function parseCommandResult(
   { code, stdout }: Exit,
   maskSecrets = noMasking,
-): (Reply & Pick<Health, 'unit'>) | null | undefined {
+): (CommandResult & Pick<Health, 'unit'>) | null | undefined {
   if (code !== 0) return undefined
   const lines = stdout.trimEnd().split('\n')
   const [unitState, exitCode] = (lines.pop() ?? '').split(' ')
@@ -63,20 +63,15 @@ export function parseReply(
     : { unit: unitState, passes: false, why: `ends with ${Number(exitCode)}` }
 }
 
-export function buildAskCommand(args: Json | undefined): Command {
-  const scriptArgs = ['command', 'key', 'service', 'group'].map(name => requireStringArg(args, name))
-  const env = getProperty(args, 'env') as Command['env']
-  return {
-    ...scriptCommand(ASK_SCRIPT, ASK_SCRIPT_NAME, [
-      ...scriptArgs,
-      ...requireStringArg(args, 'units').split(' '),
-    ]),
-    ...(env && { env }),
-  }
+export function wrapUserCommandInProbeScript(queryArgs: Json | undefined): Command {
+  const scriptArgs = ['command', 'key', 'service', 'group'].map(name => requireStringArg(queryArgs, name))
+  const units = requireStringArg(queryArgs, 'units').split(' ')
+  const env = getProperty(queryArgs, 'env') as Command['env']
+  return { ...scriptCommand(PROBE_SCRIPT, ASK_SCRIPT_NAME, [...scriptArgs, ...units]), ...(env && { env }) }
 }
 
 /** Lists the commands that were run for these answers, for the plan to show. */
-export function listAskedCommands(
+export function listProbedUserCommands(
   facts: Facts,
 ): readonly { readonly host: HostName; readonly command: Command }[] {
   return [...facts.keys()].sort().flatMap(key => {
@@ -116,98 +111,95 @@ export const healthFact: Fact<Health> = {
       (health.healthy === null && health.why !== TIMEOUT_REASON)
     return isDeadEnd ? explainHealth(health, check.host) : undefined
   },
-  probe: buildAskCommand,
+  probe: wrapUserCommandInProbeScript,
   parse(exit, _, maskSecrets) {
-    const reply = parseReply(exit, maskSecrets)
+    const reply = parseCommandResult(exit, maskSecrets)
     if (!reply) return reply
     const { passes: healthy, ...rest } = reply
     return { ...rest, healthy }
   },
 }
 
-function explainReply(reply: Reply | null, host: string): string {
+function explainFailedClientRead(reply: CommandResult | null, host: string): string {
   return `a client gets no answer through ${host}: 'client.read' ${reply?.why ?? 'cannot run while the member is down'}`
 }
 
-export const replyFact: Fact<Reply> = {
+export const commandResultFact: Fact<CommandResult> = {
   name: 'service.reply',
   about:
     'The result of `leader` or `client.read` of a declared service, args {service, key, units, command, env}: null if a unit does not exist, or {passes, why}. passes is null if the command could not tell.',
   scope: 'cluster',
   subject: (args, host) => `a client of ${requireStringArg(args, 'service')} on ${host}`,
-  reason: explainReply,
+  reason: explainFailedClientRead,
   provesStep: true,
   findDeadEnd(check, facts) {
-    const reply = lookUpAnswer<Reply>(check, facts)
+    const reply = lookUpAnswer<CommandResult>(check, facts)
     return reply?.passes === null && reply.why !== TIMEOUT_REASON
-      ? explainReply(reply, check.host)
+      ? explainFailedClientRead(reply, check.host)
       : undefined
   },
-  probe: buildAskCommand,
-  parse: (exit, _, maskSecrets) => parseReply(exit, maskSecrets),
+  probe: wrapUserCommandInProbeScript,
+  parse: (exit, _, maskSecrets) => parseCommandResult(exit, maskSecrets),
 }
 
-/** Describes the members to simulated hosts: how many are needed, their units and their addresses. */
-export function describeGroup(service: CustomService): string {
+export function serializeClusterForSimulator(service: CustomService): string {
   const { needed, units, members } = service
-  const rosterKey = hasCommand(service, 'members.add') ? 'members.add' : 'members.remove'
-  const keys = (['bootstrap', rosterKey] as const).filter(key => hasCommand(service, key))
-  const addresses = members.map(({ address }) => address)
-  return JSON.stringify({ needed, units, addresses, ...(keys.length > 0 && { keys }) })
+  // A service with `members.add` also has `members.remove`.
+  const membershipCommand = hasCommand(service, 'members.add') ? 'members.add' : 'members.remove'
+  const declaredCommands = (['bootstrap', membershipCommand] as const).filter(key => hasCommand(service, key))
+  const cluster = { needed, units, addresses: members.map(({ address }) => address) }
+  return JSON.stringify(declaredCommands.length > 0 ? { ...cluster, keys: declaredCommands } : cluster)
 }
 
 const getArgsByCommand = cacheByPair(
-  (_: CustomService, __: ServiceMember) => new Map<ServiceCommand, ReturnType<typeof buildAskArgsUncached>>(),
+  (_: CustomService, __: ServiceMember) => new Map<ServiceCommand, ReturnType<typeof buildUserCommandArgs>>(),
 )
 
 /** Cached, because planning looks up each answer thousands of times, and `factKey` is quick only for arguments that it has seen. */
-export function buildAskArgs(service: CustomService, member: ServiceMember, key: ServiceCommand) {
-  return getOrCompute(getArgsByCommand(service, member), key, () =>
-    buildAskArgsUncached(service, member, key),
-  )
+export function getUserCommandArgs(service: CustomService, member: ServiceMember, name: ServiceCommand) {
+  const argsByCommand = getArgsByCommand(service, member)
+  return getOrCompute(argsByCommand, name, () => buildUserCommandArgs(service, member, name))
 }
 
-function buildAskArgsUncached(service: CustomService, member: ServiceMember, key: ServiceCommand) {
-  const env = { ...member.env, ...(key === 'client.read' && { KEY: 'runbook-status' }) }
+function buildUserCommandArgs(service: CustomService, member: ServiceMember, commandName: ServiceCommand) {
+  const testRecordToRead = commandName === 'client.read' && { KEY: 'runbook-status' }
+  const env = { ...member.env, ...testRecordToRead }
   return {
     service: service.name,
-    key,
-    command: member.commands[key] ?? '',
+    key: commandName,
+    command: member.commands[commandName] ?? '',
     units: service.units.join(' '),
-    group: describeGroup(service),
+    group: serializeClusterForSimulator(service),
     ...(Object.keys(env).length > 0 && { env }),
   }
 }
 
 export function healthQuery(service: CustomService, member: ServiceMember) {
-  return factQuery(healthFact, member.host, buildAskArgs(service, member, 'healthy'))
+  return factQuery(healthFact, member.host, getUserCommandArgs(service, member, 'healthy'))
 }
 
 export function buildHealthyCheck(service: CustomService, member: ServiceMember): Check {
   return { ...healthQuery(service, member), is: { unit: 'running', healthy: true } }
 }
 
-export function clientQuery(service: CustomService, member: ServiceMember) {
-  return factQuery(replyFact, member.host, buildAskArgs(service, member, 'client.read'))
+export function commandResultQuery(service: CustomService, member: ServiceMember, name: ServiceCommand) {
+  return factQuery(commandResultFact, member.host, getUserCommandArgs(service, member, name))
 }
 
 export function buildServesCheck(service: CustomService, member: ServiceMember): Check {
-  return { ...clientQuery(service, member), is: { passes: true } }
+  return { ...commandResultQuery(service, member, 'client.read'), is: { passes: true } }
 }
 
 /** Builds a check that passes on a follower, and on the leader if a client is served there. */
 export function buildLeaderServesCheck(service: CustomService, member: ServiceMember): Check {
-  const args = buildAskArgs(service, member, 'client.read')
+  const args = getUserCommandArgs(service, member, 'client.read')
   const passUnlessLeader = `(${member.commands.leader ?? ''}\n) >/dev/null 2>&1 || exit 0`
   const command = `${passUnlessLeader}\n${args.command}`
-  return { ...factQuery(replyFact, member.host, { ...args, command }), is: { passes: true } }
+  return { ...factQuery(commandResultFact, member.host, { ...args, command }), is: { passes: true } }
 }
 
-/** Lists the queries of an optional command, one for each member. */
-export function listReplyQueries(service: CustomService, key: 'leader' | 'client.read') {
-  return service.members.flatMap(member =>
-    member.commands[key] === undefined
-      ? []
-      : factQuery(replyFact, member.host, buildAskArgs(service, member, key)),
-  )
+export function listReplyQueries(service: CustomService, commandName: 'leader' | 'client.read') {
+  return service.members
+    .filter(member => member.commands[commandName] !== undefined)
+    .map(member => commandResultQuery(service, member, commandName))
 }

@@ -4,7 +4,7 @@ import { getProperty, requireStringArg } from '../../os/text.ts'
 import { type Fact, factQuery } from '../../plan/fact.ts'
 import type { Check, Command, Json, Op, Value } from '../../plan/step.ts'
 import { hasCommand, type CustomService, type ServiceMember } from './declared.ts'
-import { buildAskArgs, COMMAND_TIMEOUT_SECONDS } from './facts.ts'
+import { getUserCommandArgs, COMMAND_TIMEOUT_SECONDS } from './facts.ts'
 
 /** Folder with one file for each service. The file has the digest of the identity, and the time of the note. */
 export const NOTES_DIR = '/var/lib/runbook/services'
@@ -26,8 +26,8 @@ const IDENTITY_SCRIPT = `${READ_ID}
 echo "$id"
 [ ! -e "$note" ] || cat "$note"`
 
-/** Notes the id, which must be $4. */
-const NOTE_SCRIPT = `${READ_ID}
+/** The id must be $4. */
+const RECORD_CLUSTER_ID_SCRIPT = `${READ_ID}
 case $id in
 ${NO_ID} | ${UNKNOWN_ID}) echo "'identity' of $2 fails on this member, or prints nothing" >&2; exit 1 ;;
 "$4") mkdir -p ${NOTES_DIR} && echo "$id $(date +%s)" >"$note.new" && sync "$note.new" && mv "$note.new" "$note" ;;
@@ -41,7 +41,7 @@ type Identity = {
   readonly note?: { readonly id: string; readonly seconds: number }
 }
 
-function buildCommand(script: string, name: string, args: Json | undefined, ...more: Value[]): Command {
+function buildIdCommand(script: string, name: string, args: Json | undefined, ...more: Value[]): Command {
   const scriptArgs = ['command', 'service', 'group'].map(key => requireStringArg(args, key))
   const env = getProperty(args, 'env') as Command['env']
   return { ...scriptCommand(script, name, [...scriptArgs, ...more]), ...(env && { env }) }
@@ -58,7 +58,7 @@ export const identityFact: Fact<Identity> = {
       ? `'identity' fails on ${host}, or prints nothing`
       : `the member on ${host} belongs to another cluster than the others`,
   provesStep: true,
-  probe: args => buildCommand(IDENTITY_SCRIPT, IDENTITY_SCRIPT_NAME, args),
+  probe: args => buildIdCommand(IDENTITY_SCRIPT, IDENTITY_SCRIPT_NAME, args),
   parse({ code, stdout }, args, _masked, report) {
     const [id = '', notedId, seconds] = stdout.trim().split(/\s+/)
     if (code !== 0 || id === '') return undefined
@@ -71,7 +71,7 @@ export const identityFact: Fact<Identity> = {
 }
 
 export function identityQuery(service: CustomService, member: ServiceMember) {
-  return factQuery(identityFact, member.host, buildAskArgs(service, member, 'identity'))
+  return factQuery(identityFact, member.host, getUserCommandArgs(service, member, 'identity'))
 }
 
 /** Lists the check that a member can tell its cluster, if the service has `identity`. */
@@ -84,8 +84,8 @@ export function readIdAtRunTime(service: CustomService, member: ServiceMember): 
   return { fact: identityQuery(service, member), pick: 'id' }
 }
 
-export function buildNoteOp(service: CustomService, member: ServiceMember, expectedId: Value): Op {
-  const args = buildAskArgs(service, member, 'identity')
-  const exec = buildCommand(NOTE_SCRIPT, NOTE_SCRIPT_NAME, args, expectedId)
+export function buildNoteOp(service: CustomService, member: ServiceMember, clusterId: Value): Op {
+  const args = getUserCommandArgs(service, member, 'identity')
+  const exec = buildIdCommand(RECORD_CLUSTER_ID_SCRIPT, NOTE_SCRIPT_NAME, args, clusterId)
   return { exec, on: member.host, timeoutSeconds: 3 * COMMAND_TIMEOUT_SECONDS }
 }

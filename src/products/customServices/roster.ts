@@ -3,7 +3,7 @@ import { getProperty, requireStringArg } from '../../os/text.ts'
 import { type Fact, factQuery } from '../../plan/fact.ts'
 import type { Check } from '../../plan/step.ts'
 import type { CustomService, ServiceMember } from './declared.ts'
-import { buildAskArgs, buildAskCommand, parseReply } from './facts.ts'
+import { getUserCommandArgs, wrapUserCommandInProbeScript, parseCommandResult } from './facts.ts'
 
 const NAME_OR_ADDRESS = /^[\w:][\w.:-]*$/
 
@@ -15,9 +15,9 @@ export const rosterFact: Fact<Roster> = {
     "The members that a declared service lists, args {service, units, command, env, sought}: {words, isListed, listedAs}. listedAs is the word of `sought` that the list has, or '-'.",
   scope: 'cluster',
   subject: (args, host) => `the members of ${requireStringArg(args, 'service')}, as ${host} lists them`,
-  probe: buildAskCommand,
+  probe: wrapUserCommandInProbeScript,
   parse(exit, args, maskSecrets) {
-    if (parseReply(exit, maskSecrets)?.passes !== true) return undefined
+    if (parseCommandResult(exit, maskSecrets)?.passes !== true) return undefined
     const printed = exit.stdout.trim().split('\n').slice(0, -1).join(' ')
     const words = [...new Set(printed.split(/\s+/).filter(Boolean))].sort()
     if (words.length === 0 || !words.every(word => NAME_OR_ADDRESS.test(word))) return undefined
@@ -29,7 +29,7 @@ export const rosterFact: Fact<Roster> = {
 
 /** Asks `peer` for the list. @param sought the words by which it may name one member */
 export function rosterQuery(service: CustomService, peer: ServiceMember, sought: readonly string[] = []) {
-  const args = buildAskArgs(service, peer, 'members.list')
+  const args = getUserCommandArgs(service, peer, 'members.list')
   return factQuery(rosterFact, peer.host, { ...args, command: `exec 2>/dev/null; ${args.command}`, sought })
 }
 

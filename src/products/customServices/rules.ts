@@ -49,12 +49,9 @@ function checkData({ name, path, data, members }: CustomService): readonly Findi
   const unsafeFolder = members
     .map(getDataFolder)
     .find(folder => folder !== undefined && !isSafeToEmpty(folder))
-  return unsafeFolder === undefined
-    ? []
-    : refuse(
-        `names '${unsafeFolder}', which a restore would empty`,
-        `name a folder of its own, without a final slash, such as /var/lib/${name}`,
-      )
+  if (unsafeFolder === undefined) return []
+  const help = `name a folder of its own, without a final slash, such as /var/lib/${name}`
+  return refuse(`names '${unsafeFolder}', which a restore would empty`, help)
 }
 
 /** The commands that need another one. */

@@ -10,7 +10,7 @@ import { AWAIT_TRIAL, ROOM } from '../volumes/room.ts'
 import { DATA_SCRIPT_PREFIX, listServiceArgs, SHELL_FUNCTIONS, RESTORES_DIR } from './data.ts'
 import type { CustomService, ServiceMember } from './declared.ts'
 
-const LOAD_AND_COUNT = embedScript('products/customServices/loadAndCount.sh', {
+const LOAD_DUMP_AND_COUNT_ROWS = embedScript('products/customServices/loadAndCount.sh', {
   RUN_USER_COMMAND,
   RESTORES_DIR,
   COUNT_FAILED,
@@ -27,7 +27,7 @@ rm -rf "$1" && (umask 077 && mkdir -p "$1/data") && mkdir -m 1777 "$1/tmp" || ex
 chown "$(stat -L -c %u:%g "$folder")" "$1/data" && chmod "$(stat -L -c %a "$folder")" "$1/data" || exit
 size=$(du -sm "$folder/" 2>/dev/null | cut -f 1)
 claims=$(claim "$1" $((\${size:-0} + $2))) && echo "$claims" | require_room 'the trial'`,
-  /** Takes the arguments of `LOAD_AND_COUNT`, whose end takes the server with it. A dump that does not load is a verdict. */
+  /** Takes the arguments of `LOAD_DUMP_AND_COUNT_ROWS`, whose end takes the server with it. A dump that does not load is a verdict. */
   try: `find "$4/data" -mindepth 1 -delete || exit
 ${AWAIT_TRIAL}
 unshare --mount --net --ipc --pid --fork --mount-proc sh -c "$LOAD_AND_COUNT" sh "$@" &
@@ -41,15 +41,15 @@ echo "failed 0 service $1"`,
 }
 
 export function buildTrialOp(
-  script: keyof typeof SCRIPTS,
+  phase: keyof typeof SCRIPTS,
   service: CustomService,
   member: ServiceMember,
   ...args: readonly string[]
 ): Op {
-  const command = scriptCommand(SCRIPTS[script], DATA_SCRIPT_PREFIX + script, [
-    ...listServiceArgs(service, member),
-    ...args,
-  ])
-  const exec = script === 'try' ? { ...command, env: { ...member.env, LOAD_AND_COUNT } } : command
+  const scriptArgs = [...listServiceArgs(service, member), ...args]
+  const command = scriptCommand(SCRIPTS[phase], DATA_SCRIPT_PREFIX + phase, scriptArgs)
+  const restoresDump = phase === 'try'
+  const restoreEnv = { ...member.env, LOAD_AND_COUNT: LOAD_DUMP_AND_COUNT_ROWS }
+  const exec = restoresDump ? { ...command, env: restoreEnv } : command
   return { exec, timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS }
 }

@@ -2,7 +2,7 @@
 import { getOsState } from '../../os/bareHost.ts'
 import type { Simulation } from '../../simulator/simulation.ts'
 
-/** A service as `describeGroup` writes it, with its name. */
+/** A service as `serializeClusterForSimulator` writes it, with its name. */
 export interface Group {
   readonly name: string
   readonly needed: number

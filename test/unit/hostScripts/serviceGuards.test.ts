@@ -1,7 +1,7 @@
 import {
-  buildAddOps,
+  buildAddAndStartMemberOps,
   buildColdStartOps,
-  buildRemoveOp,
+  buildRemoveMemberOp,
 } from '../../../src/products/customServices/clusterOps.ts'
 import { buildDataCommand, RESTORES_DIR } from '../../../src/products/customServices/data.ts'
 import type { CustomService, ServiceMember } from '../../../src/products/customServices/declared.ts'
@@ -39,8 +39,8 @@ ends 1 clear id; has data/.table live; has $stage 'id begun'`,
 const cluster = { ...service, members: [member] }
 const ops = [
   ...buildColdStartOps(cluster).slice(0, 2),
-  ...buildAddOps(cluster, member, member),
-  buildRemoveOp(cluster, member, []),
+  ...buildAddAndStartMemberOps(cluster, member, member),
+  buildRemoveMemberOp(cluster, member, []),
 ]
 const [measure = '', found = '', add = '', remove = ''] = ops.map(
   op => `set -- db /host/data unit group "$@"\n${commandOf(op).argv[2] as string}`,

@@ -6,7 +6,11 @@ import { readPlaybook } from '../../../src/playbook/read.ts'
 import { describeMembers } from '../../../src/procedures/customServices/members.ts'
 import { buildServiceStatusRows } from '../../../src/procedures/customServices/status.ts'
 import { listCustomServices } from '../../../src/products/customServices/declared.ts'
-import { clientQuery, healthQuery, listReplyQueries } from '../../../src/products/customServices/facts.ts'
+import {
+  commandResultQuery,
+  healthQuery,
+  listReplyQueries,
+} from '../../../src/products/customServices/facts.ts'
 import { identityQuery } from '../../../src/products/customServices/identity.ts'
 import { checkCustomServices } from '../../../src/products/customServices/rules.ts'
 
@@ -43,7 +47,7 @@ function observe(first: { id?: Json; leader?: Json; client?: Json }) {
       factKey(listReplyQueries(service, 'leader')[i] ?? expect.unreachable()),
       leader ?? { passes: false },
     )
-    facts.set(factKey(clientQuery(service, member)), client ?? { passes: true })
+    facts.set(factKey(commandResultQuery(service, member, 'client.read')), client ?? { passes: true })
   }
   return { member: describeMembers(service, facts)[0], row: buildServiceStatusRows(topology, facts)[0] }
 }
