@@ -1,4 +1,5 @@
 /** Decides which backup set has the newest sound copy of some data. `status`, the guards and `restore` all ask here. */
+import { getClusterSpec } from '../compile/clusterSpec.ts'
 import type { Damage } from '../plan/stored.ts'
 import type { Topology } from '../playbook/topology.ts'
 import type { Assessment, Mark } from '../products/backupSets/assessment.ts'
@@ -163,10 +164,11 @@ export function listBackupsWithNewerSwarm<Backup extends ListedBackup>(
 }
 
 /** True if the backup set's swarm can come back: that takes a manager with the name and address that it was archived on. */
-export function isFromPresentManager({ swarm, hosts }: Topology, { set: backupSet }: ListedBackup): boolean {
-  if (!swarm || !backupSet) return false
-  const { host, address } = backupSet.swarm
-  return swarm.managers.includes(host) && hosts[host]?.address === address
+export function isFromPresentManager(topology: Topology, backup: Pick<ListedBackup, 'set'>): boolean {
+  if (!backup.set) return false
+  const { host, address } = backup.set.swarm
+  const managers = getClusterSpec(topology)?.managers ?? []
+  return managers.includes(host) && topology.hosts[host]?.address === address
 }
 
 /** The files of a backup set from which its swarm is restored. The papers have the unlock key. */

@@ -130,7 +130,9 @@ async function openVerifiedBackupSet(args: RestoreArgs, io: Io) {
         ? args.set
         : await failOnStoreError(findBackupWithRepository(backups, args.set, only.repository))
     const source = await verifyBackupForRestore(backups, backupName, options, wanted)
-    const restoreSource = only ? { ...source, only } : await withDataOfLaterBackups(backups, source, options)
+    const restoreSource = only
+      ? { ...source, only }
+      : await withDataOfLaterBackups(backups, source, { ...options, isBackupNamed: args.set !== undefined })
     return { playbook: backups.playbook, restoreSource }
   } finally {
     await backups.sessions.closeAll()

@@ -1,5 +1,6 @@
 import { getClusterSectionName, getClusterSpec } from '../../compile/clusterSpec.ts'
 import { diagnoseHost, getHalt, isActiveNode, isEngineStopped } from '../../diagnosis/hosts.ts'
+import { isFromPresentManager } from '../../diagnosis/soundBackups.ts'
 import { listAdviceForSwarmOutages } from '../../diagnosis/swarmHealth.ts'
 import { type Finding, createFinding } from '../../findings/finding.ts'
 import { machineQuery } from '../../os/facts.ts'
@@ -14,6 +15,7 @@ import { dtrReplicaQuery } from '../../products/dtr/queries.ts'
 import { ucpNodeQuery } from '../../products/ucp/facts.ts'
 import { findNodesToClear } from './leaveLostSwarm.ts'
 import { hasDtrSurvived, hasUcpSurvived, isSwarmKeptForVolumes } from './scope.ts'
+import type { RestoreSource } from './steps.ts'
 
 export function listRestoreQueries(topology: Topology): readonly FactRef[] {
   const spec = getClusterSpec(topology)
@@ -52,7 +54,7 @@ export function checkPlaybookFitsBackup(
   backupSet: BackupSet,
   facts: Facts,
 ): readonly Finding[] {
-  const { ucp, storage, hosts } = topology
+  const { ucp, storage } = topology
   const restoresCluster = !doesRestoreKeepRunningCluster(topology, facts, backupSet)
   const dtr =
     !hasUcpSurvived(topology, facts, backupSet) && hasDtrSurvived(topology, facts, backupSet)
@@ -73,7 +75,6 @@ export function checkPlaybookFitsBackup(
     const help = 'restore with the playbook that the backup set has in its file papers.tar'
     return [createFinding('RB0531', [], message, help)]
   }
-  const path = [getClusterSectionName(topology), 'managers']
   if (ucp && restoresCluster) checkVersion('UCP', ucp.version, backupSet.versions.ucp)
   if (dtr) checkVersion('DTR', dtr.version, backupSet.versions.dtr)
   if (backupSet.cluster !== topology.name) {
@@ -81,14 +82,7 @@ export function checkPlaybookFitsBackup(
     const help = 'use the playbook of the cluster that was backed up'
     findings.push(createFinding('RB0531', ['name'], message, help))
   }
-  const { host, address } = backupSet.swarm
-  const currentAddress = hosts[host]?.address
-  if (restoresCluster && (!spec.managers.includes(host) || currentAddress !== address)) {
-    const message = `the swarm was archived on ${host} at ${address}, and ${currentAddress === undefined ? 'the playbook has no such host' : `${host} is ${spec.managers.includes(host) ? `at ${currentAddress}` : 'no manager'}`}`
-    const help =
-      'give a manager that name and address: the raft log of the swarm only works with the original address'
-    findings.push(createFinding('RB0532', path, message, help))
-  }
+  if (restoresCluster) findings.push(...checkArchivedManager(topology, backupSet))
   if (dtr && backupSet.dtr && !dtr.replicas.some(replica => replica.id === backupSet.dtr?.replicaId)) {
     const message = `the registry was archived from replica ${backupSet.dtr.replicaId} on ${backupSet.dtr.host}, which the playbook does not name`
     const help = `write {host: ${backupSet.dtr.host}, id: ${backupSet.dtr.replicaId}} among the replicas`
@@ -101,6 +95,34 @@ export function checkPlaybookFitsBackup(
     findings.push(createFinding('RB0533', ['storage'], message, help))
   }
   return [...findings, ...(restoresCluster ? checkEngineVersion(topology, backupSet, facts) : [])]
+}
+
+function checkArchivedManager(topology: Topology, backupSet: BackupSet): readonly Finding[] {
+  if (isFromPresentManager(topology, { set: backupSet })) return []
+  const { host, address } = backupSet.swarm
+  const currentAddress = topology.hosts[host]?.address
+  const role = getClusterSpec(topology)?.managers.includes(host) ? `at ${currentAddress}` : 'no manager'
+  const today = currentAddress === undefined ? 'the playbook has no such host' : `${host} is ${role}`
+  const message = `the swarm was archived on ${host} at ${address}, and ${today}`
+  const help =
+    'give a manager that name and address: the raft log of the swarm only works with the original address'
+  return [createFinding('RB0532', [getClusterSectionName(topology), 'managers'], message, help)]
+}
+
+/** Refuses to replace a lost swarm by an older copy that the operator has not named: the later configs and secrets would be lost. */
+export function checkNoNewerSwarmIsLeftOut(
+  topology: Topology,
+  { set: backupSet, newerSwarmLeftOut }: RestoreSource,
+  facts: Facts,
+): readonly Finding[] {
+  if (!newerSwarmLeftOut || doesRestoreKeepRunningCluster(topology, facts, backupSet)) return []
+  const isSwarmRunning = getSwarmField(facts, backupSet.swarm.host, 'clusterId') === backupSet.swarm.clusterId
+  if (isSwarmRunning) return []
+  return checkArchivedManager(topology, newerSwarmLeftOut).map(finding => ({
+    ...finding,
+    message: `set ${newerSwarmLeftOut.set} has the newest configs and secrets, but ${finding.message}`,
+    help: `${finding.help}. To lose those configs and secrets instead, add --backup ${backupSet.set}`,
+  }))
 }
 
 /** Compares the backup's Docker Engine with the one that the restored manager will have: its own, or else the playbook's. */

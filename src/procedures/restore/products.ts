@@ -43,7 +43,7 @@ import { ucp as ucpProduct } from '../catalog/ucp.ts'
 import { volumes } from '../catalog/volumes.ts'
 import { buildRestoreImageSteps } from './dtrImages.ts'
 import { forecastVoteLossOfDemotedManager } from './endOfVote.ts'
-import { checkSwarmRestore, listRestoreQueries } from './findings.ts'
+import { checkNoNewerSwarmIsLeftOut, checkSwarmRestore, listRestoreQueries } from './findings.ts'
 import { findNodesToClear, isWorkerOfBackedUpManager } from './leaveLostSwarm.ts'
 import { planWithoutWaitingForStoppedWorkers } from './managersFirst.ts'
 import { listImageRestoreQueries, checkRegistryRestore, withImageRestoreStep } from './openImages.ts'
@@ -200,6 +200,7 @@ function adaptBackupToRestore(product: Product, source: RestoreSource): Product 
     ],
     findings: (topology, facts) => [
       ...(source.set.parts.includes('swarm') ? checkSwarmRestore(topology, source.set, facts) : []),
+      ...checkNoNewerSwarmIsLeftOut(topology, source, facts),
       ...checkRestoreStorage(topology, source.set, facts),
       ...checkRegistryRestore(topology, facts, source),
       ...checkDtrSnapshot(topology, facts, source),

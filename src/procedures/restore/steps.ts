@@ -66,6 +66,8 @@ export interface RestoreSource {
   readonly sha256: { readonly [part in PartName]?: string }
   readonly data?: readonly StoredDataPart[]
   readonly only?: RestoreScope
+  /** A later backup set whose swarm cannot come back, since its manager is gone. Absent if the operator named the set to restore. */
+  readonly newerSwarmLeftOut?: BackupSet
   /** True for a stage of a repair, which carries out no edit on a healthy member. */
   readonly isStage?: boolean
   readonly imagesMb?: number

@@ -43,7 +43,7 @@ async function readRestoredAndLaterBackups({ store, playbook }: OpenBackups, res
 export async function withDataOfLaterBackups(
   backups: OpenBackups,
   source: RestoreSource,
-  options: CheckOptions,
+  options: CheckOptions & { readonly isBackupNamed: boolean },
 ): Promise<RestoreSource> {
   if (!source.data?.length) return source
   const { sets: backupSets, laterBackups } = await readRestoredAndLaterBackups(backups, source.set.set)
@@ -63,20 +63,25 @@ export async function withDataOfLaterBackups(
     data.push(isUsable ? { ...copy, laterSet: later.name } : part)
   }
   const newerSwarms = listBackupsWithNewerSwarm(topology, backupSets, source.set)
-  const [newestSwarm] = newerSwarms
   const withSwarm = newerSwarms.find(later => isFromPresentManager(topology, later))
-  if (newestSwarm?.set && newestSwarm !== withSwarm) {
-    const { host, address } = newestSwarm.set.swarm
+  const leftOut = newerSwarms[0] === withSwarm ? undefined : newerSwarms[0]?.set
+  if (leftOut && options.isBackupNamed) {
+    const { host, address } = leftOut.swarm
     options.log?.(
-      `the later set ${newestSwarm.name} has a newer copy of the swarm, whose new configs and secrets this restore leaves out. To get them, first list ${host} (${address}) in swarm.managers again`,
+      `the later set ${leftOut.set} has a newer copy of the swarm, whose new configs and secrets this restore leaves out. To get them, first list ${host} (${address}) in swarm.managers again`,
     )
+  }
+  const withData = {
+    ...source,
+    data,
+    ...(leftOut && !options.isBackupNamed && { newerSwarmLeftOut: leftOut }),
   }
   const isSwarmUsable =
     withSwarm && (await canUse(withSwarm, 'the swarm', file => SWARM_FILES.includes(file)))
-  if (!isSwarmUsable || !withSwarm.set) return { ...source, data }
+  if (!isSwarmUsable || !withSwarm.set) return withData
   const { papers = '', swarm = '' } = describeRestoreSource(backups.spec, withSwarm, withSwarm.set).sha256
   const backupSet = withSwarmOf(withSwarm, source.set)
-  return { ...source, data, set: backupSet, sha256: { ...source.sha256, papers, swarm } }
+  return { ...withData, set: backupSet, sha256: { ...source.sha256, papers, swarm } }
 }
 
 /** Returns a function that tells whether the files of a later copy are intact, and reports it if not. Each backup set is read once. */

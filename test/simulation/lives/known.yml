@@ -1257,3 +1257,6 @@ a lost swarm comes from a later marked set whose manager was removed since:
 a lost swarm comes from a later marked set whose manager has left the playbook:
   - 'volumes: set swarm.managers ["m1"]; apply --prune; backup create; set swarm.managers ["m1","m2","m3"]; apply; days-pass 1; delete-volume w2 store_uploads; backup create; restore --volume store_uploads; set swarm.managers ["m1"]; apply --prune; set hosts.m3 null; replace-disk m1'
   - status RB1120 next:explain:RB0532; person fit backup; restore 0 restore.swarm@m3
+a restore that names no set is refused if it would leave out the later swarm of a former manager:
+  - 'volumes: set swarm.managers ["m1"]; apply --prune; backup create; set swarm.managers ["m1","m2","m3"]; apply; days-pass 1; delete-volume w2 store_uploads; backup create; restore --volume store_uploads; set swarm.managers ["m1"]; apply --prune; set hosts.m3 null; replace-disk m1; restore'
+  - restore 12 RB0532; person fit backup; restore 0 restore.swarm@m3

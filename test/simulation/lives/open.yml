@@ -3,8 +3,6 @@
 # `npm run lives -- --ci --update` rewrites this file.
 'as planned: dtr.login runs, but was done in the plan':
   - 'dtr-ha: set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}; apply; set ucp.managers ["m1"]; apply; stop d3 docker; set ucp.managers ["m3","m4","m5"]'
-'data: status says that all is well, but volumes has lost uploads of which the damage left a copy':
-  - 'volumes: set swarm.managers ["m1"]; apply --prune; backup create; set swarm.managers ["m1","m2","m3"]; apply; days-pass 1; delete-volume w2 store_uploads; backup create; restore --volume store_uploads; set swarm.managers ["m1"]; apply --prune; set hosts.m3 null; replace-disk m1; restore'
 'no wait in vain: rollback waits five minutes or more and fails at undo':
   - 'dtr-ha: set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}; next-run fails 2 1; apply; storage-down; stop-replica d1; rollback'
 'refusal: a permitted edit has to be taken back: status reports RB0840 and RB1120':
