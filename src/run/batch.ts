@@ -28,7 +28,7 @@ export async function runBatch(
   steps: readonly Step[],
   attempts: (step: StepId) => number,
   context: StepContext,
-  soon: readonly Step[] = [],
+  soon: readonly Step[],
 ): Promise<readonly StepId[]> {
   const [first] = steps
   if (first === undefined) return []
@@ -71,15 +71,14 @@ export async function runBatch(
     context.cache.invalidate(host)
   }
   const stopIndex = halt?.index ?? tracker.completedCount
-  const stoppedStep = stopIndex < bound.length ? bound[stopIndex]?.step : undefined
+  const stoppedStep = boundSteps[stopIndex]
   const hasStarted =
     stoppedStep !== undefined &&
     (tracker.hasStarted(stopIndex) || (halt?.at === 'look' && halt.lost === true))
   const isUncertain = error instanceof Unreachable || halt?.lost === true
-  const notStarted = isUncertain
-    ? []
-    : bound.slice(hasStarted || error !== undefined ? stopIndex + 1 : stopIndex)
-  record({ kind: 'came-back', host, steps: notStarted.map(({ step }) => step.id) })
+  const firstUnstartedIndex = hasStarted || error !== undefined ? stopIndex + 1 : stopIndex
+  const certainlyUnstarted = isUncertain ? [] : boundSteps.slice(firstUnstartedIndex)
+  record({ kind: 'came-back', host, steps: certainlyUnstarted.map(step => step.id) })
   if (stoppedStep === undefined) return []
   if (error === undefined && !hasStarted)
     return halt?.at === 'unable' ? steps.map(step => step.id) : [stoppedStep.id]

@@ -1,4 +1,5 @@
-import type { Command, Op, Step, StepId, Value } from '../plan/step.ts'
+import type { Op, Step, StepId, Value } from '../plan/step.ts'
+import { listCommandValues } from './bind.ts'
 import type { Run } from './fold.ts'
 import type { Runtime } from './runtime.ts'
 
@@ -40,6 +41,8 @@ export function selectBatch(
 
 function isBatchable(step: Step, { facts }: Pick<Runtime, 'facts'>): boolean {
   const { host, goal, requires } = step
+  const isSafeToSendAhead =
+    goal.length > 0 ? step.inDoubt === 'repeat' : step.opaque === true && step.run.every(op => 'exec' in op)
   return (
     step.lane === undefined &&
     step.retries === undefined &&
@@ -47,9 +50,7 @@ function isBatchable(step: Step, { facts }: Pick<Runtime, 'facts'>): boolean {
     step.cleanup === undefined &&
     step.onlyFor === undefined &&
     step.during.length === 0 &&
-    (goal.length > 0
-      ? step.inDoubt === 'repeat'
-      : step.opaque === true && step.run.every(op => 'exec' in op)) &&
+    isSafeToSendAhead &&
     step.run.length > 0 &&
     step.run.every(op => isShortCommandOrFileWriteOnHost(op, host)) &&
     [...goal, ...requires].every(check => {
@@ -69,10 +70,6 @@ function isShortCommandOrFileWriteOnHost(op: Op, host: string): boolean {
     )
   }
   return 'write' in op && (op.on ?? host) === host && canResolveWithoutHostQuery(op.content)
-}
-
-function listCommandValues({ argv, stdin, env }: Command): readonly Value[] {
-  return [...argv, ...(stdin === undefined ? [] : [stdin]), ...Object.values(env ?? {})]
 }
 
 function canResolveWithoutHostQuery(value: Value): boolean {

@@ -41,6 +41,10 @@ export async function resolveCommandPlaceholders(
   return { argv, env: Object.fromEntries(env), ...(stdin !== undefined && { stdin }) }
 }
 
+export function listCommandValues({ argv, env = {}, stdin }: Command): readonly Value[] {
+  return [...argv, ...Object.values(env), ...(stdin === undefined ? [] : [stdin])]
+}
+
 export async function bindValue(value: Value, runtime: Runtime, readFact: LateFactReader): Promise<string> {
   if (typeof value === 'string') return value
   if ('secret' in value) {
@@ -74,7 +78,6 @@ function containsSecret(value: Value, runtime: Runtime): boolean {
   if (typeof value === 'string') return false
   if ('secret' in value) return true
   if ('json' in value) return containsSecret(value.json, runtime)
-  if ('run' in value) return false
   if ('join' in value) return value.join.some(part => containsSecret(part, runtime))
   return 'fact' in value && runtime.facts.get(value.fact.fact)?.secret === true
 }

@@ -12,7 +12,8 @@ import { type Bytes, type Store, type StoredRecord, StoreError } from './store.t
 const BUFFER_BYTES = 1024 * 1024
 const MAX_LOGGED_LINES = 100
 /** A bucket takes this much in parts of 64 MB, which any machine can hold. */
-const LEAST_EXPECTED_BYTES = 500 * 1024 ** 3
+const MIN_ASSUMED_DUMP_BYTES = 500 * 1024 ** 3
+const DUMP_SIZE_SAFETY_FACTOR = 2
 
 export class CommandFailed extends Error {
   readonly code: number
@@ -72,7 +73,7 @@ export async function captureOutput(
   if (stop.aborted) cancel()
   const ended = runCommand().catch((error: unknown) => output.destroy(toError(error)))
   try {
-    const stored = await store.put(name, readOutput(), () => estimateUpperSize(session))
+    const stored = await store.put(name, readOutput(), () => estimateMaxDumpBytesFromDiskUsage(session))
     return { ...stored, ...amounts, ...(warnings.length > 0 && { warnings }) }
   } finally {
     stop.removeEventListener('abort', cancel)
@@ -81,12 +82,10 @@ export async function captureOutput(
   }
 }
 
-/**
- * Estimates how large a copy or dump may get: twice what the host's fullest disk holds. A bucket has to choose the size of
- * its parts before the command has ended.
- */
-async function estimateUpperSize(session: Session): Promise<number> {
-  const [exit] = await session.probe([{ argv: ['df', '-Plk'], env: {} }], { timeoutMs: 10_000 })
-  const usedKib = [...(exit?.stdout ?? '').matchAll(/ (\d+) +\d+ +\d+% /g)].map(([, used]) => Number(used))
-  return Math.max(LEAST_EXPECTED_BYTES, ...usedKib.map(used => 2 * 1024 * used))
+/** A bucket has to choose the size of its parts before the command that prints a copy or dump has ended. */
+async function estimateMaxDumpBytesFromDiskUsage(session: Session): Promise<number> {
+  const [df] = await session.probe([{ argv: ['df', '-Plk'], env: {} }], { timeoutMs: 10_000 })
+  const diskRows = [...(df?.stdout ?? '').matchAll(/ (\d+) +\d+ +\d+% /g)]
+  const bytesOnFullestDisk = Math.max(0, ...diskRows.map(([, usedKib]) => 1024 * Number(usedKib)))
+  return Math.max(MIN_ASSUMED_DUMP_BYTES, DUMP_SIZE_SAFETY_FACTOR * bytesOnFullestDisk)
 }

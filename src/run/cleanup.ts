@@ -30,7 +30,8 @@ export class Cleanup {
   /** Cleans up on these hosts, or on all. No step may be running. */
   async start(hosts?: readonly HostName[]): Promise<void> {
     const { run, record } = this.recorder
-    const due = findDueCleanup(this.plan, run, host => (hosts?.includes(host) ?? true) && !this.isBusy(host))
+    const isChosen = (host: HostName) => (hosts?.includes(host) ?? true) && !this.mayHostBeBusy(host)
+    const due = findDueCleanup(this.plan, run, isChosen)
     const started = new Set(run.cleanup?.steps)
     const steps = due.steps.map(({ id }) => id).filter(id => !started.has(id))
     if (steps.length === 0) return
@@ -73,7 +74,7 @@ export class Cleanup {
     const { plan, context } = this
     const before = this.recorder.run.steps.get(step.id)
     if (!before || before.state === 'done' || before.failure) return
-    if (!this.isNext(step) || this.isBusy(step.host, step)) return
+    if (!this.isNextInItsCleanup(step) || this.mayHostBeBusy(step.host, step)) return
     if (step.during.length > 0) {
       await context.cache.ask(listVoterChecks(plan.quorums))
       if (findQuorumThatStepWouldBreak(step, [], plan, context.cache)) return
@@ -82,25 +83,22 @@ export class Cleanup {
   }
 
   /** A failed step ends its `rescue` or `always` on that host. After the `always`, it is too late for the `rescue`. */
-  private isNext(step: Step): boolean {
+  private isNextInItsCleanup(step: Step): boolean {
     const isDone = ({ id }: Step): boolean => this.recorder.run.steps.get(id)?.state === 'done'
-    const steps =
+    const groupCleanup =
       this.stepsByHost.get(step.host)?.filter(({ cleanup }) => cleanup?.group === step.cleanup?.group) ?? []
-    const index = steps.indexOf(step)
-    return (
-      steps
-        .slice(0, index)
-        .every(earlier => earlier.cleanup?.part !== step.cleanup?.part || isDone(earlier)) &&
-      !steps.slice(index).some(isDone)
-    )
+    const index = groupCleanup.indexOf(step)
+    const isInSameBlock = ({ cleanup }: Step): boolean => cleanup?.part === step.cleanup?.part
+    const isTooLate = groupCleanup.slice(index).some(isDone)
+    return !isTooLate && groupCleanup.slice(0, index).filter(isInSameBlock).every(isDone)
   }
 
-  /** True if a command may still be at work on the host. A command that timed out or was aborted has been killed. */
-  private isBusy(host: HostName, except?: Step): boolean {
+  /** A command that timed out or was aborted has been killed. */
+  private mayHostBeBusy(host: HostName, except?: Step): boolean {
     return (this.stepsByHost.get(host) ?? []).some(step => {
-      const { state, open, failure } = this.recorder.run.steps.get(step.id) ?? {}
+      const { state, open: startedOp, failure } = this.recorder.run.steps.get(step.id) ?? {}
       const wasKilled = failure?.why === 'timeout' || (failure?.why === 'in-doubt' && failure.aborted)
-      return step !== except && state === 'in-doubt' && open !== undefined && !wasKilled
+      return step !== except && state === 'in-doubt' && startedOp !== undefined && !wasKilled
     })
   }
 }

@@ -55,7 +55,7 @@ export async function runCopyOp(
   const timeout = new AbortController()
   const startMs = monotonicMs(runtime.clock)
   let lastLoggedMs = startMs
-  const onState = (state: CopyProgress): void => {
+  const logProgressAndCheckTimeout = (state: CopyProgress): void => {
     const nowMs = monotonicMs(runtime.clock)
     if (nowMs - startMs > op.timeoutSeconds * 1000) timeout.abort()
     if (nowMs - lastLoggedMs < PROGRESS_INTERVAL_MS) return
@@ -65,7 +65,7 @@ export async function runCopyOp(
   let result: CopyResult
   try {
     const signal = AbortSignal.any([stop, timeout.signal])
-    result = await context.unlessBroken(copyImages(request, { signal, onState }))
+    result = await context.unlessBroken(copyImages(request, { signal, onState: logProgressAndCheckTimeout }))
   } catch (error) {
     const afterSeconds = op.timeoutSeconds
     if (timeout.signal.aborted)
@@ -75,7 +75,7 @@ export async function runCopyOp(
     throw refuse(error.message, error.help)
   }
   for (const line of formatCopyResult(result)) logLine('out', line)
-  const failure = findCopyFailure(result, true, listFirstImages)
+  const failure = findCopyFailure(result, request.isSwitch, listFirstImages)
   if (failure) throw refuse(failure.message, failure.help)
   record({ kind: 'op-ended', step: step.id, op: index, code: 0 })
 }

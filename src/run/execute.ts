@@ -33,7 +33,7 @@ export async function executePlan(plan: Plan, dependencies: Runtime, options: Ex
   try {
     recordRunStarted(plan, recorder, options)
     recordAssumedStepOutcome(plan, recorder, options)
-    recorder.noteKeptFailures()
+    recorder.noteFailuresOfKilledCleanup()
     const cleanup = new Cleanup(plan, recorder, context, options.width)
     await cleanup.resume(options.assume?.step)
     const blockedSteps = await new Scheduler(plan, recorder, context, cleanup, options).runSteps()

@@ -58,14 +58,17 @@ export function applyEvent(run: Run, event: Event): Run {
 
 /** Like `applyEvent`, but mutates `run.steps` to avoid copying all steps for each event. */
 export function applyEventInPlace(run: Run, event: Event): Run {
-  return advanceRun(run, event, steps => steps as Map<StepId, StepRun>)
+  return advanceRun(run, event, steps => steps as StepMap)
 }
 
 export function applyEvents(run: Run, events: readonly Event[]): Run {
   return events.reduce(applyEventInPlace, { ...run, steps: copySteps(run.steps) })
 }
 
-type ToWritable = (steps: Run['steps']) => Map<StepId, StepRun>
+type StepMap = Map<StepId, StepRun>
+type ToWritable = (steps: Run['steps']) => StepMap
+type EventOfKind<Kind extends Event['kind']> = Extract<Event, { kind: Kind }>
+type BatchResult = EventOfKind<'came-back'>
 
 const copySteps: ToWritable = steps => new Map(steps)
 
@@ -88,7 +91,7 @@ function advanceRun(run: Run, event: Event, writable: ToWritable): Run {
     case 'sent-ahead':
       return { ...run, steps: markStepsSentInBatch(run, event, writable(run.steps)) }
     case 'came-back':
-      return { ...run, steps: markBatchStepsNotStarted(run, event, writable(run.steps)) }
+      return { ...run, steps: resetStepsThatBatchNeverReached(run, event, writable(run.steps)) }
     case 'output':
     case 'waiting':
       getStepAndAssertState(run, event.step, event, ['running'])
@@ -101,9 +104,6 @@ function advanceRun(run: Run, event: Event, writable: ToWritable): Run {
     }
   }
 }
-
-type StepMap = Map<StepId, StepRun>
-type EventOfKind<Kind extends Event['kind']> = Extract<Event, { kind: Kind }>
 
 /**
  * Prepares step states for a resume. A step that may have started gets an unknown outcome, and a failed step is reset.
@@ -118,7 +118,7 @@ function resetStepsForResume({ id: runId, plan, outcome, cleanup }: Run, steps: 
       const batchPosition = step.previousInBatch !== undefined && { previousInBatch: step.previousInBatch }
       steps.set(id, { ...clearFailure(step), state: 'in-doubt', ...batchPosition })
     } else if (wasSentInBatch) {
-      steps.set(id, markPossiblyStarted(step))
+      steps.set(id, presumeFirstOpHasStarted(step))
     } else if (state === 'failed') {
       steps.set(id, { ...NOT_STARTED, attempt, touched })
     }
@@ -153,16 +153,18 @@ function markStepsSentInBatch(run: Run, event: EventOfKind<'sent-ahead'>, steps:
   return steps
 }
 
-function markBatchStepsNotStarted(run: Run, event: EventOfKind<'came-back'>, steps: StepMap): StepMap {
-  for (const id of event.steps) {
+function resetStepsThatBatchNeverReached(run: Run, event: BatchResult, steps: StepMap): StepMap {
+  const { steps: unreachedIds } = event
+  for (const id of unreachedIds) {
     const { sent, previousInBatch, ...step } = getStepAndAssertState(run, id, event, ['waiting', 'in-doubt'])
-    const wasSentInBatch = step.state === 'waiting' ? sent : previousInBatch !== undefined
+    const wasPresumedStarted = step.state === 'in-doubt'
+    const wasSentInBatch = wasPresumedStarted ? previousInBatch !== undefined : sent
     if (!wasSentInBatch)
       throw new Error(`${id} is reported as an unstarted step of a batch, but was not sent in a batch`)
-    // The step never ran, so do not count this attempt.
     // Job names contain the attempt number, so the retry will use the same job names.
-    const attempt = step.attempt - 1
-    steps.set(id, step.state === 'waiting' ? step : { ...NOT_STARTED, attempt, touched: attempt > 0 })
+    const earlierAttempts = step.attempt - 1
+    const withoutPresumedAttempt = { ...NOT_STARTED, attempt: earlierAttempts, touched: earlierAttempts > 0 }
+    steps.set(id, wasPresumedStarted ? withoutPresumedAttempt : step)
   }
   return steps
 }
@@ -201,7 +203,7 @@ function advanceStep(
     case 'op-ended': {
       const step = getStepAndAssertState(run, event.step, event, ['running'])
       if (step.open !== event.op) throw new Error(`op ${event.op} of ${event.step} ended and had not begun`)
-      return copyStepStateWithoutRunningOperation(step, event.code === 0 ? [event.op] : [])
+      return withoutRunningOp(step, event.code === 0 ? [event.op] : [])
     }
     case 'answered': {
       const step = getStepAndAssertState(run, event.step, event, ['running'])
@@ -211,22 +213,22 @@ function advanceStep(
     case 'assumed': {
       const step = getStepAndAssertState(run, event.step, event, ['in-doubt'])
       return event.done
-        ? { ...copyStepStateWithoutRunningOperation(step), state: 'done', how: 'assumed', endedAt: event.at }
+        ? { ...withoutRunningOp(step), state: 'done', how: 'assumed', endedAt: event.at }
         : { ...NOT_STARTED, attempt: step.attempt, touched: step.touched }
     }
     case 'step-done': {
       const step = getStepAndAssertState(run, event.step, event, ['waiting', 'running', 'in-doubt'])
       // The step found nothing to do, but an earlier attempt may have made the change. In that case, record it as "changed".
       const how = event.how === 'already' && step.touched ? 'changed' : event.how
-      return { ...copyStepStateWithoutRunningOperation(step), state: 'done', how, endedAt: event.at }
+      return { ...withoutRunningOp(step), state: 'done', how, endedAt: event.at }
     }
     case 'step-failed': {
       const step = getStepAndAssertState(run, event.step, event, ['waiting', 'running', 'in-doubt'])
       const state = doesFailureLeaveStepOutcomeUnknown(event.failure, step) ? 'in-doubt' : 'failed'
       // If the run lost the host's lock ('fenced'), the host rejected the operation, so it is not running.
       let before = step
-      if (event.failure.why === 'fenced') before = copyStepStateWithoutRunningOperation(step)
-      else if (step.sent && state === 'in-doubt') before = markPossiblyStarted(step)
+      if (event.failure.why === 'fenced') before = withoutRunningOp(step)
+      else if (step.sent && state === 'in-doubt') before = presumeFirstOpHasStarted(step)
       return { ...before, state, failure: event.failure, endedAt: event.at }
     }
     default:
@@ -234,18 +236,17 @@ function advanceStep(
   }
 }
 
-/** Returns the state of a batched step whose first operation may have started on its host. */
-function markPossiblyStarted({ attempt, ended, previousInBatch }: StepRun): StepRun {
+function presumeFirstOpHasStarted({ attempt, ended, previousInBatch }: StepRun): StepRun {
   const inDoubt = { state: 'in-doubt', attempt: attempt + 1, ended, open: 0, touched: true } as const
   return previousInBatch === undefined ? inDoubt : { ...inDoubt, previousInBatch }
 }
 
 function clearFailure(step: StepRun): StepRun {
   const { open } = step
-  return { ...copyStepStateWithoutRunningOperation(step), ...(open !== undefined && { open }) }
+  return { ...withoutRunningOp(step), ...(open !== undefined && { open }) }
 }
 
-function copyStepStateWithoutRunningOperation(step: StepRun, succeededOps: readonly number[] = []): StepRun {
+function withoutRunningOp(step: StepRun, succeededOps: readonly number[] = []): StepRun {
   const { state, attempt, ended, touched, how, startedAt } = step
   return {
     state,

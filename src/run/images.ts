@@ -1,3 +1,4 @@
+import { groupByKey } from '../plan/collections.ts'
 import { quote } from '../plan/quote.ts'
 import type { ImageCopy, ImageRegistry } from '../plan/step.ts'
 
@@ -125,16 +126,10 @@ export const DROPPED_HEADING =
 
 /** Joins the images that have the same reason, as all those of a refused repository do. */
 export function groupByReason(images: readonly SkippedImage[]): readonly SkippedImage[] {
-  const groups = new Map<string, { readonly first: string; more: number }>()
-  for (const { image, why } of images) {
-    const group = groups.get(why)
-    if (group) group.more++
-    else groups.set(why, { first: image, more: 0 })
-  }
-  return [...groups].map(([why, { first, more }]) => ({
-    image: more === 0 ? first : `${first} and ${more} more`,
-    why,
-  }))
+  return [...groupByKey(images, ({ why }) => why)].map(([why, sameReason]) => {
+    const [first = '', ...others] = sameReason.map(({ image }) => image)
+    return { image: others.length === 0 ? first : `${first} and ${others.length} more`, why }
+  })
 }
 
 /** Lists the images without a tag that stay behind because they are incomplete in the source registry. */

@@ -81,7 +81,8 @@ export function openJournal(path: string, past?: JournalContents, defersSync = f
         batchedSteps.set(event.host, new Set(event.steps.map(({ step }) => step)))
       if (event.kind === 'came-back') batchedSteps.delete(event.host)
       const needsSync = !canSkipSync(event) && (event.kind === 'step-failed' || !isBatched(event))
-      file.append(line, !needsSync ? 'later' : defersSync ? 'background' : 'now')
+      const syncMode = defersSync ? 'background' : 'now'
+      file.append(line, needsSync ? syncMode : 'later')
       return line
     },
     settled: file.settled,

@@ -36,18 +36,23 @@ export interface SuspendedFreeze {
   readonly fromMs: number
 }
 
-export function shortenChangeFreeze(freeze: Holder, bySeconds: number): Holder {
+export function deductTimeFromFreeze(freeze: Holder, elapsedSeconds: number): Holder {
   if (freeze.ttlSeconds === undefined) return freeze
-  return { ...freeze, ttlSeconds: Math.max(0, Math.round(freeze.ttlSeconds - bySeconds)) }
+  return { ...freeze, ttlSeconds: Math.max(0, Math.round(freeze.ttlSeconds - elapsedSeconds)) }
 }
 
 export function createLease(
-  fences: ReadonlyMap<HostName, Fence>,
-  continued: ReadonlySet<HostName>,
+  { fences, continued }: Pick<Lease, 'fences' | 'continued'>,
+  suspendedFreezes: ReadonlyMap<HostName, SuspendedFreeze | undefined>,
   sessions: Sessions,
-  suspended?: { readonly freezes: ReadonlyMap<HostName, SuspendedFreeze | undefined>; readonly clock: Clock },
+  clock: Clock,
 ): Lease {
   const beating = new Set<HostName>()
+  const withFreezeRestored = (ending: LeaseEnding, suspended: SuspendedFreeze | undefined): LeaseEnding => {
+    if (ending.how !== 'released' || suspended === undefined) return ending
+    const suspendedSeconds = (monotonicMs(clock) - suspended.fromMs) / 1000
+    return { ...ending, before: deductTimeFromFreeze(suspended.freeze, suspendedSeconds) }
+  }
   return {
     fences,
     continued,
@@ -59,9 +64,8 @@ export function createLease(
           beating.add(host)
           try {
             const status = await sendLeaseRequest(host, sessions, { verb: 'beat', epoch })
-            return status.epoch !== epoch || status.nonce !== nonce || status.ended !== undefined
-              ? host
-              : undefined
+            const isStillOurs = status.epoch === epoch && status.nonce === nonce && status.ended === undefined
+            return isStillOurs ? undefined : host
           } catch (error) {
             if (error instanceof Unreachable) return undefined
             throw error
@@ -73,37 +77,39 @@ export function createLease(
       return lost.find(host => host !== undefined)
     },
     async end(how, audit) {
-      /**
-       * Builds the record that releases a host's lock. If this run suspended a change freeze, the record puts the freeze back.
-       */
-      const recordFor = (host: HostName): string => {
-        const frozen = how.how === 'released' ? suspended?.freezes.get(host) : undefined
-        if (suspended === undefined || frozen === undefined) return JSON.stringify(how)
-        const suspendedSeconds = (monotonicMs(suspended.clock) - frozen.fromMs) / 1000
-        return JSON.stringify({ ...how, before: shortenChangeFreeze(frozen.freeze, suspendedSeconds) })
-      }
-      const line = JSON.stringify(audit)
-      const unreleasedHosts: HostName[] = []
-      const lost: HostName[] = []
-      await Promise.all(
-        [...fences].map(async ([host, { epoch }]) => {
-          const record = recordFor(host)
-          try {
-            const status = await sendLeaseRequest(host, sessions, { verb: 'end', epoch, record, audit: line })
-            if (status.writeError !== undefined) unreleasedHosts.push(host)
-            // Report the lock as lost if another process ended or replaced it.
-            // A newer lock is harmless if the release request was sent twice: the first request may have freed the host for
-            // another run.
-            else if (status.epoch === epoch ? status.ended !== record : status.again !== true) lost.push(host)
-          } catch (error) {
-            if (!(error instanceof Unreachable)) throw error
-            unreleasedHosts.push(host)
-          }
-        }),
-      )
-      return { unreleasedHosts: unreleasedHosts.sort(), lost: lost.sort() }
+      const locks = [...fences].map(([host, fence]) => {
+        const ending = withFreezeRestored(how, suspendedFreezes.get(host))
+        return { host, fence, ending }
+      })
+      return endOwnLocks(locks, sessions, audit)
     },
   }
+}
+
+export async function endOwnLocks(
+  locks: readonly { readonly host: HostName; readonly fence: Fence; readonly ending: LeaseEnding }[],
+  sessions: Sessions,
+  auditEntry: object,
+): Promise<LeaseEndResult> {
+  const audit = JSON.stringify(auditEntry)
+  const unreleasedHosts: HostName[] = []
+  const lost: HostName[] = []
+  await Promise.all(
+    locks.map(async ({ host, fence: { epoch }, ending }) => {
+      const record = JSON.stringify(ending)
+      try {
+        const status = await sendLeaseRequest(host, sessions, { verb: 'end', epoch, record, audit })
+        // A newer lock is harmless if the request was sent twice: the first request may have freed the host for another run.
+        const wasEndedByUs = status.epoch === epoch ? status.ended === record : status.again === true
+        if (status.writeError !== undefined) unreleasedHosts.push(host)
+        else if (!wasEndedByUs) lost.push(host)
+      } catch (error) {
+        if (!(error instanceof Unreachable)) throw error
+        unreleasedHosts.push(host)
+      }
+    }),
+  )
+  return { unreleasedHosts: unreleasedHosts.sort(), lost: lost.sort() }
 }
 
 /** Releases a host's lock, no matter which run holds it. */

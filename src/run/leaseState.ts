@@ -73,8 +73,8 @@ export function deriveLeaseStateFromStatus(host: HostName, status: LeaseStatus):
   const { content: holder, problem } = parseStored<Holder>('lease', status.record)
   const ending =
     status.ended === undefined ? undefined : parseStored<LeaseEnding>('leaseEnding', status.ended)
-  if (!holder) return describeBadLease(host, epoch, `${epoch}.is ${problem}`)
-  if (ending?.problem !== undefined) return describeBadLease(host, epoch, `${epoch}.end ${ending.problem}`)
+  if (!holder) return treatUnreadableLeaseAsFreeze(host, epoch, 'is', problem)
+  if (ending?.problem !== undefined) return treatUnreadableLeaseAsFreeze(host, epoch, 'end', ending.problem)
   const lease = { host, holder, epoch, ...(ageSeconds !== undefined && { ageSeconds }) }
   if (ending) {
     const { how, before: earlierHolder } = ending.content
@@ -88,13 +88,16 @@ export function deriveLeaseStateFromStatus(host: HostName, status: LeaseStatus):
   return { ...lease, state: ageSeconds === undefined || ageSeconds > STALE_SECONDS ? 'interrupted' : 'held' }
 }
 
-/** A lease that cannot be read counts as a change freeze: it refuses changes until a person ends it. */
-function describeBadLease(host: HostName, epoch: number, fileAndProblem: string): HostLease {
-  const reason = `runbook could not tell who has the lock, because lease/${fileAndProblem}`
-  const nobody = { who: 'unknown', from: 'unknown', since: 'an unknown time', process: { table: '', pid: 0 } }
-  const holder: Holder = { state: 'frozen', run: '', plan: '', name: '', ...nobody, reason }
-  // With `since`, a release writes a new lease, and does not merely end the bad one.
-  return { host, epoch, state: 'frozen', holder, since: true }
+const NO_RUN = { run: '', plan: '', name: '' }
+const NOBODY = { who: 'unknown', from: 'unknown', since: 'an unknown time', process: { table: '', pid: 0 } }
+/** With `since`, a release writes a new lease, and does not merely end the bad one. */
+const NEEDS_NEW_LEASE_TO_UNLOCK = { since: true } as const
+
+/** The host then refuses changes until a person ends the freeze. */
+function treatUnreadableLeaseAsFreeze(host: HostName, epoch: number, suffix: string, why: string): HostLease {
+  const reason = `runbook could not tell who has the lock, because lease/${epoch}.${suffix} ${why}`
+  const placeholder: Holder = { state: 'frozen', ...NO_RUN, ...NOBODY, reason }
+  return { host, epoch, state: 'frozen', holder: placeholder, ...NEEDS_NEW_LEASE_TO_UNLOCK }
 }
 
 function markLeaseFrozenUnlessExpired(

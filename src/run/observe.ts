@@ -44,9 +44,8 @@ export async function readFactsFromHosts(
   const failureReasons = new Map<string, string>()
   const completed = new Set<string>()
   const unreachable = new Map<HostName, Unreachable>()
-  const byHost = new Map<HostName, FactRef[]>()
   const unique = uniqueQueries(refs)
-  for (const ref of unique) getOrCompute(byHost, ref.host, () => []).push(ref)
+  const byHost = groupByKey(unique, ref => ref.host)
   /** Caches the queries whose results are arguments of other queries, so that each runs only once. */
   const lateQueries = new Map<string, Promise<Observed>>()
   const readFact: LateFactReader = async (ref, pick) => {
@@ -56,10 +55,10 @@ export async function readFactsFromHosts(
     for (const [host, error] of observed.unreachable) unreachable.set(host, error)
     return getQueryResultOrThrow(observed, ref, pick)
   }
-  const prepare = async ([ref, wider]: readonly [FactRef, FactRef]): Promise<readonly FactQuery[]> => {
+  const prepare = async ([ref, combined]: readonly [FactRef, FactRef]): Promise<readonly FactQuery[]> => {
     try {
-      const query = await buildFactQuery(wider, runtime, isNested ? rejectLateFact : readFact)
-      return [wider === ref ? query : { ...query, ref, key: factKey(ref) }]
+      const query = await buildFactQuery(combined, runtime, isNested ? rejectLateFact : readFact)
+      return [combined === ref ? query : { ...query, ref, key: factKey(ref) }]
     } catch (error) {
       if (!(error instanceof UnboundValueError)) throw error
       failureReasons.set(factKey(ref), error.message)
@@ -70,7 +69,7 @@ export async function readFactsFromHosts(
     [...byHost].map(async ([host, hostRefs]) => {
       try {
         // Build all commands first, so that their secrets are registered for masking before any output arrives.
-        const queries = (await Promise.all([...mapToSharedQueries(hostRefs, runtime)].map(prepare))).flat()
+        const queries = (await Promise.all([...combineQueriesPerFact(hostRefs, runtime)].map(prepare))).flat()
         if (queries.length === 0) return
         const session = await sessions.to(host)
         // Queries that need the same command share one execution of that command.
@@ -108,30 +107,30 @@ export async function readFactsFromHosts(
       }
     }),
   )
-  for (const [host, lease] of inOrderOf(byHost.keys(), leases)) onLease?.(host, lease)
+  for (const [host, lease] of pickInKeyOrder(byHost.keys(), leases)) onLease?.(host, lease)
   return {
-    facts: inOrderOf(unique.map(factKey), facts),
+    facts: pickInKeyOrder(unique.map(factKey), facts),
     failureReasons,
     completed,
     // A query for the argument of another may have gone to a further host.
-    unreachable: inOrderOf([...byHost.keys(), ...[...unreachable.keys()].sort()], unreachable),
+    unreachable: pickInKeyOrder([...byHost.keys(), ...[...unreachable.keys()].sort()], unreachable),
   }
 }
 
 /** Maps each query to the one whose command is run for it. That is the query itself, unless its fact lets queries share a command. */
-function mapToSharedQueries(refs: readonly FactRef[], { facts }: Runtime): ReadonlyMap<FactRef, FactRef> {
-  const sharedByQuery = new Map(refs.map(ref => [ref, ref]))
-  const shareable = refs.filter(ref => facts.get(ref.fact)?.widenQueries !== undefined)
-  for (const [name, queriesOfFact] of groupByKey(shareable, ref => ref.fact)) {
-    const sharedArgs = facts.get(name)?.widenQueries?.(queriesOfFact.map(({ args }) => args ?? null)) ?? []
-    for (const [i, ref] of queriesOfFact.entries())
-      sharedByQuery.set(ref, { ...ref, args: sharedArgs[i] ?? null })
+function combineQueriesPerFact(queries: readonly FactRef[], runtime: Runtime): ReadonlyMap<FactRef, FactRef> {
+  const queryToRunByRequested = new Map(queries.map(query => [query, query]))
+  for (const [factName, requested] of groupByKey(queries, query => query.fact)) {
+    const fact = runtime.facts.get(factName)
+    if (fact?.widenQueries === undefined) continue
+    const combinedArgsPerQuery = fact.widenQueries(requested.map(({ args }) => args ?? null))
+    for (const [i, query] of requested.entries())
+      queryToRunByRequested.set(query, { ...query, args: combinedArgsPerQuery[i] ?? null })
   }
-  return sharedByQuery
+  return queryToRunByRequested
 }
 
-/** Returns the entries of the map that have one of the keys, in the order of the keys. */
-function inOrderOf<Value>(keys: Iterable<string>, map: ReadonlyMap<string, Value>): Map<string, Value> {
+function pickInKeyOrder<Value>(keys: Iterable<string>, map: ReadonlyMap<string, Value>): Map<string, Value> {
   const ordered = new Map<string, Value>()
   for (const key of keys) {
     const value = map.get(key)

@@ -65,8 +65,7 @@ export class Recorder {
     for (const rejectWait of this.pendingWaits) rejectWait(this.fatal.error)
   }
 
-  /** Takes over the failures of a run that was killed during its cleanup. */
-  noteKeptFailures(): void {
+  noteFailuresOfKilledCleanup(): void {
     for (const [id, { failure }] of this.run.steps) if (failure) this.noteFailure(id, failure)
   }
 

@@ -79,15 +79,15 @@ export function createRedact(): Redact {
   const maskValue = (value: unknown): unknown => {
     if (typeof value === 'string') return text(value)
     if (Array.isArray(value)) return value.map(maskValue)
-    return isObject(value) ? maskFields(value, NO_KEYS) : value
+    if (!isObject(value)) return value
+    return Object.fromEntries(Object.entries(value).map(([key, member]) => [text(key), maskValue(member)]))
   }
-  const maskFields = (value: object, unmaskedKeys: ReadonlySet<string>): object =>
+  const maskEventFields = (fields: object): object =>
     Object.fromEntries(
-      Object.entries(value).map(([key, member]) => {
-        if (unmaskedKeys.has(key)) return [key, member as unknown]
-        if (unmaskedKeys === UNMASKED_EVENT_KEYS && NESTED_EVENT_KEYS.has(key) && isObject(member))
-          return [key, maskFields(member, UNMASKED_EVENT_KEYS)]
-        return [unmaskedKeys === NO_KEYS ? text(key) : key, maskValue(member)]
+      Object.entries(fields).map(([key, member]: [string, unknown]) => {
+        if (UNMASKED_EVENT_KEYS.has(key)) return [key, member]
+        if (NESTED_EVENT_KEYS.has(key) && isObject(member)) return [key, maskEventFields(member)]
+        return [key, maskValue(member)]
       }),
     )
   return {
@@ -96,7 +96,7 @@ export function createRedact(): Redact {
         if (!resolvedForms.has(source)) forms.set(source, form)
     },
     text,
-    event: event => (isEmpty() ? event : (maskFields(event, UNMASKED_EVENT_KEYS) as Event)),
+    event: event => (isEmpty() ? event : (maskEventFields(event) as Event)),
   }
 }
 
@@ -140,7 +140,6 @@ function buildSecretPatterns(secret: string): SecretPatterns {
   return forms
 }
 
-const NO_KEYS: ReadonlySet<string> = new Set()
 /**
  * Fields of journal events that are exempt from secret masking, because they hold ids that a resume needs.
  * A password such as 'admin' could also occur in a step id, and masking it there would corrupt the journal.

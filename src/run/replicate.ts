@@ -25,13 +25,13 @@ export function decodeJournalCopy(encoded: Buffer): Buffer {
   return Buffer.concat(lines.map(line => gunzipSync(Buffer.from(line, 'base64'))))
 }
 
-const CHUNK_BYTES = 262_144
+const UPLOAD_CHUNK_BYTES = 262_144
+const END_OF_INDENTED_JSON = '\n}\n'
 
-/** True if the copy of an indented JSON file stops after a full chunk, before its last brace: the rest was never uploaded. */
-export function isPartlyUploaded(content: Buffer): boolean {
-  return (
-    content.length % CHUNK_BYTES === 0 && !content.toString('latin1', content.length - 3).endsWith('\n}\n')
-  )
+export function isPartlyUploaded(json: Buffer): boolean {
+  const endsAtChunkBoundary = json.length % UPLOAD_CHUNK_BYTES === 0
+  const isCompleteJson = json.subarray(-END_OF_INDENTED_JSON.length).toString() === END_OF_INDENTED_JSON
+  return endsAtChunkBoundary && !isCompleteJson
 }
 
 /** When this many journal bytes are waiting, upload them immediately. This keeps the final upload at the end of the run small. */
@@ -89,7 +89,7 @@ interface Uploader {
 /** Upload progress of a file: the number of local bytes uploaded, and their compressed size on the host. */
 interface UploadPosition {
   readonly bytes: number
-  readonly kept: number
+  readonly sizeOnHost: number
 }
 
 interface Chunk {
@@ -115,15 +115,15 @@ function trackRemoteCopies(
     [...files].flatMap(([file, { bytes, length }]) => {
       const offset = positions.get(file)?.bytes ?? 0
       if (offset >= length) return []
-      return [{ file, offset, bytes: bytes.subarray(offset, Math.min(length, offset + CHUNK_BYTES)) }]
+      return [{ file, offset, bytes: bytes.subarray(offset, Math.min(length, offset + UPLOAD_CHUNK_BYTES)) }]
     })
   const upload = async ({ file, offset, bytes }: Chunk): Promise<void> => {
     const path = `${run}/${file}`
     const isKnown = positions.has(file) || (isNew && !mismatched.has(file))
     const line = isKnown ? encodeChunk(bytes) : undefined
-    const from = positions.get(file)?.kept ?? 0
+    const from = positions.get(file)?.sizeOnHost ?? 0
     const expectedSize = from + (line?.length ?? 0)
-    if (isKnown) positions.set(file, { bytes: offset + bytes.length, kept: expectedSize })
+    if (isKnown) positions.set(file, { bytes: offset + bytes.length, sizeOnHost: expectedSize })
     try {
       const session = await sessions.to(host)
       if (session.runStore === undefined) {
@@ -146,14 +146,13 @@ function trackRemoteCopies(
       throw error
     }
   }
-  /** After an unexpected file size or an error, compare the host's copy with the local file before uploading more. */
   const markMismatched = (file: string): void => {
     mismatched.add(file)
     positions.delete(file)
   }
-  const uploadAll = async (parts: readonly Chunk[]): Promise<void> => {
+  const uploadNextChunks = async (): Promise<void> => {
     try {
-      await Promise.all(parts.map(upload))
+      await Promise.all(pendingChunks().map(upload))
     } catch (error) {
       if (!(error instanceof Unreachable)) failures = MAX_FAILURES
       failures += 1
@@ -169,7 +168,7 @@ function trackRemoteCopies(
   return {
     isUrgent,
     needsUpload: (): boolean => failures < MAX_FAILURES && pendingChunks().length > 0,
-    uploadNextChunks: (): Promise<void> => uploadAll(pendingChunks()),
+    uploadNextChunks,
   }
 }
 
@@ -225,13 +224,13 @@ async function findUploadPosition(
   sessions: Sessions,
 ): Promise<UploadPosition> {
   const stored = await downloadEncodedJournalCopy(host, path, sessions)
-  const nothing = { bytes: 0, kept: 0 }
+  const nothing = { bytes: 0, sizeOnHost: 0 }
   if (stored === undefined || local === undefined) return nothing
   try {
     const remote = decodeJournalCopy(stored)
     const isWhole = stored.length === 0 || stored.at(-1) === 10
     if (isWhole && remote.length <= local.length && remote.equals(local.bytes.subarray(0, remote.length)))
-      return { bytes: remote.length, kept: stored.length }
+      return { bytes: remote.length, sizeOnHost: stored.length }
   } catch {
     // Reset a damaged copy too.
   }

@@ -9,6 +9,7 @@ import type { StepRun } from './fold.ts'
 import { type InDoubtFailure, runStepOperation } from './runOp.ts'
 import { toFailure, type StepContext, StepFailed } from './stepContext.ts'
 import {
+  isAwaitedPrecondition,
   listIdleChecks,
   readChecks,
   readPreconditions,
@@ -28,8 +29,11 @@ const RETRY_DELAY_SECONDS = 5
 /** Maximum number of times a step is started automatically when its outcome keeps being unknown. */
 const MAX_STARTS = 2
 
-/** Maximum number of attempts of a step whose command keeps failing with a transient error. */
-const MAX_TRANSIENT_ATTEMPTS = 4
+const MAX_ATTEMPTS_ON_TRANSIENT_ERROR = 4
+
+type WaitOp = Extract<Op, { await: unknown }>
+
+const isWait = (op: Op): op is WaitOp => 'await' in op
 
 /**
  * Runs one step and records its result in the journal. The order matters for safety:
@@ -45,24 +49,21 @@ export async function runStep(step: Step, before: StepRun, context: StepContext)
     // The result is "changed" if an earlier attempt may have done the work, and "already" if not.
     const recordSkipped = (): void =>
       record({ kind: 'step-done', step: step.id, how: before.touched ? 'changed' : 'already' })
-    const inDoubt = before.state === 'in-doubt' && !beginsAnew(step, before)
+    const inDoubt = before.state === 'in-doubt' && !mustRestartAfterCleanup(step, before)
     const { ended, open }: Pick<StepRun, 'ended' | 'open'> = inDoubt ? before : { ended: [] }
     const mayStillRun = isLongCommand(step.run[open ?? -1])
     const idleChecks = before.touched && !mayStillRun ? listIdleChecks(step, context) : []
     const hasLeftoverWork = !(await doAllChecksPass(idleChecks, context))
-    const lacksProof = before.touched && findFinalProof(step, context) !== undefined
-    if (!mayStillRun && !hasLeftoverWork && !lacksProof && isGoalKnownToHold(step, cache)) {
+    const isUnverified = before.touched && findFinalVerification(step, context) !== undefined
+    if (!mayStillRun && !hasLeftoverWork && !isUnverified && isGoalKnownToHold(step, cache)) {
       recordSkipped()
       return
     }
     const hasEffects = filterEffectOps(step, ended).length > 0
     const isMidStep = open !== undefined || hasEffects
     // To save round trips, prefetch the checks of later steps. When resuming a step, prefetch its preconditions.
-    const prefetch = !isMidStep
-      ? context.listChecksToPrefetch(step)
-      : context.continued.size > 0
-        ? step.requires
-        : []
+    const prefetchOnResume = context.continued.size > 0 ? step.requires : []
+    const prefetch = isMidStep ? prefetchOnResume : context.listChecksToPrefetch(step)
     const { onlyFor } = step
     const areFactsKnown = await readChecks(
       isMidStep ? step.goal : [...step.goal, ...step.requires, ...(onlyFor ?? [])],
@@ -79,8 +80,8 @@ export async function runStep(step: Step, before: StepRun, context: StepContext)
       },
     )
     const isGoalMet = goalHolds(step, cache)
-    const isUnneeded = !isMidStep && onlyFor?.every(check => checkHolds(check, cache.latest())) === true
-    if (!hasLeftoverWork && ((isGoalMet && !mayStillRun && !lacksProof) || isUnneeded)) {
+    const isUnneeded = !isMidStep && onlyFor !== undefined && holdInCache(onlyFor, cache)
+    if (!hasLeftoverWork && ((isGoalMet && !mayStillRun && !isUnverified) || isUnneeded)) {
       recordSkipped()
       return
     }
@@ -92,21 +93,21 @@ export async function runStep(step: Step, before: StepRun, context: StepContext)
       : (isGoalMet && !mayStillRun) ||
         (!isMidStep && !before.touched && (await waitForChecksToSelfRecover(step, context)))
     if (hasComeTrue) {
-      if (lacksProof) await awaitFinalProof(step, context)
+      if (isUnverified) await awaitFinalVerification(step, context)
       recordSkipped()
       return
     }
-    if (!isMidStep && !step.requires.every(check => checkHolds(check, cache.latest()))) {
+    if (!isMidStep && !holdInCache(step.requires, cache)) {
       await awaitIdleHosts(step, context)
       if (goalHolds(step, cache)) {
-        await awaitFinalProof(step, context)
+        await awaitFinalVerification(step, context)
         recordSkipped()
         return
       }
       assertPreconditions(step, context)
     }
     // Check the preconditions only if the step has changed nothing yet. The step's own changes may make them false.
-    const isReady = hasEffects || step.requires.every(check => checkHolds(check, cache.latest()))
+    const isReady = hasEffects || holdInCache(step.requires, cache)
     const progress = {
       attempt,
       ended,
@@ -119,7 +120,7 @@ export async function runStep(step: Step, before: StepRun, context: StepContext)
       await awaitLeftoverWork(step, context)
       if (!(await doAllChecksPass(step.goal, context))) throw error
     })
-    await awaitFinalProof(step, context)
+    await awaitFinalVerification(step, context)
     record({ kind: 'step-done', step: step.id, how: 'changed' })
   } catch (error) {
     record({ kind: 'step-failed', step: step.id, failure: toFailure(error, step) })
@@ -127,25 +128,22 @@ export async function runStep(step: Step, before: StepRun, context: StepContext)
 }
 
 /** True if a cleanup has taken away what the step's first operations had prepared, so that the rest would not reach its end. */
-function beginsAnew({ inDoubt, goal, run }: Step, { reopened, open }: StepRun): boolean {
-  const needsFirstOps = goal.length === 0 || run.some(op => 'await' in op)
+function mustRestartAfterCleanup({ inDoubt, goal, run }: Step, { reopened, open }: StepRun): boolean {
+  const needsFirstOps = goal.length === 0 || run.some(isWait)
   return reopened === true && open === undefined && inDoubt === 'repeat' && needsFirstOps
 }
 
-/** Among the waits with which a step ends, returns the last one for a fact that proves the step. */
-function findFinalProof(
-  { run }: Step,
-  { runtime }: StepContext,
-): Extract<Op, { await: unknown }> | undefined {
-  const finalWaits = run.slice(run.findLastIndex(op => !('await' in op)) + 1).filter(op => 'await' in op)
-  return finalWaits.findLast(op => op.await.some(({ fact }) => runtime.facts.get(fact)?.provesStep))
+function findFinalVerification({ run: ops }: Step, { runtime }: StepContext): WaitOp | undefined {
+  const lastActionIndex = ops.findLastIndex(op => !isWait(op))
+  const waitsAfterLastAction = ops.slice(lastActionIndex + 1).filter(isWait)
+  const verifiesSuccess = ({ fact }: Check): boolean => runtime.facts.get(fact)?.provesStep === true
+  return waitsAfterLastAction.findLast(({ await: checks }) => checks.some(verifiesSuccess))
 }
 
 /** Makes up for that wait where the goal alone has ended a step: after an interruption, a failure or a lost connection. */
-async function awaitFinalProof(step: Step, context: StepContext): Promise<void> {
-  const { await: checks = [], withinSeconds = 0, anyOne } = findFinalProof(step, context) ?? {}
-  if (context.cache.isFresh(checks) && checks.every(check => checkHolds(check, context.cache.latest())))
-    return
+async function awaitFinalVerification(step: Step, context: StepContext): Promise<void> {
+  const { await: checks = [], withinSeconds = 0, anyOne } = findFinalVerification(step, context) ?? {}
+  if (context.cache.isFresh(checks) && holdInCache(checks, context.cache)) return
   const failure = await waitUntil(step, checks, withinSeconds, context, { anyOne })
   if (failure) throw new StepFailed(failure)
 }
@@ -227,7 +225,7 @@ async function runAttempts(
       if (unmetGoal !== undefined && unmetGoal.why !== 'goal-not-met') throw new StepFailed(unmetGoal)
     } catch (error) {
       const mayRetry =
-        retries > 0 || (attempt < MAX_TRANSIENT_ATTEMPTS && isTransientFailure(step, error, context))
+        retries > 0 || (attempt < MAX_ATTEMPTS_ON_TRANSIENT_ERROR && isTransientFailure(step, error, context))
       if (!mayRetry || !isRetryableFailure(error) || context.stop.aborted) throw error
       retries -= 1
       starts = 0
@@ -257,7 +255,7 @@ async function runStepAttempt(step: Step, progress: AttemptProgress, context: St
   // Wait for the step's desired state, unless an up-to-date check has already confirmed that state.
   const unmetGoal = isGoalKnownToHold(step, context.cache)
     ? undefined
-    : await waitUntil(step, step.goal, getDesiredStateTimeoutSeconds(step, unknownOutcome), context, {
+    : await waitUntil(step, step.goal, chooseSecondsToWaitForGoal(step, unknownOutcome), context, {
         mayBeAtWork: unknownOutcome !== undefined,
       })
   if (!unknownOutcome && unmetGoal) throw new StepFailed(unmetGoal)
@@ -288,19 +286,23 @@ function addStillRunningNote(
  * - was short, and came right before another effect: the step has not got far enough, and is repeated
  * - an operator aborted, if a precondition can detect work that continues on the host
  */
-function getDesiredStateTimeoutSeconds(step: Step, doubt: InDoubtFailure | undefined): number {
-  if (!doubt) return step.withinSeconds
-  const [op, next] = step.run.slice(doubt.op)
-  const isUnfinished =
-    step.inDoubt === 'repeat' && !isLongCommand(op) && next !== undefined && !('await' in next)
-  const canDetectRunningWork = step.requires.some(({ withinSeconds }) => withinSeconds !== undefined)
-  return isUnfinished || (doubt.aborted && canDetectRunningWork)
-    ? Math.min(step.withinSeconds, SHORT_WAIT_SECONDS)
-    : step.withinSeconds
+function chooseSecondsToWaitForGoal(step: Step, unknownOutcome: InDoubtFailure | undefined): number {
+  if (!unknownOutcome) return step.withinSeconds
+  const { op: interruptedIndex, aborted: wasKilledByOperator } = unknownOutcome
+  const [interruptedOp, nextOp] = step.run.slice(interruptedIndex)
+  const goalNeedsUnsentOp = nextOp !== undefined && !isWait(nextOp)
+  const willBeRepeatedAnyway = goalNeedsUnsentOp && step.inDoubt === 'repeat' && !isLongCommand(interruptedOp)
+  const hasAlreadyWaitedForIdleHost = step.requires.some(isAwaitedPrecondition)
+  const isWaitingFutile = willBeRepeatedAnyway || (wasKilledByOperator && hasAlreadyWaitedForIdleHost)
+  return isWaitingFutile ? Math.min(step.withinSeconds, SHORT_WAIT_SECONDS) : step.withinSeconds
+}
+
+function holdInCache(checks: readonly Check[], cache: Pick<FactCache, 'latest'>): boolean {
+  return checks.every(check => checkHolds(check, cache.latest()))
 }
 
 function goalHolds({ goal }: Step, cache: Pick<FactCache, 'latest'>): boolean {
-  return goal.length > 0 && goal.every(check => checkHolds(check, cache.latest()))
+  return goal.length > 0 && holdInCache(goal, cache)
 }
 
 export function isGoalKnownToHold(step: Step, cache: Pick<FactCache, 'latest' | 'isFresh'>): boolean {
@@ -342,12 +344,8 @@ async function runOps(
     const wasInterrupted = index === open
     const mayResend =
       wasInterrupted && progress.mayResend === true && (await doAllChecksPass(awaited, context))
-    const inDoubtFailure = await runStepOperation(
-      step,
-      op,
-      { attempt, op: index, wasInterrupted, mayResend },
-      context,
-    )
+    const position = { attempt, op: index, wasInterrupted, mayResend }
+    const inDoubtFailure = await runStepOperation(step, op, position, context)
     if (inDoubtFailure) return inDoubtFailure
   }
   return undefined

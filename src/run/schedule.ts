@@ -5,14 +5,10 @@ import type { Check, HostName, Plan, Quorum, Step, StepId } from '../plan/step.t
 import type { HeldStep } from './event.ts'
 import { type Run, attemptKey } from './fold.ts'
 import type { FactCache } from './factCache.ts'
-import { getOrCompute } from '../plan/cached.ts'
+import { groupByKey } from '../plan/collections.ts'
 import { isGoalKnownToHold } from './runStep.ts'
 
-export function areNeedsDone(needs: readonly StepId[], run: Run): boolean {
-  return needs.every(need => run.steps.get(need)?.state === 'done')
-}
-
-export function hasNoHostOrLockConflict(step: Step, activeSteps: readonly Step[]): boolean {
+export function areHostsAndLaneFree(step: Step, activeSteps: readonly Step[]): boolean {
   const hosts = listStepHosts(step)
   const sharesLock = (other: Step): boolean => other.lane !== undefined && other.lane === step.lane
   const competesForHost = (other: Step): boolean =>
@@ -68,18 +64,18 @@ export function trackStepsInDoubt(steps: Iterable<Step>, waiting: ReadonlyMap<St
    * Returns a function that tells whether an interrupted step has to run after `step`.
    * That is the case if it depends on `step`, or comes later in the same batch. Waiting for such a step would deadlock the run.
    */
-  const yieldsTo = (step: Step): ((other: Step) => boolean) => {
+  const createMustRunAfterTest = (step: Step): ((other: Step) => boolean) => {
     const stepPosition = position.get(step)
     if (unresolved.has(step) && stepPosition !== undefined)
       return other =>
-        other === step ||
-        (other.host === step.host ? (position.get(other) ?? 0) > stepPosition : comesAfter(other, step))
+        other.host === step.host
+          ? (position.get(other) ?? 0) >= stepPosition
+          : dependsTransitivelyOn(other, step)
     const [first] = onHost.get(step.host) ?? []
-    const areBehind = first !== undefined && comesAfter(first, step)
-    return other => (other.host === step.host ? areBehind : comesAfter(other, step))
+    const areBehind = first !== undefined && dependsTransitivelyOn(first, step)
+    return other => (other.host === step.host ? areBehind : dependsTransitivelyOn(other, step))
   }
-  /** True if `other` depends on `step`, directly or transitively. */
-  const comesAfter = (other: Step, step: Step): boolean => {
+  const dependsTransitivelyOn = (other: Step, step: Step): boolean => {
     if (!other.needs.some(need => need === step.id || waiting.has(need))) return false
     const dependents = new Set([step.id])
     for (const { id, needs } of waiting.values()) {
@@ -91,11 +87,11 @@ export function trackStepsInDoubt(steps: Iterable<Step>, waiting: ReadonlyMap<St
   return {
     listPossibleConflicts(step) {
       if (unresolved.size === 0) return []
-      const yields = yieldsTo(step)
-      const blockers = [...clusterWide].filter(other => !yields(other))
+      const mustRunAfterStep = createMustRunAfterTest(step)
+      const blockers = [...clusterWide].filter(other => !mustRunAfterStep(other))
       for (const host of listStepHosts(step))
         for (const other of onHost.get(host) ?? []) {
-          if (yields(other) || canRunConcurrently(other, step)) continue
+          if (mustRunAfterStep(other) || canRunConcurrently(other, step)) continue
           blockers.push(other)
           break
         }
@@ -119,16 +115,19 @@ export function findLaterBatchStepsSafeToRestart(
   plan: Plan,
   run: Run,
 ): readonly StepId[] {
-  const unstarted: StepId[] = []
+  const { opaque: hasNoChecksToSkipIt } = unfinishedStep
+  const wereLaterStepsNeverReached = hasNoChecksToSkipIt === true
+  const safeToRestart: StepId[] = []
   let previousKey = attemptKey(unfinishedStep.id, run.steps.get(unfinishedStep.id)?.attempt ?? 0)
   for (const candidate of plan.steps) {
     const state = run.steps.get(candidate.id)
     const isNextInBatch = state?.state === 'in-doubt' && state.previousInBatch === previousKey
     if (!isNextInBatch) continue
     previousKey = attemptKey(candidate.id, state.attempt)
-    if (unfinishedStep.opaque === true || candidate.inDoubt === 'repeat') unstarted.push(candidate.id)
+    const isIdempotent = candidate.inDoubt === 'repeat'
+    if (wereLaterStepsNeverReached || isIdempotent) safeToRestart.push(candidate.id)
   }
-  return unstarted
+  return safeToRestart
 }
 
 const MAX_PREFETCHED_STEPS = 32
@@ -137,12 +136,11 @@ const MAX_PREFETCHED_STEPS = 32
  * Creates a function that lists the checks of a host's upcoming steps.
  * These checks are sent along with the current step's checks, which saves a round trip for each step that needs no change.
  */
-export function createGoalPrefetcher({
-  steps,
-}: Plan): (first: Step, run: Run, cache: Pick<FactCache, 'latest' | 'isFresh'>) => readonly Check[] {
+export function createGoalPrefetcher(
+  steps: readonly Step[],
+): (first: Step, run: Run, cache: FactCache) => readonly Check[] {
   const byId = new Map(steps.map(step => [step.id, step]))
-  const onHost = new Map<HostName, Step[]>()
-  for (const step of steps) getOrCompute(onHost, step.host, () => []).push(step)
+  const onHost = groupByKey(steps, step => step.host)
   return (first, run, cache) => {
     const facts = cache.latest()
     const seemsDone = (id: StepId): boolean => {
@@ -153,8 +151,9 @@ export function createGoalPrefetcher({
         (state === 'waiting' && goal.length > 0 && goal.every(check => checkHolds(check, facts)))
       )
     }
+    if (!seemsDone(first.id)) return []
     const laterSteps: Step[] = []
-    for (const step of seemsDone(first.id) ? (onHost.get(first.host) ?? []) : []) {
+    for (const step of onHost.get(first.host) ?? []) {
       const { id, needs, goal } = step
       if (step === first || run.steps.get(id)?.state !== 'waiting' || !seemsDone(id)) continue
       if (needs.every(seemsDone) && !cache.isFresh(goal)) laterSteps.push(step)
@@ -162,14 +161,6 @@ export function createGoalPrefetcher({
     }
     return laterSteps.flatMap(({ goal }) => goal.filter(({ host }) => host === first.host))
   }
-}
-
-export function listChecksOfQuorumsAtRisk(
-  { quorums }: Plan,
-  blockedSteps: readonly HeldStep[],
-): readonly Check[] {
-  const blockingQuorums = new Set(blockedSteps.map(({ quorum }) => quorum))
-  return listVoterChecks(quorums.filter(({ name }) => blockingQuorums.has(name)))
 }
 
 export function listVoterChecks(quorums: readonly Quorum[]): readonly Check[] {

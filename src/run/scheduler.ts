@@ -9,13 +9,11 @@ import { runStep } from './runStep.ts'
 import {
   type InDoubtTracker,
   trackStepsInDoubt,
-  hasNoHostOrLockConflict,
+  areHostsAndLaneFree,
   findQuorumThatStepWouldBreak,
-  areNeedsDone,
   sortByCriticalPath,
   findLaterBatchStepsSafeToRestart,
   createGoalPrefetcher,
-  listChecksOfQuorumsAtRisk,
   listVoterChecks,
 } from './schedule.ts'
 import type { StepContext, ExecuteOptions } from './stepContext.ts'
@@ -56,7 +54,7 @@ export class Scheduler {
       unfinished.filter(step => this.stateOf(step.id) === 'in-doubt'),
       this.waiting,
     )
-    const checksToPrefetch = createGoalPrefetcher(plan)
+    const checksToPrefetch = createGoalPrefetcher(plan.steps)
     this.context = {
       ...context,
       listChecksToPrefetch: step => {
@@ -111,7 +109,8 @@ export class Scheduler {
   /** Lists the checks that tell whether a quorum's missing members are back, or the held steps' work is done. */
   private listChecksThatCouldRelease(held: readonly HeldStep[]): readonly Check[] {
     const goals = held.flatMap(({ step }) => this.waiting.get(step)?.goal ?? [])
-    return [...listChecksOfQuorumsAtRisk(this.plan, held), ...goals]
+    const quorumsAtRisk = this.plan.quorums.filter(({ name }) => held.some(({ quorum }) => quorum === name))
+    return [...listVoterChecks(quorumsAtRisk), ...goals]
   }
 
   /** Starts every step that may start now. Returns the steps that were held back to protect a quorum. */
@@ -122,7 +121,8 @@ export class Scheduler {
       if (options.signal.aborted || recorder.isHalted || running.size >= options.width) break
       if (this.batcher.isInFlight(step.id)) continue
       const before = recorder.run.steps.get(step.id)
-      if (!before || !areNeedsDone(this.reducedNeeds.get(step.id) ?? step.needs, recorder.run)) continue
+      const needs = this.reducedNeeds.get(step.id) ?? step.needs
+      if (!before || !needs.every(need => this.stateOf(need) === 'done')) continue
       // A rescue whose turn comes is not needed: all steps before it are done.
       if (step.barrier || step.cleanup?.part === 'rescue') {
         recorder.record({ kind: 'step-done', step: step.id, how: 'already' })
@@ -133,7 +133,7 @@ export class Scheduler {
         ...[...running.values()].map(entry => entry.step),
         ...this.inDoubt.listPossibleConflicts(step),
       ]
-      if (!hasNoHostOrLockConflict(step, active)) continue
+      if (!areHostsAndLaneFree(step, active)) continue
       const hold = findQuorumThatStepWouldBreak(step, active, this.plan, this.context.cache)
       if (hold) held.push(hold)
       else this.start(step, before)
@@ -169,10 +169,8 @@ export class Scheduler {
     )
     this.reducedNeeds.clear()
     for (const { id, needs } of remaining) this.reducedNeeds.set(id, needs)
-    for (const id of [...this.waiting.keys()]) {
-      if (this.reducedNeeds.has(id) || this.batcher.isInFlight(id)) continue
-      this.waiting.delete(id)
-    }
+    for (const id of this.waiting.keys())
+      if (!this.reducedNeeds.has(id) && !this.batcher.isInFlight(id)) this.waiting.delete(id)
   }
 
   /** True if the run is idle between steps, so that a simulation can take a snapshot of it. */

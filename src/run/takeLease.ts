@@ -4,9 +4,10 @@ import type { HostName } from '../plan/step.ts'
 import { parseStored } from '../plan/stored.ts'
 import {
   createLease,
+  deductTimeFromFreeze,
+  endOwnLocks,
   type Lease,
   type LeaseSnapshot,
-  shortenChangeFreeze,
   type SuspendedFreeze,
 } from './lease.ts'
 import {
@@ -26,7 +27,6 @@ export interface TakeLeaseOptions {
   readonly continues: readonly string[]
   /** True if the holder's process is known to have exited. */
   readonly hasProcessExited: (holder: Holder) => boolean
-  /** True if this run may proceed although the hosts are under a change freeze. */
   readonly mayBypassFreeze?: (freeze: Holder) => boolean
   /** Lifts the change freeze permanently, instead of restoring it after the run. */
   readonly thaws?: true
@@ -137,8 +137,7 @@ interface TakenLock {
   readonly outcome: 'taken'
   readonly host: HostName
   readonly fence: Fence
-  /** The lock that this one has replaced. */
-  readonly replaced: HostLease
+  readonly previousLease: HostLease
   /** The change freeze that this run suspends, and restores when it releases the host. */
   readonly suspended: SuspendedFreeze | undefined
   readonly isFirstTry: boolean
@@ -165,12 +164,14 @@ async function tryTakeAll(
     : Promise.all(leases.map(lease => takeLock(lease, taker))))
   const taken = attempts.filter(attempt => attempt.outcome === 'taken')
   if (taken.length === leases.length)
-    return { lease: combineLocks(taken, taker), untouched: taken.every(lock => lock.isFirstTry) }
+    return { lease: combineLocksIntoLease(taken, taker), untouched: taken.every(lock => lock.isFirstTry) }
 
   const failures = attempts.filter(attempt => attempt.outcome === 'failed')
   const unanswered = failures.filter(failure => failure.mayBeLocked).map(failure => failure.host)
-  const unreleased = await Promise.all(taken.map(lock => withdrawLock(lock, taker)))
-  const unsureHosts = [...unanswered, ...unreleased.flat()].sort()
+  const withdrawals = taken.map(lock => ({ ...lock, ending: buildEndingThatUndoesLock(lock, taker.holder) }))
+  const audit = buildAuditEntry(taker.holder, 'stepped back')
+  const { unreleasedHosts } = await endOwnLocks(withdrawals, taker.sessions, audit)
+  const unsureHosts = [...unanswered, ...unreleasedHosts].sort()
   if (unsureHosts.length > 0) taker.onUnsure?.(unsureHosts)
 
   const blocked = attempts.find(attempt => attempt.outcome === 'blocked')
@@ -192,7 +193,7 @@ async function takeUntilRefused(leases: readonly HostLease[], taker: Taker): Pro
 async function takeLock(current: HostLease, taker: Taker, isFirstTry = true): Promise<Attempt> {
   const { host, epoch } = current
   const { nonce, holder, sessions, clock } = taker
-  const freeze = taker.thaws ? undefined : findActiveChangeFreeze(current)
+  const freeze = taker.thaws ? undefined : findFreezeToRestoreAfterRun(current)
   const suspended = freeze && { freeze, fromMs: monotonicMs(clock) }
   const record = JSON.stringify({ ...holder, ...(freeze && { frozen: freeze }) })
   const audit = JSON.stringify(buildAuditEntry(holder, holder.state === 'frozen' ? 'froze' : 'began'))
@@ -209,7 +210,7 @@ async function takeLock(current: HostLease, taker: Taker, isFirstTry = true): Pr
   }
   const isOurs = status.nonce === nonce && status.ended === undefined
   const fence = { epoch: status.epoch, nonce }
-  if (isOurs) return { outcome: 'taken', host, fence, replaced: current, suspended, isFirstTry }
+  if (isOurs) return { outcome: 'taken', host, fence, previousLease: current, suspended, isFirstTry }
   const lease = deriveLeaseStateFromStatus(host, status)
   const isAvailableAgain = lease.epoch !== epoch && canTakeLease(lease, taker)
   return isAvailableAgain ? takeLock(lease, taker, false) : { outcome: 'blocked', lease }
@@ -219,38 +220,36 @@ function buildAuditEntry(holder: Holder, did: string): object {
   return { at: holder.since, ...pickAuditFields(holder), did }
 }
 
-function combineLocks(locks: readonly TakenLock[], { holder, sessions, clock }: Taker): Lease {
-  const isContinued = ({ replaced }: TakenLock): boolean =>
-    replaced.state !== 'free' &&
-    replaced.holder?.run === holder.run &&
-    !replaced.since &&
-    (replaced.ageSeconds ?? Infinity) < JOB_RETENTION_SECONDS
+function combineLocksIntoLease(locks: readonly TakenLock[], { holder, sessions, clock }: Taker): Lease {
   const fences = new Map(locks.map(({ host, fence }) => [host, fence]))
-  const continued = new Set(locks.filter(isContinued).map(({ host }) => host))
-  const freezes = new Map(locks.map(({ host, suspended }) => [host, suspended]))
-  return createLease(fences, continued, sessions, { freezes, clock })
+  const suspendedFreezes = new Map(locks.map(({ host, suspended }) => [host, suspended]))
+  const resumable = locks.filter(({ previousLease }) => stillHasJobRecordsOfRun(previousLease, holder.run))
+  const resumableHosts = new Set(resumable.map(({ host }) => host))
+  return createLease({ fences, continued: resumableHosts }, suspendedFreezes, sessions, clock)
 }
 
-/** Gives a lock back to the freeze or the unfinished run that had it. Returns the host if that has failed. */
-async function withdrawLock({ host, fence, replaced, suspended }: TakenLock, { holder, sessions }: Taker) {
-  const freeze = replaced.state === 'frozen' ? suspended?.freeze : undefined
-  const before = replaced.state === 'free' ? undefined : (freeze ?? replaced.holder)
-  const ending: LeaseEnding = {
-    how: 'withdrawn',
-    at: holder.since,
-    who: holder.who,
-    ...(before && { before }),
-  }
-  const lease = createLease(new Map([[host, fence]]), new Set(), sessions)
-  return (await lease.end(ending, buildAuditEntry(holder, 'stepped back'))).unreleasedHosts
+function stillHasJobRecordsOfRun(lease: HostLease, runId: string): boolean {
+  const { state, holder, ageSeconds = Infinity } = lease
+  const isStillLockedByRun = state !== 'free' && holder?.run === runId
+  const wasLockedByOthersMeanwhile = lease.since === true
+  return isStillLockedByRun && !wasLockedByOthersMeanwhile && ageSeconds < JOB_RETENTION_SECONDS
 }
 
-function findActiveChangeFreeze(lease: HostLease): Holder | undefined {
-  const { state, holder, leftSeconds, ageSeconds = 0 } = lease
-  if (state === 'frozen' && holder !== undefined)
-    return { ...holder, ...(leftSeconds !== undefined && { ttlSeconds: leftSeconds }) }
-  const suspendedFreeze = state === 'free' ? undefined : holder?.frozen
-  return suspendedFreeze && shortenChangeFreeze(suspendedFreeze, ageSeconds)
+/** The ending gives the host back to the freeze or the unfinished run that had it. */
+function buildEndingThatUndoesLock({ previousLease, suspended }: TakenLock, us: Holder): LeaseEnding {
+  const withdrawal: LeaseEnding = { how: 'withdrawn', at: us.since, who: us.who }
+  if (previousLease.state === 'free') return withdrawal
+  const freezeWithTimeLeft = previousLease.state === 'frozen' ? suspended?.freeze : undefined
+  const holderToRestore = freezeWithTimeLeft ?? previousLease.holder
+  return holderToRestore ? { ...withdrawal, before: holderToRestore } : withdrawal
+}
+
+function findFreezeToRestoreAfterRun(lease: HostLease): Holder | undefined {
+  const { state, holder, leftSeconds, ageSeconds: elapsedSeconds = 0 } = lease
+  if (state === 'free' || holder === undefined) return undefined
+  if (state === 'frozen') return { ...holder, ...(leftSeconds !== undefined && { ttlSeconds: leftSeconds }) }
+  const freezeSuspendedByEarlierRun = holder.frozen
+  return freezeSuspendedByEarlierRun && deductTimeFromFreeze(freezeSuspendedByEarlierRun, elapsedSeconds)
 }
 
 function canTakeLease(

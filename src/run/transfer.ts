@@ -39,6 +39,7 @@ const ARCHIVE_HELP = {
 }
 
 const OTHER_SET_HELP = 'restore another set: `runbook backup list FILE` names them'
+const OTHER_PATH_HELP = 'restore another path, or from another set'
 
 class ArchiveError extends StoreError {
   readonly archive: keyof typeof ARCHIVE_HELP
@@ -70,7 +71,7 @@ export async function runTransferOp(
       ...(!error.mayBeDone && { refused: true }),
       ...(error instanceof ArchiveError && { archive: error.archive }),
     })
-  const runTransfer = selectTransferRunner(op, host, context)
+  const runTransfer = selectTransferRunner(op, runtime)
   if (runTransfer === undefined)
     throw interrupted(new StoreError('there is no store here', 'run it where the store can be reached'))
   record({ kind: 'op-started', step: step.id, op: index, host, shown })
@@ -86,7 +87,7 @@ export async function runTransferOp(
       throw new StepFailed({ why: 'timeout', host, op: index, shown, afterSeconds, lastLines: [] })
     })
   try {
-    await context.unlessBroken(runTransfer(startMeter, log))
+    await context.unlessBroken(runTransfer({ ...context, host, startMeter, log }))
   } catch (error) {
     if (error instanceof CommandFailed) {
       const { code, lastLines } = error
@@ -100,33 +101,28 @@ export async function runTransferOp(
 }
 
 type StartMeter = (size: number | undefined) => Meter
-type TransferRunner = (startMeter: StartMeter, log: (line: string) => void) => Promise<void>
+type TransferRunner = (context: TransferContext) => Promise<void>
 
-function selectTransferRunner(
-  op: Transfer | FileUpload,
-  host: HostName,
-  context: StepContext,
-): TransferRunner | undefined {
-  const { openStore, stream } = context.runtime
-  if ('store' in op) {
-    if (openStore === undefined) return undefined
-    return (startMeter, log) =>
-      runStoreTransfer(op, host, openStore(op.store, context.sessions), context, startMeter, log)
-  }
-  if (stream === undefined) return undefined
-  return async startMeter => uploadLocalFile(op, await context.sessions.to(host), stream, startMeter)
+interface TransferContext extends StepContext {
+  readonly host: HostName
+  readonly startMeter: StartMeter
+  readonly log: (line: string) => void
 }
 
-async function runStoreTransfer(
-  op: Transfer,
-  host: HostName,
-  store: Store,
-  context: StepContext,
-  startMeter: StartMeter,
-  log: (line: string) => void,
-): Promise<void> {
-  const { runtime } = context
-  if ('prove' in op) return verifyStoredFiles(op, store, context, startMeter, log)
+function selectTransferRunner(op: Transfer | FileUpload, runtime: Runtime): TransferRunner | undefined {
+  const { openStore, stream } = runtime
+  if ('store' in op) {
+    if (openStore === undefined) return undefined
+    return context => runStoreTransfer(op, openStore(op.store, context.sessions), context)
+  }
+  if (stream === undefined) return undefined
+  return async ({ sessions, host, startMeter }) =>
+    uploadLocalFile(op, await sessions.to(host), stream, startMeter)
+}
+
+async function runStoreTransfer(op: Transfer, store: Store, context: TransferContext): Promise<void> {
+  const { runtime, host, startMeter, log } = context
+  if ('prove' in op) return verifyStoredFiles(op, store, context)
   const session = await context.sessions.to(host)
   if ('as' in op) {
     let size: number | undefined
@@ -135,23 +131,16 @@ async function runStoreTransfer(
       'keep' in op
         ? await store.put(op.as, streamFromHost(session, host, op.keep, meterOf), () => size)
         : await captureOutput(op, { session, store, meter: startMeter(undefined), log }, context)
-    await writeRecord(store, op.as, {
-      ...storedFile,
-      host,
-      keptAt: new Date(runtime.clock.now()).toISOString(),
-    })
+    const keptAt = new Date(runtime.clock.now()).toISOString()
+    await writeRecord(store, op.as, { ...storedFile, host, keptAt })
     log(`${op.as}: ${storedFile.bytes} bytes, sha256 ${storedFile.sha256}`)
     return
   }
   try {
-    await fetchToHost(op, session, store, runtime, startMeter)
+    await fetchToHost(op, session, store, context)
   } catch (error) {
     if (error instanceof SelectionError)
-      throw new ArchiveError(
-        `${op.fetch} ${error.message}`,
-        'corrupt',
-        'restore another path, or from another set',
-      )
+      throw new ArchiveError(`${op.fetch} ${error.message}`, 'corrupt', OTHER_PATH_HELP)
     if (!(error instanceof DamagedFileError)) throw error
     const [backupName = '', file = ''] = op.fetch.split('/')
     const problem = error.message.startsWith(op.fetch) ? error.message : `${op.fetch}: ${error.message}`
@@ -166,8 +155,7 @@ async function fetchToHost(
   op: Extract<Transfer, { fetch: string }>,
   session: Session,
   store: Store,
-  runtime: Runtime,
-  startMeter: StartMeter,
+  { runtime, startMeter }: TransferContext,
 ): Promise<void> {
   const storedRecord = await readRecord(store, op.fetch)
   if (storedRecord?.sha256 !== op.sha256)
@@ -211,9 +199,7 @@ async function* verifyWhileStreaming(
 async function verifyStoredFiles(
   op: Extract<Transfer, { prove: unknown }>,
   store: Store,
-  { runtime }: StepContext,
-  startMeter: StartMeter,
-  log: (line: string) => void,
+  { runtime, startMeter, log }: TransferContext,
 ): Promise<void> {
   const sums: string[] = []
   for (const { name, proof } of op.prove) {

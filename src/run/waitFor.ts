@@ -3,10 +3,10 @@ import { checkHolds } from '../plan/check.ts'
 import { factKey, type Facts } from '../plan/fact.ts'
 import { comesFromPlaybook } from '../plan/only.ts'
 import { showCheck } from '../plan/show.ts'
-import type { Check, FactRef, Json, Step } from '../plan/step.ts'
+import type { Check, FactRef, Json, Precondition, Step } from '../plan/step.ts'
 import type { Failure } from './event.ts'
 import type { Observed } from './observe.ts'
-import { type StepContext, StepFailed } from './stepContext.ts'
+import { type StepContext, StepFailed, toFailure } from './stepContext.ts'
 import { createPollPause } from './longPoll.ts'
 
 /** How long to retry a failing host query, so that a restarted service has time to respond. */
@@ -113,25 +113,14 @@ export async function waitUntil(
     const lockedOutCheck = failing.find(({ host }) => isLoginFailure(observed.unreachable.get(host)))
     const deadEnd = failing.find(check => findDeadEnd(check, observed.facts, context) !== undefined)
     deadEndSinceMs = deadEnd && (deadEndSinceMs ?? nowMs)
-    if (nowMs >= Math.min(deadlineMs(), (deadEndSinceMs ?? Infinity) + DEAD_END_MS) || lockedOutCheck)
-      return describeUnmetCheck(
-        step,
-        lockedOutCheck ?? deadEnd ?? firstFailing,
-        observed,
-        elapsedSeconds,
-        context,
-      )
-    const value = observed.facts.get(factKey(firstFailing))
-    const status = JSON.stringify([firstFailing, value ?? null])
-    if (status !== lastStatus) {
-      context.record({
-        kind: 'waiting',
-        step: step.id,
-        for: firstFailing,
-        seen: value ?? null,
-        elapsedSeconds,
-      })
-    }
+    const isTimeUp = nowMs >= Math.min(deadlineMs(), (deadEndSinceMs ?? Infinity) + DEAD_END_MS)
+    const checkToBlame = lockedOutCheck ?? deadEnd ?? firstFailing
+    if (isTimeUp || lockedOutCheck)
+      return describeUnmetCheck(step, checkToBlame, observed, elapsedSeconds, context)
+    const seen = observed.facts.get(factKey(firstFailing)) ?? null
+    const status = JSON.stringify([firstFailing, seen])
+    if (status !== lastStatus)
+      context.record({ kind: 'waiting', step: step.id, for: firstFailing, seen, elapsedSeconds })
     lastStatus = status
     const pollsLastOnly = checks.length > 1 && alternative.length === 0 && !deadEnd && !anyOne
     const before = JSON.stringify(observed.facts.get(factKey(lastFailing)))
@@ -162,29 +151,20 @@ function describeUnmetCheck(
   step: Step,
   check: Check,
   observed: Observed,
-  elapsedSeconds: number,
+  afterSeconds: number,
   context: StepContext,
 ): Failure {
   const connectionError = observed.unreachable.get(check.host)
-  if (connectionError) {
-    const { host, message: detail, help } = connectionError
-    return { why: 'unreachable', host, detail, help }
-  }
+  if (connectionError) return toFailure(connectionError, step)
   const value = observed.facts.get(factKey(check))
   if (value === undefined) {
-    const detail = `for ${elapsedSeconds} s nobody could tell whether ${showCheck(check)}${formatUnknownReason(check, observed)}`
+    const detail = `for ${afterSeconds} s nobody could tell whether ${showCheck(check)}${formatUnknownReason(check, observed)}`
     return { why: 'unobservable', host: check.host, detail, help: HELP }
   }
   const reason = findDeadEnd(check, observed.facts, context) ?? explainFactValue(check, value, context)
   const subject = context.runtime.facts.get(check.fact)?.subject?.(check.args, check.host)
   const awaited = comesFromPlaybook(step) && isWaitOnlyStep(step) && { awaited: subject ?? check.fact }
-  const failure: Failure = {
-    why: 'goal-not-met',
-    check,
-    seen: value,
-    afterSeconds: elapsedSeconds,
-    ...awaited,
-  }
+  const failure: Failure = { why: 'goal-not-met', check, seen: value, afterSeconds, ...awaited }
   return reason === undefined ? failure : { ...failure, reason }
 }
 
@@ -207,6 +187,8 @@ export function explainFactValue(check: Check, actual: Json, { runtime }: StepCo
   return runtime.facts.get(check.fact)?.reason?.(actual, check.host)
 }
 
+export const isAwaitedPrecondition = ({ withinSeconds }: Precondition): boolean => withinSeconds !== undefined
+
 /**
  * Waits until the step's preconditions hold, for example until an installer on the host has finished.
  * Only preconditions with a timeout are awaited. Returns a failure if the timeout expires.
@@ -215,7 +197,7 @@ export async function waitForPreconditionsWithTimeout(
   step: Step,
   context: StepContext,
 ): Promise<Extract<Failure, { why: 'goal-not-met' }> | undefined> {
-  const awaitable = step.requires.filter(({ withinSeconds }) => withinSeconds !== undefined)
+  const awaitable = step.requires.filter(isAwaitedPrecondition)
   if (awaitable.length === 0) return undefined
   const { facts } = await context.unlessBroken(context.cache.ask(awaitable))
   const unmet = awaitable.filter(check => facts.has(factKey(check)) && !checkHolds(check, facts))

@@ -29,10 +29,8 @@ export function buildAnnotations(
 ): readonly Annotation[] {
   const report = escapeReportForDisplay(rawReport)
   const findings = report.findings.map(({ finding, place }): Annotation => {
-    const location = parseSourceLocation(
-      place ?? (finding.host === undefined ? undefined : places[finding.host]),
-      playbook,
-    )
+    const placeOfHost = finding.host === undefined ? undefined : places[finding.host]
+    const location = parseSourceLocation(place ?? placeOfHost, playbook)
     const { code, severity, message, help } = finding
     return { code, severity, message, ...(help !== undefined && { help }), ...location }
   })
@@ -40,8 +38,9 @@ export function buildAnnotations(
     // Annotate a risky step as a warning at most, because a risk is not a mistake in the playbook.
     const severity = row.severity === 'note' ? 'note' : 'warning'
     const risk = rateRisk(row.step, report.describer)
+    const riskType = risk === 'none' ? 'margin' : risk
     return {
-      code: `risk.${row.step.opaque === true ? 'opaque' : risk === 'none' ? 'margin' : risk}`,
+      code: row.step.opaque ? 'risk.opaque' : `risk.${riskType}`,
       severity,
       message: `step ${row.number} ${row.step.id} (${row.step.title}): ${row.reason}`,
       help: row.guard,

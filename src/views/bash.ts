@@ -1,9 +1,12 @@
+import { getOrCompute } from '../plan/cached.ts'
+import { visitNestedObjects } from '../plan/collections.ts'
 import { factKey } from '../plan/fact.ts'
 import { quote } from '../plan/quote.ts'
 import { rateRisk } from '../plan/risk.ts'
 import { showCheck, showOp } from '../plan/show.ts'
 import type { Check, Command, FactRef, Host, Op, Step, Value } from '../plan/step.ts'
 import { replaceInvisibleCharsAndCiLogCommands, escapeForDisplay, escapeToOneLine } from '../plan/visible.ts'
+import { listCommandValues } from '../run/bind.ts'
 import { BASH_HEAD } from './bashHead.ts'
 import * as overview from './overview.ts'
 import type { PlanReport } from './planReport.ts'
@@ -57,25 +60,21 @@ class ScriptScope {
 
   constructor(steps: readonly Step[], hosts: { readonly [name: string]: Host }, facts: FactDefinitions) {
     this.facts = facts
-    const visit = (value: unknown): void => {
-      if (typeof value !== 'object' || value === null) return
+    const declareVariables = (value: object): void => {
       const node = value as { readonly [key: string]: unknown }
       if (typeof node['secret'] === 'string') this.secret(node['secret'])
       if (typeof node['file'] === 'string' && typeof node['sha256'] === 'string')
         this.file(node['file'], node['sha256'])
-      if (typeof node['fact'] === 'string' && typeof node['host'] === 'string')
-        visit(facts.get(node['fact'])?.probe(node['args'] as Check['is'] | undefined))
-      Object.values(node).forEach(visit)
+      if (typeof node['fact'] !== 'string' || typeof node['host'] !== 'string') return
+      const probe = facts.get(node['fact'])?.probe(node['args'] as FactRef['args'])
+      visitNestedObjects(probe, declareVariables)
     }
-    visit(hosts)
-    visit(steps)
+    visitNestedObjects([hosts, steps], declareVariables)
   }
 
   secret(reference: string): string {
     const envName = /^env:([A-Za-z_][A-Za-z0-9_]*)$/.exec(reference)?.[1]
-    const name = this.secrets.get(reference) ?? envName ?? `SECRET_${this.secrets.size + 1}`
-    this.secrets.set(reference, name)
-    return name
+    return getOrCompute(this.secrets, reference, () => envName ?? `SECRET_${this.secrets.size + 1}`)
   }
 
   file(file: string, sha256: string): string {
@@ -86,9 +85,7 @@ class ScriptScope {
 
   runtimeValue(ref: FactRef, pick: string): string {
     const key = `${factKey(ref)} ${pick}`
-    const name = this.runtimeValues.get(key) ?? `late_${this.runtimeValues.size + 1}`
-    this.runtimeValues.set(key, name)
-    return name
+    return getOrCompute(this.runtimeValues, key, () => `late_${this.runtimeValues.size + 1}`)
   }
 }
 
@@ -100,24 +97,18 @@ function renderHostLine({ name, user, address, port, jump, sudo }: Host, script:
 function renderStepFunction(report: PlanReport, step: Step, script: ScriptScope): readonly string[] {
   const number = getStepPosition(report.plan, step.id)
   const { goal, requires } = getManualChecks(step)
+  const askOnce = (check: Check): string => renderManualCheck(check, ASK_ONCE, script)
   const body = [
     `title ${quote(`${number}. ${step.title}`)}`,
-    ...(step.given === undefined ? [] : [`${renderConditionQuestionInBash(step.given, script)} || return 0`]),
-    ...(goal.length === 0
-      ? []
-      : [
-          `if ${goal.map(check => renderCheckQuestionInBash(check, script, 'held', 0)).join(' && ')}; then return 0; fi`,
-        ]),
+    ...(step.given === undefined ? [] : [`${renderManualWhenCondition(step.given, script)} || return 0`]),
+    ...(goal.length === 0 ? [] : [`if ${goal.map(askOnce).join(' && ')}; then return 0; fi`]),
     ...requires.map(check =>
-      orStop(renderCheckQuestionInBash(check, script, 'needs', 30), `${step.id} may not begin`),
+      orStop(renderManualCheck(check, ASK_FOR_PRECONDITION, script), `${step.id} may not begin`),
     ),
     ...(step.risk === 'irreversible' ? [`agree ${quote(`Nothing undoes this: ${step.title}.`)}`] : []),
     ...step.run.flatMap(op => renderOperation(op, step, script)),
     ...goal.map(check =>
-      orStop(
-        renderCheckQuestionInBash(check, script, 'until', step.withinSeconds),
-        `${step.id} did not reach its goal`,
-      ),
+      orStop(renderManualCheck(check, askUntilTrue(step), script), `${step.id} did not reach its goal`),
     ),
   ]
   return [
@@ -130,14 +121,13 @@ function renderStepFunction(report: PlanReport, step: Step, script: ScriptScope)
   ]
 }
 
-const orStop = (command: string, message: string): string => `${command} || stop ${quote(message)}`
+const renderAbort = (message: string): string => `stop ${quote(message)}`
+const orStop = (command: string, message: string): string => `${command} || ${renderAbort(message)}`
 
 function renderOperation(op: Op, step: Step, script: ScriptScope): readonly string[] {
   if ('ask' in op) return [`agree ${quote(escapeForDisplay(op.ask))}`]
   if ('await' in op) {
-    const questions = op.await.map(check =>
-      renderCheckQuestionInBash(check, script, 'until', op.withinSeconds),
-    )
+    const questions = op.await.map(check => renderManualCheck(check, askUntilTrue(op), script))
     const conditions = op.anyOne ? [questions.join(' || ')] : questions
     return conditions.map(condition => orStop(condition, `${step.id}: it did not come true in time`))
   }
@@ -181,7 +171,7 @@ function renderRuntimeLookups(values: readonly Value[], script: ScriptScope): re
   values.forEach(visit)
   return [...lookups].flatMap(([name, { fact, pick }]) => {
     const definition = script.facts.get(fact.fact)
-    if (definition === undefined) return [`stop ${quote(`no question is called ${fact.fact}`)}`]
+    if (definition === undefined) return [renderAbort(`no question is called ${fact.fact}`)]
     const filter = definition.picks?.[pick] ?? ''
     const emptyIfSays = definition.emptyIfSays === undefined ? '' : ` ${quote(definition.emptyIfSays)}`
     return [
@@ -191,34 +181,37 @@ function renderRuntimeLookups(values: readonly Value[], script: ScriptScope): re
   })
 }
 
-function renderCheckQuestionInBash(
-  check: Check,
-  script: ScriptScope,
-  phase: string,
-  waitSeconds: number,
-): string {
+/** The arguments with which `judge` in BASH_HEAD decides whether, and for how long, it asks again. */
+type Polling = { readonly mode: 'held' | 'needs' | 'until'; readonly seconds: number }
+
+const ASK_ONCE: Polling = { mode: 'held', seconds: 0 }
+const ASK_FOR_PRECONDITION: Polling = { mode: 'needs', seconds: 30 }
+const askUntilTrue = (wait: Pick<Step, 'withinSeconds'>): Polling => ({
+  mode: 'until',
+  seconds: wait.withinSeconds,
+})
+
+function renderOperatorPrompt(claim: string, host: string, polling: Polling, setup: readonly string[]) {
+  const showOutputAndAskIfTrue = `judge ${polling.mode} ${quote(host)} ${polling.seconds} ${quote(claim)}`
+  return `{ ${[...setup, showOutputAndAskIfTrue].join('; ')}; }`
+}
+
+function renderManualCheck(check: Check, polling: Polling, script: ScriptScope): string {
   const probeCommand = script.facts.get(check.fact)?.probe(check.args)
-  if (probeCommand === undefined) return `stop ${quote(`unknown fact ${check.fact}`)}`
-  const bashAssignments = [
+  if (probeCommand === undefined) return renderAbort(`unknown fact ${check.fact}`)
+  const probeSetup = [
     ...renderRuntimeLookups(listCommandValues(probeCommand), script),
     ...renderCommandAsBashVariables(probeCommand, script),
-  ].join('; ')
-  return `{ ${bashAssignments}; judge ${phase} ${quote(check.host)} ${waitSeconds} ${quote(showCheck(check))}; }`
+  ]
+  return renderOperatorPrompt(showCheck(check), check.host, polling, probeSetup)
 }
 
-/** Renders bash code that prints a query's output and asks the operator whether the step's condition is true. */
-function renderConditionQuestionInBash(
-  { ask: query, condition }: NonNullable<Step['given']>,
-  script: ScriptScope,
-) {
+type WhenCondition = NonNullable<Step['given']>
+
+function renderManualWhenCondition({ ask: query, condition }: WhenCondition, script: ScriptScope): string {
   const probeCommand = script.facts.get(query.fact)?.probe(query.args)
-  const bashAssignments =
-    probeCommand === undefined ? '' : `${renderCommandAsBashVariables(probeCommand, script).join('; ')}; `
-  return `{ ${bashAssignments}judge held ${quote(query.host)} 0 ${quote(condition)}; }`
-}
-
-function listCommandValues({ argv, env = {}, stdin }: Command): readonly Value[] {
-  return [...argv, ...Object.values(env), ...(stdin === undefined ? [] : [stdin])]
+  const probeSetup = probeCommand === undefined ? [] : renderCommandAsBashVariables(probeCommand, script)
+  return renderOperatorPrompt(condition, query.host, ASK_ONCE, probeSetup)
 }
 
 function renderValueAsBashWord(value: Value, script: ScriptScope): string {

@@ -1,3 +1,4 @@
+import { getOrCompute } from '../plan/cached.ts'
 import { listExclusiveResources } from '../plan/order.ts'
 import type { Plan, Step, StepId } from '../plan/step.ts'
 import type { Run } from '../run/fold.ts'
@@ -40,11 +41,8 @@ export function measureCriticalPath(
     }
     const timing = { step, beganMs: Date.parse(startedAt), endedMs: Date.parse(endedAt) }
     timings.set(step.id, timing)
-    for (const resource of listExclusiveResources(step)) {
-      const holders = timingsByResource.get(resource)
-      if (holders) holders.push(timing)
-      else timingsByResource.set(resource, [timing])
-    }
+    for (const resource of listExclusiveResources(step))
+      getOrCompute(timingsByResource, resource, () => []).push(timing)
   }
   const last = findLastEnded([...timings.values()])
   if (last === undefined) return undefined

@@ -21,12 +21,8 @@ export function escapePlanForDisplay(plan: Plan): Plan {
 }
 
 /** Escapes control characters in the names given to `--only`. Host names stay unchanged, as they are used for lookups. */
-function escapeSelectedNamesForDisplay({
-  chosen: selectedNames,
-  hosts,
-  follow: deferredHandlers,
-  leftOut,
-}: PlanSelection): PlanSelection {
+function escapeSelectedNamesForDisplay(selection: PlanSelection): PlanSelection {
+  const { chosen: selectedNames, hosts, follow: deferredHandlers, leftOut } = selection
   return {
     chosen: selectedNames.map(escapeToOneLine),
     hosts,

@@ -73,14 +73,13 @@ export function summarizePreexistingFindings({ findings }: PlanReport): string {
   return counts.length === 0 ? '' : `Not caused by this change: ${counts.join(', ')}.`
 }
 
-/** Has the notes, and the warnings with these codes, counted instead of listed. */
-export function markFindingsWithCodes(report: PlanReport, codes: readonly string[]): PlanReport {
-  const isCounted = ({ finding }: PlacedFinding): boolean =>
-    finding.severity === 'note' || codes.includes(finding.code)
-  return {
-    ...report,
-    findings: report.findings.map(one => (isCounted(one) ? { ...one, inherited: true } : one)),
-  }
+const collapseIntoCount = (placed: PlacedFinding): PlacedFinding => ({ ...placed, inherited: true })
+
+export function markFindingsWithCodes(report: PlanReport, knownCodes: readonly string[]): PlanReport {
+  const isNoteOrKnown = ({ finding }: PlacedFinding): boolean =>
+    finding.severity === 'note' || knownCodes.includes(finding.code)
+  const findings = report.findings.map(placed => (isNoteOrKnown(placed) ? collapseIntoCount(placed) : placed))
+  return { ...report, findings }
 }
 
 export function markPreexistingFindings(
@@ -90,7 +89,5 @@ export function markPreexistingFindings(
   const toKey = ({ code, severity, message, host }: StoredFinding): string =>
     JSON.stringify([code, severity, message, host])
   const earlierKeys = new Set(earlier.map(toKey))
-  return findings.map(placed =>
-    earlierKeys.has(toKey(placed.finding)) ? { ...placed, inherited: true } : placed,
-  )
+  return findings.map(placed => (earlierKeys.has(toKey(placed.finding)) ? collapseIntoCount(placed) : placed))
 }

@@ -1,4 +1,5 @@
 import { pluralize, truncate, formatDuration, type Style, wrapText } from './layout.ts'
+import { groupBy } from './lists.ts'
 
 export interface ProgressRow {
   readonly title: string
@@ -90,40 +91,33 @@ function renderAtDetailLevel(
   options: FrameOptions,
 ): readonly string[] {
   const { glyphs, style, columns } = options
-  const sections = [...new Set(rows.map(row => row.section))].map(name => ({
-    name,
-    sectionRows: rows.filter(row => row.section === name),
-  }))
-  const finishedSections = sections.filter(({ sectionRows }) => sectionRows.every(isFinished))
-  const waitingSections = sections.filter(({ sectionRows }) =>
-    sectionRows.every(row => row.state === 'waiting'),
-  )
-  const widest = Math.max(0, ...sections.map(({ name }) => name.length))
-  const renderSectionLine = (sign: string, name: string, sectionRows: readonly ProgressRow[]): string =>
-    truncate(
-      `${sign} ${name.padEnd(Math.min(widest, 40))}  ${sectionRows.filter(isFinished).length}/${sectionRows.length}`,
-      columns - 1,
-    )
+  const sections = groupBy(rows, row => row.section)
+  const finishedSections = sections.filter(section => section.every(isFinished))
+  const waitingSections = sections.filter(section => section.every(row => row.state === 'waiting'))
+  const nameWidth = Math.min(40, Math.max(0, ...sections.map(([row]) => row.section.length)))
   const lines: string[] = [renderProgressBar(rows, options)]
   if (level.sections !== 'all' && finishedSections.length > 0)
     lines.push(style.green(`${glyphs.done} ${pluralize(finishedSections.length, 'section')} done`))
-  for (const section of sections) {
-    const { name, sectionRows } = section
-    const isPast = finishedSections.includes(section)
-    const isFuture = waitingSections.includes(section)
-    if ((isPast || isFuture) && level.sections !== 'all') continue
-    const failed = sectionRows.some(row => row.state === 'failed')
-    if (level.sections !== 'none') {
-      const sign = failed ? glyphs.failed : isPast ? glyphs.done : isFuture ? glyphs.waiting : ' '
-      const colour = failed ? style.red : isPast ? style.green : isFuture ? style.dim : style.bold
-      lines.push(colour(renderSectionLine(sign, name, sectionRows)))
-    }
+  for (const sectionRows of sections) {
+    const isIdle = finishedSections.includes(sectionRows) || waitingSections.includes(sectionRows)
+    if (isIdle && level.sections !== 'all') continue
+    const { sign, colour } = chooseSectionLook(sectionRows, options)
+    const name = sectionRows[0].section.padEnd(nameWidth)
+    const count = `${sectionRows.filter(isFinished).length}/${sectionRows.length}`
+    if (level.sections !== 'none') lines.push(colour(truncate(`${sign} ${name}  ${count}`, columns - 1)))
     for (const row of sectionRows)
       if (row.state === 'running' || row.state === 'failed') lines.push(...renderStepRow(row, level, options))
   }
   if (level.sections !== 'all' && waitingSections.length > 0)
     lines.push(style.dim(`${glyphs.waiting} ${pluralize(waitingSections.length, 'section')} to come`))
   return lines
+}
+
+function chooseSectionLook(rows: readonly ProgressRow[], { glyphs, style }: FrameOptions) {
+  if (rows.some(row => row.state === 'failed')) return { sign: glyphs.failed, colour: style.red }
+  if (rows.every(isFinished)) return { sign: glyphs.done, colour: style.green }
+  if (rows.every(row => row.state === 'waiting')) return { sign: glyphs.waiting, colour: style.dim }
+  return { sign: ' ', colour: style.bold }
 }
 
 function renderProgressBar(rows: readonly ProgressRow[], options: FrameOptions): string {
@@ -152,12 +146,8 @@ function renderStepRow(row: ProgressRow, level: DetailLevel, options: FrameOptio
   const suffix = `${showsHost ? '' : `  ${row.host}`}${elapsed}`
   const titleLine = `  ${failed ? glyphs.failed : spinner} ${truncate(row.title, Math.max(10, columns - 5 - suffix.length))}${suffix}`
   const outputLines = row.note === undefined ? row.tail : [...row.tail, row.note]
-  const tail =
-    level.outputLines === 0
-      ? []
-      : outputLines
-          .slice(-level.outputLines)
-          .map(text => style.dim(truncate(`    ${glyphs.bar} ${text}`, columns - 1)))
+  const shownOutput = level.outputLines === 0 ? [] : outputLines.slice(-level.outputLines)
+  const tail = shownOutput.map(text => style.dim(truncate(`    ${glyphs.bar} ${text}`, columns - 1)))
   return [(failed ? style.red : style.cyan)(truncate(titleLine, columns - 1)), ...tail]
 }
 

@@ -14,8 +14,8 @@ export interface StepGroup {
   readonly title: string
   /** The hosts as text: 'w1 to w9', or 'via m1' if the steps run on m1 but affect other hosts. */
   readonly hosts: string
-  /** True if the steps do the same to different things, of which the title names only the first. */
-  readonly isFolded?: true
+  /** True if the steps do the same to different volumes, stacks or services, of which the title names only the first. */
+  readonly spansResources?: true
 }
 
 /** A step title split into fixed text (`parts`) and the host names or ids (`values`) that stand between those parts. */
@@ -28,24 +28,24 @@ interface TitleTemplate {
  * Groups steps of the same kind and title, so that each group can be printed as one line. Steps are not grouped if an
  * irreversible step or another section lies between them, because the printed order would then be misleading.
  * @param distinguish returns an extra grouping key for a step
- * @param folds true to also group many steps that do the same to different things, such as 'Copy volume NAME'
+ * @param mergesBulkActions true to also group many steps that do the same to different things, such as 'Copy volume NAME'
  */
 export function groupSteps(
   plan: Plan,
   steps: readonly Step[],
   distinguish: (step: Step) => string = () => '',
-  folds = false,
+  mergesBulkActions = false,
 ): readonly StepGroup[] {
   type OpenGroup = { readonly steps: [Step, ...Step[]]; readonly members: Set<string> }
   const groups: OpenGroup[] = []
   const open = new Map<string, OpenGroup>()
   let section: string | undefined
-  const foldedActions = folds ? listFrequentActions(steps) : []
+  const bulkActionKeys = mergesBulkActions ? listBulkActionKeys(steps) : []
   for (const step of steps) {
-    const action = foldedActions.find(one => one === splitActionFromObject(step)?.action)
+    const bulkActionKey = bulkActionKeys.find(one => one === splitTitleAtResourceName(step)?.actionKey)
     const key = JSON.stringify([
       step.kind,
-      action ?? splitStepTitleAtHostNamesAndIds(plan, step).parts,
+      bulkActionKey ?? splitStepTitleAtHostNamesAndIds(plan, step).parts,
       step.risk,
       distinguish(step),
     ])
@@ -60,53 +60,62 @@ export function groupSteps(
     group.members.add(member)
     open.set(key, group)
   }
-  return groups.map(group => describeGroup(plan, group.steps))
+  return groups.map(group => summarizeStepsAsOneLine(plan, group.steps))
 }
 
-/** Steps are folded if the same action has at least this many objects. */
-const MIN_FOLDED_OBJECTS = 10
-const NAMED_OBJECTS = 2
+const MIN_RESOURCES_OF_BULK_ACTION = 10
+const MAX_RESOURCES_IN_TITLE = 2
+const VIA_PREFIX = 'via '
 
-/** Matches the object of a title, as in 'Deploy stack shop: web' and 'Restore volume shop_db (3 rows) on trial'. */
-const OBJECT = /(?<=\b(?:volume|stack|service) )[^\s:,;]+(?: \([^)]*\))?/
+/** Matches 'shop' in 'Deploy stack shop: web', and 'shop_db (3 rows)' in 'Restore volume shop_db (3 rows) on trial'. */
+const RESOURCE_NAME = /(?<=\b(?:volume|stack|service) )[^\s:,;]+(?: \([^)]*\))?/
 
-/** Splits a title around its object. Steps have the same `action` if nothing but object and host tells them apart on the screen. */
-function splitActionFromObject(step: Step) {
-  if (isPlaybookAction(step) || step.risk === 'irreversible') return undefined
-  const ending = ` on ${step.host}`
-  const title = step.title.endsWith(ending) ? step.title.slice(0, -ending.length) : step.title
-  const match = OBJECT.exec(title)
+/** Steps have the same `actionKey` if nothing but resource and host tells them apart on the screen. */
+function splitTitleAtResourceName(step: Step) {
+  const deservesOwnLine = isPlaybookAction(step) || step.risk === 'irreversible'
+  if (deservesOwnLine) return undefined
+  const hostSuffix = ` on ${step.host}`
+  const title = step.title.endsWith(hostSuffix) ? step.title.slice(0, -hostSuffix.length) : step.title
+  const match = RESOURCE_NAME.exec(title)
   if (!match) return undefined
-  const [object] = match
-  const before = title.slice(0, match.index)
-  const after = title.slice(match.index + object.length)
-  return { before, object, after, action: JSON.stringify([before, after, step.notes, step.interrupts]) }
+  const [resource] = match
+  const prefix = title.slice(0, match.index)
+  const suffix = title.slice(match.index + resource.length)
+  const allButResource = [prefix, suffix, step.notes, step.interrupts]
+  return { prefix, resource, suffix, actionKey: JSON.stringify(allButResource) }
 }
 
-export function listFrequentActions(steps: readonly Step[]): readonly string[] {
-  const titles = steps.flatMap(step => splitActionFromObject(step) ?? [])
-  return groupBy(titles, ({ action }) => action)
-    .filter(group => new Set(group.map(({ object }) => object)).size >= MIN_FOLDED_OBJECTS)
-    .map(([{ action }]) => action)
+export function listBulkActionKeys(steps: readonly Step[]): readonly string[] {
+  const titles = steps.flatMap(step => splitTitleAtResourceName(step) ?? [])
+  return groupBy(titles, ({ actionKey }) => actionKey)
+    .filter(group => new Set(group.map(({ resource }) => resource)).size >= MIN_RESOURCES_OF_BULK_ACTION)
+    .map(([{ actionKey }]) => actionKey)
 }
 
-export function describeGroup(plan: Plan, steps: StepGroup['steps']): StepGroup {
-  const titles = steps.flatMap(step => splitActionFromObject(step) ?? [])
-  const [first] = titles
-  const objects = [...new Set(titles.map(({ object }) => object))]
-  const getFixedText = (step: Step): string => splitStepTitleAtHostNamesAndIds(plan, step).parts.join()
-  const isFolded = objects.length > 1 && new Set(steps.map(getFixedText)).size > 1
-  if (!first || !isFolded) return describeSameTitles(plan, steps)
+export function summarizeStepsAsOneLine(plan: Plan, steps: StepGroup['steps']): StepGroup {
+  const titles = steps.flatMap(step => splitTitleAtResourceName(step) ?? [])
+  const [sharedWording] = titles
+  const resources = [...new Set(titles.map(({ resource }) => resource))]
+  const titleWithoutHosts = (step: Step): string => splitStepTitleAtHostNamesAndIds(plan, step).parts.join()
+  const spansResources = resources.length > 1 && new Set(steps.map(titleWithoutHosts)).size > 1
+  if (!sharedWording || !spansResources) return summarizeStepsDifferingInHost(plan, steps)
+  const resourceList = joinFirstNames(resources, MAX_RESOURCES_IN_TITLE)
   return {
     steps,
     numbers: formatStepNumbers(plan, steps),
-    title: first.before + joinFirstNames(objects, NAMED_OBJECTS) + first.after,
+    title: `${sharedWording.prefix}${resourceList}${sharedWording.suffix}`,
     hosts: formatHostRanges([...new Set(steps.map(({ host }) => host))]),
-    isFolded,
+    spansResources,
   }
 }
 
-function describeSameTitles(plan: Plan, steps: StepGroup['steps']): StepGroup {
+export function changesHostsItRunsOn({ steps: [step], title, hosts }: StepGroup): boolean {
+  const wasHostRemovedFromTitle = title !== step.title
+  const actsOnOtherHosts = hosts.startsWith(VIA_PREFIX)
+  return wasHostRemovedFromTitle && !actsOnOtherHosts
+}
+
+function summarizeStepsDifferingInHost(plan: Plan, steps: StepGroup['steps']): StepGroup {
   const templates = steps.map(step => splitStepTitleAtHostNamesAndIds(plan, step))
   const [first = '', ...parts] = templates[0]?.parts ?? []
   let title = first
@@ -129,16 +138,11 @@ function describeSameTitles(plan: Plan, steps: StepGroup['steps']): StepGroup {
     }
     title += part
   }
+  const hostNames = [...new Set(steps.map(({ host }) => host))]
   // The title may contain a list with one value per host. If so, print the hosts in the same order as those values.
-  const hosts = (hasList ? formatHostsKeepingOrder : formatHostRanges)([
-    ...new Set(steps.map(({ host }) => host)),
-  ])
-  return {
-    steps,
-    numbers: formatStepNumbers(plan, steps),
-    title,
-    hosts: namesOtherHost && !namesOwnHost ? `via ${hosts}` : hosts,
-  }
+  const hostList = hasList ? formatHostsKeepingOrder(hostNames) : formatHostRanges(hostNames)
+  const hosts = namesOtherHost && !namesOwnHost ? VIA_PREFIX + hostList : hostList
+  return { steps, numbers: formatStepNumbers(plan, steps), title, hosts }
 }
 
 /** Formats host names in the given order, using ranges such as 'w1 to w9' only if that preserves the order. */

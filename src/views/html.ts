@@ -1,4 +1,5 @@
 import { isMajorityLost } from '../plan/quorum.ts'
+import type { Step } from '../plan/step.ts'
 import { escapeReportForDisplay } from './escapedPlan.ts'
 import { FACT_COMMANDS_HEADING, listFactCommandsWithTheirHosts } from './factCommands.ts'
 import { listFindings } from './findings.ts'
@@ -83,14 +84,11 @@ function renderEntries(
   report: PlanReport,
   programs: ShellPrograms,
 ): string {
+  const listChanges = (step: Step) => listChangeDetails(report, step, true)
+  const listCommands = (step: Step) => listCommandsAndDiffs(report, step, programs)
   const articles = entries.map(({ steps, numbers, marker, remarks, hosts, duration, rolling, ...entry }) => {
-    const changes = mergeStepDetails(report.plan, steps, step => listChangeDetails(report, step, true), false)
-    const commands = mergeStepDetails(
-      report.plan,
-      steps,
-      step => listCommandsAndDiffs(report, step, programs),
-      true,
-    )
+    const changes = mergeStepDetails(report.plan, steps, listChanges, false)
+    const commands = mergeStepDetails(report.plan, steps, listCommands, true)
     return [
       rolling === undefined ? '' : `<p><strong>${escapeHtml(rolling)}:</strong></p>`,
       `<article><span>${numbers} ${marker}</span><div><h3 class="${entry.risk}">${escapeHtml(entry.title)}</h3>`,

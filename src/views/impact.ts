@@ -5,9 +5,9 @@ import { cannotBeUndone, isUndo, listDeletions, stopsRollback } from '../plan/re
 import { isInterrupting } from '../plan/risk.ts'
 import type { Step } from '../plan/step.ts'
 import { escapeToOneLine } from '../plan/visible.ts'
-import { formatStepNumbers } from './groupSteps.ts'
+import { changesHostsItRunsOn, formatStepNumbers } from './groupSteps.ts'
 import { formatApproxDuration, formatMinutes, pluralize } from './layout.ts'
-import { getPlanOutline, listFoldedChanges, type OutlineEntry } from './outline.ts'
+import { getPlanOutline, listChangesWithBulkActionsMerged, type OutlineEntry } from './outline.ts'
 import {
   formatNoChangesOrRefusal,
   describeSatisfiedSteps,
@@ -57,7 +57,8 @@ export function listPlanImpacts(report: PlanReport, { folds = false } = {}): rea
   if (listPendingSteps(report).length === 0)
     return [...listQuorumChanges(report), ...listRehearsalResultLines(report)]
   const { changes } = getPlanOutline(report)
-  const interruptions = listInterruptedServices(report, folds ? listFoldedChanges(report) : changes)
+  const shownChanges = folds ? listChangesWithBulkActionsMerged(report) : changes
+  const interruptions = listInterruptedServices(report, shownChanges)
   const irreversible = changes.filter(
     ({ steps: [step] }) => step.risk === 'irreversible' || report.describer?.isPermanent(step) === true,
   )
@@ -125,13 +126,10 @@ function listDeletedData(report: PlanReport): readonly ImpactLine[] {
     listDeletions(step).map(data => ({ step, data })),
   )
   return groupBy(deletions, ({ data }) => data).map(group => {
+    const [{ data }] = group
     const steps = group.map(({ step }) => step)
-    return {
-      severity: 'error',
-      label: 'deletes',
-      text: `${group[0].data} (${formatStepRefs(report, steps)})`,
-      gist: group[0].data,
-    }
+    const text = `${data} (${formatStepRefs(report, steps)})`
+    return { severity: 'error', label: 'deletes', text, gist: data }
   })
 }
 
@@ -163,15 +161,16 @@ function listIrreversible(report: PlanReport, entries: readonly OutlineEntry[]):
   })
 }
 
-function formatStepGroupWithHosts(report: PlanReport, { title, hosts, steps }: OutlineEntry): string {
+function formatStepGroupWithHosts(report: PlanReport, group: OutlineEntry): string {
+  const { title, hosts, steps } = group
   const [step] = steps
   const isUserDefined = isPlaybookAction(step)
-  // Show the host name only for a step that changes that host. For a cluster-wide step, the host it runs on is irrelevant.
-  const isHostSpecific = isUserDefined || (title !== step.title && !hosts.startsWith('via '))
+  // For a cluster-wide step, the host it runs on is irrelevant.
+  const hostNote = isUserDefined || changesHostsItRunsOn(group) ? ` on ${hosts}` : ''
   // Also show the state that a user-defined step should reach, because its free-text title may not say what it does.
   const [goal] = isUserDefined ? (report.describer?.goalLines(step, report.facts, new Set()) ?? []) : []
   const goalNote = goal === undefined ? '' : `, ${escapeToOneLine(goal)}`
-  return `${title}${goalNote} (${formatStepRefs(report, steps)}${isHostSpecific ? ` on ${hosts}` : ''})`
+  return `${title}${goalNote} (${formatStepRefs(report, steps)}${hostNote})`
 }
 
 function formatStepRefs({ plan }: PlanReport, steps: readonly Step[]): string {
@@ -196,17 +195,18 @@ function listQuorumChanges(report: PlanReport): readonly ImpactLine[] {
       ? `no quorum now; ${describeMembersAfterLoss(after)}`
       : ofWorkingGroup
     const spare = Math.min(lowest.spare, after.spare)
-    const severity = spare < 0 ? 'error' : spare === 0 && spare < before.spare ? 'warning' : 'note'
+    const losesLastSpare = spare === 0 && before.spare > 0
+    const severityWithQuorum = losesLastSpare ? 'warning' : 'note'
     const dipNote = dips ? `; during the run only ${describeQuorumState(lowest)}` : ''
-    return [{ severity, label: name, text: change + dipNote }]
+    return [{ severity: spare < 0 ? 'error' : severityWithQuorum, label: name, text: change + dipNote }]
   })
   const joinLabels = (group: readonly ImpactLine[]): string => group.map(({ label }) => label).join(', ')
   return groupBy(lines, ({ text }) => text).map(group => ({ ...group[0], label: joinLabels(group) }))
 }
 
 function describeMembersAfterLoss({ members, up }: Margin): string {
-  const doubt = up < members ? `, of which ${up} known to be up` : ''
-  return `${pluralize(members, 'member')} afterwards${doubt}`
+  const uncertaintyNote = up < members ? `, of which ${up} known to be up` : ''
+  return `${pluralize(members, 'member')} afterwards${uncertaintyNote}`
 }
 
 function describeQuorumState(quorum: Margin): string {
@@ -224,12 +224,9 @@ function listRehearsalResultLines({ rehearsed }: PlanReport): readonly ImpactLin
   const omitted = problems.length - MAX_REHEARSAL_PROBLEMS
   const listed = problems.slice(0, MAX_REHEARSAL_PROBLEMS)
   if (omitted > 0) listed.push(`${omitted} more, see --format json`)
+  const severity = isRehearsalClean(rehearsed) ? 'note' : 'error'
   return [
-    {
-      severity: isRehearsalClean(rehearsed) ? 'note' : 'error',
-      label: summarizeRehearsal(rehearsed),
-      text: '',
-    },
+    { severity, label: summarizeRehearsal(rehearsed), text: '' },
     ...listed.map((text): ImpactLine => ({ severity: 'error', label: 'failed in the rehearsal', text })),
   ]
 }

@@ -61,15 +61,14 @@ export function prefixWithHost(host: string, message: string): string {
 export function wrapText(text: string, width: number, hangingIndent = ''): readonly string[] {
   const indentation = /^ */.exec(text)?.[0] ?? ''
   const lines: string[] = []
-  let line = indentation
-  let isFirstWord = true
-  for (const word of text.slice(indentation.length).split(' ')) {
-    if (isFirstWord || line.length + 1 + word.length <= width) line += isFirstWord ? word : ` ${word}`
+  const [firstWord = '', ...laterWords] = text.slice(indentation.length).split(' ')
+  let line = indentation + firstWord
+  for (const word of laterWords) {
+    if (line.length + 1 + word.length <= width) line += ` ${word}`
     else {
       lines.push(line)
       line = hangingIndent + word
     }
-    isFirstWord = false
   }
   return [...lines, line]
 }
@@ -105,8 +104,9 @@ function splitShellWords(command: string): readonly string[] {
   let openQuote = ''
   let isEscaped = false
   for (const char of command) {
-    if (!isEscaped && (openQuote === '' ? char === "'" || char === '"' : char === openQuote))
-      openQuote = openQuote === '' ? char : ''
+    const isQuote: boolean = !isEscaped && (char === "'" || char === '"')
+    if (isQuote && openQuote === '') openQuote = char
+    else if (isQuote && openQuote === char) openQuote = ''
     isEscaped = !isEscaped && char === '\\' && openQuote !== "'"
     if (char === ' ' && openQuote === '') {
       words.push(word)

@@ -1,15 +1,9 @@
+import { groupByKey } from '../plan/collections.ts'
 import type { StoredFinding } from '../plan/finding.ts'
 
 /** Groups items by key, in the order in which the keys first occur. */
 export function groupBy<T>(items: readonly T[], getKey: (item: T) => string): [T, ...T[]][] {
-  const groups = new Map<string, [T, ...T[]]>()
-  for (const item of items) {
-    const key = getKey(item)
-    const group = groups.get(key)
-    if (group === undefined) groups.set(key, [item])
-    else group.push(item)
-  }
-  return [...groups.values()]
+  return [...groupByKey(items, getKey).values()] as [T, ...T[]][]
 }
 
 /** Returns the item with the greatest value, or the first such item on a tie. Ignores undefined items. */

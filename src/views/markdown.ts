@@ -25,7 +25,7 @@ import { formatQuorumTableCell } from './quorumText.ts'
 import { type Detail, listCommandsAndDiffs, listChangeDetails, ShellPrograms } from './stepDetails.ts'
 import { describeWhenKnown, formatRuntimeValueName, listRuntimeValues } from './unknowns.ts'
 import { mergeStepDetails } from './variants.ts'
-import { compareSeverity } from './lists.ts'
+import { compareSeverity, joinFirstNames } from './lists.ts'
 
 export interface MarkdownOptions {
   /** How much to show: 'titles' is only the table of changes, 'changes' adds file diffs, and 'commands' adds every command. */
@@ -116,7 +116,8 @@ function getEmojiForWorstPlanSeverity(report: PlanReport): string {
   if (hasErrors(report)) return '🔴'
   if (report.unseen) return '🟠'
   if (overview.listPendingSteps(report).length === 0) return '⚪'
-  return severities.has('error') ? '🔴' : severities.has('warning') ? '🟠' : '🟢'
+  if (severities.has('error')) return '🔴'
+  return severities.has('warning') ? '🟠' : '🟢'
 }
 
 function renderHeadline(report: PlanReport): string {
@@ -235,9 +236,8 @@ function renderChangesSinceLastPush(
   const title = `#### Changed since last push (plan \`${diff.from.slice(0, 12)}\`)`
   if (arePlansEqual(diff)) return [title, 'Nothing: it is the same plan.']
   const listIds = (sign: string, ids: readonly string[], verb: string): string => {
-    const listed = ids.slice(0, maxRows).map(id => `\`${id}\``)
-    const omittedNote = ids.length > maxRows ? ` and ${ids.length - maxRows} more` : ''
-    return `${sign} ${ids.length === 0 ? 'nothing' : listed.join(', ') + omittedNote} ${verb}`
+    const quotedIds = ids.map(id => `\`${id}\``)
+    return `${sign} ${ids.length === 0 ? 'nothing' : joinFirstNames(quotedIds, maxRows)} ${verb}`
   }
   const changed = diff.changed.map(change => change.step)
   return [
@@ -254,11 +254,9 @@ function renderRuntimeValues(report: PlanReport): readonly string[] {
   return items.length === 0 ? [] : renderCollapsible(`Values known only at run time (${items.length})`, items)
 }
 
-function renderPreexistingDriftSection({
-  drift,
-  rows: maxRows = Infinity,
-}: MarkdownOptions): readonly string[] {
-  if (drift === undefined || drift.length === 0) return []
+function renderPreexistingDriftSection(options: MarkdownOptions): readonly string[] {
+  const { drift = [], rows: maxRows = Infinity } = options
+  if (drift.length === 0) return []
   return renderCollapsible(`Drift not caused by this change (${drift.length})`, [
     ...drift.slice(0, maxRows).map(id => `- \`${id}\``),
     ...renderOmittedCount(drift.length - maxRows),

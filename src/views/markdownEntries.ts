@@ -21,7 +21,7 @@ export function renderChangeTable(
   if (entries.length === 0) return []
   const rows = entries.slice(0, maxRows).flatMap(({ entry, variants }) => {
     const { numbers, marker, title, remarks, hosts, duration, rolling, risk } = entry
-    const notes = withNotes ? (findNotesForTableCell(variants) ?? []) : []
+    const notes = withNotes ? (findNotesThatFitInCell(variants) ?? []) : []
     const words = [
       risk === 'none' ? escapeMarkdown(title) : `**${escapeMarkdown(title)}**`,
       ...(remarks.length === 0 ? [] : [` _(${escapeMarkdown(remarks.join('; '))})_`]),
@@ -38,33 +38,36 @@ export function renderChangeTable(
   ]
 }
 
-function findNotesForTableCell([variant, ...others]: readonly Variant[]): readonly string[] | undefined {
-  if (variant === undefined || variant.scope !== undefined || others.length > 0) return undefined
-  const { details } = variant
-  return details.every(isNote) && !isListOfNotes(details) ? details.map(({ text }) => text) : undefined
+function findNotesThatFitInCell([variant, ...others]: readonly Variant[]): readonly string[] | undefined {
+  if (variant === undefined) return undefined
+  const { scope: onlyForSomeHosts, details } = variant
+  const isSameForAllHosts = others.length === 0 && onlyForSomeHosts === undefined
+  const fitsInCell = isSameForAllHosts && details.every(isNote) && !needsBulletList(details)
+  return fitsInCell ? details.map(({ text }) => text) : undefined
 }
 
 const isNote = ({ type }: Detail): boolean => type === 'note'
 
-/** True for many notes, and for nested ones such as the differences of a stack's services. */
-function isListOfNotes(details: readonly Detail[]): boolean {
-  const notes = details.filter(isNote)
-  const isLong = notes.length === details.length && notes.length > MAX_NOTES_IN_CELL
-  return isLong || notes.some(({ text }) => text.startsWith('  '))
+/** True for a nested note, such as a difference of one of a stack's services. */
+const isIndentedSubItem = ({ text }: Detail): boolean => text.startsWith('  ')
+
+function needsBulletList(details: readonly Detail[]): boolean {
+  const isTooLongForTableCell = details.every(isNote) && details.length > MAX_NOTES_IN_CELL
+  return isTooLongForTableCell || details.filter(isNote).some(isIndentedSubItem)
 }
 
 export function renderEntryDetails(
   { entry, variants }: DetailedEntry,
   areNotesInTable: boolean,
 ): readonly string[] {
-  if (variants.length === 0 || (areNotesInTable && findNotesForTableCell(variants) !== undefined)) return []
+  if (variants.length === 0 || (areNotesInTable && findNotesThatFitInCell(variants) !== undefined)) return []
   const heading = escapeMarkdown(
     `${entry.steps.length === 1 ? 'Step' : 'Steps'} ${entry.numbers}: ${entry.title} (${entry.hosts})`,
   )
   const body = variants
     .flatMap(({ scope, details }) => [
       ...(scope === undefined ? [] : [`_${escapeMarkdown(scope)}:_`]),
-      isListOfNotes(details)
+      needsBulletList(details)
         ? details.map(renderListItem).join('\n')
         : details.map(renderDetail).join('\n\n'),
     ])
@@ -76,7 +79,7 @@ export function renderEntryDetails(
 
 function renderListItem(detail: Detail): string {
   if (!isNote(detail)) return renderDetail(detail)
-  const indent = detail.text.startsWith('  ') ? '  ' : ''
+  const indent = isIndentedSubItem(detail) ? '  ' : ''
   return `${indent}- ${renderDetail({ ...detail, text: detail.text.trimStart() })}`
 }
 

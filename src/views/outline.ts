@@ -1,11 +1,12 @@
 import { classifyAsCreateUpdateOrDelete } from '../plan/action.ts'
+import { getOrCompute } from '../plan/cached.ts'
 import { isPlaybookAction } from '../plan/effects.ts'
 import { estimateStepDuration } from '../plan/pace.ts'
 import { cannotBeUndone } from '../plan/reversible.ts'
 import { rateRisk } from '../plan/risk.ts'
 import type { Risk, Step } from '../plan/step.ts'
 import { listFileChanges } from './fileChange.ts'
-import { countSequentialRounds, groupSteps, listFrequentActions, type StepGroup } from './groupSteps.ts'
+import { countSequentialRounds, groupSteps, listBulkActionKeys, type StepGroup } from './groupSteps.ts'
 import { formatMinutes } from './layout.ts'
 import { describeRunCondition, listPendingSteps } from './overview.ts'
 import type { PlanReport } from './planReport.ts'
@@ -33,23 +34,22 @@ const outlineCache = new WeakMap<PlanReport, PlanOutline>()
 
 export function getPlanOutline(report: PlanReport): PlanOutline {
   if (report.unseen) return { changes: [], checks: [] }
-  const outline = outlineCache.get(report) ?? {
-    changes: buildOutlineEntries(
-      report,
-      listPendingSteps(report).filter(step => !isCheck(step)),
-    ),
+  return getOrCompute(outlineCache, report, () => ({
+    changes: buildOutlineEntries(report, listPendingChanges(report)),
     checks: buildOutlineEntries(report, listPendingSteps(report).filter(isCheck)),
-  }
-  outlineCache.set(report, outline)
-  return outline
+  }))
 }
 
-/** Returns the outline's changes, with many steps that do the same to different things in one line. */
-export function listFoldedChanges(report: PlanReport): readonly OutlineEntry[] {
-  const { changes } = getPlanOutline(report)
-  const steps = listPendingSteps(report).filter(step => !isCheck(step))
-  const hasFolds = changes.length > 0 && listFrequentActions(steps).length > 0
-  return hasFolds ? buildOutlineEntries(report, steps, true) : changes
+/** A bulk action is many steps that do the same to different volumes, stacks or services. It gets one line. */
+export function listChangesWithBulkActionsMerged(report: PlanReport): readonly OutlineEntry[] {
+  const { changes: unmerged } = getPlanOutline(report)
+  const steps = listPendingChanges(report)
+  const hasBulkActions = unmerged.length > 0 && listBulkActionKeys(steps).length > 0
+  return hasBulkActions ? buildOutlineEntries(report, steps, { mergesBulkActions: true }) : unmerged
+}
+
+export function listPendingChanges(report: PlanReport): readonly Step[] {
+  return listPendingSteps(report).filter(step => !isCheck(step))
 }
 
 /** True if the step only waits or verifies, and changes nothing. Of the user-defined steps, only `waitFor` qualifies. */
@@ -58,27 +58,26 @@ export function isCheck(step: Step): boolean {
   return mayBeCheck && step.run.every(op => 'await' in op)
 }
 
+const STEP_NUMBERS = /steps? \d+(?:(?:, | and | to )\d+)*/g
+
 function buildOutlineEntries(
   report: PlanReport,
   steps: readonly Step[],
-  folds = false,
+  { mergesBulkActions = false } = {},
 ): readonly OutlineEntry[] {
   const { plan } = report
   const distinguish = (step: Step): string => {
     // Steps are grouped only if they have the same run condition, such as 'only if step 5 runs'. Ignore the step numbers
     // in the condition, because they differ from host to host.
-    const condition = describeRunCondition(report, step).replaceAll(
-      /steps? \d+(?:(?:, | and | to )\d+)*/g,
-      '',
-    )
+    const condition = describeRunCondition(report, step).replaceAll(STEP_NUMBERS, '')
     return JSON.stringify([getForecast(report, step), step.opaque, step.undo === undefined, condition])
   }
-  const groups = groupSteps(plan, steps, distinguish, folds)
+  const groups = groupSteps(plan, steps, distinguish, mergesBulkActions)
   const turns = groups.map(group => countSequentialRounds(plan, group))
   // Detect a rolling update: the steps of one group are interleaved with the steps of the next group.
   const alternatesWithNext = groups.map((group, i) => {
     const next = groups[i + 1]
-    if (next === undefined || group.isFolded || (turns[i] ?? 1) === 1 || turns[i] !== turns[i + 1])
+    if (next === undefined || group.spansResources || (turns[i] ?? 1) === 1 || turns[i] !== turns[i + 1])
       return false
     return getStepPosition(plan, next.steps[0].id) < getStepPosition(plan, group.steps.at(-1)?.id ?? '')
   })

@@ -99,18 +99,10 @@ export function formatStepDependencies(
 
 /** Explains when a conditional step runs, such as 'only if still needed after step 5'. Returns '' for other steps. */
 export function describeRunCondition(report: PlanReport, step: Step, siblings: readonly Step[] = []): string {
-  const {
-    will,
-    after,
-    changedBy: invalidatingSteps,
-    because: triggeringSteps,
-    knownAfter,
-  } = mergeStepForecasts(report, [step, ...siblings])
   if (step.cleanup?.part === 'rescue')
-    return [
-      'rescue: only after a failure or Ctrl-C',
-      ...(step.given ? [`if ${step.given.condition}`] : []),
-    ].join(', ')
+    return `rescue: only after a failure or Ctrl-C${step.given ? `, if ${step.given.condition}` : ''}`
+  const forecast = mergeStepForecasts(report, [step, ...siblings])
+  const { will, after, changedBy: invalidatingSteps, because: triggeringSteps, knownAfter } = forecast
   const decidingStepsText = knownAfter === undefined ? '' : formatStepList(report, knownAfter)
   if (step.given !== undefined && will !== 'hold' && will !== 'run')
     return `only if ${step.given.condition}${decidingStepsText === '' ? '' : `, known after ${decidingStepsText}`}`
@@ -201,21 +193,26 @@ export function describeSatisfiedSteps({ plan }: PlanReport): string {
 
 /** Returns a sentence about the steps that the printed plan omits: satisfied steps, and steps on excluded hosts. */
 export function describeOmittedStepCounts(report: PlanReport): string {
-  const { steps, without } = report.plan
-  const pending = new Set(listPendingSteps(report))
-  const sideEffects = new Set([...pending].flatMap(({ afterwards = [] }) => afterwards.map(factKey)))
-  // A step that only makes up for an earlier step's failure does not hold yet.
-  const isFallback = ({ goal }: Step): boolean =>
-    goal.length > 0 && goal.every(check => sideEffects.has(factKey(check)))
-  const satisfiedCount = steps.filter(step => !step.barrier && !pending.has(step) && !isFallback(step)).length
-  const skippedCount = without?.left.length ?? 0
-  const excludedHosts = listMissingHosts(report.plan).join(', ')
+  const { plan, unseen: couldNotSeeCluster } = report
+  const pending = listPendingSteps(report)
+  if (pending.length === 0 || couldNotSeeCluster) return ''
+  const doneCount = countStepsAlreadyDone(plan.steps, new Set(pending))
+  const { left: skippedSteps = [] } = plan.without ?? {}
+  const excludedHosts = listMissingHosts(plan).join(', ')
   const parts: string[] = []
-  if (satisfiedCount > 0)
-    parts.push(pluralize(satisfiedCount, 'step is already done', 'steps are already done'))
-  if (skippedCount > 0 && excludedHosts !== '')
-    parts.push(`${skippedCount} skipped (excluded: ${excludedHosts})`)
-  return pending.size === 0 || parts.length === 0 || report.unseen ? '' : `${parts.join(', ')}.`
+  if (doneCount > 0) parts.push(pluralize(doneCount, 'step is already done', 'steps are already done'))
+  if (skippedSteps.length > 0 && excludedHosts !== '')
+    parts.push(`${skippedSteps.length} skipped (excluded: ${excludedHosts})`)
+  return parts.length === 0 ? '' : `${parts.join(', ')}.`
+}
+
+function countStepsAlreadyDone(steps: readonly Step[], pending: ReadonlySet<Step>): number {
+  const sideEffectsToCome = new Set([...pending].flatMap(step => step.afterwards ?? []).map(factKey))
+  // A step that only makes up for an earlier step's failure does not hold yet.
+  const isDoneOnlyLater = ({ goal }: Step): boolean =>
+    goal.length > 0 && goal.every(check => sideEffectsToCome.has(factKey(check)))
+  const realSteps = steps.filter(({ barrier: onlyOrdersOtherSteps }) => !onlyOrdersOtherSteps)
+  return realSteps.filter(step => !pending.has(step) && !isDoneOnlyLater(step)).length
 }
 
 export function countQueriedHosts({ plan }: PlanReport): number {
@@ -230,14 +227,10 @@ export function buildRiskRows(report: PlanReport): readonly RiskRow[] {
       if (step.risk === 'irreversible')
         return [{ ...row, severity: 'error', reason: `irreversible, ${undo}` }]
       const quorumRisk = describeStepRiskToQuorum(report, step)
-      if (rateRisk(step, report.describer) === 'interrupts')
-        return [
-          {
-            ...row,
-            severity: 'warning',
-            reason: ['interrupts', quorumRisk, undo].filter(Boolean).join(', '),
-          },
-        ]
+      if (rateRisk(step, report.describer) === 'interrupts') {
+        const reason = ['interrupts', quorumRisk, undo].filter(Boolean).join(', ')
+        return [{ ...row, severity: 'warning', reason }]
+      }
       if (quorumRisk !== undefined) return [{ ...row, severity: 'warning', reason: quorumRisk }]
       return step.opaque
         ? [{ ...row, severity: 'note', reason: 'has no goal to check, so it runs every time', guard: 'none' }]

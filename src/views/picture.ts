@@ -6,7 +6,7 @@ import type { Host, HostName, Voter } from '../plan/step.ts'
 import { formatHostRanges } from './hostRanges.ts'
 import { pluralize, truncate } from './layout.ts'
 import { groupBy } from './lists.ts'
-import { isCheck } from './outline.ts'
+import { listPendingChanges } from './outline.ts'
 import { listPendingSteps } from './overview.ts'
 import type { PlanReport } from './planReport.ts'
 
@@ -97,8 +97,7 @@ export function buildPlanPicture(report: PlanReport): Picture {
   const { plan, facts } = report
   const pending = listPendingSteps(report)
   const marks = new Map<HostName, { tone: Tone; text: string }>()
-  const changes = pending.filter(step => !isCheck(step))
-  for (const steps of groupBy(changes, ({ host }) => host))
+  for (const steps of groupBy(listPendingChanges(report), ({ host }) => host))
     marks.set(steps[0].host, { tone: 'changed', text: `runs ${pluralize(steps.length, 'change')}` })
   const expectedFacts = factsAfterChecksPass(
     facts,

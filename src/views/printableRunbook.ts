@@ -3,7 +3,7 @@ import { estimateStepDuration } from '../plan/pace.ts'
 import { showCheck, showCommand, showOp } from '../plan/show.ts'
 import { cannotBeUndone } from '../plan/reversible.ts'
 import { rateRisk } from '../plan/risk.ts'
-import type { Check, Step } from '../plan/step.ts'
+import type { Check, Step, Value } from '../plan/step.ts'
 import * as overview from './overview.ts'
 import { formatApproxDuration, pluralize } from './layout.ts'
 import { chooseFence, escapeMarkdown, renderInlineCode } from './markdownText.ts'
@@ -52,10 +52,7 @@ export function getManualChecks({ goal, requires }: Step): Pick<Step, 'goal' | '
 }
 
 function renderManualStep(report: PlanReport, step: Step, facts: FactDefinitions): readonly string[] {
-  const needed = overview
-    .describeRunCondition(report, step)
-    .replace(/^only /, '')
-    .replace(/^owed/, 'as it is owed')
+  const needed = overview.describeRunCondition(report, step).replace(/^only /, '')
   const { goal, requires } = getManualChecks(step)
   return [
     '',
@@ -80,7 +77,7 @@ function renderManualStep(report: PlanReport, step: Step, facts: FactDefinitions
   ]
 }
 
-function formatFileContent(value: Parameters<typeof showCommand>[0]['argv'][number]): string {
+function formatFileContent(value: Value): string {
   return showCommand({ argv: [], stdin: value }).replace(/^ ?<<< /, '')
 }
 

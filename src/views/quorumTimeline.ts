@@ -1,5 +1,5 @@
 import { alignColumns, type Style, truncate, wrapText } from './layout.ts'
-import { buildQuorumTimeline } from './overview.ts'
+import { buildQuorumTimeline, type TimelineRow } from './overview.ts'
 import type { PlanReport } from './planReport.ts'
 import { formatQuorumTableCell } from './quorumText.ts'
 
@@ -9,12 +9,11 @@ export function renderQuorumTimeline(report: PlanReport, style: Style): readonly
   const rows = buildQuorumTimeline(report)
   if (rows.length <= 1) return []
   const labelWidth = Math.min(34, Math.max(10, ...rows.map(row => row.label.length)))
+  const cell = (row: TimelineRow, name: string) => formatQuorumTableCell(row.low[name], row.after[name])
   const tables: string[][] = []
   let widthLeft = 0
   for (const name of names) {
-    const columnWidth =
-      2 +
-      Math.max(name.length, ...rows.map(row => formatQuorumTableCell(row.low[name], row.after[name]).length))
+    const columnWidth = 2 + Math.max(name.length, ...rows.map(row => cell(row, name).length))
     if (tables.length === 0 || columnWidth > widthLeft) {
       tables.push([])
       widthLeft = style.columns - 2 - labelWidth
@@ -22,17 +21,13 @@ export function renderQuorumTimeline(report: PlanReport, style: Style): readonly
     tables.at(-1)?.push(name)
     widthLeft -= columnWidth
   }
-  const blocks: string[] = []
-  for (const [i, columns] of tables.entries()) {
+  const blocks = tables.flatMap((columns, i) => {
     const lines = alignColumns([
       ['  after step'.padEnd(labelWidth + 2), ...columns],
-      ...rows.map(row => [
-        `  ${truncate(row.label, labelWidth)}`,
-        ...columns.map(name => formatQuorumTableCell(row.low[name], row.after[name])),
-      ]),
+      ...rows.map(row => [`  ${truncate(row.label, labelWidth)}`, ...columns.map(name => cell(row, name))]),
     ])
-    blocks.push(...(i === 0 ? [] : ['']), ...lines)
-  }
+    return i === 0 ? lines : ['', ...lines]
+  })
   const heading = 'Quorums: members up (how many more can be lost; "low": while the step runs)'
   return [...wrapText(heading, style.columns, '  ').map(style.bold), ...blocks]
 }

@@ -1,7 +1,7 @@
 /** The lines of `runbook repair` before, between and after the plans of its stages. */
 import { escapeStringsDeep } from '../plan/visible.ts'
 import { type Style, wrapText } from './layout.ts'
-import { type Advice, chooseAdvice, type StatusReport } from './status.ts'
+import { type Advice, chooseAdvice, isExplainCommand, isManualTask, type StatusReport } from './status.ts'
 import { formatCause, formatVerdict, renderShortStatus } from './statusScreen.ts'
 
 type Stage = Pick<Advice, 'say' | 'givesUp'>
@@ -29,10 +29,8 @@ export function renderStages(raw: StatusReport, stages: readonly Stage[], style:
 
 /** Renders only the verdict, and the stages if there are several. */
 export function renderBriefStages(raw: StatusReport, stages: readonly Stage[], style: Style): string {
-  const list =
-    stages.length > 1
-      ? [`Stages: ${stages.map((stage, i) => `(${i + 1}) ${describeStage(stage)}`).join('; ')}`]
-      : []
+  const numbered = stages.map((stage, i) => `(${i + 1}) ${describeStage(stage)}`)
+  const list = stages.length > 1 ? [`Stages: ${numbered.join('; ')}`] : []
   return wrapLines([formatVerdict(escapeStringsDeep(raw), MAX_NAMES_IN_VERDICT), ...list], style)
 }
 
@@ -47,14 +45,17 @@ interface Ending {
   readonly commands: { readonly status: string; readonly repair: string }
 }
 
-/** Returns the first advice. If that and the second are tasks for a person, such as a host and the storage, it names both. */
-function joinTasksOfPerson([first, second]: readonly Advice[]): readonly Advice[] {
-  const isTask = ({ next, givesUp }: Advice): boolean => next.length === 0 && !givesUp
-  if (!first || !second || !isTask(first) || !isTask(second)) return first ? [first] : []
-  return [{ ...first, say: `${first.say.replace(/\.$/, '')}. Also ${second.say}` }]
+/** Two tasks for a person, such as a host and the storage, are named together. */
+function reduceToMostUrgentAdvice([mostUrgent, runnerUp]: readonly Advice[]): readonly Advice[] {
+  if (!mostUrgent) return []
+  if (runnerUp && isManualTask(mostUrgent) && isManualTask(runnerUp)) {
+    const bothTasks = `${mostUrgent.say.replace(/\.$/, '')}. Also ${runnerUp.say}`
+    return [{ ...mostUrgent, say: bothTasks }]
+  }
+  return [mostUrgent]
 }
 
-const hasCommand = ({ next }: Advice): boolean => next.some(line => !line.startsWith('runbook explain '))
+const hasCommand = ({ next }: Advice): boolean => next.some(line => !isExplainCommand(line))
 
 /** Renders the verdict after a repair, and what is left for a person. It never names the repair as `next:`, which would go in a circle. */
 export function renderRepairEnd(
@@ -67,10 +68,9 @@ export function renderRepairEnd(
   const otherWays = chooseAdvice(tasks).filter(
     (one, i) => i > 0 && (hasGivenUpHosts || raw.verdict === 'down') && !hasCommand(one),
   )
-  const advice = [...joinTasksOfPerson(tasks), ...otherWays]
+  const advice = [...reduceToMostUrgentAdvice(tasks), ...otherWays]
   const gap = hasRunStages ? '\n' : ''
-  const [command, { columns }] = [commands.status, style]
-  const status = [...renderShortStatus({ ...raw, advice }, { command }, columns)]
+  const status = [...renderShortStatus({ ...raw, advice }, { command: commands.status }, style.columns)]
   const outcome = hasRunStages ? 'The repair is done.' : 'Nothing needs a repair.'
   if (isDone) return `${gap}${[outcome, ...status].join('\n')}\n`
   if (advice.length === 0 && raw.advice.length > 0 && raw.verdict !== 'ok')

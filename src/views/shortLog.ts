@@ -2,7 +2,7 @@ import type { StepForecast } from '../plan/forecast.ts'
 import type { Plan, Step, StepId } from '../plan/step.ts'
 import type { Event, StepResult } from '../run/event.ts'
 import { escapePlanForDisplay } from './escapedPlan.ts'
-import { describeGroup, groupSteps, type StepGroup } from './groupSteps.ts'
+import { summarizeStepsAsOneLine, groupSteps, type StepGroup } from './groupSteps.ts'
 import { formatDuration } from './layout.ts'
 import { isCheck } from './outline.ts'
 import type { View } from './view.ts'
@@ -27,7 +27,7 @@ export interface ShortLogOptions {
 
 interface GroupProgress {
   readonly group: StepGroup
-  readonly isExpectedToHold: boolean
+  readonly expectsNoWork: boolean
   readonly ended: { readonly step: Step; readonly result: StepResult }[]
   /** Number of steps that have neither ended nor failed. */
   open: number
@@ -48,20 +48,17 @@ export function createShortLogView(rawPlan: Plan, options: ShortLogOptions): Vie
   }
   const logSteps = (at: string, [first, ...others]: readonly Step[], outcome: string): void => {
     if (first === undefined) return
-    const { numbers, title, hosts } = describeGroup(plan, [first, ...others])
+    const { numbers, title, hosts } = summarizeStepsAsOneLine(plan, [first, ...others])
     log(at, `${numbers.padEnd(5)} ${title} [${hosts}] ${outcome}`)
   }
   const flushGroup = (at: string, progress: GroupProgress): void => {
     const ended = progress.ended
       .splice(0)
-      .filter(({ result }) => !progress.isExpectedToHold || result !== 'already')
+      .filter(({ result }) => !progress.expectsNoWork || result !== 'already')
     const seconds = (Date.parse(at) - (progress.startedMs ?? Date.parse(at))) / 1000
-    const steps = new Set(ended.map(({ step }) => step))
-    logSteps(
-      at,
-      progress.group.steps.filter(step => steps.has(step)),
-      summarizeStepResults(ended, seconds),
-    )
+    const endedSteps = new Set(ended.map(({ step }) => step))
+    const inPlanOrder = progress.group.steps.filter(step => endedSteps.has(step))
+    logSteps(at, inPlanOrder, summarizeStepResults(ended, seconds))
   }
   const endStep = (event: Extract<Event, { kind: 'step-done' | 'step-failed' }>): void => {
     const tracked = progressByStep.get(event.step)
@@ -128,19 +125,14 @@ function trackGroups(
   plan: Plan,
   { forecasts, endedEarlier }: ShortLogOptions,
 ): ReadonlyMap<StepId, { readonly step: Step; readonly progress: GroupProgress }> {
-  const dataItem = new Set(forecasts.filter(({ will }) => will === 'hold').map(({ step }) => step))
+  const alreadyDoneIds = new Set(forecasts.filter(({ will }) => will === 'hold').map(({ step }) => step))
   const steps = plan.steps.filter(({ id, barrier }) => !barrier && !endedEarlier.has(id))
+  const mergesBulkActions = true
   return new Map(
-    groupSteps(plan, steps, ({ id }) => String(dataItem.has(id)), true).flatMap(group => {
-      const progress = {
-        group,
-        isExpectedToHold:
-          dataItem.has(group.steps[0].id) ||
-          isCheck(group.steps[0]) ||
-          group.steps[0].cleanup?.part === 'rescue',
-        ended: [],
-        open: group.steps.length,
-      }
+    groupSteps(plan, steps, ({ id }) => String(alreadyDoneIds.has(id)), mergesBulkActions).flatMap(group => {
+      const [first] = group.steps
+      const expectsNoWork = alreadyDoneIds.has(first.id) || isCheck(first) || first.cleanup?.part === 'rescue'
+      const progress = { group, expectsNoWork, ended: [], open: group.steps.length }
       return group.steps.map(step => [step.id, { step, progress }] as const)
     }),
   )

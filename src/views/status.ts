@@ -118,13 +118,8 @@ export interface OverdueDrill {
 /** 'lost' means that a quorum has definitely lost its majority. */
 export type MachineState = StatusRow['state'] | 'lost'
 
-export function getMachineState({
-  health,
-  rows,
-  quorums,
-  findings,
-  unreachable,
-}: MachineReport): MachineState {
+export function getMachineState(report: MachineReport): MachineState {
+  const { health, rows, quorums, findings, unreachable } = report
   if (health.some(product => product.state === 'lost')) return 'lost'
   const states = [
     ...rows.map(row => row.state),
@@ -137,12 +132,19 @@ export function getMachineState({
   return isMemberDown || hasErrorFinding || states.some(state => state !== 'ok') ? 'degraded' : 'ok'
 }
 
+export const isExplainCommand = (command: string): boolean => command.startsWith('runbook explain ')
+
+export function isManualTask({ next: commands, givesUp: hostsToDeclareLost }: Advice): boolean {
+  return commands.length === 0 && !hostsToDeclareLost
+}
+
 /** Picks the one thing to do. If that is no command, what follows it is shown too. */
-export function chooseAdvice([first, ...others]: readonly Advice[]): readonly Advice[] {
-  if (!first) return []
-  const second =
-    first.next.length === 0 ? others.find(({ next, givesUp }) => next.length > 0 || givesUp) : undefined
-  return second ? [first, second] : [first]
+export function chooseAdvice([mostUrgent, ...lessUrgent]: readonly Advice[]): readonly Advice[] {
+  if (!mostUrgent) return []
+  const { next: commandsToType } = mostUrgent
+  if (commandsToType.length > 0) return [mostUrgent]
+  const followUpAfterManualWork = lessUrgent.find(advice => !isManualTask(advice))
+  return followUpAfterManualWork ? [mostUrgent, followUpAfterManualWork] : [mostUrgent]
 }
 
 export function renderStatusJson(report: StatusReport): string {

@@ -13,7 +13,7 @@ import {
   wrapText,
 } from './layout.ts'
 import { joinFirstNames } from './lists.ts'
-import { type Advice, type Cause, chooseAdvice, type StatusReport } from './status.ts'
+import { type Advice, type Cause, chooseAdvice, isExplainCommand, type StatusReport } from './status.ts'
 import { renderStatusTables } from './statusTables.ts'
 
 export interface ScreenOptions {
@@ -28,6 +28,7 @@ const MAX_LINES_IF_OK = 15
 const MAX_LINES = 25
 const MAX_CAUSE_LINES = 6
 const MIN_ROW_LINES = 4
+const MIN_HEIGHT_FOR_LINE_PER_PART = 2 * MIN_ROW_LINES - 1
 /** Height of the shortest table: a line each for the services, the data and the backup. */
 const SHORTEST_TABLE_LINES = 3
 const MAX_NAME_WIDTH = 32
@@ -35,6 +36,7 @@ const MAX_NAMES_IN_VERDICT = 3
 
 /** A line of a row: a text, then names. Those that do not fit are counted. */
 type RowPart = readonly [text: string, names?: readonly string[]]
+type RowLayout = 'twoLinesPerPart' | 'oneLinePerPart' | 'oneLinePerRow'
 
 export function renderStatusScreen(
   raw: StatusReport,
@@ -45,27 +47,23 @@ export function renderStatusScreen(
   const { columns } = style
   const clip = (text: string, lines: number): readonly string[] =>
     clipLines(wrapText(text, columns, '  '), options.verbose ? Infinity : lines, columns)
-  const verdict = styleVerdict(
-    clip(formatVerdict(report, options.verbose ? Infinity : MAX_NAMES_IN_VERDICT), 2),
-    report,
-    style,
-  )
+  const headline = formatVerdict(report, options.verbose ? Infinity : MAX_NAMES_IN_VERDICT)
+  const verdict = styleVerdict(clip(headline, 2), report, style)
   const notices = listNotices(report).flatMap(text => clip(text, 2))
-  const advice = addGap(endWithRepair(renderAdvice(raw, options, columns), raw, options))
+  const adviceLines = renderAdvice(raw, options, columns)
+  const advice = addGap(appendRepairHintToManualTasks(adviceLines, raw, options.command))
   // A terminal wraps a long command, which is left whole so that it can be copied.
   const adviceHeight = advice.reduce((sum, line) => sum + Math.max(1, Math.ceil(line.length / columns)), 0)
-  const limit = options.verbose ? Infinity : report.verdict === 'ok' ? MAX_LINES_IF_OK : MAX_LINES
+  const screenHeight = report.verdict === 'ok' ? MAX_LINES_IF_OK : MAX_LINES
+  const limit = options.verbose ? Infinity : screenHeight
   const gaps = report.causes.length + notices.length > 0 ? 2 : 1
   const free = limit - verdict.length - notices.length - adviceHeight - gaps
   const tail = options.verbose
     ? renderStatusTables(report, style)
     : renderFooter(report, options, style, free - SHORTEST_TABLE_LINES)
   const room = free - tail.length
-  const causes = renderCauses(
-    report.causes,
-    options.verbose ? room : Math.min(MAX_CAUSE_LINES, room - MIN_ROW_LINES),
-    columns,
-  )
+  const roomForCauses = options.verbose ? room : Math.min(MAX_CAUSE_LINES, room - MIN_ROW_LINES)
+  const causes = renderCauses(report.causes, roomForCauses, columns)
   const rows = renderRows(report, room - causes.length, style)
   return [...verdict, ...addGap([...causes, ...notices]), ...addGap(rows), ...tail, ...advice]
 }
@@ -94,23 +92,25 @@ export function formatVerdict(
     return names.length === 0 ? '' : ` ${label}: ${joinFirstNames(names, maxNames)}.`
   }
   const mark = nameFlawed('marked', 'The backup is marked') + nameFlawed('trial', 'The trial restore failed')
-  return `${name}: ${verdict.toUpperCase()}.${loss} ${describeClients(services, verdict)}${mark}`
+  return `${name}: ${verdict.toUpperCase()}.${loss} ${describeImpactOnClients(services, verdict)}${mark}`
 }
 
-function describeClients(all: readonly ServiceReport[], verdict: Verdict): string {
-  const services = all.filter(({ hasClients }) => hasClients).toReversed()
-  const refused = services.flatMap(service => service.refused ?? [])
-  const unknown = services.filter(({ state }) => state === 'unknown').map(({ name }) => name)
-  if (refused.length > 0) return `Nobody can ${refused.join(', or ')}.`
-  if (unknown.length > 0) return `Clients may or may not be served by ${unknown.join(', ')}.`
-  if (services.length === 0)
+function describeImpactOnClients(bottomUp: readonly ServiceReport[], verdict: Verdict): string {
+  const clientFacing = bottomUp.toReversed().filter(({ hasClients }) => hasClients)
+  const impossibleActions = clientFacing.flatMap(service => service.refused ?? [])
+  if (impossibleActions.length > 0) return `Nobody can ${impossibleActions.join(', or ')}.`
+  const inUnknownState = clientFacing.filter(({ state }) => state === 'unknown').map(({ name }) => name)
+  if (inUnknownState.length > 0) return `Clients may or may not be served by ${inUnknownState.join(', ')}.`
+  if (clientFacing.length === 0)
     return verdict === 'cannot tell' ? 'No host answers.' : 'Some hosts need attention.'
-  const scarce = all.flatMap(({ members }) =>
-    members && members.up < members.of && members.spare <= 0 ? members.noun : [],
-  )
   if (verdict === 'data lost') return 'No client can get that data.'
-  return scarce.length === 0 ? 'All is served.' : `All is served, with no ${scarce.join(' or ')} to spare.`
+  const groups = bottomUp.flatMap(service => service.members ?? [])
+  const rolesWithoutSpare = groups.filter(hasLostLastSpare).map(({ noun }) => noun)
+  if (rolesWithoutSpare.length === 0) return 'All is served.'
+  return `All is served, with no ${rolesWithoutSpare.join(' or ')} to spare.`
 }
+
+const hasLostLastSpare = ({ up, of: total, spare }: Members): boolean => up < total && spare <= 0
 
 function styleVerdict(
   lines: readonly string[],
@@ -118,7 +118,8 @@ function styleVerdict(
   style: Style,
 ): readonly string[] {
   const word = verdict === 'ok' ? verdict : verdict.toUpperCase()
-  const colour = verdict === 'ok' ? style.green : verdict === 'at risk' ? style.yellow : style.red
+  const alarmColour = verdict === 'at risk' ? style.yellow : style.red
+  const colour = verdict === 'ok' ? style.green : alarmColour
   const [first = '', ...others] = lines
   return [first.replace(`${name}: ${word}`, () => `${style.bold(name)}: ${colour(word)}`), ...others]
 }
@@ -180,7 +181,7 @@ function renderRows(report: StatusReport, room: number, style: Style): readonly 
   const ranked = report.services.toSorted((a, b) => rank(a) - rank(b))
   const width = Math.min(MAX_NAME_WIDTH, Math.max('backup'.length, ...ranked.map(({ name }) => name.length)))
   const indent = (name: string): string => `  ${truncate(name, width).padEnd(width)}  `
-  const dataLines = renderDataRows(report, indent, room, style.columns)
+  const dataLines = renderDataAndBackupRows(report, indent, room, style.columns)
   const free = Math.max(1, room - dataLines.length)
   const shown = ranked.length <= free ? ranked : ranked.slice(0, free - 1)
   const detailWidth = Math.max(...shown.map(({ detail }) => detail.length))
@@ -195,23 +196,30 @@ function renderRows(report: StatusReport, room: number, style: Style): readonly 
   return [...lines, ...(hidden.length > 0 ? [`  ${more}`] : []), ...dataLines]
 }
 
-/** Renders the rows for data and backup. A part of a row may take two lines while some are left for the services. */
-function renderDataRows(
+function renderDataAndBackupRows(
   report: StatusReport,
-  indent: (name: string) => string,
-  room: number,
+  formatLabel: (label: string) => string,
+  tableHeight: number,
   columns: number,
 ): readonly string[] {
   if (report.data.length === 0) return []
   const rows = Object.entries({ data: describeData(report.data), backup: describeBackup(report) })
-  const width = room === Infinity ? Infinity : columns - indent('').length
-  const render = (renderParts: (parts: readonly RowPart[]) => readonly string[]): readonly string[] =>
-    rows.flatMap(([name, parts]) => renderParts(parts).map((text, i) => indent(i === 0 ? name : '') + text))
-  const wrapped = render(parts => parts.flatMap(part => fitRowPart(part, width, 2)))
-  if (wrapped.length + Math.min(report.services.length, MIN_ROW_LINES) <= room) return wrapped
-  const fitEach = (parts: readonly RowPart[]) => parts.flatMap(part => fitRowPart(part, width, 1))
-  if (room >= 2 * MIN_ROW_LINES - 1) return render(fitEach)
-  return render(parts => (parts.length === 0 ? [] : [truncate(fitEach(parts).join('; '), width)]))
+  const isUnlimited = tableHeight === Infinity
+  const width = isUnlimited ? Infinity : columns - formatLabel('').length
+  const renderAs = (layout: RowLayout): readonly string[] =>
+    rows.flatMap(([label, parts]) =>
+      layOutRow(parts, layout, width).map((line, i) => formatLabel(i === 0 ? label : '') + line),
+    )
+  const roomiest = renderAs('twoLinesPerPart')
+  const linesForServices = Math.min(report.services.length, MIN_ROW_LINES)
+  if (roomiest.length + linesForServices <= tableHeight) return roomiest
+  return renderAs(tableHeight >= MIN_HEIGHT_FOR_LINE_PER_PART ? 'oneLinePerPart' : 'oneLinePerRow')
+}
+
+function layOutRow(parts: readonly RowPart[], layout: RowLayout, width: number): readonly string[] {
+  const maxLinesPerPart = layout === 'twoLinesPerPart' ? 2 : 1
+  const lines = parts.flatMap(part => fitRowPart(part, width, maxLinesPerPart))
+  return layout === 'oneLinePerRow' && parts.length > 0 ? [truncate(lines.join('; '), width)] : lines
 }
 
 function fitRowPart([text, names = []]: RowPart, width: number, maxLines: number): readonly string[] {
@@ -306,11 +314,10 @@ function renderFooter(
   const steps = report.driftBesideEdit ?? report.drift
   const changes = steps.filter(({ will }) => will === 'run')
   const unchecked = steps.length - changes.length
+  const withoutChanges = unchecked === 0 ? 'none' : `${pluralize(unchecked, 'step')} could not be checked`
   const drift = changes[0]
     ? `${pluralize(changes.length, 'change')} (${changes[0].title}${changes.length > 1 ? ', ...' : ''})`
-    : unchecked === 0
-      ? 'none'
-      : `${pluralize(unchecked, 'step')} could not be checked`
+    : withoutChanges
   const ofNotes = notes[0] ? `${pluralize(notes.length, 'note')}: ${notes[0].message}` : undefined
   // In an outage most steps are due or unknown, which says nothing new.
   const showsDrift =
@@ -346,11 +353,10 @@ function renderAdvice(raw: StatusReport, options: ScreenOptions, columns: number
   const { verdict, unreachable } = raw
   const advice = raw.advice.map(one => ({ ...escapeStringsDeep(one), say: one.say }))
   const { command, verbose, mayWatch } = options
-  const repair = command.replace('runbook status', 'runbook repair')
   const chosen = chooseAdvice(advice)
   const isWaiting = Object.keys(unreachable).length > 0
   const lines = chosen.flatMap((one, i) => {
-    const sentence = capitalize(`${i === 0 && !one.givesUp ? '' : introduce(one, isWaiting)}${one.say}`)
+    const sentence = capitalize(`${i === 0 && !one.givesUp ? '' : chooseLeadIn(one, isWaiting)}${one.say}`)
     // A user's procedure keeps its lines. They are indented, so that none can pass for a `next:`.
     const [head = '', ...more] = sentence.split('\n').map(escapeToOneLine)
     const paragraphs =
@@ -360,10 +366,9 @@ function renderAdvice(raw: StatusReport, options: ScreenOptions, columns: number
     const following = chosen[i + 1]
     const watch = mayWatch && following?.givesUp && !following.isRepair ? [`${command} --watch`] : []
     const byHand = one.isRepair && !verbose ? [] : one.next
-    const next = [...new Set([...watch, ...(one.isRepair ? [repair] : []), ...byHand])].map(
-      line => `next: ${line}`,
-    )
-    return [...text, ...next]
+    const repair = one.isRepair ? [toRepairCommand(command)] : []
+    const commands = [...new Set([...watch, ...repair, ...byHand])]
+    return [...text, ...commands.map(line => `next: ${line}`)]
   })
   const later = verbose ? advice.filter(one => !chosen.includes(one)).flatMap(({ next }) => next) : []
   if (lines.length === 0 && verdict !== 'ok')
@@ -371,21 +376,25 @@ function renderAdvice(raw: StatusReport, options: ScreenOptions, columns: number
   return [...lines, ...later.map(line => `next: ${line}`)]
 }
 
-/** Says how to go on after a task that only a person can do. The page of an error is then further reading. */
-function endWithRepair(lines: readonly string[], raw: StatusReport, { command }: ScreenOptions) {
-  const chosen = chooseAdvice(raw.advice)
-  const isTask = ({ next, repair, say }: Advice): boolean =>
-    !repair &&
-    !say.includes('`runbook ') &&
-    next.every(line => line.startsWith('runbook explain ') && raw.verdict !== 'at risk')
-  if (raw.verdict === 'ok' || raw.run || chosen.length === 0 || !chosen.every(isTask)) return lines
-  return [
-    ...lines.map(line => line.replace(/^next:(?= runbook explain )/, 'more:')),
-    `Then run \`${command.replace('runbook status', 'runbook repair')}\`.`,
-  ]
+const toRepairCommand = (statusCommand: string) => statusCommand.replace('runbook status', 'runbook repair')
+
+function appendRepairHintToManualTasks(lines: readonly string[], report: StatusReport, command: string) {
+  const { verdict, run: unfinishedRun } = report
+  const shownAdvice = chooseAdvice(report.advice)
+  if (verdict === 'ok' || unfinishedRun || shownAdvice.length === 0) return lines
+  if (shownAdvice.some(advice => tellsHowToGoOn(advice, verdict))) return lines
+  const relabelDocsAsFurtherReading = (line: string) => line.replace(/^next:(?= runbook explain )/, 'more:')
+  return [...lines.map(relabelDocsAsFurtherReading), `Then run \`${toRepairCommand(command)}\`.`]
 }
 
-function introduce({ givesUp }: Advice, isWaiting: boolean): string {
+function tellsHowToGoOn({ next: commands, repair, say: text }: Advice, verdict: Verdict): boolean {
+  const namesCommandInText = text.includes('`runbook ')
+  const isReadingDocsEnough = verdict === 'at risk'
+  const listsUsefulCommand = commands.some(command => isReadingDocsEnough || !isExplainCommand(command))
+  return repair !== undefined || namesCommandInText || listsUsefulCommand
+}
+
+function chooseLeadIn({ givesUp }: Advice, isWaiting: boolean): string {
   if (!givesUp) return isWaiting ? 'meanwhile, ' : 'then '
   return `only if ${formatHostRanges(givesUp)} ${givesUp.length === 1 ? 'is' : 'are'} gone for good, `
 }

@@ -107,11 +107,8 @@ function renderDriftFromPlaybook(drift: StatusReport['drift'], style: Style): re
 function renderFindings(title: string, findings: StatusReport['findings'], style: Style): readonly string[] {
   const colours = { error: style.red, warning: style.yellow, note: style.cyan }
   const lines = findings.flatMap(({ severity, code, message, help }) => {
-    const [firstLine = '', ...moreLines] = wrapText(
-      `  ${severity} ${code}: ${message}`,
-      style.columns,
-      '    ',
-    )
+    const text = `  ${severity} ${code}: ${message}`
+    const [firstLine = '', ...moreLines] = wrapText(text, style.columns, '    ')
     const helpLines = help === undefined ? [] : wrapText(`    = help: ${help}`, style.columns, '      ')
     return [firstLine.replace(severity, colours[severity](severity)), ...moreLines, ...helpLines]
   })

@@ -27,18 +27,13 @@ export function listChangeDetails(report: PlanReport, step: Step, withContext: b
   const generated = isPlaybookAction(step)
     ? []
     : files.filter(file => file.isNew || (file.diff === '' && file.note !== undefined))
+  const generatedNames = generated.map(file => formatFileNameWithSourceOrSize(report, step, file))
   const goal = report.describer?.goalLines(step, report.facts, diffed) ?? []
   return [
     ...goal.map(line => createNote(escapeToOneLine(line))),
-    ...listNotes(report, step),
+    ...listStepNotesAndHostRemark(report, step),
     ...commands,
-    ...(generated.length === 0
-      ? []
-      : [
-          createNote(
-            `writes ${generated.map(file => formatFileNameWithSourceOrSize(report, step, file)).join(', ')}`,
-          ),
-        ]),
+    ...(generated.length === 0 ? [] : [createNote(`writes ${generatedNames.join(', ')}`)]),
     ...files
       .filter(file => !generated.includes(file))
       .flatMap(file => describeFileChange(report, step, file, withContext)),
@@ -71,16 +66,17 @@ export function listCommandsAndDiffs(
       const shown = host + showOp(programs.replaceByName(op))
       return 'exec' in op ? { type: 'command', text: shown } : createNote(shown)
     }),
-    ...listNotes(report, step),
+    ...listStepNotesAndHostRemark(report, step),
     ...listFileChanges(step, report.present ?? new Map()).flatMap(file =>
       describeFileChange(report, step, file, true),
     ),
   ]
 }
 
-function listNotes({ present: currentFiles }: PlanReport, step: Step): readonly Detail[] {
-  const text = currentFiles?.get(getRemarkKey(step))
-  const notes = [...(step.notes ?? []), ...(typeof text === 'string' ? [text] : [])]
+function listStepNotesAndHostRemark(report: PlanReport, step: Step): readonly Detail[] {
+  const { present: textsReadFromHosts } = report
+  const remarkFromHost = textsReadFromHosts?.get(getRemarkKey(step))
+  const notes = [...(step.notes ?? []), remarkFromHost].filter(note => typeof note === 'string')
   return notes.map(note => createNote(escapeToOneLine(note)))
 }
 
@@ -110,10 +106,8 @@ function describeFileChange(
   file: FileChange,
   withContext: boolean,
 ): readonly Detail[] {
-  const size =
-    file.diff === ''
-      ? []
-      : [file.isNew ? `new, ${pluralize(file.added, 'line')}` : `+${file.added} -${file.removed}`]
+  const lineCounts = file.isNew ? `new, ${pluralize(file.added, 'line')}` : `+${file.added} -${file.removed}`
+  const size = file.diff === '' ? [] : [lineCounts]
   const remarks = [...size, ...(file.note === undefined || isAssumedNew(report, file) ? [] : [file.note])]
   // Do not list a file that a built-in step rewrites with identical content, because that is not a change to review.
   if (remarks.length === 0 && !isPlaybookAction(step)) return []

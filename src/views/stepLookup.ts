@@ -1,3 +1,4 @@
+import { getOrCompute } from '../plan/cached.ts'
 import type { StepForecast } from '../plan/forecast.ts'
 import type { Plan, StepId } from '../plan/step.ts'
 
@@ -7,14 +8,11 @@ const forecastCache = new WeakMap<readonly StepForecast[], ReadonlyMap<StepId, S
 
 /** Returns the step's position in the plan, starting at 1, or 0 if the plan does not contain it. */
 export function getStepPosition({ steps }: Pick<Plan, 'steps'>, id: StepId): number {
-  let index = positionCache.get(steps)
-  if (!index) positionCache.set(steps, (index = new Map(steps.map((step, i) => [step.id, i + 1]))))
-  return index.get(id) ?? 0
+  const buildIndex = () => new Map(steps.map((step, i) => [step.id, i + 1]))
+  return getOrCompute(positionCache, steps, buildIndex).get(id) ?? 0
 }
 
 export function findStepForecast(forecasts: readonly StepForecast[], id: StepId): StepForecast | undefined {
-  let index = forecastCache.get(forecasts)
-  if (!index)
-    forecastCache.set(forecasts, (index = new Map(forecasts.map(forecast => [forecast.step, forecast]))))
-  return index.get(id)
+  const buildIndex = () => new Map(forecasts.map(forecast => [forecast.step, forecast]))
+  return getOrCompute(forecastCache, forecasts, buildIndex).get(id)
 }

@@ -82,14 +82,7 @@ export function renderRunSummary(rawReport: RunReport, style: Style = plainStyle
           ...outcome,
           ...remarks,
           ...renderWhetherClusterHasQuorum(report, style),
-          ...groupBy(listFailedSteps(report), failed =>
-            folds ? identifyFailure(failed) : failed.step.id,
-          ).flatMap(([first, ...others]) => [
-            ...renderFailure(first, report, style),
-            ...(others.length === 0
-              ? []
-              : [`  the same for ${others.map(({ step }) => step.id).join(', ')}`]),
-          ]),
+          ...renderFailures(report, style, folds),
         ]
   return `${[...lines, ...(report.next === '' ? [] : [`next: ${style.bold(report.next)}`])].join('\n')}\n`
 }
@@ -107,7 +100,15 @@ interface FailedStep {
   readonly isInDoubt: boolean
 }
 
-const identifyFailure = ({ step, failure }: FailedStep): string =>
+function renderFailures(report: RunReport, style: Style, mergesEqualFailures: boolean): readonly string[] {
+  const getKey = (failed: FailedStep) => (mergesEqualFailures ? describeWithoutHost(failed) : failed.step.id)
+  return groupBy(listFailedSteps(report), getKey).flatMap(([first, ...others]) => [
+    ...renderFailure(first, report, style),
+    ...(others.length === 0 ? [] : [`  the same for ${others.map(({ step }) => step.id).join(', ')}`]),
+  ])
+}
+
+const describeWithoutHost = ({ step, failure }: FailedStep): string =>
   [step.kind, describeFailure(failure), ...getFailureOutputTail(failure)].join('\n').replaceAll(step.host, '')
 
 function listFailedSteps({ plan, run }: RunReport): readonly FailedStep[] {

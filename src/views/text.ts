@@ -6,7 +6,7 @@ import { summarizePreexistingFindings, type FindingEntry, foldFindings, listFind
 import { formatPlanHeadline, listPlanImpacts } from './impact.ts'
 import { plainStyle, type Style, pluralize, wrapCommand, wrapText } from './layout.ts'
 import { groupBy } from './lists.ts'
-import { getPlanOutline, listFoldedChanges } from './outline.ts'
+import { getPlanOutline, listChangesWithBulkActionsMerged } from './outline.ts'
 import {
   countQueriedHosts,
   describeCriticalPathAndEstimateSource,
@@ -33,7 +33,7 @@ export interface TextOptions {
 export function renderPlanText(
   rawReport: PlanReport,
   style: Style = plainStyle,
-  { commands = false, folds = false, hint }: TextOptions = {},
+  { commands = false, folds = false, hint = '' }: TextOptions = {},
 ): string {
   const report = escapeReportForDisplay(rawReport)
   const { changes, checks } = getPlanOutline(report)
@@ -45,11 +45,19 @@ export function renderPlanText(
   const wrap = (text: string): readonly string[] => (text === '' ? [] : wrapText(text, style.columns, '  '))
   const problems = findings.filter(({ severity }) => severity !== 'note')
   const notes = findings.filter(({ severity }) => severity === 'note')
+  const preexistingFindings = commands ? '' : summarizePreexistingFindings(report)
+  const harmlessNote = report.level === 'live' ? ', nothing was changed' : ''
+  const footer = [
+    `${describeOmittedStepCounts(report)} ${preexistingFindings}`.trim(),
+    commands ? describeCriticalPathAndEstimateSource(report) : '',
+    formatPlanIdAndDataSource(report) + harmlessNote,
+    commands || changes.length === 0 ? '' : hint,
+  ]
   return joinParagraphs([
     renderPlanHeadlineAndImpacts(report, style, { folds }),
     renderFindings(problems, style),
     ...(commands ? [renderQuorumTimeline(report, style), renderRuntimeValues(report, style)] : []),
-    renderEntries(folds ? listFoldedChanges(report) : changes, layout),
+    renderEntries(folds ? listChangesWithBulkActionsMerged(report) : changes, layout),
     checks.length === 0
       ? []
       : [style.bold('Checked on the way'), ...renderEntries(checks, { ...layout, areChecks: true })],
@@ -57,18 +65,7 @@ export function renderPlanText(
     describeDeferredHandlers(report).flatMap(wrap).map(style.yellow),
     renderFindings(notes, style, commands),
     ...renderShellPrograms(programs, style),
-    [
-      ...wrap(
-        [describeOmittedStepCounts(report), commands ? '' : summarizePreexistingFindings(report)]
-          .join(' ')
-          .trim(),
-      ),
-      ...wrap(commands ? describeCriticalPathAndEstimateSource(report) : ''),
-      ...wrap(
-        `${formatPlanIdAndDataSource(report)}${report.level === 'live' ? ', nothing was changed' : ''}`,
-      ),
-      ...wrap(commands || changes.length === 0 ? '' : (hint ?? '')),
-    ].map(style.dim),
+    footer.flatMap(wrap).map(style.dim),
   ])
 }
 

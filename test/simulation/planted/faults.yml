@@ -240,8 +240,8 @@
 - name: a resume trusts old job records on a host that rebooted before another process briefly locked it
   area: locks
   blind: true
-  right: '!replaced.since &&'
-  wrong: ''
+  right: const wasLockedByOthersMeanwhile = lease.since === true
+  wrong: const wasLockedByOthersMeanwhile = false
   test: run/lease.test.ts
   title: a resume trusts the records of its jobs only if
 
@@ -787,8 +787,8 @@
 - name: a change freeze that an interrupted run had suspended is lost for good when that run is resumed or rolled back
   area: locks
   blind: true
-  right: "const suspendedFreeze = state === 'free' ? undefined : holder?.frozen"
-  wrong: "const suspendedFreeze = state !== 'free' ? undefined : holder?.frozen"
+  right: const freezeSuspendedByEarlierRun = holder.frozen
+  wrong: const freezeSuspendedByEarlierRun = undefined as Holder | undefined
   test: run/lease.test.ts
   title: a change freeze comes back after a run
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { Step, StepId } from '../../../src/plan/step.ts'
-import { trackStepsInDoubt, hasNoHostOrLockConflict, sortByCriticalPath } from '../../../src/run/schedule.ts'
+import { trackStepsInDoubt, areHostsAndLaneFree, sortByCriticalPath } from '../../../src/run/schedule.ts'
 import { join } from '../../support/toy.ts'
 
 const on = (host: string, id: StepId, beside?: readonly StepId[]): Step => ({
@@ -15,14 +15,11 @@ describe('a host has one step at a time', () => {
   const other = on('a', 'other')
 
   it('but for those that a step names, whichever of them came first', () => {
-    expect([hasNoHostOrLockConflict(enter, [fetch]), hasNoHostOrLockConflict(fetch, [enter])]).toEqual([
-      true,
-      true,
-    ])
+    expect([areHostsAndLaneFree(enter, [fetch]), areHostsAndLaneFree(fetch, [enter])]).toEqual([true, true])
     expect([
-      hasNoHostOrLockConflict(other, [fetch]),
-      hasNoHostOrLockConflict(fetch, [other]),
-      hasNoHostOrLockConflict(enter, [fetch, other]),
+      areHostsAndLaneFree(other, [fetch]),
+      areHostsAndLaneFree(fetch, [other]),
+      areHostsAndLaneFree(enter, [fetch, other]),
     ]).toEqual([false, false, false])
   })
 

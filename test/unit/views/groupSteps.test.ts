@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import type { Plan, Step } from '../../../src/plan/step.ts'
-import { describeGroup } from '../../../src/views/groupSteps.ts'
+import { summarizeStepsAsOneLine } from '../../../src/views/groupSteps.ts'
 
 it.each([
   ['Join m1 as a manager', 'Join as a manager'],
@@ -8,5 +8,5 @@ it.each([
 ])("leaves the host out of '%s' only if the rest is a sentence", (title, shown) => {
   const step = { id: 'swarm.step@m1', kind: 'swarm.node', host: 'm1', title } as Step
   const plan = { hosts: { m1: {} }, steps: [step] } as unknown as Plan
-  expect(describeGroup(plan, [step]).title).toBe(shown)
+  expect(summarizeStepsAsOneLine(plan, [step]).title).toBe(shown)
 })
