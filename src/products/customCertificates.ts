@@ -26,10 +26,8 @@ export function checkCertificates(
   nowMs: number,
 ): readonly Finding[] {
   return listSuppliedCertificates(topology, readers).flatMap(supplied => {
-    const [chain, authorities] = [
-      parseCertificatesOrError(supplied.cert),
-      parseCertificatesOrError(supplied.ca),
-    ]
+    const chain = parseCertificatesOrError(supplied.cert)
+    const authorities = parseCertificatesOrError(supplied.ca)
     if (typeof chain === 'string') return [createDamagedFileFinding([...supplied.path, 'cert'], chain)]
     if (typeof authorities === 'string')
       return [createDamagedFileFinding([...supplied.path, 'ca'], authorities)]
@@ -224,8 +222,8 @@ function checkExtraUcpNames(
   supplied: SuppliedCertificate,
   leaf: X509Certificate,
 ): readonly Finding[] {
-  const names =
-    supplied.path[0] === 'ucp' ? (ucp?.sans ?? []).filter(name => !supplied.names.includes(name)) : []
+  if (supplied.path[0] !== 'ucp') return []
+  const names = (ucp?.sans ?? []).filter(name => !supplied.names.includes(name))
   return checkHostNames({ ...supplied, names }, leaf).map(finding => ({ ...finding, severity: 'warning' }))
 }
 

@@ -1,7 +1,6 @@
 import { getMessagePattern, hasMessage } from './dockerMessages.ts'
 import { serviceErrorHints } from './serviceErrorHints.ts'
 
-/** A pattern in the output of a failed command, and the explanation to show for it. */
 export interface ErrorHint {
   readonly pattern: RegExp
   readonly hint: string
@@ -194,7 +193,7 @@ export const errorHints: readonly ErrorHint[] = [
 ]
 
 export function findHintForErrorOutput(lines: readonly string[]): string | undefined {
-  for (const line of [...lines].reverse()) {
+  for (const line of lines.toReversed()) {
     const knownError = errorHints.find(({ pattern }) => pattern.test(line))
     if (knownError) return knownError.hint
   }

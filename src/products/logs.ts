@@ -18,27 +18,30 @@ const SCRIPT = embedScript('products/logs.sh')
 
 /** @param since seconds since 1970, or if negative before the host's present time */
 export function buildLogsCommand(source: LogSource, since: number, mostLines: number) {
-  const args = [
-    String(since),
-    String(mostLines),
-    ...('unit' in source ? [source.unit, ''] : ['', source.filter]),
-  ]
+  const [unit, filter] = 'unit' in source ? [source.unit, ''] : ['', source.filter]
+  const args = [String(since), String(mostLines), unit, filter]
   return { argv: ['sh', '-c', SCRIPT, LOGS_SCRIPT_NAME, ...args], env: {} }
 }
 
+/** The lines beside a gap in a long output are cut, and half of a secret would not be masked. */
+const GAP_WITH_CUT_LINES = /.*\n\[runbook: \d+ bytes left out\]\n.*\n?/
+const SOURCE_TIME_AND_TEXT = /^(\S+) (?:(\d{4}-\d\d-\d\dT[\d:.]+)(?:Z|\+00:?00) ?)?(.*)$/s
+
+const shortenSwarmIds = (name: string): string => name.replaceAll(/(\.[a-z\d]{12})[a-z\d]{13}\b/g, '$1')
+
 /** Parses the command's output. A line without a time continues the one before, or else is a problem, such as Docker's error. */
 export function parseLogs(stdout: string) {
-  // The lines beside a gap in a long output are cut, and half of a secret would not be masked.
-  const whole = stdout.replace(/.*\n\[runbook: \d+ bytes left out\]\n.*\n?/, '')
-  const [now = '', ...rows] = whole.split('\n').filter(Boolean)
+  const intactOutput = stdout.replace(GAP_WITH_CUT_LINES, '')
+  const wasTruncated = intactOutput !== stdout
+  const [now = '', ...rows] = intactOutput.split('\n').filter(Boolean)
   const lines: LogLine[] = []
-  const problems = whole === stdout ? [] : ['the logs are longer than 4 MiB, so their middle is left out']
+  const problems = wasTruncated ? ['the logs are longer than 4 MiB, so their middle is left out'] : []
   for (const row of rows) {
-    const [, name = '', time, text = ''] =
-      /^(\S+) (?:(\d{4}-\d\d-\d\dT[\d:.]+)(?:Z|\+00:?00) ?)?(.*)$/s.exec(row) ?? []
-    const source = name.replaceAll(/(\.[a-z\d]{12})[a-z\d]{13}\b/g, '$1')
-    const before = lines.at(-1)
-    const at = time ? `${time}Z` : before?.source === source && before.at
+    const [, fullSource = '', time, text = ''] = SOURCE_TIME_AND_TEXT.exec(row) ?? []
+    const source = shortenSwarmIds(fullSource)
+    const previous = lines.at(-1)
+    const timeOfContinuedLine = previous?.source === source ? previous.at : undefined
+    const at = time ? `${time}Z` : timeOfContinuedLine
     if (at) lines.push({ at, source, text })
     else problems.push(`${source}: ${text}`)
   }

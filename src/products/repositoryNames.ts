@@ -49,6 +49,11 @@ function matchPattern(pattern: string, name: string): readonly string[] | undefi
   return new RegExp(`^${parts.join('(.*)')}$`).exec(name)?.slice(1)
 }
 
+function parseRenameRule(rule: string, isReversed = false): RepositoryPair {
+  const [source = '', target = ''] = isReversed ? rule.split('=').reverse() : rule.split('=')
+  return { source, target }
+}
+
 /** Renames a repository by the first matching `--map` rule. Without rules the name is kept; if no rule matches, returns undefined. */
 export function renameRepository(
   name: string,
@@ -56,10 +61,10 @@ export function renameRepository(
 ): string | undefined {
   if (map === undefined) return name
   for (const rule of map) {
-    const [from = '', to = ''] = reverse ? rule.split('=').reverse() : rule.split('=')
-    const wildcardMatches = matchPattern(from, name)
+    const { source, target } = parseRenameRule(rule, reverse)
+    const wildcardMatches = matchPattern(source, name)
     if (wildcardMatches)
-      return to
+      return target
         .split('*')
         .map((part, i) => part + (wildcardMatches[i] ?? ''))
         .join('')
@@ -95,22 +100,19 @@ export const stripDigest = (pattern: string): string =>
   pattern.replace(/@sha(256:[0-9a-f]{64}|512:[0-9a-f]{128})$/, '')
 
 /** Lists the digests that `--only NAME@DIGEST` names in a repository. */
-export function listNamedDigests(
-  { source, target }: RepositoryPair,
-  { only = [], reverse }: Selection,
-): readonly string[] {
-  return only.flatMap(pattern => {
+export function listNamedDigests(names: RepositoryPair, selection: Selection): readonly string[] {
+  return (selection.only ?? []).flatMap(pattern => {
     const [name = '', digest] = pattern.split('@')
-    return digest !== undefined && matchesAny([name], reverse ? target : source) ? [digest] : []
+    return digest !== undefined && matchesAny([name], formatOldName(names, selection)) ? [digest] : []
   })
 }
 
 /** True if `--only` selects nothing of a repository but single images. */
-export function isLimitedToDigests(
-  { source, target }: RepositoryPair,
-  { only, reverse }: Selection,
-): boolean {
-  return only !== undefined && !matchesAny(only, reverse ? target : source)
+export function isLimitedToDigests(names: RepositoryPair, selection: Selection): boolean {
+  const { only: repositoryOrDigestPatterns } = selection
+  if (repositoryOrDigestPatterns === undefined) return false
+  const isWholeRepositorySelected = matchesAny(repositoryOrDigestPatterns, formatOldName(names, selection))
+  return !isWholeRepositorySelected
 }
 
 export function isTagExcludedFromCopy(names: RepositoryPair, tag: string, selection: Selection): boolean {
@@ -137,15 +139,14 @@ export function pairRepositories(
   sources: readonly string[],
   selection: Selection,
 ): { readonly pairs: readonly RepositoryPair[]; readonly problems: readonly string[] } {
-  const { except, reverse } = selection
   const only = selection.only?.map(stripDigest) ?? ['*']
   const pairs = new Map<string, RepositoryPair>()
   const problems: string[] = []
   for (const source of sources) {
     const target = renameRepository(source, selection)
     if (target === undefined) continue
-    const oldName = reverse ? target : source
-    if (!matchesAny(only, oldName) || matchesAny(except, oldName)) continue
+    const oldName = formatOldName({ source, target }, selection)
+    if (!matchesAny(only, oldName) || matchesAny(selection.except, oldName)) continue
     const rival = pairs.get(target)
     if (!isRepositoryName(target))
       problems.push(`${source} would be named '${target}', which is no repository name`)
@@ -157,17 +158,17 @@ export function pairRepositories(
 
 /** Lists patterns of old names, such as 'team/*', for whatever the selection may include of one namespace in the source. */
 export function listSelectedPatterns(namespace: string, selection: Selection): readonly string[] {
-  const { map = [], only = ['*'], except, reverse } = selection
-  const all = `${namespace}/*`
-  const renamed = map
-    .map(rule => rule.split('=')[reverse ? 1 : 0] ?? '')
-    .filter(pattern => mayOverlap(pattern, all) && !matchesAny([pattern], all))
-  return [all, ...renamed].flatMap(source => {
+  const { map: renameRules = [], only = ['*'], except, reverse } = selection
+  const wholeNamespace = `${namespace}/*`
+  const partsWithOwnRule = renameRules
+    .map(rule => parseRenameRule(rule, reverse).source)
+    .filter(source => mayOverlap(source, wholeNamespace) && !matchesAny([source], wholeNamespace))
+  return [wholeNamespace, ...partsWithOwnRule].flatMap(source => {
     const target = renameRepository(source, selection)
     if (target === undefined) return []
-    const pattern = formatOldName({ source, target }, selection)
-    const isSelected = only.some(wanted => mayOverlap(stripDigest(wanted), pattern))
-    return isSelected && !matchesAny(except, pattern) ? [pattern] : []
+    const patternInOldRegistry = formatOldName({ source, target }, selection)
+    const isIncluded = only.some(wanted => mayOverlap(stripDigest(wanted), patternInOldRegistry))
+    return isIncluded && !matchesAny(except, patternInOldRegistry) ? [patternInOldRegistry] : []
   })
 }
 

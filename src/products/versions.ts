@@ -1,5 +1,5 @@
 import { type Finding, createFinding } from '../findings/finding.ts'
-import { isVersionAtLeast, compareVersions, parseVersionNumbers } from '../plan/version.ts'
+import { isVersionAtLeast, compareVersions, parseVersionNumbers, coversVersion } from '../plan/version.ts'
 import type { Topology } from '../playbook/topology.ts'
 import { findViolatedCompatibilityRules, formatCompatibilityRule } from './compatibility.ts'
 import { minorVersionOf } from './hops.ts'
@@ -40,7 +40,7 @@ export function checkUcpVersion({ ucp, docker }: Topology): readonly Finding[] {
     return [createFinding('RB0403', path, `there is no known UCP ${minorVersionOf(ucp.version)}`, help)]
   }
   const message = `engine ${docker.version} was not released for UCP ${ucp.version}`
-  if (!compatible.engines.some(engine => versionsMatch(engine, docker.version)))
+  if (!compatible.engines.some(engine => versionsOverlap(engine, docker.version)))
     return [createFinding('RB0401', ['docker', 'version'], message, `use ${compatible.engines.join(' or ')}`)]
   // UCP and Docker Engine match in their minor versions, but certain patch releases may still be incompatible.
   const [rule] = findViolatedCompatibilityRules({ engine: docker.version, ucp: ucp.version })
@@ -62,21 +62,17 @@ export function checkDtrVersion({ ucp, dtr, docker }: Topology): readonly Findin
   const compatible = ucp === undefined ? undefined : compatibleVersions[minorVersionOf(ucp.version)]
   if (ucp === undefined || compatible === undefined) return []
   if (compatible.dtr.includes(minorVersionOf(dtr.version))) {
-    const rule = findViolatedCompatibilityRules({
-      engine: docker.version,
-      ucp: ucp.version,
-      dtr: dtr.version,
-    }).find(({ since, requires }) => [since[0], requires[0]].sort().join() === 'dtr,engine')
-    if (!rule) return []
+    const versions = { engine: docker.version, ucp: ucp.version, dtr: dtr.version }
+    const dtrEngineRule = findViolatedCompatibilityRules(versions).find(
+      ({ since, requires }) => [since[0], requires[0]].sort().join() === 'dtr,engine',
+    )
+    if (!dtrEngineRule) return []
     const message = `DTR ${dtr.version} was not released for engine ${docker.version}`
-    return [createFinding('RB0402', path, message, formatCompatibilityRule(rule))]
+    return [createFinding('RB0402', path, message, formatCompatibilityRule(dtrEngineRule))]
   }
   const help = `use ${compatible.dtr.map(dtrLine => `${dtrLine}.x`).join(' or ')}, or another UCP`
   return [createFinding('RB0402', path, `DTR ${dtr.version} was not released for UCP ${ucp.version}`, help)]
 }
 
 /** True if the versions are equal in all components that both have, such as '23' and '23.0.8'. */
-function versionsMatch(a: string, b: string): boolean {
-  const [left, right] = [parseVersionNumbers(a), parseVersionNumbers(b)]
-  return left.every((component, i) => right[i] === undefined || right[i] === component)
-}
+const versionsOverlap = (a: string, b: string): boolean => coversVersion(a, b) || coversVersion(b, a)

@@ -82,24 +82,22 @@ export function buildClientPullQuery(
   const isDtrReplacedByOtherRegistry = topology.loadBalancer?.dtr?.servedBy
   if (!dtrTopology || isDtrReplacedByOtherRegistry) return undefined
   const replica = chooseContactReplica(dtrTopology, facts)
-  const clientHost = [pickClientHost(topology, replica), replica.host, ...topology.docker.hosts].find(
-    hasDocker,
-  )
+  const candidates = [pickClientHost(topology, replica), replica.host, ...topology.docker.hosts]
+  const clientHost = candidates.find(hasDocker)
   if (clientHost === undefined) return undefined
   const port = Number(new URL(dtrTopology.dtr.externalUrl).port || 443)
   const actions = topology.withoutPush ? 'pull' : 'pull,push'
-  return factQuery(clientPullFact, clientHost, {
-    ...buildTestImageQueryArgs(dtrTopology, replica),
-    port,
-    actions,
-  })
+  const imageArgs = buildTestImageQueryArgs(dtrTopology, replica)
+  return factQuery(clientPullFact, clientHost, { ...imageArgs, port, actions })
 }
 
 /** Returns what the test client got. Without a licence, no step has set its host up, so a failure of that host is no result. */
 export function getClientTest(topology: Topology, facts: Facts): PullResult | undefined {
   const query = buildClientPullQuery(topology, facts)
-  const test = (query && lookUpAnswer(query, facts)) ?? undefined
-  return test?.isLocal && !hasOrWillGetLicense({ topology, facts }) ? undefined : test
+  const result = (query && lookUpAnswer(query, facts)) ?? undefined
+  const isFaultOfClientHost = result?.isLocal
+  const isDueToSkippedClientSetup = isFaultOfClientHost && !hasOrWillGetLicense({ topology, facts })
+  return isDueToSkippedClientSetup ? undefined : result
 }
 
 /** Returns why a client's pull fails; undefined if the pull works or was not tried. */
@@ -125,10 +123,8 @@ export function explainClientPushFailure(topology: Topology, facts: Facts): stri
   const { push: pushStatus } = clientTest
   if (pushStatus === '201') return undefined
   if (pushStatus !== undefined) return PUSH_FAILURES[pushStatus] ?? `the registry answers HTTP ${pushStatus}`
-  const settings = lookUpAnswer(
-    dtrSettingsQuery(dtrTopology, chooseContactReplica(dtrTopology, facts)),
-    facts,
-  )
+  const contactReplica = chooseContactReplica(dtrTopology, facts)
+  const settings = lookUpAnswer(dtrSettingsQuery(dtrTopology, contactReplica), facts)
   if (settings?.readOnly) return 'the registry is read-only'
   const isStorageLost =
     findReplicasWithStorageErrors(topology, facts).length === dtrTopology.dtr.replicas.length
@@ -152,14 +148,12 @@ export function buildClientStatusRows(topology: Topology, facts: Facts): readonl
     pull.push === undefined
       ? 'not tried; the login works, and the registry is not read-only'
       : 'a test layer is accepted'
-  return [
-    pull.why !== undefined
-      ? row('pull', 'degraded', `fails, ${pull.why}`)
-      : pull.pulled === 'absent'
-        ? row('pull', 'absent', 'the login works; no test image has been pushed')
-        : row('pull', 'ok', 'the login works, and the test image is pulled intact'),
+  const pushRow =
     pushFailure === undefined
       ? row('push', 'ok', pushSuccess)
-      : row('push', 'degraded', `fails, ${pushFailure}`),
-  ]
+      : row('push', 'degraded', `fails, ${pushFailure}`)
+  if (pull.why !== undefined) return [row('pull', 'degraded', `fails, ${pull.why}`), pushRow]
+  if (pull.pulled === 'absent')
+    return [row('pull', 'absent', 'the login works; no test image has been pushed'), pushRow]
+  return [row('pull', 'ok', 'the login works, and the test image is pulled intact'), pushRow]
 }

@@ -1,7 +1,7 @@
 import type { Context, StepPlanner } from '../../compile/product.ts'
-import { stepDefaults } from '../../os/steps.ts'
+import { stepDefaults, execOp } from '../../os/steps.ts'
 import { checkHolds } from '../../plan/check.ts'
-import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, type Facts, factQuery } from '../../plan/fact.ts'
 import { listAnsweringHosts } from '../../plan/factChanges.ts'
 import type { Check, FactRef, HostName, Step, StepId } from '../../plan/step.ts'
 import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
@@ -93,12 +93,10 @@ export function hasOrWillGetLicense({ topology, facts }: Pick<Context, 'topology
   )
 }
 
-/**
- * Picks the host that pushes the test image. Prefers a worker that runs no DTR replica; otherwise uses `fallbackReplica`'s host.
- */
 export function pickClientHost({ ucp, dtr }: Topology, fallbackReplica: ReplicaSpec): HostName {
   const replicaHosts = dtr?.replicas.map(replica => replica.host) ?? []
-  return ucp?.workers.find(host => !replicaHosts.includes(host)) ?? fallbackReplica.host
+  const workerWithoutReplica = ucp?.workers.find(host => !replicaHosts.includes(host))
+  return workerWithoutReplica ?? fallbackReplica.host
 }
 
 /** Returns the registry part of image names: the URL's host, with the port unless it is 443. */
@@ -107,7 +105,7 @@ export function registryName(externalUrl: string): string {
 }
 
 function queryTestImage(dtrTopology: DtrTopology, replica: ReplicaSpec): FactRef {
-  return { fact: testImageFact.name, host: replica.host, args: buildTestImageQueryArgs(dtrTopology, replica) }
+  return factQuery(testImageFact, replica.host, buildTestImageQueryArgs(dtrTopology, replica))
 }
 
 export function buildTestImageQueryArgs({ dtr, ucp }: DtrTopology, { httpsPort }: ReplicaSpec) {
@@ -126,14 +124,10 @@ function buildSameDigestCheck(
   referenceReplica: ReplicaSpec,
   replica: ReplicaSpec,
 ): Check {
-  const tagQuery = (target: ReplicaSpec) => ({
-    fact: testTagFact.name,
-    host: target.host,
-    args: buildTestImageQueryArgs(dtrTopology, target),
-  })
-  const query = tagQuery(replica)
+  const tagQuery = (target: ReplicaSpec, extraArgs = {}) =>
+    factQuery(testTagFact, target.host, { ...buildTestImageQueryArgs(dtrTopology, target), ...extraArgs })
   const referenceDigest = { fact: tagQuery(referenceReplica), pick: 'digest' }
-  return { ...query, args: { ...query.args, digest: referenceDigest }, is: { same: true } }
+  return { ...tagQuery(replica, { digest: referenceDigest }), is: { same: true } }
 }
 
 /** Installs DTR's CA certificate in Docker's certs.d folder on the client host, in case UCP has not done so. */
@@ -144,7 +138,8 @@ function buildTrustRegistryStep(
   needs: readonly StepId[],
 ): Step {
   const folder = `/etc/docker/certs.d/${registryName(dtrTopology.dtr.externalUrl)}`
-  const { certificates } = dtrTopology.dtr
+  const caQuery = { fact: 'dtr.ca', host: contactReplica.host, args: { port: contactReplica.httpsPort } }
+  const caCertificate = dtrTopology.dtr.certificates?.ca ?? { fact: caQuery, pick: 'pem' }
   return {
     ...stepDefaults,
     id: `acceptance.trust@${client}`,
@@ -154,15 +149,8 @@ function buildTrustRegistryStep(
     host: client,
     needs,
     run: [
-      { exec: { argv: ['install', '-d', '-m', '0755', folder] }, timeoutSeconds: 30 },
-      {
-        write: `${folder}/ca.crt`,
-        content: certificates?.ca ?? {
-          fact: { fact: 'dtr.ca', host: contactReplica.host, args: { port: contactReplica.httpsPort } },
-          pick: 'pem',
-        },
-        mode: '0644',
-      },
+      execOp(['install', '-d', '-m', '0755', folder], 30),
+      { write: `${folder}/ca.crt`, content: caCertificate, mode: '0644' },
     ],
     goal: [{ fact: 'os.file', host: client, args: { path: `${folder}/ca.crt` }, is: { kind: 'file' } }],
     withinSeconds: 10,

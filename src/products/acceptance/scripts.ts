@@ -1,5 +1,5 @@
-import { createHash } from 'node:crypto'
 import { embedScript } from '../../embed/script.ts'
+import { sha256Hex } from '../../plan/canonical.ts'
 import { LOG_IN_TO_LOCAL_REPLICA } from '../dtr/scripts.ts'
 
 export const repositoryScript = embedScript('products/acceptance/createRepository.sh')
@@ -29,7 +29,7 @@ ${READ_TAG}
 ${CHECK_IMAGE}`
 
 const TEST_LAYER = 'runbook status'
-const TEST_LAYER_SHA256 = createHash('sha256').update(TEST_LAYER).digest('hex')
+const TEST_LAYER_SHA256 = sha256Hex(TEST_LAYER)
 
 export const clientPullScript = embedScript('products/acceptance/clientPull.sh', {
   TEST_LAYER,

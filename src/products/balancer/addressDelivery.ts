@@ -1,5 +1,6 @@
 import { embedScript } from '../../embed/script.ts'
 import type { Finding } from '../../findings/finding.ts'
+import { createScriptProbe } from '../../os/scriptCall.ts'
 import { requireStringArg } from '../../os/text.ts'
 import { lookUpAnswer, factQuery, type Fact, type Facts } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
@@ -23,10 +24,7 @@ export const deliveryFact: Fact<{ readonly isDropped: boolean }> = {
     answer?.isDropped
       ? `${host} reaches the other balancers, but not the shared address (RB0638): ${ADVICE}`
       : undefined,
-  probe(args) {
-    const [ip, port] = [requireStringArg(args, 'ip'), requireStringArg(args, 'port')]
-    return { argv: ['sh', '-c', deliveryScript, 'runbook-address-delivery', ip, port] }
-  },
+  probe: createScriptProbe(deliveryScript, 'runbook-address-delivery', ['ip', 'port']),
   parse({ code, stdout }) {
     if (code === 3) return null
     const outcome = /^(delivered|untold|dropped)\n$/.exec(stdout)?.[1]
@@ -41,9 +39,8 @@ export function addressDeliveryQuery(spec: SharedAddressSpec, host: HostName) {
 
 export function listBalancersCutOffFromSharedIp(spec: SharedAddressSpec, facts: Facts): readonly HostName[] {
   const isHeld = spec.hosts.some(host => lookUpAnswer(holdsAddressQuery(spec.address, host), facts)?.holds)
-  return isHeld
-    ? spec.hosts.filter(host => lookUpAnswer(addressDeliveryQuery(spec, host), facts)?.isDropped)
-    : []
+  if (!isHeld) return []
+  return spec.hosts.filter(host => lookUpAnswer(addressDeliveryQuery(spec, host), facts)?.isDropped)
 }
 
 /**

@@ -1,4 +1,5 @@
 import { fileFact } from '../../os/facts.ts'
+import { createScriptProbe, scriptCommand } from '../../os/scriptCall.ts'
 import { getProperty, requireStringArg, stringOrEmpty } from '../../os/text.ts'
 import { factQuery, type Fact } from '../../plan/fact.ts'
 import { parseIpBytes, isSameIp, isSameNetwork } from '../../plan/ip.ts'
@@ -26,9 +27,7 @@ function parseIpAddressShowOutput(
   }))
 }
 
-const listAddressesCommand = (args: Json | undefined) => ({
-  argv: ['sh', '-c', listAddressesScript, 'runbook-addresses', requireStringArg(args, 'ip')],
-})
+const listAddressesCommand = createScriptProbe(listAddressesScript, 'runbook-addresses', ['ip'])
 
 export const networkFact: Fact<{ readonly interface: string; readonly ip: string }> = {
   name: 'loadBalancer.network',
@@ -92,7 +91,7 @@ export const keepalivedFact: Fact<KeepalivedState> = {
     'What keepalived is configured for: {ours, playbook, ip, routerId, peers, holds}. ours: by runbook, for that playbook. peers: the other balancers. holds: the host has the address now. null: it has no configuration.',
   scope: 'host',
   volatile: true,
-  probe: () => ({ argv: ['sh', '-c', readKeepalivedScript, 'runbook-keepalived-config'] }),
+  probe: () => scriptCommand(readKeepalivedScript, 'runbook-keepalived-config', []),
   parse(exit) {
     if (exit.code === 3) return null
     if (exit.code !== 0) return undefined
@@ -138,28 +137,21 @@ export const networkScanFact: Fact<NetworkScan> = {
     'Who else is in the network of the virtual address args {ip, interface}, before keepalived runs there: {machine, isRouted, used, routers: [{id, ips}]}. isRouted: the way to the address leads through a gateway. used: somebody has the address. routers: virtual routers heard within 3 seconds, addresses as bytes. What could not be told is missing.',
   scope: 'cluster',
   volatile: true,
-  probe: args => ({
-    argv: [
-      'sh',
-      '-c',
-      scanNetworkScript,
-      'runbook-address-look',
-      requireStringArg(args, 'ip'),
-      interfaceArg(args),
-    ],
-  }),
+  probe(args) {
+    const scriptArgs = [requireStringArg(args, 'ip'), interfaceArg(args)]
+    return scriptCommand(scanNetworkScript, 'runbook-address-look', scriptArgs)
+  },
   parse(exit) {
     if (exit.code !== 0) return undefined
     const lines = exit.stdout.split('\n').map(line => line.trim().split(' '))
-    const used = lines.find(([keyword]) => keyword === 'used')?.[1]
-    const machine = lines.find(([keyword]) => keyword === 'machine')
+    const findLine = (wanted: string) => lines.find(([keyword]) => keyword === wanted)
+    const [machine, used] = [findLine('machine'), findLine('used')?.[1]]
     const heard = lines.filter(([keyword]) => keyword === 'heard')
-    const listened = lines.some(([keyword]) => keyword === 'listened')
     return {
       ...(machine && { machine: machine.slice(1).join(' ') }),
-      ...(lines.some(([keyword]) => keyword === 'routed') && { isRouted: true }),
+      ...(findLine('routed') && { isRouted: true }),
       ...((used === 'yes' || used === 'no') && { used: used === 'yes' }),
-      ...(listened && { routers: heard.map(([, id, ...ips]) => ({ id: Number(id), ips })) }),
+      ...(findLine('listened') && { routers: heard.map(([, id, ...ips]) => ({ id: Number(id), ips })) }),
     }
   },
 }
@@ -169,16 +161,7 @@ export const resolvedNameFact: Fact<readonly string[]> = {
   about: 'Where the name args {name} leads for a host: its addresses. null: nowhere.',
   scope: 'host',
   volatile: true,
-  probe: args => ({
-    argv: [
-      'sh',
-      '-c',
-      resolveNameScript,
-      'runbook-address-name',
-      requireStringArg(args, 'name'),
-      requireStringArg(args, 'ip'),
-    ],
-  }),
+  probe: createScriptProbe(resolveNameScript, 'runbook-address-name', ['name', 'ip']),
   parse(exit) {
     // getent exits with 2 if the name is unknown.
     if (exit.code === 2) return null

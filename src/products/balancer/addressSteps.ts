@@ -1,7 +1,7 @@
 import { isAccepted } from '../../compile/accept.ts'
 import type { Context } from '../../compile/product.ts'
 import { scriptOp } from '../../os/scriptCall.ts'
-import { fileDigestCheck, stepDefaults, serviceRunningCheck } from '../../os/steps.ts'
+import { fileDigestCheck, stepDefaults, serviceRunningCheck, execOp } from '../../os/steps.ts'
 import { sha256Hex } from '../../plan/canonical.ts'
 import { checkHolds } from '../../plan/check.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
@@ -116,9 +116,9 @@ export function addSharedAddressSteps(
   steps: readonly Step[],
 ): readonly Step[] {
   const { topology, facts, after } = context
-  const former = listFormerBalancers(topology, spec, facts).flatMap(({ host }) =>
-    topology.prune && topology.hosts[host] ? host : [],
-  )
+  const former = listFormerBalancers(topology, spec, facts)
+    .map(({ host }) => host)
+    .filter(host => topology.prune && topology.hosts[host])
   if (!hasSharedAddress(spec)) {
     const current = topology.prune
       ? listKeepalivedHostsWithIpHolderLast([...former, ...spec.hosts], facts)
@@ -133,7 +133,7 @@ export function addSharedAddressSteps(
       if (step.kind !== 'loadBalancer.configure') return step
       const before = order.hosts[order.hosts.indexOf(step.host) - 1]
       const needs = before === undefined ? removals.slice(-1).map(({ id }) => id) : [addressStepId(before)]
-      return adaptConfigureStep(context, spec, { ...step, needs: [...step.needs, ...needs] }, order)
+      return adaptConfigureStepToSharedIp(facts, spec, { ...step, needs: [...step.needs, ...needs] }, order)
     }),
     ...order.hosts.map(host => buildConfigureKeepalivedStep(context, spec, host, order)),
   ]
@@ -144,27 +144,20 @@ export function listKeepalivedHostsWithIpHolderLast(
   hosts: readonly HostName[],
   facts: Facts,
 ): readonly HostName[] {
-  const configuredHosts = hosts.flatMap(host => {
-    const { ours: isWrittenByRunbook, holds } = lookUpAnswer(keepalivedQuery(host), facts) ?? {}
-    return isWrittenByRunbook ? [{ host, holdsAddress: holds }] : []
-  })
+  const configOf = (host: HostName) => lookUpAnswer(keepalivedQuery(host), facts)
+  const configuredByRunbook = hosts.filter(host => configOf(host)?.ours)
   // keepalived goes on running when its configuration is deleted. Its peers and its check script still show it then.
-  const peers = configuredHosts.flatMap(({ host }) => lookUpAnswer(keepalivedQuery(host), facts)?.peers ?? [])
+  const peers = configuredByRunbook.flatMap(host => configOf(host)?.peers ?? [])
   const wasSetUp = (host: HostName): boolean =>
     peers.includes(host) || !!lookUpAnswer(checkScriptQuery(host), facts)
-  return [
-    ...hosts.filter(host => wasSetUp(host) && lookUpAnswer(keepalivedQuery(host), facts) === null),
-    ...configuredHosts
-      .toSorted((a, b) => Number(a.holdsAddress) - Number(b.holdsAddress))
-      .map(({ host }) => host),
-  ]
+  const withDeletedConfig = hosts.filter(host => wasSetUp(host) && configOf(host) === null)
+  const ipHolderLast = (a: HostName, b: HostName) => Number(configOf(a)?.holds) - Number(configOf(b)?.holds)
+  return [...withDeletedConfig, ...configuredByRunbook.toSorted(ipHolderLast)]
 }
 
 const addressStepId = (host: HostName): string => `loadBalancer.address@${host}`
 
-function startOrStopKeepalivedOp(verb: 'start' | 'stop'): Op {
-  return { exec: { argv: ['systemctl', verb, 'keepalived'] }, timeoutSeconds: 60 }
-}
+const systemctlKeepalivedOp = (verb: 'start' | 'stop'): Op => execOp(['systemctl', verb, 'keepalived'], 60)
 
 /**
  * Extends the step that configures a load balancer, for hosts that share an IP address:
@@ -172,36 +165,29 @@ function startOrStopKeepalivedOp(verb: 'start' | 'stop'): Op {
  * - Stops keepalived during a switch between HAProxy and NGINX, so that another host takes over the address and its clients.
  *   A holder that is updated first keeps the address, since no other host is known to be ready for it.
  */
-function adaptConfigureStep(
-  { facts }: Context,
+function adaptConfigureStepToSharedIp(
+  facts: Facts,
   spec: SharedAddressSpec,
   step: Step,
   order: UpdateOrder,
 ): Step {
   const { host } = step
-  const isBound = listFrontends(spec).some(({ bind }) => isSameIp(bind, spec.address.ip))
+  const bindsSharedIp = listFrontends(spec).some(({ bind }) => isSameIp(bind, spec.address.ip))
   const family = spec.address.ip.includes(':') ? 'ipv6' : 'ipv4'
-  const text = `net.${family}.ip_nonlocal_bind = 1\n`
-  const run = isBound
-    ? [
-        { write: keepalivedPaths.bind, content: text, mode: '0644' },
-        { exec: { argv: ['sysctl', '-q', '-p', keepalivedPaths.bind] }, timeoutSeconds: 30 },
-        ...step.run,
-      ]
-    : step.run
-  const goal = isBound
-    ? [...step.goal, fileDigestCheck(host, keepalivedPaths.bind, sha256Hex(text), '0644')]
+  const sysctl = `net.${family}.ip_nonlocal_bind = 1\n`
+  const allowNonlocalBindOps = [
+    { write: keepalivedPaths.bind, content: sysctl, mode: '0644' },
+    execOp(['sysctl', '-q', '-p', keepalivedPaths.bind], 30),
+  ]
+  const run = bindsSharedIp ? [...allowNonlocalBindOps, ...step.run] : step.run
+  const goal = bindsSharedIp
+    ? [...step.goal, fileDigestCheck(host, keepalivedPaths.bind, sha256Hex(sysctl), '0644')]
     : step.goal
   const lacksStandby = host === order.holder && host === order.hosts[0]
   const mustReleaseAddress =
     step.risk === 'interrupts' && !lacksStandby && lookUpAnswer(keepalivedQuery(host), facts)?.ours === true
-  return {
-    ...step,
-    goal,
-    run: mustReleaseAddress
-      ? [startOrStopKeepalivedOp('stop'), ...run, startOrStopKeepalivedOp('start')]
-      : run,
-  }
+  if (!mustReleaseAddress) return { ...step, goal, run }
+  return { ...step, goal, run: [systemctlKeepalivedOp('stop'), ...run, systemctlKeepalivedOp('start')] }
 }
 
 function buildConfigureKeepalivedStep(
@@ -219,10 +205,8 @@ function buildConfigureKeepalivedStep(
     { path: keepalivedPaths.unit, text: renderKeepalivedDropIn(spec.kind), mode: '0644' },
   ]
   const isFirst = order.isFresh && host === order.holder
-  const args = [
-    ...[address.ip, (parseIpBytes(address.ip) ?? []).join('.'), String(address.routerId)],
-    attachments.get(host)?.interface ?? '',
-  ]
+  const ipBytes = (parseIpBytes(address.ip) ?? []).join('.')
+  const args = [address.ip, ipBytes, String(address.routerId), attachments.get(host)?.interface ?? '']
   const holdsAddress: Check = { ...holdsAddressQuery(address, host), is: { holds: true } }
   const hasConfig = fileDigestCheck(host, keepalivedPaths.config, sha256Hex(text), '0644')
   const keepalived = lookUpAnswer(keepalivedQuery(host), facts)
@@ -243,7 +227,7 @@ function buildConfigureKeepalivedStep(
       ...files.map(file => ({ write: file.path, content: file.text, mode: file.mode })),
       { write: keepalivedPaths.candidate, content: text, mode: '0644', replaces: keepalivedPaths.config },
       scriptOp(testKeepalivedScript, 'runbook-keepalived-test', [keepalivedPaths.candidate], 30),
-      ...(isFirst ? order.stopFirst.map(on => ({ ...startOrStopKeepalivedOp('stop'), on })) : []),
+      ...(isFirst ? order.stopFirst.map(on => ({ ...systemctlKeepalivedOp('stop'), on })) : []),
       scriptOp(activateKeepalivedScript, 'runbook-address-activate', args, 120),
       ...(isFirst ? [{ await: [holdsAddress], withinSeconds: 30 }] : []),
     ],

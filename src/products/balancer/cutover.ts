@@ -1,6 +1,6 @@
 import type { Context } from '../../compile/product.ts'
 import { scriptOp } from '../../os/scriptCall.ts'
-import { stepDefaults, NO_UNDO } from '../../os/steps.ts'
+import { stepDefaults, NO_UNDO, execOp } from '../../os/steps.ts'
 import { chainSteps } from '../../plan/dependencies.ts'
 import type { Check, HostName, Step, StepId } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
@@ -54,14 +54,13 @@ export function planCutover(context: Context, { from, to, requires }: Cutover): 
       buildTestCutoverStep(host, renderBalancerConfig(to, spec), newServers, context.after),
     ),
     then: needs => {
+      const redirectClients = (step: Step): Step => ({
+        ...step,
+        title: `Have ${step.host} lead clients to ${newServers.map(({ host }) => host).join(', ')}`,
+        requires: [...step.requires, ...requires],
+      })
       const changed = planManagedBalancer({ ...context, topology: to, after: needs }, spec).map(step =>
-        step.kind === 'loadBalancer.configure'
-          ? {
-              ...step,
-              title: `Have ${step.host} lead clients to ${newServers.map(({ host }) => host).join(', ')}`,
-              requires: [...step.requires, ...requires],
-            }
-          : step,
+        step.kind === 'loadBalancer.configure' ? redirectClients(step) : step,
       )
       const finalStepIds = changed
         .map(({ id }) => id)
@@ -98,8 +97,8 @@ function buildTestCutoverStep(
     needs,
     run: [
       { write: rendering.candidate, content: rendering.text, mode: '0644', replaces: rendering.config },
-      { exec: { argv: rendering.test }, timeoutSeconds: 30 },
-      { exec: { argv: ['rm', '-f', rendering.candidate] }, timeoutSeconds: 30 },
+      execOp(rendering.test, 30),
+      execOp(['rm', '-f', rendering.candidate], 30),
       scriptOp(reachRegistriesScript, 'runbook-balancer-reaches', servers.map(formatServerEndpoint), 120),
     ],
     goal: [],
@@ -141,10 +140,7 @@ function buildCloseOldConnectionsStep(
   }
 }
 
-/**
- * Builds the steps that add servers to an external load balancer, or remove servers from it.
- * They act on each server that is in `sourcePools` but not in `excludedPools`.
- */
+/** Builds a step for each server that is in `sourcePools` but not in `excludedPools`. */
 function buildExternalServerSteps(
   spec: ExternalSpec,
   verb: 'add' | 'remove',
@@ -152,14 +148,11 @@ function buildExternalServerSteps(
   excludedPools: readonly Pool[],
 ): readonly Step[] {
   const isRemoved = verb === 'remove'
-  const excluded = new Set(
-    excludedPools
-      .filter(isMainPool)
-      .flatMap(pool => pool.servers.map(server => `${pool.name} ${server.host}`)),
-  )
+  const isExcluded = (poolName: string, host: HostName): boolean =>
+    excludedPools.some(pool => pool.name === poolName && pool.servers.some(server => server.host === host))
   return sourcePools.filter(isMainPool).flatMap(({ name, product, servers }) =>
     servers
-      .filter(({ host }) => !excluded.has(`${name} ${host}`))
+      .filter(({ host }) => !isExcluded(name, host))
       .map((server): Step => {
         const addedGoal = { goal: [buildMemberListedCheck(spec, product, server.host)], withinSeconds: 60 }
         const removedGoal = { goal: [], withinSeconds: 0 }

@@ -8,10 +8,11 @@ import {
   buildMemberListedCheck,
   serversInStateCheck,
   buildAddOrRemoveServerOp,
+  readServerStates,
 } from './facts.ts'
 import { activateConfigOps } from './managed.ts'
 import type { Pool, Server } from './pool.ts'
-import { type ExternalSpec, isMainPool, type ManagedSpec, listPools } from './pools.ts'
+import { type ExternalSpec, isMainPool, type ManagedSpec, listPools, findManagedBalancer } from './pools.ts'
 import type { RuntimeApi } from './program.ts'
 import { findRuntimeApi, balancerPrograms } from './programs.ts'
 import { configLoadedChecks, renderBalancerConfig } from './renderConfig.ts'
@@ -31,9 +32,9 @@ function listPoolsOfHost(topology: Topology, host: HostName): readonly Pool[] {
 
 /** Returns checks that the load balancers have drained the host. Empty for NGINX and external balancers, which report no server states. */
 export function hostDrainedChecks(topology: Topology, host: HostName): readonly Check[] {
-  const spec = topology.loadBalancer
+  const spec = findManagedBalancer(topology)
   const runtime = spec && findRuntimeApi(spec)
-  if (!runtime || spec.kind === 'external') return []
+  if (!runtime) return []
   const hostPools = listPoolsOfHost(topology, host)
   return spec.hosts.map(balancerHost => serversInStateCheck(runtime, balancerHost, hostPools, 'drain', host))
 }
@@ -124,7 +125,7 @@ export function putBackIntoBalancers(
     const servers = listPoolEntriesOfHost(runtime, facts, balancerHost, host, products)
     if (servers.length === 0) return []
     // Wait for the host to be up again, but skip the pools in which it was already down before the drain.
-    const serverStates = lookUpAnswer(factQuery(runtime.fact, balancerHost), facts)?.servers
+    const serverStates = readServerStates(runtime, balancerHost, facts)
     const pools = servers.map(getPoolName).filter(pool => serverStates?.[pool]?.[host] !== 'down')
     const upChecks = buildHostUpInPoolsChecks(runtime, balancerHost, pools, host)
     return [
@@ -158,12 +159,11 @@ export function buildInServiceChecks(
 ): readonly Check[] {
   const spec = topology.loadBalancer
   if (spec === undefined) return []
-  if (spec.kind === 'external')
-    return products
-      .filter(
-        product => Object.keys(lookUpAnswer(externalMembersQuery(spec, product), facts) ?? {}).length > 0,
-      )
-      .map(product => buildMemberListedCheck(spec, product, host))
+  if (spec.kind === 'external') {
+    const hasMembers = (product: PoolProduct): boolean =>
+      Object.keys(lookUpAnswer(externalMembersQuery(spec, product), facts) ?? {}).length > 0
+    return products.filter(hasMembers).map(product => buildMemberListedCheck(spec, product, host))
+  }
   const { runtime } = balancerPrograms[spec.kind]
   if (!runtime) return []
   return spec.hosts.flatMap((balancerHost): readonly Check[] => {
@@ -186,7 +186,7 @@ export function isBalancerCutOffFromPool(
   pool: string,
 ): boolean {
   const hasServerUp = (balancer: HostName): boolean =>
-    Object.values(lookUpAnswer(factQuery(runtime.fact, balancer), facts)?.servers[pool] ?? {}).includes('up')
+    Object.values(readServerStates(runtime, balancer, facts)?.[pool] ?? {}).includes('up')
   return !hasServerUp(balancerHost) && balancers.some(hasServerUp)
 }
 
@@ -198,10 +198,9 @@ function listPoolEntriesOfHost(
   host: HostName,
   products: readonly PoolProduct[],
 ): readonly string[] {
-  return Object.entries(lookUpAnswer(factQuery(runtime.fact, balancerHost), facts)?.servers ?? {})
-    .filter(
-      ([pool, states]) => products.some(product => pool.startsWith(product)) && states[host] !== undefined,
-    )
+  return Object.entries(readServerStates(runtime, balancerHost, facts) ?? {})
+    .filter(([pool]) => products.some(product => pool.startsWith(product)))
+    .filter(([, states]) => states[host] !== undefined)
     .map(([pool]) => `${pool}/${host}`)
     .sort()
 }
@@ -246,7 +245,6 @@ function buildAddAndAwaitOps(spec: ExternalSpec, member: ExternalMember): readon
   return [buildExternalBalancerOp(spec, 'add', member), { await: [isListed], withinSeconds: 60 }]
 }
 
-/** Returns operations that reload the running load balancers with the playbook's servers, and re-enable a drained host. */
 export function buildReloadAndEnableOps(topology: Topology, facts: Facts, host: HostName): readonly Op[] {
   const spec = topology.loadBalancer
   if (!spec?.dtr) return []
@@ -267,11 +265,11 @@ export function buildReloadAndEnableOps(topology: Topology, facts: Facts, host: 
 }
 
 export function buildBalancerConfigChecksForDtr(topology: Topology, facts: Facts): readonly Check[] {
-  const spec = topology.loadBalancer
-  if (!spec?.dtr || spec.kind === 'external') return []
+  const spec = findManagedBalancer(topology)
+  if (!spec?.dtr) return []
   return spec.hosts
     .filter(balancerHost => lookUpAnswer(balancerQuery(spec.kind, balancerHost), facts))
-    .flatMap(balancerHost => configLoadedChecks(balancerHost, spec, renderBalancerConfig(topology, spec)))
+    .flatMap(balancerHost => configLoadedChecks(balancerHost, renderBalancerConfig(topology, spec)))
 }
 
 /**
@@ -279,12 +277,14 @@ export function buildBalancerConfigChecksForDtr(topology: Topology, facts: Facts
  * the playbook's configuration now has it again.
  */
 export function buildUndrainedConfigChecks(topology: Topology, facts: Facts): readonly Check[] {
-  const spec = topology.loadBalancer
-  if (spec === undefined || spec.kind === 'external' || balancerPrograms[spec.kind].runtime) return []
-  return spec.hosts
-    .map(balancerHost => configLoadedChecks(balancerHost, spec, renderBalancerConfig(topology, spec)))
-    .filter(checks => checks.every(check => checkHolds(check, facts)))
-    .flat()
+  const spec = findManagedBalancer(topology)
+  const drainsByEditingConfig = spec !== undefined && !balancerPrograms[spec.kind].runtime
+  if (!drainsByEditingConfig) return []
+  return spec.hosts.flatMap(balancerHost => {
+    const playbookConfigChecks = configLoadedChecks(balancerHost, renderBalancerConfig(topology, spec))
+    const isLoadedBeforeDrain = playbookConfigChecks.every(check => checkHolds(check, facts))
+    return isLoadedBeforeDrain ? playbookConfigChecks : []
+  })
 }
 
 /** Time allowed for running pushes and pulls to finish before a replica is stopped. */

@@ -1,3 +1,4 @@
+import { execOp } from '../../os/steps.ts'
 import { lookUpAnswer, factQuery, type Fact, type Facts, type TypedQuery } from '../../plan/fact.ts'
 import type { Check, Command, HostName, Op } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
@@ -19,11 +20,8 @@ const externalMembersFact: Fact<{ readonly [host: HostName]: true }> = {
   },
   parse: exit => {
     if (exit.code !== 0) return undefined
-    const names = exit.stdout
-      .split('\n')
-      .map(line => line.trim())
-      .filter(line => line !== '')
-    return Object.fromEntries(names.map(name => [name, true] as const))
+    const lines = exit.stdout.split('\n').map(line => line.trim())
+    return Object.fromEntries(lines.filter(Boolean).map(host => [host, true] as const))
   },
 }
 
@@ -34,6 +32,10 @@ export const balancerFacts: readonly Fact[] = [
 
 export function haproxyQuery(host: HostName) {
   return factQuery(haproxyFact, host)
+}
+
+export function readServerStates(runtime: RuntimeApi, balancer: HostName, facts: Facts) {
+  return lookUpAnswer(factQuery(runtime.fact, balancer), facts)?.servers
 }
 
 /** Returns the server states that each load balancer reports. Empty for NGINX and external balancers, which have no runtime API. */
@@ -76,10 +78,11 @@ export function listServersLeftInCharge(
   pool: Pool,
   downHosts: readonly HostName[] = [],
 ): readonly string[] {
-  const serving = listPoolEntries(topology, facts, pool.name)
+  const servingHosts = listPoolEntries(topology, facts, pool.name)
     .filter(({ host, mayGetClients }) => mayGetClients && !downHosts.includes(host))
     .map(({ host }) => host)
-  return pool.servers.some(({ host }) => serving.includes(host)) ? [] : [...new Set(serving)].sort()
+  const areAllFormerServers = pool.servers.every(wantedServer => !servingHosts.includes(wantedServer.host))
+  return areAllFormerServers ? [...new Set(servingHosts)].sort() : []
 }
 
 /** Builds the query for the configuration that a balancer program has loaded. The answer is null if the program is not running. */
@@ -95,7 +98,7 @@ export function queriesForUnchosenBalancerPrograms(
 }
 
 /** Returns the load balancer program (HAProxy or NGINX) that still runs on the host although the playbook has switched to the other. */
-export function findUnchosenBalancerProgramOnHost(
+export function findRunningProgramToReplace(
   { kind }: ManagedSpec,
   facts: Facts,
   host: HostName,
@@ -103,7 +106,6 @@ export function findUnchosenBalancerProgramOnHost(
   return programNames.find(name => name !== kind && lookUpAnswer(balancerQuery(name, host), facts))
 }
 
-/** Builds a check that all servers of the pools, or just those on `onlyHost`, are in the given state. */
 export function serversInStateCheck(
   runtime: RuntimeApi,
   balancer: HostName,
@@ -111,16 +113,10 @@ export function serversInStateCheck(
   state: ServerState,
   onlyHost?: HostName,
 ): Check {
-  const servers = Object.fromEntries(
-    pools.map(pool => [
-      pool.name,
-      Object.fromEntries(
-        pool.servers
-          .filter(server => onlyHost === undefined || server.host === onlyHost)
-          .map(server => [server.host, state]),
-      ),
-    ]),
-  )
+  const isChecked = ({ host }: Server): boolean => onlyHost === undefined || host === onlyHost
+  const wantedStatesIn = (pool: Pool) =>
+    Object.fromEntries(pool.servers.filter(isChecked).map(({ host }) => [host, state]))
+  const servers = Object.fromEntries(pools.map(pool => [pool.name, wantedStatesIn(pool)]))
   return { ...factQuery(runtime.fact, balancer), is: { servers } }
 }
 
@@ -138,9 +134,8 @@ function wrapCommandWithBalancerLabels(
 /** Extracts the user's own add or remove command from the wrapper that runbook put around it. Undefined for any other command. */
 export function unwrapExternalBalancerCommand({ argv }: Command): Command | undefined {
   const [, , , label, _product, _member, ...command] = argv
-  return label === 'runbook-balancer-add' || label === 'runbook-balancer-remove'
-    ? { argv: command }
-    : undefined
+  const isAddOrRemove = label === 'runbook-balancer-add' || label === 'runbook-balancer-remove'
+  return isAddOrRemove ? { argv: command } : undefined
 }
 
 function fillPlaceholders(
@@ -161,10 +156,7 @@ export function buildAddOrRemoveServerOp(
   server: Pick<Server, 'host' | 'address' | 'port'>,
 ): Op {
   const command = fillPlaceholders(spec[verb], { product, ...server })
-  return {
-    exec: { argv: wrapCommandWithBalancerLabels(verb, product, server.host, command) },
-    timeoutSeconds: 120,
-  }
+  return execOp(wrapCommandWithBalancerLabels(verb, product, server.host, command), 120)
 }
 
 export function externalMembersQuery({ host, list }: ExternalSpec, product: string) {

@@ -3,7 +3,7 @@ import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { FactRef, HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { checkScriptQuery, holdsAddressQuery, keepalivedQuery, networkScanQuery } from './addressFacts.ts'
-import type { ManagedSpec } from './pools.ts'
+import { type ManagedSpec, findManagedBalancer } from './pools.ts'
 
 /** A host that has left the balancers, but whose keepalived is still set up for the shared address `ip`. */
 interface FormerBalancer {
@@ -13,21 +13,22 @@ interface FormerBalancer {
 
 /** With `--prune` every host is asked, because the balancers that knew a former one may have been rebuilt. */
 export function listKeepalivedQueries(topology: Topology, spec: ManagedSpec): readonly FactRef[] {
-  return topology.prune ? listQueriesForAllHosts(topology) : spec.hosts.map(keepalivedQuery)
+  return topology.prune ? listKeepalivedQueriesForAllHosts(topology) : spec.hosts.map(keepalivedQuery)
 }
 
-function listQueriesForAllHosts(topology: Topology): readonly FactRef[] {
+function listKeepalivedQueriesForAllHosts(topology: Topology): readonly FactRef[] {
   return lockableHosts(topology).flatMap(host => [keepalivedQuery(host), checkScriptQuery(host)])
 }
 
 /** Asks all hosts if the shared address is in use, but by none of the balancers: a former one may have it. */
 export function listAddressHolderQueries(topology: Topology, facts: Facts): readonly FactRef[] {
-  const spec = topology.loadBalancer
-  if (spec?.kind === 'external' || !spec?.address) return []
-  const { address, hosts } = spec
-  const isUsed = hosts.some(host => lookUpAnswer(networkScanQuery(address, host), facts)?.used)
-  const isHeld = hosts.some(host => lookUpAnswer(holdsAddressQuery(address, host), facts)?.holds)
-  return isUsed && !isHeld ? listQueriesForAllHosts(topology) : []
+  const spec = findManagedBalancer(topology)
+  if (!spec?.address) return []
+  const { address, hosts: balancers } = spec
+  const isIpInUse = balancers.some(host => lookUpAnswer(networkScanQuery(address, host), facts)?.used)
+  const isIpOnBalancer = balancers.some(host => lookUpAnswer(holdsAddressQuery(address, host), facts)?.holds)
+  const mayFormerBalancerHoldIp = isIpInUse && !isIpOnBalancer
+  return mayFormerBalancerHoldIp ? listKeepalivedQueriesForAllHosts(topology) : []
 }
 
 /** Finds former balancers among the peers of the current ones, and by their own files if they were asked. */

@@ -7,13 +7,9 @@ import { holdsAddressQuery } from './addressFacts.ts'
 import { balancerQuery, haproxyQuery } from './facts.ts'
 import { haproxyDowntimeFact } from './haproxy.ts'
 import type { Pool } from './pool.ts'
-import { isMainPool, listPools, type ManagedSpec } from './pools.ts'
+import { isMainPool, listPools, type ManagedSpec, findManagedBalancer } from './pools.ts'
 import { balancerPrograms } from './programs.ts'
 import { balancerStatus } from './status.ts'
-
-function getManagedSpec({ loadBalancer }: Topology): ManagedSpec | undefined {
-  return loadBalancer?.kind === 'external' ? undefined : loadBalancer
-}
 
 /** True if the balancer runs; undefined if its host could not tell. */
 function isRunning({ kind }: ManagedSpec, host: HostName, facts: Facts): boolean | undefined {
@@ -26,22 +22,25 @@ function isRunning({ kind }: ManagedSpec, host: HostName, facts: Facts): boolean
  * It is true without a balancer of runbook's own, since nothing that runbook sees is then in the clients' way.
  */
 export function isFrontOpen(topology: Topology, facts: Facts, product: Pool['product']): boolean | undefined {
-  const spec = getManagedSpec(topology)
+  const spec = findManagedBalancer(topology)
   const pool = listPools(topology).find(one => one.product === product && isMainPool(one))
-  if (!spec || !pool) return true
-  const forwards = spec.hosts.map(host => {
-    if (spec.address && lookUpAnswer(holdsAddressQuery(spec.address, host), facts)?.holds === false)
-      return false
-    const servers = lookUpAnswer(haproxyQuery(host), facts)?.servers
-    return (
-      isRunning(spec, host, facts) && (!servers || Object.values(servers[pool.name] ?? {}).includes('up'))
-    )
+  const isReachedWithoutOurBalancer = !spec || !pool
+  if (isReachedWithoutOurBalancer) return true
+  const forwardsByBalancer = spec.hosts.map(host => {
+    const isStandby =
+      spec.address && lookUpAnswer(holdsAddressQuery(spec.address, host), facts)?.holds === false
+    if (isStandby) return false
+    const serverStates = lookUpAnswer(haproxyQuery(host), facts)?.servers
+    const mayHaveServerUp = !serverStates || Object.values(serverStates[pool.name] ?? {}).includes('up')
+    return isRunning(spec, host, facts) && mayHaveServerUp
   })
-  return forwards.includes(true) || (forwards.includes(undefined) ? undefined : false)
+  if (forwardsByBalancer.includes(true)) return true
+  const isAnyBalancerUnknown = forwardsByBalancer.includes(undefined)
+  return isAnyBalancerUnknown ? undefined : false
 }
 
 export function listBalancerEndpoints(topology: Topology): readonly ClientEndpoint[] {
-  const spec = getManagedSpec(topology)
+  const spec = findManagedBalancer(topology)
   if (!spec) return []
   const judge = (facts: Facts): Service => {
     const running = spec.hosts.map(host => isRunning(spec, host, facts))
@@ -57,12 +56,11 @@ export function listBalancerEndpoints(topology: Topology): readonly ClientEndpoi
 
 /** Lists what is wrong with the balancers themselves. A server that fails its health check is not their fault. */
 export function listBalancerProblems(topology: Topology, facts: Facts): readonly Problem[] {
-  const spec = getManagedSpec(topology)
-  const stopped = (spec?.hosts ?? []).flatMap(host =>
-    spec && isRunning(spec, host, facts) === false
-      ? { host, text: `${balancerPrograms[spec.kind].label} does not run` }
-      : [],
-  )
+  const spec = findManagedBalancer(topology)
+  const stopped =
+    spec?.hosts
+      .filter(host => isRunning(spec, host, facts) === false)
+      .map(host => ({ host, text: `${balancerPrograms[spec.kind].label} does not run` })) ?? []
   const ofAddress = balancerStatus(topology, facts).filter(
     ({ item, state }) => state === 'degraded' && spec?.address && item.endsWith(spec.address.ip),
   )
@@ -70,6 +68,6 @@ export function listBalancerProblems(topology: Topology, facts: Facts): readonly
 }
 
 export function listBalancerDowntimeQueries(topology: Topology, facts: Facts): readonly DowntimeQuery[] {
-  const host = getManagedSpec(topology)?.hosts.find(name => lookUpAnswer(haproxyQuery(name), facts))
+  const host = findManagedBalancer(topology)?.hosts.find(name => lookUpAnswer(haproxyQuery(name), facts))
   return host === undefined ? [] : [factQuery(haproxyDowntimeFact, host)]
 }

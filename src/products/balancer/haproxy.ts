@@ -1,11 +1,12 @@
 import { exit } from '../../os/exit.ts'
+import { scriptCommand, scriptOp } from '../../os/scriptCall.ts'
 import type { Exit } from '../../plan/exit.ts'
 import type { Fact } from '../../plan/fact.ts'
 import { haproxyActivate } from './activation.ts'
 import { renderHaproxyConfig, haproxyPaths, renderHaproxyStatusFrontend } from './haproxyConfig.ts'
 import { findLineRejectedByHaproxy } from './haproxyReleases.ts'
 import { startSteeringScript, stopSteeringScript, steeringLoopScript } from './haproxySteering.ts'
-import type { BalancerProgram, ExecOp, RuntimeState, ServerState } from './program.ts'
+import type { BalancerProgram, RuntimeState, ServerState } from './program.ts'
 import { haproxyWaitIdleScript, haproxySetStateScript, haproxyStateScript } from './scripts.ts'
 
 export const haproxyFact: Fact<RuntimeState> = {
@@ -14,7 +15,7 @@ export const haproxyFact: Fact<RuntimeState> = {
   about:
     'What the running HAProxy has loaded, from its runtime socket: {description, servers: {pool: {host: up|down|drain|maint|none}}, endpoints: {pool: {host: {address, port}}}}. While it keeps crashing: {restarts} and no servers. null: no HAProxy of ours runs.',
   scope: 'cluster',
-  probe: () => ({ argv: ['sh', '-c', haproxyStateScript, 'runbook-haproxy-state'] }),
+  probe: () => scriptCommand(haproxyStateScript, 'runbook-haproxy-state', []),
   reason: (running, host) =>
     running?.restarts === undefined
       ? undefined
@@ -90,27 +91,20 @@ export const haproxyProgram: BalancerProgram = {
   fact: haproxyFact,
   runtime: {
     fact: haproxyFact,
-    setState: (state, servers) => buildHaproxyScriptOp(haproxySetStateScript, 'set', [state, ...servers], 30),
+    setState: (state, servers) =>
+      scriptOp(haproxySetStateScript, 'runbook-haproxy-set', [state, ...servers], 30),
     waitUntilIdle: (servers, seconds) =>
-      buildHaproxyScriptOp(haproxyWaitIdleScript, 'idle', [String(seconds), ...servers], seconds + 30),
+      scriptOp(haproxyWaitIdleScript, 'runbook-haproxy-idle', [String(seconds), ...servers], seconds + 30),
     startSteering(servers, first, seconds) {
-      const op = buildHaproxyScriptOp(startSteeringScript, 'steer', [String(seconds), first, ...servers], 60)
-      return { ...op, exec: { ...op.exec, stdin: steeringLoopScript } }
+      const args = [String(seconds), first, ...servers]
+      const start = scriptCommand(startSteeringScript, 'runbook-haproxy-steer', args)
+      return { exec: { ...start, stdin: steeringLoopScript }, timeoutSeconds: 60 }
     },
-    stopSteering: servers => buildHaproxyScriptOp(stopSteeringScript, 'steer-end', servers, 60),
+    stopSteering: servers => scriptOp(stopSteeringScript, 'runbook-haproxy-steer-end', servers, 60),
   },
   alwaysUsesStatusPort: false,
   serverCheckScript: 'answers "/$1"',
   simulateConfigTest: simulateHaproxyConfigTest,
-}
-
-function buildHaproxyScriptOp(
-  script: string,
-  name: string,
-  args: readonly string[],
-  timeoutSeconds: number,
-): ExecOp {
-  return { exec: { argv: ['sh', '-c', script, `runbook-haproxy-${name}`, ...args] }, timeoutSeconds }
 }
 
 /** Simulates `haproxy -c`. Detects only directives that this HAProxy release rejects, and addresses without a port. */

@@ -16,7 +16,7 @@ export function buildBalancerHealthChecks(topology: Topology): readonly Check[] 
   }
   const { runtime } = balancerPrograms[spec.kind]
   return spec.hosts.flatMap(host => [
-    ...configLoadedChecks(host, spec, renderBalancerConfig(topology, spec)),
+    ...configLoadedChecks(host, renderBalancerConfig(topology, spec)),
     ...(runtime ? [serversInStateCheck(runtime, host, allPools, 'up')] : []),
   ])
 }

@@ -1,18 +1,19 @@
 import type { Context } from '../../compile/product.ts'
 import { installByFamilyOp } from '../../os/packages.ts'
-import { scriptOp } from '../../os/scriptCall.ts'
-import { stepDefaults } from '../../os/steps.ts'
+import { scriptOp, scriptCommand } from '../../os/scriptCall.ts'
+import { stepDefaults, execOp } from '../../os/steps.ts'
 import { chainSteps } from '../../plan/dependencies.ts'
-import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { FactRef, HostName, Op, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { keepalivedQuery } from './addressFacts.ts'
 import { addSharedAddressSteps } from './addressSteps.ts'
 import {
   balancerQuery,
-  findUnchosenBalancerProgramOnHost,
+  findRunningProgramToReplace,
   listServersLeftInCharge,
   serversInStateCheck,
+  readServerStates,
 } from './facts.ts'
 import type { Pool } from './pool.ts'
 import { type ManagedSpec, listPools } from './pools.ts'
@@ -48,12 +49,12 @@ export function listStoppedBalancerQueries({ loadBalancer: spec }: Topology): re
 /** Returns the balancers that answer, but on which the balancer program does not run. With a shared address, keepalived must be set up there. */
 export function findStoppedBalancers({ loadBalancer: spec }: Topology, facts: Facts): readonly HostName[] {
   if (!spec || spec.kind === 'external') return []
-  return spec.hosts.filter(
-    host =>
-      lookUpAnswer(balancerQuery(spec.kind, host), facts) === null &&
-      findUnchosenBalancerProgramOnHost(spec, facts, host) === undefined &&
-      (spec.address === undefined || !!lookUpAnswer(keepalivedQuery(host), facts)),
-  )
+  return spec.hosts.filter(host => {
+    const isProgramStopped = lookUpAnswer(balancerQuery(spec.kind, host), facts) === null
+    const runsOtherProgram = findRunningProgramToReplace(spec, facts, host) !== undefined
+    const isSharedIpSetUpIfWanted = spec.address === undefined || !!lookUpAnswer(keepalivedQuery(host), facts)
+    return isProgramStopped && !runsOtherProgram && isSharedIpSetUpIfWanted
+  })
 }
 
 /** Plans starting balancers ahead of their turn, without waiting for the servers behind them. */
@@ -65,7 +66,7 @@ export function planBalancerStart(context: Context, hosts: readonly HostName[]):
   const steps = hosts.flatMap((host): readonly Step[] => {
     const { mayFollow: _, ...configure } = configureBalancerStep(context, spec, host)
     const run = [...activateConfigOps(rendering), ...(spec.kind === 'haproxy' ? [awaitFirstChecksOp] : [])]
-    const goal = configLoadedChecks(host, spec, rendering)
+    const goal = configLoadedChecks(host, rendering)
     const title = `Start ${spec.kind} on ${host}, through which the registry checks logins`
     return [installBalancerStep(context, spec, host), { ...configure, title, run, goal }]
   })
@@ -107,19 +108,14 @@ export function activateConfigOps(
   replacedService?: string,
 ): readonly Op[] {
   const { service, files = [], candidate, config, text, test } = rendering
-  const activateCommand = [
-    'sh',
-    '-c',
-    balancerPrograms[service].activateScript,
-    `runbook-${service}-activate`,
-  ]
+  const activate = scriptCommand(balancerPrograms[service].activateScript, `runbook-${service}-activate`, [])
   const ops: readonly Op[] = [
     ...files.map(file => ({ write: file.path, content: file.text, mode: file.mode })),
     { write: candidate, content: text, mode: '0644', replaces: config },
-    { exec: { argv: test }, timeoutSeconds: 30 },
+    execOp(test, 30),
     replacedService === undefined
-      ? { exec: { argv: activateCommand }, timeoutSeconds: 240 }
-      : scriptOp(replaceServiceScript, 'runbook-make-way', [replacedService, ...activateCommand], 240),
+      ? { exec: activate, timeoutSeconds: 240 }
+      : scriptOp(replaceServiceScript, 'runbook-make-way', [replacedService, ...activate.argv], 240),
   ]
   return on === undefined ? ops : ops.map(op => ({ ...op, on }))
 }
@@ -139,12 +135,8 @@ function configureBalancerStep(context: Context, spec: ManagedSpec, host: HostNa
   const startsEarlier =
     isBalancedNameDown(context.topology, context.facts) &&
     findStoppedBalancers(context.topology, context.facts).includes(host)
-  const hosts = !runtime
-    ? []
-    : startsEarlier
-      ? [host]
-      : listBackendHostsNotUp(runtime, context.facts, host, awaitedPools)
-  const replaced = findUnchosenBalancerProgramOnHost(spec, context.facts, host)
+  const hosts = startsEarlier ? [host] : listBackendHostsNotUp(runtime, context.facts, host, awaitedPools)
+  const replaced = findRunningProgramToReplace(spec, context.facts, host)
   return {
     ...stepDefaults,
     id: `loadBalancer.configure@${host}`,
@@ -154,47 +146,48 @@ function configureBalancerStep(context: Context, spec: ManagedSpec, host: HostNa
     host,
     needs: [`loadBalancer.install@${host}`],
     run: [
-      ...(runtime ? buildHandOverOps(runtime, context, host) : []),
+      ...(runtime ? undrainBeforeFormerServersLeaveOps(runtime, context, host) : []),
       ...activateConfigOps(rendering, undefined, replaced),
       ...(runtime ? [runtime.setState('ready', servers), { await: up, withinSeconds: 120 }] : []),
     ],
     goal: [
-      ...configLoadedChecks(host, spec, rendering),
+      ...configLoadedChecks(host, rendering),
       ...up,
       ...(replaced ? [{ ...balancerQuery(replaced, host), is: null }] : []),
     ],
     ...(replaced && { risk: 'interrupts' }),
-    ...(hosts.length > 0 && { mayFollow: { checks: up, hosts } }),
+    ...(runtime && hosts.length > 0 && { mayFollow: { checks: up, hosts } }),
     withinSeconds: 30,
     takes: { p50Seconds: 5, p90Seconds: 30 },
   }
 }
 
 /** If only former servers get clients, re-enables the drained ones before the new configuration drops the former. */
-function buildHandOverOps(
+function undrainBeforeFormerServersLeaveOps(
   runtime: RuntimeApi,
   { topology, facts }: Context,
   balancer: HostName,
 ): readonly Op[] {
-  const states = lookUpAnswer(factQuery(runtime.fact, balancer), facts)?.servers
-  const drained = listPools(topology)
-    .filter(pool => listServersLeftInCharge(topology, facts, pool).length > 0)
-    .flatMap(({ name, servers }) =>
-      servers.filter(({ host }) => states?.[name]?.[host] === 'drain').map(({ host }) => `${name}/${host}`),
-    )
-  return drained.length > 0 ? [runtime.setState('ready', drained)] : []
+  const states = readServerStates(runtime, balancer, facts)
+  const poolsAboutToLoseAllServers = listPools(topology).filter(
+    pool => listServersLeftInCharge(topology, facts, pool).length > 0,
+  )
+  const drainedSuccessors = poolsAboutToLoseAllServers.flatMap(({ name, servers }) =>
+    servers.filter(({ host }) => states?.[name]?.[host] === 'drain').map(({ host }) => `${name}/${host}`),
+  )
+  return drainedSuccessors.length > 0 ? [runtime.setState('ready', drainedSuccessors)] : []
 }
 
 function listBackendHostsNotUp(
-  runtime: RuntimeApi,
+  runtime: RuntimeApi | null,
   facts: Facts,
   balancer: HostName,
   allPools: readonly Pool[],
 ): readonly HostName[] {
-  const balancerState = lookUpAnswer(factQuery(runtime.fact, balancer), facts)
-  if (!balancerState) return []
+  const states = runtime && readServerStates(runtime, balancer, facts)
+  if (!states) return []
   const notUp = allPools.flatMap(({ name, servers }) =>
-    servers.filter(({ host }) => balancerState.servers[name]?.[host] !== 'up'),
+    servers.filter(({ host }) => states[name]?.[host] !== 'up'),
   )
   return [...new Set(notUp.map(({ host }) => host))].sort()
 }

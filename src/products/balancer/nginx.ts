@@ -1,4 +1,5 @@
 import { exit } from '../../os/exit.ts'
+import { CURL_CANNOT_CONNECT } from '../../os/text.ts'
 import type { Exit } from '../../plan/exit.ts'
 import type { Fact } from '../../plan/fact.ts'
 import { nginxActivate } from './activation.ts'
@@ -22,7 +23,7 @@ export const nginxFact: Fact<LoadedConfig & { readonly upstreams?: Upstreams }> 
   scope: 'host',
   probe: () => ({ argv: ['sh', '-c', STATUS_SCRIPT, 'runbook-nginx-status'] }),
   parse: exit => {
-    if (exit.code === 7) return null
+    if (exit.code === CURL_CANNOT_CONNECT) return null
     // This response comes from HAProxy, which uses the same status port, so NGINX is not running.
     if (exit.code === 0 && exit.stdout.includes('Service ready.')) return null
     const description = /^(runbook [0-9a-f]{16})\s*(\n|$)/.exec(exit.stdout)?.[1]

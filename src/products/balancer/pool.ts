@@ -1,4 +1,5 @@
 import type { HostName } from '../../plan/step.ts'
+import type { Frontend } from '../../playbook/topology.ts'
 
 export interface Server {
   /** The playbook's name for the host, also used as the server's name in the balancer. */
@@ -34,3 +35,5 @@ export interface HealthCheck {
   /** True if the server uses plain HTTP instead of TLS. */
   readonly isPlain: boolean
 }
+
+export const toListener = ({ bind, port, name }: Frontend) => ({ bind, port, clientName: name })

@@ -4,7 +4,7 @@ import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { FactRef } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { isWildcardBind } from './bindAddress.ts'
-import { balancerQuery, findUnchosenBalancerProgramOnHost } from './facts.ts'
+import { balancerQuery, findRunningProgramToReplace } from './facts.ts'
 import { nginxPaths } from './nginxConfig.ts'
 import { type ManagedSpec, listPools } from './pools.ts'
 import { balancerPrograms } from './programs.ts'
@@ -40,7 +40,7 @@ export function findTakenPorts(topology: Topology, spec: ManagedSpec, facts: Fac
     if (running?.description === description) return []
     const managedPrograms: readonly (string | undefined)[] = [
       running ? spec.kind : undefined,
-      findUnchosenBalancerProgramOnHost(spec, facts, host),
+      findRunningProgramToReplace(spec, facts, host),
     ]
     const isMember = listPools(topology).some(({ servers }) => servers.some(server => server.host === host))
     return listBalancerPorts(topology, spec).flatMap(
@@ -52,16 +52,10 @@ export function findTakenPorts(topology: Topology, spec: ManagedSpec, facts: Fac
         const alternative = isConfigurable
           ? `change '${path.join('.')}.port' in the playbook`
           : 'run the load balancer on another host'
-        return [
-          {
-            code: 'RB0641',
-            severity: bindsAllAddresses && !isMember ? 'error' : 'warning',
-            path,
-            host,
-            message: `${spec.kind} needs port ${port} on ${host}, but ${describeListener(listener)} listens there`,
-            help: `if the other program is not needed, ${stop} on host ${host}. Otherwise ${alternative}`,
-          },
-        ]
+        const severity = bindsAllAddresses && !isMember ? 'error' : 'warning'
+        const message = `${spec.kind} needs port ${port} on ${host}, but ${describeListener(listener)} listens there`
+        const help = `if the other program is not needed, ${stop} on host ${host}. Otherwise ${alternative}`
+        return [{ code: 'RB0641', severity, path, host, message, help }]
       },
     )
   })

@@ -16,15 +16,12 @@ type Endpoints = {
   readonly [pool: string]: { readonly [host: HostName]: { readonly address: string; readonly port: number } }
 }
 
-/** The state of a running balancer that has a runtime API. */
 export type RuntimeState = LoadedConfig & {
   readonly servers: ServerStates
   readonly endpoints?: Endpoints
   /** How often systemd has restarted the load balancer. Set only while it keeps crashing; the other fields are empty then. */
   readonly restarts?: number
 }
-
-export type ExecOp = Extract<Op, { exec: unknown }>
 
 interface ConfigInput {
   readonly cluster: string
@@ -44,15 +41,15 @@ export interface ConfigText {
 /** A load balancer's API for reading and changing the states of its servers without a reload. A server's name is its pool, a slash and its host. */
 export interface RuntimeApi {
   readonly fact: Fact<RuntimeState>
-  setState(state: 'ready' | 'drain', servers: readonly string[]): ExecOp
+  setState(state: 'ready' | 'drain', servers: readonly string[]): Op
   /** Waits until the drained servers have no open sessions, for at most `seconds`. */
-  waitUntilIdle(servers: readonly string[], seconds: number): ExecOp
+  waitUntilIdle(servers: readonly string[], seconds: number): Op
   /**
    * Starts keeping new connections away from `servers` while they restart one by one.
    * All clients go to the host `first` until one of the servers has finished its restart.
    */
-  startSteering(servers: readonly string[], first: HostName, seconds: number): ExecOp
-  stopSteering(servers: readonly string[]): ExecOp
+  startSteering(servers: readonly string[], first: HostName, seconds: number): Op
+  stopSteering(servers: readonly string[]): Op
 }
 
 /** A load balancer program (HAProxy or NGINX) that runbook installs and configures. Its name is also that of its systemd unit. */
@@ -61,7 +58,6 @@ export interface BalancerProgram {
   readonly label: string
   readonly packages: {
     readonly debian: readonly string[]
-    /** Names of the load balancer's packages on Red Hat systems. */
     readonly redHat: readonly string[]
     /** Extra packages needed if the load balancers share an IP address. Their names are the same on all distributions. */
     readonly forSharedAddress: readonly string[]
@@ -73,7 +69,6 @@ export interface BalancerProgram {
   readonly testCommand: readonly string[]
   /** Shell script that installs the validated configuration file and reloads the load balancer. */
   readonly activateScript: string
-  /** The query for the configuration that the running load balancer has loaded. */
   readonly fact: Fact<LoadedConfig>
   /** The API for draining servers at run time. Null for NGINX, which drains a server by a reload that marks it as down. */
   readonly runtime: RuntimeApi | null
@@ -81,6 +76,5 @@ export interface BalancerProgram {
   readonly alwaysUsesStatusPort: boolean
   /** Shell code for keepalived's check script that succeeds if a server of the product `$1` is reachable. */
   readonly serverCheckScript: string
-  /** Imitates the load balancer's configuration test on a simulated host. */
   simulateConfigTest(text: string, path: string, release: string): Exit
 }

@@ -1,6 +1,6 @@
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import type { Pool } from './pool.ts'
+import { type Pool, toListener } from './pool.ts'
 
 export interface Endpoint {
   readonly port: number
@@ -17,20 +17,11 @@ export function registryPools(
 ): readonly Pool[] {
   const frontend = loadBalancer?.registry
   if (!registry || !frontend) return []
-  const isPlain = registry.certificates === undefined
-  return [
-    {
-      name: 'registry',
-      product: 'registry',
-      bind: frontend.bind,
-      port: frontend.port,
-      clientName: frontend.name,
-      servers: registry.hosts.map(host => {
-        const { port = registry.port, scheme } = endpoints.get(host) ?? {}
-        const address = hosts[host]?.address ?? host
-        return { host, address, port, checkPort: port, ...(scheme && { scheme }) }
-      }),
-      check: { path: '/v2/', answers: [200, 401], isPlain },
-    },
-  ]
+  const servers = registry.hosts.map(host => {
+    const { port = registry.port, scheme } = endpoints.get(host) ?? {}
+    const address = hosts[host]?.address ?? host
+    return { host, address, port, checkPort: port, ...(scheme && { scheme }) }
+  })
+  const check = { path: '/v2/', answers: [200, 401], isPlain: registry.certificates === undefined }
+  return [{ name: 'registry', product: 'registry', ...toListener(frontend), servers, check }]
 }

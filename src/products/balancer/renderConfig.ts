@@ -19,7 +19,6 @@ export interface RenderedConfig extends ConfigText {
 }
 
 /**
- * Renders the configuration of the playbook's load balancer.
  * @param down hosts to mark as down in the file; for NGINX, which cannot drain servers at run time
  * @param allPools the pools to use instead of the playbook's, while servers are changed one at a time
  */
@@ -43,15 +42,11 @@ export function renderBalancerConfig(
   }
 }
 
-export function configLoadedChecks(
-  host: HostName,
-  spec: ManagedSpec,
-  rendered: RenderedConfig,
-): readonly Check[] {
+export function configLoadedChecks(host: HostName, rendered: RenderedConfig): readonly Check[] {
   const sha256 = sha256Hex(rendered.text)
   return [
     { fact: 'os.file', host, args: { path: rendered.config }, is: { kind: 'file', sha256 } },
     serviceRunningCheck(host, rendered.service),
-    { ...balancerQuery(spec.kind, host), is: { description: rendered.description } },
+    { ...balancerQuery(rendered.service, host), is: { description: rendered.description } },
   ]
 }

@@ -42,9 +42,8 @@ export function planDrainAroundRestart(topology: Topology, facts: Facts, restart
   const spec = topology.loadBalancer
   if (spec === undefined) return NO_OPS
   if (spec.kind === 'external') return planExternalRestartOps(spec, facts, restart)
-  const runningBalancers = spec.hosts.filter(balancerHost =>
-    lookUpAnswer(balancerQuery(spec.kind, balancerHost), facts),
-  )
+  const isRunning = (balancerHost: HostName) => lookUpAnswer(balancerQuery(spec.kind, balancerHost), facts)
+  const runningBalancers = spec.hosts.filter(isRunning)
   const { runtime } = balancerPrograms[spec.kind]
   if (runtime) return planRuntimeRestartOps(runtime, topology, spec, facts, runningBalancers, restart)
   const { host, before, after } = restart
@@ -54,7 +53,7 @@ export function planDrainAroundRestart(topology: Topology, facts: Facts, restart
     takeOut: runningBalancers.flatMap(balancerHost => activateConfigOps(drainedConfig, balancerHost)),
     putBack: runningBalancers.flatMap(balancerHost => activateConfigOps(restoredConfig, balancerHost)),
     inService: [],
-    leaves: runningBalancers.flatMap(balancerHost => configLoadedChecks(balancerHost, spec, restoredConfig)),
+    leaves: runningBalancers.flatMap(balancerHost => configLoadedChecks(balancerHost, restoredConfig)),
   }
 }
 
@@ -71,21 +70,19 @@ function planRuntimeRestartOps(
   const { host, before, after } = restart
   const { pool } = after
   const config = renderWithPool(topology, spec, after)
-  const isMoving = JSON.stringify(before.pool.servers) !== JSON.stringify(pool.servers)
+  const doServersChange = JSON.stringify(before.pool.servers) !== JSON.stringify(pool.servers)
   // Reload HAProxy only if the restarted server is new or has changed. Other configuration changes are applied by a later step.
   const outdated = running.filter(balancerHost => {
     const state = lookUpAnswer(factQuery(runtime.fact, balancerHost), facts)
-    return (
-      isMoving || (state?.servers[pool.name]?.[host] !== 'up' && state?.description !== config.description)
-    )
+    const isServerUp = state?.servers[pool.name]?.[host] === 'up'
+    return doServersChange || (!isServerUp && state?.description !== config.description)
   })
   const setState = (state: 'ready' | 'drain', hosts: readonly HostName[]): readonly Op[] => {
+    if (hosts.length === 0) return []
     const servers = hosts.map(name => `${pool.name}/${name}`)
-    return hosts.length === 0
-      ? []
-      : running.map(balancerHost => ({ ...runtime.setState(state, servers), on: balancerHost }))
+    return running.map(balancerHost => ({ ...runtime.setState(state, servers), on: balancerHost }))
   }
-  const isUp = running
+  const serverUpChecks = running
     .filter(balancerHost => !isBalancerCutOffFromPool(runtime, spec.hosts, facts, balancerHost, pool.name))
     .map(balancerHost => serversInStateCheck(runtime, balancerHost, [pool], 'up', host))
   return {
@@ -93,11 +90,11 @@ function planRuntimeRestartOps(
     putBack: [
       ...outdated.flatMap(balancerHost => activateConfigOps(config, balancerHost)),
       ...setState('ready', [host]),
-      ...(isUp.length === 0 ? [] : [{ await: isUp, withinSeconds: 120 }]),
+      ...(serverUpChecks.length === 0 ? [] : [{ await: serverUpChecks, withinSeconds: 120 }]),
       ...setState('drain', listNewlyDrained(restart)),
     ],
-    inService: isUp,
-    leaves: outdated.flatMap(balancerHost => configLoadedChecks(balancerHost, spec, config)),
+    inService: serverUpChecks,
+    leaves: outdated.flatMap(balancerHost => configLoadedChecks(balancerHost, config)),
   }
 }
 

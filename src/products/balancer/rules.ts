@@ -3,7 +3,7 @@ import type { LoadBalancerSpec, Topology } from '../../playbook/topology.ts'
 import { interlockPorts, listUcpPorts } from '../ports.ts'
 import { listAddressRuleFindings } from './addressRules.ts'
 import { bindsOverlap } from './bindAddress.ts'
-import type { ManagedSpec } from './pools.ts'
+import type { ManagedSpec, ExternalSpec } from './pools.ts'
 import { balancerPrograms } from './programs.ts'
 import { checkExternalUrl } from './urlRules.ts'
 
@@ -14,11 +14,10 @@ export function checkBalancerSpec(topology: Topology): readonly Finding[] {
     ...checkExternalUrl(topology),
     ...listAddressRuleFindings(topology),
   ]
-  if (balancer !== undefined) {
-    findings.push(...reportFrontendPortConflicts(balancer), ...checkUnusedFrontends(topology, balancer))
-    if (balancer.kind === 'external') findings.push(...checkCommandPlaceholders(balancer))
-    else findings.push(...checkBalancerHosts(topology, balancer))
-  }
+  if (balancer === undefined) return findings
+  findings.push(...reportFrontendPortConflicts(balancer), ...checkUnusedFrontends(topology, balancer))
+  if (balancer.kind === 'external') findings.push(...checkCommandPlaceholders(balancer))
+  else findings.push(...checkBalancerHosts(topology, balancer))
   return findings
 }
 
@@ -30,14 +29,11 @@ function checkBalancerMissing({ ucp, dtr, registry, loadBalancer }: Topology): r
   ] as const
   return products.flatMap(({ product, code, key, noun, count = 0 }) => {
     if (count <= 1 || loadBalancer?.[product] !== undefined) return []
-    const name = `${product}: { name: ${product}.example.com }`
-    const [lack, help] =
-      loadBalancer === undefined
-        ? [
-            'no load balancer in front of them',
-            `add 'loadBalancer: { kind: haproxy, hosts: [lb1], ${name} }'`,
-          ]
-        : ['its load balancer has no name for them', `add '${name}' under 'loadBalancer'`]
+    const frontend = `${product}: { name: ${product}.example.com }`
+    const lack = loadBalancer ? 'its load balancer has no name for them' : 'no load balancer in front of them'
+    const help = loadBalancer
+      ? `add '${frontend}' under 'loadBalancer'`
+      : `add 'loadBalancer: { kind: haproxy, hosts: [lb1], ${frontend} }'`
     return [createFinding(code, [product, key], `the playbook has ${count} ${noun}, but ${lack}`, help)]
   })
 }
@@ -68,17 +64,14 @@ function checkUnusedFrontends(topology: Topology, balancer: LoadBalancerSpec): r
   return (['ucp', 'dtr', 'registry'] as const)
     .filter(product => balancer[product] !== undefined && topology[product] === undefined)
     .filter(product => balancer[product]?.servedBy === undefined)
-    .map(product =>
-      createFinding(
-        'RB0616',
-        ['loadBalancer', product],
-        `the load balancer is configured for '${product}', which this playbook does not install`,
-        `delete 'loadBalancer.${product}' from the playbook, or add a '${product}' section`,
-      ),
-    )
+    .map(product => {
+      const message = `the load balancer is configured for '${product}', which this playbook does not install`
+      const help = `delete 'loadBalancer.${product}' from the playbook, or add a '${product}' section`
+      return createFinding('RB0616', ['loadBalancer', product], message, help)
+    })
 }
 
-function checkCommandPlaceholders(balancer: LoadBalancerSpec & { kind: 'external' }): readonly Finding[] {
+function checkCommandPlaceholders(balancer: ExternalSpec): readonly Finding[] {
   const { add, remove, list, ucp, dtr, registry } = balancer
   const servesSeveral = [ucp, dtr, registry].filter(frontend => frontend !== undefined).length > 1
   return Object.entries({ add, remove, list }).flatMap(([verb, argv]) => {
@@ -101,12 +94,12 @@ function checkBalancerHosts(topology: Topology, balancer: ManagedSpec): readonly
     const path = ['loadBalancer', 'hosts', i]
     for (const product of ['ucp', 'dtr', 'registry'] as const) {
       const port = balancer[product]?.port
-      const use = port === undefined ? undefined : findServiceUsingPort(topology, host, port)
-      if (use !== undefined) {
-        const message = `port ${port ?? 0} of '${host}' is taken already: ${use}`
-        const help = 'put the balancer on a host of its own, or on another port'
-        return [createFinding('RB0602', path, message, help)]
-      }
+      if (port === undefined) continue
+      const service = findServiceUsingPort(topology, host, port)
+      if (service === undefined) continue
+      const message = `port ${port} of '${host}' is taken already: ${service}`
+      const help = 'put the balancer on a host of its own, or on another port'
+      return [createFinding('RB0602', path, message, help)]
     }
     if (!topology.docker.hosts.includes(host)) return []
     const message = `'${host}' is a node of the cluster too: if it fails, clients cannot reach the other nodes either`
@@ -140,8 +133,7 @@ function findServiceUsingPort(topology: Topology, host: string, port: number): s
   }
   const replica = dtr?.replicas.find(candidate => candidate.host === host)
   if (replica !== undefined && (port === replica.httpPort || port === replica.httpsPort)) return 'DTR replica'
-  return (
-    listUcpPorts(ucp?.version ?? '3', 'worker')[port] ??
-    (ucp !== undefined && interlockPorts.includes(port) ? 'Interlock, once layer 7 routing is on' : undefined)
-  )
+  const workerService = listUcpPorts(ucp?.version ?? '3', 'worker')[port]
+  const isInterlockPort = ucp !== undefined && interlockPorts.includes(port)
+  return workerService ?? (isInterlockPort ? 'Interlock, once layer 7 routing is on' : undefined)
 }

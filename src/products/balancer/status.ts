@@ -1,9 +1,9 @@
 import type { StatusRow } from '../../compile/product.ts'
-import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { leftoverAddressStatus, sharedAddressStatus } from './addressStatus.ts'
 import { hasSharedAddress } from './addressSteps.ts'
-import { balancerQuery, externalMembersQuery } from './facts.ts'
+import { balancerQuery, externalMembersQuery, readServerStates } from './facts.ts'
 import { isMainPool, listPools } from './pools.ts'
 import { balancerPrograms } from './programs.ts'
 
@@ -33,7 +33,7 @@ export function balancerStatus(topology: Topology, facts: Facts): readonly Statu
       return [{ ...row, state: 'absent', detail: 'not configured by us, or not running' }]
     const { runtime } = balancerPrograms[spec.kind]
     if (!runtime) return [{ ...row, state: 'ok', detail: loadedConfig.description }]
-    const servers = lookUpAnswer(factQuery(runtime.fact, host), facts)?.servers
+    const servers = readServerStates(runtime, host, facts)
     return allPools.map(pool => {
       const states = pool.servers.map(server => ({
         name: server.host,

@@ -1,6 +1,7 @@
-import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
+import type { Facts } from '../../plan/fact.ts'
 import type { HostName, Op } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
+import { readServerStates } from './facts.ts'
 import type { RuntimeApi } from './program.ts'
 import { findRuntimeApi } from './programs.ts'
 
@@ -25,10 +26,10 @@ export function steerDtrTraffic(
   const runtime = spec && findRuntimeApi(spec)
   if (!runtime || spec.kind === 'external') return { begin: [], end: [] }
   // A replica that has left the playbook may be gone from the balancer by the time the step runs.
-  const stays = (server: string): boolean =>
+  const isInPlaybook = (server: string): boolean =>
     topology.dtr?.replicas.some(({ host }) => server.endsWith(`/${host}`)) === true
   const steerable = spec.hosts
-    .map(on => ({ on, servers: listUpDtrServers(runtime, facts, on).filter(stays) }))
+    .map(on => ({ on, servers: listUpDtrServers(runtime, facts, on).filter(isInPlaybook) }))
     .filter(({ servers }) => {
       const hosts = new Set(servers.map(server => server.split('/')[1]))
       return hosts.has(first) && hosts.size > 1
@@ -44,7 +45,7 @@ export function steerDtrTraffic(
 
 /** Returns the DTR servers that are up in HAProxy. The HTTPS pool comes first, because the traffic-steering script watches only the first pool. */
 function listUpDtrServers(runtime: RuntimeApi, facts: Facts, balancerHost: HostName): readonly string[] {
-  const serverStates = lookUpAnswer(factQuery(runtime.fact, balancerHost), facts)?.servers
+  const serverStates = readServerStates(runtime, balancerHost, facts)
   return ['dtr_https', 'dtr_http'].flatMap(pool =>
     Object.entries(serverStates?.[pool] ?? {})
       .filter(([, state]) => state === 'up')

@@ -73,10 +73,8 @@ export function routeQuery(address: string, { host }: Pick<ReplicaSpec, 'host'>)
 export function listRouteOpenChecks(topology: Topology): readonly Check[] {
   const address = getBalancedAddress(topology)
   if (address === undefined) return []
-  return (topology.dtr?.replicas ?? []).map(replica => ({
-    ...routeQuery(address, replica),
-    is: { open: true },
-  }))
+  const replicas = topology.dtr?.replicas ?? []
+  return replicas.map(replica => ({ ...routeQuery(address, replica), is: { open: true } }))
 }
 
 /** Returns the replicas that are known to be unable to use UCP's balanced name. */

@@ -81,10 +81,8 @@ function parseNftRuleForPacket(statements: readonly Statement[], context: MatchC
     if (match) tests.push(packetMatchesNftExpression(match, context))
     else if (typeof vmap?.data === 'object')
       for (const [right, verdict] of vmap.data.set) {
-        const matches = allMatch([
-          ...tests,
-          packetMatchesNftExpression({ op: '==', left: vmap.key, right }, context),
-        ])
+        const matchesKey = packetMatchesNftExpression({ op: '==', left: vmap.key, right }, context)
+        const matches = allMatch([...tests, matchesKey])
         if (!('continue' in verdict))
           rules.push({ matches, action: parseNftStatementAction(verdict) ?? 'unknown' })
       }

@@ -30,11 +30,13 @@ export interface Rule {
 export type ChainReader = (name: string) => readonly Rule[] | undefined
 
 export function allMatch(matches: readonly Match[]): Match {
-  return matches.includes(false) ? false : matches.includes(undefined) ? undefined : true
+  if (matches.includes(false)) return false
+  return matches.includes(undefined) ? undefined : true
 }
 
 export function anyMatches(matches: readonly Match[]): Match {
-  return matches.includes(true) ? true : matches.includes(undefined) ? undefined : false
+  if (matches.includes(true)) return true
+  return matches.includes(undefined) ? undefined : false
 }
 
 export function negateIf(isNegated: boolean, match: Match): Match {

@@ -7,7 +7,6 @@ import { inspectListedImagesViaApi } from './shortcuts.ts'
 
 const MISSING_IMAGE = new RegExp(`${getMessagePattern('noImage').source}: (\\S+)`)
 
-/** Whether a host has all images that a UCP or DTR installer lists. */
 export const releaseImagesFact: Fact<{ readonly complete: boolean; readonly missing: readonly string[] }> = {
   name: 'images.listed',
   subject: (args, host) => `the images of ${requireStringArg(args, 'image')} on ${host}`,

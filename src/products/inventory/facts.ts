@@ -1,3 +1,4 @@
+import { scriptCommand } from '../../os/scriptCall.ts'
 import { getProperty, stringOrEmpty } from '../../os/text.ts'
 import {
   factQuery,
@@ -18,7 +19,7 @@ import {
   registryMemberQuery,
 } from '../registry/facts.ts'
 import { runningQuery } from '../registry/running.ts'
-import { type Inventory, parseInventory, type Unlisted, parseSample } from './inventory.ts'
+import { type Inventory, parseInventory, type Unlisted, parseSampleOfImagePulls } from './inventory.ts'
 import { inventoryScript } from './script.ts'
 
 /** A host that runs the registry, with the address and login by which it reaches its own replica. */
@@ -39,10 +40,8 @@ export function accessDtrReplica(
 export function accessRegistryMember(spec: RegistrySpec, host: HostName, facts: Facts): RegistryAccess {
   const { scheme = getUrlScheme(spec), port = spec.port } =
     lookUpAnswer(runningQuery(spec, host), facts) ?? {}
-  return {
-    host,
-    args: { catalog: 'v2', url: `${scheme}://127.0.0.1:${port}`, ...buildTestLoginQueryArgs(spec) },
-  }
+  const url = `${scheme}://127.0.0.1:${port}`
+  return { host, args: { catalog: 'v2', url, ...buildTestLoginQueryArgs(spec) } }
 }
 
 /** Lists the hosts at which the registry can be asked, without those known to be down. A mirror has no images of its own. */
@@ -54,11 +53,9 @@ export function listRegistryAccesses(topology: Topology, facts: Facts): readonly
       .filter(replica => areHostsUnread || lookUpAnswer(dtrPingQuery(replica), facts)?.healthy === true)
       .map(replica => accessDtrReplica(dtrTopology, replica))
   if (!registry || registry.mirrorOf) return []
-  return registry.hosts
-    .filter(
-      host => areHostsUnread || lookUpAnswer(registryMemberQuery(registry, host), facts)?.serves === true,
-    )
-    .map(host => accessRegistryMember(registry, host, facts))
+  const mayServe = (host: HostName): boolean =>
+    areHostsUnread || lookUpAnswer(registryMemberQuery(registry, host), facts)?.serves === true
+  return registry.hosts.filter(mayServe).map(host => accessRegistryMember(registry, host, facts))
 }
 
 /**
@@ -70,16 +67,17 @@ export function findStorageArgs({ backup, registry, dtr, storage }: Topology) {
   return backup?.restic && registry && !dtr && folder ? { folder, uid: String(registry.uid) } : undefined
 }
 
-/** @param file takes the output */
-export function buildInventoryCommand(args: Json | undefined, extent: string, file?: string): Command {
-  const read = (name: string): string => stringOrEmpty(getProperty(args, name))
-  const scope = read('repository') ? ['repository', read('repository')] : [extent, read('after')]
-  const scriptArgs = [...['catalog', 'url', 'name', 'realm', 'service'].map(read), ...scope]
-  const more = read('folder') ? [file ?? '', read('folder'), read('uid')] : [file ?? []].flat()
-  return {
-    argv: ['sh', '-c', inventoryScript, 'runbook-inventory', ...scriptArgs, ...more],
-    stdin: buildCurlLoginFromArgs(args),
-  }
+export function buildInventoryCommand(args: Json | undefined, extent: string, outputFile?: string): Command {
+  const getArg = (name: string): string => stringOrEmpty(getProperty(args, name))
+  const registryAccess = ['catalog', 'url', 'name', 'realm', 'service'].map(getArg)
+  const [onlyRepository, previousPageEnd] = [getArg('repository'), getArg('after')]
+  const tagsToList = onlyRepository ? ['repository', onlyRepository] : [extent, previousPageEnd]
+  const layerStorage = getArg('folder') ? [getArg('folder'), getArg('uid')] : []
+  const hasOptionalArgs = outputFile !== undefined || layerStorage.length > 0
+  const optionalArgs = hasOptionalArgs ? [outputFile ?? '', ...layerStorage] : []
+  const scriptArgs = [...registryAccess, ...tagsToList, ...optionalArgs]
+  const command = scriptCommand(inventoryScript, 'runbook-inventory', scriptArgs)
+  return { ...command, stdin: buildCurlLoginFromArgs(args) }
 }
 
 const sampleFact: Fact<Inventory | Unlisted> = {
@@ -89,7 +87,7 @@ const sampleFact: Fact<Inventory | Unlisted> = {
   scope: 'cluster',
   volatile: true,
   probe: args => buildInventoryCommand(args, 'sample'),
-  parse: ({ code, stdout }) => (code === 0 ? parseSample(stdout) : undefined),
+  parse: ({ code, stdout }) => (code === 0 ? parseSampleOfImagePulls(stdout) : undefined),
 }
 
 const pageFact: Fact<Inventory | Unlisted> = {

@@ -47,13 +47,15 @@ export function parseInventory(text: string): Inventory | Unlisted | undefined {
 }
 
 /** Parses a sample, whose requests have short timeouts. A sample with unchecked tags and no broken one gives no verdict. */
-export function parseSample(text: string): Inventory | Unlisted | undefined {
+export function parseSampleOfImagePulls(text: string): Inventory | Unlisted | undefined {
   const inventory = parseInventory(text)
-  if (!inventory?.tags || listBrokenTags(inventory).length > 0) return inventory
-  const unchecked = listUncheckedTags(inventory)
-  if (unchecked.length === 0) return inventory
-  const share = formatTagShare(unchecked.length, inventory.tags.length)
-  return { unlisted: `the registry did not answer in time for ${share}`, isDenied: false }
+  if (!inventory?.tags) return inventory
+  const timedOutCount = listUncheckedTags(inventory).length
+  const provesDamage = listBrokenTags(inventory).length > 0
+  const isConclusive = provesDamage || timedOutCount === 0
+  if (isConclusive) return inventory
+  const whyInconclusive = `the registry did not answer in time for ${formatTagShare(timedOutCount, inventory.tags.length)}`
+  return { unlisted: whyInconclusive, isDenied: false }
 }
 
 /** HTTP statuses of a registry that is slow, busy or away, or whose token has expired. '000' is curl's for no answer. */

@@ -7,7 +7,6 @@ import { replicaHosts } from '../storage/target.ts'
 
 export const LOSS_NOTE_FORMAT = 'runbook.loss/1'
 
-/** A loss of the users' images. */
 export type ImageLoss = {
   /** The time at which runbook first saw the loss, in RFC 3339 format. */
   readonly since: string
@@ -56,7 +55,7 @@ export const lossNoteFact: Fact<LossNote> = {
 }
 
 export function listLossNoteQueries(topology: Topology) {
-  const hasOnlyCachedImages = topology.registry?.mirrorOf && !topology.dtr
-  const hosts = hasOnlyCachedImages ? [] : replicaHosts(topology)
-  return hosts.map(host => factQuery(lossNoteFact, host, { name: topology.name }))
+  const isMirrorWithNoImagesToLose = topology.registry?.mirrorOf && !topology.dtr
+  const registryHosts = isMirrorWithNoImagesToLose ? [] : replicaHosts(topology)
+  return registryHosts.map(host => factQuery(lossNoteFact, host, { name: topology.name }))
 }

@@ -9,7 +9,7 @@ import { formatTagShare, listBrokenTags, nameSomeTags } from './inventory.ts'
 
 export const SAMPLE_ITEM = 'own images'
 
-function describeBrokenSample(topology: Topology, facts: Facts): string | undefined {
+function describeFailedSamplePulls(topology: Topology, facts: Facts): string | undefined {
   const { tags = [] } = getSample(topology, facts) ?? {}
   const broken = listBrokenTags({ tags })
   if (broken.length === 0) return undefined
@@ -25,7 +25,7 @@ export function checkSample(topology: Topology, facts: Facts): readonly Finding[
   const reason = getSample(topology, facts)?.unlisted
   if (reason !== undefined)
     return [createFinding('RB1124', [], `your own images were not checked: ${reason}`)]
-  const message = describeBrokenSample(topology, facts)
+  const message = describeFailedSamplePulls(topology, facts)
   if (message === undefined) return []
   const help =
     'see whether the storage is mounted and has its files; else push these tags again, or delete them'
@@ -34,14 +34,11 @@ export function checkSample(topology: Topology, facts: Facts): readonly Finding[
 
 export function buildSampleRows(topology: Topology, facts: Facts): readonly StatusRow[] {
   const [query] = listSampleQueries(topology, facts)
-  const tags = getSample(topology, facts)?.tags
-  if (!query || !tags) return []
-  const intact =
-    tags.length === 0
-      ? 'none found'
-      : `${formatTagShare(tags.length, tags.length)} that were tried can be pulled`
+  const triedCount = getSample(topology, facts)?.tags?.length
+  if (!query || triedCount === undefined) return []
+  const allOfThem = formatTagShare(triedCount, triedCount)
+  const detailIfNoneBroken = triedCount === 0 ? 'none found' : `${allOfThem} that were tried can be pulled`
   const state = explainBrokenImages(topology, facts) === undefined ? 'ok' : 'degraded'
-  return [
-    { item: SAMPLE_ITEM, host: query.host, state, detail: describeBrokenSample(topology, facts) ?? intact },
-  ]
+  const detail = describeFailedSamplePulls(topology, facts) ?? detailIfNoneBroken
+  return [{ item: SAMPLE_ITEM, host: query.host, state, detail }]
 }

@@ -6,7 +6,7 @@ import { isProgramMissing } from '../../os/text.ts'
 import { groupByKey } from '../../plan/collections.ts'
 import type { Exit } from '../../plan/exit.ts'
 import { type Fact, factQuery } from '../../plan/fact.ts'
-import type { HostName, Json, Op } from '../../plan/step.ts'
+import type { HostName, Json, Op, Value } from '../../plan/step.ts'
 import { filterParameter } from '../docker/engineApi.ts'
 import { countUnplacedTasks, listFittingNodes, type PlacementNode } from '../stacks/compose/placement.ts'
 import { compareValues } from '../stacks/compose/service.ts'
@@ -29,6 +29,7 @@ api http://localhost/services 'http://localhost/tasks?${filterParameter({ 'desir
 const TEMPORARY = 'NODE.hostname'
 
 const keepOff = (node: HostName): string => `${TEMPORARY}!=${node}`
+const keepOn = (node: HostName): string => `${TEMPORARY}==${node}`
 
 const listConstraints = ({ TaskTemplate }: ServiceSpec) => TaskTemplate.Placement?.Constraints ?? []
 
@@ -83,7 +84,7 @@ const FIND_NOTE = 'home=$HOME/.runbook; [ ! -O /var/lib/runbook ] || home=/var/l
 export const BROKEN_MARK = 'broken:'
 export const BROKEN_WARNING = 'lacks tasks already, so it is neither moved nor awaited'
 
-const NOTE_SCRIPT = `${FIND_NOTE}
+const SAVE_BROKEN_SERVICES_SCRIPT = `${FIND_NOTE}
 mkdir -p "$home" && cat >"$note" && sed 's/^${BROKEN_MARK}\\(.*\\)/warning[RB1253] service \\1 ${BROKEN_WARNING}/' "$note"`
 
 export const nodeTasksFact: Fact<{ readonly lines: string }> = {
@@ -104,23 +105,25 @@ docker ps --filter label=com.docker.swarm.task.id --format '{{.Label "com.docker
 }
 
 /** For some seconds after a reboot, the managers still list the node's old tasks as running. So the node is asked too. */
-function probeSwarm(args: Json | undefined) {
-  const { node } = (args ?? {}) as Partial<OutageArgs>
-  const NODE_TASKS = node === undefined ? '' : { fact: factQuery(nodeTasksFact, node), pick: 'lines' }
-  return { ...scriptCommand(SWARM_SCRIPT, 'runbook-swarm-services', []), env: { NODE_TASKS } }
+function buildListServicesAndTasksCommand(args: Json | undefined) {
+  const { node: restartingNode } = (args ?? {}) as Partial<OutageArgs>
+  const tasksAsNodeSeesThem =
+    restartingNode === undefined ? '' : { fact: factQuery(nodeTasksFact, restartingNode), pick: 'lines' }
+  const askManagerCommand = scriptCommand(SWARM_SCRIPT, 'runbook-swarm-services', [])
+  return { ...askManagerCommand, env: { NODE_TASKS: tasksAsNodeSeesThem } }
 }
 
 /** Judges every service but the jobs. */
-function readSwarm(exit: Exit, { node, stacks = [], broken = [] }: Partial<OutageArgs> = {}) {
+function parseServiceStates(exit: Exit, { node, stacks = [], broken = [] }: Partial<OutageArgs> = {}) {
   const answers = parseApiLines(exit, 3)
   if (!answers) return answers
   const [servicesLine = '', , , ...containerLines] = exit.stdout.split('\n')
   const containerWords = new Set(containerLines.flatMap(line => line.split(' ')))
   const nodes = listLiveNodes(answers[2]) ?? []
   const activeNodes = nodes.filter(({ availability }) => availability === 'active')
-  const ownNode = nodes.find(({ hostname }) => hostname === node)
+  const stoppingNode = nodes.find(({ hostname }) => hostname === node)
   // A node that the playbook's own steps have drained or paused takes no task until a later step opens it.
-  const isNodeClosed = ownNode !== undefined && !activeNodes.includes(ownNode)
+  const isNodeClosed = stoppingNode !== undefined && !activeNodes.includes(stoppingNode)
   const getHost = ({ NodeID }: Task): string => nodes.find(({ id }) => id === NodeID)?.hostname ?? ''
   const isRunning = (task: Task): boolean =>
     task.Status.State === 'running' && (getHost(task) !== node || containerWords.has(task.ID))
@@ -131,32 +134,32 @@ function readSwarm(exit: Exit, { node, stacks = [], broken = [] }: Partial<Outag
     const tasks = (tasksByService.get(live.ID) ?? []).filter(
       ({ DesiredState }) => DesiredState !== 'shutdown',
     )
-    const isOwn = stacks.includes(workload.stack)
-    const isRefilled = isAlwaysRestarted(spec) || (isOwn && !mayFinish(spec))
+    const isInPlaybook = stacks.includes(workload.stack)
+    const isRefilled = isAlwaysRestarted(spec) || (isInPlaybook && !mayFinish(spec))
     const slotCount = spec.Mode.Replicated?.Replicas ?? listFittingNodes(spec, activeNodes).length
     const wanted = isRefilled ? slotCount : tasks.length
     const running = tasks.filter(isRunning).length
     const isUnplaced = tasks.some(({ Status }) => Status.State === 'pending' && Status.Err)
     const isExpected = !broken.includes(spec.Name) && !(isNodeClosed && isUnplaced)
     return {
-      ...{ live, workload, wanted, running, isOwn, isUnplaced, isExpected },
+      ...{ live, workload, wanted, running, isInPlaybook, isUnplaced, isExpected },
       hosts: [...new Set(tasks.map(getHost))].filter(Boolean).sort(),
       hasContainerOnNode: containerWords.has(spec.Name),
       isPaused: UpdateStatus?.State?.endsWith('paused') === true,
-      isGivenUp: !isAlwaysRestarted(spec) && tasks.length < wanted,
-      isAwaited: isExpected && !containerWords.has(BROKEN_MARK + spec.Name),
+      hasAbandonedSlots: !isAlwaysRestarted(spec) && tasks.length < wanted,
+      wasHealthy: isExpected && !containerWords.has(BROKEN_MARK + spec.Name),
       temporary: listTemporaryConstraints(spec),
     }
   }
   const services = (parseExactly(servicesLine) as StoredService[]).filter(({ Spec }) => !isJob(Spec))
   return {
     activeNodes,
-    isNodeUp: ownNode !== undefined,
+    isNodeUp: stoppingNode !== undefined,
     services: services.sort((a, b) => compareValues(a.Spec.Name, b.Spec.Name)).map(judge),
   }
 }
 
-type Swarm = NonNullable<ReturnType<typeof readSwarm>>
+type Swarm = NonNullable<ReturnType<typeof parseServiceStates>>
 type JudgedService = Swarm['services'][number]
 
 export const workloadsFact: Fact<readonly (Workload & { hosts: string[]; problem: string })[]> = {
@@ -166,9 +169,9 @@ export const workloadsFact: Fact<readonly (Workload & { hosts: string[]; problem
   scope: 'cluster',
   volatile: true,
   flickers: true,
-  probe: probeSwarm,
+  probe: buildListServicesAndTasksCommand,
   parse(exit) {
-    const swarm = readSwarm(exit)
+    const swarm = parseServiceStates(exit)
     const describe = ({ workload, hosts, running, wanted, isPaused }: JudgedService) => {
       const lack = running < wanted ? `runs ${running} of ${wanted} tasks` : ''
       return { ...workload, hosts, problem: isPaused ? 'has a paused update' : lack }
@@ -177,7 +180,7 @@ export const workloadsFact: Fact<readonly (Workload & { hosts: string[]; problem
   },
 }
 
-const isShort = ({ isAwaited, running, wanted }: JudgedService): boolean => isAwaited && running < wanted
+const lacksTasks = ({ wasHealthy, running, wanted }: JudgedService): boolean => wasHealthy && running < wanted
 
 const isMoving = ({ temporary, workload }: JudgedService): boolean =>
   temporary.length > 0 && !workload.hasVolume
@@ -186,8 +189,8 @@ const isStuck = (service: JudgedService): boolean =>
   isMoving(service) && (service.isPaused || service.isUnplaced)
 
 /** A service that waits for the node with its volume keeps its constraints. */
-const canBeFreed = ({ isOwn, temporary, workload, isUnplaced }: JudgedService): boolean =>
-  isOwn && temporary.length > 0 && !(workload.hasVolume && isUnplaced)
+const canDropConstraints = ({ isInPlaybook, temporary, workload, isUnplaced }: JudgedService): boolean =>
+  isInPlaybook && temporary.length > 0 && !(workload.hasVolume && isUnplaced)
 
 export const outageFact: Fact<{
   readonly [List in 'short' | 'starting' | 'leaving' | 'constrained']: readonly string[]
@@ -198,9 +201,9 @@ export const outageFact: Fact<{
     'The services while args {node} goes down and returns, read on a manager, args {stacks, broken}: null on a host that is no manager, or lists of names {short, starting, leaving, constrained}. short: tasks are missing, or the node is. starting: the same, but the swarm is still at it. leaving: tasks are moving off the node. constrained: temporary constraints are left.',
   scope: 'cluster',
   flickers: true,
-  probe: probeSwarm,
+  probe: buildListServicesAndTasksCommand,
   parse(exit, args) {
-    const swarm = readSwarm(exit, args as OutageArgs)
+    const swarm = parseServiceStates(exit, args as OutageArgs)
     if (!swarm) return swarm
     const { node } = args as OutageArgs
     const listNames = (isListed: (service: JudgedService) => boolean) =>
@@ -210,10 +213,10 @@ export const outageFact: Fact<{
       isMoving(one) && one.temporary.includes(keepOff(node)) && !isStuck(one)
     const missingNode = swarm.isNodeUp ? [] : [`node ${node}`]
     return {
-      short: [...missingNode, ...listNames(isShort)],
-      starting: [...missingNode, ...listNames(one => isShort(one) && !one.isGivenUp)],
-      leaving: listNames(one => isLeaving(one) && (one.hasContainerOnNode || isShort(one))),
-      constrained: listNames(canBeFreed),
+      short: [...missingNode, ...listNames(lacksTasks)],
+      starting: [...missingNode, ...listNames(one => lacksTasks(one) && !one.hasAbandonedSlots)],
+      leaving: listNames(one => isLeaving(one) && (one.hasContainerOnNode || lacksTasks(one))),
+      constrained: listNames(canDropConstraints),
     }
   },
   reason(answer) {
@@ -223,47 +226,45 @@ export const outageFact: Fact<{
 }
 
 /** Returns the constraints that move a service off the node, or hold it on the nodes with its volumes. */
-function chooseConstraints(
-  { workload, hosts, isAwaited }: JudgedService,
+function chooseConstraintsForNodeOutage(
+  { workload, hosts: taskHosts, wasHealthy }: JudgedService,
   { activeNodes }: Swarm,
-  node: HostName,
+  stoppingNode: HostName,
 ): readonly string[] {
-  const otherNodes = activeNodes.filter(({ hostname }) => hostname !== node)
-  if (isAwaited && canMove(workload, otherNodes)) return [keepOff(node)]
+  const otherNodes = activeNodes.filter(({ hostname }) => hostname !== stoppingNode)
+  if (wasHealthy && canMove(workload, otherNodes)) return [keepOff(stoppingNode)]
   const { placement: spec, hasVolume } = workload
-  if (!hasVolume || spec.Mode.Global || findPin(spec) || namesNode(spec)) return []
-  if (hosts.length === 1) return [`${TEMPORARY}==${node}`]
-  return otherNodes
-    .filter(({ hostname }) => !hosts.includes(hostname))
-    .map(({ hostname }) => keepOff(hostname))
+  const isAlreadyTiedToNodes = spec.Mode.Global || findPin(spec) || namesNode(spec)
+  if (!hasVolume || isAlreadyTiedToNodes) return []
+  const isDataOnlyOnStoppingNode = taskHosts.length === 1
+  if (isDataOnlyOnStoppingNode) return [keepOn(stoppingNode)]
+  const nodesWithoutData = otherNodes.filter(({ hostname }) => !taskHosts.includes(hostname))
+  return nodesWithoutData.map(({ hostname }) => keepOff(hostname))
 }
 
 const requestConstraints = ({ live }: JudgedService, constraints: readonly string[]): string =>
   requestSpec(live, withTemporaryConstraints(live.Spec, constraints))
 
 /** The requests for one service of the playbook's stacks. */
-const CHANGES = {
+const REQUESTS_BY_CHANGE = {
   /** Any update would set a paused one going. */
   vacate(service: JudgedService, swarm: Swarm, node: HostName) {
-    const constraints =
-      service.hosts.includes(node) && !service.isPaused ? chooseConstraints(service, swarm, node) : []
+    if (!service.hosts.includes(node) || service.isPaused) return []
+    const constraints = chooseConstraintsForNodeOutage(service, swarm, node)
     return constraints.length === 0 ? [] : [requestConstraints(service, constraints)]
   },
-  unstick: (service: JudgedService) =>
-    isStuck(service)
-      ? [
-          requestConstraints(service, []),
-          `say No other node has started ${service.workload.name}, so its tasks go down with this one`,
-        ]
-      : [],
+  unstick(service: JudgedService) {
+    const warning = `say No other node has started ${service.workload.name}, so its tasks go down with this one`
+    return isStuck(service) ? [requestConstraints(service, []), warning] : []
+  },
   revive: (service: JudgedService) =>
-    service.isAwaited && service.isGivenUp ? [requestSpec(service.live, service.live.Spec)] : [],
-  free: (service: JudgedService) => (canBeFreed(service) ? [requestConstraints(service, [])] : []),
+    service.wasHealthy && service.hasAbandonedSlots ? [requestSpec(service.live, service.live.Spec)] : [],
+  free: (service: JudgedService) => (canDropConstraints(service) ? [requestConstraints(service, [])] : []),
 }
 
-export type OutageChange = keyof typeof CHANGES
+export type OutageChange = keyof typeof REQUESTS_BY_CHANGE
 
-const listNoteLines = ({ services }: Swarm): readonly string[] =>
+const listBrokenServiceLines = ({ services }: Swarm): readonly string[] =>
   services
     .filter(({ isExpected, running, wanted }) => isExpected && running < wanted)
     .map(({ workload }) => BROKEN_MARK + workload.name)
@@ -273,29 +274,35 @@ export const outageRequestsFact: Fact<{ readonly lines: string }> = {
   about: 'Like `stack.requests`, with the args of `swarm.outage` and {change}.',
   scope: 'cluster',
   volatile: true,
-  probe: probeSwarm,
+  probe: buildListServicesAndTasksCommand,
   parse(exit, args) {
     const { change, node } = args as OutageArgs & { readonly change: OutageChange | 'note' }
-    const swarm = readSwarm(exit, args as OutageArgs)
-    if (change === 'note') return swarm && toLines(listNoteLines(swarm))
-    const ownServices = swarm?.services.filter(({ isOwn }) => isOwn) ?? []
-    return swarm && toLines(ownServices.flatMap(service => CHANGES[change](service, swarm, node)))
+    const swarm = parseServiceStates(exit, args as OutageArgs)
+    if (!swarm) return swarm
+    if (change === 'note') return toLines(listBrokenServiceLines(swarm))
+    const playbookServices = swarm.services.filter(({ isInPlaybook }) => isInPlaybook)
+    return toLines(playbookServices.flatMap(service => REQUESTS_BY_CHANGE[change](service, swarm, node)))
   },
 }
 
+function queryLinesAtRunTime(change: OutageChange | 'note', manager: HostName, args: OutageArgs): Value {
+  return { fact: factQuery(outageRequestsFact, manager, { ...args, change }), pick: 'lines' }
+}
+
 export function buildOutageOp(change: OutageChange, manager: HostName, args: OutageArgs): Op {
-  const stdin = { fact: factQuery(outageRequestsFact, manager, { ...args, change }), pick: 'lines' }
-  const [script, name] = change === 'revive' ? [reviveScript, 'revive'] : [sendScript, 'pin']
-  return { ...stackScriptOp(script, name, [], { stdin }), on: manager, outdatedCode: OUTDATED_CODE }
+  const serviceUpdates = queryLinesAtRunTime(change, manager, args)
+  const restartFailedTasksOp = stackScriptOp(reviveScript, 'revive', [], { stdin: serviceUpdates })
+  const updateConstraintsOp = stackScriptOp(sendScript, 'pin', [], { stdin: serviceUpdates })
+  const retryOnVersionConflict = { outdatedCode: OUTDATED_CODE }
+  const op = change === 'revive' ? restartFailedTasksOp : updateConstraintsOp
+  return { ...op, on: manager, ...retryOnVersionConflict }
 }
 
 /** Builds the op that notes on the node which services are broken by now, for example by an earlier step. */
 export function buildNoteOp(manager: HostName, args: OutageArgs): Op {
-  const stdin = { fact: factQuery(outageRequestsFact, manager, { ...args, change: 'note' }), pick: 'lines' }
-  return {
-    exec: { ...scriptCommand(NOTE_SCRIPT, 'runbook-swarm-note-broken', []), stdin },
-    timeoutSeconds: 60,
-  }
+  const servicesBrokenBeforeOutage = queryLinesAtRunTime('note', manager, args)
+  const saveListOnNode = scriptCommand(SAVE_BROKEN_SERVICES_SCRIPT, 'runbook-swarm-note-broken', [])
+  return { exec: { ...saveListOnNode, stdin: servicesBrokenBeforeOutage }, timeoutSeconds: 60 }
 }
 
 export function isOutageOp(op: Op): boolean {

@@ -1,4 +1,4 @@
-import { requireStringArg } from '../../os/text.ts'
+import { createScriptProbe } from '../../os/scriptCall.ts'
 import { factQuery, type Fact, type TypedQuery } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 
@@ -21,9 +21,7 @@ export const accountFact: Fact<Account> = {
     'The user with the number args {uid}, as which the registry runs: null if there is none, or {name, hasShell}. Used only for findings.',
   scope: 'host',
   volatile: true,
-  probe: args => ({
-    argv: ['sh', '-c', 'exec getent passwd "$1"', 'runbook-registry-user', requireStringArg(args, 'uid')],
-  }),
+  probe: createScriptProbe('exec getent passwd "$1"', 'runbook-registry-user', ['uid']),
   parse({ code, stdout }) {
     // getent exits with 2 if no such user exists.
     if (code === 2) return null

@@ -1,17 +1,19 @@
 import { embedScript } from '../../embed/script.ts'
 import type { StatusRow } from '../../compile/product.ts'
+import { scriptCommand } from '../../os/scriptCall.ts'
 import { noMasking, parseKeyValueLines, getProperty, requireStringArg } from '../../os/text.ts'
 import { lookUpAnswer, factQuery, type Fact, type Facts, type TypedQuery } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
 import { isWildcardBind } from '../balancer/bindAddress.ts'
 import { balancerQuery } from '../balancer/facts.ts'
-import { formatEndpoint } from '../balancer/pools.ts'
+import { formatEndpoint, findManagedBalancer } from '../balancer/pools.ts'
 import {
   registryMemberQuery,
-  buildCurlLoginFromArgs,
   getUrlScheme,
   buildTestLoginQueryArgs,
+  buildCurlLoginFromArgs,
+  listArgsAndTokenServer,
 } from './facts.ts'
 import { digestOf, testImage } from './image.ts'
 import { runningQuery } from './running.ts'
@@ -34,16 +36,11 @@ export const clientFact: Fact<ClientResult> = {
     "What a client gets at args {url}, asked by `status` alone: {pull, push}, each 'ok' or why it fails. It pulls the test image and pushes a layer of 14 bytes, always the same, to runbook/check. With {anonymous}, it only asks whether the registry answers.",
   scope: 'cluster',
   volatile: true,
-  probe: args => ({
-    argv: [
-      ...['sh', '-c', clientScript, 'runbook-registry-client'],
-      ...['url', 'name', 'manifest', 'config', 'push'].map(name => requireStringArg(args, name)),
-      ...(getProperty(args, 'realm') === undefined
-        ? []
-        : [requireStringArg(args, 'realm'), requireStringArg(args, 'service')]),
-    ],
-    stdin: buildCurlLoginFromArgs(args),
-  }),
+  probe(args) {
+    const scriptArgs = listArgsAndTokenServer(args, ['url', 'name', 'manifest', 'config', 'push'])
+    const command = scriptCommand(clientScript, 'runbook-registry-client', scriptArgs)
+    return { ...command, stdin: buildCurlLoginFromArgs(args) }
+  },
   parse({ code, stdout }, args, masked = noMasking) {
     const fields = parseKeyValueLines(masked(stdout))
     const [pull, push] = [fields.get('pull'), fields.get('push')]
@@ -99,19 +96,16 @@ function listClientUrls(
   facts: Facts,
   from: HostName,
 ): readonly string[] {
-  const { scheme, port } = lookUpAnswer(runningQuery(spec, from), facts) ?? {
-    scheme: getUrlScheme(spec),
-    port: spec.port,
-  }
+  const running = lookUpAnswer(runningQuery(spec, from), facts)
+  const { scheme, port } = running ?? { scheme: getUrlScheme(spec), port: spec.port }
   const frontend = loadBalancer?.registry
   if (!frontend) return [`${scheme}://${formatEndpoint('127.0.0.1', port)}`]
   if (loadBalancer.kind === 'external') return [spec.externalUrl]
   const balancerAddresses = isWildcardBind(frontend.bind)
     ? loadBalancer.hosts.map(host => hosts[host]?.address ?? host)
     : [frontend.bind]
-  return (loadBalancer.address ? [loadBalancer.address.ip] : balancerAddresses).map(
-    address => `${scheme}://${formatEndpoint(address, frontend.port)}`,
-  )
+  const addresses = loadBalancer.address ? [loadBalancer.address.ip] : balancerAddresses
+  return addresses.map(address => `${scheme}://${formatEndpoint(address, frontend.port)}`)
 }
 
 export function listPushPullTestQueries(
@@ -121,7 +115,7 @@ export function listPushPullTestQueries(
   const { registry: spec } = topology
   if (!spec) return []
   const host = chooseClientHost(spec, facts)
-  if (host === undefined) return listAnonymousQueries(topology, spec, facts)
+  if (host === undefined) return listRegistryPingsWithoutLogin(topology, spec, facts)
   const { digest, configDigest } = testImage(topology.name, host)
   return listClientUrls(topology, spec, facts, host).map(url =>
     factQuery(clientFact, host, {
@@ -137,17 +131,20 @@ export function listPushPullTestQueries(
 }
 
 /** Members that do not answer by SSH may still serve. A balancer's host or a wiped member can tell, and gets no password for that. */
-function listAnonymousQueries(topology: Topology, spec: RegistrySpec, facts: Facts) {
-  const { loadBalancer: balancers } = topology
-  if (!balancers?.registry || balancers.kind === 'external') return []
-  if (spec.hosts.every(host => lookUpAnswer(registryMemberQuery(spec, host), facts) === null)) return []
-  const from =
-    balancers.hosts.find(host => lookUpAnswer(balancerQuery(balancers.kind, host), facts)) ??
-    spec.hosts.find(host => lookUpAnswer(registryMemberQuery(spec, host), facts) === null) ??
-    balancers.hosts.find(host => lookUpAnswer(balancerQuery(balancers.kind, host), facts) === null)
-  if (from === undefined) return []
-  const args = { name: new URL(spec.externalUrl).host, manifest: '', config: '', push: 'no', anonymous: true }
-  return listClientUrls(topology, spec, facts, from).map(url => factQuery(clientFact, from, { url, ...args }))
+function listRegistryPingsWithoutLogin(topology: Topology, spec: RegistrySpec, facts: Facts) {
+  const balancers = findManagedBalancer(topology)
+  if (!balancers?.registry) return []
+  const isUninstalled = (host: HostName) => lookUpAnswer(registryMemberQuery(spec, host), facts) === null
+  if (spec.hosts.every(isUninstalled)) return []
+  const balancerStateOf = (host: HostName) => lookUpAnswer(balancerQuery(balancers.kind, host), facts)
+  const runningBalancer = balancers.hosts.find(balancerStateOf)
+  const stoppedBalancer = balancers.hosts.find(host => balancerStateOf(host) === null)
+  const reachableHost = runningBalancer ?? spec.hosts.find(isUninstalled) ?? stoppedBalancer
+  if (reachableHost === undefined) return []
+  const withoutPullOrPush = { manifest: '', config: '', push: 'no' }
+  const args = { name: new URL(spec.externalUrl).host, ...withoutPullOrPush, anonymous: true }
+  const urls = listClientUrls(topology, spec, facts, reachableHost)
+  return urls.map(url => factQuery(clientFact, reachableHost, { url, ...args }))
 }
 
 export function buildPushPullStatusRows(topology: Topology, facts: Facts): readonly StatusRow[] {

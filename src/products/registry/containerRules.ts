@@ -41,6 +41,6 @@ export function reportHostsWithoutEngine(topology: Topology, facts: Facts): read
     const message = `${query.host} has no Docker Engine to run the registry's image`
     const help =
       "install Docker Engine there, or add 'docker' with a package source to the playbook; or delete 'registry.image' to install the registry as a package"
-    return [{ ...createFinding('RB1053', ['registry', 'image'], message, help), host: query.host }]
+    return [createFinding('RB1053', ['registry', 'image'], message, help, query.host)]
   })
 }

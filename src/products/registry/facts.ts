@@ -1,3 +1,4 @@
+import { createScriptProbe, parseComparisonScriptOutput, scriptCommand } from '../../os/scriptCall.ts'
 import { parseKeyValueLines, getProperty, objectOrEmpty, requireStringArg } from '../../os/text.ts'
 import { factQuery, type Fact, type TypedQuery } from '../../plan/fact.ts'
 import type { Check, HostName, Json, Value } from '../../plan/step.ts'
@@ -27,10 +28,7 @@ export const memberFact: Fact<Member> = {
   about:
     'The registry on a host, args {port, scheme, version}: null if it is not installed, or {version, asWanted, loaded, readOnly, code, serves}. loaded: it has read its files as they are now. code: what /v2/ answers, 0 if nothing. serves: that is 200 or 401.',
   scope: 'cluster',
-  probe(args) {
-    const [port, scheme] = [requireStringArg(args, 'port'), requireStringArg(args, 'scheme')]
-    return { argv: ['sh', '-c', memberScript, 'runbook-registry-member', port, scheme] }
-  },
+  probe: createScriptProbe(memberScript, 'runbook-registry-member', ['port', 'scheme']),
   parse(exit, args) {
     if (exit.code === 3) return null
     const state = parseKeyValueLines(exit.stdout)
@@ -59,9 +57,7 @@ export const pulledImageFact: Fact<{ readonly version: string; readonly asWanted
   about:
     'The image that a registry runs from, args {image, version}: null if it is not on the host or has not been looked into, else {version, asWanted}.',
   scope: 'host',
-  probe: args => ({
-    argv: ['sh', '-c', pulledScript, 'runbook-registry-pulled', requireStringArg(args, 'image')],
-  }),
+  probe: createScriptProbe(pulledScript, 'runbook-registry-pulled', ['image']),
   parse({ code, stdout }, args) {
     if (code === 3) return null
     const version = parseVersion(stdout)
@@ -80,21 +76,13 @@ export const usersFact: Fact<'same' | 'other'> = {
   about:
     "Whether exactly the users of args {users: {name: password}} may log in, with these passwords: 'same' or 'other'; null if there is no list of users.",
   scope: 'host',
-  probe: args => ({
-    argv: ['sh', '-c', usersScript, 'runbook-registry-users', registryPaths.users, ...listUserNames(args)],
-    stdin: passwordLines(
-      objectOrEmpty(getProperty(args, 'users')) as unknown as NonNullable<RegistrySpec['users']>,
-    ),
-  }),
-  parse({ code, stdout }) {
-    const output = stdout.trim()
-    if (code !== 0) return undefined
-    return output === 'none' ? null : output === 'same' || output === 'other' ? output : undefined
+  probe(args) {
+    const users = objectOrEmpty(getProperty(args, 'users')) as unknown as NonNullable<RegistrySpec['users']>
+    const scriptArgs = [registryPaths.users, ...Object.keys(users)]
+    const command = scriptCommand(usersScript, 'runbook-registry-users', scriptArgs)
+    return { ...command, stdin: passwordLines(users) }
   },
-}
-
-function listUserNames(args: Json | undefined): readonly string[] {
-  return Object.keys(objectOrEmpty(getProperty(args, 'users')))
+  parse: parseComparisonScriptOutput,
 }
 
 /** Returns the registry users' passwords one per line, in the same order as the user names. */
@@ -108,21 +96,23 @@ export const testImageFact: Fact<'whole' | 'absent' | 'broken' | 'down'> = {
   about:
     "The test image of a member as another member gives it, args {port, scheme, manifest, config, username, password, realm, service}: 'whole', 'absent', 'broken', or 'down' if the registry does not answer.",
   scope: 'cluster',
-  probe: args => {
-    const hasTokens = getProperty(args, 'realm') !== undefined
-    return {
-      argv: [
-        ...['sh', '-c', hasTokens ? readByTokenScript : readScript, 'runbook-registry-image'],
-        ...['port', 'scheme', 'manifest', 'config'].map(name => requireStringArg(args, name)),
-        ...(hasTokens ? [requireStringArg(args, 'realm'), requireStringArg(args, 'service')] : []),
-      ],
-      stdin: buildCurlLoginFromArgs(args),
-    }
+  probe(args) {
+    const script = usesTokenServer(args) ? readByTokenScript : readScript
+    const scriptArgs = listArgsAndTokenServer(args, ['port', 'scheme', 'manifest', 'config'])
+    const command = scriptCommand(script, 'runbook-registry-image', scriptArgs)
+    return { ...command, stdin: buildCurlLoginFromArgs(args) }
   },
   parse({ code, stdout }) {
     const state = /^(whole|absent|broken|down)\n$/.exec(stdout)?.[1]
     return code === 0 ? (state as 'whole' | undefined) : undefined
   },
+}
+
+const usesTokenServer = (args: Json | undefined): boolean => getProperty(args, 'realm') !== undefined
+
+export function listArgsAndTokenServer(args: Json | undefined, names: readonly string[]): readonly string[] {
+  const allNames = usesTokenServer(args) ? [...names, 'realm', 'service'] : names
+  return allNames.map(name => requireStringArg(args, name))
 }
 
 export function buildCurlLoginFromArgs(args: Json | undefined): Value {
@@ -178,7 +168,6 @@ export function buildUsersMatchCheck(host: HostName, accounts: NonNullable<Regis
   return { ...factQuery(usersFact, host, { users: { ...accounts } }), is: 'same' }
 }
 
-/** Builds a check that the test image pushed to the registry host `pusher` can be pulled intact from `host`. */
 export function buildSeesTestImageCheck(
   topology: Topology,
   spec: RegistrySpec,
@@ -187,12 +176,7 @@ export function buildSeesTestImageCheck(
   endpoint?: Endpoint,
 ): Check {
   const { digest, configDigest } = testImage(topology.name, pusher)
-  const args = {
-    port: spec.port,
-    scheme: getUrlScheme(spec),
-    ...endpoint,
-    manifest: digest,
-    config: configDigest,
-  }
-  return { ...factQuery(testImageFact, host, { ...args, ...buildTestLoginQueryArgs(spec) }), is: 'whole' }
+  const address = { port: spec.port, scheme: getUrlScheme(spec), ...endpoint }
+  const args = { ...address, manifest: digest, config: configDigest, ...buildTestLoginQueryArgs(spec) }
+  return { ...factQuery(testImageFact, host, args), is: 'whole' }
 }

@@ -1,7 +1,8 @@
 import { lockableHosts } from '../../compile/usedHosts.ts'
 import type { Finding } from '../../findings/finding.ts'
 import type { Code } from '../../findings/registry.ts'
-import { objectOrEmpty, requireStringArg, getProperty } from '../../os/text.ts'
+import { createScriptProbe } from '../../os/scriptCall.ts'
+import { objectOrEmpty, getProperty } from '../../os/text.ts'
 import { lookUpAnswer, factQuery, type Fact, type Facts, type TypedQuery } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
@@ -76,20 +77,16 @@ function reportFormerRegistryHost(
   }
 }
 
-/** With `--prune`, returns the playbook's hosts that should not run the registry. Otherwise returns none. */
 export function listHostsToRemoveRegistryFrom(topology: Topology): readonly HostName[] {
-  return topology.prune
-    ? lockableHosts(topology).filter(host => !topology.registry?.hosts.includes(host))
-    : []
+  if (!topology.prune) return []
+  return lockableHosts(topology).filter(host => !topology.registry?.hosts.includes(host))
 }
 
 export const belongsFact: Fact<boolean> = {
   name: 'registry.belongs',
   about: 'Whether a host has a registry that runbook has set up for the playbook args {name}: true or false.',
   scope: 'host',
-  probe: args => ({
-    argv: ['sh', '-c', belongsScript, 'runbook-registry-belongs', requireStringArg(args, 'name')],
-  }),
+  probe: createScriptProbe(belongsScript, 'runbook-registry-belongs', ['name']),
   parse: ({ code, stdout }) => (code === 0 && /^(yes|no)\n$/.test(stdout) ? stdout === 'yes\n' : undefined),
 }
 

@@ -67,9 +67,8 @@ export const garbageFact: Fact<Garbage> = {
 export function listGarbageQueries({ registry }: Topology) {
   const [host] = registry?.hosts ?? []
   if (registry === undefined || host === undefined) return []
-  return [
-    factQuery(garbageFact, host, { uid: String(registry.uid), inContainer: registry.image !== undefined }),
-  ]
+  const inContainer = registry.image !== undefined
+  return [factQuery(garbageFact, host, { uid: String(registry.uid), inContainer })]
 }
 
 /** True if no member has this playbook's registry, and no other registry serves there. */
@@ -90,13 +89,8 @@ export function reportGarbage(topology: Topology, facts: Facts): readonly Findin
     // The collection would start the registry, and so take a reset back.
     if (isRegistryRemoved(topology, facts)) {
       const message = 'no member has the registry, so nothing can be collected'
-      return {
-        ...place,
-        code: 'RB1064',
-        severity: 'error',
-        message,
-        help: '`runbook status FILE` says what to do',
-      }
+      const help = '`runbook status FILE` says what to do'
+      return { ...place, code: 'RB1064', severity: 'error', message, help }
     }
     const { registry } = topology
     const wiped = registry?.hosts.find(
@@ -109,13 +103,8 @@ export function reportGarbage(topology: Topology, facts: Facts): readonly Findin
     }
     if (!garbage) {
       const message = `runbook cannot tell what will be deleted: the collector's dry run failed, or took more than ${DRY_RUN_SECONDS} s`
-      return {
-        ...place,
-        code: 'RB1064',
-        severity: 'warning',
-        message,
-        help: 'the run says what it has deleted',
-      }
+      const help = 'the run says what it has deleted'
+      return { ...place, code: 'RB1064', severity: 'warning', message, help }
     }
     const { going, all, digests } = garbage
     const more = going > digests.length ? `, and ${going - digests.length} more` : ''

@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto'
+import { sha256Hex } from '../../plan/canonical.ts'
 import type { HostName } from '../../plan/step.ts'
 
 /** An image without layers, used to test that a registry host can write to the storage and that the other hosts can read it. */
@@ -33,5 +33,5 @@ export function testImage(cluster: string, host: HostName): TestImage {
 }
 
 export function digestOf(text: string): string {
-  return `sha256:${createHash('sha256').update(text).digest('hex')}`
+  return `sha256:${sha256Hex(text)}`
 }

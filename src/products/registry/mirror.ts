@@ -1,7 +1,7 @@
 import { embedScript } from '../../embed/script.ts'
 import { type Finding, createFinding } from '../../findings/finding.ts'
 import { exit } from '../../os/exit.ts'
-import { scriptOp } from '../../os/scriptCall.ts'
+import { scriptOp, createScriptProbe, scriptCommand } from '../../os/scriptCall.ts'
 import { requireStringArg } from '../../os/text.ts'
 import { lookUpAnswer, factQuery, type Fact, type Facts } from '../../plan/fact.ts'
 import type { FactRef, HostName, Op } from '../../plan/step.ts'
@@ -44,9 +44,7 @@ export const upstreamFact: Fact<{ readonly auth: string }> = {
     "How the registry at args {url} answers a mirror's host: {auth: 'basic'|'bearer'|'none'|'unreachable'}. Changes by itself, so it is used only for findings.",
   scope: 'cluster',
   volatile: true,
-  probe: args => ({
-    argv: ['sh', '-c', PRINT_UPSTREAM_AUTH, 'runbook-mirror-upstream', requireStringArg(args, 'url')],
-  }),
+  probe: createScriptProbe(PRINT_UPSTREAM_AUTH, 'runbook-mirror-upstream', ['url']),
   parse({ code, stdout }) {
     const auth = /^(basic|bearer|none|unreachable)\n/.exec(stdout)?.[1]
     return code === 0 && auth !== undefined ? { auth } : undefined
@@ -85,22 +83,14 @@ export function buildMirrorUpstreamCheckOps({ mirrorOf, version }: RegistrySpec)
   return [scriptOp(REQUIRE_UPSTREAM, 'runbook-mirror-require', [mirrorOf.url, supportsBasicAuth], 30)]
 }
 
-/** Returns operations that pull the playbook's `mirrorOf.testImage`, if set, through a restarted registry mirror. */
 export function buildMirrorTestPullOps(spec: RegistrySpec): readonly Op[] {
   const { mirrorOf, tokenServer, port } = spec
   if (mirrorOf?.testImage === undefined) return []
   const [repository = '', tag = 'latest'] = mirrorOf.testImage.split(':')
-  const args = [
-    ...[`${getUrlScheme(spec)}://127.0.0.1:${port}`, repository, tag],
-    ...(tokenServer === undefined ? [] : [tokenServer.realm, tokenServer.service]),
-  ]
-  const stdin = buildTestLoginCurlConfig(spec)
-  return [
-    {
-      exec: { argv: ['sh', '-c', PULL_THROUGH_MIRROR, 'runbook-mirror-pull', ...args], stdin },
-      timeoutSeconds: 180,
-    },
-  ]
+  const tokenServerArgs = tokenServer === undefined ? [] : [tokenServer.realm, tokenServer.service]
+  const args = [`${getUrlScheme(spec)}://127.0.0.1:${port}`, repository, tag, ...tokenServerArgs]
+  const pull = scriptCommand(PULL_THROUGH_MIRROR, 'runbook-mirror-pull', args)
+  return [{ exec: { ...pull, stdin: buildTestLoginCurlConfig(spec) }, timeoutSeconds: 180 }]
 }
 
 /** On simulated hosts every upstream is reachable, uses tokens and has the test image. */

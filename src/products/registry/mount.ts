@@ -13,10 +13,8 @@ export function planNfsMount({ storage }: Topology, host: HostName) {
   if (storage.kind !== 'nfs' || !nfsUrl) return undefined
   const source = `${nfsUrl.server}:${nfsUrl.export}`
   const options = storage.options ?? 'defaults'
-  return {
-    source,
-    change: buildStepThatMountsFileSystem(host, { path: registryPaths.shared, source, type: 'nfs', options }),
-  }
+  const mount = { path: registryPaths.shared, source, type: 'nfs', options }
+  return { source, change: buildStepThatMountsFileSystem(host, mount) }
 }
 
 /** Turns the source of a mount, 'server:/export', into the URL that a playbook has for it. */

@@ -18,18 +18,24 @@ export function listEarlierMembers(
   spec: RegistrySpec,
   facts: Facts,
 ): readonly HostName[] {
-  const stateOf = (host: HostName) => lookUpAnswer(runningQuery(spec, host), facts)
-  if (!['nfs', 'path'].includes(topology.storage.kind) || spec.mirrorOf || spec.hosts.some(stateOf)) return []
-  return listServersInBalancers(topology, facts, 'registry').filter(host => stateOf(host) === undefined)
+  const runningSettingsOf = (host: HostName) => lookUpAnswer(runningQuery(spec, host), facts)
+  const hasImagesInSharedFolder = ['nfs', 'path'].includes(topology.storage.kind) && !spec.mirrorOf
+  const canAskRunningMemberInstead = spec.hosts.some(runningSettingsOf)
+  if (!hasImagesInSharedFolder || canAskRunningMemberInstead) return []
+  const gaveNoAnswer = (host: HostName): boolean => runningSettingsOf(host) === undefined
+  return listServersInBalancers(topology, facts, 'registry').filter(gaveNoAnswer)
 }
 
-/** Returns an earlier member whose marker a listed member sees in the storage. */
-function findMemberWithMarker(topology: Topology, spec: RegistrySpec, facts: Facts): HostName | undefined {
-  const target = toDirectlyAccessibleStorage(topology.storage)
-  return listEarlierMembers(topology, spec, facts).find(writer =>
-    spec.hosts.some(
-      host => target && checkHolds(buildHostSeesMarkerFilesCheck(topology, target, host, [writer]), facts),
-    ),
+function findOldMemberThatUsedThisStorage(
+  topology: Topology,
+  spec: RegistrySpec,
+  facts: Facts,
+): HostName | undefined {
+  const storage = toDirectlyAccessibleStorage(topology.storage)
+  const seesFileWrittenBy = (newMember: HostName, oldMember: HostName) =>
+    storage && checkHolds(buildHostSeesMarkerFilesCheck(topology, storage, newMember, [oldMember]), facts)
+  return listEarlierMembers(topology, spec, facts).find(oldMember =>
+    spec.hosts.some(newMember => seesFileWrittenBy(newMember, oldMember)),
   )
 }
 
@@ -40,10 +46,13 @@ export function buildSameStorageChecks(
   facts: Facts,
   host: HostName,
 ): readonly Check[] {
-  const target = toDirectlyAccessibleStorage(topology.storage)
-  const writer = findMemberWithMarker(topology, spec, facts) ?? listEarlierMembers(topology, spec, facts)[0]
-  if (!target || writer === undefined || isAccepted(topology, 'RB1057')) return []
-  return [buildHostSeesMarkerFilesCheck(topology, target, host, [writer])]
+  const storage = toDirectlyAccessibleStorage(topology.storage)
+  const oldMember =
+    findOldMemberThatUsedThisStorage(topology, spec, facts) ?? listEarlierMembers(topology, spec, facts)[0]
+  const userAcceptsOtherStorage = isAccepted(topology, 'RB1057')
+  if (!storage || oldMember === undefined || userAcceptsOtherStorage) return []
+  const seesFileWrittenByOldMember = buildHostSeesMarkerFilesCheck(topology, storage, host, [oldMember])
+  return [seesFileWrittenByOldMember]
 }
 
 export function findImagesOnEarlierMembers(
@@ -58,18 +67,12 @@ export function findImagesOnEarlierMembers(
     const listing = lookUpAnswer(storageMarkersQuery(topology, target, host), facts)
     return listing !== undefined && listing?.unreadable === undefined
   })
-  if (readers.length === 0 || findMemberWithMarker(topology, spec, facts) !== undefined) return []
+  if (readers.length === 0 || findOldMemberThatUsedThisStorage(topology, spec, facts) !== undefined) return []
   const names = earlier.join(', ')
   const advice = earlier.some(host => spec.hosts.includes(host))
     ? `make ${names} reachable`
     : `keep one of ${names} under 'registry.hosts' for this apply`
-  return [
-    {
-      code: 'RB1057',
-      severity: 'error',
-      path: ['storage'],
-      message: `the balancers send clients to ${names}, but the storage has no marker of theirs: it is another storage, or was wiped`,
-      help: `${advice}, so that runbook can compare the storages. If the earlier members are gone for good, accept RB1057 ('runbook explain accept' shows how)`,
-    },
-  ]
+  const message = `the balancers send clients to ${names}, but the storage has no marker of theirs: it is another storage, or was wiped`
+  const help = `${advice}, so that runbook can compare the storages. If the earlier members are gone for good, accept RB1057 ('runbook explain accept' shows how)`
+  return [{ code: 'RB1057', severity: 'error', path: ['storage'], message, help }]
 }

@@ -46,9 +46,8 @@ export function listRegistryHostsInRestartOrder(
 function readMemberState(topology: Topology, spec: RegistrySpec, facts: Facts, host: HostName): MemberState {
   const member = lookUpAnswer(registryMemberQuery(spec, host), facts)
   if (member === undefined) {
-    const port =
-      readBalancerServerStates(topology.loadBalancer, facts).find(Boolean)?.endpoints?.['registry']?.[host]
-        ?.port ?? spec.port
+    const balancerState = readBalancerServerStates(topology.loadBalancer, facts).find(Boolean)
+    const port = balancerState?.endpoints?.['registry']?.[host]?.port ?? spec.port
     const oldEndpoint = { port, scheme: getUrlScheme(spec) }
     return { host, state: 'unknown', hasOldSecret: false, ...(port !== spec.port && { oldEndpoint }) }
   }
@@ -64,9 +63,10 @@ function readMemberState(topology: Topology, spec: RegistrySpec, facts: Facts, h
     (member?.serves === true || hasOldEndpoint) &&
     allHold([buildRestartFinishedCheck(host), ...buildInServiceChecks(topology, facts, host, ['registry'])])
   const isDone = oldExport === undefined && allHold(buildRegistryHostChecks(topology, spec, host))
+  const stateIfServing = isDone ? 'done' : 'serving'
   return {
     host,
-    state: isServing ? (isDone ? 'done' : 'serving') : 'out',
+    state: isServing ? stateIfServing : 'out',
     hasOldSecret: running?.sameSecret === false,
     ...(hasOldEndpoint && { oldEndpoint: { port: running.port, scheme: running.scheme } }),
     ...(oldStorage !== undefined && { oldStorage }),
@@ -91,13 +91,16 @@ export function hasIncompatibleSettings(spec: RegistrySpec, member: MemberState)
 export function listMembersLeftBehind(topology: Topology, facts: Facts): readonly HostName[] {
   const { registry: spec } = topology
   if (!spec) return []
-  const order = listRegistryHostsInRestartOrder(topology, spec, facts)
-  const isAny = (wanted: MemberState['state']): boolean => order.some(({ state }) => state === wanted)
-  const isBehind = (member: MemberState): boolean =>
-    isAny('done')
-      ? hasIncompatibleSettings(spec, member) && (member.oldEndpoint?.port ?? spec.port) === spec.port
-      : isAny('out') && member.hasOldSecret && member.oldStorage === undefined && !member.oldEndpoint
-  return order.filter(isBehind).map(({ host }) => host)
+  const members = listRegistryHostsInRestartOrder(topology, spec, facts)
+  const isUpdatedMemberServing = members.some(({ state }) => state === 'done')
+  const willStoppedMemberReturn = members.some(({ state }) => state === 'out')
+  const clashesWithPeers = (member: MemberState): boolean => {
+    const keepsItsPort = (member.oldEndpoint?.port ?? spec.port) === spec.port
+    if (isUpdatedMemberServing) return hasIncompatibleSettings(spec, member) && keepsItsPort
+    const differsOnlyInSecret = member.hasOldSecret && member.oldStorage === undefined && !member.oldEndpoint
+    return willStoppedMemberReturn && differsOnlyInSecret
+  }
+  return members.filter(clashesWithPeers).map(({ host }) => host)
 }
 
 /** True if a member's files or users differ from the playbook's. */
@@ -125,9 +128,8 @@ export function isRegistryRolloutUnfinished(topology: Topology, facts: Facts): b
   const { registry: spec } = topology
   if (!spec) return false
   const wasInterrupted = (host: HostName): boolean => !!lookUpAnswer(buildRestartFinishedCheck(host), facts)
-  const outOfService = listRegistryHostsInRestartOrder(topology, spec, facts).filter(
-    ({ state }) => state === 'out',
-  )
+  const members = listRegistryHostsInRestartOrder(topology, spec, facts)
+  const outOfService = members.filter(({ state }) => state === 'out')
   return outOfService.some(member => hasIncompatibleSettings(spec, member) || wasInterrupted(member.host))
 }
 
@@ -165,19 +167,14 @@ export function balancerOpsFor(
       waiting.flatMap(member => (member.oldEndpoint ? [[member.host, member.oldEndpoint]] : [])),
     )
     const [pool] = registryPools(topology, endpoints)
-    const absent = waiting
-      .filter(member => member.state === 'out' && isNew(member))
-      .map(member => member.host)
+    if (!pool) return undefined
+    const notYetAdded = waiting.filter(member => member.state === 'out' && isNew(member))
     const isSwitched = order.slice(0, count).some(({ state }) => drainsByConfig || state !== 'done')
     const drained = waiting.filter(
       member => hasIncompatibleSettings(spec, member) || (isChange && isOff(member)),
     )
-    return (
-      pool && {
-        pool: { ...pool, servers: pool.servers.filter(server => !absent.includes(server.host)) },
-        drained: isSwitched ? drained.map(member => member.host) : [],
-      }
-    )
+    const servers = pool.servers.filter(server => notYetAdded.every(member => member.host !== server.host))
+    return { pool: { ...pool, servers }, drained: isSwitched ? drained.map(member => member.host) : [] }
   }
   const turn = order.findIndex(member => member.host === host)
   const [before, after] = [poolAfter(Math.max(turn, 0)), poolAfter(turn + 1)]
@@ -187,8 +184,10 @@ export function balancerOpsFor(
 /** Lists the former members that alone serve clients. The balancers drop them before the first new member gets clients. */
 export function listFormerMembersInCharge(topology: Topology, facts: Facts): readonly string[] {
   const { registry } = topology
-  const stopped = registry?.hosts.filter(host => lookUpAnswer(runningQuery(registry, host), facts) === null)
-  return registryPools(topology).flatMap(pool => listServersLeftInCharge(topology, facts, pool, stopped))
+  const [pool] = registryPools(topology)
+  if (!registry || !pool) return []
+  const notServing = registry.hosts.filter(host => lookUpAnswer(runningQuery(registry, host), facts) === null)
+  return listServersLeftInCharge(topology, facts, pool, notServing)
 }
 
 /** Returns checks that another registry host serves clients while `host` restarts. Empty if no other host can. */

@@ -31,7 +31,7 @@ export const runningFact: Fact<RunningSettings> = {
   scope: 'host',
   probe: args => ({
     argv: ['sh', '-c', runningScript, 'runbook-registry-running'],
-    stdin: renderAcceptedHttpSecretLines((getProperty(args, 'secret') ?? '') as Value),
+    stdin: renderGrepPatternsToFindHttpSecret((getProperty(args, 'secret') ?? '') as Value),
   }),
   parse({ code, stdout }) {
     if (code === 3) return null
@@ -46,17 +46,13 @@ export const runningFact: Fact<RunningSettings> = {
   },
 }
 
-/** Returns each form in which a host may store the registry's secret: an environment variable (two quoting styles) or a config.yml line. */
-function renderAcceptedHttpSecretLines(secret: Value): Value {
-  const quoted = { json: secret }
-  const quotedTwice = { json: quoted }
-  return {
-    join: [
-      ...['REGISTRY_HTTP_SECRET=', quotedTwice, '\n'],
-      ...['REGISTRY_HTTP_SECRET=', quoted, '\n'],
-      ...['  secret: ', quoted, '\n'],
-    ],
-  }
+function renderGrepPatternsToFindHttpSecret(secret: Value): Value {
+  const quotedOnce = { json: secret }
+  const quotedForYamlThenSystemd = { json: quotedOnce }
+  const envFileLine = ['REGISTRY_HTTP_SECRET=', quotedForYamlThenSystemd, '\n']
+  const legacyEnvFileLine = ['REGISTRY_HTTP_SECRET=', quotedOnce, '\n']
+  const configYmlLine = ['  secret: ', quotedOnce, '\n']
+  return { join: [...envFileLine, ...legacyEnvFileLine, ...configYmlLine] }
 }
 
 /** Extracts the folder or bucket of the images from a registry configuration. Ignores the endpoint, since one store may have several URLs. */

@@ -36,15 +36,16 @@ export interface StorageChange {
 export function readStorageChange(
   spec: RegistrySpec,
   facts: Facts,
-  order: readonly MemberState[],
+  members: readonly MemberState[],
 ): StorageChange {
-  const running = order.filter(({ host }) => lookUpAnswer(runningQuery(spec, host), facts))
+  const usesOldStorage = ({ oldStorage }: MemberState): boolean => oldStorage !== undefined
+  const running = members.filter(({ host }) => lookUpAnswer(runningQuery(spec, host), facts))
   // A new member may have mounted another export and never started. The running members know where the images are.
-  const leaving = (running.length > 0 ? running : order).filter(({ oldStorage }) => oldStorage !== undefined)
-  return {
-    sources: leaving.filter(one => one === leaving.find(({ oldStorage }) => oldStorage === one.oldStorage)),
-    hasSwitched: running.some(({ oldStorage }) => oldStorage === undefined),
-  }
+  const mostReliableMembers = running.length > 0 ? running : members
+  const isFirstOnItsStorage = (member: MemberState): boolean =>
+    member === mostReliableMembers.find(other => other.oldStorage === member.oldStorage)
+  const onePerOldStorage = mostReliableMembers.filter(usesOldStorage).filter(isFirstOnItsStorage)
+  return { sources: onePerOldStorage, hasSwitched: running.some(member => !usesOldStorage(member)) }
 }
 
 /** Builds the check that the new storage has all that `host` has in the old one. */

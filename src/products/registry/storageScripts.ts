@@ -10,7 +10,6 @@ elif grep -qx '  filesystem:' "$config"; then old=$(setting rootdirectory)
 else findOldBucket
 fi`
 
-/** Returns shell code that has the copy write as the registry's user. */
 export const writeAsUser = (uid: number): string => `prepareFolder() {
   (set -- "$new" ${uid}; ${folderScript}) && writer="setpriv --reuid=${uid} --regid=${uid} --clear-groups"
 }`

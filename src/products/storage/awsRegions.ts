@@ -1,3 +1,7 @@
+import type { StorageSpec } from '../../playbook/topology.ts'
+
+export type S3Spec = Extract<StorageSpec, { kind: 's3' }>
+
 /** The AWS regions that Debian's registry 2.8.2 knows. With any other region it crashes, unless an S3 endpoint is configured. */
 const BUILT_IN = new Set(
   `af-south-1 ap-east-1 ap-northeast-1 ap-northeast-2 ap-northeast-3 ap-south-1 ap-southeast-1 ap-southeast-2 ap-southeast-3 ca-central-1
@@ -16,10 +20,7 @@ export function isBuiltInRegion(region: string): boolean {
   return BUILT_IN.has(region)
 }
 
-export function buildAwsS3Endpoint({
-  region,
-  secure,
-}: Readonly<{ region: string; secure: boolean }>): string {
+export function buildAwsS3Endpoint({ region, secure }: Pick<S3Spec, 'region' | 'secure'>): string {
   let domain = 'amazonaws.com'
   if (region.startsWith('cn-')) domain = 'amazonaws.com.cn'
   if (region.startsWith('eusc-')) domain = 'amazonaws.eu'

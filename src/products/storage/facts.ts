@@ -1,11 +1,12 @@
 import { noMasking } from '../../os/text.ts'
 import { factQuery, type Fact } from '../../plan/fact.ts'
 import type { Check, HostName, Json } from '../../plan/step.ts'
+import { isVersionAtLeast } from '../../plan/version.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { parseOtherClusters, parseMarkerFileListing, markerText } from './markers.ts'
 import { nfsRemainsScript } from './scripts.ts'
 import {
-  findBucketImagesCommand,
+  buildStorageAccessCommand,
   listMarkerFilesCommand,
   replicaHosts,
   toDirectlyAccessibleStorage,
@@ -19,10 +20,6 @@ interface MarksArgs {
   readonly target: DirectStorage
 }
 
-/**
- * The test files that a host sees in the shared storage (each registry host writes one), or the error message if
- * access was refused.
- */
 export const markersFact: Fact<
   | {
       readonly marks: Json
@@ -69,8 +66,7 @@ export const storageToolsFact: Fact<{
     if (exit.code !== 0) return undefined
     const [, nfs, curlVersion] = /^nfs=(yes|no) curl=(\S*)$/m.exec(exit.stdout) ?? []
     if (curlVersion === undefined) return undefined
-    const [major = 0, minor = 0] = curlVersion.split('.').map(Number)
-    return { nfs: nfs === 'yes', curl: curlVersion !== '', sigv4: major > 7 || (major === 7 && minor >= 87) }
+    return { nfs: nfs === 'yes', curl: curlVersion !== '', sigv4: isVersionAtLeast(curlVersion, '7.87') }
   },
 }
 
@@ -86,11 +82,12 @@ const bucketImagesFact: Fact<'some'> = {
   scope: 'cluster',
   probe: args => {
     const { target, cluster } = args as unknown as MarksArgs
-    return findBucketImagesCommand(target, cluster)
+    return buildStorageAccessCommand('images', target, [cluster])
   },
   parse({ code, stdout }) {
     if (code !== 0) return undefined
-    return stdout === 'none\n' ? null : stdout === 'some\n' ? 'some' : undefined
+    if (stdout === 'none\n') return null
+    return stdout === 'some\n' ? 'some' : undefined
   },
 }
 
@@ -139,12 +136,8 @@ export function exportRemainsQuery(
       : place && { kind: 'nfs', ...place, options: '' }
   const host = registry?.hosts[0]
   if (host === undefined || target?.kind !== 'nfs') return undefined
-  return factQuery(exportRemainsFact, host, {
-    cluster: name,
-    hosts: [],
-    target: { ...target },
-    ...(seconds && { seconds }),
-  })
+  const args = { cluster: name, hosts: [], target: { ...target }, ...(seconds && { seconds }) }
+  return factQuery(exportRemainsFact, host, args)
 }
 
 /** Returns the query for images in the open registry's bucket. Undefined if hosts cannot look into such a storage. */
@@ -160,7 +153,6 @@ export function storageMarkersQuery(topology: Topology, target: DirectStorage, h
   return factQuery(markersFact, host, args)
 }
 
-/** Builds a check that `host` sees the marker files that all `writers` have written to the shared storage. */
 export function buildHostSeesMarkerFilesCheck(
   topology: Topology,
   target: DirectStorage,

@@ -1,6 +1,7 @@
 import { type Finding, createFinding } from '../../findings/finding.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'
 import type { Topology } from '../../playbook/topology.ts'
+import type { S3Spec } from './awsRegions.ts'
 import { checkS3Endpoint } from './s3Rules.ts'
 
 export function listStorageRuleFindings(topology: Topology): readonly Finding[] {
@@ -26,10 +27,7 @@ export function listStorageRuleFindings(topology: Topology): readonly Finding[] 
   return []
 }
 
-function checkS3Storage(
-  topology: Topology,
-  storage: Extract<Topology['storage'], { kind: 's3' }>,
-): readonly Finding[] {
+function checkS3Storage(topology: Topology, storage: S3Spec): readonly Finding[] {
   const findings = [...checkS3Endpoint(topology, storage)]
   const scheme = storage.endpoint?.split(':')[0]
   if (scheme !== undefined && (scheme === 'https') !== storage.secure) {
@@ -74,10 +72,9 @@ function checkNfsStorage(
     findings.push(createFinding('RB0502', ['dtr', 'version'], message, 'use 2.6.4 or later'))
   }
   if (options !== undefined && !isVersionAtLeast(dtrVersion, '2.6.0')) {
+    const message = `DTR ${dtrVersion} has no NFS options`
     const help = "delete 'options', or use 2.6.4 or later"
-    findings.push(
-      createFinding('RB0504', ['storage', 'options'], `DTR ${dtrVersion} has no NFS options`, help),
-    )
+    findings.push(createFinding('RB0504', ['storage', 'options'], message, help))
   }
   return findings
 }

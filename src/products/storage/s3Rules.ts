@@ -1,10 +1,8 @@
 import { type Finding, createFinding } from '../../findings/finding.ts'
-import type { StorageSpec, Topology } from '../../playbook/topology.ts'
-import { buildAwsS3Endpoint, isAwsRegion, isBuiltInRegion } from './awsRegions.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { buildAwsS3Endpoint, isAwsRegion, isBuiltInRegion, type S3Spec } from './awsRegions.ts'
 
-type S3 = Extract<StorageSpec, { kind: 's3' }>
-
-export function checkS3Endpoint({ dtr }: Topology, storage: S3): readonly Finding[] {
+export function checkS3Endpoint({ dtr }: Topology, storage: S3Spec): readonly Finding[] {
   const { endpoint } = storage
   if (endpoint === undefined) return checkAwsRegion(storage, dtr !== undefined)
   const path = ['storage', 'endpoint']
@@ -18,7 +16,7 @@ export function checkS3Endpoint({ dtr }: Topology, storage: S3): readonly Findin
   return [createFinding('RB1019', path, message, 'check that every client can reach that address')]
 }
 
-function checkAwsRegion(storage: S3, isDtr: boolean): readonly Finding[] {
+function checkAwsRegion(storage: S3Spec, isDtr: boolean): readonly Finding[] {
   const { region } = storage
   const path = ['storage', 'region']
   if (isBuiltInRegion(region)) return []

@@ -7,7 +7,8 @@ import { toDirectlyAccessibleStorage, replicaHosts } from './target.ts'
 
 export function describeStorage(storage: StorageSpec): string {
   if (storage.kind === 'nfs') return storage.url
-  return storage.kind === 'path' ? storage.path : 'bucket' in storage ? storage.bucket : storage.kind
+  if (storage.kind === 'path') return storage.path
+  return 'bucket' in storage ? storage.bucket : storage.kind
 }
 
 export function storageStatus(topology: Topology, facts: Facts): readonly StatusRow[] {

@@ -1,6 +1,7 @@
+import { scriptCommand } from '../../os/scriptCall.ts'
 import type { Command, HostName } from '../../plan/step.ts'
 import type { StorageSpec, Topology } from '../../playbook/topology.ts'
-import { buildAwsS3Endpoint } from './awsRegions.ts'
+import { buildAwsS3Endpoint, type S3Spec } from './awsRegions.ts'
 import { markerText } from './markers.ts'
 import { boundedPathScript, nfsScript, pathScript, s3Script } from './scripts.ts'
 
@@ -43,7 +44,7 @@ export function parseNfsUrl(url: string): { readonly server: string; readonly ex
   return server === undefined || exportPath === undefined ? undefined : { server, export: exportPath }
 }
 
-export function s3EndpointUrl(storage: Extract<StorageSpec, { kind: 's3' }>): string {
+export function s3EndpointUrl(storage: S3Spec): string {
   const given = (storage.endpoint ?? buildAwsS3Endpoint(storage)).replace(/\/+$/, '')
   return given.includes('://') ? given : `${storage.secure ? 'https' : 'http'}://${given}`
 }
@@ -58,7 +59,7 @@ export function listMarkerFilesCommand(
   cluster: string,
   hosts: readonly HostName[],
 ): Command {
-  return buildMarkerFileCommand('read', target, [cluster, ...(target.kind === 's3' ? hosts : [])])
+  return buildStorageAccessCommand('read', target, [cluster, ...(target.kind === 's3' ? hosts : [])])
 }
 
 /** Builds the command that writes a host's marker file. With `isShared`, other clusters may use the same storage. */
@@ -69,30 +70,23 @@ export function writeMarkerFileCommand(
   isShared = false,
 ): Command {
   const sharedFlag = isShared && target.kind !== 's3' ? ['yes'] : []
-  return buildMarkerFileCommand('write', target, [cluster, host, markerText(cluster, host), ...sharedFlag])
+  return buildStorageAccessCommand('write', target, [cluster, host, markerText(cluster, host), ...sharedFlag])
 }
 
-/** Builds the command that tells whether a bucket has images of the open registry. */
-export function findBucketImagesCommand(target: DirectStorage, cluster: string): Command {
-  return buildMarkerFileCommand('images', target, [cluster])
-}
-
-function buildMarkerFileCommand(
+export function buildStorageAccessCommand(
   mode: 'read' | 'write' | 'images',
   target: DirectStorage,
   args: readonly string[],
 ): Command {
   if (target.kind === 'path') {
     const script = mode === 'read' ? boundedPathScript : pathScript
-    return { argv: ['sh', '-c', script, 'runbook-storage-path', mode, target.path, ...args] }
+    return scriptCommand(script, 'runbook-storage-path', [mode, target.path, ...args])
   }
   if (target.kind === 'nfs') {
     const nfsMount = [target.server, target.export, target.options]
-    return { argv: ['sh', '-c', nfsScript, 'runbook-storage-nfs', mode, ...nfsMount, ...args] }
+    return scriptCommand(nfsScript, 'runbook-storage-nfs', [mode, ...nfsMount, ...args])
   }
   const s3Bucket = [target.url, target.region, target.insecure ? 'yes' : 'no']
-  return {
-    argv: ['sh', '-c', s3Script, 'runbook-storage-s3', mode, ...s3Bucket, ...args],
-    stdin: { join: [target.accessKey, '\n', target.secretKey, '\n'] },
-  }
+  const stdin = { join: [target.accessKey, '\n', target.secretKey, '\n'] }
+  return { ...scriptCommand(s3Script, 'runbook-storage-s3', [mode, ...s3Bucket, ...args]), stdin }
 }
