@@ -7,9 +7,9 @@ import { changeReplicas } from './comparable.ts'
 import { PIN, type ServiceSpec } from './compose/spec.ts'
 import { stackScriptOp } from './deployOps.ts'
 import type { Task } from './judge.ts'
-import { preservePin } from './pin.ts'
+import { withLiveNodePin } from './pin.ts'
 import { type ApiConfig, splitSavedSpecs, unzipConfigData } from './releases.ts'
-import { COMMAND_SERVICE, END_OF_SAVED, OUTDATED_CODE, specsScript } from './scripts.ts'
+import { COMMAND_SERVICE, END_OF_SAVED, specsScript, withRetryOnVersionConflict } from './scripts.ts'
 import {
   applyPatch,
   formatSpec,
@@ -42,16 +42,16 @@ interface CurrentStack {
 }
 
 /** The label of a service whose `UpdateConfig` runbook has changed for one update. It lists the words that were replaced. */
-const SUSPENDED_LABEL = 'runbook.suspended'
+const UPDATE_OVERRIDE_LABEL = 'runbook.suspended'
 
 function withOriginalUpdateConfig(spec: ServiceSpec): ServiceSpec {
-  const suspendedSettings = spec.Labels?.[SUSPENDED_LABEL]?.split(' ')
+  const suspendedSettings = spec.Labels?.[UPDATE_OVERRIDE_LABEL]?.split(' ')
   if (!suspendedSettings) return spec
   const UpdateConfig = {
     ...(suspendedSettings.includes('start-first') && { Order: 'start-first' }),
     ...(suspendedSettings.includes('rollback') && { FailureAction: 'rollback' }),
   }
-  return applyPatch(spec, { UpdateConfig, Labels: { [SUSPENDED_LABEL]: null } })
+  return applyPatch(spec, { UpdateConfig, Labels: { [UPDATE_OVERRIDE_LABEL]: null } })
 }
 
 /**
@@ -63,21 +63,21 @@ function withSafeUpdateConfig(spec: ServiceSpec, mustStopFirst = true): ServiceS
   const suspendsStartFirst = mustStopFirst && original.UpdateConfig?.Order === 'start-first'
   const suspendsRollback = original.UpdateConfig?.FailureAction === 'rollback'
   if (!suspendsStartFirst && !suspendsRollback) return original
-  const suspendedSettings = [suspendsStartFirst && 'start-first', suspendsRollback && 'rollback']
-    .filter(Boolean)
-    .join(' ')
+  const suspended = [suspendsStartFirst && 'start-first', suspendsRollback && 'rollback'].filter(Boolean)
   const UpdateConfig = {
     ...(suspendsStartFirst && { Order: 'stop-first' }),
     ...(suspendsRollback && { FailureAction: 'pause' }),
   }
-  return applyPatch(original, { UpdateConfig, Labels: { [SUSPENDED_LABEL]: suspendedSettings } })
+  return applyPatch(original, { UpdateConfig, Labels: { [UPDATE_OVERRIDE_LABEL]: suspended.join(' ') } })
 }
 
 /** Returns the spec that a service's healthy tasks run with, if it needs a revert. */
-function findSpecToRevertTo({ Spec, PreviousSpec = Spec }: StoredService, { tasks, list }: CurrentStack) {
-  const healthyTaskId = list('reverts').get(Spec.Name)
-  const healthyTask = tasks.find(({ ID }) => ID === healthyTaskId)
-  return healthyTask && preservePin(Spec, { ...PreviousSpec, TaskTemplate: healthyTask.Spec })
+function findLastHealthySpec({ Spec, PreviousSpec = Spec }: StoredService, { tasks, list }: CurrentStack) {
+  const healthyTaskIdByStalledService = list('reverts')
+  const healthyTaskId = healthyTaskIdByStalledService.get(Spec.Name)
+  const taskFromBeforeUpdate = tasks.find(({ ID }) => ID === healthyTaskId)
+  if (!taskFromBeforeUpdate) return undefined
+  return withLiveNodePin(Spec, { ...PreviousSpec, TaskTemplate: taskFromBeforeUpdate.Spec })
 }
 
 /** Gives a saved spec the pin of the live service, and the replicas if an autoscaler sets them. */
@@ -87,19 +87,20 @@ function preserveLiveSettings(
   { scaled }: StackChange,
 ): ServiceSpec {
   const replicas = scaled?.includes(Spec.Name) ? Spec.Mode.Replicated?.Replicas : undefined
-  return preservePin(Spec, changeReplicas(saved, replicas))
+  return withLiveNodePin(Spec, changeReplicas(saved, replicas))
 }
 
 /** Services with the label count too, since an attempt that met a newer version halfway may have changed them. */
-function formatAwaitLines({ services }: CurrentStack, updatedNames: readonly string[]): readonly string[] {
-  if (updatedNames.length === 0) return []
-  const wasUpdatedByEarlierAttempt = ({ Spec }: StoredService) => Spec.Labels?.[SUSPENDED_LABEL]
+function requestWaitForUpdates({ services }: CurrentStack, updated: readonly string[]): readonly string[] {
+  if (updated.length === 0) return []
+  const mayStillBeUpdating = ({ Spec }: StoredService) => Spec.Labels?.[UPDATE_OVERRIDE_LABEL]
+  const toWaitRequest = (serviceName: string): string => `await ${serviceName}`
   return [...services]
-    .filter(([name, service]) => updatedNames.includes(name) || wasUpdatedByEarlierAttempt(service))
-    .map(([name]) => `await ${name}`)
+    .filter(([name, service]) => updated.includes(name) || mayStillBeUpdating(service))
+    .map(([name]) => toWaitRequest(name))
 }
 
-const omitUpdateConfig = (spec: ServiceSpec): string =>
+const formatWithoutUpdateConfig = (spec: ServiceSpec): string =>
   formatSpec(applyPatch(withOriginalUpdateConfig(spec), { UpdateConfig: null }))
 
 const mapServices = (
@@ -115,7 +116,7 @@ const CHANGES = {
   note: (now: CurrentStack, { removed = [] }: StackChange) =>
     mapServices(now, live => {
       if (isCommandService(live) || removed.includes(live.Spec.Name)) return []
-      const spec = withOriginalUpdateConfig(findSpecToRevertTo(live, now) ?? live.Spec)
+      const spec = withOriginalUpdateConfig(findLastHealthySpec(live, now) ?? live.Spec)
       return `${spec.Name} ${formatSpec(spec)}`
     }),
 
@@ -128,7 +129,7 @@ const CHANGES = {
    */
   revert: (now: CurrentStack) => [
     ...mapServices(now, live => {
-      const spec = findSpecToRevertTo(live, now)
+      const spec = findLastHealthySpec(live, now)
       if (!spec) return []
       return [
         requestSpec(live, withSafeUpdateConfig(spec)),
@@ -136,7 +137,7 @@ const CHANGES = {
       ]
     }),
     ...[...now.list('busy').keys()].map(name => `say Waiting for the swarm to finish its update of ${name}`),
-    ...formatAwaitLines(now, [...now.list('reverts').keys(), ...now.list('busy').keys()]),
+    ...requestWaitForUpdates(now, [...now.list('reverts').keys(), ...now.list('busy').keys()]),
   ],
 
   /**
@@ -155,7 +156,7 @@ const CHANGES = {
         `say Finishing the update of ${Name} with stop-first, since the swarm does not go on`,
       ]
     }),
-    ...formatAwaitLines(now, [...now.list('jams').keys()]),
+    ...requestWaitForUpdates(now, [...now.list('jams').keys()]),
   ],
 
   /** Any update would set a paused one going, which stops one more task, and would hide that the swarm has rolled back. */
@@ -191,7 +192,7 @@ const CHANGES = {
       const live = services.get(earlier.Name)
       const spec = live ? preserveLiveSettings(live, earlier, change) : earlier
       const isPaused = live?.UpdateStatus?.State === 'paused'
-      if (isPaused && omitUpdateConfig(live.Spec) === omitUpdateConfig(spec)) return []
+      if (isPaused && formatWithoutUpdateConfig(live.Spec) === formatWithoutUpdateConfig(spec)) return []
       return requestSpec(live, withSafeUpdateConfig(spec, list('crowded').has(spec.Name)))
     }),
   ],
@@ -249,12 +250,11 @@ interface ScriptCall extends Pick<Command, 'env'> {
   readonly args?: readonly Value[]
 }
 
-/** Builds the op whose script gets the lines of a change. @param tasks the query of the services to judge */
-export function buildChangeOp(tasks: FactRef, change: StackChange, call: ScriptCall): Op {
-  const { script, name = change.change, args = [], ...input } = call
-  const fact = factQuery(stackRequestsFact, tasks.host, { ...(tasks.args as object), ...change })
-  return {
-    ...stackScriptOp(script, name, args, { ...input, stdin: { fact, pick: 'lines' } }),
-    outdatedCode: OUTDATED_CODE,
-  }
+/** Builds the op whose script gets the lines of a change. @param tasksQuery selects the services to judge */
+export function buildChangeOp(tasksQuery: FactRef, request: StackChange, call: ScriptCall): Op {
+  const { script, name = request.change, args = [], ...input } = call
+  const query = factQuery(stackRequestsFact, tasksQuery.host, { ...(tasksQuery.args as object), ...request })
+  const serviceUpdatesComputedAtRunTime = { fact: query, pick: 'lines' }
+  const sendUpdates = stackScriptOp(script, name, args, { ...input, stdin: serviceUpdatesComputedAtRunTime })
+  return withRetryOnVersionConflict(sendUpdates)
 }

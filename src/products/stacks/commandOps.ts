@@ -29,14 +29,8 @@ export function buildCommandOps(
   const editFile = (json: string, path: string) => replaceService(json, path, command)
   const { ops, args, env } = prepareDeployment(playbook, spec, declared, { ...deployment, editFile })
   const { index, service, text } = command
-  const ownArgs = [
-    spec.name,
-    { run: 'id' },
-    String(index),
-    service.name,
-    text,
-    String(spec.timeoutSeconds),
-  ] as const
+  const timeLimit = String(spec.timeoutSeconds)
+  const ownArgs = [spec.name, { run: 'id' }, String(index), service.name, text, timeLimit] as const
   // The stack's own folder has the time of its last deployment, which a command must leave as it is.
   const allArgs = [...ownArgs, getComposeFolder(spec.name), ...args]
   // The script may first wait for the command of an earlier run.

@@ -2,6 +2,7 @@
 // running service may have one that runbook does not know, and so cannot mask.
 import { digest } from '../../plan/canonical.ts'
 import { mapValues } from '../../plan/collections.ts'
+import { compareValues } from './compose/service.ts'
 import { dropUnset, normalizeSpec, type ServiceSpec, type Texts } from './compose/spec.ts'
 
 export interface ComparableService {
@@ -35,8 +36,9 @@ export function toComparableService(
     Mounts: Mounts?.map(({ Type, Source, Target, ReadOnly, ...options }) => {
       return { ...markMembers(options), Type, Source, Target, ReadOnly }
     }),
-    Secrets: sortByName(Secrets, one => one.SecretName),
-    Configs: sortByName(Configs, one => one.ConfigName),
+    // Docker sorts by the names in the swarm, which have generations.
+    Secrets: Secrets?.toSorted((a, b) => compareValues(a.SecretName, b.SecretName)),
+    Configs: Configs?.toSorted((a, b) => compareValues(a.ConfigName, b.ConfigName)),
   }
   const LogDriver = task.LogDriver && markMembers(task.LogDriver)
   const spec = dropUnset({
@@ -47,19 +49,14 @@ export function toComparableService(
   return { spec, fingerprint: digest(spec).slice(0, 12), digest: imageDigest }
 }
 
-/** Maps each named volume that the services mount to a mark, which stands for its driver and options. */
-export function markVolumes(specs: readonly ServiceSpec[], mark: (value: unknown) => string): Texts {
+/** Maps each named volume that the services mount to the hash of its driver and options. */
+export function hashVolumeDrivers(specs: readonly ServiceSpec[], hash: (value: unknown) => string): Texts {
   const mounts = specs.flatMap(spec => normalizeSpec(spec).TaskTemplate.ContainerSpec.Mounts ?? [])
   return Object.fromEntries(
     mounts.flatMap(({ Type, Source, VolumeOptions }) =>
-      Type === 'volume' && Source ? [[Source, mark(VolumeOptions?.DriverConfig ?? {})]] : [],
+      Type === 'volume' && Source ? [[Source, hash(VolumeOptions?.DriverConfig ?? {})]] : [],
     ),
   )
-}
-
-/** Docker sorts by the names in the swarm, which have generations. */
-function sortByName<Item>(items: readonly Item[] | undefined, getName: (item: Item) => string) {
-  return items?.toSorted((a, b) => Number(getName(a) > getName(b)) - Number(getName(a) < getName(b)))
 }
 
 /** Returns the spec with the image's digest, as it is compared for people. */
@@ -68,11 +65,13 @@ export function withDigest({ spec, digest: imageDigest }: ComparableService): Se
   return imageDigest === '' ? spec : changeContainer(spec, { Image: `${Image}@${imageDigest}` })
 }
 
+export const getImageWithDigest = (service: ComparableService): string =>
+  withDigest(service).TaskTemplate.ContainerSpec.Image
+
 /** Returns the spec with another number of replicas. Without a number, or if it is not replicated, the spec stays the same. */
 export function changeReplicas(spec: ServiceSpec, Replicas: number | undefined): ServiceSpec {
-  return Replicas === undefined || !spec.Mode.Replicated
-    ? spec
-    : { ...spec, Mode: { Replicated: { Replicas } } }
+  if (Replicas === undefined || !spec.Mode.Replicated) return spec
+  return { ...spec, Mode: { Replicated: { Replicas } } }
 }
 
 export function changeContainer(spec: ServiceSpec, members: object): ServiceSpec {

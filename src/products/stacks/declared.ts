@@ -12,12 +12,12 @@ import {
   changeContainer,
   type ComparableService,
   markValue,
-  markVolumes,
+  hashVolumeDrivers,
   toComparableService,
 } from './comparable.ts'
 import { readStack, type Stack, type StackObject, type StackService } from './compose/readStack.ts'
 import { refuse } from './compose/refusal.ts'
-import type { ServiceSpec, Texts } from './compose/spec.ts'
+import { filterByName, type ServiceSpec, type Texts } from './compose/spec.ts'
 
 /** A secret or config that runbook creates, since one that Docker's client has created can never change. */
 export interface ManagedObject extends Pick<StackObject, 'key' | 'name' | 'labels' | 'templateDriver'> {
@@ -71,16 +71,23 @@ export function formatPlaceholder(variable: string): string {
 
 export const splitAtPlaceholders = (text: string): readonly string[] => text.split(/‹secret:\w+›/)
 
-const originalsByFiles = new WeakMap<StackSpec['files'], Map<string, StackSpec>>()
-const originalsBySpec = new WeakMap<StackSpec, StackSpec>()
+const internedByFiles = new WeakMap<StackSpec['files'], Map<string, StackSpec>>()
+const internedBySpec = new WeakMap<StackSpec, StackSpec>()
+const variantsBySpec = new WeakMap<StackSpec, Map<string, StackSpec>>()
 
 /** Returns the first spec that was seen with the same services. Plans copy specs, and what is read from them is cached by identity. */
-export function findOriginalSpec(spec: StackSpec): StackSpec {
-  return getOrCompute(originalsBySpec, spec, () => {
-    const { files, pins, keepsReleasedValues, release, ...settings } = spec
-    const originals = getOrCompute(originalsByFiles, files, () => new Map())
-    return getOrCompute(originals, JSON.stringify(settings), () => spec)
+export function internSpecAsCacheKey(spec: StackSpec): StackSpec {
+  return getOrCompute(internedBySpec, spec, () => {
+    const { files, pins, keepsReleasedValues, release, ...settingsThatAffectParsing } = spec
+    const specsWithSameFiles = getOrCompute(internedByFiles, files, () => new Map())
+    return getOrCompute(specsWithSameFiles, JSON.stringify(settingsThatAffectParsing), () => spec)
   })
+}
+
+/** The readings of Compose files are cached by a spec's identity, so equal variants are one object. */
+export function internSpecVariant(spec: StackSpec, key: string, create: () => StackSpec): StackSpec {
+  const variants = getOrCompute(variantsBySpec, spec, () => new Map())
+  return getOrCompute(variants, key, create)
 }
 
 const readingsBySpec = new WeakMap<StackSpec, ReturnType<typeof readStack>>()
@@ -102,12 +109,17 @@ export function readComposeFiles({ docker }: Topology, spec: StackSpec): ReturnT
       directory: getComposeFolder(spec.name),
       client,
     })
-  return getOrCompute(readingsBySpec, findOriginalSpec(spec), () => {
+  return getOrCompute(readingsBySpec, internSpecAsCacheKey(spec), () => {
     const reading = readAsClient(spec.client ?? assumeClient(docker))
     if ('stack' in reading || spec.client !== undefined || !mayHaveLaterClient(docker)) return reading
     const latestReading = readAsClient(LATEST_CLIENT)
     return 'stack' in latestReading ? latestReading : reading
   })
+}
+
+export function findValidStack(topology: Topology, spec: StackSpec): Stack | undefined {
+  const reading = readComposeFiles(topology, spec)
+  return 'stack' in reading ? reading.stack : undefined
 }
 
 export function findNamedFile({ namedFiles }: StackSpec, path: string | undefined) {
@@ -119,10 +131,10 @@ const stacksBySpec = new WeakMap<StackSpec, DeclaredStack>()
 
 /** @throws if Docker would refuse the Compose files, which the rules report first */
 export function readDeclaredStack(topology: Topology, spec: StackSpec): DeclaredStack {
-  return getOrCompute(stacksBySpec, findOriginalSpec(spec), () => {
-    const reading = readComposeFiles(topology, spec)
-    if (!('stack' in reading)) throw new Error(`the Compose files of stack ${spec.name} are not valid`)
-    const { stack, ...selection } = selectServices(spec, reading.stack)
+  return getOrCompute(stacksBySpec, internSpecAsCacheKey(spec), () => {
+    const wholeStack = findValidStack(topology, spec)
+    if (!wholeStack) throw new Error(`the Compose files of stack ${spec.name} are not valid`)
+    const { stack, ...selection } = selectServices(spec, wholeStack)
     const { version, client, services, secrets, networks } = stack
     const configs = listManagedConfigs(spec, stack)
     const marks = new Set<string>()
@@ -139,7 +151,7 @@ export function readDeclaredStack(topology: Topology, spec: StackSpec): Declared
         return { ...service, spec: renamed, comparable: toComparableService(renamed, mark) }
       }),
       networks: networks.filter(({ external }) => !external),
-      volumes: markVolumes(
+      volumes: hashVolumeDrivers(
         services.map(service => service.spec),
         mark,
       ),
@@ -150,7 +162,7 @@ export function readDeclaredStack(topology: Topology, spec: StackSpec): Declared
       }),
       configs: [...configs.values()],
       external: listExternalObjects(topology, spec, stack),
-      receipt: spec.selected ? undefined : buildReceipt(spec),
+      receipt: spec.selected ? undefined : buildOwnershipMarkerSecret(spec),
     }
   })
 }
@@ -162,13 +174,10 @@ export function listStackSecrets(topology: Topology, spec: StackSpec): readonly 
   return values.filter(value => typeof value === 'object' && 'secret' in value).map(({ secret }) => secret)
 }
 
-function buildReceipt(spec: StackSpec): ManagedObject {
-  return {
-    key: '',
-    name: `${spec.name}_runbook`,
-    labels: {},
-    content: { join: ['logins\n', listLogins(spec)] },
-  }
+function buildOwnershipMarkerSecret(spec: StackSpec): ManagedObject {
+  const notInComposeFiles = ''
+  const changingWithLogins = { join: ['logins\n', listLogins(spec)] }
+  return { key: notInComposeFiles, name: `${spec.name}_runbook`, labels: {}, content: changingWithLogins }
 }
 
 /** Lists the names of the secrets and configs, and the entries of the environments, that these services use. */
@@ -179,10 +188,6 @@ function listUsedObjects(services: Stack['services']) {
     configs: containers.flatMap(({ Configs = [] }) => Configs.map(config => config.ConfigName)),
     environment: containers.flatMap(({ Env = [] }) => Env),
   }
-}
-
-function filterByName<Item>(items: { readonly [name: string]: Item }, isKept: (name: string) => boolean) {
-  return Object.fromEntries(Object.entries(items).filter(([name]) => isKept(name)))
 }
 
 /** Reduces a stack and its variables to what the selected services need. */
@@ -218,8 +223,7 @@ function listNetworksOfEarlierStacks(topology: Topology, spec: StackSpec): reado
   const { stacks = [] } = topology
   const position = stacks.findIndex(({ name }) => name === spec.name)
   return stacks.slice(0, position).flatMap(earlierStack => {
-    const reading = readComposeFiles(topology, earlierStack)
-    const networks = 'stack' in reading ? reading.stack.networks : []
+    const networks = findValidStack(topology, earlierStack)?.networks ?? []
     return networks.filter(({ external }) => !external).map(({ name }) => name)
   })
 }

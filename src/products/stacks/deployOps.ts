@@ -7,7 +7,7 @@ import type { Command, Op, Value } from '../../plan/step.ts'
 import type { StackSpec } from '../../playbook/stacks.ts'
 import { parseComposeYaml } from './compose/parseYaml.ts'
 import type { StackService } from './compose/readStack.ts'
-import { PIN, STACK_LABEL, type Texts } from './compose/spec.ts'
+import { filterByName, PIN, STACK_LABEL, type Texts } from './compose/spec.ts'
 import {
   type DeclaredStack,
   findNamedFile,
@@ -66,16 +66,9 @@ export function prepareDeployment(
   playbook: string,
   spec: StackSpec,
   declared: DeclaredStack,
-  {
-    pins,
-    isPruning,
-    unused,
-    adoptedConfigs = {},
-    replicas = {},
-    isOffline = false,
-    editFile = text => text,
-  }: Deployment,
+  deployment: Deployment,
 ) {
+  const { pins, isPruning, isOffline, unused, adoptedConfigs = {}, replicas = {} } = deployment
   const folder = getComposeFolder(spec.name)
   const namesFile = `${folder}/.names.yml`
   const write = (path: string, content: Value) => ({ write: path, content, mode: '0600' })
@@ -83,10 +76,10 @@ export function prepareDeployment(
     ...spec.files.map(({ path, text }, i) => {
       const pinsOfFile = pins.filter(({ file }) => file === path)
       const edited = editServices(pinImages(text, pinsOfFile), declared, Object.keys(replicas), spec)
-      return write(`${folder}/.compose-${i + 1}.yml`, editFile(edited, path))
+      return write(`${folder}/.compose-${i + 1}.yml`, deployment.editFile?.(edited, path) ?? edited)
     }),
     ...(declared.secrets.length + declared.configs.length > 0
-      ? [write(namesFile, renderNames(declared, adoptedConfigs))]
+      ? [write(namesFile, renderComposeOverrideOfNames(declared, adoptedConfigs))]
       : []),
   ]
   const ownLabels = { [STACK_LABEL]: spec.name, [OWNER_LABEL]: playbook }
@@ -128,7 +121,7 @@ export function prepareDeployment(
   ]
   return {
     ops,
-    args: [renderClientCall(Object.keys(variables), declared), ...flags, spec.name],
+    args: [renderShellToPassVariables(Object.keys(variables), declared), ...flags, spec.name],
     env: { LOGINS: listLogins(spec), ...toVariablesEnv(variables) },
     receiptOps: declared.receipt ? [buildSecretOp(declared.receipt, '')] : [],
   }
@@ -138,12 +131,13 @@ export function prepareDeployment(
  * Renders the shell code that runs Docker's client, `"$@"`, with the variables. Plain ones go through `env`, since a shell keeps
  * names such as UID for itself. Secret ones are exported, so that they stay out of argv.
  */
-function renderClientCall(names: readonly string[], { secretVariables }: DeclaredStack): string {
+function renderShellToPassVariables(names: readonly string[], { secretVariables }: DeclaredStack): string {
   const assign = (name: string): string => `${name}="$RUNBOOK_VAR_${name}"`
-  const plainNames = names.filter(name => !Object.hasOwn(secretVariables, name))
-  const prependEnvCommand = ['set -- "$env"', ...plainNames.map(assign), '"$@"'].join(' ')
-  const exportSecrets = Object.keys(secretVariables).map(name => `export ${assign(name)}`)
-  return [prependEnvCommand, ...exportSecrets, 'exec "$@"'].join('; ')
+  const plainAssignments = names.filter(name => !Object.hasOwn(secretVariables, name)).map(assign)
+  const [envProgram, dockerCommand] = ['"$env"', '"$@"']
+  const wrapInEnvProgram = ['set --', envProgram, ...plainAssignments, dockerCommand].join(' ')
+  const exportSecretsOutsideArgv = Object.keys(secretVariables).map(name => `export ${assign(name)}`)
+  return [wrapInEnvProgram, ...exportSecretsOutsideArgv, `exec ${dockerCommand}`].join('; ')
 }
 
 /**
@@ -157,11 +151,8 @@ function pinImages(text: string, pins: readonly Pin[]): string {
     // An alias of an image that is used as something else, such as a variable, keeps the tag.
     visit(document, {
       Alias(_, alias, ancestors) {
-        const [target, pair, [start = 0, end = 0] = []] = [
-          alias.resolve(document),
-          ancestors.at(-1),
-          alias.range ?? undefined,
-        ]
+        const [target, pair] = [alias.resolve(document), ancestors.at(-1)]
+        const [start = 0, end = 0] = alias.range ?? []
         const isImage = isPair(pair) && String(pair.key) === 'image'
         if (!isImage && isScalar(target) && edits.has(target.range?.[0] ?? -1))
           edits.set(start, { end, value: String(target.value) })
@@ -190,13 +181,9 @@ function editServices(
   { stopped = {}, pins = {} }: StackSpec,
 ): string {
   if (Object.keys({ ...omitted, ...stopped, ...pins }).length + scaled.length === 0) return text
-  const sections = Object.entries(parseComposeYaml(text, client).value).filter(
-    ([key]) => !key.startsWith('x-'),
-  )
-  const file = mapValues(Object.fromEntries(sections), (section, key) =>
-    isObject(section)
-      ? Object.fromEntries(Object.entries(section).filter(([name]) => !omitted[key]?.includes(name)))
-      : section,
+  const sections = filterByName(parseComposeYaml(text, client).value, key => !key.startsWith('x-'))
+  const file = mapValues(sections, (section, key) =>
+    isObject(section) ? filterByName(section, name => !omitted[key]?.includes(name)) : section,
   )
   const services = mapValues(isObject(file['services']) ? file['services'] : {}, (service, name) => {
     if (!isObject(service)) return service
@@ -214,10 +201,8 @@ function editServices(
 
 function addPin(placement: unknown, host: string): unknown {
   const { constraints, ...others } = isObject(placement) ? placement : {}
-  return {
-    ...others,
-    constraints: [PIN + host, ...(Array.isArray(constraints) ? (constraints as unknown[]) : [])],
-  }
+  const userConstraints = Array.isArray(constraints) ? (constraints as unknown[]) : []
+  return { ...others, constraints: [PIN + host, ...userConstraints] }
 }
 
 /** Adds labels to those of a Compose file, which has them as a list or as a mapping. */
@@ -228,14 +213,16 @@ function addLabels(labels: unknown, added: Texts): unknown {
 }
 
 /** Renders the Compose file that leads to runbook's configs and secrets. The manager appends the secrets, whose names it chooses. */
-function renderNames({ version, configs, secrets }: DeclaredStack, adoptedConfigs: Texts): string {
+function renderComposeOverrideOfNames(declared: DeclaredStack, adoptedConfigs: Texts): string {
+  const { version, configs, secrets } = declared
+  const headingForSecretsThatHostAppends = 'secrets:'
   const lines = [
     ...(version === undefined ? [] : [`version: "${version}"`]),
     ...(configs.length > 0 ? ['configs:'] : []),
     ...configs.map(
       ({ key, name }) => `  "${key}": { external: { name: "${getOwn(adoptedConfigs, name) ?? name}" } }`,
     ),
-    ...(secrets.length > 0 ? ['secrets:'] : []),
+    ...(secrets.length > 0 ? [headingForSecretsThatHostAppends] : []),
   ]
   return `${lines.join('\n')}\n`
 }

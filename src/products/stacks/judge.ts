@@ -2,7 +2,7 @@
 // The rules follow swarmkit's `manager/orchestrator`: restart/restart.go, update/updater.go, and jobs/.
 import { canonicalJson } from '../../plan/canonical.ts'
 import { groupByKey } from '../../plan/collections.ts'
-import { getTasksPerNode, meetsConstraints, type PlacementNode } from './compose/placement.ts'
+import { getTasksPerNode, listFittingNodes, type PlacementNode } from './compose/placement.ts'
 import { hasMessage } from '../dockerMessages.ts'
 import type { ServiceSpec } from './compose/spec.ts'
 
@@ -161,17 +161,16 @@ export function judgeService(
     if (isStalled && updatedTasks.length === 0) return 'revert'
     // A slot with an old and a new task holds two places, and the next update would need a third.
     if (!mayRunOutOfPlaces(spec) || older.length === 0) return undefined
-    return isReplacing ? 'wait' : live.length > wanted ? 'revert' : undefined
+    if (isReplacing) return 'wait'
+    return live.length > wanted ? 'revert' : undefined
   }
   const findTrouble = (): Pick<Verdict, 'state' | 'failure'> => {
     const reportFailure = (state: ServiceState, problem: string, task: Task) => ({
       state,
       failure: { reason: `${problem}: ${describeEnd(spec, task)}`, task },
     })
-    const [crash] = [
-      ...unhealthySlots.flatMap(slot => (hasOnlyPortClash(slot) ? [] : slot.crashes)),
-      ...abandoned,
-    ]
+    const seriousCrashes = unhealthySlots.flatMap(slot => (hasOnlyPortClash(slot) ? [] : slot.crashes))
+    const crash = seriousCrashes[0] ?? abandoned[0]
     const taskWithoutImage = crashes.find(lacksImage)
     const lastCrashOfLoop = unhealthySlots.find(slot => isCrashLoop(slot, circumstances))?.allCrashes[0]
     // The swarm may have begun to replace the next task before it paused. Until that has stopped, the damage is not known.
@@ -189,18 +188,10 @@ export function judgeService(
       return { state: 'failing', failure: { reason: 'has surplus tasks, which the swarm does not stop' } }
     return { state: 'starting' }
   }
-  const crashOfUpdate = tasks.find(
-    task => beganSinceDeployment(task, circumstances) && isCrash(spec, task, circumstances),
-  )
-  const endedByEngine = tasks.filter(
-    task => beganSinceDeployment(task, circumstances) && wasEndedByEngine(task),
-  )
-  const [taskWithError] = [
-    ...live.filter(task => task.Status.Err),
-    ...crashes,
-    ...abandoned,
-    ...endedByEngine,
-  ]
+  const tasksOfRelease = tasks.filter(task => beganSinceDeployment(task, circumstances))
+  const crashOfUpdate = tasksOfRelease.find(task => isCrash(spec, task, circumstances))
+  const taskWithError =
+    live.find(task => task.Status.Err) ?? crashes[0] ?? abandoned[0] ?? tasksOfRelease.find(wasEndedByEngine)
   return {
     ...(isDone ? { state: running.length === 0 && wanted > 0 ? 'finished' : 'running' } : findTrouble()),
     rollback: updateState.startsWith('rollback')
@@ -230,9 +221,7 @@ export function judgeService(
 /** Groups the tasks by slot, without the slots that the service no longer has. */
 function groupBySlot(spec: ServiceSpec, tasks: readonly Task[], { nodes }: Circumstances) {
   const isGlobal = (spec.Mode.Global ?? spec.Mode.GlobalJob) !== undefined
-  const fittingNodes = nodes?.filter(
-    node => meetsConstraints(node, spec.TaskTemplate.Placement?.Constraints) !== false,
-  )
+  const fittingNodes = nodes && listFittingNodes(spec, nodes)
   const isOnFittingNode = (task: Task): boolean => fittingNodes?.some(({ id }) => id === task.NodeID) ?? true
   const isWanted = (task: Task): boolean =>
     task.DesiredState !== 'remove' && (!isGlobal || isOnFittingNode(task))
@@ -244,9 +233,8 @@ function groupBySlot(spec: ServiceSpec, tasks: readonly Task[], { nodes }: Circu
 /** @param tasks the newest first */
 function judgeSlot(spec: ServiceSpec, tasks: readonly Task[], circumstances: Circumstances): Slot {
   const live = tasks.filter(isLive)
-  const currentTasks = (live.length > 0 ? live : tasks.slice(0, 1)).filter(candidate =>
-    hasTemplateOf(spec, candidate),
-  )
+  const liveOrNewest = live.length > 0 ? live : tasks.slice(0, 1)
+  const currentTasks = liveOrNewest.filter(candidate => hasTemplateOf(spec, candidate))
   const task = currentTasks.find(isUp) ?? currentTasks[0]
   const hasSurplus = live.some(
     candidate =>
@@ -262,9 +250,8 @@ function judgeSlot(spec: ServiceSpec, tasks: readonly Task[], circumstances: Cir
     if (task === undefined) return crashes.length > 0 ? 'starting' : 'outdated'
     if (task.Status.State === 'complete' && mayFinish(spec)) return 'finished'
     if (!isLive(task)) return willNotBeRestarted(spec, task) ? 'abandoned' : 'starting'
-    return isUp(task) && getUptimeMs(task, circumstances) >= getRequiredUptimeMs(allCrashes)
-      ? 'running'
-      : 'starting'
+    const hasOutlivedCrashes = getUptimeMs(task, circumstances) >= getRequiredUptimeMs(allCrashes)
+    return isUp(task) && hasOutlivedCrashes ? 'running' : 'starting'
   }
   return { state: judgeState(), task, hasSurplus, allCrashes, crashes }
 }
@@ -357,9 +344,8 @@ const getRequiredUptimeMs = (crashes: readonly Task[]): number =>
 function isCrashLoop({ allCrashes, crashes }: Slot, { deployedMs }: Circumstances): boolean {
   const lifetimesMs = listEarlyCrashLifetimesMs(allCrashes)
   const isSlowLoop = lifetimesMs.length > 1 && lifetimesMs.reduce((sum, ms) => sum + ms) > SLOW_LOOP_MS
-  return (
-    crashes.length >= MAX_CRASHES || (isSlowLoop && Date.parse(allCrashes[0]?.UpdatedAt ?? '') >= deployedMs)
-  )
+  const hasCrashedSinceDeployment = Date.parse(allCrashes[0]?.UpdatedAt ?? '') >= deployedMs
+  return crashes.length >= MAX_CRASHES || (isSlowLoop && hasCrashedSinceDeployment)
 }
 
 /** True if clients get answers from a slot's task. A series of engine restarts can look like a crash loop, and leaves a sound task. */
@@ -369,18 +355,20 @@ function isServing(slot: Slot, circumstances: Circumstances): boolean {
 }
 
 /** True if a slot's task has run for the service's `monitor` time, after it has outlived the crashes before it. */
-function hasPassedMonitorTime(
-  { Spec, CreatedAt = '' }: Service,
-  slot: Slot,
-  circumstances: Circumstances,
-): boolean {
-  if (slot.state !== 'running' || slot.task === undefined) return true
-  const isNewService = Date.parse(CreatedAt) >= circumstances.deployedMs
+function hasPassedMonitorTime(service: Service, slot: Slot, circumstances: Circumstances): boolean {
+  const taskToWatch = slot.state === 'running' ? slot.task : undefined
+  if (taskToWatch === undefined) return true
+  const uptimeMs = getUptimeMs(taskToWatch, circumstances)
+  const hasOutlivedCrashedTasks = uptimeMs >= WATCH_MS + Math.max(0, getRequiredUptimeMs(slot.allCrashes))
+  return hasOutlivedCrashedTasks && uptimeMs >= getMonitorMs(service, circumstances)
+}
+
+function getMonitorMs({ Spec, CreatedAt = '' }: Service, { deployedMs }: Circumstances): number {
+  const isNewService = Date.parse(CreatedAt) >= deployedMs
   const defaultMs = isNewService ? NEW_SERVICE_WATCH_MS : WATCH_MS
-  const configuredNanoseconds = Spec.UpdateConfig?.Monitor ?? 0
-  const monitorMs = Math.min(configuredNanoseconds / 1e6 || defaultMs, EARLY_CRASH_MS)
-  const outlastCrashesMs = WATCH_MS + Math.max(0, getRequiredUptimeMs(slot.allCrashes))
-  return getUptimeMs(slot.task, circumstances) >= Math.max(monitorMs, outlastCrashesMs)
+  const configuredMs = (Spec.UpdateConfig?.Monitor ?? 0) / 1e6
+  const longestUsefulMs = EARLY_CRASH_MS
+  return Math.min(configuredMs || defaultMs, longestUsefulMs)
 }
 
 /** Describes why a task has ended. A container that is stopped for its health check may exit with 0, and leave no error. */

@@ -13,14 +13,14 @@ import {
   changeReplicas,
   type ComparableService,
   markValue,
-  markVolumes,
+  hashVolumeDrivers,
   toComparableService,
 } from './comparable.ts'
 import { type ApiNetwork, type NetworkSettings, readNetworkSettings } from './compose/network.ts'
 import { compareValues } from './compose/service.ts'
 import { PIN, type ServiceSpec, STACK_LABEL, type Texts } from './compose/spec.ts'
 import {
-  findOriginalSpec,
+  internSpecAsCacheKey,
   formatPlaceholder,
   identifyObject,
   isExactFile,
@@ -30,7 +30,7 @@ import {
 } from './declared.ts'
 import { findPin } from './pin.ts'
 import { ownedScript, servicesScript } from './scripts.ts'
-import { servicesShortcut } from './shortcuts.ts'
+import { imitateServicesScriptByApi } from './shortcuts.ts'
 
 export type LiveStack = Json & {
   /** A secret with the wanted content is named without its generation. */
@@ -104,15 +104,13 @@ export const servicesFact: Fact<LiveStack> = {
         WANTED_SECRETS: lines.join('\n'),
         WANTED_CONFIGS: configs.join('\n'),
       },
-      shortcut: servicesShortcut(stack, Object.keys(variables), { secrets: comparable, configs }),
+      shortcut: imitateServicesScriptByApi(stack, Object.keys(variables), { secrets: comparable, configs }),
     }
   },
   parse(exit, args) {
     const answers = parseApiLines(exit, 2)
-    return (
-      answers &&
-      (describeLiveStack(answers, exit.stdout.split('\n'), args as ServicesArgs) as unknown as LiveStack)
-    )
+    if (!answers) return answers
+    return describeLiveStack(answers, exit.stdout.split('\n'), args as ServicesArgs) as unknown as LiveStack
   },
 }
 
@@ -145,26 +143,21 @@ function describeLiveStack(
   }
   const configs = listRows('config').map(([name = '']) => name)
   const lackingConfigs = args.configs.filter(name => !configs.includes(name))
-  const adoptedConfigs = findAdoptableConfigs(listRows('unmanaged'), lackingConfigs)
+  const adoptedConfigs = matchExistingConfigsByContent(listRows('unmanaged'), lackingConfigs)
   const toManagedName = (name: string): string =>
     Object.keys(adoptedConfigs).find(managed => adoptedConfigs[managed] === name) ?? name
   const mark = createValueHasher(args, listRows('variable'))
   const specs = services.map(one => getProperty(one, 'Spec') as unknown as ServiceSpec)
+  const getShortName = ({ Name }: ServiceSpec): string => Name.replace(`${args.stack}_`, '')
   const comparableServices = specs.map(spec => {
-    const Secrets = spec.TaskTemplate.ContainerSpec.Secrets?.map(one => ({
-      ...one,
-      SecretName: nameSecret(one.SecretName),
-    }))
-    const Configs = spec.TaskTemplate.ContainerSpec.Configs?.map(one => ({
-      ...one,
-      ConfigName: toManagedName(one.ConfigName),
-    }))
-    const name = spec.Name.replace(`${args.stack}_`, '')
-    const renamed = changeReplicas(
-      changeContainer(spec, { Secrets, Configs }),
-      getOwn(args.replicas ?? {}, name),
-    )
-    return [name, toComparableService(renamed, mark, networkNames)] as const
+    const { Secrets, Configs } = spec.TaskTemplate.ContainerSpec
+    const renamed = changeContainer(spec, {
+      Secrets: Secrets?.map(one => ({ ...one, SecretName: nameSecret(one.SecretName) })),
+      Configs: Configs?.map(one => ({ ...one, ConfigName: toManagedName(one.ConfigName) })),
+    })
+    const name = getShortName(spec)
+    const scaled = changeReplicas(renamed, getOwn(args.replicas ?? {}, name))
+    return [name, toComparableService(scaled, mark, networkNames)] as const
   })
   const old = [
     ...secrets.flatMap(({ name, id, wanted }) =>
@@ -193,10 +186,7 @@ function describeLiveStack(
     pins: Object.fromEntries(
       specs.map(spec => {
         const host = findPin(spec)
-        return [
-          spec.Name.replace(`${args.stack}_`, ''),
-          host === undefined ? null : { constraint: PIN + host },
-        ]
+        return [getShortName(spec), host === undefined ? null : { constraint: PIN + host }]
       }),
     ),
     networks: Object.fromEntries(
@@ -204,7 +194,7 @@ function describeLiveStack(
         .filter(({ Labels }) => Labels?.[STACK_LABEL] === args.stack)
         .map(network => [network.Name, readNetworkSettings(network)]),
     ),
-    volumes: markVolumes(
+    volumes: hashVolumeDrivers(
       specs.toSorted((a, b) => compareValues(a.Name, b.Name)),
       mark,
     ),
@@ -215,16 +205,18 @@ function describeLiveStack(
  * Maps the wanted names to the configs that would get these names if runbook created them.
  * @param rows the words of each config's digest and spec
  */
-function findAdoptableConfigs(rows: readonly string[][], wantedNames: readonly string[]): Texts {
-  const pairs = rows.flatMap(([sha256 = '', ...words]) => {
-    const { Name: name, Labels } = JSON.parse(words.join(' ')) as { Name: string; Labels: Texts }
+function matchExistingConfigsByContent(rows: readonly string[][], wantedNames: readonly string[]): Texts {
+  const existingByWantedName = rows.flatMap(([contentSha256 = '', ...specJsonWords]) => {
+    const { Name: name, Labels } = JSON.parse(specJsonWords.join(' ')) as { Name: string; Labels: Texts }
     const { [STACK_LABEL]: _, ...labels } = Labels
     // Docker's client never changes the templating of a config either.
-    return ['', 'golang'].map(
-      templateDriver => [nameConfig({ name, labels, templateDriver }, sha256), name] as const,
-    )
+    const possibleTemplateDrivers = ['', 'golang']
+    return possibleTemplateDrivers
+      .map(templateDriver => nameConfig({ name, labels, templateDriver }, contentSha256))
+      .filter(nameFromContent => wantedNames.includes(nameFromContent))
+      .map(wantedName => [wantedName, name] as const)
   })
-  return Object.fromEntries(pairs.filter(([managed]) => wantedNames.includes(managed)))
+  return Object.fromEntries(existingByWantedName)
 }
 
 /** Returns a function that marks a wanted value as the plan does, and all other values alike. */
@@ -257,7 +249,7 @@ function fitsTemplate(value: unknown, template: string): boolean {
 const argsCache = new WeakMap<StackSpec, ServicesArgs>()
 
 export function servicesQuery(topology: Topology, spec: StackSpec, manager: HostName): TypedQuery<LiveStack> {
-  const args = getOrCompute(argsCache, findOriginalSpec(spec), () => {
+  const args = getOrCompute(argsCache, internSpecAsCacheKey(spec), () => {
     const { services, secrets, configs, receipt, marks, secretVariables } = readDeclaredStack(topology, spec)
     const placeholders = Object.keys(secretVariables).map(formatPlaceholder)
     const scaled = services.filter(({ name }) => spec.keep?.replicas?.includes(name))

@@ -6,7 +6,7 @@ import type { Texts } from './compose/spec.ts'
 import { parseApiLines } from './liveStack.ts'
 import { nodesScript } from './scripts.ts'
 
-interface ApiNode {
+export interface ApiNode {
   readonly ID: string
   readonly Spec: { readonly Role: string; readonly Availability: string; readonly Labels?: Texts }
   readonly Status?: { readonly State?: string }

@@ -12,7 +12,7 @@ import type { Texts } from './compose/spec.ts'
 import { stackScriptOp } from './deployOps.ts'
 import { parseApiLines } from './liveStack.ts'
 import { beginScript, releasesScript, RUN_LABEL } from './scripts.ts'
-import { releasesShortcut } from './shortcuts.ts'
+import { imitateReleasesScriptByApi } from './shortcuts.ts'
 
 /** The images and variables that a release deploys. */
 export type ReleaseContent = {
@@ -126,7 +126,7 @@ export const releasesFact: Fact<readonly Release[]> = {
     const stack = requireStringArg(args, 'stack')
     return {
       ...scriptCommand(releasesScript, 'runbook-stack-releases', [stack]),
-      shortcut: releasesShortcut(stack),
+      shortcut: imitateReleasesScriptByApi(stack),
     }
   },
   parse: (exit, _args, _masked, report) => parseReleases(exit, report),
@@ -145,20 +145,20 @@ export const otherValuesFact: Fact<readonly string[]> = {
     const releases = parseReleases(exit)
     const deployed = findPresentRelease(releases)?.variables ?? {}
     const values = Object.entries(getProperty(args, 'values') as Texts)
-    return (
-      releases && values.flatMap(([name, value]) => ((getOwn(deployed, name) ?? value) === value ? [] : name))
-    )
+    const differing = values.filter(([name, value]) => (getOwn(deployed, name) ?? value) !== value)
+    return releases && differing.map(([name]) => name)
   },
   reason: names =>
     `the swarm keeps another value of ${names?.join(', ') ?? 'a variable'} than the plan has; apply again`,
 }
 
+export function isInEffect({ outcome, commands = [] }: Release): boolean {
+  return (outcome === 'done' || outcome === 'unfinished') && commands.every(one => one.hasSucceeded)
+}
+
 /** Returns the release whose values count: the newest that has neither failed nor been undone, and waits for no command. */
 export function findPresentRelease(releases: readonly Release[] | null | undefined): Release | undefined {
-  return releases?.find(
-    ({ outcome, commands = [] }) =>
-      (outcome === 'done' || outcome === 'unfinished') && commands.every(({ hasSucceeded }) => hasSucceeded),
-  )
+  return releases?.find(isInEffect)
 }
 
 /** True if somebody has chosen the release's values over the playbook's, by returning to an earlier release. */
@@ -172,8 +172,9 @@ export function findPreviousRelease(releases: readonly Release[]): Release | und
   return beforeCurrent.find(({ outcome }) => outcome === 'done')
 }
 
-export function buildBeginOp(stack: string, content: ReleaseContent): Op {
-  return stackScriptOp(beginScript, 'begin', [stack, { run: 'id' }, String(content.returnsTo ?? '')], {
-    stdin: { join: [{ run: 'operator' }, `\n${JSON.stringify(content satisfies Json)}\n`] },
-  })
+export function buildRecordNewReleaseOp(stack: string, content: ReleaseContent): Op {
+  const [runIdPlaceholder, operatorPlaceholder] = [{ run: 'id' }, { run: 'operator' }] as const
+  const rollbackTargetToKeep = String(content.returnsTo ?? '')
+  const stdin = { join: [operatorPlaceholder, `\n${JSON.stringify(content satisfies Json)}\n`] }
+  return stackScriptOp(beginScript, 'begin', [stack, runIdPlaceholder, rollbackTargetToKeep], { stdin })
 }

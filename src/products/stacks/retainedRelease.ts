@@ -55,46 +55,34 @@ export const retainedReleaseFact: Fact<RetainedRelease> = {
     const toComparable = createComparableConverter(args as RetainedReleaseArgs, networkNames)
     const kept = toComparable(specs)
     const live = toComparable(services.map(service => getProperty(service, 'Spec') as unknown as ServiceSpec))
-    const existingIds = new Set([
-      ...Object.keys(networkNames),
-      ...objectLines.flatMap(line => line.split(' ')),
-    ])
-    const gone = specs
-      .flatMap(listNeededObjects)
-      .flatMap(({ id, title }) => (existingIds.has(id) ? [] : title))
+    const secretAndConfigIds = objectLines.flatMap(line => line.split(' '))
+    const existingIds = new Set([...Object.keys(networkNames), ...secretAndConfigIds])
+    const missing = specs.flatMap(listNeededObjects).filter(({ id }) => !existingIds.has(id))
+    const gone = missing.map(({ title }) => title)
     const isDeployed = canonicalJson(kept) === canonicalJson(live)
     return { kept, live, isDeployed, gone: [...new Set(gone)].sort() } as unknown as RetainedRelease
   },
 }
 
 /** Returns a function that makes services comparable. It numbers their values, since a digest could betray a weak password. */
-function createComparableConverter({ stack, scaled }: RetainedReleaseArgs, networkNames: Texts) {
-  const numbers = new Map<string, string>()
-  const mark = (value: unknown): string =>
-    getOrCompute(numbers, canonicalJson([value]), () => `#${numbers.size}`)
+function createComparableConverter({ stack, scaled: autoscaled }: RetainedReleaseArgs, networkNames: Texts) {
+  const masksByValue = new Map<string, string>()
+  const maskPossiblePassword = (value: unknown): string =>
+    getOrCompute(masksByValue, canonicalJson([value]), () => `#${masksByValue.size}`)
+  const toEntry = (spec: ServiceSpec) => {
+    const name = spec.Name.replace(`${stack}_`, '')
+    const specIgnoringAutoscaler = autoscaled.includes(name) ? changeReplicas(spec, 1) : spec
+    return [name, toComparableService(specIgnoringAutoscaler, maskPossiblePassword, networkNames)] as const
+  }
   return (specs: readonly ServiceSpec[]): Services =>
-    Object.fromEntries(
-      specs
-        .toSorted((a, b) => compareValues(a.Name, b.Name))
-        .map(spec => {
-          const name = spec.Name.replace(`${stack}_`, '')
-          const unscaledSpec = changeReplicas(spec, scaled.includes(name) ? 1 : undefined)
-          return [name, toComparableService(unscaledSpec, mark, networkNames)]
-        }),
-    )
+    Object.fromEntries(specs.toSorted((a, b) => compareValues(a.Name, b.Name)).map(toEntry))
 }
 
 function listNeededObjects({ Name, TaskTemplate: { ContainerSpec, Networks = [] } }: ServiceSpec) {
   const { Secrets = [], Configs = [] } = ContainerSpec
   return [
-    ...Secrets.map(({ SecretID, SecretName }) => ({
-      id: SecretID ?? SecretName,
-      title: `secret ${SecretName}`,
-    })),
-    ...Configs.map(({ ConfigID, ConfigName }) => ({
-      id: ConfigID ?? ConfigName,
-      title: `config ${ConfigName}`,
-    })),
+    ...Secrets.map(one => ({ id: one.SecretID ?? one.SecretName, title: `secret ${one.SecretName}` })),
+    ...Configs.map(one => ({ id: one.ConfigID ?? one.ConfigName, title: `config ${one.ConfigName}` })),
     ...Networks.map(({ Target }) => ({ id: Target, title: `a network of ${Name}` })),
   ]
 }

@@ -24,16 +24,9 @@ export function checkStacks(topology: Topology): readonly Finding[] {
     // The playbook's reader has reported a file that it could not read.
     if (spec.files.length === 0) return []
     const reading = readComposeFiles(topology, spec)
-    return 'stack' in reading
-      ? [
-          ...checkSecrets(spec, reading.stack),
-          ...checkFiles(spec, reading.stack),
-          ...checkSize(spec, reading.stack),
-          ...checkPreservedNames(spec, reading.stack),
-          ...checkCommandServices(spec, reading.stack),
-          ...warnOfSurprises(spec, reading.stack),
-        ]
-      : reading.problems.map(problem => reportInFile('RB1302', spec, problem))
+    if ('problems' in reading) return reading.problems.map(problem => reportInFile('RB1302', spec, problem))
+    const checks = [checkSecrets, checkFiles, checkSize, checkReferredNames, warnOfSurprises]
+    return checks.flatMap(check => check(spec, reading.stack))
   })
 }
 
@@ -56,12 +49,8 @@ function checkSecrets(spec: StackSpec, { secrets, services }: Stack): readonly F
         keys.length === 0
           ? `declare it there: secrets: { ${key}: { external: true } }`
           : suggestName(key, keys, 'secrets')
-      return createFinding(
-        'RB1303',
-        ['stacks', spec.name, 'secrets', key],
-        `the Compose files have no secret '${key}'`,
-        help,
-      )
+      const message = `the Compose files have no secret '${key}'`
+      return createFinding('RB1303', ['stacks', spec.name, 'secrets', key], message, help)
     }),
     ...Object.keys(spec.secretVariables).flatMap(name =>
       services
@@ -70,12 +59,8 @@ function checkSecrets(spec: StackSpec, { secrets, services }: Stack): readonly F
         )
         .map(service => {
           const message = `service ${service.name} uses the secret variable ${name} outside of 'environment'`
-          return reportInFile(
-            'RB1303',
-            spec,
-            { ...service, message },
-            'pass it in the environment, or as a secret',
-          )
+          const help = 'pass it in the environment, or as a secret'
+          return reportInFile('RB1303', spec, { ...service, message }, help)
         }),
     ),
   ]
@@ -93,12 +78,8 @@ function checkFiles(spec: StackSpec, { configs }: Stack): readonly Finding[] {
     }),
     ...spec.envFiles.filter(isOutside).map(path => {
       const help = "move it to the first Compose file's folder, or at most one folder above"
-      return createFinding(
-        'RB1303',
-        ['stacks', spec.name, 'files'],
-        `env_file '${path}' is too far away`,
-        help,
-      )
+      const message = `env_file '${path}' is too far away`
+      return createFinding('RB1303', ['stacks', spec.name, 'files'], message, help)
     }),
   ]
 }
@@ -115,35 +96,26 @@ function checkSize(spec: StackSpec, { services }: Stack): readonly Finding[] {
   })
 }
 
-function checkPreservedNames(
-  { name: stack, keep = {}, variables }: StackSpec,
-  { services }: Stack,
-): readonly Finding[] {
-  const checkNames = (key: 'variables' | 'replicas', knownNames: readonly string[], noun: string) =>
-    (keep[key] ?? []).flatMap((name, i) => {
-      const [path, help] = [['stacks', stack, 'keep', key, i], suggestName(name, knownNames, `${noun}s`)]
-      return knownNames.includes(name)
-        ? []
-        : createFinding('RB1333', path, `the stack has no ${noun} '${name}'`, help)
-    })
-  const replicatedServices = services.flatMap(({ name, spec }) => (spec.Mode.Replicated ? name : []))
+function checkReferredNames(spec: StackSpec, { services }: Stack): readonly Finding[] {
+  const { keep = {}, variables, beforeRelease = {} } = spec
+  const checkName = (name: string, path: Finding['path'], knownNames: readonly string[], noun: string) => {
+    if (knownNames.includes(name)) return []
+    const help = suggestName(name, knownNames, `${noun}s`)
+    return createFinding('RB1333', ['stacks', spec.name, ...path], `the stack has no ${noun} '${name}'`, help)
+  }
+  const serviceNames = services.map(({ name }) => name)
+  const replicatedNames = services.filter(service => service.spec.Mode.Replicated).map(({ name }) => name)
   return [
-    ...checkNames('variables', Object.keys(variables), 'variable'),
-    ...checkNames('replicas', replicatedServices, 'replicated service'),
+    ...(keep.variables ?? []).flatMap((name, i) =>
+      checkName(name, ['keep', 'variables', i], Object.keys(variables), 'variable'),
+    ),
+    ...(keep.replicas ?? []).flatMap((name, i) =>
+      checkName(name, ['keep', 'replicas', i], replicatedNames, 'replicated service'),
+    ),
+    ...Object.keys(beforeRelease).flatMap(name =>
+      checkName(name, ['beforeRelease', name], serviceNames, 'service'),
+    ),
   ]
-}
-
-function checkCommandServices(
-  { name: stack, beforeRelease = {} }: StackSpec,
-  { services }: Stack,
-): readonly Finding[] {
-  const names = services.map(({ name }) => name)
-  return Object.keys(beforeRelease)
-    .filter(name => !names.includes(name))
-    .map(name => {
-      const [path, help] = [['stacks', stack, 'beforeRelease', name], suggestName(name, names, 'services')]
-      return createFinding('RB1333', path, `the stack has no service '${name}'`, help)
-    })
 }
 
 function warnOfSurprises(spec: StackSpec, { ignored, services, unsetVariables }: Stack): readonly Finding[] {
@@ -155,31 +127,19 @@ function warnOfSurprises(spec: StackSpec, { ignored, services, unsetVariables }:
         .filter(({ Source }) => Source?.startsWith(getStackFolder(spec.name)))
         .map(({ Source = '' }) => {
           const message = `service ${service.name} mounts a relative path, so each of its nodes needs ${Source}`
-          return reportInFile(
-            'RB1304',
-            spec,
-            { ...service, message },
-            'use a config, a volume or an absolute path',
-          )
+          const help = 'use a config, a volume or an absolute path'
+          return reportInFile('RB1304', spec, { ...service, message }, help)
         }),
     ),
-    ...unsetVariables.map(name =>
-      createFinding(
-        'RB1305',
-        path,
-        `the variable ${name} has no value, so it is empty`,
-        `.env is not read. For a secret, export it and add \`secretVariables: { ${name}: env:${name} }\` to the stack; other values go under 'variables'`,
-      ),
-    ),
+    ...unsetVariables.map(name => {
+      const help = `.env is not read. For a secret, export it and add \`secretVariables: { ${name}: env:${name} }\` to the stack; other values go under 'variables'`
+      return createFinding('RB1305', path, `the variable ${name} has no value, so it is empty`, help)
+    }),
     ...Object.entries(spec.variables)
       .filter(([, value]) => /^env:[A-Z_][A-Z\d_]*$/.test(value))
-      .map(([name, value]) =>
-        createFinding(
-          'RB1305',
-          [...path, name],
-          `${name} gets the text '${value}'`,
-          "move a reference to 'secretVariables'",
-        ),
-      ),
+      .map(([name, value]) => {
+        const help = "move a reference to 'secretVariables'"
+        return createFinding('RB1305', [...path, name], `${name} gets the text '${value}'`, help)
+      }),
   ]
 }

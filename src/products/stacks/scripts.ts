@@ -1,6 +1,7 @@
 // The shell scripts that read and deploy stacks on a manager. Secrets come in the environment.
 import { embedScript } from '../../embed/script.ts'
 import { BINARY_MARK } from '../../plan/exactFile.ts'
+import type { Op } from '../../plan/step.ts'
 import { UNDO_RECORD_FUNCTIONS } from '../../steps/kinds/undoRecord.ts'
 import { SOCKET_CURL } from '../docker/engineApi.ts'
 import { getMessagePattern } from '../dockerMessages.ts'
@@ -16,6 +17,8 @@ export const COMMAND_SERVICE = 'runbook-command'
 export const RETAINED_RELEASES = 10
 /** A script ends with this code if a service has changed since its request was made. */
 export const OUTDATED_CODE = 75
+
+export const withRetryOnVersionConflict = (op: Op): Op => ({ ...op, outdatedCode: OUTDATED_CODE })
 
 export const STACK_CONSTANTS = {
   ...{ SOCKET_CURL, BINARY_MARK, KEPT_RELEASES: RETAINED_RELEASES, OUTDATED_CODE },

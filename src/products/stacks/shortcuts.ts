@@ -22,16 +22,17 @@ for file in "$note"*/*/unfinished; do file=\${file#"$note"}; echo "\${file%%/*} 
 api --fail-early "$@"`
 
 /** The scripts are as quick for a stack or two, and do not send the configs' contents over the network. */
-const FEWEST_QUERIES = 8
+const MIN_QUERIES_WORTH_BATCHING = 8
 const CURL_HTTP_ERROR = 22
+const EXACT_FILE_SALT_PREFIX = 'x'
 
-function createShortcut(paths: readonly string[], toExit: Shortcut['toExit']): Shortcut {
+function replaceScriptByBatchedApiCalls(paths: readonly string[], toOutput: Shortcut['toExit']): Shortcut {
   return {
     curl: ['sh', '-c', SHARED_CURL, 'runbook-stacks-api'],
     urls: paths.map(path => `http://localhost/${path}`),
-    fewestQueries: FEWEST_QUERIES,
+    fewestQueries: MIN_QUERIES_WORTH_BATCHING,
     ignoresEnv: true,
-    toExit,
+    toExit: toOutput,
   }
 }
 
@@ -41,32 +42,32 @@ export const formatListPath = (kind: string, ...label: readonly string[]): strin
 export const listTaskPaths = (stack: string): readonly string[] =>
   ['services', 'tasks'].map(kind => formatListPath(kind, `${STACK_LABEL}=${stack}`))
 
-function print(responses: readonly HttpResponse[], lines: readonly string[] = []): Exit {
+function toScriptOutput(responses: readonly HttpResponse[], lines: readonly string[] = []): Exit {
   const bodies = responses.map(({ body }) => body.trimEnd())
   return { code: 0, stdout: [...bodies, ...lines, ''].join('\n'), stderr: '' }
 }
 
 /** Replaces a script that only prints the answers to these paths. */
 export function printAnswersShortcut(paths: readonly string[]): Shortcut {
-  return createShortcut(paths, responses => print(responses))
+  return replaceScriptByBatchedApiCalls(paths, responses => toScriptOutput(responses))
 }
 
-export function releasesShortcut(stack: string): Shortcut {
+export function imitateReleasesScriptByApi(stack: string): Shortcut {
   return printAnswersShortcut([formatListPath('configs', `${RELEASE_LABEL}=${stack}`)])
 }
 
-export function tasksShortcut(stack: string, undoRecords: string): Shortcut {
-  return createShortcut([...listTaskPaths(stack), 'nodes'], (responses, { preface }) => {
-    const lines = preface.split('\n')
-    const readValue = (name: string): string =>
-      lines.find(line => line.startsWith(`${name} `))?.slice(name.length + 1) ?? ''
-    const deployedAt = readValue(`${getStackFolder(stack)}/deployed`)
-    const extraLines = [`${readValue('now')} ${deployedAt}`, readValue(undoRecords)]
+export function imitateTasksScriptByApi(stack: string, undoRecords: string): Shortcut {
+  return replaceScriptByBatchedApiCalls([...listTaskPaths(stack), 'nodes'], (responses, { preface }) => {
+    const hostStateLines = preface.split('\n')
+    const readHostState = (key: string): string =>
+      hostStateLines.find(line => line.startsWith(`${key} `))?.slice(key.length + 1) ?? ''
+    const timesLine = `${readHostState('now')} ${readHostState(`${getStackFolder(stack)}/deployed`)}`
+    const unfinishedLine = readHostState(undoRecords)
     const servicesAndTasks = responses.slice(0, 2)
-    const nodesJson = responses[2]?.body.trimEnd() ?? ''
+    const nodesLine = responses[2]?.body.trimEnd() ?? ''
     const hasGlobalService = servicesAndTasks.some(({ body }) => body.includes('"Mode":{"Global'))
-    if (hasGlobalService) extraLines.push(nodesJson)
-    return print(servicesAndTasks, extraLines)
+    const lines = hasGlobalService ? [timesLine, unfinishedLine, nodesLine] : [timesLine, unfinishedLine]
+    return toScriptOutput(servicesAndTasks, lines)
   })
 }
 
@@ -76,7 +77,7 @@ interface WantedObjects {
 }
 
 /** Leaves a stack to the script if a secret or config may have to be adopted. */
-export function servicesShortcut(
+export function imitateServicesScriptByApi(
   stack: string,
   variables: readonly string[],
   wanted: WantedObjects,
@@ -87,24 +88,23 @@ export function servicesShortcut(
     ...['networks/host?scope=swarm', 'networks/bridge?scope=swarm'],
     ...[formatListPath('secrets', label), formatListPath('configs', label, OWNER_LABEL)],
   ]
-  return createShortcut(paths, (responses, { env }) => {
+  return replaceScriptByBatchedApiCalls(paths, (responses, { env }) => {
     const [answers, lists] = [responses.slice(0, 4), responses.slice(4)]
     const failed = lists.find(({ status }) => status !== 200)
     if (failed) {
       const stderr = stringOrEmpty(getProperty(parseJson(failed.body), 'message'))
-      return { ...print(answers), code: CURL_HTTP_ERROR, stderr }
+      return { ...toScriptOutput(answers), code: CURL_HTTP_ERROR, stderr }
     }
     const [secrets, configs] = lists.map(parseSpecs)
     if (!secrets || !configs) return undefined
-    const mayAdopt =
-      wanted.secrets.some(({ name }) =>
-        secrets.some(one => one.Name === name && !describeSecret(one, env)),
-      ) || wanted.configs.some(name => !configs.some(({ Name }) => Name === name))
+    const isUnmanaged = (name: string) => secrets.some(one => one.Name === name && !compareSecret(one, env))
+    const isMissing = (name: string) => !configs.some(({ Name }) => Name === name)
+    const mayAdopt = wanted.secrets.some(({ name }) => isUnmanaged(name)) || wanted.configs.some(isMissing)
     if (mayAdopt) return undefined
     const encode = (name: string): string =>
-      Buffer.from(printEnv(env[`RUNBOOK_VAR_${name}`])).toString('base64')
-    return print(answers, [
-      ...secrets.flatMap(secret => describeSecret(secret, env) ?? []),
+      Buffer.from(asPrintenvOutput(env[`RUNBOOK_VAR_${name}`])).toString('base64')
+    return toScriptOutput(answers, [
+      ...secrets.flatMap(secret => compareSecret(secret, env) ?? []),
       ...configs.map(({ Name }) => `config ${Name}`),
       ...variables.map(name => `variable ${name} ${encode(name)}`),
     ])
@@ -121,18 +121,18 @@ function parseSpecs({ body }: HttpResponse): readonly ObjectSpec[] | undefined {
   return Array.isArray(objects) ? (objects as { Spec: ObjectSpec }[]).map(({ Spec }) => Spec) : undefined
 }
 
-const printEnv = (value: string | undefined): string => (value === undefined ? '' : `${value}\n`)
+const asPrintenvOutput = (value: string | undefined): string => (value === undefined ? '' : `${value}\n`)
 
 /** Does what `list_secrets` does for one secret. Undefined if runbook has not created it. */
-function describeSecret({ Name, Labels = {} }: ObjectSpec, env: Texts): string | undefined {
+function compareSecret({ Name, Labels = {} }: ObjectSpec, env: Texts): string | undefined {
   const { 'runbook.check': storedHash, 'runbook.id': id } = Labels
   if (storedHash === undefined || id === undefined) return undefined
   const salt = storedHash.replace(/:[^:]*$/, '')
   const hashWithSalt = (text: string | undefined): string =>
-    `${salt}:${createHash('sha256').update(salt).update(printEnv(text)).digest('hex')}`
+    `${salt}:${createHash('sha256').update(salt).update(asPrintenvOutput(text)).digest('hex')}`
   const content = env[`SECRET_${id}`]
-  const requiresExactMatch = salt.startsWith('x')
-  const trimmed = requiresExactMatch ? content : content?.replace(/\r?\n*$/, '')
+  const isExactCopyOfFile = salt.startsWith(EXACT_FILE_SALT_PREFIX)
+  const trimmed = isExactCopyOfFile ? content : content?.replace(/\r?\n*$/, '')
   const isUnchanged = storedHash === hashWithSalt(content) || storedHash === hashWithSalt(trimmed)
   return `secret ${Name} ${id} ${isUnchanged ? 'same' : 'other'}`
 }

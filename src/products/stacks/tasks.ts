@@ -23,7 +23,7 @@ import {
 import { parseApiLines } from './liveStack.ts'
 import { listUsableNodes } from './nodes.ts'
 import { tasksScript } from './scripts.ts'
-import { tasksShortcut } from './shortcuts.ts'
+import { imitateTasksScriptByApi } from './shortcuts.ts'
 
 /** The progress of one service. Members that earlier versions did not save are optional. */
 export type Progress = {
@@ -100,7 +100,7 @@ export const tasksFact: Fact<StackTasks> = {
     const undoRecords = dirname(nameUndoRecord('stack', stack, null))
     return {
       ...scriptCommand(tasksScript, 'runbook-stack-tasks', [stack, getStackFolder(stack), undoRecords]),
-      shortcut: tasksShortcut(stack, undoRecords),
+      shortcut: imitateTasksScriptByApi(stack, undoRecords),
     }
   },
   parse: parseStackTasks,
@@ -182,22 +182,27 @@ function parseStackTasks(exit: Exit, args: Json | undefined): Required<StackTask
 }
 
 function summarizeServices(services: readonly JudgedService[], isMarkedUnfinished: boolean) {
-  const failure = findFirstFailure(services, service => service.rollback ?? findOwnFailure(service, services))
-  const hasLogs = failure?.task && ['failed', 'complete'].includes(failure.task.Status.State)
-  const taskIdForLogs = (hasLogs && failure.task?.ID) || '-'
-  const failureIgnoringRollbacks = findFirstFailure(services, service => findOwnFailure(service, services))
+  const failureOrRollback = findFirstFailure(services, one => one.rollback ?? findOwnFailure(one, services))
+  const failureOfPresentSpec = findFirstFailure(services, one => findOwnFailure(one, services))
   const ready = services.every(isReady)
+  const hasSwarmRolledBack = services.some(({ rollback }) => rollback)
   // Only a deployment clears the state of a rollback by the swarm, which a wait for the release would take for its failure.
-  const needsRedeployment = services.some(service => service.isTroubled || (!ready && service.rollback))
+  const needsRedeployment = services.some(({ isTroubled }) => isTroubled) || (!ready && hasSwarmRolledBack)
+  const wouldStopHealthyTasks = services.some(isStalledByNewTasks)
   return {
     services: Object.fromEntries(services.map(service => [service.name, toProgress(service)])),
     ready,
-    settled: failure !== undefined || services.every(({ isSteady }) => isSteady),
-    failure: failure ? `${taskIdForLogs} ${failure.text}` : '',
-    obstacle: failureIgnoringRollbacks?.text ?? '',
-    mayRetry: needsRedeployment && !services.some(isStalledByNewTasks),
-    isUnfinished: isMarkedUnfinished && !services.some(({ rollback }) => rollback),
+    settled: failureOrRollback !== undefined || services.every(({ isSteady }) => isSteady),
+    failure: failureOrRollback ? `${getTaskIdForLogs(failureOrRollback.task)} ${failureOrRollback.text}` : '',
+    obstacle: failureOfPresentSpec?.text ?? '',
+    mayRetry: needsRedeployment && !wouldStopHealthyTasks,
+    isUnfinished: isMarkedUnfinished && !hasSwarmRolledBack,
   }
+}
+
+function getTaskIdForLogs(task: Task | undefined): string {
+  const hasLogs = task && ['failed', 'complete'].includes(task.Status.State)
+  return (hasLogs && task.ID) || '-'
 }
 
 function findFirstFailure(

@@ -1,5 +1,5 @@
 // The first and the last op of a release's undo. They belong together: the last gives back the `UpdateConfig` that the first suspends.
-import type { Command, FactRef, Op, Plan, Step } from '../../plan/step.ts'
+import type { FactRef, Op, Plan, Step } from '../../plan/step.ts'
 import { buildChangeOp } from './changes.ts'
 import { getStackFolder } from './declared.ts'
 import { tasksQuery } from './tasks.ts'
@@ -12,19 +12,14 @@ export function buildUndoOp(
   stack: string,
   scaled: readonly string[],
 ): Op {
-  return buildChangeOp(
-    tasks,
-    { change: 'undo', note: undoRecord, scaled },
-    { script: undoScript, args: [undoRecord, stack, getStackFolder(stack)] },
-  )
+  const call = { script: undoScript, args: [undoRecord, stack, getStackFolder(stack)] }
+  return buildChangeOp(tasks, { change: 'undo', note: undoRecord, scaled }, call)
 }
 
-export function buildDropRecordOp(tasks: FactRef, undoRecord: string): Op {
-  return buildChangeOp(
-    tasks,
-    { change: 'own-config' },
-    { script: dropNoteScript, name: 'drop-note', args: [undoRecord] },
-  )
+export function buildFinishUndoOp(servicesToJudge: FactRef, undoRecord: string): Op {
+  const restoreUpdateConfig = { change: 'own-config' } as const
+  const deleteUndoRecord = { script: dropNoteScript, name: 'drop-note', args: [undoRecord] }
+  return buildChangeOp(servicesToJudge, restoreUpdateConfig, deleteUndoRecord)
 }
 
 /**
@@ -32,26 +27,27 @@ export function buildDropRecordOp(tasks: FactRef, undoRecord: string): Op {
  * as they were. That takes a later pin away, so that a service may start on a node without its data.
  */
 export function withCurrentStackUndos(rollback: Plan): Plan {
-  return { ...rollback, steps: rollback.steps.map(withCurrentUndo) }
+  return { ...rollback, steps: rollback.steps.map(modernizeLegacyUndoStep) }
 }
 
-function withCurrentUndo(step: Step): Step {
-  const earlier = findEarlierUndo(step)
-  if (!earlier) return step
-  const [undoRecord, stack] = earlier.argv.slice(4) as [string, string]
-  const { SCALED = '', CROWDED } = (earlier.env ?? {}) as { SCALED?: string; CROWDED?: { fact: FactRef } }
-  const tasks = CROWDED?.fact ?? tasksQuery(stack, step.host)
-  const scaled = SCALED.split(' ').filter(Boolean)
-  const waits = step.run.slice(1, -1)
-  return {
-    ...step,
-    run: [buildUndoOp(tasks, undoRecord, stack, scaled), ...waits, buildDropRecordOp(tasks, undoRecord)],
-  }
+function modernizeLegacyUndoStep(step: Step): Step {
+  const legacyUndo = parseLegacyUndoOp(step.run[0])
+  if (!legacyUndo) return step
+  const { undoRecord, stack, autoscaled, savedTasksQuery } = legacyUndo
+  const tasks = savedTasksQuery ?? tasksQuery(stack, step.host)
+  const newFirstOp = buildUndoOp(tasks, undoRecord, stack, autoscaled)
+  const waitOps = step.run.slice(1, -1)
+  const newLastOp = buildFinishUndoOp(tasks, undoRecord)
+  return { ...step, run: [newFirstOp, ...waitOps, newLastOp] }
 }
 
 /** An earlier version's script gets no requests on standard input. */
-function findEarlierUndo({ run: [first] }: Step): Command | undefined {
-  if (!first || !('exec' in first)) return undefined
-  const { argv, stdin } = first.exec
-  return argv[3] === 'runbook-stack-undo' && stdin === undefined ? first.exec : undefined
+function parseLegacyUndoOp(op: Op | undefined) {
+  if (!op || !('exec' in op)) return undefined
+  const [_sh, _dashC, _script, scriptName, ...scriptArgs] = op.exec.argv
+  const isOfCurrentVersion = op.exec.stdin !== undefined
+  if (scriptName !== 'runbook-stack-undo' || isOfCurrentVersion) return undefined
+  const [undoRecord, stack] = scriptArgs as [string, string]
+  const { SCALED = '', CROWDED } = (op.exec.env ?? {}) as { SCALED?: string; CROWDED?: { fact: FactRef } }
+  return { undoRecord, stack, autoscaled: SCALED.split(' ').filter(Boolean), savedTasksQuery: CROWDED?.fact }
 }

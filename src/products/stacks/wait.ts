@@ -29,7 +29,7 @@ export function buildSettleOp({ timeoutSeconds }: StackSpec, query: TasksQuery):
 }
 
 /** Waits until a release's tasks run or cannot, and then finishes the updates that are jammed. */
-export function buildUnjamOps(spec: StackSpec, query: TasksQuery): readonly Op[] {
+export function buildFinishStuckUpdatesOps(spec: StackSpec, query: TasksQuery): readonly Op[] {
   return [buildSettleOp(spec, query), buildChangeOp(query, { change: 'unjam' }, { script: sendScript })]
 }
 

@@ -6,6 +6,7 @@ import { changeReplicas } from '../stacks/comparable.ts'
 import type { ServiceSpec } from '../stacks/compose/spec.ts'
 import type { Task } from '../stacks/judge.ts'
 import { parseApiLines } from '../stacks/liveStack.ts'
+import type { ApiNode } from '../stacks/nodes.ts'
 import { findPin, withPin } from '../stacks/pin.ts'
 import {
   applyPatch,
@@ -15,6 +16,7 @@ import {
   type StoredService,
   toLines,
 } from '../stacks/specPatch.ts'
+import { countUsageAnswers, splitUsageAnswers } from './facts.ts'
 import { listLoaderMounts, type LoaderVolumes } from './loaderMounts.ts'
 import { HELD_LABEL, userSpecsScript } from './scripts.ts'
 
@@ -29,45 +31,53 @@ export type ServiceChange = { readonly stack: string; readonly service: string }
   | ({ readonly change: 'loader'; readonly host: HostName; readonly isIsolated: boolean } & LoaderVolumes)
 )
 
+type ChangeOfKind<Kind> = Extract<ServiceChange, { change: Kind }>
+
 const placeOn = (constraints: readonly string[]) => ({
   Placement: { Constraints: constraints.length > 0 ? constraints : null },
 })
 
-/** Returns the changed spec, or undefined if it stays. A stopped service has no pin, so that the swarm can place it anew. */
-function changeSpec(spec: ServiceSpec, change: ServiceChange, runsOn: string | undefined) {
-  const [savedReplicas, savedHost] = spec.Labels?.[HELD_LABEL]?.split(' ') ?? []
-  if (change.change === 'pin') return withPin(spec, change.host === WHERE_IT_RUNS ? runsOn : change.host)
-  if (change.change === 'hold') {
-    const replicasToSave = savedReplicas ?? spec.Mode.Replicated?.Replicas ?? 1
-    const stoppedAndUnpinned = withPin(changeReplicas(spec, 0), undefined)
-    // A resumed restore stops its services again, of which some have moved with their volumes since the plan.
-    const isRunning = savedHost === undefined && change.constraints === undefined
-    const host = (isRunning ? findPin(spec) : undefined) ?? change.host
-    const Labels = { [HELD_LABEL]: `${replicasToSave} ${host}` }
-    const placement = change.constraints && { TaskTemplate: placeOn(change.constraints) }
-    return applyPatch(stoppedAndUnpinned, { Labels, ...placement })
-  }
+const readRestartLabel = ({ Labels }: ServiceSpec) => Labels?.[HELD_LABEL]?.split(' ') ?? []
+
+/** Returns undefined if the spec stays. */
+function applyServiceChange(spec: ServiceSpec, request: ServiceChange, runsOn: string | undefined) {
+  if (request.change === 'pin') return withPin(spec, request.host === WHERE_IT_RUNS ? runsOn : request.host)
+  if (request.change === 'hold') return stopAndLabelForRestart(spec, request)
+  const [savedReplicas, savedHost] = readRestartLabel(spec)
   if (savedHost === undefined) return undefined
-  if (change.change === 'start') return changeReplicas(withPin(spec, savedHost), Number(savedReplicas))
+  const pinned = withPin(spec, savedHost)
+  if (request.change === 'start') return changeReplicas(pinned, Number(savedReplicas))
   // Taking the label off restarts no task.
-  return applyPatch(withPin(spec, savedHost), { Labels: { [HELD_LABEL]: null } })
+  const dropRestartLabel = { Labels: { [HELD_LABEL]: null } }
+  return applyPatch(pinned, dropRestartLabel)
+}
+
+/** A stopped service has no pin, so that the swarm can place it anew. */
+function stopAndLabelForRestart(spec: ServiceSpec, { host, constraints }: ChangeOfKind<'hold'>): ServiceSpec {
+  const [savedReplicas, savedHost] = readRestartLabel(spec)
+  // A resumed restore stops its services again, of which some have moved with their volumes since the plan.
+  const isAlreadyStopped = savedHost !== undefined
+  const movesWithVolume = constraints !== undefined
+  const restartHost = isAlreadyStopped || movesWithVolume ? host : (findPin(spec) ?? host)
+  const Labels = { [HELD_LABEL]: `${savedReplicas ?? spec.Mode.Replicated?.Replicas ?? 1} ${restartHost}` }
+  const placement = constraints && { TaskTemplate: placeOn(constraints) }
+  return applyPatch(withPin(changeReplicas(spec, 0), undefined), { Labels, ...placement })
 }
 
 /** Returns the spec of a loader: a copy of the service that no client reaches. An isolated one has a network of its own name. */
-function toLoader(spec: ServiceSpec, change: Extract<ServiceChange, { change: 'loader' }>, Name: string) {
-  const Mounts = listLoaderMounts(spec.TaskTemplate.ContainerSpec.Mounts ?? [], change)
+function copyServiceForLoadingDump(spec: ServiceSpec, request: ChangeOfKind<'loader'>, Name: string) {
+  const Mounts = listLoaderMounts(spec.TaskTemplate.ContainerSpec.Mounts ?? [], request)
+  const privateNetwork = { Target: Name }
   const TaskTemplate = {
     ContainerSpec: { Labels: null, Mounts },
-    Networks: change.isIsolated ? [{ Target: Name }] : null,
+    Networks: request.isIsolated ? [privateNetwork] : null,
     RestartPolicy: { Condition: 'none' },
-    ...placeOn([`node.hostname==${change.host}`]),
+    ...placeOn([`node.hostname==${request.host}`]),
   }
   return applyPatch(changeReplicas(spec, 1), { Name, Labels: null, EndpointSpec: null, TaskTemplate })
 }
 
 const listStacks = (changes: readonly ServiceChange[]) => [...new Set(changes.map(({ stack }) => stack))]
-
-type ApiNode = { readonly ID: string; readonly Description?: { readonly Hostname?: string } }
 
 export const volumeRequestsFact: Fact<{ readonly lines: string }> = {
   name: 'volume.requests',
@@ -82,23 +92,25 @@ export const volumeRequestsFact: Fact<{ readonly lines: string }> = {
   },
   parse(exit, args) {
     const changes = args as readonly ServiceChange[]
-    const count = 2 + 2 * listStacks(changes).length
+    const count = countUsageAnswers(listStacks(changes))
     const answers = parseApiLines(exit, count)
     if (!answers) return answers
-    // Each stack gives two answers: its services, then its tasks. The loader's name is last.
     const lines = exit.stdout.split('\n')
-    const services = lines.slice(2, count).flatMap((line, i) => (i % 2 === 0 ? parseExactly(line) : []))
-    const tasks = answers.filter((_, i) => i > 2 && i % 2 === 1).flat() as unknown as readonly Task[]
+    const loaderName = lines[count] ?? ''
+    const services = splitUsageAnswers(lines.slice(0, count)).services.flatMap(line => parseExactly(line))
+    const { nodes, tasks: taskLists } = splitUsageAnswers(answers)
+    const tasks = taskLists.flat() as unknown as readonly Task[]
     const findNode = ({ ID }: StoredService) => {
       const task = tasks.find(one => one.ServiceID === ID && one.DesiredState === 'running')
-      return (answers[0] as readonly ApiNode[]).find(node => node.ID === task?.NodeID)?.Description?.Hostname
+      return (nodes as unknown as ApiNode[]).find(node => node.ID === task?.NodeID)?.Description?.Hostname
     }
     return toLines(
       changes.flatMap(change => {
         const live = (services as StoredService[]).find(({ Spec }) => Spec.Name === change.service)
         if (!live) return []
-        if (change.change === 'loader') return formatSpec(toLoader(live.Spec, change, lines[count] ?? ''))
-        const spec = changeSpec(live.Spec, change, findNode(live))
+        if (change.change === 'loader')
+          return formatSpec(copyServiceForLoadingDump(live.Spec, change, loaderName))
+        const spec = applyServiceChange(live.Spec, change, findNode(live))
         return spec ? requestSpec(live, spec) : []
       }),
     )

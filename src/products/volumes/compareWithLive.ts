@@ -19,14 +19,14 @@ export const SERVER_CONSTANTS = {
     .join(' -o '),
 }
 
-/** Returns the variables of compareDatabase.sh and compareEmptyCopy.sh. @param keptAt the time of the backup set, in RFC 3339 format */
-export function buildComparisonEnv(volume: string, keptAt: string | undefined, hasCustomDump: boolean) {
-  const countCommands = RECOGNIZED_SERVERS.map(([name, { commands }]) => [`COUNT_${name}`, commands.count])
-  const backupSeconds = Math.floor(Date.parse(keptAt ?? '') / 1000)
-  const freshUntilSeconds = Number.isNaN(backupSeconds) ? 0 : backupSeconds + FRESH_SECONDS
+/** Returns the variables of compareDatabase.sh and compareEmptyCopy.sh. @param backupTime in RFC 3339 format */
+export function buildComparisonEnv(volume: string, backupTime: string | undefined, isServerUnknown: boolean) {
+  const allCountCommands = RECOGNIZED_SERVERS.map(([name, { commands }]) => [`COUNT_${name}`, commands.count])
+  const backupSeconds = Math.floor(Date.parse(backupTime ?? '') / 1000)
+  const comparableUntilSeconds = Number.isNaN(backupSeconds) ? 0 : backupSeconds + FRESH_SECONDS
   return {
     LIVE: volume,
-    FRESH_UNTIL: String(freshUntilSeconds),
-    ...(hasCustomDump && (Object.fromEntries(countCommands) as Record<string, string>)),
+    FRESH_UNTIL: String(comparableUntilSeconds),
+    ...(isServerUnknown && (Object.fromEntries(allCountCommands) as Record<string, string>)),
   }
 }

@@ -26,15 +26,11 @@ const CHECKSUM_BYTES = 256 * 1024 ** 2
 
 /** Returns the commands that a server's inventory gives. @param script its script, which reads `$checksum_bytes` */
 function buildInventoryCommands(script: string): Pick<DumpCommands, 'inventory' | 'count'> {
+  const inventoryWithoutChecksums = `checksum_bytes=0\ntake_inventory() {\n${script}\n}\nitems=$(take_inventory)`
+  const sumCountColumn = `awk -F '\\t' '{ total += $2 } END { printf "%.0f\\n", total }'`
   return {
     inventory: `checksum_bytes=${CHECKSUM_BYTES}\n${script}`,
-    count: `set -e
-checksum_bytes=0
-take_inventory() {
-${script}
-}
-items=$(take_inventory)
-printf '%s\\n' "$items" | awk -F '\\t' '{ total += $2 } END { printf "%.0f\\n", total }'`,
+    count: `set -e\n${inventoryWithoutChecksums}\nprintf '%s\\n' "$items" | ${sumCountColumn}`,
   }
 }
 
@@ -196,13 +192,6 @@ export function findDumpCommands(decision: VolumeDecision | undefined): DumpComm
   if (isDatabaseServer(database))
     return { ...SERVERS[database].commands, ...(count !== undefined && { count }) }
   if (dump === undefined) return undefined
-  return {
-    dump,
-    load,
-    count: count ?? '',
-    unit: count ? 'rows' : 'bytes',
-    ready: '',
-    check: '',
-    inventory: '',
-  }
+  const unit = count ? 'rows' : 'bytes'
+  return { dump, load, count: count ?? '', unit, ready: '', check: '', inventory: '' }
 }

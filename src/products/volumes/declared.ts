@@ -4,7 +4,7 @@ import { getOwn, groupByKey } from '../../plan/collections.ts'
 import type { DatabaseName, StackSpec, VolumeDecision } from '../../playbook/stacks.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { ServiceSpec } from '../stacks/compose/spec.ts'
-import { listStackSecrets, readComposeFiles } from '../stacks/declared.ts'
+import { findValidStack, listStackSecrets } from '../stacks/declared.ts'
 import { explainUnfitFolder, isFolder, mayHoldData, nameMount } from './folders.ts'
 
 /** A service that mounts a volume. */
@@ -35,24 +35,24 @@ export function listVolumes(topology: Topology): readonly Volume[] {
   const { stacks = [] } = topology
   return getOrCompute(volumesByStacks, stacks, () => {
     const mounts = stacks.flatMap(stack => listMounts(topology, stack))
-    return [...groupByKey(mounts, ({ name }) => name).values()].flatMap(mergeMounts)
+    return [...groupByKey(mounts, ({ name }) => name).values()].flatMap(group => toVolume(group) ?? [])
   })
 }
 
 type Mount = ReturnType<typeof listMounts>[number]
 
-/** Merges all mounts of one volume into its description. */
-function mergeMounts(mounts: readonly Mount[]): Volume | [] {
-  const decidingMount = mounts.find(({ decision }) => decision) ?? mounts[0]
-  const isDeclaredOrHoldsData = mounts.some(mount => mount.decision ?? mount.holdsData)
-  if (!decidingMount || !isDeclaredOrHoldsData) return []
-  const { name, stack, key, decision, external } = decidingMount
+function toVolume(mounts: readonly Mount[]): Volume | undefined {
+  const mountWithBackupPolicy = mounts.find(({ decision }) => decision)
+  const mainMount = mountWithBackupPolicy ?? mounts[0]
+  const isWorthListing = mountWithBackupPolicy !== undefined || mounts.some(({ holdsData }) => holdsData)
+  if (!mainMount || !isWorthListing) return undefined
+  const { name, stack, key, decision: policy, external } = mainMount
   const users = [...new Map(mounts.map(({ user }) => [user.spec.Name, user])).values()]
   const whyNotLocal = explainUnfitFolder(name) ?? explainWhyNotLocal(mounts)
   // Without a decision, an external volume may have any driver, a folder may be shared, and replicas may each want their own copy.
   const hasOneCopy = !external && users.every(({ spec }) => (spec.Mode.Replicated?.Replicas ?? 1) <= 1)
-  const isTracked = !whyNotLocal && !decision?.disposable && (hasOneCopy || isBackedUp(decision))
-  return { name, stack, key, decision, users, whyNotLocal, isTracked }
+  const mustRecordItsNode = !whyNotLocal && !policy?.disposable && (hasOneCopy || isBackedUp(policy))
+  return { name, stack, key, decision: policy, users, whyNotLocal, isTracked: mustRecordItsNode }
 }
 
 function explainWhyNotLocal(mounts: readonly Mount[]): string | undefined {
@@ -63,14 +63,14 @@ function explainWhyNotLocal(mounts: readonly Mount[]): string | undefined {
 }
 
 function listMounts(topology: Topology, stack: StackSpec) {
-  const reading = stack.files.length > 0 && readComposeFiles(topology, stack)
-  if (!reading || !('stack' in reading)) return []
-  return reading.stack.services.flatMap(({ name: service, spec }) =>
+  const compose = stack.files.length > 0 && findValidStack(topology, stack)
+  if (!compose) return []
+  return compose.services.flatMap(({ name: service, spec }) =>
     (spec.TaskTemplate.ContainerSpec.Mounts ?? []).flatMap(mount => {
       const name = nameMount(mount)
       const volume = isFolder(name)
         ? { name, key: name, external: true }
-        : reading.stack.volumes.find(declared => declared.name === name)
+        : compose.volumes.find(declared => declared.name === name)
       if (!volume) return []
       const { Name: driver = 'local', Options: options } = mount.VolumeOptions?.DriverConfig ?? {}
       return {
@@ -96,15 +96,17 @@ export const isBackedUp = (decision: VolumeDecision | undefined): boolean =>
 export const NO_STACK = '-'
 
 /** Returns the stack whose removal takes a volume's record along. The record of data that is backed up stays, as the data does. */
-export const getRecordOwner = ({ decision, stack }: Volume): string =>
-  isBackedUp(decision) ? NO_STACK : stack.name
+export function getRecordOwner({ decision, stack }: Volume): string {
+  const mustRecordOutliveStack = isBackedUp(decision)
+  return mustRecordOutliveStack ? NO_STACK : stack.name
+}
 
 /** Lists the tracked volumes of the services that the plan is for. */
 export function listTrackedVolumes(topology: Topology): readonly Volume[] {
+  const selections = topology.only?.stacks
   const isSelected = ({ stack, key }: VolumeUser): boolean =>
-    topology.only?.stacks?.some(
-      ({ name, services }) => name === stack.name && services?.includes(key) !== false,
-    ) ?? true
+    !selections ||
+    selections.some(({ name, services }) => name === stack.name && (!services || services.includes(key)))
   return listVolumes(topology).filter(({ isTracked, users }) => isTracked && users.some(isSelected))
 }
 
@@ -119,8 +121,8 @@ export function findDumpingUser({ users, decision, stack }: Volume): VolumeUser 
 /** Returns the name by which `status` and backup sets know the volume's data. */
 export const nameVolumeData = ({ name }: Volume): string => `volume ${name}`
 
-export const getVolumePath = ({ stack, key, decision }: Volume): readonly string[] =>
-  decision ? ['stacks', stack.name, 'volumes', key] : ['stacks', stack.name]
+export const getVolumePath = ({ stack, key, decision: playbookEntry }: Volume): readonly string[] =>
+  playbookEntry ? ['stacks', stack.name, 'volumes', key] : ['stacks', stack.name]
 
 /** Lists the references of the secrets that a volume's `dump`, `load` and `count` can read in their container. */
 export function listDumpSecrets(topology: Topology, volume: Volume): readonly string[] {

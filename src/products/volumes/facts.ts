@@ -11,6 +11,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import type { ServiceSpec, Texts } from '../stacks/compose/spec.ts'
 import type { Service, Task } from '../stacks/judge.ts'
 import { parseApiLines } from '../stacks/liveStack.ts'
+import type { ApiNode } from '../stacks/nodes.ts'
 import { formatListPath, listTaskPaths, printAnswersShortcut } from '../stacks/shortcuts.ts'
 import { findDumpingUser, getRecordOwner, listTrackedVolumes, type Volume } from './declared.ts'
 import { mayHoldData, nameMount } from './folders.ts'
@@ -49,7 +50,7 @@ export const copiesFact: Fact<readonly Copy[]> = {
 
 /** The queries about all volumes are looked up for each volume. With the same arguments, their long keys are built once. */
 const copiesArgsCache = new WeakMap<Topology, readonly string[]>()
-const usesArgsCache = new WeakMap<Topology, UsesArgs>()
+const usageArgsCache = new WeakMap<Topology, VolumeUsageArgs>()
 
 export function volumeCopiesQuery(topology: Topology, host: HostName) {
   const names = getOrCompute(copiesArgsCache, topology, () =>
@@ -128,16 +129,10 @@ type VolumeUses = {
   readonly unrecorded: string
 }
 
-type UsesArgs = {
+type VolumeUsageArgs = {
   /** The owner of its record, by volume. */
   readonly volumes: Texts
   readonly stacks: readonly string[]
-}
-
-interface ApiNode {
-  readonly ID: string
-  readonly Status?: { readonly State?: string }
-  readonly Description?: { readonly Hostname?: string }
 }
 
 interface ApiConfig {
@@ -146,18 +141,25 @@ interface ApiConfig {
   readonly Spec: { readonly Name: string; readonly Labels: Texts; readonly Data: string }
 }
 
-function parseSwarm(exit: Exit, args: Json | undefined) {
-  const answers = parseApiLines(exit, 2 + 2 * (args as UsesArgs).stacks.length)
+export const countUsageAnswers = (stacks: readonly string[]): number => 2 + 2 * stacks.length
+
+/** `usesScript` prints the nodes and the records, and then for each stack its services and its tasks. */
+export function splitUsageAnswers<Answer>([nodes, configs, ...servicesAndTasks]: readonly Answer[]) {
+  const services = servicesAndTasks.filter((_, i) => i % 2 === 0)
+  const tasks = servicesAndTasks.filter((_, i) => i % 2 === 1)
+  return { nodes, configs, services, tasks }
+}
+
+function parseRecordsServicesAndTasks(exit: Exit, args: Json | undefined) {
+  const answers = parseApiLines(exit, countUsageAnswers((args as VolumeUsageArgs).stacks))
   if (!answers) return answers
-  const [nodes = [], configs = [], ...stackAnswers] = answers
+  const { nodes, configs, services, tasks } = splitUsageAnswers(answers)
   const readyNodes = (nodes as unknown as ApiNode[]).filter(({ Status }) => Status?.State === 'ready')
-  // Each stack gives two answers: its services, then its tasks.
-  const tasks = stackAnswers.filter((_, i) => i % 2 === 1).flat() as unknown as Task[]
   return {
     configs: (configs as unknown as ApiConfig[]).toSorted((a, b) => b.Version.Index - a.Version.Index),
-    services: stackAnswers.filter((_, i) => i % 2 === 0).flat() as unknown as Service[],
+    services: services.flat() as unknown as Service[],
     /** The tasks that have, or are about to have, a container on a node that answers. */
-    tasks: tasks.flatMap(task => {
+    tasks: (tasks.flat() as unknown as Task[]).flatMap(task => {
       const host = readyNodes.find(({ ID }) => ID === task.NodeID)?.Description?.Hostname
       return host && ['preparing', 'starting', 'running'].includes(task.Status.State) ? { ...task, host } : []
     }),
@@ -188,7 +190,7 @@ function parseHostRecord({ CreatedAt, Spec }: ApiConfig, report?: ReportBadFile)
 
 const isHeld = ({ Labels }: ServiceSpec): boolean => Labels?.[HELD_LABEL] !== undefined
 
-export function describeService({ TaskTemplate: { Placement, ContainerSpec } }: ServiceSpec) {
+export function readConstraintsAndMounts({ TaskTemplate: { Placement, ContainerSpec } }: ServiceSpec) {
   const mounts = (ContainerSpec.Mounts ?? []).flatMap(mount =>
     mayHoldData(mount) ? [[mount.Target ?? '', nameMount(mount)] as const] : [],
   )
@@ -202,7 +204,7 @@ export const usesFact: Fact<VolumeUses> = {
     "Where the stacks' volumes lie and are used, read on a manager, args {volumes, stacks}: null on a host that is no manager, or {volumes: {name: {home, runsOn}}, held, services, unrecorded}. home: the swarm's record, as null or {host, since, born, wasFilled, restore, formerHosts}. held: the services that runbook has stopped.",
   scope: 'cluster',
   probe(args) {
-    const { stacks } = args as UsesArgs
+    const { stacks } = args as VolumeUsageArgs
     const paths = ['nodes', formatListPath('configs', VOLUME_RECORD_LABEL), ...stacks.flatMap(listTaskPaths)]
     return {
       ...scriptCommand(usesScript, 'runbook-volume-uses', stacks),
@@ -210,9 +212,9 @@ export const usesFact: Fact<VolumeUses> = {
     }
   },
   parse(exit, args, _masked, report) {
-    const swarm = parseSwarm(exit, args)
+    const swarm = parseRecordsServicesAndTasks(exit, args)
     if (!swarm) return swarm
-    const volumes = Object.entries((args as UsesArgs).volumes).map(([name, stack]) => {
+    const volumes = Object.entries((args as VolumeUsageArgs).volumes).map(([name, stack]) => {
       const record = swarm.configs.find(({ Spec }) => Spec.Labels[VOLUME_RECORD_LABEL] === name)
       const mountingTasks = swarm.tasks.filter(({ Spec }) =>
         Spec.ContainerSpec.Mounts?.some(mount => nameMount(mount) === name),
@@ -221,21 +223,20 @@ export const usesFact: Fact<VolumeUses> = {
       return { name, stack, home: record ? parseHostRecord(record, report) : null, runsOn }
     })
     return {
-      volumes: Object.fromEntries(
-        volumes.map(({ name, home: volumeHost, runsOn }) => [name, { home: volumeHost, runsOn }]),
-      ),
+      volumes: Object.fromEntries(volumes.map(({ name, home, runsOn }) => [name, { home, runsOn }])),
       held: swarm.services.flatMap(({ Spec }) => (isHeld(Spec) ? Spec.Name : [])).sort(),
-      services: Object.fromEntries(swarm.services.map(({ Spec }) => [Spec.Name, describeService(Spec)])),
+      services: Object.fromEntries(
+        swarm.services.map(({ Spec }) => [Spec.Name, readConstraintsAndMounts(Spec)]),
+      ),
       unrecorded: volumes
-        .map(({ name, stack, home: volumeHost, runsOn }) =>
-          !volumeHost && runsOn.length === 1 ? `${name} ${stack} ${runsOn.join()}\n` : '',
-        )
+        .filter(({ home: hostRecord, runsOn }) => !hostRecord && runsOn.length === 1)
+        .map(({ name, stack, runsOn }) => `${name} ${stack} ${runsOn.join()}\n`)
         .join(''),
     }
   },
 }
 
-function buildUsesArgs(topology: Topology): UsesArgs {
+function buildVolumeUsageArgs(topology: Topology): VolumeUsageArgs {
   const volumes = listTrackedVolumes(topology)
   return {
     volumes: Object.fromEntries(volumes.map(volume => [volume.name, getRecordOwner(volume)])),
@@ -244,11 +245,8 @@ function buildUsesArgs(topology: Topology): UsesArgs {
 }
 
 export function usesQuery(topology: Topology, manager: HostName) {
-  return factQuery(
-    usesFact,
-    manager,
-    getOrCompute(usesArgsCache, topology, () => buildUsesArgs(topology)),
-  )
+  const args = getOrCompute(usageArgsCache, topology, () => buildVolumeUsageArgs(topology))
+  return factQuery(usesFact, manager, args)
 }
 
 export const straysFact: Fact<readonly string[]> = {
@@ -272,7 +270,7 @@ export const straysFact: Fact<readonly string[]> = {
 }
 
 export function strayServicesQuery(topology: Topology, manager: HostName, volumeHosts: Texts) {
-  return factQuery(straysFact, manager, { ...buildUsesArgs(topology), homes: volumeHosts })
+  return factQuery(straysFact, manager, { ...buildVolumeUsageArgs(topology), homes: volumeHosts })
 }
 
 export const heldFact: Fact<{ readonly isStopped: boolean; readonly isReleased: boolean }> = {
@@ -283,7 +281,7 @@ export const heldFact: Fact<{ readonly isStopped: boolean; readonly isReleased: 
   scope: 'cluster',
   probe: args => usesFact.probe(args),
   parse(exit, args) {
-    const swarm = parseSwarm(exit, args)
+    const swarm = parseRecordsServicesAndTasks(exit, args)
     if (!swarm) return swarm
     const { services: names } = args as { readonly services: readonly string[] }
     const services = swarm.services.filter(({ Spec }) => names.includes(Spec.Name))
@@ -294,10 +292,10 @@ export const heldFact: Fact<{ readonly isStopped: boolean; readonly isReleased: 
 }
 
 export function heldQuery(topology: Topology, manager: HostName, services: readonly string[]) {
-  return factQuery(heldFact, manager, { ...buildUsesArgs(topology), services })
+  return factQuery(heldFact, manager, { ...buildVolumeUsageArgs(topology), services })
 }
 
-type DumperArgs = UsesArgs & LoaderVolumes & { readonly service: string }
+type DumperArgs = VolumeUsageArgs & LoaderVolumes & { readonly service: string }
 
 /** Both members are for scripts. Only the journals of earlier versions ask for `mounts`. */
 export const dumperFact: Fact<{ readonly replicas: string; readonly mounts: string }> = {
@@ -309,7 +307,7 @@ export const dumperFact: Fact<{ readonly replicas: string; readonly mounts: stri
   volatile: true,
   probe: args => usesFact.probe(args),
   parse(exit, args) {
-    const swarm = parseSwarm(exit, args)
+    const swarm = parseRecordsServicesAndTasks(exit, args)
     if (!swarm) return swarm
     const spec = swarm.services.find(({ Spec }) => Spec.Name === (args as DumperArgs).service)?.Spec
     if (!spec) return null
@@ -319,11 +317,7 @@ export const dumperFact: Fact<{ readonly replicas: string; readonly mounts: stri
 }
 
 export function dumperQuery(topology: Topology, manager: HostName, volume: Volume) {
-  return factQuery(dumperFact, manager, {
-    ...buildUsesArgs(topology),
-    service: findDumpingUser(volume)?.spec.Name ?? '',
-    volume: volume.name,
-    staging: '',
-    disposable: [],
-  })
+  const service = findDumpingUser(volume)?.spec.Name ?? ''
+  const unusedLegacyArgs = { volume: volume.name, staging: '', disposable: [] }
+  return factQuery(dumperFact, manager, { ...buildVolumeUsageArgs(topology), service, ...unusedLegacyArgs })
 }

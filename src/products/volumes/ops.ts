@@ -7,7 +7,7 @@ import type { Check, Command, HostName, Op, Step, Value } from '../../plan/step.
 import type { Topology } from '../../playbook/topology.ts'
 import type { Texts } from '../stacks/compose/spec.ts'
 import { mayFinish } from '../stacks/judge.ts'
-import { OUTDATED_CODE } from '../stacks/scripts.ts'
+import { withRetryOnVersionConflict } from '../stacks/scripts.ts'
 import { tasksFact, tasksQuery } from '../stacks/tasks.ts'
 import { readRequests, type ServiceChange } from './changes.ts'
 import type { Volume, VolumeUser } from './declared.ts'
@@ -46,7 +46,7 @@ export function buildHeldLabel({ spec, host }: ServiceToStop): Texts {
   return { [HELD_LABEL]: `${spec.Mode.Replicated?.Replicas ?? 1} ${host}` }
 }
 
-function buildChangeOp(
+function buildServiceChangeOp(
   manager: HostName,
   scriptName: string,
   changes: readonly ServiceChange[],
@@ -57,21 +57,15 @@ function buildChangeOp(
     ...(newVolumeLocation && { env: { RECORD: newVolumeLocation } }),
   }
   const services = changes.map(({ service }) => service)
-  const op = volumeScriptOp(
-    manager,
-    newVolumeLocation ? rehomeScript : changeScript,
-    scriptName,
-    services,
-    input,
-  )
-  return { ...op, outdatedCode: OUTDATED_CODE }
+  const script = newVolumeLocation ? rehomeScript : changeScript
+  return withRetryOnVersionConflict(volumeScriptOp(manager, script, scriptName, services, input))
 }
 
 const toStopChange = ({ stack, spec, host }: ServiceToStop) =>
   ({ change: 'hold', stack: stack.name, service: spec.Name, host }) as const
 
 export function buildHoldOp(manager: HostName, services: readonly ServiceToStop[]): Op {
-  return buildChangeOp(manager, 'hold', services.map(toStopChange))
+  return buildServiceChangeOp(manager, 'hold', services.map(toStopChange))
 }
 
 /** Records a volume's new host, and leads its stopped services there, with the constraints of the Compose files. */
@@ -84,29 +78,22 @@ export function buildMoveToVolumeHostOp(
     ...toStopChange(service),
     constraints: service.spec.TaskTemplate.Placement?.Constraints ?? [],
   }))
-  return buildChangeOp(manager, 'rehome', changes, newVolumeLocation)
+  return buildServiceChangeOp(manager, 'rehome', changes, newVolumeLocation)
 }
 
 export function listReadyChecks(manager: HostName, services: readonly VolumeUser[]): readonly Check[] {
-  return [...groupByKey(services, ({ stack }) => stack.name)].map(([stack, own]) => ({
-    ...tasksQuery(
-      stack,
-      manager,
-      own.map(({ key }) => key),
-    ),
-    is: { ready: true },
-  }))
+  return [...groupByKey(services, ({ stack }) => stack.name)].map(([stack, own]) => {
+    const keys = own.map(({ key }) => key)
+    return { ...tasksQuery(stack, manager, keys), is: { ready: true } }
+  })
 }
 
 /** Waits until the services run or one has failed, and then fails with that task's error and last lines. */
 function buildStartWaitOps(manager: HostName, services: readonly VolumeUser[]): readonly Op[] {
   const withinSeconds = Math.max(...services.map(({ stack }) => stack.timeoutSeconds))
   return [...groupByKey(services, ({ stack }) => stack.name)].flatMap(([stack, own]) => {
-    const query = factQuery(tasksFact, manager, {
-      stack,
-      services: own.map(({ key }) => key),
-      isRestart: true,
-    })
+    const keys = own.map(({ key }) => key)
+    const query = factQuery(tasksFact, manager, { stack, services: keys, isRestart: true })
     const stdin = { join: [{ fact: query, pick: 'failure' }, '\n'] }
     return [
       { await: [{ ...query, is: { settled: true } }], withinSeconds },
@@ -158,7 +145,7 @@ export function pauseServices(topology: Topology, pause: Pause): readonly Step[]
     undo: NO_UNDO,
   }
   const buildOp = (change: 'start' | 'release', chosen = services): Op =>
-    buildChangeOp(
+    buildServiceChangeOp(
       manager,
       change,
       chosen.map(({ stack, spec }) => ({ change, stack: stack.name, service: spec.Name })),

@@ -931,8 +931,8 @@
 - name: after a failed release, a command whose end nobody saw is started again without a question or a note
   area: guards
   blind: true
-  right: const failure = SEEN_FAILURE.test(reason)
-  wrong: const failure = hasReleaseFailed || SEEN_FAILURE.test(reason)
+  right: const wasSeenToFail = COMMAND_FAILED_REASON.test(reason)
+  wrong: const wasSeenToFail = hasReleaseFailed || COMMAND_FAILED_REASON.test(reason)
   test: cli/beforeRelease.test.ts
   title: has failed without seeing its end
 

@@ -2,12 +2,13 @@
 import { getOwn } from '../../../plan/collections.ts'
 import { quote } from '../../../plan/quote.ts'
 import type { Op } from '../../../plan/step.ts'
+import type { StackSpec } from '../../../playbook/stacks.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { buildCommandOps, type ReleaseCommand } from '../../../products/stacks/commandOps.ts'
-import { withDigest } from '../../../products/stacks/comparable.ts'
+import { getImageWithDigest } from '../../../products/stacks/comparable.ts'
 import { readDeclaredStack } from '../../../products/stacks/declared.ts'
 import { buildDeployOps, type Deployment } from '../../../products/stacks/deployOps.ts'
-import { findPresentRelease, type Release } from '../../../products/stacks/releases.ts'
+import { isInEffect, type Release } from '../../../products/stacks/releases.ts'
 import { tasksQuery } from '../../../products/stacks/tasks.ts'
 import { buildSettleOp } from '../../../products/stacks/wait.ts'
 import type { StackObservation } from './observation.ts'
@@ -35,17 +36,17 @@ export function planBeforeRelease(
     const service = services.find(one => one.name === name)
     const text = formatCommandLine(command)
     if (!service || !getsNewTasks(service)) return []
-    const start = findLastStart(releases ?? [], service, text)
+    const attempt = findLastAttemptOfCommand(releases ?? [], service, text)
     // A new `apply` after a failed release starts afresh. Any other plan only finishes the work.
-    if (start?.end === 'succeeded' && (topology.isResumed || !start.hasReleaseFailed)) return []
-    const doubt = start?.end === 'unknown' && `${name}: the command may have run in release ${start.number}`
+    if (attempt?.hasSucceeded && (topology.isResumed || !attempt.hasReleaseFailed)) return []
+    const doubt = attempt?.isInDoubt && `${name}: the command may have run in release ${attempt.release}`
     return { service, command, text, doubt }
   })
   if (due.length === 0) return undefined
   const doubts = due.flatMap(({ doubt }) => doubt || [])
-  const owners = due.map(({ service }) => service)
+  const dueServices = due.map(({ service }) => service)
   const startedFirst = services
-    .filter(service => !getOwn(spec.beforeRelease ?? {}, service.name) && mayBeNeededBy(owners, service))
+    .filter(service => !hasCommand(spec, service) && mustStartBeforeCommands(service, dueServices))
     .map(({ name }) => name)
   const select = (selected: readonly string[]) => readDeclaredStack(topology, { ...spec, selected })
   const deployment = { pins, isPruning: false, unused: [], adoptedConfigs: live?.adoptedConfigs ?? {} }
@@ -53,13 +54,8 @@ export function planBeforeRelease(
     ...buildDeployOps(topology.name, spec, select(startedFirst), deployment),
     buildSettleOp(spec, tasksQuery(spec.name, manager, startedFirst)),
   ]
-  const commandOps = due.flatMap(({ service, command, text }, index) =>
-    buildCommandOps(topology.name, spec, select([service.name]), deployment, {
-      command,
-      text,
-      service,
-      index,
-    }),
+  const commandOps = due.flatMap(({ doubt: _, ...command }, index) =>
+    buildCommandOps(topology.name, spec, select([command.service.name]), deployment, { ...command, index }),
   )
   return {
     questions: topology.isResumed
@@ -78,6 +74,9 @@ export function planBeforeRelease(
   }
 }
 
+const hasCommand = ({ beforeRelease = {} }: StackSpec, { name }: Service): boolean =>
+  Boolean(getOwn(beforeRelease, name))
+
 const formatCommandLine = (command: ReleaseCommand['command']): string =>
   typeof command === 'string' ? command.trim() : command.map(quote).join(' ')
 
@@ -89,38 +88,41 @@ function getsNewTasks({ before, wanted, difference, image }: Service): boolean {
 }
 
 /** The reasons that `beforeRelease.sh` records for a command that it has seen fail. */
-const SEEN_FAILURE = /^the command of service \S+ (has failed|was stopped)/
+const COMMAND_FAILED_REASON = /^the command of service \S+ (has failed|was stopped)/
 
 /** Finds the last start of this very command in the service's new image, since a release last came up or was undone. */
-function findLastStart(releases: readonly Release[], { name, wanted }: Service, text: string) {
-  const image = withDigest(wanted).TaskTemplate.ContainerSpec.Image
+function findLastAttemptOfCommand(releases: readonly Release[], service: Service, commandLine: string) {
+  const newImage = getImageWithDigest(service.wanted)
   let hasReleaseFailed = false
-  for (const { number, outcome, images, commands, reason = '' } of releases) {
+  for (const { number: release, outcome, images, commands, reason = '' } of releases) {
     if (outcome === 'done' || outcome === 'undone') break
     hasReleaseFailed ||= outcome === 'failed'
-    const record = commands?.find(command => command.text === `${name}: ${text}`)
-    if (!record || images[name] !== image) continue
-    const failure = SEEN_FAILURE.test(reason) ? 'failed' : 'unknown'
-    return { number, hasReleaseFailed, end: record.hasSucceeded ? 'succeeded' : failure } as const
+    const attempt = commands?.find(({ text }) => text === `${service.name}: ${commandLine}`)
+    if (!attempt || images[service.name] !== newImage) continue
+    const { hasSucceeded } = attempt
+    const wasSeenToFail = COMMAND_FAILED_REASON.test(reason)
+    return { release, hasReleaseFailed, hasSucceeded, isInDoubt: !hasSucceeded && !wasSeenToFail }
   }
   return undefined
 }
 
 /** True if a service is yet to get an image for which its command has not succeeded. */
 export function awaitsCommand({ spec, services, releases }: StackObservation): boolean {
-  const isReleased = ({ name, image }: Service): boolean =>
-    (releases ?? []).some(
-      release => findPresentRelease([release]) && `${getOwn(release.images, name)}@`.startsWith(`${image}@`),
-    )
+  const releasesInEffect = (releases ?? []).filter(isInEffect)
+  const withoutDigest = (image: string | undefined) => image?.split('@')[0]
+  const isImageReleased = ({ name, image }: Service): boolean =>
+    releasesInEffect.some(({ images }) => withoutDigest(getOwn(images, name)) === image)
   return services.some(
-    service =>
-      getOwn(spec.beforeRelease ?? {}, service.name) && getsNewTasks(service) && !isReleased(service),
+    service => hasCommand(spec, service) && getsNewTasks(service) && !isImageReleased(service),
   )
 }
 
 /** True for a new service that a command may need, such as its database. One with the command's own image may need the command. */
-function mayBeNeededBy(owners: readonly Service[], { before, image, declaredSpec }: Service): boolean {
-  if (before || owners.some(owner => owner.image === image)) return false
-  const hasVolume = (declaredSpec.TaskTemplate.ContainerSpec.Mounts ?? []).length > 0
-  return hasVolume || owners.some(owner => !owner.before)
+function mustStartBeforeCommands(service: Service, servicesWithCommand: readonly Service[]): boolean {
+  const isNew = ({ before }: Service): boolean => before === undefined
+  const mayItselfNeedCommand = servicesWithCommand.some(({ image }) => image === service.image)
+  if (!isNew(service) || mayItselfNeedCommand) return false
+  const mayBeDatabase = (service.declaredSpec.TaskTemplate.ContainerSpec.Mounts ?? []).length > 0
+  const isFirstDeployment = servicesWithCommand.some(isNew)
+  return mayBeDatabase || isFirstDeployment
 }

@@ -5,6 +5,7 @@ import { chainSteps } from '../../../plan/dependencies.ts'
 import { type Facts, factQuery, lookUpAnswer } from '../../../plan/fact.ts'
 import type { Check, Step } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
+import { filterByName } from '../../../products/stacks/compose/spec.ts'
 import { buildDeployOps, stackScriptOp } from '../../../products/stacks/deployOps.ts'
 import { buildObjectsGoneCheck, formerStacksQuery } from '../../../products/stacks/liveStack.ts'
 import { otherValuesFact } from '../../../products/stacks/releases.ts'
@@ -13,7 +14,7 @@ import { stackStepDefaults as defaults } from '../../../products/stacks/wait.ts'
 import { planBeforeRelease } from './beforeRelease.ts'
 import { listPreservedVariables, mergeValues } from './preservedValues.ts'
 import { describeDeployment, describeService } from './notes.ts'
-import { planReturn } from './returning.ts'
+import { planStackRollback } from './returning.ts'
 import { buildRolloutSteps, identifySpecs, type Rollout } from './rollout.ts'
 import { listSelectedStacks, pickStackManager, type StackObservation, observeStack } from './observation.ts'
 
@@ -21,9 +22,9 @@ import { listSelectedStacks, pickStackManager, type StackObservation, observeSta
 export const convergeStacks: StepPlanner = ({ topology, facts, after }) =>
   chainSteps(after, [
     ...(topology.prune && !topology.only?.stacks ? buildRemoveStacksStep(topology, facts) : []),
-    ...listSelectedStacks(topology).flatMap(({ spec, release }) => {
-      if (release !== undefined) {
-        const rollout = planReturn(topology, facts, spec, release)
+    ...listSelectedStacks(topology).flatMap(({ spec, rollbackTarget }) => {
+      if (rollbackTarget !== undefined) {
+        const rollout = planStackRollback(topology, facts, spec, rollbackTarget)
         return rollout ? buildRolloutSteps(rollout) : []
       }
       const stack = observeStack(topology, facts, spec)
@@ -42,11 +43,11 @@ function planDeployment(topology: Topology, stack: StackObservation): Rollout {
   const asWanted = { services: specs, missing: [], ...(isPruning && { extra: [] }) }
   const isAsWanted = matchesSubset(asWanted, live)
   // A service that keeps its tasks and its digest needs no registry, so it can be scaled while that is down.
-  const untold = services.filter(({ isUntold }) => isUntold)
+  const unresolved = services.filter(({ isUntold }) => isUntold)
   const isOffline =
     !isAsWanted &&
-    untold.length > 0 &&
-    untold.every(({ wanted, difference }) => wanted.digest !== '' && difference?.restarts === false)
+    unresolved.length > 0 &&
+    unresolved.every(({ wanted, difference }) => wanted.digest !== '' && difference?.restarts === false)
   const imagesFound = queries.images && !isOffline ? [{ ...queries.images, is: { found: true } }] : []
   const imagesGoal = images?.found ? [] : imagesFound
   const pins = services.flatMap(({ imageAt, image, wanted: { digest } }) =>
@@ -70,13 +71,13 @@ function planDeployment(topology: Topology, stack: StackObservation): Rollout {
       live !== undefined && describeService(service).length > 0 ? service.name : [],
     ),
     notes: [...(beforeRelease?.notes ?? []), ...describeDeployment(stack, isPruning)],
-    requires: [...imagesFound, ...requirePreservedValues(stack)],
+    requires: [...imagesFound, ...listChecksAgainstOverwritingVariables(stack)],
     goal: [...imagesGoal, { ...queries.services, is: asWanted }],
     isGoalMet: isAsWanted && imagesGoal.length === 0,
     ops: buildDeployOps(topology.name, spec, declared, {
       pins,
       isPruning,
-      unused: listRemovable(stack),
+      unused: listRemovableObjects(stack),
       adoptedConfigs: live?.adoptedConfigs ?? {},
       replicas,
       isOffline,
@@ -86,21 +87,17 @@ function planDeployment(topology: Topology, stack: StackObservation): Rollout {
 }
 
 /** A plan that could not read the releases, as before a restore, must not deploy the playbook's value over a kept one. */
-function requirePreservedValues({ spec, manager, releases }: StackObservation): readonly Check[] {
-  const preserved = Object.entries(spec.variables).filter(([name]) =>
-    listPreservedVariables(spec).includes(name),
-  )
-  if (releases || preserved.length === 0) return []
-  return [
-    {
-      ...factQuery(otherValuesFact, manager, { stack: spec.name, values: Object.fromEntries(preserved) }),
-      is: [],
-    },
-  ]
+function listChecksAgainstOverwritingVariables(stack: StackObservation): readonly Check[] {
+  const { spec, manager, releases } = stack
+  const values = filterByName(spec.variables, name => listPreservedVariables(spec).includes(name))
+  const hasPlanSeenReleasedValues = Boolean(releases)
+  if (hasPlanSeenReleasedValues || Object.keys(values).length === 0) return []
+  const variablesToBeOverwritten = factQuery(otherValuesFact, manager, { stack: spec.name, values })
+  return [{ ...variablesToBeOverwritten, is: [] }]
 }
 
 /** Lists the old secrets and configs that no kept release has. Until a release has come up, the one before it needs its own. */
-function listRemovable({ spec, live, tasks, releases }: StackObservation): readonly string[] {
+function listRemovableObjects({ spec, live, tasks, releases }: StackObservation): readonly string[] {
   if (!live || !releases || !tasks?.ready || spec.selected) return []
   const needed = releases.slice(0, RETAINED_RELEASES - 1).flatMap(({ objects = [] }) => objects)
   return live.unused.filter(object => !needed.includes(object))

@@ -8,6 +8,7 @@ import { absentQuery } from '../../../products/stacks/external.ts'
 import { formerStacksQuery } from '../../../products/stacks/liveStack.ts'
 import { listTemporaryConstraints } from '../../../products/maintenance/nodeOutage.ts'
 import { checkClient } from './client.ts'
+import { describeRiskOfRepeatedFailure } from './notes.ts'
 import { checkRevertedOverrides, noteReleasedValues } from './preservedValues.ts'
 import {
   checkHostPorts,
@@ -17,7 +18,7 @@ import {
   checkRoomForStartFirstUpdates,
 } from './obstacles.ts'
 import { checkPlacement } from './placement.ts'
-import { checkReturns, listServicesAfterPlan } from './returning.ts'
+import { checkRollbacks, listServicesAfterPlan } from './returning.ts'
 import { fingerprintSpecs } from './rollout.ts'
 import { pickStackManager, type StackObservation, observeStacks } from './observation.ts'
 
@@ -28,12 +29,8 @@ export function warnOfUnselectedSteps({ only, steps = [] }: Topology): readonly 
     const key = (['before', 'after'] as const).find(side => /^(stack|volume)(s$|\.)/.test(step[side] ?? ''))
     if (key === undefined) return []
     const message = `'${step.name}' (${key}: ${step[key] ?? ''}) is left out, because only stacks are selected`
-    return createFinding(
-      'RB1339',
-      ['steps', index, key],
-      message,
-      "to run it too, apply without --only; a migration belongs under the stack's 'beforeRelease'",
-    )
+    const help = "to run it too, apply without --only; a migration belongs under the stack's 'beforeRelease'"
+    return createFinding('RB1339', ['steps', index, key], message, help)
   })
 }
 
@@ -64,7 +61,7 @@ export function listStackFindings(topology: Topology, facts: Facts): readonly Fi
       stack => listServicesAfterPlan(topology, facts, stack),
       stacks.map(({ spec }) => spec),
     ),
-    ...checkReturns(topology, facts),
+    ...checkRollbacks(topology, facts),
     ...checkRemovedNetworks(removedStacks, others),
     ...checkPorts(
       stacks,
@@ -75,7 +72,7 @@ export function listStackFindings(topology: Topology, facts: Facts): readonly Fi
       ...checkClient(topology, facts, manager, stack.written),
       ...checkIgnoredChanges(stack),
       ...checkRoomForStartFirstUpdates(stack),
-      ...checkAgainstReleases(stack),
+      ...checkAgainstEarlierReleases(stack),
       ...noteReleasedValues(stack.written, stack.present),
       ...noteUnreadSecrets(stack),
       ...checkTemporaryConstraints(stack),
@@ -103,32 +100,21 @@ export function listStackFindings(topology: Topology, facts: Facts): readonly Fi
 }
 
 /** Warns of a deployment that takes a pipeline's value back, or that repeats a release which did not come up. */
-function checkAgainstReleases({
-  spec,
-  declared,
-  live,
-  releases,
-  present,
-  services,
-}: StackObservation): readonly Finding[] {
+function checkAgainstEarlierReleases(stack: StackObservation): readonly Finding[] {
+  const { spec, declared, live, releases, present, services } = stack
   const changed = services.filter(({ difference }) => difference && difference.changes.length > 0)
   if (changed.length === 0) return []
-  const stepsBack = checkRevertedOverrides(spec, declared, present)
+  const revertedOverrides = checkRevertedOverrides(spec, declared, present)
   const same = releases?.find(({ fingerprint }) => fingerprint === fingerprintSpecs(services))
+  const hasComeUp = same?.objects !== undefined
   const hasReplacedNoTask = same?.commands?.some(({ hasSucceeded }) => !hasSucceeded)
   // A new content of a secret shows in no fingerprint.
-  if (!same || same.objects || hasReplacedNoTask || live?.missing.length !== 0) return stepsBack
-  const dips = changed.flatMap(({ name, wanted, difference, progress }) => {
-    if (!difference?.restarts || !progress || wanted.spec.UpdateConfig?.Order === 'start-first') return []
-    const [healthy, atOnce] = [progress.running + (progress.older ?? 0), difference.atOnce || Infinity]
-    const [once, twice] = [1, 2].map(times => Math.max(0, healthy - times * atOnce))
-    return `; if it fails again, ${name} drops from ${healthy} healthy tasks to ${once ?? 0}${twice === once ? '' : ` or ${twice ?? 0}`}`
-  })
-  const message = `release ${same.number} of stack ${spec.name} had the same specs, and ${same.reason ? `failed (${same.reason})` : 'did not come up'}${dips.join('')}`
-  return [
-    ...stepsBack,
-    createFinding('RB1330', ['stacks', spec.name], message, 'go on only if the cause is mended'),
-  ]
+  if (!same || hasComeUp || hasReplacedNoTask || live?.missing.length !== 0) return revertedOverrides
+  const outcome = same.reason ? `failed (${same.reason})` : 'did not come up'
+  const risks = changed.map(describeRiskOfRepeatedFailure).join('')
+  const message = `release ${same.number} of stack ${spec.name} had the same specs, and ${outcome}${risks}`
+  const help = 'go on only if the cause is mended'
+  return [...revertedOverrides, createFinding('RB1330', ['stacks', spec.name], message, help)]
 }
 
 export function checkTemporaryConstraints({ spec: { name }, live }: StackObservation): readonly Finding[] {

@@ -29,26 +29,23 @@ export function describeServices(services: readonly ServiceObservation[]): reado
   const toRevert = services.filter(({ progress }) => progress?.needsRevert)
   return [
     ...toRevert.map(({ name }) => `${name}: first returns to the release that last ran`),
-    ...services.flatMap(describeMotion),
+    ...services.flatMap(describeRunningUpdate),
     ...services.flatMap(describeService),
   ]
 }
 
 const MAY_DIP = '  healthy tasks: may be fewer meanwhile'
 
-function describeMotion({ name, progress }: ServiceObservation): readonly string[] {
+function describeRunningUpdate({ name, progress }: ServiceObservation): readonly string[] {
   return progress?.isMoving ? [`${name}: the swarm has not finished its last update`, MAY_DIP] : []
 }
 
 export const describeRemoval = (name: string): string => `${name}: is removed; its volumes stay`
 
 /** Says how an update lowers the number of healthy tasks. A swarm may stop the next ones before it sees the first fail. */
-function describeDip({
-  wanted: { spec },
-  difference,
-  progress,
-  isEvicting,
-}: ServiceObservation): readonly string[] {
+function describeDropInHealthyTasks(service: ServiceObservation): readonly string[] {
+  const { wanted, difference, progress, isEvicting } = service
+  const { spec } = wanted
   if (!difference || difference.restarts === false || difference.away || isJob(spec)) return []
   if (isEvicting) return ['  healthy tasks: those on nodes that no longer fit may all stop at once']
   const { atOnce } = difference
@@ -61,6 +58,15 @@ function describeDip({
   return progress?.ready === false && mayRunOutOfPlaces(spec)
     ? ['  healthy tasks: fewer if those of the last update take the spare places']
     : []
+}
+
+export function describeRiskOfRepeatedFailure(service: ServiceObservation): string {
+  const { name, wanted, difference, progress } = service
+  if (!difference?.restarts || !progress || startsFirst(wanted.spec)) return ''
+  const healthy = progress.running + (progress.older ?? 0)
+  const batchSize = difference.atOnce || Infinity
+  const countsLeft = new Set([1, 2].map(failedBatches => Math.max(0, healthy - failedBatches * batchSize)))
+  return `; if it fails again, ${name} drops from ${healthy} healthy tasks to ${[...countsLeft].join(' or ')}`
 }
 
 export function describeService(service: ServiceObservation): readonly string[] {
@@ -77,14 +83,13 @@ export function describeService(service: ServiceObservation): readonly string[] 
     return [
       `${name}: ${describeRestart(difference)}`,
       ...difference.changes.map(change => `  ${change.name}: ${shortenOldDigest(change.text)}`),
-      ...describeDip(service),
+      ...describeDropInHealthyTasks(service),
     ]
   if (isUntold) return [`${name}: could not tell whether its tag has moved`]
   if (progress?.ready !== false || progress.isMoving) return []
   if (progress.older) return [`${name}: its unfinished update goes on, and replaces its older tasks`, MAY_DIP]
-  return [
-    `${name}: unchanged, but ${progress.isAbandoned ? 'its ended tasks start again' : 'not all its tasks run'}`,
-  ]
+  const problem = progress.isAbandoned ? 'its ended tasks start again' : 'not all its tasks run'
+  return [`${name}: unchanged, but ${problem}`]
 }
 
 /** Returns the lines in which a plan says why it only waits for a release that was deployed before. */
@@ -94,7 +99,7 @@ export function describeUnfinishedRelease(services: readonly ServiceObservation[
     ...stalled.map(
       ({ name }) => `${name}: its new tasks are not healthy, and those of the release before still serve`,
     ),
-    ...services.flatMap(describeMotion),
+    ...services.flatMap(describeRunningUpdate),
     'an earlier run has deployed these specs, so this step deploys nothing and stops no task',
   ]
 }

@@ -19,12 +19,12 @@ import { imagesQuery } from '../../../products/stacks/images.ts'
 import { servicesQuery } from '../../../products/stacks/liveStack.ts'
 import { findPresentRelease, releasesQuery } from '../../../products/stacks/releases.ts'
 import { type Progress, tasksQuery } from '../../../products/stacks/tasks.ts'
-import { adaptToClient } from './client.ts'
+import { withManagersDockerCliVersion } from './client.ts'
 import { resolveStack } from './preservedValues.ts'
 import { listPlannedNodes } from './placement.ts'
 
 export type StackObservation = ReturnType<typeof buildStackObservation>
-export type ServiceObservation = ReturnType<typeof observeService>
+export type ServiceObservation = ReturnType<typeof forecastServiceUpdate>
 
 export function pickStackManager(topology: Topology, facts: Facts): HostName {
   const cluster = getClusterSpec(topology)
@@ -34,11 +34,11 @@ export function pickStackManager(topology: Topology, facts: Facts): HostName {
   return pickPrimaryManager({ ...cluster, managers }, facts)
 }
 
-/** Lists the stacks that `--only` selects, or else all, each with the kept release that it returns to. */
+/** Lists the stacks that `--only` selects, or else all. */
 export function listSelectedStacks({ stacks = [], only }: Topology) {
   return stacks.flatMap(spec => {
     const selection = only?.stacks?.find(({ name }) => name === spec.name)
-    return only?.stacks && !selection ? [] : { spec, release: selection?.release ?? spec.release }
+    return only?.stacks && !selection ? [] : { spec, rollbackTarget: selection?.release ?? spec.release }
   })
 }
 
@@ -51,23 +51,27 @@ interface ServiceState {
   readonly isUntold: boolean
 }
 
-export function observeService(service: ServiceState, { keep }: StackSpec, nodes: readonly PlacementNode[]) {
-  const { name, before, wanted, progress } = service
-  const running = progress?.tasks?.map(({ node, placement }) => ({
+export function forecastServiceUpdate(
+  service: ServiceState,
+  { keep }: StackSpec,
+  nodes: readonly PlacementNode[],
+) {
+  const { name, before: deployed, wanted, progress } = service
+  const tasks = progress?.tasks?.map(({ node, placement }) => ({
     placement,
     node: nodes.find(({ id }) => id === node) ?? {},
   }))
-  const replicas = keep?.replicas?.includes(name) ? progress?.wanted : undefined
-  const toSpec = (one: ComparableService) => changeReplicas(withDigest(one), replicas)
-  const compared = before && compareServices(toSpec(before), toSpec(wanted), running)
+  const autoscaledReplicas = keep?.replicas?.includes(name) ? progress?.wanted : undefined
+  const toSpec = (one: ComparableService) => changeReplicas(withDigest(one), autoscaledReplicas)
+  const update = deployed && compareServices(toSpec(deployed), toSpec(wanted), tasks)
+  const isUnchanged = update?.changes.length === 0
+  const reverseUpdate = isUnchanged ? update : deployed && compareServices(toSpec(wanted), toSpec(deployed))
   // Whatever the update's pace, a swarm stops the tasks on a node that no longer meets the constraints (swarmkit's constraint enforcer).
-  const constraints = wanted.spec.TaskTemplate.Placement?.Constraints
-  const isEvicting = running?.some(({ node }) => meetsConstraints(node, constraints) === false) === true
-  const hasNoNode = isEvicting && listFittingNodes(wanted.spec, nodes).length === 0
-  const difference = compared && hasNoNode && compared.restarts ? { ...compared, away: true } : compared
-  const isUnchanged = compared?.changes.length === 0
-  const undoDifference = isUnchanged ? compared : before && compareServices(toSpec(wanted), toSpec(before))
-  return { ...service, difference, isEvicting, undoDifference }
+  const newConstraints = wanted.spec.TaskTemplate.Placement?.Constraints
+  const isEvicting = tasks?.some(({ node }) => meetsConstraints(node, newConstraints) === false) === true
+  const isDownForLackOfNodes = isEvicting && listFittingNodes(wanted.spec, nodes).length === 0
+  const difference = update?.restarts && isDownForLackOfNodes ? { ...update, away: true } : update
+  return { ...service, difference, isEvicting, undoDifference: reverseUpdate }
 }
 
 const getObservationCache = cacheByPair(
@@ -84,7 +88,8 @@ function buildStackObservation(topology: Topology, facts: Facts, written: StackS
   const manager = pickStackManager(topology, facts)
   const releases = lookUpAnswer(releasesQuery(written.name, manager), facts)
   const present = findPresentRelease(releases)
-  const spec = resolveStack(topology, adaptToClient(topology, facts, manager, written), present)
+  const specForCli = withManagersDockerCliVersion(topology, facts, manager, written)
+  const spec = resolveStack(topology, specForCli, present)
   const declared = readDeclaredStack(topology, spec)
   const names = declared.services.map(({ name }) => name)
   const queries = {
@@ -101,19 +106,13 @@ function buildStackObservation(topology: Topology, facts: Facts, written: StackS
     const progress = getOwn(tasks?.services ?? {}, name)
     const { Image: image } = comparable.spec.TaskTemplate.ContainerSpec
     // Without an answer from the registry, a tag keeps the digest that runs, so that no other is deployed unseen.
-    const kept = before?.spec.TaskTemplate.ContainerSpec.Image === image ? before.digest : ''
-    const wanted = {
-      ...comparable,
-      digest: comparable.digest || (getOwn(images?.digests ?? {}, image) ?? kept),
-    }
+    const runningDigest = before?.spec.TaskTemplate.ContainerSpec.Image === image ? before.digest : ''
+    const digest = comparable.digest || (getOwn(images?.digests ?? {}, image) ?? runningDigest)
+    const wanted = { ...comparable, digest }
     const isAsked = comparable.digest === '' && queries.images !== undefined
     const isUntold = isAsked && (!images || Object.hasOwn(images.problems, image))
-    return {
-      ...observeService({ name, before, wanted, progress, isUntold }, spec, nodes),
-      declaredSpec,
-      image,
-      imageAt,
-    }
+    const update = forecastServiceUpdate({ name, before, wanted, progress, isUntold }, spec, nodes)
+    return { ...update, declaredSpec, image, imageAt }
   })
   return {
     written,
@@ -133,7 +132,6 @@ function buildStackObservation(topology: Topology, facts: Facts, written: StackS
 
 /** Observes the stacks that get the playbook's release. */
 export function observeStacks(topology: Topology, facts: Facts): readonly StackObservation[] {
-  return listSelectedStacks(topology).flatMap(({ spec, release }) =>
-    release ? [] : observeStack(topology, facts, spec),
-  )
+  const deployedFromComposeFiles = listSelectedStacks(topology).filter(stack => !stack.rollbackTarget)
+  return deployedFromComposeFiles.map(({ spec }) => observeStack(topology, facts, spec))
 }

@@ -5,8 +5,7 @@ import { listPublishedPorts, type SwarmService } from '../../../products/stacks/
 import { listNetworkDifferences, readNetworkSettings } from '../../../products/stacks/compose/network.ts'
 import { lacksSparePlace, listFittingNodes } from '../../../products/stacks/compose/placement.ts'
 import type { StackObservation } from './observation.ts'
-
-const listOpenNodes = ({ nodes }: StackObservation) => nodes.filter(({ closed }) => closed === undefined)
+import { takesTasks } from './placement.ts'
 
 /** Reports the changes of networks and volumes, which a deployment passes over. */
 export function checkIgnoredChanges({ spec, declared, live }: StackObservation): readonly Finding[] {
@@ -19,26 +18,20 @@ export function checkIgnoredChanges({ spec, declared, live }: StackObservation):
       const help = `give networks.${key} a new \`name\`; its services then restart in the new network`
       return keys.length > 0 ? createFinding('RB1324', path, message, help) : []
     }),
-    ...Object.entries(declared.volumes).flatMap(([name, mark]) => {
+    ...Object.entries(declared.volumes).flatMap(([name, driverHash]) => {
       const message = `volume ${name} gets another driver or other driver_opts, but a node that has the volume keeps the old ones`
       const help = 'give the volume a new `name`, and copy its data if the new one lies elsewhere'
-      return (getOwn(live?.volumes ?? {}, name) ?? mark) === mark
-        ? []
-        : createFinding('RB1325', path, message, help)
+      const liveDriverHash = getOwn(live?.volumes ?? {}, name) ?? driverHash
+      return liveDriverHash === driverHash ? [] : createFinding('RB1325', path, message, help)
     }),
   ]
 }
 
 export function checkRoomForStartFirstUpdates(stack: StackObservation): readonly Finding[] {
-  const schedulableNodes = listOpenNodes(stack)
+  const nodes = stack.nodes.filter(takesTasks)
   return stack.services.flatMap(({ name, declaredSpec, difference }) => {
     const changesWithoutRestart = difference?.restarts === false
-    if (
-      schedulableNodes.length === 0 ||
-      changesWithoutRestart ||
-      !lacksSparePlace(declaredSpec, schedulableNodes)
-    )
-      return []
+    if (nodes.length === 0 || changesWithoutRestart || !lacksSparePlace(declaredSpec, nodes)) return []
     const message = `${difference ? 'this update' : 'the next update'} of service ${name} of stack ${stack.spec.name} will find no place: with start-first, the old tasks still use their host port or max_replicas_per_node`
     const help = `use \`order: stop-first\`${declaredSpec.Mode.Global ? '' : ', or add a node that fits'}`
     return createFinding('RB1326', ['stacks', stack.spec.name], message, help)
@@ -80,7 +73,7 @@ export function checkPorts(
 export function checkHostPorts(stacks: readonly StackObservation[]): readonly Finding[] {
   const users = stacks.flatMap(stack =>
     stack.services.flatMap(({ declaredSpec }) => {
-      const nodes = listFittingNodes(declaredSpec, listOpenNodes(stack)).map(({ name }) => name)
+      const nodes = listFittingNodes(declaredSpec, stack.nodes.filter(takesTasks)).map(({ name }) => name)
       const tasks = declaredSpec.Mode.Replicated?.Replicas ?? (declaredSpec.Mode.Global ? nodes.length : 0)
       const user = { stack: stack.spec.name, name: declaredSpec.Name, nodes, tasks }
       return listPublishedPorts(declaredSpec).flatMap(({ port, isOnHost }) =>
@@ -93,12 +86,8 @@ export function checkHostPorts(stacks: readonly StackObservation[]): readonly Fi
     const tasks = group.reduce((sum, user) => sum + user.tasks, 0)
     if (group.length < 2 || nodes.size === 0 || tasks <= nodes.size) return []
     const message = `services ${group.map(({ name }) => name).join(', ')} need port ${port} of the host for ${tasks} tasks, but fit only on ${[...nodes].join(', ')}`
-    return createFinding(
-      'RB1327',
-      ['stacks', group.at(-1)?.stack ?? ''],
-      message,
-      'choose another port for one of them',
-    )
+    const help = 'choose another port for one of them'
+    return createFinding('RB1327', ['stacks', group.at(-1)?.stack ?? ''], message, help)
   })
 }
 

@@ -20,11 +20,18 @@ import {
 import type { ServiceSpec } from '../../../products/stacks/compose/spec.ts'
 import { nodesQuery } from '../../../products/stacks/nodes.ts'
 
-interface PlannedNode extends PlacementNode {
+export interface PlannedNode extends PlacementNode {
   /** The playbook's name of the host, or else the node's own. */
   readonly name: string
   /** Why it takes no tasks after the plan, such as `is drained`. */
   readonly closed: string | undefined
+}
+
+export const takesTasks = ({ closed }: PlannedNode): boolean => closed === undefined
+
+function explainWhyClosed(availability = 'active'): string | undefined {
+  if (availability === 'active') return undefined
+  return availability === 'drain' ? 'is drained' : 'is paused'
 }
 
 /** Lists the nodes as they are after the plan, those that leave included. Undefined if the swarm could not be asked. */
@@ -39,26 +46,19 @@ export function listPlannedNodes(
   const changesNodes = topology.only?.stacks === undefined
   const leaving = new Set(changesNodes ? findNodesToRemove(topology, facts).map(({ id }) => id) : [])
   const down = listSwarmNodes(cluster, facts).filter(node => classifyNodeState(node) === 'down')
-  const describeClosed = (availability = 'active'): string | undefined =>
-    availability === 'active' ? undefined : availability === 'drain' ? 'is drained' : 'is paused'
   const members = (changesNodes ? [...cluster.managers, ...cluster.workers] : []).map(name => {
     const id = getSwarmField(facts, name, 'nodeId')
     const node = live?.find(one => !leaving.has(one.id) && (id ? one.id === id : one.hostname === name))
     const { labels, availability = node?.availability } = topology.swarm?.nodes?.[name] ?? {}
     const role = cluster.managers.includes(name) ? 'manager' : 'worker'
-    return {
-      ...node,
-      name,
-      role,
-      labels: { ...node?.labels, ...labels },
-      closed: describeClosed(availability),
-    }
+    const closed = explainWhyClosed(availability)
+    return { ...node, name, role, labels: { ...node?.labels, ...labels }, closed }
   })
   const others = (live ?? []).filter(({ id }) => !members.some(member => member.id === id))
   return [
     ...members,
     ...others.map(node => {
-      const state = down.some(({ id }) => id === node.id) ? 'is down' : describeClosed(node.availability)
+      const state = down.some(({ id }) => id === node.id) ? 'is down' : explainWhyClosed(node.availability)
       return { ...node, name: node.hostname, closed: leaving.has(node.id) ? 'is removed' : state }
     }),
   ]
@@ -73,7 +73,7 @@ export function checkPlacement(
 ): readonly Finding[] {
   const nodes = listPlannedNodes(topology, facts, manager)
   if (nodes === undefined) return []
-  const open = nodes.filter(({ closed }) => closed === undefined)
+  const open = nodes.filter(takesTasks)
   const upgraded = topology.docker.install ? findOutdatedEngineHosts(topology, facts) : []
   return stacks.flatMap(stack =>
     listServices(stack).flatMap(({ name, spec }) => {
@@ -90,10 +90,8 @@ export function checkPlacement(
         return createFinding('RB1320', path, message, describeNeededNode(spec))
       }
       return upgraded.flatMap(host => {
-        const count = countUnplacedTasks(
-          spec,
-          open.filter(node => node.name !== host),
-        )
+        const otherNodes = open.filter(node => node.name !== host)
+        const count = countUnplacedTasks(spec, otherNodes)
         const message = `${describeLack(count)} while the engine on ${host} is upgraded`
         return count > 0 ? createFinding('RB1321', path, message, describeNeededNode(spec)) : []
       })

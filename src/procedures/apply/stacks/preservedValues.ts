@@ -1,11 +1,11 @@
 // Decides between a variable's value in the playbook and its value in the present release.
 import { createFinding, type Finding } from '../../../findings/finding.ts'
-import { getOrCompute } from '../../../plan/cached.ts'
 import { getOwn } from '../../../plan/collections.ts'
 import { quote } from '../../../plan/quote.ts'
 import type { StackSpec } from '../../../playbook/stacks.ts'
 import type { Topology } from '../../../playbook/topology.ts'
-import { type DeclaredStack, readComposeFiles } from '../../../products/stacks/declared.ts'
+import { filterByName } from '../../../products/stacks/compose/spec.ts'
+import { type DeclaredStack, findValidStack, internSpecVariant } from '../../../products/stacks/declared.ts'
 import { isRollback, type Release, type ReleaseContent } from '../../../products/stacks/releases.ts'
 
 /** Lists the variables for which the present release's value counts. A value from `--set` comes first. */
@@ -24,12 +24,10 @@ export function listReleasedVariables(
   spec: StackSpec,
   currentRelease: Release | undefined,
 ): readonly string[] {
-  const differsFromPlaybook = (name: string): boolean =>
-    currentRelease?.variables[name] !== spec.variables[name]
-  const preservedByApply = spec.keep?.variables ?? []
-  return listPreservedVariables(spec, currentRelease).filter(
-    name => differsFromPlaybook(name) && !preservedByApply.includes(name),
-  )
+  const takenFromRelease = listPreservedVariables(spec, currentRelease)
+  return takenFromRelease
+    .filter(name => currentRelease?.variables[name] !== spec.variables[name])
+    .filter(name => !spec.keep?.variables?.includes(name))
 }
 
 export function noteReleasedValues(spec: StackSpec, present: Release | undefined): readonly Finding[] {
@@ -39,9 +37,6 @@ export function noteReleasedValues(spec: StackSpec, present: Release | undefined
     return createFinding('RB1334', ['stacks', spec.name, 'variables', name], message)
   })
 }
-
-/** The readings of Compose files are cached by a spec's identity, so equal variants are one object. */
-const variants = new WeakMap<StackSpec, Map<string, StackSpec>>()
 
 /** Returns the stack as a plan deploys it: with the kept values of the present release, and the selection of `--only`. */
 export function resolveStack(
@@ -55,16 +50,12 @@ export function resolveStack(
       listPreservedVariables(spec, currentRelease).includes(name) && value !== spec.variables[name],
   )
   if (selected === undefined && preservedValues.length === 0) return spec
-  const cache = getOrCompute(variants, spec, () => new Map())
-  return getOrCompute(cache, JSON.stringify([selected, preservedValues]), () => {
+  return internSpecVariant(spec, JSON.stringify([selected, preservedValues]), () => {
     const withSelection = { ...spec, ...(selected && { selected }) }
-    const withPreservedValues = {
-      ...withSelection,
-      variables: { ...spec.variables, ...Object.fromEntries(preservedValues) },
-    }
+    const variables = { ...spec.variables, ...Object.fromEntries(preservedValues) }
+    const withPreservedValues = { ...withSelection, variables }
     // The Compose files may have changed so that they refuse a kept value. The plan then names the step back.
-    const arePreservedValuesValid = 'stack' in readComposeFiles(topology, withPreservedValues)
-    return arePreservedValuesValid ? withPreservedValues : withSelection
+    return findValidStack(topology, withPreservedValues) ? withPreservedValues : withSelection
   })
 }
 
@@ -74,10 +65,8 @@ export function mergeValues(
   declared: DeclaredStack,
   currentRelease: Release | undefined,
 ): Pick<ReleaseContent, 'variables' | 'given'> {
-  const previousValues = Object.entries(currentRelease?.variables ?? {}).filter(([name]) =>
-    Object.hasOwn(spec.variables, name),
-  )
-  const variables = { ...Object.fromEntries(previousValues), ...declared.variables }
+  const previous = filterByName(currentRelease?.variables ?? {}, name => Object.hasOwn(spec.variables, name))
+  const variables = { ...previous, ...declared.variables }
   const setFlagsByVariable = Object.keys(variables).flatMap(name => {
     const keepsPreviousValue =
       !Object.hasOwn(declared.variables, name) || listPreservedVariables(spec, currentRelease).includes(name)

@@ -26,8 +26,8 @@ export function listStackQueries(topology: Topology, facts: Facts = new Map()): 
     ]),
     allServicesQuery(primary),
     // Where further queries depend on the releases, every manager is asked, so that the choice of one costs no round.
-    ...listSelectedStacks(topology).flatMap(({ spec, release }) =>
-      (release || spec.keep?.variables || spec.keepsReleasedValues ? managers : [primary]).map(host =>
+    ...listSelectedStacks(topology).flatMap(({ spec, rollbackTarget }) =>
+      (rollbackTarget || spec.keep?.variables || spec.keepsReleasedValues ? managers : [primary]).map(host =>
         releasesQuery(spec.name, host),
       ),
     ),

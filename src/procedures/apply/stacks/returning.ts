@@ -16,7 +16,7 @@ import { tasksQuery } from '../../../products/stacks/tasks.ts'
 import { describeRemoval, describeService, describeServices } from './notes.ts'
 import { listPlannedNodes } from './placement.ts'
 import { listScaledServices, type Rollout } from './rollout.ts'
-import { listSelectedStacks, pickStackManager, observeService, observeStack } from './observation.ts'
+import { listSelectedStacks, pickStackManager, forecastServiceUpdate, observeStack } from './observation.ts'
 
 type Target = number | 'previous'
 
@@ -32,8 +32,8 @@ function lookUpRollbackTarget(topology: Topology, facts: Facts, spec: StackSpec,
 }
 
 const listRollbackTargets = (topology: Topology, facts: Facts) =>
-  listSelectedStacks(topology).flatMap(({ spec, release }) =>
-    release ? lookUpRollbackTarget(topology, facts, spec, release) : [],
+  listSelectedStacks(topology).flatMap(({ spec, rollbackTarget }) =>
+    rollbackTarget ? lookUpRollbackTarget(topology, facts, spec, rollbackTarget) : [],
   )
 
 export function listRollbackQueries(topology: Topology, facts: Facts): readonly FactRef[] {
@@ -42,8 +42,8 @@ export function listRollbackQueries(topology: Topology, facts: Facts): readonly 
   )
 }
 
-/** Plans the return, or nothing if the release is not there. `checkReturns` then says why. */
-export function planReturn(
+/** Returns undefined if the release is not there. `checkRollbacks` then says why. */
+export function planStackRollback(
   topology: Topology,
   facts: Facts,
   spec: StackSpec,
@@ -55,7 +55,7 @@ export function planReturn(
   const nodes = listPlannedNodes(topology, facts, manager) ?? []
   const services = Object.entries(answer.kept).map(([name, wanted]) => {
     const [before, progress] = [getOwn(answer.live, name), getOwn(tasks?.services ?? {}, name)]
-    return observeService({ name, before, wanted, progress, isUntold: false }, spec, nodes)
+    return forecastServiceUpdate({ name, before, wanted, progress, isUntold: false }, spec, nodes)
   })
   const removed = Object.keys(answer.live).filter(name => !Object.hasOwn(answer.kept, name))
   // Any update runs a job again. The other services get one even if unchanged, which clears a pause or a rollback by the swarm.
@@ -98,29 +98,32 @@ export function planReturn(
   }
 }
 
+function compareWithBaselineRelease(topology: Topology, facts: Facts, spec: StackSpec): Rollout | undefined {
+  return spec.release === undefined ? undefined : planStackRollback(topology, facts, spec, spec.release)
+}
+
 /** Compares a stack's services with what counts for it: the release of a baseline, or else its files. */
 export function observeServices(topology: Topology, facts: Facts, spec: StackSpec) {
-  const kept = spec.release === undefined ? undefined : planReturn(topology, facts, spec, spec.release)
-  if (kept) return { live: kept.before, tasks: kept.tasks, services: kept.services }
+  const comparison = compareWithBaselineRelease(topology, facts, spec)
+  if (comparison) return { live: comparison.before, tasks: comparison.tasks, services: comparison.services }
   const { live, tasks, services } = observeStack(topology, facts, spec)
   return { live: live && live.services, tasks, services }
 }
 
-/** Lists the specs that a stack's services have after the plan: those of a baseline's release, or else of its files. */
 export function listServicesAfterPlan(topology: Topology, facts: Facts, stack: StackSpec) {
-  const kept = stack.release === undefined ? undefined : planReturn(topology, facts, stack, stack.release)
-  if (kept) return kept.services.map(({ name, wanted }) => ({ name, spec: wanted.spec }))
+  const servicesOfBaseline = compareWithBaselineRelease(topology, facts, stack)?.services
+  if (servicesOfBaseline) return servicesOfBaseline.map(({ name, wanted }) => ({ name, spec: wanted.spec }))
   const { services } = readDeclaredStack(topology, stack)
   return services.map(({ name, spec }) => ({ name, spec: withPin(spec, getOwn(stack.pins ?? {}, name)) }))
 }
 
-export function listPlannedReturns(topology: Topology, facts: Facts): readonly Rollout[] {
-  return listSelectedStacks(topology).flatMap(
-    ({ spec, release }) => (release && planReturn(topology, facts, spec, release)) || [],
+export function listPlannedRollbacks(topology: Topology, facts: Facts): readonly Rollout[] {
+  return listSelectedStacks(topology).flatMap(({ spec, rollbackTarget }) =>
+    rollbackTarget ? (planStackRollback(topology, facts, spec, rollbackTarget) ?? []) : [],
   )
 }
 
-export function checkReturns(topology: Topology, facts: Facts): readonly Finding[] {
+export function checkRollbacks(topology: Topology, facts: Facts): readonly Finding[] {
   return listRollbackTargets(topology, facts).flatMap(({ spec, target, releases, release, answer }) => {
     // Nobody has asked for a return to the release of a baseline.
     if (spec.release !== undefined) return []
@@ -130,7 +133,7 @@ export function checkReturns(topology: Topology, facts: Facts): readonly Finding
         return `the swarm keeps no ${target === 'previous' ? 'earlier release that is done' : 'such release'}`
       if (!release.objects) return 'that release has never come up'
       if (!answer) return 'its specs could not be read'
-      const refused = planReturn(topology, facts, spec, target)?.services.find(
+      const refused = planStackRollback(topology, facts, spec, target)?.services.find(
         ({ difference }) => difference?.refusal,
       )
       if (refused)

@@ -6,20 +6,20 @@ import type { Change, Check, HostName, Op, Step, Value } from '../../../plan/ste
 import type { StackSpec } from '../../../playbook/stacks.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { buildChangeOp } from '../../../products/stacks/changes.ts'
-import { type ComparableService, withDigest } from '../../../products/stacks/comparable.ts'
+import { type ComparableService, getImageWithDigest } from '../../../products/stacks/comparable.ts'
 import { getTasksPerNode } from '../../../products/stacks/compose/placement.ts'
 import { startsFirst } from '../../../products/stacks/judge.ts'
-import { buildBeginOp, type Release, type ReleaseContent } from '../../../products/stacks/releases.ts'
+import { buildRecordNewReleaseOp, type ReleaseContent } from '../../../products/stacks/releases.ts'
 import { finishScript, noteScript, reviveScript, sendScript } from '../../../products/stacks/scripts.ts'
 import { buildReleaseCheck, tasksQuery } from '../../../products/stacks/tasks.ts'
-import { buildDropRecordOp, buildUndoOp } from '../../../products/stacks/undoOps.ts'
+import { buildFinishUndoOp, buildUndoOp } from '../../../products/stacks/undoOps.ts'
 import {
   buildReleaseWaitOps,
-  buildUnjamOps,
+  buildFinishStuckUpdatesOps,
   buildWaitStep,
   stackStepDefaults,
 } from '../../../products/stacks/wait.ts'
-import { describeService } from '../../../products/volumes/facts.ts'
+import { readConstraintsAndMounts } from '../../../products/volumes/facts.ts'
 import { nameUndoRecord, undoableFact } from '../../../steps/kinds/undoRecord.ts'
 import type { BeforeRelease } from './beforeRelease.ts'
 import { describeLastGoodImages, describeUndo, describeUnfinishedRelease } from './notes.ts'
@@ -30,7 +30,7 @@ export interface Rollout {
   readonly manager: HostName
   readonly tasksQuery: StackObservation['queries']['tasks']
   readonly tasks: StackObservation['tasks']
-  readonly releases: readonly Release[] | null | undefined
+  readonly releases: StackObservation['releases']
   /** All services that the stack has now. */
   readonly before: { readonly [name: string]: ComparableService }
   readonly services: readonly ServiceObservation[]
@@ -69,19 +69,20 @@ export const fingerprintSpecs = (services: readonly ServiceObservation[]): strin
 /** True if a service with a volume would get other constraints. A restore moves such a service without a release. */
 export function wouldMoveData({ before, wanted }: ServiceObservation): boolean {
   if (!before) return false
-  const [earlier, next] = [describeService(before.spec), describeService(wanted.spec)]
-  return (
-    Object.keys(earlier.mounts).length > 0 && next.constraints.some(one => !earlier.constraints.includes(one))
-  )
+  const [earlier, next] = [readConstraintsAndMounts(before.spec), readConstraintsAndMounts(wanted.spec)]
+  const hasVolume = Object.keys(earlier.mounts).length > 0
+  return hasVolume && next.constraints.some(one => !earlier.constraints.includes(one))
 }
 
 /** Lists the stacks that `apply` would release anew, because their files or variables were edited. */
 export function listEditedStacks(topology: Topology, facts: Facts): readonly StackObservation[] {
-  return observeStacks(topology, facts).filter(({ releases, present, live, services }) => {
-    const isDeployed = Object.keys(live?.services ?? {}).length > 0
+  return observeStacks(topology, facts).filter(({ releases, present: currentRelease, live, services }) => {
+    const hasDeployedServices = Object.keys(live?.services ?? {}).length > 0
     // The services differ from the files after a failed release too, and the way back from that is a rollback.
-    if (!present || !isDeployed || releases?.[0]?.outcome === 'failed') return false
-    if (present.fingerprint === fingerprintSpecs(services)) return services.some(wouldMoveData)
+    const hasLastReleaseFailed = releases?.[0]?.outcome === 'failed'
+    if (!currentRelease || !hasDeployedServices || hasLastReleaseFailed) return false
+    const areFilesAsReleased = currentRelease.fingerprint === fingerprintSpecs(services)
+    if (areFilesAsReleased) return services.some(wouldMoveData)
     // A release of selected services has only their images.
     const findReleasedImage = (name: string) =>
       releases?.map(({ images }) => getOwn(images, name)).find(Boolean)
@@ -104,17 +105,7 @@ export function listScaledServices({ name, keep }: StackSpec): readonly string[]
  * so the second has work only if the specs are there already: deploying them again would set a paused update going.
  */
 export function buildRolloutSteps(rollout: Rollout): readonly Step[] {
-  const {
-    spec,
-    manager,
-    tasksQuery: query,
-    tasks,
-    services,
-    removed,
-    notes,
-    beforeRelease,
-    commands,
-  } = rollout
+  const { spec, manager, tasksQuery: query, tasks, services, removed, notes, beforeRelease } = rollout
   const before = mapValues(rollout.before, service => service.fingerprint + service.digest)
   const undoRecord = nameUndoRecord('stack', spec.name, [before, identifySpecs(services)])
   const isDeploying = !rollout.isGoalMet || tasks?.mayRetry === true
@@ -142,37 +133,32 @@ export function buildRolloutSteps(rollout: Rollout): readonly Step[] {
       .filter(wouldMoveData)
       .map(({ name }) => `${name}: gets its earlier placement, and may start on a node without its volume`),
   ]
-  const images = services.map(
-    ({ name, wanted }) => [name, withDigest(wanted).TaskTemplate.ContainerSpec.Image] as const,
-  )
+  const images = Object.fromEntries(services.map(({ name, wanted }) => [name, getImageWithDigest(wanted)]))
   const args = [undoRecord, spec.name, { run: 'id' }] as const
   const note = { change: 'note', ...(beforeRelease && { removed: beforeRelease.startedFirst }) } as const
-  const buildNoteOp = (UNREADY: Value) =>
+  const buildSaveUndoRecordOp = (UNREADY: Value) =>
     buildChangeOp(query, note, { script: noteScript, args, env: { UNREADY } })
   // The release before may have failed in a service that this one no longer has.
-  const noteOp = buildNoteOp({
-    fact: spec.selected ? query : tasksQuery(spec.name, manager),
-    pick: 'unready',
-  })
-  const beginOp = buildBeginOp(spec.name, {
-    images: Object.fromEntries(images),
-    fingerprint: fingerprintSpecs(services),
-    ...rollout.values,
-  })
+  const releasedTasks = spec.selected ? query : tasksQuery(spec.name, manager)
+  const saveUndoRecordOp = buildSaveUndoRecordOp({ fact: releasedTasks, pick: 'unready' })
+  const fingerprint = fingerprintSpecs(services)
+  const beginOp = buildRecordNewReleaseOp(spec.name, { images, fingerprint, ...rollout.values })
   const finishOps = [
     ...buildReleaseWaitOps(spec, query),
     buildChangeOp(query, { change: 'finish' }, { script: finishScript, args }),
   ]
-  const ownConfigOp = buildChangeOp(query, { change: 'own-config' }, { script: sendScript })
+  const restoreUpdateConfigOp = buildChangeOp(query, { change: 'own-config' }, { script: sendScript })
   const mayJam = services.some(({ wanted }) => startsFirst(wanted.spec) || getTasksPerNode(wanted.spec))
+  const unjamOps = mayJam ? [...buildFinishStuckUpdatesOps(spec, query), restoreUpdateConfigOp] : []
   const finished = buildReleaseCheck(query, { ready: true, isUnfinished: false })
   const common = {
     requires: [{ ...query, is: {} }],
-    undo: buildUndo(rollout, undoRecord),
+    undo: buildUndoOfRelease(rollout, undoRecord),
     ...(undoNotes.length > 0 && { undoNotes }),
     ...(Object.keys(before).length > 0 && { undoAdvised: true as const }),
     ...(awayInUndo.length > 0 && { undoInterrupts: [awayInUndo.join(', ')] }),
   }
+  const notUndone = rollout.commands.map(command => `the command of ${spec.name}_${command}`)
   const deployStep: Step = {
     ...stackStepDefaults,
     ...common,
@@ -180,23 +166,19 @@ export function buildRolloutSteps(rollout: Rollout): readonly Step[] {
     kind: 'stack.deploy',
     title: `${rollout.title}${listInTitle([...rollout.changed, ...removed])}`,
     ...(notes.length > 0 && { notes }),
-    ...(commands.length > 0 && {
-      notUndone: commands.map(command => `the command of ${spec.name}_${command}`),
-    }),
+    ...(notUndone.length > 0 && { notUndone }),
     host: manager,
     requires: [...common.requires, ...rollout.requires],
     run: [
       // Until the commands have succeeded, the release before stays the one that runs, with its undo record.
       ...(beforeRelease
-        ? [...beforeRelease.questions, beginOp, ...beforeRelease.ops, noteOp]
-        : [noteOp, beginOp]),
+        ? [...beforeRelease.questions, beginOp, ...beforeRelease.ops, saveUndoRecordOp]
+        : [saveUndoRecordOp, beginOp]),
       buildChangeOp(query, { change: 'revert' }, { script: sendScript }),
-      ownConfigOp,
+      restoreUpdateConfigOp,
       ...rollout.ops,
       buildChangeOp(query, { change: 'revive' }, { script: reviveScript }),
-      ...(spec.stopped
-        ? []
-        : [...(mayJam ? [...buildUnjamOps(spec, query), ownConfigOp] : []), ...finishOps]),
+      ...(spec.stopped ? [] : [...unjamOps, ...finishOps]),
     ],
     goal: [
       ...rollout.goal,
@@ -217,7 +199,7 @@ export function buildRolloutSteps(rollout: Rollout): readonly Step[] {
     ...(isDeploying
       ? { mayFollow: { checks: [finished], hosts: [manager] }, withinSeconds: 5 }
       : { notes: describeUnfinishedRelease(services) }),
-    run: [buildNoteOp('yes'), ...finishOps],
+    run: [buildSaveUndoRecordOp('yes'), ...finishOps],
     goal: [finished],
   }
   return [deployStep, finishStep]
@@ -228,17 +210,18 @@ function listInTitle(names: readonly string[]): string {
   return names.length === 0 ? '' : `: ${names.slice(0, MAX_NAMES_IN_TITLE).join(', ')}${more}`
 }
 
-function buildUndo({ spec, manager, before }: Rollout, undoRecord: string): Change {
-  const awaited = spec.selected?.filter(name => Object.hasOwn(before, name))
-  const query = tasksQuery(spec.name, manager, awaited)
+function buildUndoOfRelease({ spec, manager, before }: Rollout, undoRecord: string): Change {
+  const selectedServicesThatExisted = spec.selected?.filter(name => Object.hasOwn(before, name))
+  const query = tasksQuery(spec.name, manager, selectedServicesThatExisted)
+  const hasUndoRecord = { fact: undoableFact.name, host: manager, args: { note: undoRecord } }
   return {
     run: [
       buildUndoOp(query, undoRecord, spec.name, listScaledServices(spec)),
-      ...buildUnjamOps(spec, query),
+      ...buildFinishStuckUpdatesOps(spec, query),
       ...buildReleaseWaitOps(spec, query),
-      buildDropRecordOp(query, undoRecord),
+      buildFinishUndoOp(query, undoRecord),
     ],
-    goal: [{ fact: undoableFact.name, host: manager, args: { note: undoRecord }, is: false }],
+    goal: [{ ...hasUndoRecord, is: false }],
     withinSeconds: 5,
   }
 }

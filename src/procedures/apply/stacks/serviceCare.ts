@@ -16,10 +16,10 @@ import {
   workloadsFact,
 } from '../../../products/maintenance/nodeOutage.ts'
 import { listFittingNodes } from '../../../products/stacks/compose/placement.ts'
-import { readComposeFiles } from '../../../products/stacks/declared.ts'
-import { isJob, mayFinish } from '../../../products/stacks/judge.ts'
+import { findValidStack } from '../../../products/stacks/declared.ts'
+import { mayFinish } from '../../../products/stacks/judge.ts'
 import { nodesQuery } from '../../../products/stacks/nodes.ts'
-import { listPlannedNodes } from './placement.ts'
+import { listPlannedNodes, takesTasks } from './placement.ts'
 
 const DEFAULT_TIMEOUT_SECONDS = 900
 
@@ -32,19 +32,18 @@ export function listWorkloadQueries(topology: Topology): readonly FactRef[] {
   return listManagers(topology).flatMap(host => [factQuery(workloadsFact, host), nodesQuery(host)])
 }
 
-/** Lists the services as they are after the plan's deployments. `hosts` is empty for a new one. */
-function listWorkloads(topology: Topology, facts: Facts) {
+/** `hosts` is empty for a new service. */
+function listWorkloadsAfterDeployments(topology: Topology, facts: Facts) {
   const answers = listManagers(topology).map(host => lookUpAnswer(factQuery(workloadsFact, host), facts))
-  const live = (answers.find(Boolean) ?? []).filter(({ stack }) => topology.swarm || stack !== '')
-  const byName = new Map(live.map(workload => [workload.name, workload]))
-  for (const stack of topology.stacks ?? []) {
-    const reading = readComposeFiles(topology, stack)
-    for (const { spec } of 'stack' in reading ? reading.stack.services : []) {
-      const current = byName.get(spec.Name)
-      const isLasting = !isJob(spec) && !mayFinish(spec) && spec.Mode.Replicated?.Replicas !== 0
-      if (current || isLasting)
-        byName.set(spec.Name, { hosts: [], problem: '', ...current, ...describeWorkload(spec) })
-    }
+  const managesWholeSwarm = Boolean(topology.swarm)
+  const running = (answers.find(Boolean) ?? []).filter(({ stack }) => managesWholeSwarm || stack !== '')
+  const declared = (topology.stacks ?? []).flatMap(stack => findValidStack(topology, stack)?.services ?? [])
+  const byName = new Map(running.map(workload => [workload.name, workload]))
+  for (const { spec } of declared) {
+    const willKeepTasks = !mayFinish(spec) && spec.Mode.Replicated?.Replicas !== 0
+    if (!byName.has(spec.Name) && !willKeepTasks) continue
+    const currentState = byName.get(spec.Name) ?? { hosts: [], problem: '' }
+    byName.set(spec.Name, { ...currentState, ...describeWorkload(spec) })
   }
   return [...byName.values()]
 }
@@ -72,7 +71,7 @@ export function planServiceCare(
 ): ServiceCare | 'unknown' | undefined {
   const managers = listManagers(topology)
   if (managers.length === 0 || isBeforeFirstQuery(facts)) return undefined
-  const workloads = listWorkloads(topology, facts)
+  const workloads = listWorkloadsAfterDeployments(topology, facts)
   const expected = workloads.length > 0 ? forecastFacts() : undefined
   if (!expected) return undefined
   const getAnswer = (one: HostName) => lookUpAnswer(factQuery(workloadsFact, one), facts)
@@ -84,7 +83,7 @@ export function planServiceCare(
   )
   const manager = usableManagers.find(one => one !== host) ?? usableManagers[0]
   if (manager === undefined) return undefined
-  const openNodes = (listPlannedNodes(topology, facts, manager) ?? []).filter(({ closed }) => !closed)
+  const openNodes = (listPlannedNodes(topology, facts, manager) ?? []).filter(takesTasks)
   const nodes = openNodes.map(one => ({ ...one, hostname: one.hostname ?? one.name }))
   const node = nodes.find(({ hostname }) => hostname === host)
   const hasJoined = node?.id !== undefined || forecastSwarm(host).hasJoined
@@ -143,30 +142,34 @@ export function buildCareOps({ manager, args, withinSeconds }: ServiceCare) {
 }
 
 /** Extends the step that begins an outage. Its rollback is extended too, if that takes the node down and up once more. */
-export function withTasksMovedFirst(step: Step, care: ServiceCare, isWholeOutage: boolean): Step {
-  const { query, vacateNode, bringBack } = buildCareOps(care)
-  const { run, undo, leaves = [], notes = [] } = step
-  const names = care.moving.map(({ name }) => name).join(', ')
+export function withTasksMovedFirst(step: Step, evacuation: ServiceCare, undoRestartsNode: boolean): Step {
+  const { query, vacateNode, bringBack } = buildCareOps(evacuation)
+  const { run, undo, leaves: stateAfterStep = [], notes = [] } = step
+  const names = evacuation.moving.map(({ name }) => name).join(', ')
+  const nodeIsMissing = { ...query, is: { short: [`node ${step.host}`] } }
   return {
     ...step,
     ...(names !== '' && { notes: [...notes, `first moves the tasks of ${names} to other nodes`] }),
     run: [...vacateNode, ...run],
-    leaves: [...leaves, { ...query, is: { short: [`node ${step.host}`] } }],
-    ...(undo && isWholeOutage && { undo: { ...undo, run: [...vacateNode, ...undo.run, ...bringBack] } }),
+    leaves: [...stateAfterStep, nodeIsMissing],
+    ...(undo && undoRestartsNode && { undo: { ...undo, run: [...vacateNode, ...undo.run, ...bringBack] } }),
   }
 }
 
 /** Extends a step that restarts a running engine and waits for its node. */
 export function withServicesCaredFor(step: Step, topology: Topology, facts: Facts): Step {
-  const care = planServiceCare(step.host, topology, facts, () => facts)
-  if (typeof care !== 'object') return step
-  const { query, bringBack } = buildCareOps(care)
-  const { run, notes = [] } = withTasksMovedFirst(step, care, false)
-  const stopping = listInterruptedServices(care, true)
+  const getFactsAtRestart = () => facts
+  const evacuation = planServiceCare(step.host, topology, facts, getFactsAtRestart)
+  if (evacuation === undefined || evacuation === 'unknown') return step
+  const [undoRestartsNode, areTasksMoved] = [false, true]
+  const { query, bringBack } = buildCareOps(evacuation)
+  const { run, notes = [] } = withTasksMovedFirst(step, evacuation, undoRestartsNode)
+  const stopping = listInterruptedServices(evacuation, areTasksMoved)
+  const allTasksBackAndUnconstrained = { ...query, is: { short: [], constrained: [] } }
   return {
     ...step,
     notes: stopping.length > 0 ? [`stops ${stopping.join('; ')}`, ...notes] : notes,
     run: [...run, ...bringBack],
-    goal: [...step.goal, { ...query, is: { short: [], constrained: [] } }],
+    goal: [...step.goal, allTasksBackAndUnconstrained],
   }
 }

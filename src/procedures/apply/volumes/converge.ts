@@ -10,26 +10,29 @@ import { getRecordOwner, isBackedUp, listTrackedVolumes } from '../../../product
 import { volumeCopiesQuery, strayServicesQuery, usesQuery } from '../../../products/volumes/facts.ts'
 import { buildRecordOp } from '../../../products/volumes/ops.ts'
 import { pickStackManager } from '../stacks/observation.ts'
-import { buildEarlyPinStep, buildLatePinStep, withPins } from './pins.ts'
+import { buildPinStepBeforeDeployments, buildPinStepAfterDeployments, withPins } from './pins.ts'
 import { forecastVolumes } from './placement.ts'
 
 /** A plan for stacks alone asks no worker, and goes by the tasks. */
 export function listVolumeQueries(topology: Topology, facts: Facts = new Map()): readonly FactRef[] {
   const manager = pickStackManager(topology, facts)
+  const volumes = listTrackedVolumes(topology)
   // A recovery may leave out every manager.
-  if (listTrackedVolumes(topology).length === 0 || manager === '') return []
-  const uses = readVolumeUses(topology, facts)
+  if (volumes.length === 0 || manager === '') return []
+  const usage = readVolumeUses(topology, facts)
   // A node that has left the playbook's lists keeps its tasks and its data until it is pruned. Without a swarm, any host may be one.
-  const hostsWithVolumes = listTrackedVolumes(topology).flatMap(({ name, decision }) => {
-    const { home: recordedLocation, runsOn = [] } = uses?.volumes[name] ?? {}
-    return recordedLocation && isBackedUp(decision) ? [recordedLocation.host, ...runsOn] : runsOn
+  const hostsWithTasksOrValuedData = volumes.flatMap(({ name, decision: backupPolicy }) => {
+    const { home: hostRecord, runsOn = [] } = usage?.volumes[name] ?? {}
+    return hostRecord && isBackedUp(backupPolicy) ? [hostRecord.host, ...runsOn] : runsOn
   })
-  const knownHosts = [
+  const hasNoSwarmToAsk = usage === null
+  const possibleVolumeHosts = [
     ...listNodeHosts(topology),
-    ...(uses === null ? listSpareHosts(topology) : []),
-    ...hostsWithVolumes.filter(host => Object.hasOwn(topology.hosts, host)),
+    ...(hasNoSwarmToAsk ? listSpareHosts(topology) : []),
+    ...hostsWithTasksOrValuedData.filter(host => Object.hasOwn(topology.hosts, host)),
   ]
-  const hostsToAsk = topology.only?.stacks ? [] : [...new Set(knownHosts)]
+  const asksOnlyManagers = topology.only?.stacks !== undefined
+  const hostsToAsk = asksOnlyManagers ? [] : [...new Set(possibleVolumeHosts)]
   return [usesQuery(topology, manager), ...hostsToAsk.map(host => volumeCopiesQuery(topology, host))]
 }
 
@@ -42,18 +45,14 @@ export const convergeVolumes: StepPlanner = ({ topology, facts, after }) => {
   const volumeHosts = forecasts.flatMap(({ located, staysOn }) =>
     staysOn ? [[located.volume.name, staysOn] as const] : [],
   )
+  const withoutRecords = Object.fromEntries(givenUp.map(name => [name, { home: null }]))
   const forget: Step = {
     ...common,
     id: `volume.forget@${host}`,
     kind: 'volume.forget',
     title: `Go on without the data of volume ${givenUp.join(', ')}`,
     run: [buildRecordOp(host, givenUp.map(name => `${name}\n`).join(''))],
-    goal: [
-      {
-        ...usesQuery(topology, host),
-        is: { volumes: Object.fromEntries(givenUp.map(name => [name, { home: null }])) },
-      },
-    ],
+    goal: [{ ...usesQuery(topology, host), is: { volumes: withoutRecords } }],
   }
   const onVolumeHosts = { ...strayServicesQuery(topology, host, Object.fromEntries(volumeHosts)), is: [] }
   const check: Step = {
@@ -67,21 +66,20 @@ export const convergeVolumes: StepPlanner = ({ topology, facts, after }) => {
   return chainSteps(after, [
     ...(givenUp.length > 0 ? [forget] : []),
     ...(volumeHosts.length > 0 ? [check] : []),
-    ...buildLatePinStep(topology, facts),
+    ...buildPinStepAfterDeployments(topology, facts),
   ])
 }
 
-/** Changes the pins of the running services before the stacks are deployed. */
-export function withPinsFirst(planStacks: StepPlanner): StepPlanner {
+export function withPinsFirst(planDeployments: StepPlanner): StepPlanner {
   return context => {
-    const pinning = chainSteps(context.after, buildEarlyPinStep(context.topology, context.facts))
-    const after = pinning.length > 0 ? pinning.map(({ id }) => id) : context.after
-    return [...pinning, ...planStacks({ ...context, after })]
+    const pinSteps = chainSteps(context.after, buildPinStepBeforeDeployments(context.topology, context.facts))
+    const after = pinSteps.length > 0 ? pinSteps.map(({ id }) => id) : context.after
+    return [...pinSteps, ...planDeployments({ ...context, after })]
   }
 }
 
 /** Lets each deployment keep the pins, and record where the volumes lie that have no record yet: before it may move them, and when they are new. */
-export function withRecordOfVolumes(planStacks: StepPlanner): StepPlanner {
+export function withRecordOfVolumes(planDeployments: StepPlanner): StepPlanner {
   return context => {
     const { topology, facts } = context
     const forecasts = forecastVolumes(topology, facts)
@@ -94,7 +92,7 @@ export function withRecordOfVolumes(planStacks: StepPlanner): StepPlanner {
     const unusedLines = unused.map(
       ({ located: { volume }, staysOn }) => `${volume.name} ${getRecordOwner(volume)} ${staysOn}\n`,
     )
-    return planStacks({ ...context, topology: withPins(topology, facts) }).map(step => {
+    return planDeployments({ ...context, topology: withPins(topology, facts) }).map(step => {
       // A resumed deployment is finished by the wait that follows it, which then has the deployment's undo.
       if (!isDue || !['stack.deploy', 'stack.wait'].includes(step.kind) || !step.undo) return step
       const record = buildRecordOp(step.host, { fact: usesQuery(topology, step.host), pick: 'unrecorded' })

@@ -6,7 +6,7 @@ import { getOwn } from '../../../plan/collections.ts'
 import type { Facts } from '../../../plan/fact.ts'
 import { quote } from '../../../plan/quote.ts'
 import type { Topology } from '../../../playbook/topology.ts'
-import { type ComparableService, withDigest } from '../../../products/stacks/comparable.ts'
+import { type ComparableService, getImageWithDigest } from '../../../products/stacks/comparable.ts'
 import { toTexts } from '../../../products/stacks/compose/service.ts'
 import type { Texts } from '../../../products/stacks/compose/spec.ts'
 import { findServer, type Server } from '../../../products/volumes/databases.ts'
@@ -18,7 +18,7 @@ import {
 } from '../../../products/volumes/declared.ts'
 import { nameMount } from '../../../products/volumes/folders.ts'
 import { observeStacks } from '../stacks/observation.ts'
-import { listPlannedReturns } from '../stacks/returning.ts'
+import { listPlannedRollbacks } from '../stacks/returning.ts'
 import { nameDeployStep } from '../stacks/rollout.ts'
 
 interface DatabaseRelease {
@@ -44,21 +44,23 @@ export function withDatabaseEffects(planStacks: StepPlanner): StepPlanner {
     return planStacks(context).map(step => {
       const effects = releases
         .filter(({ volume }) => step.id === nameDeployStep(volume.stack, step.host))
-        .flatMap(listLastingEffects)
+        .flatMap(listEffectsThatRollbackCannotUndo)
       return effects.length === 0 ? step : { ...step, notUndone: [...(step.notUndone ?? []), ...effects] }
     })
   }
 }
 
-function listLastingEffects(release: DatabaseRelease): readonly string[] {
+function listEffectsThatRollbackCannotUndo(release: DatabaseRelease): readonly string[] {
+  const mayChangeMajorVersion = checkVersion(release).length > 0
+  const changesPassword = checkPasswords(release).length > 0
   return [
-    ...checkVersion(release).map(() => `what another major version writes to volume ${release.volume.name}`),
-    ...(checkPasswords(release).length > 0 ? [`a password that you set in ${release.name}`] : []),
+    ...(mayChangeMajorVersion ? [`what another major version writes to volume ${release.volume.name}`] : []),
+    ...(changesPassword ? [`a password that you set in ${release.name}`] : []),
   ]
 }
 
 function listDatabaseReleases(topology: Topology, facts: Facts): readonly DatabaseRelease[] {
-  const stacks = [...observeStacks(topology, facts), ...listPlannedReturns(topology, facts)]
+  const stacks = [...observeStacks(topology, facts), ...listPlannedRollbacks(topology, facts)]
   return listVolumes(topology).flatMap(volume => {
     const [server, user] = [findServer(volume.decision?.database), findDumpingUser(volume)]
     const stack = stacks.find(({ spec }) => spec.name === volume.stack.name)
@@ -70,14 +72,11 @@ function listDatabaseReleases(topology: Topology, facts: Facts): readonly Databa
     const doneImages = (stack?.releases ?? [])
       .filter(({ outcome }) => outcome === 'done')
       .map(({ images }) => getOwn(images, user.key))
-    const lastImage = (progress?.running === 0 && doneImages.find(Boolean)) || formatImage(before)
+    const lastImage = (progress?.running === 0 && doneImages.find(Boolean)) || getImageWithDigest(before)
     const variables = toTexts(user.spec.TaskTemplate.ContainerSpec.Env)
     return { volume, server, name: user.spec.Name, variables, before, wanted, lastImage }
   })
 }
-
-const formatImage = (service: ComparableService): string =>
-  withDigest(service).TaskTemplate.ContainerSpec.Image
 
 /** Reads the numbers of a major version from a tag such as `17.2-alpine`, `11.4` or `2.14-pg16`. Empty for a tag such as `latest`. */
 function readMajorVersion(image: string, { versions }: Server): readonly number[] {
@@ -87,7 +86,7 @@ function readMajorVersion(image: string, { versions }: Server): readonly number[
 }
 
 function checkVersion({ volume, server, name, wanted, lastImage }: DatabaseRelease): readonly Finding[] {
-  const image = formatImage(wanted)
+  const image = getImageWithDigest(wanted)
   const [from, to] = [readMajorVersion(lastImage, server), readMajorVersion(image, server)]
   const isKnown = from.length > 0 && to.length > 0
   const step = from.map((number, i) => (to[i] ?? number) - number).find(difference => difference !== 0)
@@ -102,28 +101,16 @@ function checkVersion({ volume, server, name, wanted, lastImage }: DatabaseRelea
     help = `run \`runbook backup create FILE\` first, since only that backup leads back. ${upgrade}`
   if (step !== undefined && step < 0)
     help = `keep the newer version. Or apply, which may fail, and load a backup of the older version: ${restore} with --backup NAME`
-  return [
-    createFinding(
-      'RB1470',
-      getVolumePath(volume),
-      message,
-      isKnown ? help : `name the version in the tag. If it is a later one, ${help}`,
-    ),
-  ]
+  if (!isKnown) help = `name the version in the tag. If it is a later one, ${help}`
+  return [createFinding('RB1470', getVolumePath(volume), message, help)]
 }
 
-function checkPasswords({
-  volume,
-  server,
-  name,
-  variables,
-  before,
-  wanted,
-}: DatabaseRelease): readonly Finding[] {
+function checkPasswords(release: DatabaseRelease): readonly Finding[] {
+  const { volume, server, name, variables, before, wanted } = release
   return server.accounts.flatMap(({ passwords, users, defaultUser, client, statement }) => {
     const names = passwords.flatMap(variable => [variable, `${variable}_FILE`])
     const variable = names.find(one => Object.hasOwn(variables, one))
-    const [old, next] = [before, wanted].map(service => identifyPassword(service, names, variables))
+    const [old, next] = [before, wanted].map(service => fingerprintPassword(service, names, variables))
     if (variable === undefined || old === next) return []
     const isUserInFile = users.some(one => Object.hasOwn(variables, `${one}_FILE`))
     const user =
@@ -134,13 +121,13 @@ function checkPasswords({
   })
 }
 
-/** Returns the marks of these variables, and the names of the secrets that they point to. Equal results mean the same password. */
-function identifyPassword({ spec }: ComparableService, names: readonly string[], variables: Texts): string {
-  const { Env, Secrets = [] } = spec.TaskTemplate.ContainerSpec
-  const paths = names.map(name => getOwn(variables, name))
-  const secrets = Secrets.filter(({ File }) =>
-    paths.includes(posix.resolve('/run/secrets', File?.Name ?? '')),
+/** Equal results mean the same password. */
+function fingerprintPassword({ spec }: ComparableService, names: readonly string[], env: Texts): string {
+  const { Env: hashedEnv, Secrets = [] } = spec.TaskTemplate.ContainerSpec
+  const passwordHashes = names.flatMap(name => getOwn(toTexts(hashedEnv), name) ?? [])
+  const passwordFiles = names.map(name => getOwn(env, name))
+  const passwordSecrets = Secrets.filter(({ File }) =>
+    passwordFiles.includes(posix.resolve('/run/secrets', File?.Name ?? '')),
   )
-  const marks = names.flatMap(name => getOwn(toTexts(Env), name) ?? [])
-  return [...marks, ...secrets.map(({ SecretName }) => SecretName)].join(' ')
+  return [...passwordHashes, ...passwordSecrets.map(({ SecretName }) => SecretName)].join(' ')
 }

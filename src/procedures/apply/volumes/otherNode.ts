@@ -7,19 +7,20 @@ import type { Topology } from '../../../playbook/topology.ts'
 import { meetsConstraints } from '../../../products/stacks/compose/placement.ts'
 import { nodesQuery } from '../../../products/stacks/nodes.ts'
 import { findDumpingUser, type Volume } from '../../../products/volumes/declared.ts'
-import { listPlannedNodes } from '../stacks/placement.ts'
+import { listPlannedNodes, takesTasks } from '../stacks/placement.ts'
 import { pickStackManager } from '../stacks/observation.ts'
-import { fitsNode, sortWorkersFirst } from './placement.ts'
+import { findHostWithData, fitsNode, sortWorkersFirst } from './placement.ts'
 
 /** Lists the volumes whose data lies on one of `hosts`. If no manager tells, a volume lies on the only node that its services fit. */
 export function listVolumesOnHosts(topology: Topology, facts: Facts, hosts: readonly HostName[]) {
-  const findOnlyNode = ({ users }: Volume): HostName | undefined => {
+  const findOnlyFittingNode = ({ users }: Volume): HostName | undefined => {
     const nodes = listNodeHosts(topology).filter(name => users.every(user => fitsNode(user, { name })))
     return nodes.length === 1 ? nodes[0] : undefined
   }
   return locateVolumes(topology, facts).flatMap(located => {
-    const { volume, is } = located
-    const host = 'copy' in located ? located.host : is === 'unknown' ? findOnlyNode(volume) : undefined
+    const { volume } = located
+    const hasNoManagerAnswered = located.is === 'unknown'
+    const host = hasNoManagerAnswered ? findOnlyFittingNode(volume) : findHostWithData(located)
     return host !== undefined && hosts.includes(host) ? { volume, host } : []
   })
 }
@@ -49,18 +50,20 @@ export function chooseTrialNode(
 }
 
 /** Words the edit that lets a working node take a volume's services. Returns undefined if one can already, or none works. */
-export function adviseOtherNode(topology: Topology, facts: Facts, { users }: Volume): string | undefined {
-  const planned = listPlannedNodes(topology, facts, pickStackManager(topology, facts)) ?? []
-  const nodes = sortWorkersFirst(planned.filter(({ closed, name }) => !closed && isActiveNode(facts, name)))
-  const [node] = nodes
-  if (!node || nodes.some(one => users.every(user => fitsNode(user, one)))) return undefined
+export function adviseOtherNode(topology: Topology, facts: Facts, volume: Volume): string | undefined {
+  const { users: services } = volume
+  const nodes = listPlannedNodes(topology, facts, pickStackManager(topology, facts)) ?? []
+  const workingNodes = nodes.filter(one => takesTasks(one) && isActiveNode(facts, one.name))
+  const [node] = sortWorkersFirst(workingNodes)
+  const needsNoEdit = workingNodes.some(one => services.every(service => fitsNode(service, one)))
+  if (!node || needsNoEdit) return undefined
   const hostname = node.hostname ?? node.name
-  const places = users.flatMap(({ key, spec, stack }) => {
+  const blockingConstraints = services.flatMap(({ key, spec, stack }) => {
     const unmet = (spec.TaskTemplate.Placement?.Constraints ?? []).filter(
       constraint => meetsConstraints({ ...node, hostname }, [constraint]) === false,
     )
     const files = stack.files.map(({ path }) => path).join(' or ')
     return unmet.length > 0 ? `\`${unmet.join(', ')}\` of service ${key} in ${files}` : []
   })
-  return `change the constraint ${places.join(' and ')} to \`node.hostname == ${hostname}\``
+  return `change the constraint ${blockingConstraints.join(' and ')} to \`node.hostname == ${hostname}\``
 }

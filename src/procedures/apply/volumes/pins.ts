@@ -9,7 +9,7 @@ import type { Topology } from '../../../playbook/topology.ts'
 import { PIN } from '../../../products/stacks/compose/spec.ts'
 import { stackScriptOp } from '../../../products/stacks/deployOps.ts'
 import { namesNode } from '../../../products/stacks/pin.ts'
-import { OUTDATED_CODE, sendScript } from '../../../products/stacks/scripts.ts'
+import { sendScript, withRetryOnVersionConflict } from '../../../products/stacks/scripts.ts'
 import { stackStepDefaults } from '../../../products/stacks/wait.ts'
 import { readRequests, WHERE_IT_RUNS } from '../../../products/volumes/changes.ts'
 import { isBackedUp } from '../../../products/volumes/declared.ts'
@@ -20,13 +20,17 @@ import { canBePinned, fitsNode, forecastVolumes, type Located } from './placemen
 type Pin = ReturnType<typeof choosePins>[number]
 
 /** Without a record, a worker may have outlived its managers. And a task starts only where its bind mount's folder exists. */
-function listVolumeHosts(topology: Topology, facts: Facts, located: Located): readonly HostName[] {
+function listHostsToPinTo(topology: Topology, facts: Facts, located: Located): readonly HostName[] {
   const { volume } = located
-  if (located.is !== 'none') return located.is === 'home' ? [located.host] : []
+  const isIntactOnOneHost = located.is === 'home'
+  if (isIntactOnOneHost) return [located.host]
+  const isNewToSwarm = located.is === 'none'
+  if (!isNewToSwarm) return []
   const withData = listHostsWithData(topology, facts, volume)
   if (withData.length > 0 || !isFolder(volume.name)) return withData
-  const withFolder = listNodeHosts(topology).filter(host => findCopy(topology, facts, volume, host))
-  return withFolder.length === 1 ? withFolder : []
+  const withEmptyFolder = listNodeHosts(topology).filter(host => findCopy(topology, facts, volume, host))
+  const canStartOnOneHostOnly = withEmptyFolder.length === 1
+  return canStartOnOneHostOnly ? withEmptyFolder : []
 }
 
 /** Gives each service its pin as `host`, if its node is known, and tells whether a step has to set it. */
@@ -41,8 +45,8 @@ const choosePins = cacheByPair((topology: Topology, facts: Facts) => {
         located.volume.users.some(one => one.spec.Name === spec.Name),
       )
       const inUse = own.filter(({ isGivenUp }) => !isGivenUp).map(({ located }) => located)
-      const volumeHosts = new Set(inUse.flatMap(one => listVolumeHosts(topology, facts, one)))
-      const isOpen = own.length > 0 && volumeHosts.size === 0 && inUse.every(({ is }) => is === 'none')
+      const volumeHosts = new Set(inUse.flatMap(one => listHostsToPinTo(topology, facts, one)))
+      const hasNoNodeYet = own.length > 0 && volumeHosts.size === 0 && inUse.every(({ is }) => is === 'none')
       const [volumeHost] = volumeHosts.size === 1 && canBePinned(spec) ? volumeHosts : []
       const wanted = volumeHost ?? (inUse.length > 0 && !namesNode(spec) ? live : undefined)
       const host = wanted !== undefined && fitsNode({ spec }, { name: wanted }) ? wanted : undefined
@@ -50,7 +54,7 @@ const choosePins = cacheByPair((topology: Topology, facts: Facts) => {
       const isDue = live !== host && difference?.changes.length === 0
       // Any update sets a paused release going, so a new pin waits until the service is ready.
       const isEarly = isDue && (progress?.ready === true || live !== undefined)
-      const isLate = host === undefined ? isOpen && canBePinned(spec) : isDue && !isEarly
+      const isLate = host === undefined ? hasNoNodeYet && canBePinned(spec) : isDue && !isEarly
       return { stack, key, name: spec.Name, live, host, isEarly, isLate }
     }),
   )
@@ -68,14 +72,13 @@ export const withPins = cacheByPair((topology: Topology, facts: Facts): Topology
   return { ...topology, stacks }
 })
 
-/** Builds the step before the deployments. */
-export function buildEarlyPinStep(topology: Topology, facts: Facts): readonly Step[] {
+export function buildPinStepBeforeDeployments(topology: Topology, facts: Facts): readonly Step[] {
   const pins = choosePins(topology, facts).filter(({ isEarly }) => isEarly)
   return buildPinStep('early', pins, ({ host }) => host ?? '')
 }
 
-/** Builds the step after the deployments, for the services that were not ready, or had no node yet. */
-export function buildLatePinStep(topology: Topology, facts: Facts): readonly Step[] {
+/** For the services that were not ready, or had no node yet. */
+export function buildPinStepAfterDeployments(topology: Topology, facts: Facts): readonly Step[] {
   const pins = choosePins(topology, facts).filter(({ isLate }) => isLate)
   return buildPinStep('late', pins, ({ host }) => host ?? WHERE_IT_RUNS)
 }
@@ -95,7 +98,7 @@ function buildPinStep(name: string, pins: readonly Pin[], getHost: (pin: Pin) =>
       kind: 'stack.pin',
       title: `Without a restart, ${describePins(pins, getHost)}`,
       host: manager,
-      run: [{ ...send, outdatedCode: OUTDATED_CODE }],
+      run: [withRetryOnVersionConflict(send)],
       goal: pins.map(pin => ({
         ...pin.stack.queries.services,
         is: { pins: { [pin.key]: buildPinGoal(getHost(pin)) } },

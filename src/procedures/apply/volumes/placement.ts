@@ -21,13 +21,13 @@ import {
   type Volume,
   type VolumeUser,
 } from '../../../products/volumes/declared.ts'
-import { describeService } from '../../../products/volumes/facts.ts'
+import { readConstraintsAndMounts } from '../../../products/volumes/facts.ts'
 import { isFolder } from '../../../products/volumes/folders.ts'
-import { listPlannedNodes } from '../stacks/placement.ts'
+import { listPlannedNodes, type PlannedNode, takesTasks } from '../stacks/placement.ts'
 import { pickStackManager } from '../stacks/observation.ts'
 
 export type Located = ReturnType<typeof locateVolumes>[number]
-type PlannedNode = NonNullable<ReturnType<typeof listPlannedNodes>>[number]
+type NamedNode = PlacementNode & { readonly name: string }
 type Uses = ReturnType<typeof readVolumeUses>
 
 interface VolumeForecast {
@@ -44,14 +44,14 @@ export function canBePinned(spec: ServiceSpec): boolean {
   return spec.Mode.Replicated !== undefined && (spec.Mode.Replicated.Replicas ?? 1) === 1 && !namesNode(spec)
 }
 
-export function fitsNode(
-  { spec }: Pick<VolumeUser, 'spec'>,
-  node: PlacementNode & { readonly name: string },
-): boolean {
-  return (
-    meetsConstraints({ hostname: node.name, ...node }, spec.TaskTemplate.Placement?.Constraints) !== false
-  )
-}
+const mayMeetConstraints = (node: NamedNode, constraints: readonly string[] | undefined): boolean =>
+  meetsConstraints({ hostname: node.name, ...node }, constraints) !== false
+
+export const fitsNode = ({ spec }: Pick<VolumeUser, 'spec'>, node: NamedNode): boolean =>
+  mayMeetConstraints(node, spec.TaskTemplate.Placement?.Constraints)
+
+export const findHostWithData = (located: Located): HostName | undefined =>
+  'copy' in located ? located.host : undefined
 
 /** Puts workers before managers, which are better kept free of data. */
 export const sortWorkersFirst = (nodes: readonly PlannedNode[]): readonly PlannedNode[] =>
@@ -66,14 +66,15 @@ export function forecastVolumes(topology: Topology, facts: Facts): readonly Volu
   const uses = readVolumeUses(topology, facts)
   return volumes.map(located => {
     const { volume } = located
-    const volumeHost = 'copy' in located ? located.host : undefined
+    const volumeHost = findHostWithData(located)
     // A stack that stays at its release is not deployed, so the constraints in its files move nothing.
     if (volume.stack.release !== undefined) {
-      const finding = reportVolumeOnSilentFormerNode(topology, located) ?? reportTrouble(located, true)
+      const finding =
+        reportVolumeOnSilentFormerNode(topology, located) ?? reportLostOrStrandedData(located, true)
       return { located, finding, staysOn: volumeHost, isGivenUp: false }
     }
     const listPlaces = (user: VolumeUser) =>
-      sortWorkersFirst(nodes).filter(node => !node.closed && fitsNode(user, node))
+      sortWorkersFirst(nodes).filter(node => takesTasks(node) && fitsNode(user, node))
     const getsPin = (user: VolumeUser): boolean =>
       isBackedUp(volume.decision) &&
       canBePinned(user.spec) &&
@@ -81,24 +82,24 @@ export function forecastVolumes(topology: Topology, facts: Facts): readonly Volu
       // If the playbook drains the node and accepts the loss, the service goes on elsewhere.
       topology.swarm?.nodes?.[volumeHost ?? '']?.availability !== 'drain' &&
       nodes.every(node => node.name !== volumeHost || fitsNode(user, node))
-    const roamer = volume.users.find(
+    const movable = volume.users.find(
       user =>
         !getsPin(user) &&
         listPlaces(user).filter(({ name }) => name !== volumeHost).length > (volumeHost ? 0 : 1),
     )
-    const places = roamer ? listPlaces(roamer).map(({ name }) => name) : []
+    const places = movable ? listPlaces(movable).map(({ name }) => name) : []
     const loss =
       reportVolumeOnSilentFormerNode(topology, located) ??
-      reportTrouble(located, roamer !== undefined) ??
-      reportParting(located, roamer, nodes, upgraded, uses)
+      reportLostOrStrandedData(located, movable !== undefined) ??
+      reportDataLeftBehind(located, movable, nodes, upgraded, uses)
     const finding =
       loss ??
       reportVolumeOnDrainedNode(topology, located) ??
       reportVolumeReplacedByEmptyOne(located, uses) ??
       reportStoppedServiceWithUnseenVolume(located, uses) ??
-      (roamer && warnOfMove(located, roamer, places, listHostsWithData(topology, facts, volume)))
+      (movable && warnOfMove(located, movable, places, listHostsWithData(topology, facts, volume)))
     const isGivenUp = loss !== undefined && isAccepted(topology, loss.code, loss.data)
-    const staysOn = isGivenUp || (located.is === 'stranded' && roamer) ? undefined : volumeHost
+    const staysOn = isGivenUp || (located.is === 'stranded' && movable) ? undefined : volumeHost
     return { located, finding, staysOn, isGivenUp }
   })
 }
@@ -128,21 +129,16 @@ function reportVolumeOnSilentFormerNode(topology: Topology, located: Located): F
 }
 
 /** Reports data that is lost, or that its service has left behind and that the plan does not lead it back to. */
-function reportTrouble(located: Located, mayRoam: boolean): Finding | undefined {
+function reportLostOrStrandedData(located: Located, mayMove: boolean): Finding | undefined {
   const { volume, runsOn } = located
   const path = getVolumePath(volume)
   // Only the backup store tells whether refusing the plan would help.
-  if (located.is === 'lost')
-    return {
-      ...createFinding(
-        DATA_LOST,
-        path,
-        `volume ${volume.name} ${located.why}`,
-        '`runbook status FILE` says whether a backup has it',
-      ),
-      severity: 'warning',
-    }
-  if (located.is !== 'stranded' || !mayRoam) return undefined
+  if (located.is === 'lost') {
+    const help = '`runbook status FILE` says whether a backup has it'
+    const loss = createFinding(DATA_LOST, path, `volume ${volume.name} ${located.why}`, help)
+    return { ...loss, severity: 'warning' }
+  }
+  if (located.is !== 'stranded' || !mayMove) return undefined
   const message = `the data of volume ${volume.name} lies on ${located.host}, but its service runs on ${runsOn.join(', ')}`
   const finding = createFinding('RB1444', path, message, adviseConstraint(located.host))
   return isBackedUp(volume.decision) && located.copy ? finding : { ...finding, severity: 'warning' }
@@ -167,7 +163,7 @@ function reportVolumeReplacedByEmptyOne({ volume, is }: Located, uses: Uses): Fi
   const isNewVolume = is === 'none'
   if (!isNewVolume) return undefined
   for (const { key, spec } of volume.users)
-    for (const [path, name] of Object.entries(describeService(spec).mounts)) {
+    for (const [path, name] of Object.entries(readConstraintsAndMounts(spec).mounts)) {
       const old = uses?.services?.[spec.Name]?.mounts[path]
       const replacesOld = name === volume.name && old !== undefined && old !== name
       if (!replacesOld) continue
@@ -185,17 +181,24 @@ function reportVolumeReplacedByEmptyOne({ volume, is }: Located, uses: Uses): Fi
 /** Reports a service that an unfinished run has stopped, if the plan cannot see its volume. */
 function reportStoppedServiceWithUnseenVolume(located: Located, uses: Uses): Finding | undefined {
   const { volume } = located
-  const stoppedService = volume.users.find(({ spec }) => uses?.held.includes(spec.Name))
-  const isVolumeUnseen = located.is === 'home' && !located.copy && located.runsOn.length === 0
-  if (!stoppedService || !isVolumeUnseen) return undefined
+  const stoppedByRunbook = uses?.held ?? []
+  const stoppedService = volume.users.find(({ spec }) => stoppedByRunbook.includes(spec.Name))
+  const isRecordedHostSilent = located.is === 'home' && !located.copy
+  const isMountedByTask = located.runsOn.length > 0
+  if (!stoppedService || !isRecordedHostSilent || isMountedByTask) return undefined
   const message = `a backup or restore has stopped service ${stoppedService.key}, and this plan cannot see whether ${located.host} has volume ${volume.name}`
   return createFinding('RB1449', getVolumePath(volume), message, '`runbook status FILE` says how to go on')
 }
 
-/** @param roamer a service of the volume that another node can take */
-function reportParting(
+function explainWhyNodeEvictsTasks(node: PlannedNode, upgraded: readonly HostName[]): string | undefined {
+  if (upgraded.includes(node.name)) return 'is drained for its upgrade'
+  return node.closed === 'is paused' ? undefined : node.closed
+}
+
+/** @param movable a service of the volume that another node can take */
+function reportDataLeftBehind(
   located: Located,
-  roamer: VolumeUser | undefined,
+  movable: VolumeUser | undefined,
   nodes: readonly PlannedNode[],
   upgraded: readonly HostName[],
   uses: Uses,
@@ -203,29 +206,21 @@ function reportParting(
   if (!('copy' in located) || located.copy?.isFilled === false) return undefined
   const { volume, host, runsOn, copy } = located
   const node = nodes.find(({ name }) => name === host)
-  const user = roamer ?? volume.users[0]
+  const user = movable ?? volume.users[0]
   // A host that neither answers nor runs the service has taken its data along already.
   if (!node || !user || (!copy && runsOn.length === 0)) return undefined
   const isLeaving = node.closed === 'is removed'
-  const cause = !fitsNode(user, node)
-    ? 'no longer meets its constraints'
-    : upgraded.includes(host)
-      ? 'is drained for its upgrade'
-      : node.closed !== 'is paused' && node.closed
+  const stillFits = fitsNode(user, node)
+  const cause = stillFits ? explainWhyNodeEvictsTasks(node, upgraded) : 'no longer meets its constraints'
+  const otherNodes = nodes.filter(other => other !== node && takesTasks(other))
   // Nodes are drained before the stacks are deployed, so the constraints that are in force count too.
   const mayMoveNow = ({ spec }: VolumeUser): boolean =>
-    nodes.some(
-      other =>
-        other !== node &&
-        !other.closed &&
-        meetsConstraints({ hostname: other.name, ...other }, uses?.services?.[spec.Name]?.constraints) !==
-          false,
-    )
+    otherNodes.some(other => mayMeetConstraints(other, uses?.services?.[spec.Name]?.constraints))
   const untied =
     runsOn.length > 0 && volume.users.find(one => uses?.services?.[one.spec.Name] && mayMoveNow(one))
   // A plan for stacks alone goes by the record, so only this plan can lead a service to a copy that the record lacks.
   const isStrandedByRecord = located.is === 'stranded' && located.record?.host !== host
-  if (!isLeaving && !roamer && cause && untied && fitsNode(user, node) && !isStrandedByRecord)
+  if (!isLeaving && !movable && cause && untied && stillFits && !isStrandedByRecord)
     return createPartingFinding(
       volume,
       host,
@@ -233,18 +228,17 @@ function reportParting(
       `tie it first: \`runbook apply FILE --only ${untied.stack.name}\``,
     )
   // A service without any place starts on the first node that gets to meet its constraints.
-  const mayMove =
-    roamer ?? (isBackedUp(volume.decision) ? !fitsNode(user, node) : untied && upgraded.includes(host))
+  const mayMove = movable ?? (isBackedUp(volume.decision) ? !stillFits : untied && upgraded.includes(host))
   if (located.is === 'stranded' || (!isLeaving && !(mayMove && cause))) return undefined
-  const target = nodes.find(other => other !== node && !other.closed && fitsNode(user, other))?.name ?? 'HOST'
+  const target = otherNodes.find(other => fitsNode(user, other))?.name ?? 'HOST'
   const move = isBackedUp(volume.decision)
     ? `move the data first, while no client writes: \`runbook backup create FILE\`, then \`runbook restore FILE --volume ${volume.name} --to ${target}\``
     : `give the volume a decision under stacks.${volume.stack.name}.volumes: with \`copy\` or \`dump\` it can be moved, with \`disposable\` it is left behind`
   return createPartingFinding(
     volume,
     host,
-    `service ${user.key} would lose the data of volume ${volume.name}, which lies on ${host}: that node ${isLeaving ? 'is removed' : cause || ''}`,
-    isLeaving || !fitsNode(user, node)
+    `service ${user.key} would lose the data of volume ${volume.name}, which lies on ${host}: that node ${isLeaving ? 'is removed' : (cause ?? '')}`,
+    isLeaving || !stillFits
       ? move
       : `to let the service wait for ${host}, ${adviseConstraint(host)}; or ${move}`,
   )

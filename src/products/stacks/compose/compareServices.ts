@@ -1,8 +1,7 @@
 // Tells what a swarm does when a service gets a new spec. It replaces each task whose template or endpoint differs from the new one.
-import { canonicalJson } from '../../../plan/canonical.ts'
 import { type Change, describeChanges } from './describeChanges.ts'
 import { meetsConstraints, type PlacementNode } from './placement.ts'
-import { normalizeSpec, type Placement, type ServiceSpec } from './spec.ts'
+import { isSameJson, normalizeSpec, type Placement, type ServiceSpec } from './spec.ts'
 
 /** A task that should run. It keeps the placement that it was started with. */
 export interface RunningTask {
@@ -35,14 +34,15 @@ export function compareServices(
   // Any update runs a job again.
   if (mode.endsWith('Job')) return { changes, restarts: changes.length > 0, atOnce: 0, away: false }
 
-  const [had, gets] = [old, next].map(spec => spec.Mode.Replicated?.Replicas)
-  const staying = Math.min(tasks?.length ?? Infinity, had ?? Infinity, gets ?? Infinity)
+  const [oldReplicas, newReplicas] = [old, next].map(spec => spec.Mode.Replicated?.Replicas)
+  const staying = Math.min(tasks?.length ?? Infinity, oldReplicas ?? Infinity, newReplicas ?? Infinity)
   const known = tasks ?? [{ placement: old.TaskTemplate.Placement, node: {} }]
-  const dirty = changes.length === 0 || staying === 0 ? [] : known.map(task => isTaskDirty(task, old, next))
-  const restarts = dirty.includes(true) ? true : dirty.includes(undefined) ? undefined : false
+  const dirty = changes.length === 0 || staying === 0 ? [] : known.map(task => wouldReplace(task, old, next))
+  const restarts = dirty.includes(true) || (dirty.includes(undefined) ? undefined : false)
   const { Parallelism: atOnce = 0, Order } = next.UpdateConfig ?? { Parallelism: 1 }
   const stopsAll = Order !== 'start-first' && (atOnce === 0 || atOnce >= staying) && !dirty.includes(false)
-  return { changes, restarts, atOnce, away: (restarts !== false && stopsAll) || (gets === 0 && had !== 0) }
+  const scalesToZero = newReplicas === 0 && oldReplicas !== 0
+  return { changes, restarts, atOnce, away: (restarts !== false && stopsAll) || scalesToZero }
 }
 
 /** Says in a few words what an update means for the tasks and their clients. */
@@ -53,14 +53,15 @@ export function describeRestart({ restarts, atOnce, away }: ServiceDifference): 
   return `${which} ${pace}${away ? `; the service ${restarts ? 'is' : 'may be'} away meanwhile` : ''}`
 }
 
-const isSame = (a: unknown, b: unknown): boolean => canonicalJson([a ?? null]) === canonicalJson([b ?? null])
-
 /** Follows swarmkit's `IsTaskDirty`: a task whose placement alone differs stays if its node fits, even if the ports change too. */
-function isTaskDirty(task: RunningTask, old: ServiceSpec, next: ServiceSpec) {
-  const { Placement: placement, ...template } = next.TaskTemplate
-  if (!isSame({ ...old.TaskTemplate, Placement: undefined }, template)) return true
-  const started = normalizeSpec({ ...old, TaskTemplate: { ...template, Placement: task.placement ?? {} } })
-  if (isSame(started.TaskTemplate.Placement, placement)) return !isSame(old.EndpointSpec, next.EndpointSpec)
-  const fits = meetsConstraints(task.node, placement?.Constraints)
-  return fits === undefined ? undefined : !fits
+function wouldReplace(task: RunningTask, old: ServiceSpec, next: ServiceSpec): boolean | undefined {
+  const { Placement: newPlacement, ...template } = next.TaskTemplate
+  const changesMoreThanPlacement = !isSameJson({ ...old.TaskTemplate, Placement: undefined }, template)
+  if (changesMoreThanPlacement) return true
+  const specOfTask = normalizeSpec({ ...old, TaskTemplate: { ...template, Placement: task.placement ?? {} } })
+  const isTemplateUpToDate = isSameJson(specOfTask.TaskTemplate.Placement, newPlacement)
+  if (isTemplateUpToDate) return !isSameJson(old.EndpointSpec, next.EndpointSpec)
+  const mayStayOnNode = meetsConstraints(task.node, newPlacement?.Constraints)
+  const isNodeUnknown = mayStayOnNode === undefined
+  return isNodeUnknown ? undefined : !mayStayOnNode
 }

@@ -133,11 +133,10 @@ function convertContainer(service: Service, scope: Scope) {
     CapabilityDrop: dropped.filter(name => !added.includes(name)),
     Ulimits: Object.entries(ulimits)
       .sort(([a], [b]) => compareValues(a, b))
-      .map(([Name, limit]) =>
-        typeof limit === 'number'
-          ? { Name, Soft: limit, Hard: limit }
-          : { Name, Soft: limit.soft, Hard: limit.hard },
-      ),
+      .map(([Name, limit]) => {
+        const { soft, hard } = typeof limit === 'number' ? { soft: limit, hard: limit } : limit
+        return { Name, Soft: soft, Hard: hard }
+      }),
     OomScoreAdj: service.oom_score_adj,
   }
 }
@@ -199,11 +198,8 @@ function convertFiles(section: 'secrets' | 'configs', service: Service, scope: S
     name: within([section, index], () => findDeclared(scope, section, source).name),
     File: { Name: target || source, UID: uid || '0', GID: gid || '0', Mode: mode },
   }))
-  refuseRepeated(
-    [section],
-    files,
-    ({ File }) => `duplicate ${section.slice(0, -1)} target ${File.Name} not allowed`,
-  )
+  const kind = section.slice(0, -1)
+  refuseRepeated([section], files, ({ File }) => `duplicate ${kind} target ${File.Name} not allowed`)
   return files.sort((a, b) => compareValues(a.name, b.name))
 }
 
@@ -250,12 +246,8 @@ function convertRestartPolicy({ restart = '', deploy: { restart_policy: policy }
       Window: toNanoseconds(policy.window),
     }
   const [word, attempts = 0] = restart.split(':')
-  const name = choose(
-    'unknown restart policy',
-    word,
-    ['no', 'always', 'unless-stopped', 'on-failure'],
-    'restart',
-  )
+  const policies = ['no', 'always', 'unless-stopped', 'on-failure']
+  const name = choose('unknown restart policy', word, policies, 'restart')
   if (name === 'no') return undefined
   return name === 'on-failure' ? { Condition: name, MaxAttempts: Number(attempts) } : { Condition: 'any' }
 }
@@ -264,10 +256,8 @@ function convertNetworks(name: string, { networks }: Service, scope: Scope) {
   return Object.entries(Object.keys(networks).length > 0 ? networks : { default: null })
     .map(([key, attachment]) => {
       const Target = within(['networks', key], () => findDeclared(scope, 'networks', key).name)
-      const Aliases = [
-        ...(attachment?.aliases ?? []),
-        ...(/^(host|bridge|none|default)$/.test(Target) ? [] : [name]),
-      ]
+      const isBuiltIn = /^(host|bridge|none|default)$/.test(Target)
+      const Aliases = [...(attachment?.aliases ?? []), ...(isBuiltIn ? [] : [name])]
       return { Target, Aliases, DriverOpts: toTexts(attachment?.driver_opts) }
     })
     .sort((a, b) => compareValues(a.Target, b.Target))
@@ -280,12 +270,8 @@ function convertMode(
   // The engine has jobs since 20.10, but only later clients deploy them: https://github.com/docker/cli/pull/2907
   if (client < 23 && mode?.endsWith('-job'))
     refuse(`Unknown mode: ${mode} (before Docker 23, use restart_policy: { condition: none })`, ['mode'])
-  const chosen = choose(
-    'Unknown mode',
-    mode,
-    ['replicated', 'global', 'replicated-job', 'global-job'],
-    'mode',
-  )
+  const modes = ['replicated', 'global', 'replicated-job', 'global-job']
+  const chosen = choose('Unknown mode', mode, modes, 'mode')
   if (chosen.startsWith('global') && replicas !== undefined)
     refuse('replicas can only be used with replicated or replicated-job mode', ['replicas'])
   if (chosen.endsWith('job') && update_config !== undefined)
@@ -299,16 +285,12 @@ function convertMode(
 
 function convertUpdate(update: ComposeUpdate | undefined) {
   if (update === undefined) return undefined
+  const { failure_action: action } = update
   const actions = ['pause', 'continue', 'rollback']
   return {
     Parallelism: update.parallelism ?? 1,
     Delay: toNanoseconds(update.delay),
-    FailureAction: choose(
-      'unrecognized update failure action',
-      update.failure_action,
-      actions,
-      'failure_action',
-    ),
+    FailureAction: choose('unrecognized update failure action', action, actions, 'failure_action'),
     Monitor: toNanoseconds(update.monitor),
     MaxFailureRatio: update.max_failure_ratio,
     Order: update.order ?? 'stop-first',

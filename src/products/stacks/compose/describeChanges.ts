@@ -1,8 +1,7 @@
 // Names what differs between two specs of a service. Environment, labels, commands and options may hold passwords,
 // so a value is printed only if its member has a formatter here.
-import { canonicalJson } from '../../../plan/canonical.ts'
 import { toTexts } from './service.ts'
-import { type Resources, type ServiceSpec, type Texts, type UpdateConfig } from './spec.ts'
+import { isSameJson, type Resources, type ServiceSpec, type Texts, type UpdateConfig } from './spec.ts'
 
 export interface Change {
   /** Such as `image`, `replicas`, `environment`, `ports`, `mounts` or `limits`. */
@@ -32,13 +31,12 @@ const CONTAINER_WORDS: Texts = {
 }
 
 export function describeChanges(before: ServiceSpec, after: ServiceSpec): Change[] {
-  if (canonicalJson([before]) === canonicalJson([after])) return []
+  if (isSameJson(before, after)) return []
   const [oldFields, newFields] = [listMembers(before), listMembers(after)]
   return Object.keys({ ...newFields, ...oldFields }).flatMap(name => {
     const from = oldFields[name] ?? { value: undefined }
     const to = newFields[name] ?? { value: undefined }
-    const isSame = canonicalJson([from.value ?? null]) === canonicalJson([to.value ?? null])
-    return isSame ? [] : [{ name, text: describeChange(from, to) }]
+    return isSameJson(from.value, to.value) ? [] : [{ name, text: describeChange(from, to) }]
   })
 }
 

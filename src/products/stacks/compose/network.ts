@@ -1,8 +1,7 @@
 // The settings with which Docker's client creates a network. It never changes one that exists.
-import { canonicalJson } from '../../../plan/canonical.ts'
 import type { Declared } from './convert.ts'
 import { toTexts } from './service.ts'
-import { STACK_LABEL, type Texts } from './spec.ts'
+import { isSameJson, STACK_LABEL, type Texts } from './spec.ts'
 
 /** A network as the Engine API has it. */
 export interface ApiNetwork {
@@ -48,5 +47,5 @@ export function readNetworkSettings({ Driver, Internal, Attachable, Options, Lab
 export function listNetworkDifferences(live: NetworkSettings, wanted: NetworkSettings): readonly string[] {
   const expected = wanted.ipam.length === 0 ? { ...wanted, ipam: live.ipam } : wanted
   const keys = Object.keys(expected) as (keyof NetworkSettings)[]
-  return keys.filter(key => canonicalJson([live[key]]) !== canonicalJson([expected[key]]))
+  return keys.filter(key => !isSameJson(live[key], expected[key]))
 }

@@ -17,14 +17,15 @@ export interface PlacementNode {
 export function parseConstraint(text: string): { key: string; isEqual: boolean; value: string } {
   const operator =
     ['==', '!='].find(one => text.includes(one)) ?? refuse('constraint expected one operator from ==, !=')
-  const [key, value] = [
-    text.slice(0, text.indexOf(operator)).trim(),
-    text.slice(text.indexOf(operator) + 2).trim(),
-  ]
+  const key = text.slice(0, text.indexOf(operator)).trim()
+  const value = text.slice(text.indexOf(operator) + operator.length).trim()
   if (!/^[a-z_][\w.-]+$/i.test(key)) refuse(`key '${key}' is invalid`)
   if (!/^[\w\s:.*()?+[\]\\^$|/-]+$/.test(value)) refuse(`value '${value}' is invalid`)
   return { key, isEqual: operator === '==', value }
 }
+
+/** The keys that a swarm knows. No node meets a constraint with another key. */
+const SUPPORTED_KEY = /^(node|engine)\.labels\..|^node\.(id|hostname|role|ip|platform\.(os|arch))$/i
 
 /** Tells whether a node meets all constraints; undefined if that depends on something unknown. */
 export function meetsConstraints(
@@ -32,11 +33,12 @@ export function meetsConstraints(
   constraints: readonly string[] = [],
 ): boolean | undefined {
   const answers = constraints.map(parseConstraint).map(({ key, isEqual, value }) => {
-    const actual = readAttribute(node, key)
-    if (actual === null) return false
+    if (!SUPPORTED_KEY.test(key)) return false
+    const actual = findNodeAttribute(node, key)
     return actual === undefined ? undefined : (actual.toLowerCase() === value.toLowerCase()) === isEqual
   })
-  return answers.includes(false) ? false : answers.includes(undefined) ? undefined : true
+  if (answers.includes(false)) return false
+  return answers.includes(undefined) ? undefined : true
 }
 
 /** Counts the tasks of a service that surely fit on none of `nodes`. A global service wants at least one, and a job none. */
@@ -66,16 +68,13 @@ export function lacksSparePlace(spec: ServiceSpec, nodes: readonly PlacementNode
   return isGlobal || replicas >= listFittingNodes(spec, nodes).length * tasksPerNode
 }
 
-/** Reads the attribute that a constraint names. Null for a key that a swarm does not know, which no node meets. */
-function readAttribute(node: PlacementNode, key: string): string | null | undefined {
-  const [, owner, label] = /^(node|engine)\.labels\.(.+)$/i.exec(key) ?? []
+function findNodeAttribute(node: PlacementNode, constraintKey: string): string | undefined {
+  const [, owner, label] = /^(node|engine)\.labels\.(.+)$/i.exec(constraintKey) ?? []
   if (label !== undefined) {
-    const labels = owner?.toLowerCase() === 'node' ? node.labels : node.engineLabels
-    return labels && (getOwn(labels, label) ?? '')
+    const knownLabels = owner?.toLowerCase() === 'node' ? node.labels : node.engineLabels
+    return knownLabels && (getOwn(knownLabels, label) ?? '')
   }
-  const [, name] = /^node\.(id|hostname|role|ip|platform\.os|platform\.arch)$/.exec(key.toLowerCase()) ?? []
-  if (name === undefined) return null
-  return name === 'ip'
-    ? undefined
-    : node[name.replace('platform.', '') as 'id' | 'hostname' | 'role' | 'os' | 'arch']
+  const { id, hostname, role, os, arch } = node
+  const knownAttributes = { id, hostname, role, 'platform.os': os, 'platform.arch': arch }
+  return getOwn(knownAttributes, constraintKey.toLowerCase().replace('node.', ''))
 }

@@ -118,9 +118,11 @@ export function toClientNumber(version: string): number {
 
 export function readStack(source: StackSource): Reading {
   if (source.client) return readAsClient(source, toClientNumber(source.client))
-  const newer = readAsClient(source, 28)
-  const older = 'stack' in newer ? newer : readAsClient(source, 27)
-  return 'stack' in older ? older : newer
+  const [defaultDockerCli, fallbackDockerCli] = [28, 27]
+  const reading = readAsClient(source, defaultDockerCli)
+  if ('stack' in reading) return reading
+  const fallbackReading = readAsClient(source, fallbackDockerCli)
+  return 'stack' in fallbackReading ? fallbackReading : reading
 }
 
 function readAsClient(source: StackSource, client: number): Reading {
@@ -179,14 +181,8 @@ function readAsClient(source: StackSource, client: number): Reading {
 
     const listObjects = (section: Section, keys = Object.keys(scope[section])): StackObject[] =>
       [...new Set(keys)].sort().map(key => {
-        const {
-          name,
-          external = false,
-          file,
-          labels,
-          driver,
-          template_driver,
-        } = findDeclared(scope, section, key)
+        const declared = findDeclared(scope, section, key)
+        const { name, external = false, file, labels, driver, template_driver } = declared
         return {
           key,
           name,
@@ -206,13 +202,8 @@ function readAsClient(source: StackSource, client: number): Reading {
       const last = parsed.findLast(({ value }) => getAt(value, image))
       const { start = 0, end = 0 } = last?.findKey(image) ?? {}
       const variables = [...(variablesByService.get(name) ?? [])]
-      return {
-        name,
-        spec,
-        variables,
-        imageAt: { file: last?.path ?? '', start, end },
-        ...locate(['services', name]),
-      }
+      const imageAt = { file: last?.path ?? '', start, end }
+      return { name, spec, variables, imageAt, ...locate(['services', name]) }
     })
     const usedNetworks = [...services.values()]
       .map(({ networks }) => Object.keys(networks))
@@ -265,13 +256,10 @@ function checkVersion(
   })
   if (version !== expected)
     refuse(`version mismatched between two composefiles : ${expected} and ${version}`, ['version'])
-  for (const [name, key] of keys)
-    if (Object.hasOwn(FORBIDDEN, key))
-      refuse(`Compose file contains unsupported options: ${key}: ${FORBIDDEN[key] ?? ''}`, [
-        'services',
-        name,
-        key,
-      ])
+  for (const [name, key] of keys) {
+    const help = getOwn(FORBIDDEN, key)
+    if (help) refuse(`Compose file contains unsupported options: ${key}: ${help}`, ['services', name, key])
+  }
   const minor = Number(/^3\.([1-9]?\d)$/.exec(version)?.[1])
   const hint = written === undefined ? ` (Docker before 23 needs a line such as version: '3.${newest}')` : ''
   return minor <= newest ? minor : refuse(`unsupported Compose file version: ${version}${hint}`, ['version'])
@@ -283,11 +271,9 @@ function checkDeclared(section: Section, key: string, declared: Declared): void 
     refuse(`${kind} ${key}: ${kind}.external.name and ${kind}.name conflict; only use ${kind}.name`)
   if (section === 'secrets' && external === false && driver && file)
     refuse(`secret ${key}: secret.driver and secret.file conflict; only use secret.driver`)
-  const conflictingKey = (['driver', 'driver_opts', 'labels'] as const).find(
+  const conflict = (['driver', 'driver_opts', 'labels'] as const).find(
     one => Object.keys(declared[one] ?? {}).length > 0,
   )
-  if (section === 'volumes' && external !== false && conflictingKey !== undefined)
-    refuse(`conflicting parameters "external" and "${conflictingKey}" specified for volume "${key}"`, [
-      conflictingKey,
-    ])
+  if (section === 'volumes' && external !== false && conflict !== undefined)
+    refuse(`conflicting parameters "external" and "${conflict}" specified for volume "${key}"`, [conflict])
 }

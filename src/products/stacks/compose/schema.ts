@@ -5,7 +5,7 @@ import { type Path, Refusal } from './refusal.ts'
 import { isDuration } from './shortSyntax.ts'
 
 type Type = 'string' | 'integer' | 'number' | 'boolean' | 'null' | 'mapping' | 'list'
-/** A key such as `init 7` exists since version 3.7. `x-` stands for all extensions, and `*` for all other keys. */
+/** A key such as `init 3.7+` exists since version 3.7. `x-` stands for all extensions, and `*` for all other keys. */
 type Keys = { readonly [key: string]: Shape }
 
 interface Shape {
@@ -41,7 +41,7 @@ const update = map({
   ...all(duration, 'delay, monitor'),
   failure_action: text,
   max_failure_ratio: number,
-  'order 4': {
+  'order 3.4+': {
     ...text,
     check: value =>
       !/^(start|stop)-first$/.test(value) && 'must be one of the following: "start-first", "stop-first"',
@@ -49,22 +49,22 @@ const update = map({
 })
 
 const deploy = map({
-  ...all(text, 'mode, endpoint_mode 2'),
+  ...all(text, 'mode, endpoint_mode 3.2+'),
   replicas: integer,
   labels: pairs,
-  ...all(update, 'update_config, rollback_config 7'),
+  ...all(update, 'update_config, rollback_config 3.7+'),
   resources: map({
-    limits: map({ cpus: text, memory: text, 'pids 9': integer }),
+    limits: map({ cpus: text, memory: text, 'pids 3.9+': integer }),
     reservations: map({
       ...all(text, 'cpus, memory'),
-      'generic_resources 5': list(map({ discrete_resource_spec: map({ kind: text, value: number }) })),
+      'generic_resources 3.5+': list(map({ discrete_resource_spec: map({ kind: text, value: number }) })),
     }),
   }),
   restart_policy: map({ condition: text, ...all(duration, 'delay, window'), max_attempts: integer }),
   placement: map({
     constraints: list(text),
-    'preferences 3': list(map({ spread: text })),
-    'max_replicas_per_node 8': integer,
+    'preferences 3.3+': list(map({ spread: text })),
+    'max_replicas_per_node 3.8+': integer,
   }),
 })
 
@@ -75,65 +75,66 @@ const longVolume = map(
     read_only: flag,
     bind: map({ propagation: text, '*': any }),
     volume: map({ nocopy: flag, '*': any }),
-    'tmpfs 6': map({ size: integer, '*': any }),
+    'tmpfs 3.6+': map({ size: integer, '*': any }),
   },
   'type',
 )
 const attachment = map({
   aliases: set(text),
-  'driver_opts 13': options,
+  'driver_opts 3.13+': options,
   ...all(text, 'ipv4_address, ipv6_address'),
 })
 const buildKeys = {
-  ...all(text, 'context, dockerfile, network 4, target 4'),
-  ...all(pairs, 'args, labels 3, extra_hosts 9'),
-  'cache_from 2': set(text),
-  'shm_size 5': of('integer', 'string'),
-  '* 11': any,
+  ...all(text, 'context, dockerfile, network 3.4+, target 3.4+'),
+  ...all(pairs, 'args, labels 3.3+, extra_hosts 3.9+'),
+  'cache_from 3.2+': set(text),
+  'shm_size 3.5+': of('integer', 'string'),
+  '* 3.11+': any,
 }
 
 const service = (minor: number): Shape =>
   map({
-    ...all(text, 'image, hostname, user, working_dir, stop_signal, restart, isolation 5, container_name'),
-    ...all(text, 'cgroupns_mode 9, cgroup_parent, domainname, ipc, mac_address, network_mode, userns_mode'),
-    ...all(flag, 'init 7, privileged, read_only, stdin_open, tty'),
+    ...all(text, 'image, hostname, user, working_dir, stop_signal, restart, isolation 3.5+, container_name'),
+    ...all(text, 'cgroupns_mode 3.9+, cgroup_parent, ipc, userns_mode'),
+    ...all(text, 'domainname, mac_address, network_mode'),
+    ...all(flag, 'init 3.7+, privileged, read_only, stdin_open, tty'),
     ...all(set(text), 'cap_add, cap_drop, depends_on, devices, external_links, links, security_opt'),
     ...all(either(text, set(text)), 'dns, dns_search, env_file, tmpfs'),
     ...all(words, 'command, entrypoint'),
     ...all(pairs, 'environment, extra_hosts, labels, sysctls'),
-    ...all(fileReferences, 'secrets 1, configs 3'),
+    ...all(fileReferences, 'secrets 3.1+, configs 3.3+'),
     build: either(text, map(buildKeys)),
-    'credential_spec 3': map(all(text, 'config 8, file, registry')),
+    'credential_spec 3.3+': map(all(text, 'config 3.8+, file, registry')),
     deploy: orNull(deploy),
     expose: set(of('string', 'number')),
     healthcheck: map({
       disable: flag,
       test: words,
       retries: number,
-      ...all(duration, 'interval, timeout, start_period 4, start_interval 12'),
+      ...all(duration, 'interval, timeout, start_period 3.4+, start_interval 3.12+'),
     }),
     logging: map({ driver: text, options: map({ '*': of('string', 'number', 'null') }) }),
     networks: either(set(text), map({ '*': orNull(attachment) })),
-    'oom_score_adj 13': integer,
+    'oom_score_adj 3.13+': integer,
     pid: orNull(text),
     ports: set(minor < 2 ? of('string', 'number') : either(of('number', 'string'), longPort)),
     shm_size: of('number', 'string'),
     stop_grace_period: duration,
     ulimits: map({ '*': either(integer, map({ soft: integer, hard: integer }, 'soft', 'hard')) }),
     volumes: minor < 2 ? set(text) : list(either(text, longVolume)),
-    'x- 7': any,
+    'x- 3.7+': any,
   })
 
-const shared = { external: either(flag, map({ name: text })), labels: pairs, 'x- 7': any }
+const shared = { external: either(flag, map({ name: text })), labels: pairs, 'x- 3.7+': any }
 const network = map({
   ...shared,
-  ...all(text, 'name 5, driver'),
-  ...all(flag, 'internal, attachable 2'),
+  ...all(text, 'name 3.5+, driver'),
+  ...all(flag, 'internal, attachable 3.2+'),
   driver_opts: options,
   ipam: map({ driver: text, config: list(map({ subnet: text })) }),
 })
-const volume = map({ ...shared, ...all(text, 'name 4, driver'), driver_opts: options })
-const config = { ...shared, ...all(text, 'name 5, file, template_driver 8') }
+const volume = map({ ...shared, ...all(text, 'name 3.4+, driver'), driver_opts: options })
+const config = { ...shared, ...all(text, 'name 3.5+, file, template_driver 3.8+') }
 
 /** Lists what Docker refuses in a file of version 3.`minor`. */
 export function checkSchema(file: unknown, minor: number): Refusal[] {
@@ -142,9 +143,9 @@ export function checkSchema(file: unknown, minor: number): Refusal[] {
     services: map({ '*': service(minor) }),
     networks: map({ '*': orNull(network) }),
     volumes: map({ '*': orNull(volume) }),
-    'secrets 1': map({ '*': map({ ...config, 'driver 8': text, 'driver_opts 8': options }) }),
-    'configs 3': map({ '*': map(config) }),
-    'x- 4': any,
+    'secrets 3.1+': map({ '*': map({ ...config, 'driver 3.8+': text, 'driver_opts 3.8+': options }) }),
+    'configs 3.3+': map({ '*': map(config) }),
+    'x- 3.4+': any,
   })
   return check(file, root, [], minor)
 }
@@ -160,11 +161,8 @@ function check(value: unknown, shape: Shape, path: Path, minor: number): Refusal
   if (Array.isArray(value)) {
     const texts = shape.isUnique === true ? value.map(item => JSON.stringify(item)) : []
     const again = texts.findIndex((item, index) => texts.indexOf(item) < index)
-    if (again >= 0)
-      return problem(`array items[${texts.indexOf(texts[again] ?? '')},${again}] must be unique`, [
-        ...path,
-        again,
-      ])
+    const first = texts.indexOf(texts[again] ?? '')
+    if (again >= 0) return problem(`array items[${first},${again}] must be unique`, [...path, again])
     return value.flatMap((item, index) => check(item, items, [...path, index], minor))
   }
   if (!isObject(value)) return []
@@ -173,7 +171,8 @@ function check(value: unknown, shape: Shape, path: Path, minor: number): Refusal
   return Object.entries(value).flatMap(([key, member]) => {
     const names = [key, ...(key.startsWith('x-') ? ['x-'] : []), '*']
     const known = Object.keys(keys).find(one => names.includes(one.split(' ')[0] ?? '')) ?? ''
-    const [memberShape, since] = [getOwn(keys, known), Number(known.split(' ')[1] ?? 0)]
+    const memberShape = getOwn(keys, known)
+    const since = Number(/ 3\.(\d+)\+$/.exec(known)?.[1] ?? 0)
     const isBadName = path.length === 1 && !/^[\w.-]+$/.test(key)
     if (memberShape !== undefined && since <= minor && !isBadName)
       return check(member, memberShape, [...path, key], minor)

@@ -9,7 +9,7 @@ import {
   parseEnvFile,
   parsePorts,
   parseVolume,
-  splitCommand,
+  splitIntoShellWords,
 } from './shortSyntax.ts'
 import type { Texts } from './spec.ts'
 
@@ -86,7 +86,7 @@ export function expandService(written: WrittenService, context: ExpansionContext
   const expandEach = <Item, Long>(key: string, items: readonly Item[] = [], expand: (item: Item) => Long) =>
     items.map((item, index) => within([key, index], () => expand(item)))
   const toCommand = (key: 'command' | 'entrypoint', words = written[key] ?? []) =>
-    typeof words === 'string' ? within([key], () => splitCommand(words)) : words
+    typeof words === 'string' ? within([key], () => splitIntoShellWords(words)) : words
   const toReference = (one: string | FileReference): FileReference =>
     typeof one === 'string' ? { source: one } : one
   return {
@@ -96,7 +96,7 @@ export function expandService(written: WrittenService, context: ExpansionContext
     dns: toList(written.dns),
     dns_search: toList(written.dns_search),
     environment: readEnvironment(written, context),
-    extra_hosts: listHosts(written.extra_hosts ?? []),
+    extra_hosts: toEtcHostsLines(written.extra_hosts ?? []),
     labels: toTexts(written.labels),
     sysctls: toTexts(written.sysctls),
     secrets: written.secrets?.map(toReference) ?? [],
@@ -148,14 +148,14 @@ function readEnvironment(written: WrittenService, context: ExpansionContext): By
   return mapValues(environment, (value, name) => value || (getOwn(context.variables, name) ?? value))
 }
 
-/** Lists `extra_hosts` as lines of /etc/hosts. */
-function listHosts(hosts: Pairs): string[] {
-  const entries = isList(hosts)
-    ? hosts.map(entry => entry.replace('=', ':'))
-    : listPairs(hosts)
+function toEtcHostsLines(extraHosts: Pairs): string[] {
+  const entries = isList(extraHosts)
+    ? extraHosts.map(entry => entry.replace('=', ':'))
+    : listPairs(extraHosts)
         .flatMap(([name, address]) => (address === null ? [] : `${name}:${address}`))
         .sort()
-  return entries.filter(one => one.includes(':')).map(one => one.replace(/^(.*?):\[?(.*?)\]?$/, '$2 $1'))
+  const hostEntry = /^(?<name>.*?):\[?(?<address>.*?)\]?$/
+  return entries.filter(one => one.includes(':')).map(one => one.replace(hostEntry, '$<address> $<name>'))
 }
 
 function resolveSource(volume: ComposeVolume, { variables, directory }: ExpansionContext): ComposeVolume {
@@ -205,10 +205,11 @@ export function mergeServices(base: Service, later: Service, client: number): Se
 /** Keys at which a later file's 0 counts. Elsewhere 0, false and an empty text leave the earlier value. */
 const ZERO_OVERRIDES = ['replicas', 'parallelism', 'max_attempts', 'retries']
 
-function mergeValues(base: unknown, later: unknown, zeroOverrides: readonly string[]): unknown {
+function mergeValues(base: unknown, later: unknown, keysWhereZeroCounts: readonly string[]): unknown {
   if (isList(later)) return later.length === 0 ? base : [...(isList(base) ? base : []), ...later]
-  if (!isObject(base) || !isObject(later)) return later || base === undefined || base === null ? later : base
+  if (base === undefined || base === null) return later
+  if (!isObject(base) || !isObject(later)) return later || base
   const mergeMember = (value: unknown, key: string): unknown =>
-    zeroOverrides.includes(key) ? value : mergeValues(getOwn(base, key), value, zeroOverrides)
+    keysWhereZeroCounts.includes(key) ? value : mergeValues(getOwn(base, key), value, keysWhereZeroCounts)
   return { ...base, ...mapValues(later, mergeMember) }
 }

@@ -91,16 +91,23 @@ export function parseVolume(text: string): ComposeVolume {
   }
 }
 
-/** Splits a command into words, with a shell's quotes and comments. A backslash escapes anything outside of single quotes. */
-export function splitCommand(command: string): string[] {
-  const tokens = /#.*|((?:[^ \t\r\n'"\\]|\\[^]|'[^']*'|"(?:[^"\\]|\\[^])*")+)|(['"\\])/g
-  return [...command.matchAll(tokens)].flatMap(([, word, open]) => {
-    if (open === '\\') refuse('EOF found after escape character')
-    if (open !== undefined) refuse('EOF found when expecting closing quote')
-    const unquote = (part: string): string =>
-      part.startsWith("'") ? part.slice(1, -1) : part.replace(/\\([^])|"/g, '$1')
-    return word?.replace(/\\[^]|'[^']*'|"(?:[^"\\]|\\[^])*"/g, unquote) ?? []
+const ESCAPED_OR_QUOTED = /\\[^]|'[^']*'|"(?:[^"\\]|\\[^])*"/g
+const SHELL_WORD = String.raw`(?:[^ \t\r\n'"\\]|${ESCAPED_OR_QUOTED.source})+`
+const COMMENT_WORD_OR_UNPAIRED = new RegExp(String.raw`#.*|(${SHELL_WORD})|(['"\\])`, 'g')
+
+/** Follows a shell's quotes and comments. A backslash escapes anything outside of single quotes. */
+export function splitIntoShellWords(command: string): string[] {
+  return [...command.matchAll(COMMENT_WORD_OR_UNPAIRED)].flatMap(([, word, unpairedQuoteOrBackslash]) => {
+    if (unpairedQuoteOrBackslash === '\\') refuse('EOF found after escape character')
+    if (unpairedQuoteOrBackslash !== undefined) refuse('EOF found when expecting closing quote')
+    return word?.replace(ESCAPED_OR_QUOTED, unquote) ?? []
   })
+}
+
+function unquote(text: string): string {
+  if (text.startsWith("'")) return text.slice(1, -1)
+  const withoutQuotes = text.startsWith('"') ? text.slice(1, -1) : text
+  return withoutQuotes.replace(/\\(?<escaped>[^])/g, '$<escaped>')
 }
 
 const DOMAIN = String.raw`(?:[a-zA-Z\d][a-zA-Z\d.-]*|\[[\da-fA-F:]+\])(?::\d+)?`

@@ -1,4 +1,5 @@
 // A service as the Engine API has it (`ServiceSpec`), as far as a Compose file can set it. Durations are in nanoseconds.
+import { canonicalJson } from '../../../plan/canonical.ts'
 import { getOwn } from '../../../plan/collections.ts'
 
 export type Texts = { readonly [name: string]: string }
@@ -98,6 +99,14 @@ export const PIN = 'NODE.HOSTNAME=='
 export const STACK_LABEL = 'com.docker.stack.namespace'
 /** The label in which Docker's client keeps the image as the Compose file names it. */
 export const IMAGE_LABEL = 'com.docker.stack.image'
+
+/** Ignores the order of keys, and takes undefined for null. */
+export const isSameJson = (a: unknown, b: unknown): boolean =>
+  canonicalJson(a ?? null) === canonicalJson(b ?? null)
+
+export function filterByName<Item>(items: Readonly<Record<string, Item>>, test: (name: string) => boolean) {
+  return Object.fromEntries(Object.entries(items).filter(([name]) => test(name)))
+}
 
 /** Members that map names to texts. An empty one is the same as none, but an empty text in it counts. */
 const FREE_FORM_MAP_KEYS = new Set(['Labels', 'Options', 'DriverOpts', 'Sysctls'])
