@@ -29,12 +29,7 @@ export function downgradeAcceptedFindings(
 ): readonly Finding[] {
   return findings.map(finding => {
     const accepted = findAcceptance(topology, finding.code, finding.data)
-    if (
-      accepted === undefined ||
-      getFindingDoc(finding.code).acceptable !== true ||
-      finding.severity === 'note'
-    )
-      return finding
+    if (!accepted || !getFindingDoc(finding.code).acceptable || finding.severity === 'note') return finding
     return { ...finding, severity: 'note', message: `${finding.message} (accepted: ${accepted.reason})` }
   })
 }

@@ -49,12 +49,15 @@ export interface Edit {
   readonly upgrades?: { readonly [key: string]: string }
 }
 
-/** The runs that change no healthy member. */
-const REPAIRING_RUNS = ['converge', 'recover', 'restore', 'backup', 'collect']
+const AUTOMATIC_REPAIR_VERBS = ['converge', 'recover', 'restore']
+const VERBS_THAT_SPARE_HEALTHY_MEMBERS = [...AUTOMATIC_REPAIR_VERBS, 'backup', 'collect']
 
 /** True if `runbook repair` carries the repair out. The others change more than what is broken, or nothing. */
 export function isStage(repair: Repair): boolean {
-  if (repair.verb !== 'windUp') return ['converge', 'recover', 'restore'].includes(repair.verb)
-  const { verb } = repair.command
-  return verb === 'abandon' || (verb === 'resume' && REPAIRING_RUNS.includes(repair.by))
+  const endsUnfinishedRun = repair.verb === 'windUp'
+  if (!endsUnfinishedRun) return AUTOMATIC_REPAIR_VERBS.includes(repair.verb)
+  const { command, by: verbOfUnfinishedRun } = repair
+  const onlyClosesRun = command.verb === 'abandon'
+  const isSafeToResume = VERBS_THAT_SPARE_HEALTHY_MEMBERS.includes(verbOfUnfinishedRun)
+  return onlyClosesRun || (command.verb === 'resume' && isSafeToResume)
 }

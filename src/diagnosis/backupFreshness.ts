@@ -1,5 +1,5 @@
 import { isAccepted } from '../compile/accept.ts'
-import { getClusterSpec } from '../compile/clusterSpec.ts'
+import { getClusterSpec, listClusterManagers } from '../compile/clusterSpec.ts'
 import { lockableHosts } from '../compile/usedHosts.ts'
 import { DATA_LOST } from '../findings/volumes.ts'
 import { lookUpAnswer, factKey, factQuery, type Facts } from '../plan/fact.ts'
@@ -8,7 +8,6 @@ import type { Caveat } from '../products/backupSets/assessment.ts'
 import { type BackupRecord, backupSetsFact } from '../products/backupSets/facts.ts'
 import { describeFailedTrial, isProof } from '../products/backupSets/trials.ts'
 import { engineQuery, getSwarmField } from '../products/docker/engineState.ts'
-import { asDtrTopology } from '../products/dtr/queries.ts'
 import {
   listBackedUpServices,
   listTriableServices,
@@ -16,7 +15,7 @@ import {
   nameServiceData,
 } from '../products/customServices/data.ts'
 import { isBackedUp, listTrackedVolumes, nameVolumeData } from '../products/volumes/declared.ts'
-import { readDtrMembership } from './dtrMembers.ts'
+import { findDtrMembership } from './dtrMembers.ts'
 import { listSwarmNodes } from './swarmNodes.ts'
 import { getUcpVersion } from './ucpNodes.ts'
 
@@ -151,8 +150,7 @@ function listDeclaredParts(topology: Topology): readonly string[] {
 function listTrials(records: readonly BackupRecord[], part: string) {
   const trials = records.flatMap(record => {
     const trial = record.trials?.[part]
-    if (!trial) return []
-    return { set: record.set, ...trial }
+    return trial ? { set: record.set, ...trial } : []
   })
   const wasRepeated = (trial: { set: string; at: string }): boolean =>
     trials.some(other => other.set === trial.set && other.at > trial.at)
@@ -164,12 +162,8 @@ function listFailedTrials(topology: Topology, records: readonly BackupRecord[]):
   return listDeclaredParts(topology).flatMap((part): BackupFlaw | [] => {
     const { set: backupName = '', failure } = listTrials(records, part)[0] ?? {}
     if (failure === undefined) return []
-    return {
-      is: 'trial',
-      set: backupName,
-      text: `in set ${backupName}, ${describeFailedTrial(part, failure)}`,
-      data: part,
-    }
+    const text = `in set ${backupName}, ${describeFailedTrial(part, failure)}`
+    return { is: 'trial', set: backupName, text, data: part }
   })
 }
 
@@ -228,8 +222,7 @@ function includesDtr({ parts }: BackupRecord): boolean {
 }
 
 export function listSwarmIds(topology: Topology, facts: Facts): readonly string[] {
-  const managers = getClusterSpec(topology)?.managers ?? []
-  return managers.flatMap(host => getSwarmField(facts, host, 'clusterId') ?? [])
+  return listClusterManagers(topology).flatMap(host => getSwarmField(facts, host, 'clusterId') ?? [])
 }
 
 /** Returns the name of the newest complete backup that includes DTR and was made of the swarm that runs now. */
@@ -247,9 +240,8 @@ function findOutdatedVersion(
   facts: Facts,
   { versions }: BackupRecord,
 ): string | undefined {
-  const managers = getClusterSpec(topology)?.managers ?? []
-  const dtrTopology = asDtrTopology(topology)
-  const replicas = dtrTopology ? readDtrMembership(dtrTopology, facts).installed : []
+  const managers = listClusterManagers(topology)
+  const replicas = findDtrMembership(topology, facts)?.installed ?? []
   const versionsByProduct = {
     engine: managers.map(host => lookUpAnswer(engineQuery(topology, host), facts)?.version),
     UCP: managers.map(host => getUcpVersion(host, facts)),
@@ -277,10 +269,9 @@ function describeDepartedBackupSource(
   const managerNodes = nodes.filter(node => node.role === 'manager')
   const managers = [...(spec?.managers ?? []), ...managerNodes.map(node => node.hostname)]
   if (manager !== undefined && nodes.length > 0 && !managers.includes(manager)) return `manager ${manager}`
-  const dtrTopology = asDtrTopology(topology)
-  if (replica === undefined || !dtrTopology) return undefined
-  const { members } = readDtrMembership(dtrTopology, facts)
-  const knownIds = [...members, ...dtrTopology.dtr.replicas].map(({ id }) => id)
+  if (replica === undefined || !topology.dtr) return undefined
+  const members = findDtrMembership(topology, facts)?.members ?? []
+  const knownIds = [...members, ...topology.dtr.replicas].map(({ id }) => id)
   const hasLeft = members.length > 0 && !knownIds.includes(replica)
   return hasLeft ? `replica ${replica}` : undefined
 }

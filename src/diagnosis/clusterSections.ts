@@ -5,7 +5,6 @@ import type { Playbook } from '../playbook/generated/schema.gen.ts'
 import { RECORD_RULES, type RecordRule, type RecordRules } from './recordRules.ts'
 
 const SECTION_NAMES = ['docker', 'ucp', 'swarm', 'dtr', 'registry', 'loadBalancer'] as const
-/** Keys that say which hosts are members. */
 const MEMBER_KEYS: readonly string[] = ['managers', 'workers', 'keepNodes', 'nodes', 'replicas', 'hosts']
 
 type Section = { readonly [key: string]: Json }
@@ -31,36 +30,38 @@ function pickRecordedKeys(source: object, rules: RecordRules): Section {
 
 /** Returns a playbook with the recorded values of the keys that a repair follows. The result has yet to be validated. */
 export function withRecordedValues(playbook: Playbook, recorded: ClusterSections): Playbook {
-  return chooseValue(RECORD_RULES, playbook, recorded) as Playbook
+  return chooseRecordedOrWrittenValue(RECORD_RULES, playbook, recorded) as Playbook
 }
 
-function chooseValue(rule: RecordRule, written: unknown, recorded: unknown): unknown {
-  if (rule === 'follow') return recorded
-  if (rule === 'compare' || rule === 'omit') return written
-  if (!isNested(rule)) return differsOnlyIn(rule, written, recorded) ? recorded : written
-  if (!isObject(recorded)) return undefined
-  const section = isObject(written) ? written : {}
-  const entries = Object.entries(rule).map(([key, one]) => [
+function chooseRecordedOrWrittenValue(rule: RecordRule, inPlaybook: unknown, inRecord: unknown): unknown {
+  const isAlwaysTakenFromRecord = rule === 'follow'
+  if (isAlwaysTakenFromRecord) return inRecord
+  const isNeverTakenFromRecord = rule === 'compare' || rule === 'omit'
+  if (isNeverTakenFromRecord) return inPlaybook
+  if (rule instanceof RegExp)
+    return areEqualExceptForPattern(rule, inPlaybook, inRecord) ? inRecord : inPlaybook
+  if (!isObject(inRecord)) return undefined
+  const playbookSection = isObject(inPlaybook) ? inPlaybook : {}
+  const entries = Object.entries(rule).map(([key, ruleOfKey]) => [
     key,
-    chooseValue(one, section[key], recorded[key]),
+    chooseRecordedOrWrittenValue(ruleOfKey, playbookSection[key], inRecord[key]),
   ])
   return Object.fromEntries(entries.filter(([, value]) => value !== undefined))
 }
 
 /** True if two texts, or two lists of texts, are the same apart from the part that the pattern matches. */
-function differsOnlyIn(variablePart: RegExp, written: unknown, recorded: unknown): boolean {
-  const writeFixedParts = (value: unknown): string =>
+function areEqualExceptForPattern(variablePart: RegExp, written: unknown, recorded: unknown): boolean {
+  const serializeFixedParts = (value: unknown): string =>
     JSON.stringify(
       [value ?? ''].flat().map(one => (typeof one === 'string' ? one.replace(variablePart, '') : one)),
     )
-  return writeFixedParts(written) === writeFixedParts(recorded)
+  return serializeFixedParts(written) === serializeFixedParts(recorded)
 }
 
 function filterKeys(section: object = {}, isKept: (key: string) => boolean): Section {
   return Object.fromEntries(Object.entries(section).filter(([key]) => isKept(key)))
 }
 
-/** Returns the sections with the members of other ones. */
 export function withMembersOf(other: ClusterSections, sections: ClusterSections): ClusterSections {
   const names = SECTION_NAMES.filter(name => sections[name] && other[name])
   const merge = (name: keyof ClusterSections): Section => ({
@@ -70,15 +71,14 @@ export function withMembersOf(other: ClusterSections, sections: ClusterSections)
   return { ...sections, ...Object.fromEntries(names.map(name => [name, merge(name)])) }
 }
 
-/** Returns the sections with other HTTPS ports for the replicas on some hosts. */
 export function withReplicaPorts(
-  ports: ReadonlyMap<HostName, number>,
+  httpsPorts: ReadonlyMap<HostName, number>,
   sections: ClusterSections,
 ): ClusterSections {
   const listed = sections.dtr?.['replicas']
-  if (ports.size === 0 || !Array.isArray(listed)) return sections
+  if (httpsPorts.size === 0 || !Array.isArray(listed)) return sections
   const replicas = (listed as readonly Section[]).map(replica => {
-    const httpsPort = ports.get(replica['host'] as HostName)
+    const httpsPort = httpsPorts.get(replica['host'] as HostName)
     return httpsPort === undefined ? replica : { ...replica, httpsPort }
   })
   return { ...sections, dtr: { ...sections.dtr, replicas } }

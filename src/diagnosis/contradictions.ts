@@ -26,41 +26,39 @@ interface Setting {
   readonly name: string
   /** The playbook's key or section that gives the value. */
   readonly key: string
-  readonly isSet: Check
-  /** Passes while the member is healthy. Absent if damage or a repair also makes `isSet` fail. */
-  readonly isHealthy?: Check
+  readonly valueCheck: Check
+  /** Passes while the member is healthy. Absent if damage or a repair also makes `valueCheck` fail. */
+  readonly healthCheck?: Check
   /** True if a host keeps the setting after it has left, so that it does not show the host to be a member. */
-  readonly outlastsMember?: true
+  readonly lingersOnFormerMember?: true
 }
 
-const outlasting = (setting: Setting): Setting => ({ ...setting, outlastsMember: true })
+const lingering = (setting: Setting): Setting => ({ ...setting, lingersOnFormerMember: true })
 
-const expecting = (query: FactRef, is: Json): Check => ({ ...query, is })
+const toCheck = (query: FactRef, is: Json): Check => ({ ...query, is })
 
 function defineSetting(key: string, name: string, query: FactRef, value: Json, whileHealthy?: Json): Setting {
-  const isHealthy = whileHealthy === undefined ? undefined : expecting(query, whileHealthy)
-  return { key, name, isSet: expecting(query, value), ...(isHealthy && { isHealthy }) }
+  const healthCheck = whileHealthy === undefined ? undefined : toCheck(query, whileHealthy)
+  return { key, name, valueCheck: toCheck(query, value), ...(healthCheck && { healthCheck }) }
 }
 
 function listNodeSettings(topology: Topology): readonly Setting[] {
   const { docker, ucp, swarm } = topology
   const { managers = [], workers = [] } = getClusterSpec(topology) ?? {}
-  const settings = docker.hosts
-    .map(host => engineQuery(topology, host))
+  const engineQueries = docker.hosts.map(host => engineQuery(topology, host))
+  const settings = engineQueries
     .map(query =>
-      outlasting(
-        defineSetting('docker.version', "the engine's version", query, { asWanted: true }, { running: true }),
-      ),
+      defineSetting('docker.version', "the engine's version", query, { asWanted: true }, { running: true }),
     )
+    .map(lingering)
   for (const host of [...managers, ...workers]) {
     const role = { state: 'active', manager: managers.includes(host) }
     settings.push(defineSetting(getClusterSectionName(topology), 'its role', swarmQuery(host), role))
-    if (ucp)
-      settings.push(
-        outlasting(
-          defineSetting('ucp.version', "UCP's version", ucpNodeQuery(host), { version: ucp.version }, {}),
-        ),
-      )
+    if (!ucp) continue
+    const { version } = ucp
+    settings.push(
+      lingering(defineSetting('ucp.version', "UCP's version", ucpNodeQuery(host), { version }, {})),
+    )
   }
   for (const [node, { labels, availability = 'active' }] of Object.entries(swarm?.nodes ?? {}))
     for (const manager of managers) {
@@ -103,7 +101,7 @@ function listRegistrySettings(topology: Topology): readonly Setting[] {
         { asWanted: true },
         { serves: true },
       ),
-      ...digests.map(isSet => outlasting({ key: 'registry', name: "the registry's files", isSet })),
+      ...digests.map(valueCheck => lingering({ key: 'registry', name: "the registry's files", valueCheck })),
     ]
   })
 }
@@ -118,8 +116,8 @@ function listBalancerSettings(topology: Topology): readonly Setting[] {
     const ports = pools.map(({ product, port }) => ({
       key: `loadBalancer.${product}`,
       name: `the balancer's port for ${product}`,
-      isSet: expecting(factQuery(listeningFact, host, { port }), { listening: true }),
-      isHealthy: expecting(query, {}),
+      valueCheck: toCheck(factQuery(listeningFact, host, { port }), { listening: true }),
+      healthCheck: toCheck(query, {}),
     }))
     return [
       defineSetting('loadBalancer.kind', "the balancer's program", query, {}),
@@ -134,40 +132,41 @@ const listSettings = (topology: Topology): readonly Setting[] =>
     list(topology),
   )
 
-/** Lists the settings of a topology that another does not have. */
-function listDifferingSettings(topology: Topology, other: Topology): readonly Setting[] {
-  const ofOther = new Set(listSettings(other).map(({ isSet }) => canonicalJson(isSet)))
-  return listSettings(topology).filter(({ isSet }) => !ofOther.has(canonicalJson(isSet)))
+function listSettingsOnlyInFirst(topology: Topology, other: Topology): readonly Setting[] {
+  const ofOther = new Set(listSettings(other).map(({ valueCheck }) => canonicalJson(valueCheck)))
+  return listSettings(topology).filter(({ valueCheck }) => !ofOther.has(canonicalJson(valueCheck)))
 }
 
 /** Returns the balancers that must show the record's shared address, if the playbook has another or none. */
-function findAddressToConfirm({ loadBalancer: recorded }: Topology, { loadBalancer: written }: Topology) {
+function findSharedAddressOnlyInRecord({ loadBalancer: recorded }: Topology, playbook: Topology) {
   if (recorded?.kind === 'external' || !recorded?.address) return undefined
   const { ip, routerId, interface: device } = recorded.address
-  const other = written?.kind === 'external' ? undefined : written?.address
-  if (other?.ip === ip && other.routerId === routerId && other.interface === device) return undefined
+  const wanted = playbook.loadBalancer?.kind === 'external' ? undefined : playbook.loadBalancer?.address
+  if (wanted?.ip === ip && wanted.routerId === routerId && wanted.interface === device) return undefined
   // No fact tells the interface, so no balancer can confirm another one than the playbook's.
-  return { ip, routerId, hosts: device === other?.interface ? recorded.hosts : [] }
+  const hasUnverifiableInterface = device !== wanted?.interface
+  return { ip, routerId, balancersToAsk: hasUnverifiableInterface ? [] : recorded.hosts }
 }
 
 export function listContradictionQueries(recorded: Topology, written: Topology): readonly FactRef[] {
-  const settings = [...listDifferingSettings(recorded, written), ...listDifferingSettings(written, recorded)]
-  const checks = settings.flatMap(({ isSet, isHealthy }) => [isSet, isHealthy ?? isSet])
-  const balancers = findAddressToConfirm(recorded, written)?.hosts ?? []
-  return [...checks.map(({ is: _, ...query }) => query), ...balancers.map(keepalivedQuery)]
+  const settings = [
+    ...listSettingsOnlyInFirst(recorded, written),
+    ...listSettingsOnlyInFirst(written, recorded),
+  ]
+  const checks = settings.flatMap(({ valueCheck, healthCheck = valueCheck }) => [valueCheck, healthCheck])
+  const { balancersToAsk = [] } = findSharedAddressOnlyInRecord(recorded, written) ?? {}
+  return [...checks.map(({ is: _expected, ...query }) => query), ...balancersToAsk.map(keepalivedQuery)]
 }
 
-function isViolated({ isSet, isHealthy }: Setting, facts: Facts): boolean {
-  return (
-    !!isHealthy &&
-    checkHolds(isHealthy, facts) &&
-    contradictsExpectedJson(isSet.is, facts.get(factKey(isSet)))
-  )
+function isWrongOnHealthyMember({ valueCheck, healthCheck }: Setting, facts: Facts): boolean {
+  if (!healthCheck || !checkHolds(healthCheck, facts)) return false
+  const { is: expectedAnswer } = valueCheck
+  return contradictsExpectedJson(expectedAnswer, facts.get(factKey(valueCheck)))
 }
 
 /** Lists the keys of the versions and ports that a healthy member is seen not to have. */
 export function listViolatedKeys(topology: Topology, facts: Facts): readonly string[] {
-  const violated = listSettings(topology).filter(setting => isViolated(setting, facts))
+  const violated = listSettings(topology).filter(setting => isWrongOnHealthyMember(setting, facts))
   // A label or a drain by hand is damage, which a repair takes back.
   return [...new Set(violated.map(({ key }) => key))].filter(key => key !== 'swarm.nodes')
 }
@@ -178,25 +177,28 @@ export interface Contradiction {
 }
 
 /**
- * Lists the signs that a candidate is not what runs: a healthy member lacks one of its settings, or has the rival's in its place.
+ * Lists the signs that a candidate is not what runs: a healthy member lacks one of its settings, or has the alternative's instead.
  * Settings in which the two agree are not looked at, since the choice makes no difference there.
  */
 export function listContradictions(
   candidate: Topology,
-  rival: Topology,
+  alternative: Topology,
   facts: Facts,
 ): readonly Contradiction[] {
-  const ofCandidate = listDifferingSettings(candidate, rival)
-  const isSetOnlyAsInRival = ({ name, isSet, isHealthy = isSet, outlastsMember }: Setting): boolean => {
-    const counterparts = ofCandidate.filter(one => one.name === name && one.isSet.host === isSet.host)
-    if (outlastsMember && counterparts.length === 0) return false
-    const isSetAsInCandidate = counterparts.some(one => checkHolds(one.isSet, facts))
-    return checkHolds(isHealthy, facts) && checkHolds(isSet, facts) && !isSetAsInCandidate
+  const candidateSettings = listSettingsOnlyInFirst(candidate, alternative)
+  const isInEffectInstead = (alternativeSetting: Setting): boolean => {
+    const { name, valueCheck, healthCheck = valueCheck, lingersOnFormerMember } = alternativeSetting
+    const counterparts = candidateSettings.filter(
+      one => one.name === name && one.valueCheck.host === valueCheck.host,
+    )
+    const mayBeMereLeftover = lingersOnFormerMember && counterparts.length === 0
+    if (mayBeMereLeftover || counterparts.some(one => checkHolds(one.valueCheck, facts))) return false
+    return checkHolds(healthCheck, facts) && checkHolds(valueCheck, facts)
   }
   return [
-    ...ofCandidate.filter(setting => isViolated(setting, facts)),
-    ...listDifferingSettings(rival, candidate).filter(isSetOnlyAsInRival),
-  ].map(({ key, name, isSet }) => ({ key, why: `${isSet.host} contradicts it in ${name}` }))
+    ...candidateSettings.filter(setting => isWrongOnHealthyMember(setting, facts)),
+    ...listSettingsOnlyInFirst(alternative, candidate).filter(isInEffectInstead),
+  ].map(({ key, name, valueCheck }) => ({ key, why: `${valueCheck.host} contradicts it in ${name}` }))
 }
 
 /** Says so if a recorded topology has a shared address that neither the playbook nor a balancer confirms. */
@@ -205,24 +207,23 @@ export function doubtSharedAddress(
   written: Topology,
   facts: Facts,
 ): readonly Contradiction[] {
-  const address = findAddressToConfirm(recorded, written)
+  const address = findSharedAddressOnlyInRecord(recorded, written)
   const hasAddress = (host: HostName): boolean => {
     const { ip = '', routerId } = lookUpAnswer(keepalivedQuery(host), facts) ?? {}
     return isSameIp(ip, address?.ip ?? '') && routerId === address?.routerId
   }
-  if (!address || address.hosts.some(hasAddress)) return []
+  if (!address || address.balancersToAsk.some(hasAddress)) return []
   return [{ key: 'loadBalancer.address', why: 'no balancer is seen to have its shared address' }]
 }
 
 /** True if a host is seen to have no part of the cluster, like a new machine. */
 export function isWiped({ docker, registry, loadBalancer }: Topology, facts: Facts, host: HostName): boolean {
-  const parts = [
-    ...(registry?.hosts.includes(host) ? [registryMemberQuery(registry, host)] : []),
-    ...(loadBalancer?.kind !== 'external' && loadBalancer?.hosts.includes(host)
-      ? [balancerQuery(loadBalancer.kind, host)]
-      : []),
-  ]
-  const isNode = docker.hosts.includes(host) && !registry?.hosts.includes(host)
-  if (isNode && diagnoseHost(facts, host).is !== 'empty') return false
-  return (isNode || parts.length > 0) && parts.every(query => facts.get(factKey(query)) === null)
+  const installationQueries: FactRef[] = []
+  if (registry?.hosts.includes(host)) installationQueries.push(registryMemberQuery(registry, host))
+  if (loadBalancer?.kind !== 'external' && loadBalancer?.hosts.includes(host))
+    installationQueries.push(balancerQuery(loadBalancer.kind, host))
+  const isNothingInstalled = installationQueries.every(query => facts.get(factKey(query)) === null)
+  const isSwarmNode = docker.hosts.includes(host) && !registry?.hosts.includes(host)
+  if (isSwarmNode) return diagnoseHost(facts, host).is === 'empty' && isNothingInstalled
+  return installationQueries.length > 0 && isNothingInstalled
 }

@@ -4,7 +4,7 @@ import { machineQuery } from '../os/facts.ts'
 import { checkHolds } from '../plan/check.ts'
 import { type Facts, lookUpAnswer } from '../plan/fact.ts'
 import { countQuorum, isMajorityLost, type Margin } from '../plan/quorum.ts'
-import type { HostName, Quorum, Voter } from '../plan/step.ts'
+import type { HostName, Quorum, Voter, Check } from '../plan/step.ts'
 import { getDataFolder, listBackedUpServices, serviceDataQuery } from '../products/customServices/data.ts'
 import {
   hasCommand,
@@ -26,12 +26,14 @@ import {
 } from './serviceIdentity.ts'
 import { diagnoseMembership, type Membership } from './serviceRoster.ts'
 
+type ServiceWithoutQuorum = Diagnosis['servicesWithoutQuorum'][number]
+
 /** The state of a declared service. 'absent': no host that answers has it. */
 export interface CustomServiceState extends Margin {
   readonly is: 'absent' | 'healthy' | 'degraded' | 'lost' | 'unknown'
 }
 
-function isAbsent(service: CustomService, facts: Facts): boolean {
+function isOnNoHost(service: CustomService, facts: Facts): boolean {
   const answers = service.members.map(member => lookUpAnswer(healthQuery(service, member), facts))
   return answers.includes(null) && !answers.some(Boolean)
 }
@@ -41,17 +43,19 @@ function isAbsent(service: CustomService, facts: Facts): boolean {
  * If the service has to be told to forget a member, its own list decides.
  */
 export function buildServiceQuorum(service: CustomService, facts: Facts): Quorum {
-  const isNew = isAbsent(service, facts)
+  const isFirstInstallation = isOnNoHost(service, facts)
   const membership = hasCommand(service, 'members.remove') ? diagnoseMembership(service, facts) : undefined
+  const buildHasVoteCheck = (member: ServiceMember): Check => {
+    if (membership?.newcomers.includes(member))
+      return buildListedCheck(service, membership.peer, listNameAndAddress(member))
+    const votesOnceInstalled = { ...healthQuery(service, member), is: {} }
+    const votesEvenIfWiped = { ...machineQuery(member.host), is: {} }
+    return isFirstInstallation ? votesOnceInstalled : votesEvenIfWiped
+  }
   const declaredVoters = service.members.map(member => {
-    const health = healthQuery(service, member)
-    const exists = { ...(isNew ? health : machineQuery(member.host)), is: {} }
-    const countsAsMember = membership?.newcomers.includes(member)
-      ? buildListedCheck(service, membership.peer, listNameAndAddress(member))
-      : exists
     const isHealthy = { ...buildHealthyCheck(service, member), is: { healthy: true } }
-    const hasUnknownHealth = { ...health, is: { healthy: null } }
-    return { name: member.host, member: countsAsMember, up: isHealthy, untold: hasUnknownHealth }
+    const hasUnknownHealth = { ...healthQuery(service, member), is: { healthy: null } }
+    return { name: member.host, member: buildHasVoteCheck(member), up: isHealthy, untold: hasUnknownHealth }
   })
   const formerVoters = membership ? listFormerVoters(service, membership) : []
   const { name, needs } = service
@@ -62,15 +66,16 @@ function listFormerVoters(service: CustomService, { peer, former }: Membership):
   return former.map(({ word: listedName, host, running: runningCheck }) => {
     const listedCheck = buildListedCheck(service, peer, [listedName])
     if (runningCheck) return { name: host ?? listedName, member: listedCheck, up: runningCheck }
-    // No host can be asked about it, so it is untold for as long as it is listed.
-    const unlistedCheck = { ...listedCheck, is: { isListed: false } }
-    return { name: listedName, member: listedCheck, up: unlistedCheck, untold: listedCheck }
+    // No host can be asked about it.
+    const neverUpWhileListed = { ...listedCheck, is: { isListed: false } }
+    const unknownHealthWhileListed = { up: neverUpWhileListed, untold: listedCheck }
+    return { name: listedName, member: listedCheck, ...unknownHealthWhileListed }
   })
 }
 
 export function diagnoseCustomService(service: CustomService, facts: Facts): CustomServiceState {
   const counts = countQuorum(buildServiceQuorum(service, facts), facts)
-  if (isAbsent(service, facts)) return { ...counts, is: 'absent' }
+  if (isOnNoHost(service, facts)) return { ...counts, is: 'absent' }
   const hasQuorum = counts.spare >= 0
   if (hasQuorum) return { ...counts, is: counts.up === counts.members ? 'healthy' : 'degraded' }
   // Silent hosts may still serve, unless the members that answer run and miss them.
@@ -127,9 +132,8 @@ export function findExpectedClusterId(service: CustomService, facts: Facts): str
 /** Says how the members disagree, if clients can reach one of another cluster. */
 export function explainLiveDisagreement(service: CustomService, facts: Facts): string | undefined {
   const agreement = compareClusters(service, facts)
-  const foreignMembers = service.members.filter(({ host }) =>
-    listHostsOfOtherClusters(agreement).includes(host),
-  )
+  const foreignHosts = listHostsOfOtherClusters(agreement)
+  const foreignMembers = service.members.filter(({ host }) => foreignHosts.includes(host))
   const isAnyRunning = foreignMembers.some(
     member => lookUpAnswer(healthQuery(service, member), facts)?.unit === 'running',
   )
@@ -174,7 +178,7 @@ export function explainMissingServiceData(service: CustomService, facts: Facts):
 }
 
 /** Prepares the user's text to follow a colon. Several lines begin on a line of their own. */
-export function introduceLines(text: string): string {
+function formatAfterColon(text: string): string {
   const lines = text.trim()
   return (lines.includes('\n') ? '\n' : ' ') + lines
 }
@@ -197,7 +201,7 @@ export function describeSurvivors(service: CustomService, facts: Facts): string 
   if (hasCommand(service, 'bootstrap') || compareClusters(service, facts).is === 'gone')
     return `${newer}. To go on from there, accept RB1427 for one apply`
   const procedure =
-    whenLost === undefined ? 'as its own manual says' : `by your procedure:${introduceLines(whenLost)}`
+    whenLost === undefined ? 'as its own manual says' : `by your procedure:${formatAfterColon(whenLost)}`
   return `${newer}. To keep it, rebuild ${name} from there ${procedure}`
 }
 
@@ -227,33 +231,22 @@ export function isClientLockedOut({ topology, facts }: RecoveryContext): boolean
 }
 
 /** Lists the services whose quorum is lost, or would be with the silent hosts. */
-export function listServicesWithoutQuorum({
-  topology,
-  facts,
-  lost,
-}: RecoveryContext): Diagnosis['servicesWithoutQuorum'] {
+export function listServicesWithoutQuorum(context: RecoveryContext): readonly ServiceWithoutQuorum[] {
+  const { topology, facts, lost } = context
   return listCustomServices(topology).flatMap(service => {
     const { name, whenLost, members, needed } = service
     const areTooFewLeft = members.filter(({ host }) => !lost.includes(host)).length < needed
     const isLost = areTooFewLeft || diagnoseCustomService(service, facts).is === 'lost'
     if (!isLost) return []
     const isBackedUp = listBackedUpServices(topology).includes(service)
-    return {
-      name,
-      ...(whenLost !== undefined && { whenLost }),
-      canBootstrap: hasCommand(service, 'bootstrap'),
-      isBackedUp,
-    }
+    const canBootstrap = hasCommand(service, 'bootstrap')
+    return { name, ...(whenLost !== undefined && { whenLost }), canBootstrap, isBackedUp }
   })
 }
 
-export function describeWayToQuorum({
-  name,
-  whenLost,
-  canBootstrap,
-  isBackedUp,
-}: Diagnosis['servicesWithoutQuorum'][number]): string {
-  if (whenLost !== undefined) return `follow your procedure for ${name}:${introduceLines(whenLost)}`
+export function describeWayToQuorum(service: ServiceWithoutQuorum): string {
+  const { name, whenLost, canBootstrap, isBackedUp } = service
+  if (whenLost !== undefined) return `follow your procedure for ${name}:${formatAfterColon(whenLost)}`
   const way = canBootstrap
     ? `edit the hosts of ${name} and apply, which loses what was only on the lost ones`
     : `repair ${name} as its own manual says`
@@ -263,10 +256,8 @@ export function describeWayToQuorum({
 }
 
 export function findSickMember({ topology, facts }: RecoveryContext): Diagnosis['sickMember'] {
-  const degraded = listCustomServices(topology).filter(
-    one => diagnoseCustomService(one, facts).is === 'degraded',
-  )
-  for (const service of degraded)
+  const isDegraded = (service: CustomService) => diagnoseCustomService(service, facts).is === 'degraded'
+  for (const service of listCustomServices(topology).filter(isDegraded))
     for (const member of service.members) {
       const health = lookUpAnswer(healthQuery(service, member), facts)
       if (health?.unit === 'running' && health.healthy === false)

@@ -11,7 +11,7 @@ import { isActiveNode } from './hosts.ts'
 import { describeSurvivors, explainMissingServiceData } from './customServices.ts'
 import type { RecoveryContext } from './recoveryContext.ts'
 import { chooseBackupWithData, explainDamage, type ListedBackup, type WantedData } from './soundBackups.ts'
-import { listMissingVolumes, locateVolumes, readVolumeUses } from './volumes.ts'
+import { listMissingVolumes, locateVolumes, readVolumeUses, type MissingVolume } from './volumes.ts'
 
 /** Data that the hosts lack. Only a backup tells it from data that is still to come. */
 export interface MissingData {
@@ -41,8 +41,6 @@ interface RestoreOption<Backup> {
   readonly volumes?: readonly string[]
 }
 
-type Located = ReturnType<typeof listMissingVolumes>[number]
-
 /** Lists the missing data whose loss the playbook does not accept: volumes, then services. */
 export function listMissingData(
   topology: Topology,
@@ -50,7 +48,7 @@ export function listMissingData(
   silentHosts: readonly HostName[],
 ): readonly MissingData[] {
   const deployed = readVolumeUses(topology, facts)?.services ?? {}
-  const describeVolume = ({ volume, host, why }: Located): MissingData => ({
+  const describeVolume = ({ volume, host, why }: MissingVolume): MissingData => ({
     part: nameVolumeData(volume),
     path: getVolumePath(volume),
     code: DATA_LOST,

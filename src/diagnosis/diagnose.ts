@@ -17,7 +17,7 @@ import {
   listReplicaHostsMissingFromDtr,
   getSwarmHealth,
   listLostManagers,
-  listHostsWithoutMember,
+  listHostsWhoseReplicaIsNoMember,
   listLostReplicaHosts,
   withoutUnjoinedMembers,
   assessDtr,
@@ -36,11 +36,12 @@ import {
 } from './customServices.ts'
 import type { ClusterRecord } from './record.ts'
 import { type RecoveryContext, isSiteLost } from './recoveryContext.ts'
-import { diagnoseOpenRegistry, withoutUninstalledRegistryHosts } from './registry.ts'
+import { diagnoseOpenRegistry, withoutNeverInstalledRegistryHosts } from './registry.ts'
 import { findEnginesToStart, isClusterAsleep } from './sleepingCluster.ts'
 import { isDtrStorageFailing, listHostsRefusedByStorage } from './storage.ts'
 import { diagnoseSwarm } from './swarm.ts'
 import { hasEvenManagerCount } from './swarmHealth.ts'
+import { isMissingFromNodeList } from './swarmNodes.ts'
 import { listStoppedUcpContainers } from './ucpNodes.ts'
 import {
   listHiddenDataBesideBackups,
@@ -58,45 +59,40 @@ interface ExternalState extends Pick<
   readonly record?: ClusterRecord | undefined
 }
 
-/** Says what the facts of one observation of the hosts mean. */
 export function diagnose(
   givenContext: RecoveryContext,
   { record, ...externalState }: ExternalState,
 ): Diagnosis {
   const context = withoutNewcomers(givenContext)
   const { topology, facts, lost } = context
+  const fullTopology = givenContext.topology
+  const isSilent = (host: HostName): boolean => lost.includes(host)
   const { nodes } = diagnoseSwarm(topology, facts)
   const { managers = [], workers = [] } = getClusterSpec(topology) ?? {}
   const { diagnosis: ofDtr, membership } = assessDtr(context) ?? {}
   const { givenUp: recorded = [] } = record ?? {}
   const isUnlisted = (host: HostName): boolean =>
-    nodes.length > 0
-      ? !nodes.some(({ hostname }) => hostname === host)
-      : managers.includes(host) && recorded.includes(host)
+    nodes.length > 0 ? isMissingFromNodeList(nodes, host) : managers.includes(host) && recorded.includes(host)
   const hostsWithoutReplica =
     membership?.database === 'listed'
-      ? listHostsWithoutMember(context)
+      ? listHostsWhoseReplicaIsNoMember(context)
       : recorded.filter(host => topology.roles['dtr']?.includes(host))
-  const volumes = locateVolumes(givenContext.topology, facts)
+  const volumes = locateVolumes(fullTopology, facts)
   const isEmpty = (host: HostName): boolean => diagnoseHost(facts, host).is === 'empty'
   const isVolumeMissing = volumes.some(({ is }) => is === 'lost' || is === 'none')
-  const [formerCopy] = isAccepted(topology, FORMER_COPY)
-    ? []
-    : warnOfFormerCopies(givenContext.topology, facts)
-  const silentVolumeHosts = listHostsOfBackedUpVolumes(givenContext.topology, facts).filter(host =>
-    lost.includes(host),
-  )
+  const [formerCopy] = isAccepted(topology, FORMER_COPY) ? [] : warnOfFormerCopies(fullTopology, facts)
+  const silentVolumeHosts = listHostsOfBackedUpVolumes(fullTopology, facts).filter(isSilent)
   return {
     ...externalState,
     silent: lost,
-    unlisted: [...managers, ...workers].filter(host => lost.includes(host) && isUnlisted(host)),
+    unlisted: [...managers, ...workers].filter(host => isSilent(host) && isUnlisted(host)),
     areSilentHomesUnlisted: silentVolumeHosts.length > 0 && silentVolumeHosts.every(isUnlisted),
-    givenUp: hostsWithoutReplica.filter(host => lost.includes(host)),
-    areAllSilent: lost.length > 0 && usedHosts(givenContext.topology).every(host => lost.includes(host)),
+    givenUp: hostsWithoutReplica.filter(isSilent),
+    areAllSilent: lost.length > 0 && usedHosts(fullTopology).every(isSilent),
     fullDisks: topology.docker.hosts.filter(host => describeFullDataRoot(host, facts) !== undefined),
     section: getClusterSectionName(topology),
     isAsleep: isClusterAsleep(context),
-    enginesToStart: findEnginesToStart(topology, context.facts).map(({ host }) => host),
+    enginesToStart: findEnginesToStart(topology, facts).map(({ host }) => host),
     swarm: diagnoseSwarmQuorum(context),
     nodes: diagnoseNodes(context),
     ucpStarts: listUcpStartCommands(context),
@@ -113,7 +109,7 @@ export function diagnose(
     isDtrCutOff: areDtrBalancersLost(context),
     strandedVolume: findStrandedVolume(volumes),
     hasHiddenData: listHiddenDataBesideBackups(topology, facts).length > 0,
-    isVolumeUncounted: listUncountedVolumes(givenContext.topology, facts).length > 0,
+    isVolumeUncounted: listUncountedVolumes(fullTopology, facts).length > 0,
     formerCopyAdvice: formerCopy && `${formerCopy.message}: ${formerCopy.help}`,
     isVolumeLost: volumes.some(({ is }) => is === 'lost'),
     mayVolumeBeLost: volumes.length > 0 && topology.docker.hosts.some(isEmpty),
@@ -122,12 +118,12 @@ export function diagnose(
     splitAdvice: adviseOnSplitService(context),
     hasDeadFormerMember: hasDeadFormerMember(context),
     unlistedMembers: {
-      nodes: listDeadUnlistedNodes(givenContext.topology, facts),
+      nodes: listDeadUnlistedNodes(fullTopology, facts),
       // While an edit waits, only a repair can remove a replica, and it removes no healthy one.
       replicas: (membership?.members ?? [])
         .filter(({ state }) => state !== 'healthy' || !externalState.edit)
         .map(({ id }) => id)
-        .filter(id => !givenContext.topology.dtr?.replicas.some(one => one.id === id)),
+        .filter(id => !fullTopology.dtr?.replicas.some(one => one.id === id)),
     },
     isClientLockedOut: isClientLockedOut(context),
     backup: diagnoseBackup(context, isVolumeMissing),
@@ -136,10 +132,8 @@ export function diagnose(
 
 /** Leaves out the members that have never joined, so that they do not count as lost. */
 export function withoutNewcomers(context: RecoveryContext): RecoveryContext {
-  return {
-    ...context,
-    topology: withoutUninstalledRegistryHosts(withoutUnjoinedMembers(context), context.facts),
-  }
+  const topology = withoutNeverInstalledRegistryHosts(withoutUnjoinedMembers(context), context.facts)
+  return { ...context, topology }
 }
 
 /** A host without a member may lack a folder only because it is not set up yet. An export does not depend on that. */
@@ -217,12 +211,13 @@ function mayDtrLackQuorum(context: RecoveryContext, givenUp: readonly HostName[]
 
 function diagnoseBackup({ topology, facts }: RecoveryContext, isVolumeMissing: boolean): Diagnosis['backup'] {
   if (!topology.backup) return 'unused'
-  const { is } = rateNewestBackup(topology, facts)
-  if (is !== 'fresh') return is === 'unknown' ? is : 'due'
+  const { is: freshness } = rateNewestBackup(topology, facts)
+  if (freshness !== 'fresh') return freshness === 'unknown' ? 'unknown' : 'due'
   const flaws = listBackupFlaws(topology, facts)
   if (flaws.some(flaw => flaw.is === 'trial')) return 'failedTrial'
-  const wouldRecur = (flaw: BackupFlaw): boolean =>
+  const showsOngoingDataLoss = (flaw: BackupFlaw): boolean =>
     flaw.is === 'marked' && (flaw.hasShrunk ?? isVolumeMissing)
-  if (!flaws.every(wouldRecur)) return 'due'
-  return flaws.length > 0 ? 'marked' : 'fresh'
+  const wouldNewBackupHelp = flaws.some(flaw => !showsOngoingDataLoss(flaw))
+  if (wouldNewBackupHelp) return 'due'
+  return flaws.some(showsOngoingDataLoss) ? 'marked' : 'fresh'
 }

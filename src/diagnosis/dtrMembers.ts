@@ -3,11 +3,12 @@ import { checkHolds } from '../plan/check.ts'
 import { lookUpAnswer, type Facts } from '../plan/fact.ts'
 import type { HostName } from '../plan/step.ts'
 import { compareVersions } from '../plan/version.ts'
-import type { ReplicaSpec } from '../playbook/topology.ts'
+import type { ReplicaSpec, Topology } from '../playbook/topology.ts'
 import { isBalancedNameDown } from '../products/balancer/ucpRoute.ts'
 import { isMemberHealthy, type MemberStatus } from '../products/dtr/clusterStatus.ts'
 import type { ReplicaContainers } from '../products/dtr/containers.ts'
 import {
+  asDtrTopology,
   dtrClusterQuery,
   interruptedRunQuery,
   dtrPingQuery,
@@ -75,8 +76,14 @@ export interface DtrMembership {
   readonly hasMixedVersions: boolean
 }
 
+/** Returns undefined if the playbook has no DTR. */
+export function findDtrMembership(topology: Topology, facts: Facts): DtrMembership | undefined {
+  const dtrTopology = asDtrTopology(topology)
+  return dtrTopology && readDtrMembership(dtrTopology, facts)
+}
+
 export function readDtrMembership(dtrTopology: DtrTopology, facts: Facts): DtrMembership {
-  const { topology, dtr } = dtrTopology
+  const { topology, ucp, dtr } = dtrTopology
   const installed = usedHosts(topology)
     .sort()
     .flatMap(host =>
@@ -113,8 +120,7 @@ export function readDtrMembership(dtrTopology: DtrTopology, facts: Facts): DtrMe
       return { id, state, host, version: onHost?.version ?? '', ...ports }
     })
   const ids = new Set(members.map(member => member.id))
-  // Collect the versions of all DTR replicas, including stopped ones, but not of leftovers that DTR's database does not
-  // list.
+  // Stopped replicas count, but not the leftovers that DTR's database does not list.
   const versions = installed
     .filter(replica => replica.version !== '' && (!reportingReplica || ids.has(replica.id)))
     .map(replica => replica.version)
@@ -122,15 +128,10 @@ export function readDtrMembership(dtrTopology: DtrTopology, facts: Facts): DtrMe
   const errorStatuses = responses.flatMap(({ status }) => status.code ?? [])
   const hasOnlyVolumes = ({ id, host, containers }: (typeof installed)[number]): boolean => {
     const planned = dtr.replicas.find(replica => replica.id === id && replica.host === host)
-    return (
-      planned !== undefined &&
-      containers === 0 &&
-      lookUpAnswer(interruptedRunQuery(planned), facts)?.ours !== true
-    )
+    if (!planned || containers !== 0) return false
+    return lookUpAnswer(interruptedRunQuery(planned), facts)?.ours !== true
   }
-  const failingManagers = dtrTopology.ucp.managers.filter(
-    host => !checkHolds(buildUcpHealthyCheck(dtrTopology.ucp, host), facts),
-  )
+  const failingManagers = ucp.managers.filter(host => !checkHolds(buildUcpHealthyCheck(ucp, host), facts))
   const databaseState = (): DtrMembership['database'] => {
     if (reportingReplica) return 'listed'
     if (errorStatuses.some(code => code < 500) && getUcpAnswerToAdminLogin(dtrTopology, facts) !== 'ok')
@@ -194,11 +195,8 @@ function classifyDtrReplicaState(
 /** True if no host has a replica, and that is known of each host that the playbook names for one. */
 export function isDtrGone(membership: DtrMembership, facts: Facts): boolean {
   const { database, installed, unreadableHosts } = membership
-  return (
-    database === 'silent' &&
-    installed.length === 0 &&
-    unreadableHosts.every(host => isStoppedAndEmpty(facts, host))
-  )
+  const isNoReplicaSeen = database === 'silent' && installed.length === 0
+  return isNoReplicaSeen && unreadableHosts.every(host => isStoppedAndEmpty(facts, host))
 }
 
 /** Returns the replicas that have containers on a host, but that the playbook does not list. */

@@ -12,15 +12,15 @@ const MOUNT_SECONDS = 2
 
 const COPY_MISSING_FILES = 'cp -an OLD/docker NEW/; mv OLD/docker OLD/docker.copied'
 
-function findFormerStorage(topology: Topology, facts: Facts): string | undefined {
+function findStorageReplacedByRestore(topology: Topology, facts: Facts): string | undefined {
   const { formerStorage } = findNewestLossNote(topology, facts) ?? {}
   const isInUseAgain = formerStorage === nameStorage(topology.storage)
-  const isGivenUp = isAccepted(topology, 'RB0560')
-  return isInUseAgain || isGivenUp ? undefined : formerStorage
+  const isLossOfItsImagesAccepted = isAccepted(topology, 'RB0560')
+  return isInUseAgain || isLossOfItsImagesAccepted ? undefined : formerStorage
 }
 
 export function listFormerStorageQueries(topology: Topology, facts: Facts) {
-  const url = findFormerStorage(topology, facts)
+  const url = findStorageReplacedByRestore(topology, facts)
   const query = url === undefined ? undefined : exportRemainsQuery(topology, url, MOUNT_SECONDS)
   return query ? [query] : []
 }
@@ -30,7 +30,7 @@ export function checkFormerStorage(topology: Topology, facts: Facts): readonly F
   const [query] = listFormerStorageQueries(topology, facts)
   const remains = query && lookUpAnswer(query, facts)
   if (!remains || remains.isEmpty) return []
-  const url = findFormerStorage(topology, facts) ?? ''
+  const url = findStorageReplacedByRestore(topology, facts) ?? ''
   const state = remains.hasImages ? 'is back' : 'cannot be mounted'
   const message = `the former storage ${url} ${state}, and may have images that the restored backup lacked`
   const help = remains.hasImages

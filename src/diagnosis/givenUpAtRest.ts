@@ -5,7 +5,7 @@
  * Dropped replicas are recognized by their last writes: DTR must have written for a minute after they stopped. A minority
  * that is missed is started, but cannot form a majority.
  */
-import { getClusterSpec } from '../compile/clusterSpec.ts'
+import { listClusterManagers } from '../compile/clusterSpec.ts'
 import { type Facts, lookUpAnswer } from '../plan/fact.ts'
 import type { HostName } from '../plan/step.ts'
 import type { Topology } from '../playbook/topology.ts'
@@ -22,6 +22,7 @@ import { diagnoseHost, hasManagerState } from './hosts.ts'
 import { namePeer } from './peers.ts'
 import { findAgreedRecord, readRecordCopies } from './record.ts'
 import { diagnoseSwarm } from './swarm.ts'
+import { isMissingFromNodeList } from './swarmNodes.ts'
 
 export function findGivenUpHostsAtRest(topology: Topology, facts: Facts): readonly HostName[] {
   const replicaHosts = findDroppedReplicasAtRest(topology, facts).map(({ host }) => host)
@@ -30,20 +31,19 @@ export function findGivenUpHostsAtRest(topology: Topology, facts: Facts): readon
 
 export function listStoppedManagersDroppedBySwarm(topology: Topology, facts: Facts): readonly HostName[] {
   const { asleep, quorum, voters } = diagnoseSwarm(topology, facts)
-  const { managers = [] } = getClusterSpec(topology) ?? {}
+  const managers = listClusterManagers(topology)
   const stopped = asleep.filter(node => node.manager && managers.includes(node.host)).map(node => node.host)
   if (quorum === 'held') return stopped.filter(host => voters.length > 0 && !voters.includes(host))
   // Without a leader, the managers' own lists decide, by the same rule as for running managers (peers.ts).
-  const peersOf = (host: HostName) => listLastKnownPeers(topology, facts, host)
-  const withValidPeerList = managers.filter(
-    host => hasManagerState(facts, host) && peersOf(host).includes(host),
-  )
-  const wasDroppedByPeer = (host: HostName): boolean =>
-    withValidPeerList.some(peer => peersOf(host).includes(peer) && !peersOf(peer).includes(host))
-  const dropped = stopped.filter(wasDroppedByPeer)
-  const currentPeers = withValidPeerList.filter(host => !wasDroppedByPeer(host)).flatMap(peersOf)
-  if (currentPeers.length === 0) return []
-  return dropped.filter(host => !currentPeers.includes(host))
+  const listsAsManager = (observer: HostName, host: HostName): boolean =>
+    listLastKnownPeers(topology, facts, observer).includes(host)
+  const witnesses = managers.filter(host => hasManagerState(facts, host) && listsAsManager(host, host))
+  const missedItsOwnRemoval = (host: HostName): boolean =>
+    witnesses.some(witness => listsAsManager(host, witness) && !listsAsManager(witness, host))
+  const upToDateWitnesses = witnesses.filter(witness => !missedItsOwnRemoval(witness))
+  if (upToDateWitnesses.length === 0) return []
+  const isStillListed = (host: HostName) => upToDateWitnesses.some(witness => listsAsManager(witness, host))
+  return stopped.filter(host => missedItsOwnRemoval(host) && !isStillListed(host))
 }
 
 export function listLastKnownPeers(topology: Topology, facts: Facts, host: HostName): readonly HostName[] {
@@ -52,16 +52,19 @@ export function listLastKnownPeers(topology: Topology, facts: Facts, host: HostN
 }
 
 /** Returns the managers that a stopped manager knows, if it has gone on without all those that run. */
-export function findLaterVotersAtRest(topology: Topology, facts: Facts): readonly HostName[] | undefined {
+export function findNewerManagerListOnDisk(
+  topology: Topology,
+  facts: Facts,
+): readonly HostName[] | undefined {
   const { asleep, voters } = diagnoseSwarm(topology, facts)
   const runningVoters = voters.filter(host => diagnoseHost(facts, host).runsAsManager)
   if (runningVoters.length === 0) return undefined
   const stoppedVoters = asleep.filter(({ host, manager }) => manager && voters.includes(host))
   for (const { host } of stoppedVoters) {
-    const savedPeers = lookUpAnswer(stoppedEngineQuery(host), facts)?.peers ?? []
-    const peerNames = savedPeers.map(peer => namePeer(topology, peer))
-    const hasDroppedAllRunning = runningVoters.every(voter => !peerNames.includes(voter))
-    if (peerNames.length > 0 && hasDroppedAllRunning) return peerNames
+    const peersOnDisk = lookUpAnswer(stoppedEngineQuery(host), facts)?.peers ?? []
+    const managersOnDisk = peersOnDisk.map(peer => namePeer(topology, peer))
+    const hasRemovedAllRunningManagers = runningVoters.every(voter => !managersOnDisk.includes(voter))
+    if (managersOnDisk.length > 0 && hasRemovedAllRunningManagers) return managersOnDisk
   }
   return undefined
 }
@@ -107,12 +110,8 @@ export function findSupersededReplicaHosts(topology: Topology, facts: Facts): re
   const remaining = lastWrites.filter(({ host }) => !givenUp.includes(host))
   const candidates = remaining.length > 0 ? remaining : lastWrites
   const newestRemaining = Math.max(...candidates.map(({ seconds }) => seconds))
-  return lastWrites
-    .filter(
-      ({ host, seconds }) =>
-        givenUp.includes(host) && seconds + LAST_WRITE_PRECISION_SECONDS < newestRemaining,
-    )
-    .map(({ host }) => host)
+  const lagging = lastWrites.filter(({ seconds }) => seconds + LAST_WRITE_PRECISION_SECONDS < newestRemaining)
+  return lagging.map(({ host }) => host).filter(host => givenUp.includes(host))
 }
 
 /**
@@ -122,8 +121,8 @@ export function findSupersededReplicaHosts(topology: Topology, facts: Facts): re
 export function findLaggingReplicaHosts(topology: Topology, facts: Facts): readonly HostName[] {
   const { replicas = [] } = topology.dtr ?? {}
   const { asleep: stoppedNodes, quorum } = diagnoseSwarm(topology, facts)
-  const canLeaderTellInstead = quorum === 'held'
-  if (canLeaderTellInstead) return []
+  const isSwarmAlreadyUp = quorum === 'held'
+  if (isSwarmAlreadyUp) return []
   const lastWrites = stoppedNodes.flatMap(({ host, manager, containers }) => {
     const seconds = lookUpAnswer(stoppedEngineQuery(host), facts)?.writtenSeconds
     const isReplica = replicas.some(({ id }) => listReplicaIds(containers).includes(id))
@@ -131,9 +130,9 @@ export function findLaggingReplicaHosts(topology: Topology, facts: Facts): reado
   })
   const newest = Math.max(...lastWrites.map(({ seconds }) => seconds))
   const lagging = lastWrites.filter(({ seconds }) => seconds + LAST_WRITE_PRECISION_SECONDS < newest)
-  const isMajorityCurrent = lastWrites.length - lagging.length > replicas.length / 2
-  const laggingWorkers = lagging.filter(({ manager }) => !manager)
-  return isMajorityCurrent ? laggingWorkers.map(({ host }) => host) : []
+  const canOthersFormDtrMajority = lastWrites.length - lagging.length > replicas.length / 2
+  const notNeededForSwarmQuorum = lagging.filter(({ manager }) => !manager)
+  return canOthersFormDtrMajority ? notNeededForSwarmQuorum.map(({ host }) => host) : []
 }
 
 /**
@@ -163,9 +162,7 @@ function inferDroppedReplicas(
   if (outdated.length >= all.size / 2) return outdated
   const { nodes } = diagnoseSwarm(topology, facts)
   const wasRemoved = ({ id, host }: LeftoverReplica): boolean =>
-    dtr.replicas.some(replica => replica.id === id) &&
-    nodes.length > 0 &&
-    !nodes.some(({ hostname }) => hostname === host)
+    dtr.replicas.some(replica => replica.id === id) && isMissingFromNodeList(nodes, host)
   const onDisks = dtr.replicas.map(
     replica => lookUpAnswer(lastWriteQuery(replica), facts)?.writtenSeconds ?? 0,
   )

@@ -4,7 +4,7 @@ import type { HostName } from '../plan/step.ts'
 import { engineFact, type Engine } from '../products/docker/facts.ts'
 import { stoppedEngineQuery, type StoppedEngineState } from '../products/docker/stoppedEngine.ts'
 import { swarmNodesQuery, swarmQuery, swarmStateFact, type Swarm } from '../products/docker/swarmFacts.ts'
-import { findLaterPeers, findSuccessorPeers } from './peers.ts'
+import { listManagersThatWentOnWithout, listSuccessorsUnlessAllWiped } from './peers.ts'
 
 type Role = 'manager' | 'worker'
 type Containers = StoppedEngineState['containers']
@@ -27,10 +27,10 @@ type NodeState =
   /** Waits for its managers, and no leader lists it: there is none, or the node was removed. */
   | { readonly is: 'waiting' }
   | { readonly is: 'worker' }
-  /** A manager has later peers if the swarm once went on without it, but all of those have been rebuilt since. */
-  | { readonly is: 'manager'; readonly laterPeers: readonly string[] }
+  /** A manager has successors if the swarm once went on without it, but all of those have been rebuilt since. */
+  | { readonly is: 'manager'; readonly successors: readonly string[] }
   /** Runs as a manager of a swarm that has gone on without it, so its state is out of date. */
-  | { readonly is: 'givenUp'; readonly laterPeers: readonly string[] }
+  | { readonly is: 'givenUp'; readonly successors: readonly string[] }
 
 export type HostState = NodeState & {
   readonly engine: 'unknown' | 'none' | 'stopped' | 'running'
@@ -60,7 +60,6 @@ export function isEngineStopped(facts: Facts, host: HostName): boolean {
   return diagnoseHost(facts, host).engine === 'stopped'
 }
 
-/** Returns why the host's swarm node is out of service, or undefined if it is not. */
 export function getHalt(facts: Facts, host: HostName): Halt | undefined {
   const state = diagnoseHost(facts, host)
   return state.is === 'halted' ? state.why : undefined
@@ -69,11 +68,8 @@ export function getHalt(facts: Facts, host: HostName): Halt | undefined {
 /** True if the host is seen to hold a manager's state: it runs as one, is locked, or has that state on its disk. */
 export function hasManagerState(facts: Facts, host: HostName): boolean {
   const state = diagnoseHost(facts, host)
-  return (
-    state.runsAsManager ||
-    getHalt(facts, host) === 'locked' ||
-    (state.is === 'asleep' && state.role === 'manager')
-  )
+  const isStoppedManager = state.is === 'asleep' && state.role === 'manager'
+  return state.runsAsManager || getHalt(facts, host) === 'locked' || isStoppedManager
 }
 
 export function wasGivenUp(facts: Facts, host: HostName): boolean {
@@ -112,7 +108,7 @@ function diagnoseHosts(facts: Facts): ReadonlyMap<HostName, HostState> {
     if (node) nodes.set(host, node)
   }
   const leaders = [...nodes.keys()].filter(
-    host => nodes.get(host)?.quorum && findSuccessorPeers(facts, host).length === 0,
+    host => nodes.get(host)?.quorum && listSuccessorsUnlessAllWiped(facts, host).length === 0,
   )
   const listNodes = (host: HostName) => lookUpAnswer(swarmNodesQuery(host), facts)
   const listsAsManager = (observer: HostName, peer: HostName): boolean | undefined => {
@@ -135,29 +131,26 @@ function diagnoseHosts(facts: Facts): ReadonlyMap<HostName, HostState> {
     if (state === 'locked' || state === 'error') return { is: 'halted', why: state }
     if (manager) {
       const evictor = findEvictor(host)
-      if (evictor !== undefined) return { is: 'givenUp', laterPeers: nodes.get(evictor)?.managers ?? [] }
-      const successors = findSuccessorPeers(facts, host)
-      if (successors.length > 0) return { is: 'givenUp', laterPeers: successors }
+      if (evictor !== undefined) return { is: 'givenUp', successors: nodes.get(evictor)?.managers ?? [] }
+      const successors = listSuccessorsUnlessAllWiped(facts, host)
+      if (successors.length > 0) return { is: 'givenUp', successors }
     }
     const isListed = nodeLists.flat().some(node => (nodeId ? node.id === nodeId : node.hostname === host))
     if (state === 'pending' && isListed) return { is: 'halted', why: state }
-    if (manager) return { is: 'manager', laterPeers: findLaterPeers(facts, host) }
+    if (manager) return { is: 'manager', successors: listManagersThatWentOnWithout(facts, host) }
     if (state === 'pending') return { is: nodeId === null && nodeLists.length > 0 ? 'joining' : 'waiting' }
     return { is: state === 'inactive' ? 'empty' : 'worker' }
   }
 
-  return new Map(
-    [...new Set([...engines.keys(), ...nodes.keys()])].map((host): [HostName, HostState] => {
-      const node = nodes.get(host)
-      const engine = classifyEngine(engines.get(host))
-      if (!node) return [host, { ...UNKNOWN, engine, ...(engine === 'stopped' && classifyDisk(facts, host)) }]
-      const { manager = false, quorum = false, managers: peers = [] } = node as Partial<Swarm>
-      return [
-        host,
-        { ...classifyRunningNode(host, node), engine, runsAsManager: manager, seesLeader: quorum, peers },
-      ]
-    }),
-  )
+  const describeHost = (host: HostName): HostState => {
+    const node = nodes.get(host)
+    const engine = classifyEngine(engines.get(host))
+    if (!node) return { ...UNKNOWN, engine, ...(engine === 'stopped' && classifyDisk(facts, host)) }
+    const { manager = false, quorum = false, managers: peers = [] } = node as Partial<Swarm>
+    return { ...classifyRunningNode(host, node), engine, runsAsManager: manager, seesLeader: quorum, peers }
+  }
+  const hosts = [...new Set([...engines.keys(), ...nodes.keys()])]
+  return new Map(hosts.map(host => [host, describeHost(host)]))
 }
 
 function classifyEngine(engine: Engine | null | undefined): HostState['engine'] {

@@ -1,3 +1,4 @@
+/** A loss of the users' images that the hosts show or remember. It needs no backup to be seen. */
 import { isAccepted } from '../compile/accept.ts'
 import { IMAGES_LOST } from '../findings/backups.ts'
 import { getProperty, objectOrEmpty } from '../os/text.ts'
@@ -17,8 +18,6 @@ import { usedStorageQuery } from '../products/registry/usedStorage.ts'
 import { listSwarmIds } from './backupFreshness.ts'
 import { findPossiblyWipedRegistry } from './loss.ts'
 import { listStorageMarkerQueries } from './registry.ts'
-
-/** A loss of the users' images that the hosts show or remember. It needs no backup to be seen. */
 
 /** True if the playbook says that the registry is meant to be without its earlier images. */
 export function acceptsLostImages(topology: Topology): boolean {
@@ -42,27 +41,28 @@ export function findNotedLoss(topology: Topology, facts: Facts): ImageLoss | und
  */
 export function isProvedWhole(
   { dtr }: Topology,
-  { missing, unchecked, otherBroken }: Comparison,
+  { missing, unchecked, otherBroken: unpullableNewerTags }: Comparison,
   tagsOfBackup: readonly ListedTag[] | undefined,
 ): boolean {
-  const hasProof = dtr !== undefined || (tagsOfBackup ?? []).length > 0
-  return hasProof && missing.length + unchecked.length + otherBroken.length === 0
+  const remembersLostTagsInDatabase = dtr !== undefined
+  const wouldLostTagsShow = remembersLostTagsInDatabase || (tagsOfBackup ?? []).length > 0
+  return wouldLostTagsShow && missing.length + unchecked.length + unpullableNewerTags.length === 0
 }
 
 /** Lists the queries for `findNotedLoss` and `describeWipe`. A registry that gives its test image needs only the notes. */
 export function listImageLossQueries(topology: Topology, facts: Facts): readonly FactRef[] {
-  const registry = findPossiblyWipedRegistry(topology, facts)
-  if (!registry || topology.dtr) return listLossNoteQueries(topology)
-  const isFolder = getStorageFolder(topology.storage) !== undefined
-  return [
-    ...listLossNoteQueries(topology),
-    ...listStorageMarkerQueries(topology),
-    ...registry.hosts.flatMap(host => [
-      usedStorageQuery(topology, host),
-      ...(planNfsMount(topology, host)?.change.goal ?? []),
-      ...(isFolder ? [] : [buildSeesTestImageCheck(topology, registry, host, host)]),
-    ]),
-  ]
+  const recordedLossQueries = listLossNoteQueries(topology)
+  const openRegistry = topology.dtr ? undefined : findPossiblyWipedRegistry(topology, facts)
+  if (!openRegistry) return recordedLossQueries
+  const isReadableOnlyByApi = getStorageFolder(topology.storage) === undefined
+  const wipedStorageQueries = openRegistry.hosts.flatMap(host => {
+    const mountQueries = planNfsMount(topology, host)?.change.goal ?? []
+    const apiQueries = isReadableOnlyByApi
+      ? [buildSeesTestImageCheck(topology, openRegistry, host, host)]
+      : []
+    return [usedStorageQuery(topology, host), ...mountQueries, ...apiQueries]
+  })
+  return [...recordedLossQueries, ...listStorageMarkerQueries(topology), ...wipedStorageQueries]
 }
 
 /** Describes a storage that has lost runbook's test images. Images that clients have pushed since do not hide that. */
@@ -78,10 +78,8 @@ export function describeWipe(topology: Topology, facts: Facts): string | undefin
 /** True if DTR's database lists the test image, and no replica finds its layers. */
 function hasLostTestLayers(topology: DtrTopology, facts: Facts): boolean {
   const checks = topology.dtr.replicas.map(replica => buildImageIntactCheck(topology, replica))
-  return (
-    checks.some(check => checkHolds({ ...check, is: { whole: false } }, facts)) &&
-    !checks.some(check => checkHolds(check, facts))
-  )
+  const areLayersMissing = checks.some(check => checkHolds({ ...check, is: { whole: false } }, facts))
+  return areLayersMissing && !checks.some(check => checkHolds(check, facts))
 }
 
 function hasLostTestImages(topology: Topology, registry: RegistrySpec, facts: Facts): boolean {

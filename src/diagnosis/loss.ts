@@ -1,4 +1,4 @@
-import { getClusterSectionName, getClusterSpec } from '../compile/clusterSpec.ts'
+import { getClusterSectionName, listClusterManagers } from '../compile/clusterSpec.ts'
 import { objectOrEmpty } from '../os/text.ts'
 import { checkHolds } from '../plan/check.ts'
 import { lookUpAnswer, type Facts } from '../plan/fact.ts'
@@ -9,7 +9,6 @@ import type { RegistrySpec, Topology } from '../playbook/topology.ts'
 import { anyStoredImagesQuery, storedImagesQuery } from '../products/backupSets/facts.ts'
 import type { BackupSet } from '../products/backupSets/backupSet.ts'
 import { getSwarmField } from '../products/docker/engineState.ts'
-import { asDtrTopology } from '../products/dtr/queries.ts'
 import { registryMemberQuery, buildSeesTestImageCheck } from '../products/registry/facts.ts'
 import { registryStepKinds } from '../products/registry/kinds.ts'
 import { planNfsMount, findOutdatedNfsExport } from '../products/registry/mount.ts'
@@ -18,13 +17,13 @@ import { exportRemainsQuery, storageMarkersQuery } from '../products/storage/fac
 import { toDirectlyAccessibleStorage } from '../products/storage/target.ts'
 import { ucpNodeQuery } from '../products/ucp/facts.ts'
 import { listSwarmIds } from './backupFreshness.ts'
-import { isDtrGone, readDtrMembership } from './dtrMembers.ts'
+import { isDtrGone, findDtrMembership } from './dtrMembers.ts'
 import { isStoppedAndEmpty } from './hosts.ts'
 import { holdsNoSwarmState, isOrphanedNode } from './orphans.ts'
 import { findOutlivedManagers, findManagersOlderThanBackup } from './outdatedManagers.ts'
 import {
   findReplicasOlderThanBackup,
-  listRemainsOfBrokenDtr,
+  listDownReplicasReplaceableByBackup,
   listReplicaAgeQueries,
 } from './outdatedReplicas.ts'
 import type { RecipeName } from './recipeName.ts'
@@ -40,7 +39,7 @@ export interface Loss {
   /** The missing thing, such as 'no manager has UCP'. The error message starts with this text. */
   readonly symptom: string
   /** The kinds of steps that would hide the loss, by installing anew or by backing up what is left. */
-  readonly hiddenBy: readonly KindName[]
+  readonly concealingStepKinds: readonly KindName[]
   /** True if a host has seen that the registry's storage lacks its images. */
   readonly isStorageEmptied?: boolean
   readonly isRestorableFrom: (backupSet: BackupSet) => boolean
@@ -48,43 +47,45 @@ export interface Loss {
 
 /** A plan has an upgrade in place of the installation if workers with an older UCP have outlived the managers. */
 const UCP_SETUP_KINDS: readonly KindName[] = ['ucp.install', 'ucp.upgrade']
+const MEMBERSHIP_CHANGES = ['joinManager', 'joinWorker', 'rejoin', 'strike'] as const
+const ANY_BACKUP = ''
 
 /** Finds the components that are gone from the hosts, in the order in which they must be restored. */
 export function findLosses({ topology, facts, lost }: RecoveryContext): readonly Loss[] {
   return [
     findLostSwarmToRestore(topology, facts, lost),
-    findOutdatedSwarm(topology, facts),
+    findSwarmPossiblyOlderThanBackup(topology, facts),
     findLostUcpToRestore(topology, facts),
     findDtrLoss(topology, facts),
-    findOutdatedDtr(topology, facts),
+    findDtrPossiblyOlderThanBackup(topology, facts),
     findImageLoss(topology, facts),
   ].filter(loss => loss !== undefined)
 }
 
 /** Returns the extra host queries needed to detect that the registry's data was lost. Empty if the registry is healthy. */
 export function listLossQueries(topology: Topology, facts: Facts): readonly FactRef[] {
+  const dtrAgeQueries = listReplicaAgeQueries(listDownReplicasReplaceableByBackup(topology, facts))
   const registry = findPossiblyWipedRegistry(topology, facts)
-  const remains = exportRemainsQuery(topology)
-  const isNewHost =
-    registry && remains && lookUpAnswer(registryMemberQuery(registry, remains.host), facts) === null
-  return [
-    ...(isNewHost ? [remains] : []),
-    ...(registry?.hosts.flatMap(host =>
-      [storedImagesQuery(topology, '', host) ?? [], anyStoredImagesQuery(topology, host) ?? []].flat(),
-    ) ?? []),
-    ...(registry?.hosts.flatMap(host => planNfsMount(topology, host)?.change.goal ?? []) ?? []),
-    ...listReplicaAgeQueries(listRemainsOfBrokenDtr(topology, facts)),
-  ]
+  if (!registry) return dtrAgeQueries
+  const nfsExportQuery = exportRemainsQuery(topology)
+  const mustMountExport =
+    nfsExportQuery && lookUpAnswer(registryMemberQuery(registry, nfsExportQuery.host), facts) === null
+  const imageQueries = registry.hosts
+    .flatMap(host => [storedImagesQuery(topology, ANY_BACKUP, host), anyStoredImagesQuery(topology, host)])
+    .filter(query => query !== undefined)
+  const mountQueries = registry.hosts.flatMap(host => planNfsMount(topology, host)?.change.goal ?? [])
+  return [...(mustMountExport ? [nfsExportQuery] : []), ...imageQueries, ...mountQueries, ...dtrAgeQueries]
 }
 
 /** True if the plan would hide the loss. Steps that it leaves out for a host count too: a plan that is resumed may have them. */
-export function wouldHideLoss({ hiddenBy, part }: Loss, plan: Plan, facts: Facts): boolean {
+export function wouldHideLoss({ concealingStepKinds, part }: Loss, plan: Plan, facts: Facts): boolean {
   const forecasts = forecastPlan(plan, facts)
-  const leftOut = part === 'openRegistry' ? (plan.without?.left ?? []) : []
-  return (
-    plan.steps.some(({ kind }, index) => hiddenBy.includes(kind) && forecasts[index]?.will !== 'hold') ||
-    leftOut.some(({ step }) => hiddenBy.some(kind => step.startsWith(`${kind}@`)))
-  )
+  const stepsThatMayRun = plan.steps.filter((_, index) => forecasts[index]?.will !== 'hold')
+  if (stepsThatMayRun.some(({ kind }) => concealingStepKinds.includes(kind))) return true
+  const canAnySingleHostHideIt = part === 'openRegistry'
+  const idsPostponedForSilentHosts = plan.without?.left.map(({ step }) => step) ?? []
+  const isConcealing = (id: string): boolean => concealingStepKinds.some(kind => id.startsWith(`${kind}@`))
+  return canAnySingleHostHideIt && idsPostponedForSilentHosts.some(isConcealing)
 }
 
 function findLostSwarmToRestore(
@@ -92,7 +93,7 @@ function findLostSwarmToRestore(
   facts: Facts,
   excludedHosts: readonly HostName[],
 ): Loss | undefined {
-  const managers = (getClusterSpec(topology)?.managers ?? []).filter(host => !excludedHosts.includes(host))
+  const managers = listClusterManagers(topology).filter(host => !excludedHosts.includes(host))
   // A node that is no manager may belong to a swarm that still runs elsewhere.
   const isGone = managers.every(host =>
     getSwarmField(facts, host, 'nodeId')
@@ -106,29 +107,24 @@ function findLostSwarmToRestore(
     symptom: 'no manager belongs to a swarm',
     part: 'cluster',
     is: 'gone',
-    hiddenBy: [...UCP_SETUP_KINDS, 'swarm.init'],
+    concealingStepKinds: [...UCP_SETUP_KINDS, 'swarm.init'],
     isRestorableFrom: backupSet => backupSet.parts.includes('swarm'),
   }
 }
 
-/** Detects that a backup may have a newer state than all managers that are left. */
-function findOutdatedSwarm(topology: Topology, facts: Facts): Loss | undefined {
-  const outlived = findOutlivedManagers(topology, facts)
-  if (outlived?.remaining.length !== 0) return undefined
+function findSwarmPossiblyOlderThanBackup(topology: Topology, facts: Facts): Loss | undefined {
+  const managers = findOutlivedManagers(topology, facts)
+  const areOnlyStaleManagersLeft = managers?.remaining.length === 0
+  if (!areOnlyStaleManagersLeft) return undefined
   const section = getClusterSectionName(topology)
+  const membershipKinds = MEMBERSHIP_CHANGES.map(change => `${section}.${change}` as const)
   return {
     recipe: `${section}-total-loss`,
     code: 'RB0541',
-    symptom: `the swarm is left only on ${outlived.running.join(', ')}, which it had given up`,
+    symptom: `the swarm is left only on ${managers.running.join(', ')}, which it had given up`,
     part: 'cluster',
     is: 'outdated',
-    hiddenBy: [
-      'docker.refound',
-      'backup.swarm',
-      ...(['joinManager', 'joinWorker', 'rejoin', 'strike'] as const).map(
-        kind => `${section}.${kind}` as const,
-      ),
-    ],
+    concealingStepKinds: ['docker.refound', 'backup.swarm', ...membershipKinds],
     isRestorableFrom: backupSet => findManagersOlderThanBackup(topology, facts, backupSet).length > 0,
   }
 }
@@ -146,33 +142,31 @@ function findLostUcpToRestore(topology: Topology, facts: Facts): Loss | undefine
     symptom: 'no manager has UCP',
     part: 'cluster',
     is: 'gone',
-    hiddenBy: UCP_SETUP_KINDS,
+    concealingStepKinds: UCP_SETUP_KINDS,
     isRestorableFrom: backupSet =>
       backupSet.parts.includes('ucp') && swarmIds.includes(backupSet.swarm.clusterId),
   }
 }
 
 function findDtrLoss(topology: Topology, facts: Facts): Loss | undefined {
-  const dtrTopology = asDtrTopology(topology)
   const swarmIds = listSwarmIds(topology, facts)
-  if (!dtrTopology || swarmIds.length === 0) return undefined
-  if (!isDtrGone(readDtrMembership(dtrTopology, facts), facts)) return undefined
+  const membership = swarmIds.length > 0 && findDtrMembership(topology, facts)
+  if (!membership || !isDtrGone(membership, facts)) return undefined
   return {
     recipe: 'dtr-total-loss',
     code: 'RB0806',
     symptom: 'no host has a replica of DTR',
     part: 'dtr',
     is: 'gone',
-    hiddenBy: ['dtr.install'],
+    concealingStepKinds: ['dtr.install'],
     // Only a backup of this same swarm can restore DTR into it.
     isRestorableFrom: backupSet =>
       backupSet.parts.includes('dtr') && swarmIds.includes(backupSet.swarm.clusterId),
   }
 }
 
-/** Detects that a backup may have newer data than all replicas that are left of DTR. */
-function findOutdatedDtr(topology: Topology, facts: Facts): Loss | undefined {
-  const hosts = listRemainsOfBrokenDtr(topology, facts).map(({ host }) => host)
+function findDtrPossiblyOlderThanBackup(topology: Topology, facts: Facts): Loss | undefined {
+  const hosts = listDownReplicasReplaceableByBackup(topology, facts).map(({ host }) => host)
   if (hosts.length === 0) return undefined
   return {
     recipe: 'dtr-total-loss',
@@ -180,7 +174,7 @@ function findOutdatedDtr(topology: Topology, facts: Facts): Loss | undefined {
     symptom: `DTR has a replica only on ${hosts.join(', ')}`,
     part: 'dtr',
     is: 'outdated',
-    hiddenBy: ['dtr.install', 'dtr.join', 'dtr.repair'],
+    concealingStepKinds: ['dtr.install', 'dtr.join', 'dtr.repair'],
     isRestorableFrom: backupSet =>
       listSwarmIds(topology, facts).includes(backupSet.swarm.clusterId) &&
       findReplicasOlderThanBackup(topology, facts, backupSet).length > 0,
@@ -211,7 +205,7 @@ function findImageLoss(topology: Topology, facts: Facts): Loss | undefined {
     part: 'openRegistry',
     is: 'gone',
     isStorageEmptied: storage !== 'unseen',
-    hiddenBy: [...registryStepKinds.map(({ kind }) => kind), 'backup.verify'],
+    concealingStepKinds: [...registryStepKinds.map(({ kind }) => kind), 'backup.verify'],
     // Restoring a snapshot would overwrite surviving images, so a snapshot is usable only if the storage is empty.
     isRestorableFrom: ({ registry: backedUp, images }) =>
       backedUp !== undefined &&
@@ -228,14 +222,11 @@ function classifyStorage(
   // An export that is mounted with other options counts. Another export says nothing about the playbook's.
   const isMounted = (host: HostName): boolean => {
     const mount = planNfsMount(topology, host)
-    return (
-      !mount ||
-      findOutdatedNfsExport(topology, facts, host) === mount.source ||
-      mount.change.goal.every(check => checkHolds(check, facts))
-    )
+    if (!mount || findOutdatedNfsExport(topology, facts, host) === mount.source) return true
+    return mount.change.goal.every(check => checkHolds(check, facts))
   }
   const folders = registry.hosts.map(host => {
-    const query = storedImagesQuery(topology, '', host)
+    const query = storedImagesQuery(topology, ANY_BACKUP, host)
     return { isMounted: isMounted(host), images: query && lookUpAnswer(query, facts) }
   })
   if (folders.some(({ images }) => images === 'begun')) return 'partial'
@@ -251,9 +242,10 @@ function classifyStorage(
   const views = target
     ? registry.hosts.map(host => lookUpAnswer(storageMarkersQuery(topology, target, host), facts))
     : []
-  const markerCounts = views.flatMap(view =>
-    view === null ? [0] : view && 'marks' in view ? [Object.keys(objectOrEmpty(view.marks)).length] : [],
-  )
+  const markerCounts = views.flatMap(view => {
+    if (view === null) return 0
+    return view && 'marks' in view ? Object.keys(objectOrEmpty(view.marks)).length : []
+  })
   const isUninstalled = registry.hosts.every(
     host => lookUpAnswer(registryMemberQuery(registry, host), facts) === null,
   )

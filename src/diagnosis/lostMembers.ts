@@ -1,11 +1,11 @@
-import { getClusterSpec } from '../compile/clusterSpec.ts'
+import { getClusterSpec, listClusterManagers } from '../compile/clusterSpec.ts'
 import type { ProductHealth } from '../compile/product.ts'
 import { lookUpAnswer, type Facts } from '../plan/fact.ts'
 import type { HostName } from '../plan/step.ts'
 import type { Topology, ReplicaSpec } from '../playbook/topology.ts'
 import { classifyNodeState } from '../products/docker/nodeState.ts'
-import { asDtrTopology, dtrReplicaQuery } from '../products/dtr/queries.ts'
-import { readDtrMembership, type ObservedMember } from './dtrMembers.ts'
+import { dtrReplicaQuery } from '../products/dtr/queries.ts'
+import { type ObservedMember, findDtrMembership } from './dtrMembers.ts'
 import { diagnoseRegistry } from './dtrVerdict.ts'
 import {
   findDroppedReplicasAtRest,
@@ -18,28 +18,24 @@ import type { RecoveryContext } from './recoveryContext.ts'
 import { findSoleManagerWhileAnotherIsDown } from './survivingManager.ts'
 import { diagnoseSwarm } from './swarm.ts'
 import { assessSwarm } from './swarmHealth.ts'
-import { listSwarmNodes } from './swarmNodes.ts'
+import { listSwarmNodes, isMissingFromNodeList } from './swarmNodes.ts'
 
 export function assessDtr({ topology, facts }: RecoveryContext) {
-  const dtrTopology = asDtrTopology(topology)
-  if (!dtrTopology) return undefined
-  const membership = readDtrMembership(dtrTopology, facts)
-  return { membership, diagnosis: diagnoseRegistry(membership) }
+  const membership = findDtrMembership(topology, facts)
+  return membership && { membership, diagnosis: diagnoseRegistry(membership) }
 }
 
 /** Estimates the size of a DTR that cannot list its members. A host that is not in the swarm, or was given up, has no member. */
-export function countPossibleDtrMembers(context: RecoveryContext): number {
-  const { ucp, dtr } = context.topology
-  const installed = assessDtr(context)?.membership.installed ?? []
+export function countPossibleDtrMembers({ topology, facts }: RecoveryContext): number {
+  const { ucp, dtr } = topology
+  const installed = findDtrMembership(topology, facts)?.installed ?? []
   const withContainers = installed.filter(replica => replica.containers > 0)
   const replicas = [...(dtr?.replicas ?? []), ...withContainers]
   const hosts = new Set(replicas.map(replica => replica.host))
-  for (const { host } of findDroppedReplicasAtRest(context.topology, context.facts)) hosts.delete(host)
-  for (const host of findSupersededReplicaHosts(context.topology, context.facts)) hosts.delete(host)
-  const nodes = ucp ? listSwarmNodes(ucp, context.facts) : []
-  if (nodes.length === 0) return hosts.size
-  const swarmHosts = nodes.map(node => node.hostname)
-  return [...hosts].filter(host => swarmHosts.includes(host)).length
+  for (const { host } of findDroppedReplicasAtRest(topology, facts)) hosts.delete(host)
+  for (const host of findSupersededReplicaHosts(topology, facts)) hosts.delete(host)
+  const nodes = ucp ? listSwarmNodes(ucp, facts) : []
+  return [...hosts].filter(host => !isMissingFromNodeList(nodes, host)).length
 }
 
 /** Returns DTR's unhealthy members that the playbook neither lists nor marks for removal. */
@@ -55,8 +51,7 @@ export function getSwarmHealth({ topology, facts }: RecoveryContext): ProductHea
 }
 
 /** Returns the cluster description without the managers and replicas that never joined, so that they do not count as lost. */
-export function withoutUnjoinedMembers(context: RecoveryContext): Topology {
-  const { topology, facts } = context
+export function withoutUnjoinedMembers({ topology, facts }: RecoveryContext): Topology {
   const { ucp, swarm, dtr } = topology
   const spec = getClusterSpec(topology)
   const nodes = spec ? listSwarmNodes(spec, facts) : []
@@ -66,7 +61,7 @@ export function withoutUnjoinedMembers(context: RecoveryContext): Topology {
     if (nodes.length === 0) return false
     return reportsNoSwarm(facts, host) || diagnoseHost(facts, host).is === 'joining'
   }
-  const { membership } = assessDtr(context) ?? {}
+  const membership = findDtrMembership(topology, facts)
   const isNewReplica = ({ id, host }: ReplicaSpec): boolean =>
     membership?.database === 'listed' &&
     !membership.members.some(member => member.id === id) &&
@@ -86,8 +81,7 @@ export function withoutUnjoinedMembers(context: RecoveryContext): Topology {
 export function listLostManagers({ topology, facts, lost }: RecoveryContext): readonly HostName[] {
   const { nodes, downManagers } = diagnoseSwarm(topology, facts)
   if (nodes.length === 0) return []
-  const managers = getClusterSpec(topology)?.managers ?? []
-  return managers.filter(host => lost.includes(host) || downManagers.includes(host))
+  return listClusterManagers(topology).filter(host => lost.includes(host) || downManagers.includes(host))
 }
 
 /** Returns the DTR replica hosts that are declared lost, or that the swarm lists as down or not at all. */
@@ -102,16 +96,14 @@ export function listLostReplicaHosts({ topology, facts, lost }: RecoveryContext)
 export function listWorkersToSetUp(context: RecoveryContext): readonly HostName[] {
   const { topology, facts } = context
   // A worker may still follow managers that were given up, so `site-rejoin` starts it.
-  const mayFollowRemovedManager = listRemovedManagers(context).some(host => !reportsNoSwarm(facts, host))
-  if (mayFollowRemovedManager) return []
+  const needsSiteRejoinInstead = listRemovedManagers(context).some(host => !reportsNoSwarm(facts, host))
+  if (needsSiteRejoinInstead) return []
   const { nodes, downNodes } = diagnoseSwarm(topology, facts)
+  const isListedAsDown = (host: HostName) => downNodes.includes(host) && !isMissingFromNodeList(nodes, host)
+  const isLeftToDtrRecovery = (host: HostName) => topology.roles['dtr']?.includes(host)
+  const isWipedOrStopped = (host: HostName) => reportsNoSwarm(facts, host) || isEngineStopped(facts, host)
   const workers = getClusterSpec(topology)?.workers ?? []
-  const swarmHosts = nodes.map(node => node.hostname)
-  const replicaHosts = topology.roles['dtr'] ?? []
-  return workers
-    .filter(host => swarmHosts.includes(host) && downNodes.includes(host))
-    .filter(host => !replicaHosts.includes(host))
-    .filter(host => reportsNoSwarm(facts, host) || isEngineStopped(facts, host))
+  return workers.filter(host => isListedAsDown(host) && !isLeftToDtrRecovery(host) && isWipedOrStopped(host))
 }
 
 /** Returns the playbook's hosts that the swarm no longer lists, or has given up as managers. Skips hosts that are lost, locked, failed or stuck in a join. */
@@ -134,11 +126,9 @@ export function listRemovedManagers(context: RecoveryContext): readonly HostName
 
 /** True if the host follows one of the playbook's managers, or only hosts of the playbook that are no managers any more. */
 export function isConnectedToPlaybookManager(topology: Topology, host: HostName, facts: Facts): boolean {
-  const managers = getClusterSpec(topology)?.managers ?? []
-  return (
-    isOrphanedNode(topology, facts, host) ||
-    listPeers(topology, facts, host).some(peer => managers.includes(peer))
-  )
+  const followsWipedManagers = isOrphanedNode(topology, facts, host)
+  const managers = listClusterManagers(topology)
+  return followsWipedManagers || listPeers(topology, facts, host).some(peer => managers.includes(peer))
 }
 
 export function listRemovedWorkersStillConnected(context: RecoveryContext): readonly HostName[] {
@@ -149,7 +139,7 @@ export function listRemovedWorkersStillConnected(context: RecoveryContext): read
 }
 
 /** Lists the hosts of the playbook's replicas that DTR does not count as members. Empty if DTR cannot list its members. */
-export function listHostsWithoutMember(context: RecoveryContext): readonly HostName[] {
+export function listHostsWhoseReplicaIsNoMember(context: RecoveryContext): readonly HostName[] {
   const { membership } = assessDtr(context) ?? {}
   if (membership?.database !== 'listed') return []
   const replicas = context.topology.dtr?.replicas ?? []
@@ -158,7 +148,7 @@ export function listHostsWithoutMember(context: RecoveryContext): readonly HostN
 }
 
 export function listReplicaHostsMissingFromDtr(context: RecoveryContext): readonly HostName[] {
-  return listHostsWithoutMember(context).filter(host => !context.lost.includes(host))
+  return listHostsWhoseReplicaIsNoMember(context).filter(host => !context.lost.includes(host))
 }
 
 /** True if the managers have no leader, or an earlier quorum recovery was interrupted. */

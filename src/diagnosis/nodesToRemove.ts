@@ -33,24 +33,16 @@ export function findNodesToRemove(topology: Topology, facts: Facts): readonly No
   const removals = listSwarmNodes(spec, facts).flatMap((node): readonly NodeToRemove[] => {
     const { id, hostname: name } = node
     const alive = classifyNodeState(node) !== 'down'
-    const isRebuilt =
-      topology.hosts[name] !== undefined &&
-      !isInKeepNodes(spec, name) &&
-      !alive &&
-      isNodeIdStaleForHost(facts, name, id)
-    const isPruned = topology.prune === true && !isInKeepNodes(spec, name) && isLinuxNode(spec, facts, id)
+    const isPlaybookHost = topology.hosts[name] !== undefined
+    const isProtected = isInKeepNodes(spec, name)
+    const isRebuilt = isPlaybookHost && !isProtected && !alive && isNodeIdStaleForHost(facts, name, id)
+    const isPruned = topology.prune === true && !isProtected && isLinuxNode(spec, facts, id)
     const isUnwanted = !wanted.has(name) && (isMarkedAbsent(topology, name) || isPruned)
     if (!isRebuilt && !isUnwanted) return []
-    return [
-      {
-        id,
-        name,
-        manager: node.role === 'manager',
-        alive,
-        why: isRebuilt ? 'rebuilt' : 'unwanted',
-        ...(topology.hosts[name] && getSwarmField(facts, name, 'nodeId') === id ? { host: name } : {}),
-      },
-    ]
+    const why = isRebuilt ? 'rebuilt' : 'unwanted'
+    const canBeToldToLeave = isPlaybookHost && getSwarmField(facts, name, 'nodeId') === id
+    const manager = node.role === 'manager'
+    return [{ id, name, manager, alive, why, ...(canBeToldToLeave && { host: name }) }]
   })
   const rank = ({ manager, name, id }: NodeToRemove): string => `${manager ? 0 : 1} ${name} ${id}`
   return removals.sort((a, b) => (rank(a) < rank(b) ? -1 : 1))
@@ -66,11 +58,9 @@ export function listDeadUnlistedNodes(topology: Topology, facts: Facts): readonl
 /** Returns the playbook hosts that must leave the swarm because of `absent.nodes` or `--prune`. */
 export function findHostsToRemove(topology: Topology, spec: ClusterSpec): readonly HostName[] {
   const clusterHosts = new Set([...spec.managers, ...spec.workers])
-  return usedHosts(topology).filter(
-    host =>
-      !clusterHosts.has(host) &&
-      ((topology.prune === true && !isInKeepNodes(spec, host)) || isMarkedAbsent(topology, host)),
-  )
+  const isPruned = (host: HostName): boolean => topology.prune === true && !isInKeepNodes(spec, host)
+  const otherHosts = usedHosts(topology).filter(host => !clusterHosts.has(host))
+  return otherHosts.filter(host => isPruned(host) || isMarkedAbsent(topology, host))
 }
 
 export function isInKeepNodes({ keepNodes }: ClusterSpec, name: string): boolean {

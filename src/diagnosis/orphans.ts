@@ -7,12 +7,15 @@ import { namePeer } from './peers.ts'
 /** True if the host is known to have no copy of a swarm's state, which only managers keep. */
 export function holdsNoSwarmState(topology: Topology, facts: Facts, host: HostName): boolean {
   const state = diagnoseHost(facts, host)
-  if (state.is === 'asleep') return state.role === 'worker'
-  if (state.is !== 'waiting' && getHalt(facts, host) !== 'pending')
-    return state.is === 'empty' || state.is === 'worker'
+  const isEngineStopped = state.is === 'asleep'
+  if (isEngineStopped) return state.role === 'worker'
+  const isReconnecting = state.is === 'waiting' || getHalt(facts, host) === 'pending'
+  if (!isReconnecting) return state.is === 'empty' || state.is === 'worker'
   // A manager that is still starting is pending too, but lists itself among the managers.
-  const managers = listPeers(topology, facts, host)
-  return !state.runsAsManager && managers.length > 0 && !managers.includes(host)
+  const knownManagers = listPeers(topology, facts, host)
+  const mayBeStartingManager =
+    state.runsAsManager || knownManagers.length === 0 || knownManagers.includes(host)
+  return !mayBeStartingManager
 }
 
 /** True if the host is still a node of a swarm whose managers have all lost their state. */

@@ -1,4 +1,4 @@
-import { getClusterSpec } from '../compile/clusterSpec.ts'
+import { listClusterManagers } from '../compile/clusterSpec.ts'
 import { type Facts, lookUpAnswer } from '../plan/fact.ts'
 import type { HostName } from '../plan/step.ts'
 import type { Topology } from '../playbook/topology.ts'
@@ -9,9 +9,11 @@ import { classifyVersionChange } from '../products/docker/versions.ts'
 export function findOutdatedEngineHosts(topology: Topology, facts: Facts): readonly HostName[] {
   const { docker, dtr } = topology
   const replicaHosts = new Set((dtr?.replicas ?? []).map(({ host }) => host))
-  const managers = getClusterSpec(topology)?.managers ?? []
-  const upgradeOrder = (host: HostName): number =>
-    managers.includes(host) ? 0 : replicaHosts.has(host) ? 2 : 1
+  const managers = listClusterManagers(topology)
+  const upgradeOrder = (host: HostName): number => {
+    if (managers.includes(host)) return 0
+    return replicaHosts.has(host) ? 2 : 1
+  }
   return docker.hosts
     .filter(host => {
       const version = lookUpAnswer(engineQuery(topology, host), facts)?.version

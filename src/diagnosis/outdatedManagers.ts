@@ -1,4 +1,4 @@
-import { getClusterSpec } from '../compile/clusterSpec.ts'
+import { listClusterManagers } from '../compile/clusterSpec.ts'
 import type { Facts } from '../plan/fact.ts'
 import type { HostName } from '../plan/step.ts'
 import type { Topology } from '../playbook/topology.ts'
@@ -16,28 +16,25 @@ import { diagnoseSwarm } from './swarm.ts'
  */
 export function findOutlivedManagers(topology: Topology, facts: Facts) {
   const running = findSurvivingManagers({ topology, facts, lost: [] })
-  const laterPeers = running
+  const successorsPerManager = running
     .map(host => diagnoseHost(facts, host))
-    .map(state => ('laterPeers' in state ? state.laterPeers : []))
-  if (running.length === 0 || laterPeers.some(peers => peers.length === 0)) return undefined
-  const successors = [...new Set(laterPeers.flat())].map(peer => namePeer(topology, peer))
-  const remaining = successors.filter(
-    host => !holdsNoSwarmState(topology, facts, host) && !running.includes(host),
-  )
-  return { running, successors, remaining }
+    .map(state => ('successors' in state ? state.successors : []))
+  const wereAllRemovedFromSwarm = running.length > 0 && successorsPerManager.every(peers => peers.length > 0)
+  if (!wereAllRemovedFromSwarm) return undefined
+  const successors = [...new Set(successorsPerManager.flat())].map(peer => namePeer(topology, peer))
+  const mayHaveNewerState = (host: HostName) =>
+    !holdsNoSwarmState(topology, facts, host) && !running.includes(host)
+  return { running, successors, remaining: successors.filter(mayHaveNewerState) }
 }
 
 /** Returns the playbook's managers that do not vote in the swarm, but may still have an older state of it. */
 export function listDroppedManagers(topology: Topology, facts: Facts): readonly HostName[] {
   const { voters, nodes } = diagnoseSwarm(topology, facts)
-  const isListed = (host: HostName) =>
-    nodes.some(({ hostname, role }) => hostname === host && role === 'manager')
-  return (getClusterSpec(topology)?.managers ?? []).filter(
+  if (nodes.length === 0) return []
+  const listedManagers = nodes.filter(({ role }) => role === 'manager').map(({ hostname }) => hostname)
+  return listClusterManagers(topology).filter(
     host =>
-      nodes.length > 0 &&
-      !voters.includes(host) &&
-      !isListed(host) &&
-      !holdsNoSwarmState(topology, facts, host),
+      !voters.includes(host) && !listedManagers.includes(host) && !holdsNoSwarmState(topology, facts, host),
   )
 }
 
@@ -47,12 +44,14 @@ export function findManagersOlderThanBackup(
   facts: Facts,
   { swarm }: BackupSet,
 ): readonly HostName[] {
-  const { withoutManagers = [], clusterId } = swarm
-  const outlived = findOutlivedManagers(topology, facts)
-  const isOlder = (host: HostName): boolean =>
-    withoutManagers.includes(host) && (getSwarmField(facts, host, 'clusterId') ?? clusterId) === clusterId
-  if (outlived?.remaining.length !== 0 || !outlived.running.every(isOlder)) return []
-  return (getClusterSpec(topology)?.managers ?? []).filter(
-    host => isOlder(host) && !holdsNoSwarmState(topology, facts, host),
+  const { withoutManagers: removedBeforeBackup = [], clusterId } = swarm
+  const { running: staleManagers = [], remaining: newerManagers } =
+    findOutlivedManagers(topology, facts) ?? {}
+  const predatesBackup = (host: HostName): boolean =>
+    removedBeforeBackup.includes(host) && (getSwarmField(facts, host, 'clusterId') ?? clusterId) === clusterId
+  const isBackupNewestState = newerManagers?.length === 0 && staleManagers.every(predatesBackup)
+  if (!isBackupNewestState) return []
+  return listClusterManagers(topology).filter(
+    host => predatesBackup(host) && !holdsNoSwarmState(topology, facts, host),
   )
 }

@@ -7,19 +7,26 @@ import { LAST_WRITE_PRECISION_SECONDS, lastWriteQuery } from '../products/dtr/lo
 import { asDtrTopology } from '../products/dtr/queries.ts'
 import { readDtrMembership } from './dtrMembers.ts'
 
+const TIMESTAMP_IN_BACKUP_NAME = /^(....)(..)(..T..)(..)(..Z)-.*/
+
 /**
  * Lists the replicas that remain of a DTR that does not work. Empty if a host might hold another replica, or if the
  * replicas keep images on their own disks: in both cases a backup cannot stand in for them.
  */
-export function listRemainsOfBrokenDtr(topology: Topology, facts: Facts): readonly ReplicaSpec[] {
+export function listDownReplicasReplaceableByBackup(
+  topology: Topology,
+  facts: Facts,
+): readonly ReplicaSpec[] {
   const dtrTopology = asDtrTopology(topology)
-  if (!dtrTopology || topology.storage.kind === 'local') return []
+  const areImagesOnReplicaDisks = topology.storage.kind === 'local'
+  if (!dtrTopology || areImagesOnReplicaDisks) return []
   const { database, installed, unreadableHosts } = readDtrMembership(dtrTopology, facts)
-  if (!['silent', 'broken'].includes(database) || unreadableHosts.length > 0) return []
-  const remains = dtrTopology.dtr.replicas.filter(replica =>
+  const isDatabaseDown = database === 'silent' || database === 'broken'
+  const replicas = dtrTopology.dtr.replicas.filter(replica =>
     installed.some(({ id, host }) => id === replica.id && host === replica.host),
   )
-  return remains.length === installed.length ? remains : []
+  const mayOtherReplicaExist = unreadableHosts.length > 0 || replicas.length !== installed.length
+  return isDatabaseDown && !mayOtherReplicaExist ? replicas : []
 }
 
 export function listReplicaAgeQueries(replicas: readonly ReplicaSpec[]): readonly FactRef[] {
@@ -36,7 +43,8 @@ export function findReplicasOlderThanBackup(
   backupSet: BackupSet,
 ): readonly ReplicaSpec[] {
   if (backupSet.dtr === undefined) return []
-  const backupMs = Date.parse(backupSet.set.replace(/^(....)(..)(..T..)(..)(..Z)-.*/, '$1-$2-$3:$4:$5'))
+  const { set: backupName } = backupSet
+  const backupMs = Date.parse(backupName.replace(TIMESTAMP_IN_BACKUP_NAME, '$1-$2-$3:$4:$5'))
   const isOlder = (replica: ReplicaSpec): boolean => {
     const lastWrite = lookUpAnswer(lastWriteQuery(replica), facts)
     const clock = lookUpAnswer(factQuery(clockFact, replica.host), facts)
@@ -45,8 +53,10 @@ export function findReplicasOlderThanBackup(
     // The time of the last write is rounded down. Round it up here, because a restore deletes an older replica.
     const latestSeconds = lastWrite.writtenSeconds + LAST_WRITE_PRECISION_SECONDS
     // The backup is dated by the controller's clock, so the host's clock only gives the age of the write.
-    return clock.answeredMs - (clock.epochSeconds - latestSeconds) * 1000 < backupMs
+    const writeAgeMs = (clock.epochSeconds - latestSeconds) * 1000
+    return clock.answeredMs - writeAgeMs < backupMs
   }
-  const remains = listRemainsOfBrokenDtr(topology, facts)
-  return remains.every(isOlder) ? remains : []
+  const replicas = listDownReplicasReplaceableByBackup(topology, facts)
+  const isBackupNewestCopy = replicas.every(isOlder)
+  return isBackupNewestCopy ? replicas : []
 }

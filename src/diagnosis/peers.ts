@@ -16,7 +16,7 @@ function listsAsManager({ managers }: Swarm, address: string | null | undefined)
   return managers.some(peer => withoutPort(peer) === normalizeIp(address ?? ''))
 }
 
-function listMembers(facts: Facts): readonly Member[] {
+function listSwarmMembers(facts: Facts): readonly Member[] {
   return [...facts.keys()].flatMap(key => {
     const [, host] = /^docker\.swarm@(\S+)$/.exec(key) ?? []
     const state = host === undefined ? undefined : lookUpAnswer(swarmQuery(host), facts)
@@ -25,12 +25,11 @@ function listMembers(facts: Facts): readonly Member[] {
 }
 
 /** Returns the members that have dropped a manager. Two managers that do not list each other prove nothing. */
-function findMembersThatDropped(manager: Swarm, members: readonly Member[]): readonly Member[] {
-  if (!manager.manager || !listsAsManager(manager, manager.nodeAddr)) return []
-  return members.filter(
-    other =>
-      !listsAsManager(other, manager.nodeAddr) && (!other.manager || listsAsManager(manager, other.nodeAddr)),
-  )
+function listNodesThatRemovedManager(node: Swarm, members: readonly Member[]): readonly Member[] {
+  const { manager: isManager, nodeAddr: address } = node
+  if (!isManager || !listsAsManager(node, address)) return []
+  const workersAndOwnPeers = members.filter(other => !other.manager || listsAsManager(node, other.nodeAddr))
+  return workersAndOwnPeers.filter(other => !listsAsManager(other, address))
 }
 
 function listUnreachableManagers(facts: Facts, host: HostName) {
@@ -43,26 +42,24 @@ function listUnreachableManagers(facts: Facts, host: HostName) {
  * If the swarm went on without this manager, returns the managers that it went on with, as ADDRESS:PORT. Otherwise returns none.
  * That is the case if a member has dropped the manager, and only managers that were dropped too still list it.
  */
-export function findLaterPeers(facts: Facts, host: HostName): readonly string[] {
-  const manager = lookUpAnswer(swarmQuery(host), facts)
-  if (manager?.manager !== true || listUnreachableManagers(facts, host)?.length === 0) return []
-  const members = listMembers(facts).filter(member => member.host !== host)
-  const isVouchedFor = members.some(
-    other => listsAsManager(other, manager.nodeAddr) && findMembersThatDropped(other, members).length === 0,
-  )
-  if (isVouchedFor) return []
-  return [...new Set(findMembersThatDropped(manager, members).flatMap(({ managers }) => managers))]
+export function listManagersThatWentOnWithout(facts: Facts, host: HostName): readonly string[] {
+  const node = lookUpAnswer(swarmQuery(host), facts)
+  if (node?.manager !== true || listUnreachableManagers(facts, host)?.length === 0) return []
+  const others = listSwarmMembers(facts).filter(member => member.host !== host)
+  const isUpToDate = (other: Member): boolean => listNodesThatRemovedManager(other, others).length === 0
+  const isStillAcknowledged = others.some(other => listsAsManager(other, node.nodeAddr) && isUpToDate(other))
+  if (isStillAcknowledged) return []
+  return [...new Set(listNodesThatRemovedManager(node, others).flatMap(({ managers }) => managers))]
 }
 
-/** Like `findLaterPeers`, but managers with a leader are the swarm again once all later managers have been rebuilt. */
-export function findSuccessorPeers(facts: Facts, host: HostName): readonly string[] {
-  const peers = findLaterPeers(facts, host)
-  const readState = (name: HostName) => lookUpAnswer(swarmQuery(name), facts)
-  const isAllThatIsLeft =
-    listUnreachableManagers(facts, host)?.every(
-      ({ hostname }) => readState(hostname)?.state === 'inactive',
-    ) && peers.every(peer => readState(host)?.managers.includes(peer))
-  return isAllThatIsLeft ? [] : peers
+/** Managers with a leader are the swarm again once all managers that went on without them have been rebuilt. */
+export function listSuccessorsUnlessAllWiped(facts: Facts, host: HostName): readonly string[] {
+  const successors = listManagersThatWentOnWithout(facts, host)
+  const isWiped = (name: HostName): boolean => lookUpAnswer(swarmQuery(name), facts)?.state === 'inactive'
+  const areAllMissingPeersWiped = listUnreachableManagers(facts, host)?.every(node => isWiped(node.hostname))
+  const ownPeers = lookUpAnswer(swarmQuery(host), facts)?.managers
+  const areAllSuccessorsWiped = areAllMissingPeersWiped && successors.every(peer => ownPeers?.includes(peer))
+  return areAllSuccessorsWiped ? [] : successors
 }
 
 /** True if the host is a worker that will reconnect to this manager. A pending node may have been removed, and does not count. */

@@ -47,11 +47,11 @@ function buildManagerQuorum(
   const named = spec.managers.flatMap((host): readonly Voter[] => {
     const state = diagnoseHost(facts, host)
     const isListed = nodes.some(({ hostname, role }) => hostname === host && role === 'manager')
-    const tellsItself =
+    const canReportOwnRole =
       state.is === 'asleep'
         ? state.role === 'worker'
         : !['unknown', 'unreadable', 'halted', 'givenUp'].includes(state.is)
-    if (nodes.length === 0 || isListed || tellsItself) return [{ name: host, ...askHost(host) }]
+    if (nodes.length === 0 || isListed || canReportOwnRole) return [{ name: host, ...askHost(host) }]
     // The swarm does not count this host, whatever runs there. No step can join a host that does not answer.
     if (state.engine === 'unknown') return []
     const askSwarm = (is: Json) => buildNodeByNameCheck(pickPrimaryManager(spec, facts), host, is)
@@ -72,15 +72,15 @@ function buildManagerQuorum(
 /** Returns the Raft quorum of the swarm managers, including managers that the playbook does not name. */
 export function getSwarmQuorums(topology: Topology, facts: Facts): readonly Quorum[] {
   if (!getClusterSpec(topology)?.managers.length) return []
-  const check = (host: HostName, is: Json): Check => ({ ...swarmQuery(host), is })
-  // A halted manager does not report its role, but is still a member. So its check for that always passes.
-  const askHost = (host: HostName): VoterChecks =>
-    getHalt(facts, host)
-      ? { member: check(host, {}), up: check(host, { state: 'active' }) }
-      : { member: check(host, { manager: true }), up: check(host, { state: 'active', quorum: true }) }
-  return [
-    buildManagerQuorum('swarm raft', topology, facts, askHost, (host, quorum) => check(host, { quorum })),
-  ]
+  const check = (host: HostName, expected: Json): Check => ({ ...swarmQuery(host), is: expected })
+  const askManagerAboutItself = (host: HostName): VoterChecks => {
+    const cannotReportItsRole = getHalt(facts, host) !== undefined
+    const alwaysCountsAsMember = check(host, {})
+    if (cannotReportItsRole) return { member: alwaysCountsAsMember, up: check(host, { state: 'active' }) }
+    return { member: check(host, { manager: true }), up: check(host, { state: 'active', quorum: true }) }
+  }
+  const askSurvivorAboutQuorum = (survivor: HostName, quorum: boolean): Check => check(survivor, { quorum })
+  return [buildManagerQuorum('swarm raft', topology, facts, askManagerAboutItself, askSurvivorAboutQuorum)]
 }
 
 /** Returns the quorums of UCP's etcd and auth store, including managers that the playbook does not name. */
@@ -165,11 +165,8 @@ export function getDtrQuorums(topology: Topology, facts: Facts): readonly Quorum
       member: memberCheck(id, {}),
       up: memberCheck(id, HEALTHY_MEMBER),
     }))
+  const voters = [...listedVoters, ...unlistedVoters]
   return [
-    {
-      name: 'DTR database',
-      voters: [...listedVoters, ...unlistedVoters],
-      ...(outsiders.length > 0 && { outsiders: outsiders.map(askHost) }),
-    },
+    { name: 'DTR database', voters, ...(outsiders.length > 0 && { outsiders: outsiders.map(askHost) }) },
   ]
 }

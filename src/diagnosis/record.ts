@@ -84,24 +84,21 @@ export function readRecordCopies(cluster: string, hosts: readonly HostName[], fa
   return copies
 }
 
-const isRecord = (copy: unknown): copy is ClusterRecord => isObject(copy)
+const isUsableCopy = (copy: unknown): copy is ClusterRecord => isObject(copy)
+
+const listUsableCopies = (copies: RecordCopies): ClusterRecord[] => [...copies.values()].filter(isUsableCopy)
 
 /** Returns a playbook version without the keys that the record may not carry. Version 0.4.0 has written more. */
 function withAllowedKeys(playbookVersion: PlaybookVersion): PlaybookVersion {
   const { sections, run, at, by, commit, stacks, isWhole } = playbookVersion
-  const source = commit && { commit: { id: commit.id, seconds: commit.seconds } }
-  return {
-    sections: pickClusterSections(sections),
-    run,
-    at,
-    by,
-    ...source,
+  const source = {
+    ...(commit && { commit: { id: commit.id, seconds: commit.seconds } }),
     ...(stacks && { stacks }),
-    isWhole,
   }
+  return { sections: pickClusterSections(sections), run, at, by, ...source, isWhole }
 }
 
-function pickVersions({ applied, begun }: ClusterRecord): Pick<ClusterRecord, 'applied' | 'begun'> {
+function pickPlaybookVersions({ applied, begun }: ClusterRecord): Pick<ClusterRecord, 'applied' | 'begun'> {
   return {
     ...(applied && { applied: withAllowedKeys(applied) }),
     ...(begun && { begun: withAllowedKeys(begun) }),
@@ -113,8 +110,8 @@ function pickVersions({ applied, begun }: ClusterRecord): Pick<ClusterRecord, 'a
  * others are silent or wiped. Hosts that were given up cannot know of that, so they have no say in it.
  */
 export function findAgreedRecord(copies: RecordCopies): ClusterRecord | undefined {
-  const holders = [...copies.keys()].filter(host => isRecord(copies.get(host)))
-  const records = [...copies.values()].filter(isRecord).sort((a, b) => b.revision - a.revision)
+  const holders = [...copies.keys()].filter(host => isUsableCopy(copies.get(host)))
+  const records = listUsableCopies(copies).sort((a, b) => b.revision - a.revision)
   const isAgreed = (record: ClusterRecord, pick: (one: ClusterRecord) => unknown, voterCount: number) => {
     const value = canonicalJson(pick(record))
     const notOlder = records.filter(({ revision }) => revision >= record.revision)
@@ -124,40 +121,42 @@ export function findAgreedRecord(copies: RecordCopies): ClusterRecord | undefine
   const countHoldersLeft = (record: ClusterRecord): number =>
     holders.filter(host => !listGivenUp(record).includes(host)).length
   const survivorCount = [...copies.values()].filter(copy => copy !== 'wiped').length
-  const ofVersions = records.find(record => isAgreed(record, pickVersions, survivorCount))
+  const ofVersions = records.find(record => isAgreed(record, pickPlaybookVersions, survivorCount))
   const ofGivenUp = records.find(record => isAgreed(record, listGivenUp, countHoldersLeft(record)))
   if (!ofVersions && !ofGivenUp?.givenUp) return undefined
   return {
     revision: Math.max(ofVersions?.revision ?? 0, ofGivenUp?.givenUp ? ofGivenUp.revision : 0),
-    ...(ofVersions && pickVersions(ofVersions)),
+    ...(ofVersions && pickPlaybookVersions(ofVersions)),
     ...(ofGivenUp?.givenUp && { givenUp: ofGivenUp.givenUp }),
   }
 }
 
-/** True if only one of several copies has the hosts that the agreed record gives up. */
-export function isGivenUpByOneHost(copies: RecordCopies, { givenUp = [] }: ClusterRecord): boolean {
-  const records = [...copies.values()].filter(isRecord)
-  const witnesses = records.filter(record => canonicalJson(record.givenUp ?? []) === canonicalJson(givenUp))
-  return givenUp.length > 0 && witnesses.length === 1 && records.length > 1
+export function isGivenUpByOneHost(copies: RecordCopies, agreedRecord: ClusterRecord): boolean {
+  const { givenUp: removedHosts = [] } = agreedRecord
+  const records = listUsableCopies(copies)
+  const confirming = records.filter(
+    ({ givenUp = [] }) => canonicalJson(givenUp) === canonicalJson(removedHosts),
+  )
+  return removedHosts.length > 0 && confirming.length === 1 && records.length > 1
 }
 
 /** True if the only copy that is left has these sections, and does not count since other hosts answer. */
 export function isRecordedByOneHost(copies: RecordCopies, sections: ClusterSections): boolean {
-  const { applied, begun } = findAgreedRecord(copies) ?? {}
-  const records = [...copies.values()]
-    .filter(isRecord)
-    .map(record => ({ ...record, ...pickVersions(record) }))
-  return !applied && !begun && records.length === 1 && isRecorded(records[0], sections)
+  const agreedRecord = findAgreedRecord(copies)
+  const confirmedPlaybookVersion = agreedRecord?.applied ?? agreedRecord?.begun
+  const [soleCopy, ...otherCopies] = listUsableCopies(copies)
+  if (confirmedPlaybookVersion || !soleCopy || otherCopies.length > 0) return false
+  return isRecorded({ ...soleCopy, ...pickPlaybookVersions(soleCopy) }, sections)
 }
 
 /** Lists the hosts whose copy differs from the agreed record, or from each other's, and not just by being older. */
 export function listDissentingHosts(copies: RecordCopies): readonly HostName[] {
   const agreed = findAgreedRecord(copies) ?? { revision: 0 }
   const summarize = (record: ClusterRecord): string =>
-    canonicalJson([pickVersions(record), record.givenUp ?? []])
+    canonicalJson([pickPlaybookVersions(record), record.givenUp ?? []])
   const isDissenting = (copy: RecordCopy | undefined): boolean =>
-    isRecord(copy) && copy.revision >= agreed.revision && summarize(copy) !== summarize(agreed)
-  const hasSeveralCopies = [...copies.values()].filter(isRecord).length > 1
+    isUsableCopy(copy) && copy.revision >= agreed.revision && summarize(copy) !== summarize(agreed)
+  const hasSeveralCopies = listUsableCopies(copies).length > 1
   return hasSeveralCopies ? [...copies.keys()].filter(host => isDissenting(copies.get(host))) : []
 }
 
@@ -182,7 +181,6 @@ export function isRecorded(record: ClusterRecord | undefined, sections: ClusterS
   return !!record?.applied && !record.begun && listEditedKeys(record.applied.sections, sections).length === 0
 }
 
-/** True if two versions come from the same commit, and have the same stacks. */
 export function hasSameSource(a: Pick<PlaybookVersion, 'commit' | 'stacks'>, b: typeof a): boolean {
   return a.commit?.id === b.commit?.id && a.stacks?.join() === b.stacks?.join()
 }
@@ -195,11 +193,8 @@ export function withRunBegun(
 ) {
   if (record?.applied && isRecorded(record, playbookVersion.sections)) {
     if (!playbookVersion.isWhole || hasSameSource(record.applied, playbookVersion)) return record
-    return {
-      ...record,
-      revision: getNextRevision(record, nowMs),
-      applied: { ...playbookVersion, run: record.applied.run },
-    }
+    const applied = { ...playbookVersion, run: record.applied.run }
+    return { ...record, revision: getNextRevision(record, nowMs), applied }
   }
   const hasEarlierRun = record?.applied ?? record?.begun
   const isFullApply = playbookVersion.isWhole
@@ -222,12 +217,14 @@ export function withRunDone(record: ClusterRecord | undefined, run: string, nowM
 
 /** Returns the record after a plan has ended well, without the former stacks that it has removed. */
 export function withStacksPruned(record: ClusterRecord | undefined, { steps }: Plan, nowMs: number) {
-  const listed = getProperty(steps.find(({ kind }) => kind === 'stack.remove')?.goal[0]?.args, 'listed')
-  const key = record?.begun ? 'begun' : 'applied'
-  const version = record?.[key]
-  if (!version?.stacks || !Array.isArray(listed)) return record
-  const stacks = version.stacks.filter(name => listed.includes(name))
-  return { ...record, revision: getNextRevision(record, nowMs), [key]: { ...version, stacks } }
+  const [pruneCheck] = steps.find(({ kind }) => kind === 'stack.remove')?.goal ?? []
+  const stacksToKeep = getProperty(pruneCheck?.args, 'listed')
+  const newestVersionKey = record?.begun ? 'begun' : 'applied'
+  const newestVersion = record?.[newestVersionKey]
+  if (!newestVersion?.stacks || !Array.isArray(stacksToKeep)) return record
+  const stacks = newestVersion.stacks.filter(name => stacksToKeep.includes(name))
+  const revision = getNextRevision(record, nowMs)
+  return { ...record, revision, [newestVersionKey]: { ...newestVersion, stacks } }
 }
 
 const DROPS_MANAGER = /^(docker\.refound|(swarm|ucp)\.(strike|forget))$/
@@ -248,13 +245,10 @@ export function withHostsGivenUp(
   hosts: readonly HostName[],
   nowMs: number,
 ) {
-  const { givenUp = [] } = record ?? {}
-  if (hosts.every(host => givenUp.includes(host))) return record
-  return {
-    ...record,
-    revision: getNextRevision(record, nowMs),
-    givenUp: [...new Set([...givenUp, ...hosts])].sort(),
-  }
+  const { givenUp: givenUpEarlier = [] } = record ?? {}
+  if (hosts.every(host => givenUpEarlier.includes(host))) return record
+  const givenUp = [...new Set([...givenUpEarlier, ...hosts])].sort()
+  return { ...record, revision: getNextRevision(record, nowMs), givenUp }
 }
 
 /** Returns the record after a plan has ended well, without the given-up hosts that it has joined again. */
@@ -262,9 +256,6 @@ export function withHostsRejoined(record: ClusterRecord | undefined, { steps }: 
   const isRejoined = (host: HostName): boolean =>
     steps.some(step => step.host === host && JOINS.test(step.kind))
   if (!record?.givenUp?.some(isRejoined)) return record
-  return {
-    ...record,
-    revision: getNextRevision(record, nowMs),
-    givenUp: record.givenUp.filter(host => !isRejoined(host)),
-  }
+  const givenUp = record.givenUp.filter(host => !isRejoined(host))
+  return { ...record, revision: getNextRevision(record, nowMs), givenUp }
 }

@@ -11,8 +11,6 @@ export interface RecoveryContext {
 
 /** True if both a manager and a replica of DTR are among the lost hosts. */
 export function isSiteLost({ topology: { ucp, dtr }, lost }: RecoveryContext): boolean {
-  return (
-    lost.some(host => ucp?.managers.includes(host)) &&
-    dtr?.replicas.some(({ host }) => lost.includes(host)) === true
-  )
+  const isManagerLost = lost.some(host => ucp?.managers.includes(host))
+  return isManagerLost && dtr?.replicas.some(({ host }) => lost.includes(host)) === true
 }

@@ -10,6 +10,8 @@ import { toDirectlyAccessibleStorage, replicaHosts } from '../products/storage/t
 import type { RecoveryContext } from './recoveryContext.ts'
 import { withoutLostHosts } from './remainingTopology.ts'
 
+const NO_HTTP_ANSWER = 0
+
 export function groupRegistryHostsByState({ topology, facts, lost }: RecoveryContext) {
   const remainingTopology = withoutLostHosts(topology, lost)
   const { registry } = remainingTopology
@@ -21,11 +23,15 @@ export function groupRegistryHostsByState({ topology, facts, lost }: RecoveryCon
   const stateOf = (host: HostName) => lookUpAnswer(registryMemberQuery(registry, host), facts)
   const lacksStorage = (host: HostName): boolean => {
     const state = stateOf(host)
-    return !!state && ((!state.serves && state.code !== 0) || storageFailures.some(row => row.host === host))
+    if (!state) return false
+    const answersWithError = !state.serves && state.code !== NO_HTTP_ANSWER
+    return answersWithError || storageFailures.some(row => row.host === host)
   }
   return {
     uninstalled: registry.hosts.filter(host => stateOf(host) === null),
-    unresponsive: registry.hosts.filter(host => stateOf(host)?.code === 0 && !usesOldEndpoint(host)),
+    unresponsive: registry.hosts.filter(
+      host => stateOf(host)?.code === NO_HTTP_ANSWER && !usesOldEndpoint(host),
+    ),
     withoutStorage: registry.hosts.filter(lacksStorage),
     unknown: registry.hosts.filter(host => stateOf(host) === undefined),
     all: registry.hosts,
@@ -63,21 +69,16 @@ export function findHostsWithMarker(topology: Topology, facts: Facts): readonly 
 }
 
 /** Leaves out the registry hosts that were never set up: they have neither the registry nor a marker file in the storage. */
-export function withoutUninstalledRegistryHosts(topology: Topology, facts: Facts): Topology {
+export function withoutNeverInstalledRegistryHosts(topology: Topology, facts: Facts): Topology {
   const { registry } = topology
   if (!registry) return topology
-  const hostsWithMarker = findHostsWithMarker(topology, facts) ?? []
-  const isUninstalled = (host: HostName): boolean => {
-    const member = lookUpAnswer(registryMemberQuery(registry, host), facts)
-    // A host without a marker file counts as not installed if it has no registry, or if its registry does not answer.
-    // `--prune` leaves a host in the second state: it stops the registry and deletes the marker file.
-    return (
-      (member === null || (member?.code === 0 && hostsWithMarker.length > 0)) &&
-      !hostsWithMarker.includes(host)
-    )
+  const hostsThatUsedStorage = findHostsWithMarker(topology, facts) ?? []
+  const mayBeMember = (host: HostName): boolean => {
+    if (hostsThatUsedStorage.includes(host)) return true
+    const installation = lookUpAnswer(registryMemberQuery(registry, host), facts)
+    // `--prune` stops the registry and deletes the marker file.
+    const wasRetiredByPrune = installation?.code === NO_HTTP_ANSWER && hostsThatUsedStorage.length > 0
+    return installation !== null && !wasRetiredByPrune
   }
-  return {
-    ...topology,
-    registry: { ...registry, hosts: registry.hosts.filter(host => !isUninstalled(host)) },
-  }
+  return { ...topology, registry: { ...registry, hosts: registry.hosts.filter(mayBeMember) } }
 }

@@ -24,16 +24,17 @@ const isVolumeUnseen = ({ data }: Diagnosis): boolean =>
 const isVolumeGivenUp = (d: Diagnosis): boolean =>
   isVolumeUnseen(d) && d.areSilentHomesUnlisted && d.loginHelp === undefined
 const isDtrGone = (d: Diagnosis): boolean => getLostPart(d) === 'dtr'
-const listStates = ({ swarm, dtr, registry }: Diagnosis): readonly string[] => [swarm, dtr, registry]
+const listProductStates = ({ swarm, dtr, registry }: Diagnosis): readonly string[] => [swarm, dtr, registry]
 const isMissing = (state: string): boolean => state === 'absent' || state === 'none'
 const isInstalled = (d: Diagnosis): boolean =>
-  listStates(d).some(state => state !== 'unused' && !isMissing(state))
-const isWhole = (d: Diagnosis): boolean =>
-  listStates(d).every(state => ['unused', 'healthy', 'serving'].includes(state)) &&
+  listProductStates(d).some(state => state !== 'unused' && !isMissing(state))
+const isAllHealthy = (d: Diagnosis): boolean =>
+  listProductStates(d).every(state => ['unused', 'healthy', 'serving'].includes(state)) &&
   d.silent.length === 0 &&
   d.data.is === 'intact'
-const listGivenUp = (d: Diagnosis) => d.givenUp.filter(host => !d.unlisted.includes(host))
-const listAwaited = (d: Diagnosis) => d.silent.filter(host => ![...d.unlisted, ...d.givenUp].includes(host))
+const listHostsDroppedOnlyByDtr = (d: Diagnosis) => d.givenUp.filter(host => !d.unlisted.includes(host))
+const listHostsToBringBack = (d: Diagnosis) =>
+  d.silent.filter(host => ![...d.unlisted, ...d.givenUp].includes(host))
 
 const bringDataBack: Omit<Remedy, 'when'> = {
   isLast: 'always',
@@ -64,10 +65,10 @@ const startCluster: Omit<Remedy, 'repair'> = {
 }
 
 const isRepairable = (d: Diagnosis): boolean => d.hasDrift && d.data.is === 'intact'
-const lacksProduct = (d: Diagnosis): boolean => listStates(d).some(isMissing)
+const lacksProduct = (d: Diagnosis): boolean => listProductStates(d).some(isMissing)
 const INSTALLS_ANEW = 'That installs anew: if these hosts had data, restore a backup instead'
 
-function listUnlistedMembers({ unlistedMembers }: Diagnosis): string {
+function formatUnlistedMembers({ unlistedMembers }: Diagnosis): string {
   const lists = Object.entries(unlistedMembers).filter(([, names]) => names.length > 0)
   return lists.map(([kind, names]) => `${kind}: ${JSON.stringify(names)}`).join(', ')
 }
@@ -75,12 +76,10 @@ function listUnlistedMembers({ unlistedMembers }: Diagnosis): string {
 const isStackEdited = ({ edit }: Diagnosis): boolean =>
   edit !== undefined && edit.is !== 'older checkout' && edit.keys.some(key => key.startsWith('stacks.'))
 
-const describeWayToVolume = ({
-  strandedVolume: { name, host } = { name: '', host: '' },
-}: Diagnosis): string =>
-  `lead the service back to volume ${name}: give it the constraint \`node.hostname == ${host}\`, then \`runbook apply FILE\``
+const adviseToPinServiceToVolume = ({ strandedVolume }: Diagnosis): string =>
+  `lead the service back to volume ${strandedVolume?.name ?? ''}: give it the constraint \`node.hostname == ${strandedVolume?.host ?? ''}\`, then \`runbook apply FILE\``
 
-const giveUpSite: Omit<Remedy, 'when'> = {
+const abandonLostSite: Omit<Remedy, 'when'> = {
   repair: recover('dc-loss'),
   say: () => 'go on with the hosts that are left',
   givesUp: true,
@@ -113,9 +112,9 @@ const replaceUnlisted: Omit<Remedy, 'when'> = {
 }
 
 export const awaitHosts: Remedy = {
-  when: d => listAwaited(d).length > 0 && !d.isStorageAway,
+  when: d => listHostsToBringBack(d).length > 0 && !d.isStorageAway,
   say(d) {
-    const hosts = listAwaited(d)
+    const hosts = listHostsToBringBack(d)
     return `bring ${hosts.join(', ')} back (power, network). ${hosts.length === 1 ? 'It rejoins by itself' : 'They rejoin by themselves'}`
   },
 }
@@ -130,18 +129,20 @@ export const awaitHostsForRestore = (backupName: string): Remedy => ({
 const repairStorage: Pick<Remedy, 'say' | 'isLast'> = {
   say: () =>
     'repair the storage (server, export, network, free space), and take no host out. Replicas and members recover by themselves; only if they do not, this command restarts them',
-  isLast: 'ifAdvised',
+  isLast: 'ifShownToUser',
 }
 
 /** A screen shows one task for a person, so one that comes before the silent hosts names them too. */
-const andAwaitedHosts = (d: Diagnosis): string =>
-  listAwaited(d).length > 0 ? `. Also bring ${listAwaited(d).join(', ')} back (power, network)` : ''
+function mentionHostsToBringBack(d: Diagnosis): string {
+  const hosts = listHostsToBringBack(d)
+  return hosts.length > 0 ? `. Also bring ${hosts.join(', ')} back (power, network)` : ''
+}
 
 /** Advice on a storage outage, which is shown first. The rows after this one in the table need the storage. */
-const awaitStorage: Remedy = {
+const waitForStorageRepair: Remedy = {
   when: d => d.isStorageAway,
-  say: d => `repair the storage (server, export, network), and take no host out${andAwaitedHosts(d)}`,
-  isLast: 'ifAdvised',
+  say: d => `repair the storage (server, export, network), and take no host out${mentionHostsToBringBack(d)}`,
+  isLast: 'ifShownToUser',
 }
 
 export const mustPullFirst = (d: Diagnosis): boolean =>
@@ -158,14 +159,14 @@ const remedies: readonly Remedy[] = [
   {
     when: mustPullFirst,
     say: d =>
-      `run \`git pull\`, since a repair from this checkout would undo a later change${andAwaitedHosts(d)}`,
+      `run \`git pull\`, since a repair from this checkout would undo a later change${mentionHostsToBringBack(d)}`,
     isLast: 'always',
   },
   awaitHosts,
   {
-    when: d => listGivenUp(d).length > 0,
+    when: d => listHostsDroppedOnlyByDtr(d).length > 0,
     say: d =>
-      `bring ${listGivenUp(d).join(', ')} back with Docker stopped, or put a new machine there. DTR has no member there any more. Then \`runbook repair FILE\` lets it join again`,
+      `bring ${listHostsDroppedOnlyByDtr(d).join(', ')} back with Docker stopped, or put a new machine there. DTR has no member there any more. Then \`runbook repair FILE\` lets it join again`,
   },
   { ...replaceUnlisted, when: d => d.unlisted.length > 0 && !isVolumeGivenUp(d) },
 
@@ -175,7 +176,7 @@ const remedies: readonly Remedy[] = [
     ...startCluster,
     when: d => getLostPart(d) === 'cluster' && d.enginesToStart.length > 0 && d.swarm === 'absent',
     repair: recover('power-cut'),
-    isLast: 'ifAdvised',
+    isLast: 'ifShownToUser',
   },
   { ...bringDataBack, when: d => getLostPart(d) === 'cluster' || getLostPart(d) === 'openRegistry' },
   {
@@ -203,7 +204,7 @@ const remedies: readonly Remedy[] = [
   },
   { when: d => d.nodes.areReconnecting, say: () => 'wait half a minute, and ask again' },
   {
-    ...giveUpSite,
+    ...abandonLostSite,
     when: d => d.nodes.isSiteLost && !isDtrGone(d) && (d.swarm === 'noQuorum' || d.dtr === 'lost'),
   },
   {
@@ -224,7 +225,7 @@ const remedies: readonly Remedy[] = [
   { ...bringDataBack, when: isDtrGone },
 
   // Losses at which `apply` would only wait.
-  awaitStorage,
+  waitForStorageRepair,
   {
     ...repairStorage,
     when: d => d.isDtrStorageFailing,
@@ -253,7 +254,7 @@ const remedies: readonly Remedy[] = [
   {
     ...bringDataBack,
     when: d => getLostPart(d) === 'volume' && (!isVolumeUnseen(d) || isVolumeGivenUp(d)),
-    isLast: 'ifAdvised',
+    isLast: 'ifShownToUser',
   },
   { ...replaceUnlisted, when: d => d.unlisted.length > 0 && isVolumeGivenUp(d) },
   // The restore would drop what a surviving member has, so a person chooses.
@@ -274,12 +275,12 @@ const remedies: readonly Remedy[] = [
     repair: () => ({ verb: 'explain', code: DATA_LOST }),
     say: () => 'look for the old disk, since no backup set has the volume; or go on without its data',
   },
-  { when: d => d.strandedVolume !== undefined && !isStackEdited(d), say: describeWayToVolume },
+  { when: d => d.strandedVolume !== undefined && !isStackEdited(d), say: adviseToPinServiceToVolume },
   // No repair moves a service, so the edit is the way back.
   {
     when: d => d.strandedVolume !== undefined && isStackEdited(d),
     repair: () => ({ verb: 'plan' }),
-    say: d => `${describeWayToVolume(d)}. The plan shows whether the edit of the stack does that`,
+    say: d => `${adviseToPinServiceToVolume(d)}. The plan shows whether the edit of the stack does that`,
   },
 
   {
@@ -298,14 +299,14 @@ const remedies: readonly Remedy[] = [
       `read the log of ${name} on ${host} (\`journalctl -u ${unit}\`), and repair or restart that member`,
   },
   {
-    when: d => (d.hasDeadFormerMember || listUnlistedMembers(d) !== '') && d.data.is === 'intact',
+    when: d => (d.hasDeadFormerMember || formatUnlistedMembers(d) !== '') && d.data.is === 'intact',
     repair: () => ({ verb: 'apply', prune: true }),
     say: () => 'remove the members that have left the playbook. The plan shows all that --prune removes',
   },
   {
-    when: d => listUnlistedMembers(d) !== '' && d.edit !== undefined && d.edit.is !== 'older checkout',
+    when: d => formatUnlistedMembers(d) !== '' && d.edit !== undefined && d.edit.is !== 'older checkout',
     say: d =>
-      `write \`absent: { ${listUnlistedMembers(d)} }\` into the playbook, so that a repair removes what has left it`,
+      `write \`absent: { ${formatUnlistedMembers(d)} }\` into the playbook, so that a repair removes what has left it`,
   },
   {
     when: d => d.servicesWithoutQuorum.length > 0,
@@ -314,7 +315,7 @@ const remedies: readonly Remedy[] = [
   },
 
   // Losses that `apply` repairs too, unless their host is silent or the playbook is refused.
-  { ...giveUpSite, when: d => d.nodes.isSiteLost && (d.dtr !== 'unknown' || d.mayDtrLackQuorum) },
+  { ...abandonLostSite, when: d => d.nodes.isSiteLost && (d.dtr !== 'unknown' || d.mayDtrLackQuorum) },
   {
     when: d => d.isRemovedReplicaBack,
     repair: recover('site-rejoin'),
@@ -354,7 +355,7 @@ const remedies: readonly Remedy[] = [
     say: () => 'set the worker up again',
   },
 
-  { ...bringDataBack, when: isVolumeUnseen, givesUp: true, isLast: 'ifAdvised' },
+  { ...bringDataBack, when: isVolumeUnseen, givesUp: true, isLast: 'ifShownToUser' },
   { ...bringDataBack, when: d => getLostPart(d) === 'images' && !needsPerson(d) },
   // The hosts keep a note of the loss, so `apply` cannot hide it.
   {
@@ -375,7 +376,7 @@ const remedies: readonly Remedy[] = [
     say: () => 'move the data from the anonymous volume into a named one, before its service restarts',
   },
   {
-    when: d => d.backup === 'required' || (d.backup === 'due' && isWhole(d)),
+    when: d => d.backup === 'required' || (d.backup === 'due' && isAllHealthy(d)),
     repair: () => ({ verb: 'backup create' }),
     say: d => (d.backup === 'due' ? 'make a backup' : 'make a backup, which the next change needs'),
   },
@@ -397,14 +398,14 @@ const remedies: readonly Remedy[] = [
     repair: apply,
     say: () => 'apply the playbook, since the hosts differ from it',
   },
-  { ...replaceMachine, when: d => listAwaited(d).length > 0 },
+  { ...replaceMachine, when: d => listHostsToBringBack(d).length > 0 },
   {
     when: d => d.dtr === 'unwell',
     say: () => 'check what the replicas share (storage, UCP, clocks, network), and remove none of them',
     isHint: true,
   },
   {
-    when: d => listStates(d).includes('unknown'),
+    when: d => listProductStates(d).includes('unknown'),
     say: () => "check the hosts' load and network, and ask again. Repair nothing while the state is unknown",
     isHint: true,
   },
@@ -436,6 +437,6 @@ export function listRemedies(diagnosis: Diagnosis): readonly Remedy[] {
   const finalIndex = matching.findIndex(({ isLast }) => isLast === 'always')
   const advised = finalIndex < 0 ? matching : matching.slice(0, finalIndex + 1)
   if (!diagnosis.isStorageAway) return advised
-  const { isLast: _, ...storageFirst } = awaitStorage
+  const { isLast: _, ...storageFirst } = waitForStorageRepair
   return [storageFirst, ...advised.filter(remedy => remedy.repair?.(diagnosis).verb !== 'restore')]
 }

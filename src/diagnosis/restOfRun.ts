@@ -3,10 +3,10 @@
  * A step that is half done is settled first: what it may have caused does not count against its run.
  */
 import { canonicalJson } from '../plan/canonical.ts'
-import { checkHolds, contradictsExpectedJson } from '../plan/check.ts'
+import { contradictsExpectedJson, isGoalMet } from '../plan/check.ts'
 import { factKey, type Facts } from '../plan/fact.ts'
 import { comesFromPlaybook } from '../plan/only.ts'
-import { listStepHosts } from '../plan/order.ts'
+import { listAffectedHosts } from '../plan/order.ts'
 import { forecastPlan } from '../plan/forecast.ts'
 import type { Check, Plan, Step } from '../plan/step.ts'
 import type { Diagnosis } from './diagnosis.ts'
@@ -29,26 +29,26 @@ export interface NewPlan {
   readonly refusal: string | undefined
 }
 
-/** Commands that can be planned from any state. Another command, such as a recipe, may be refused for being half done. */
-const ALWAYS_PLANNABLE = ['apply', 'backup']
+/** Another command, such as a recipe, may be refused for being half done. */
+const VERBS_PLANNABLE_FROM_ANY_STATE = ['apply', 'backup']
 
 /** A command with a longer time limit installs or copies something, and may outlive its run. */
-const INSTALLER_SECONDS = 600
+const SHORT_COMMAND_SECONDS = 600
 
-/** Explains why the rest of a run should not be resumed. Returns undefined if nothing speaks against it. */
 export function explainWhyRestIsOutdated(
   remainingRun: RestOfRun,
   newPlan: NewPlan | undefined,
   diagnosis: Diagnosis,
 ): string | undefined {
-  const canReplanHalfway = ALWAYS_PLANNABLE.includes(remainingRun.verb)
+  const { verb, needsJournal: canOnlyResumeFinishIt } = remainingRun
+  const canReplanHalfway = VERBS_PLANNABLE_FROM_ANY_STATE.includes(verb)
   // Nothing is settled first here, since the old plan could start a service without its data, or back that up as sound.
   if (canReplanHalfway && hasApplicationLostData(diagnosis))
     return newPlan?.refusal ?? "an application's data is lost, and the run may not know that"
-  const mayRefusalBeSpurious = !canReplanHalfway && newPlan?.refusal !== undefined
-  const isComparable = newPlan && !remainingRun.needsJournal && !mayRefusalBeSpurious
-  const disagreement = isComparable ? explainConflictWithNewPlan(remainingRun, newPlan) : undefined
-  return disagreement ?? explainStoppedEngine(remainingRun, diagnosis)
+  const mayBeRefusedForBeingHalfDone = !canReplanHalfway && newPlan?.refusal !== undefined
+  const canNewPlanReplaceRun = newPlan && !canOnlyResumeFinishIt && !mayBeRefusedForBeingHalfDone
+  const conflict = canNewPlanReplaceRun ? explainConflictWithNewPlan(remainingRun, newPlan) : undefined
+  return conflict ?? explainStoppedEngine(remainingRun, diagnosis)
 }
 
 function hasApplicationLostData({ data, isVolumeLost }: Diagnosis): boolean {
@@ -64,33 +64,31 @@ function explainConflictWithNewPlan(rest: RestOfRun, newPlan: NewPlan): string |
   const mayRunHaveCausedRefusal = disruptiveSteps.length > 0 || isEngineStillStarting
   if (refusal !== undefined && !mayRunHaveCausedRefusal) return refusal
   // A new backup may choose other hosts or another backup set, which says nothing against the old one.
-  if (rest.verb === 'backup') return undefined
-  const due = listDueSteps(newPlan)
-  const missing = explainMissingStep(rest, due, disruptiveSteps)
-  if (missing !== undefined || disruptiveSteps.length > 0) return missing
-  return explainChangedWait(rest, due) ?? explainNewInterruption(rest, due)
-}
-
-function isGoalMet({ goal }: Step, facts: Facts): boolean {
-  return goal.length > 0 && goal.every(check => checkHolds(check, facts))
+  const mayPlansDifferHarmlessly = rest.verb === 'backup'
+  if (mayPlansDifferHarmlessly) return undefined
+  const dueSteps = listDueSteps(newPlan)
+  const missingStepReason = explainMissingStep(rest, dueSteps, disruptiveSteps)
+  const isTooUnsettledToCompareDetails = disruptiveSteps.length > 0
+  if (isTooUnsettledToCompareDetails) return missingStepReason
+  return missingStepReason ?? explainChangedWait(rest, dueSteps) ?? explainNewInterruption(rest, dueSteps)
 }
 
 /** True if a half-done step may be the reason for what a new plan finds: its member is down, or it runs an installer. */
-function mayStillDisruptCluster({ kind, during: outageChecks, lane, run }: Step, facts: Facts): boolean {
+function mayStillDisruptCluster(halfDoneStep: Step, facts: Facts): boolean {
+  const { kind, during: outageChecks, lane: installerLock, run: ops } = halfDoneStep
   const mayHold = (check: Check): boolean => !contradictsExpectedJson(check.is, facts.get(factKey(check)))
-  const onlyRestartsMember = outageChecks.length > 0 && lane === undefined
-  const onlyCopies = kind.startsWith('backup.')
-  const runsInstaller = !onlyCopies && run.some(op => 'exec' in op && op.timeoutSeconds > INSTALLER_SECONDS)
   const mayMemberBeDown = outageChecks.some(mayHold)
-  return mayMemberBeDown || (runsInstaller && !onlyRestartsMember)
+  const mayCommandStillRun = ops.some(op => 'exec' in op && op.timeoutSeconds > SHORT_COMMAND_SECONDS)
+  const onlyRestartsMember = outageChecks.length > 0 && installerLock === undefined
+  const onlyCopiesData = kind.startsWith('backup.')
+  return mayMemberBeDown || (mayCommandStillRun && !onlyRestartsMember && !onlyCopiesData)
 }
 
 /** True if a due step may only repair what a half-done step is at work on: its own host, or its product on another of its hosts. */
 function mayRepairHalfDoneStep(due: Step, halfDone: Step): boolean {
   const getProduct = (step: Step) => step.kind.split('.')[0]
   const isSameProduct = getProduct(due) === getProduct(halfDone)
-  const affectedHosts = [...listStepHosts(halfDone), ...halfDone.goal.map(({ host }) => host)]
-  return due.host === halfDone.host || (isSameProduct && affectedHosts.includes(due.host))
+  return due.host === halfDone.host || (isSameProduct && listAffectedHosts(halfDone).includes(due.host))
 }
 
 /** Lists the products' steps that have work. The user's steps follow the journal, since a later one may undo an earlier one. */

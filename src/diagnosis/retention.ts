@@ -18,37 +18,39 @@ const PERIODS = {
 /**
  * Lists the backup sets to delete. Only sound sets count for `keep`. Any other set stays as long as the sound set before it,
  * since it may have newer data. The last set from which a trial has restored one of `parts` always stays.
- * @param backupSets the sets of one cluster, newest first
+ * @param newestFirst the sets of one cluster
  */
 export function listExpiredBackups<Backup extends DatedBackup>(
-  backupSets: readonly Backup[],
+  newestFirst: readonly Backup[],
   keep: Retention,
   parts: readonly string[],
 ): readonly Backup[] {
-  const sound = backupSets.filter(isSoundBackup)
-  const { retained, isFull } = selectRetained(sound, keep)
-  const proved = listLastProvedBackups(backupSets, parts)
-  return backupSets.filter((backupSet, index) => {
-    if (proved.includes(backupSet)) return false
-    const soundAtOrBefore = backupSets.slice(index).find(older => sound.includes(older))
-    return soundAtOrBefore ? !retained.includes(soundAtOrBefore) : isFull
+  const sound = newestFirst.filter(isSoundBackup)
+  const { retained, hasEnoughBackups } = selectRetained(sound, keep)
+  const lastTestRestored = listLastProvedBackups(newestFirst, parts)
+  return newestFirst.filter((backupSet, index) => {
+    if (lastTestRestored.includes(backupSet)) return false
+    const thisAndOlder = newestFirst.slice(index)
+    const soundBackupWhoseFateItShares = thisAndOlder.find(candidate => sound.includes(candidate))
+    return soundBackupWhoseFateItShares ? !retained.includes(soundBackupWhoseFateItShares) : hasEnoughBackups
   })
 }
 
-/** Selects the sound sets to keep. `isFull` is true if there are as many as `keep` asks for. */
+/** Selects the sound sets to keep. `hasEnoughBackups` is true if there are as many as `keep` asks for. */
 function selectRetained<Backup extends DatedBackup>(sound: readonly Backup[], keep: Retention) {
-  if (typeof keep === 'number') return { retained: sound.slice(0, keep), isFull: sound.length >= keep }
+  if (typeof keep === 'number')
+    return { retained: sound.slice(0, keep), hasEnoughBackups: sound.length >= keep }
   const getTime = ({ keptAt = '' }: Backup): Date => new Date(keptAt)
   const undated = sound.filter(backupSet => Number.isNaN(getTime(backupSet).getTime()))
   const dated = sound.filter(backupSet => !undated.includes(backupSet))
   const retained = [...sound.slice(0, 1), ...undated]
-  let isFull = true
+  let hasEnoughBackups = true
   for (const rule of ['daily', 'weekly', 'monthly'] as const) {
     const count = keep[rule] ?? 0
     const periods = dated.map(backupSet => PERIODS[rule](getTime(backupSet)))
     const newestOfEachPeriod = dated.filter((_, index) => periods[index] !== periods[index - 1])
     retained.push(...newestOfEachPeriod.slice(0, count))
-    isFull &&= newestOfEachPeriod.length >= count
+    hasEnoughBackups &&= newestOfEachPeriod.length >= count
   }
-  return { retained, isFull }
+  return { retained, hasEnoughBackups }
 }

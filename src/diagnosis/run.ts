@@ -12,24 +12,13 @@ const OUTDATING_CAUSES = [
   'blocked',
 ] as const
 type OutdatingCause = (typeof OUTDATING_CAUSES)[number]
+type OtherSign = 'running' | 'unreadable' | 'withoutCopy' | 'replaced' | 'finished' | 'givenUp' | 'lostData'
 
 /**
  * The signs that a run's folder and its hosts show. Each text says what was seen, and is only ever printed. A sign that is
  * undefined was not seen, or was not looked for.
  */
-export type RunEvidence = {
-  readonly [
-    sign in
-      | OutdatingCause
-      | 'running'
-      | 'unreadable'
-      | 'withoutCopy'
-      | 'replaced'
-      | 'finished'
-      | 'givenUp'
-      | 'lostData'
-  ]?: string | undefined
-} & {
+export type RunEvidence = { readonly [sign in OutdatingCause | OtherSign]?: string | undefined } & {
   /** The command that began the run, unless that is `apply`. */
   readonly by?: string | undefined
   readonly drill?: { readonly hasJournal: boolean; readonly hasActiveFaults: boolean }

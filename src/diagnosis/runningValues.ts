@@ -39,7 +39,8 @@ export function listClashingRegistryKeys(topology: Topology, facts: Facts): read
   const { registry } = topology
   const members = registry ? listRegistryHostsInRestartOrder(topology, registry, facts) : []
   // Once a member has the playbook's settings, the others are behind, which is damage.
-  if (members.some(({ state }) => state === 'done')) return []
+  const isEditAlreadyRollingOut = members.some(({ state }) => state === 'done')
+  if (isEditAlreadyRollingOut) return []
   const serving = members.filter(({ state }) => state === 'serving')
   return [
     ...(serving.some(({ oldStorage }) => oldStorage !== undefined) ? ['storage'] : []),
@@ -52,11 +53,15 @@ export function listClashingRegistryKeys(topology: Topology, facts: Facts): read
 export function listRegistryMountQueries(topology: Topology, facts: Facts): readonly FactRef[] {
   const { registry } = topology
   const members = registry ? listRegistryHostsInRestartOrder(topology, registry, facts) : []
-  const serving = members.filter(({ state }) => state === 'serving' || state === 'done')
-  const usesSharedFolder = ({ oldStorage }: (typeof members)[number]): boolean =>
-    oldStorage === `rootdirectory "${registryPaths.shared}"` || /^\S+:\//.test(oldStorage ?? '')
-  if (!serving.every(usesSharedFolder)) return []
-  return serving.map(({ host }) => sharedMountQuery(host))
+  const inService = members.filter(({ state }) => state === 'serving' || state === 'done')
+  const areAllOnFormerExport = inService.every(({ oldStorage = '' }) => isNfsLocation(oldStorage))
+  return areAllOnFormerExport ? inService.map(({ host }) => sharedMountQuery(host)) : []
+}
+
+function isNfsLocation(storage: string): boolean {
+  const isServerAndPath = /^\S+:\//.test(storage)
+  const isConfigLineOfMountPoint = storage === `rootdirectory "${registryPaths.shared}"`
+  return isServerAndPath || isConfigLineOfMountPoint
 }
 
 /** Returns the export that all those members serve, as a playbook would write it. */

@@ -36,12 +36,14 @@ export function findClusterIdOfMember(
 ): string | undefined {
   if (!hasCommand(service, 'identity')) return undefined
   const health = lookUpAnswer(healthQuery(service, member), facts)
-  const { id = UNKNOWN_ID, note } = lookUpAnswer(identityQuery(service, member), facts) ?? {}
+  const { id = UNKNOWN_ID, note: idSavedEarlier } = lookUpAnswer(identityQuery(service, member), facts) ?? {}
   const isUninstalled = health === null
-  if (id === UNKNOWN_ID) return isUninstalled ? NO_ID : undefined
+  const hasIdCommandFailed = id === UNKNOWN_ID
+  if (hasIdCommandFailed) return isUninstalled ? NO_ID : undefined
   // A member can be healthy without data. Only its note shows that the command has ever printed an id.
-  const mayCommandBeWrong = id === NO_ID && health?.healthy && !note
-  return mayCommandBeWrong ? undefined : id
+  const hasNeverPrintedAnId = id === NO_ID && !idSavedEarlier
+  const mayIdCommandBeWrong = hasNeverPrintedAnId && health?.healthy
+  return mayIdCommandBeWrong ? undefined : id
 }
 
 export function compareClusters(service: CustomService, facts: Facts): Agreement {

@@ -9,20 +9,20 @@ import { listNameAndAddress, rosterQuery } from '../products/customServices/rost
 interface MemberList {
   /** The member that has printed the list. */
   readonly member: ServiceMember
-  readonly words: readonly string[]
+  readonly listedNames: readonly string[]
 }
 
-export function isAmong(words: readonly string[], member: ServiceMember): boolean {
-  return listNameAndAddress(member).some(word => words.includes(word))
+export function includesMember(listedNames: readonly string[], member: ServiceMember): boolean {
+  return listNameAndAddress(member).some(name => listedNames.includes(name))
 }
 
-/** Reads the lists of the healthy members. A list that lacks its own member has other words than the playbook, and is left out. */
+/** Reads the lists of the healthy members. A list that lacks its own member has other names than the playbook, and is left out. */
 export function readMemberLists(service: CustomService, facts: Facts): readonly MemberList[] {
   if (!hasCommand(service, 'members.list')) return []
   return service.members
     .filter(member => checkHolds(buildHealthyCheck(service, member), facts))
-    .map(member => ({ member, words: lookUpAnswer(rosterQuery(service, member), facts)?.words ?? [] }))
-    .filter(({ member, words }) => isAmong(words, member))
+    .map(member => ({ member, listedNames: lookUpAnswer(rosterQuery(service, member), facts)?.words ?? [] }))
+    .filter(({ member, listedNames }) => includesMember(listedNames, member))
 }
 
 /**
@@ -30,8 +30,8 @@ export function readMemberLists(service: CustomService, facts: Facts): readonly 
  * so a smaller difference may be a member that restarts or joins.
  */
 function excludesCluster(list: MemberList, other: MemberList): boolean {
-  const missing = other.words.filter(word => !list.words.includes(word))
-  return !isAmong(list.words, other.member) && missing.length > other.words.length / 2
+  const missing = other.listedNames.filter(name => !list.listedNames.includes(name))
+  return !includesMember(list.listedNames, other.member) && missing.length > other.listedNames.length / 2
 }
 
 /** Groups the healthy members into clusters. One list is enough to part two: etcd goes on listing a member that was forced out. */

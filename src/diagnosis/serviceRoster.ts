@@ -9,7 +9,7 @@ import { buildHealthyCheck, healthQuery } from '../products/customServices/facts
 import { NO_ID } from '../products/customServices/identity.ts'
 import { listNameAndAddress } from '../products/customServices/roster.ts'
 import { findClusterIdOfMember } from './serviceIdentity.ts'
-import { isAmong, readMemberLists } from './serviceLists.ts'
+import { includesMember, readMemberLists } from './serviceLists.ts'
 
 /** A member that the service lists, and the playbook does not. */
 export interface FormerMember {
@@ -34,31 +34,28 @@ export interface Membership {
 export function diagnoseMembership(service: CustomService, facts: Facts): Membership | undefined {
   const [list] = readMemberLists(service, facts)
   if (!list) return undefined
-  const { member: peer, words } = list
-  const healthy = service.members.filter(member => checkHolds(buildHealthyCheck(service, member), facts))
-  const formerWords = words.filter(word => !service.members.some(member => isAmong([word], member)))
-  const down = hasCommand(service, 'members.remove')
-    ? service.members.filter(one => !healthy.includes(one))
-    : []
+  const { member: peer, listedNames } = list
+  const isDeclared = (name: string): boolean => service.members.some(member => includesMember([name], member))
+  const former = listedNames.filter(name => !isDeclared(name)).map(name => locateFormerMember(service, name))
+  const hasExplicitMembership = hasCommand(service, 'members.remove')
+  if (!hasExplicitMembership) return { peer, former, newcomers: [], emptied: [] }
+  const down = service.members.filter(member => !checkHolds(buildHealthyCheck(service, member), facts))
+  const newcomers = down.filter(member => !includesMember(listedNames, member))
   // A member that joins by its settings fetches its data by itself, and might never be taken back after a removal.
-  const addable = hasCommand(service, 'members.add') ? down : []
-  return {
-    peer,
-    former: formerWords.map(word => describeFormerMember(service, word)),
-    newcomers: down.filter(member => !isAmong(words, member)),
-    emptied: addable.filter(member => isAmong(words, member) && isEmpty(service, member, facts)),
-  }
+  const canRemoveAndAddAgain = hasCommand(service, 'members.add')
+  const replaceable = canRemoveAndAddAgain ? down.filter(member => !newcomers.includes(member)) : []
+  const emptied = replaceable.filter(member => isSeenWithoutData(service, member, facts))
+  return { peer, former, newcomers, emptied }
 }
 
-function describeFormerMember({ otherHosts, units }: CustomService, word: string): FormerMember {
-  const host = otherHosts.find(other => listNameAndAddress(other).includes(word))?.host
-  if (host === undefined) return { word }
-  const running = { ...factQuery(serviceFact, host, { name: units[0] ?? '' }), is: { active: true } }
-  return { word, host, running }
+function locateFormerMember({ otherHosts, units }: CustomService, listedName: string): FormerMember {
+  const host = otherHosts.find(other => listNameAndAddress(other).includes(listedName))?.host
+  if (host === undefined) return { word: listedName }
+  const unitActiveCheck = { ...factQuery(serviceFact, host, { name: units[0] ?? '' }), is: { active: true } }
+  return { word: listedName, host, running: unitActiveCheck }
 }
 
-/** True if a member is seen to have no data. */
-function isEmpty(service: CustomService, member: ServiceMember, facts: Facts): boolean {
+function isSeenWithoutData(service: CustomService, member: ServiceMember, facts: Facts): boolean {
   if (getDataFolder(member) !== undefined)
     return lookUpAnswer(serviceDataQuery(service, member), facts)?.isFilled === false
   const isUninstalled = lookUpAnswer(healthQuery(service, member), facts) === null

@@ -1,15 +1,14 @@
-import { getClusterSpec } from '../compile/clusterSpec.ts'
+import { getClusterSpec, listClusterManagers } from '../compile/clusterSpec.ts'
 import type { Facts } from '../plan/fact.ts'
 import type { HostName } from '../plan/step.ts'
 import type { Topology } from '../playbook/topology.ts'
 import { listReplicaIds } from '../products/docker/stoppedEngine.ts'
 import { listRequiredContainers } from '../products/dtr/containers.ts'
-import { asDtrTopology } from '../products/dtr/queries.ts'
 import { isBackedUp, listTrackedVolumes } from '../products/volumes/declared.ts'
-import { readDtrMembership } from './dtrMembers.ts'
+import { findDtrMembership } from './dtrMembers.ts'
 import {
   findGivenUpHostsAtRest,
-  findLaterVotersAtRest,
+  findNewerManagerListOnDisk,
   findSupersededReplicaHosts,
   listLastKnownPeers,
   listStoppedManagersDroppedBySwarm,
@@ -21,7 +20,7 @@ import { findOutdatedEngineHosts } from './outdatedEngines.ts'
 import type { RecoveryContext } from './recoveryContext.ts'
 import { withoutLostHosts } from './remainingTopology.ts'
 import { type SleepingHost, diagnoseSwarm } from './swarm.ts'
-import { listSwarmNodes } from './swarmNodes.ts'
+import { listSwarmNodes, isMissingFromNodeList } from './swarmNodes.ts'
 import { getUcpVersion } from './ucpNodes.ts'
 import { listHostsOfBackedUpVolumes } from './volumes.ts'
 
@@ -37,9 +36,8 @@ export interface FoundReplica {
 
 /** True if stopped engines or replicas keep the cluster from working. */
 export function isClusterAsleep(context: RecoveryContext): boolean {
-  return (
-    findEnginesToStart(context.topology, context.facts).length > 0 || canStartingReplicasReviveDtr(context)
-  )
+  const hasEnginesToStart = findEnginesToStart(context.topology, context.facts).length > 0
+  return hasEnginesToStart || canStartingReplicasReviveDtr(context)
 }
 
 /** Returns the stopped Docker Engines that must start before the swarm and DTR can list their members. */
@@ -54,37 +52,34 @@ export function findEnginesToStart(topology: Topology, facts: Facts): readonly S
     return emptyHosts.map(host => ({ host, manager: false, readable: true, containers: {} }))
   const spec = getClusterSpec(topology)
   const givenUp = findGivenUpHostsAtRest(topology, facts)
-  const asleep = diagnoseSwarm(topology, facts).asleep.filter(({ host }) => !givenUp.includes(host))
+  const swarm = diagnoseSwarm(topology, facts)
+  const asleep = swarm.asleep.filter(({ host }) => !givenUp.includes(host))
   // Start a manager that has left the playbook only if the swarm still counts on it. Otherwise it may have been given up, and
   // could form a second swarm with another old manager.
   const stoppedHosts = asleep.filter(
     engine =>
       topology.docker.hosts.includes(engine.host) ||
-      (engine.manager
-        ? diagnoseSwarm(topology, facts).voters.includes(engine.host)
-        : findReplicasOnStoppedHost(engine).length > 0),
+      (engine.manager ? swarm.voters.includes(engine.host) : findReplicasOnStoppedHost(engine).length > 0),
   )
   if (!spec || stoppedHosts.length === 0) return []
   // The restore of a swarm must see the volumes of the workers that have outlived it.
   const mayHideVolumes =
     listTrackedVolumes(topology).some(({ decision }) => isBackedUp(decision)) &&
     spec.managers.every(host => holdsNoSwarmState(topology, facts, host))
-  if (findManagersWithQuorum(spec.managers, facts).length === 0)
+  if (swarm.withLeader.length === 0)
     return mayHideVolumes || stoppedHosts.some(one => one.manager || !one.readable) ? stoppedHosts : []
   // The backup before an upgrade or a replica's removal needs all voters, and no other step starts a manager that has left the playbook.
   const hasFormerManager = stoppedHosts.some(
     ({ host, manager }) => manager && !topology.docker.hosts.includes(host),
   )
-  const dtrTopology = asDtrTopology(topology)
-  const membership = dtrTopology && readDtrMembership(dtrTopology, facts)
-  const { database: databaseState, version, members = [] } = membership ?? {}
+  const { database: databaseState, version, members = [] } = findDtrMembership(topology, facts) ?? {}
   const hasFormerReplica = members.some(({ id }) => !topology.dtr?.replicas.some(listed => listed.id === id))
   const isUpgrade =
     findOutdatedEngineHosts(topology, facts).length > 0 ||
     (version !== undefined && version !== topology.dtr?.version) ||
     isUcpOutdated(topology, facts)
   if (hasFormerManager && (isUpgrade || hasFormerReplica)) return stoppedHosts
-  const swarmHostnames = listSwarmNodes(spec, facts).map(node => node.hostname)
+  const swarmHostnames = swarm.nodes.map(node => node.hostname)
   // Only a running engine shows whose worker an unlisted host is: that of a swarm that removed it, or of another one.
   // A host under `managers` is such a worker if it was demoted before its removal.
   const nodeHosts = [...spec.managers, ...spec.workers]
@@ -97,7 +92,7 @@ export function findEnginesToStart(topology: Topology, facts: Facts): readonly S
     host =>
       isEngineStopped(facts, host) &&
       !holdsNoSwarmState(topology, facts, host) &&
-      !diagnoseSwarm(topology, facts).voters.includes(host),
+      !swarm.voters.includes(host),
   )
   if (!isSiteBack && swarmHostnames.length > 0 && strayWorkers.length > 0) return strayWorkers
   const stoppedSwarmHosts = stoppedHosts.filter(({ host }) => swarmHostnames.includes(host))
@@ -124,15 +119,12 @@ function listRebuiltNodesBeforeUpgrade(topology: Topology, facts: Facts): readon
 
 /** Lists all DTR replicas on reachable hosts, including those found on the disk of a host whose Docker Engine is stopped. */
 export function findInstalledReplicas(topology: Topology, facts: Facts): readonly FoundReplica[] {
-  const dtrTopology = asDtrTopology(topology)
-  if (!dtrTopology) return []
-  const replicasOnRunningHosts = readDtrMembership(dtrTopology, facts)
-    .installed.filter(replica => replica.containers > 0)
+  const membership = findDtrMembership(topology, facts)
+  if (!membership) return []
+  const onRunningHosts = membership.installed
+    .filter(replica => replica.containers > 0)
     .map(replica => ({ ...replica, complete: replica.half !== true }))
-  return [
-    ...replicasOnRunningHosts,
-    ...findEnginesToStart(topology, facts).flatMap(findReplicasOnStoppedHost),
-  ]
+  return [...onRunningHosts, ...findEnginesToStart(topology, facts).flatMap(findReplicasOnStoppedHost)]
 }
 
 function findReplicasOnStoppedHost({ host, containers }: SleepingHost): readonly FoundReplica[] {
@@ -146,8 +138,7 @@ function findReplicasOnStoppedHost({ host, containers }: SleepingHost): readonly
 }
 
 function isRemovedFromDtr(topology: Topology, facts: Facts, replicaId: string): boolean {
-  const dtrTopology = asDtrTopology(topology)
-  const membership = dtrTopology && readDtrMembership(dtrTopology, facts)
+  const membership = findDtrMembership(topology, facts)
   return membership?.database === 'listed' && !membership.members.some(({ id }) => id === replicaId)
 }
 
@@ -156,13 +147,13 @@ export function listUsableReplicas(context: RecoveryContext): readonly FoundRepl
   const { facts, lost } = context
   const topology = withoutLostHosts(context.topology, lost)
   if (!topology.ucp || !canElectLeader(context)) return []
-  const nodes = listSwarmNodes(topology.ucp, facts).map(({ hostname }) => hostname)
+  const nodes = listSwarmNodes(topology.ucp, facts)
   const superseded = findSupersededReplicaHosts(topology, facts)
   return findInstalledReplicas(topology, facts).filter(
     ({ id, complete, host }) =>
       complete &&
       !superseded.includes(host) &&
-      (nodes.length === 0 || nodes.includes(host)) &&
+      !isMissingFromNodeList(nodes, host) &&
       !isRemovedFromDtr(topology, facts, id),
   )
 }
@@ -172,10 +163,10 @@ export function listUsableReplicas(context: RecoveryContext): readonly FoundRepl
  * A swarm without a leader cannot drop members, so those that were rebuilt, are locked or stay off still count towards the total.
  */
 export function canElectLeader({ topology, facts, lost }: RecoveryContext): boolean {
-  const listed = getClusterSpec(topology)?.managers ?? []
+  const listed = listClusterManagers(topology)
   const remaining = listed.filter(host => !lost.includes(host))
   if (findManagersWithQuorum(remaining, facts).length > 0) return remaining.length > listed.length / 2
-  const known = findLaterVotersAtRest(topology, facts) ?? diagnoseSwarm(topology, facts).voters
+  const known = findNewerManagerListOnDisk(topology, facts) ?? diagnoseSwarm(topology, facts).voters
   const stopped = diagnoseSwarm(topology, facts).asleep.flatMap(({ host, manager }) => (manager ? host : []))
   const managers = known.length > 0 ? known : [...new Set([...listed, ...stopped])]
   const voters = managers.filter(

@@ -40,7 +40,7 @@ export interface WantedData {
 
 export const isMarked = ({ assessment }: ListedBackup): boolean => assessment?.marked !== undefined
 
-const isMarkedFor = ({ assessment }: ListedBackup, parts: readonly string[]): boolean =>
+const showsDataLossOf = ({ assessment }: ListedBackup, parts: readonly string[]): boolean =>
   assessment?.marks?.some(({ part }) => parts.includes(part)) === true
 
 /** Returns why one of these parts, by default of all, did not come back in its last trial. */
@@ -57,15 +57,12 @@ export function explainFailedTrial(
 
 /** True unless one of these parts is marked, or has failed its trial. */
 const isTrustedFor = (backupSet: ListedBackup, parts: readonly string[]): boolean =>
-  !isMarkedFor(backupSet, parts) && explainFailedTrial(backupSet, parts) === undefined
+  !showsDataLossOf(backupSet, parts) && explainFailedTrial(backupSet, parts) === undefined
 
 /** Returns what speaks against restoring the wanted data, by default everything, from a backup set. */
 export function explainFlaw(backupSet: ListedBackup, wanted?: WantedData): string | undefined {
-  return (
-    explainDamage(backupSet, wanted) ??
-    explainFailedTrial(backupSet, wanted?.parts) ??
-    backupSet.assessment?.marked
-  )
+  const { marked: dataLossItShows } = backupSet.assessment ?? {}
+  return explainDamage(backupSet, wanted) ?? explainFailedTrial(backupSet, wanted?.parts) ?? dataLossItShows
 }
 
 /** True for a complete backup set that is neither marked nor damaged, and has failed no trial. */
@@ -90,16 +87,16 @@ export function isFileNeeded(
   file: string,
   wanted?: WantedData,
 ): boolean {
-  if (!wanted?.isAlone || file === 'set.json') return true
+  const restoresWholeCluster = !wanted?.isAlone
+  if (restoresWholeCluster || file === 'set.json') return true
   if (wanted.hasImages && backupSet && file === namePartFile(backupSet, 'images')) return true
   return data.some(part => part.file === file && wanted.parts.includes(part.name))
 }
 
 /** Returns the problem that the last check has found in a file which the restore needs. */
 export function explainDamage(backupSet: ListedBackup, wanted?: WantedData): string | undefined {
-  const [, problem] =
-    Object.entries(backupSet.damage).find(([file]) => isFileNeeded(backupSet, file, wanted)) ?? []
-  return problem
+  const damagedFile = Object.keys(backupSet.damage).find(file => isFileNeeded(backupSet, file, wanted))
+  return damagedFile === undefined ? undefined : backupSet.damage[damagedFile]
 }
 
 /** Lists the complete backup sets with this cluster's name, in the order in which a restore prefers them. */
@@ -111,7 +108,7 @@ export function listCompleteBackupsBestFirst<Backup extends ListedBackup>(
   const rank = (backupSet: Backup): number => {
     const flawsWorstFirst = [
       !isFromPlaybookHosts(topology, backupSet),
-      isMarkedFor(backupSet, wanted?.parts ?? []),
+      showsDataLossOf(backupSet, wanted?.parts ?? []),
       explainDamage(backupSet, wanted) !== undefined,
       explainFailedTrial(backupSet, wanted?.parts) !== undefined,
       isMarked(backupSet),
@@ -128,20 +125,20 @@ export function listCompleteBackupsBestFirst<Backup extends ListedBackup>(
  * older set afterwards, whereas two databases cannot be merged. A snapshot would replace the storage with the damaged one.
  */
 export function chooseBackupWithNewestTags<Backup extends ListedBackup>(
-  backupSets: readonly Backup[],
+  newestFirst: readonly Backup[],
   best: Backup,
 ): Backup {
-  const lacksOnlyLayers = (later: Backup): boolean =>
-    later.assessment?.keepsTags === true &&
-    !later.assessment.marks?.length &&
-    later.missing.length === 0 &&
-    (explainDamage(later) ?? explainFailedTrial(later)) === undefined
-  const hasSameDtr = ({ set: backupSet }: Backup): boolean =>
-    backupSet?.dtr !== undefined &&
-    backupSet.images?.kind !== 'snapshot' &&
-    areOfSameRegistry(backupSet, best.set)
-  const laterBackups = backupSets.slice(0, backupSets.indexOf(best))
-  return laterBackups.find(later => hasSameDtr(later) && lacksOnlyLayers(later)) ?? best
+  const isIntactExceptForImageLayers = (backup: Backup): boolean => {
+    const { keepsTags: listsAllEarlierTags, marks: lostVolumesAndServices = [] } = backup.assessment ?? {}
+    if (!listsAllEarlierTags || lostVolumesAndServices.length > 0) return false
+    return backup.missing.length === 0 && (explainDamage(backup) ?? explainFailedTrial(backup)) === undefined
+  }
+  const hasSameDtr = ({ set: manifest }: Backup): boolean =>
+    manifest?.dtr !== undefined && areOfSameRegistry(manifest, best.set)
+  const wouldOverwriteStorage = ({ set: manifest }: Backup): boolean => manifest?.images?.kind === 'snapshot'
+  const newerBackups = newestFirst.slice(0, newestFirst.indexOf(best))
+  const candidates = newerBackups.filter(backup => hasSameDtr(backup) && !wouldOverwriteStorage(backup))
+  return candidates.find(isIntactExceptForImageLayers) ?? best
 }
 
 /**
@@ -150,15 +147,16 @@ export function chooseBackupWithNewestTags<Backup extends ListedBackup>(
  */
 export function listBackupsWithNewerSwarm<Backup extends ListedBackup>(
   { swarm }: Topology,
-  backupSets: readonly Backup[],
-  { set: name, swarm: { clusterId } }: BackupSet,
+  newestFirst: readonly Backup[],
+  { set: chosenName, swarm: { clusterId } }: BackupSet,
 ): readonly Backup[] {
-  const index = backupSets.findIndex(backupSet => backupSet.name === name)
-  const laterBackups = backupSets
-    .slice(0, Math.max(index, 0))
-    .filter(({ set: backupSet }) => backupSet?.swarm.clusterId === clusterId)
-  if (!swarm || laterBackups.some(isSoundBackup)) return []
-  return laterBackups.filter(
+  const chosenIndex = newestFirst.findIndex(({ name }) => name === chosenName)
+  const newerBackups = newestFirst
+    .slice(0, Math.max(chosenIndex, 0))
+    .filter(({ set: manifest }) => manifest?.swarm.clusterId === clusterId)
+  const wasOlderBackupChosenOnPurpose = newerBackups.some(isSoundBackup)
+  if (!swarm || wasOlderBackupChosenOnPurpose) return []
+  return newerBackups.filter(
     ({ missing, damage }) => missing.length === 0 && SWARM_FILES.every(file => damage[file] === undefined),
   )
 }
@@ -229,7 +227,7 @@ export function listMarks(
   const sameSwarmBackups = olderBackups.filter(older => isOfSameSwarm(older) && older.missing.length === 0)
   const listBackupsWithoutMarkFor = (part: string) =>
     sameSwarmBackups.filter(older =>
-      older.assessment?.marks ? !isMarkedFor(older, [part]) : !isMarked(older),
+      older.assessment?.marks ? !showsDataLossOf(older, [part]) : !isMarked(older),
     )
   const absentParts = declaredParts.filter(part => !data.some(({ name }) => name === part))
   const ofAbsentParts = absentParts.flatMap((part): Mark | [] => {

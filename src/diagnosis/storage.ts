@@ -9,13 +9,10 @@ import { replicaHosts, toDirectlyAccessibleStorage } from '../products/storage/t
 import type { RecoveryContext } from './recoveryContext.ts'
 import { withoutLostHosts } from './remainingTopology.ts'
 
-/** Returns the DTR hosts that cannot access the image storage. Skips hosts without a replica yet, which may just lack the storage client. */
-function findReplicaHostsWithBrokenStorage(topology: Topology, facts: Facts): readonly HostName[] {
-  return storageStatus(topology, facts).flatMap(({ state, host }) =>
-    state === 'degraded' && host !== undefined && lookUpAnswer(dtrReplicaQuery({ host }), facts)
-      ? [host]
-      : [],
-  )
+/** Skips hosts without a replica yet, which may just lack the storage client. */
+function isStorageBrokenOnReplicaHost(topology: Topology, facts: Facts): boolean {
+  const failures = storageStatus(topology, facts).filter(({ state }) => state === 'degraded')
+  return failures.some(({ host }) => host !== undefined && lookUpAnswer(dtrReplicaQuery({ host }), facts))
 }
 
 /** Lists the registry's hosts that have the client for the shared storage, and that the storage refuses. */
@@ -23,8 +20,9 @@ export function listHostsRefusedByStorage({ topology, facts, lost }: RecoveryCon
   const remainingTopology = withoutLostHosts(topology, lost)
   const lacksClient = (host: HostName): boolean =>
     topology.storage.kind === 'nfs' && lookUpAnswer(storageToolsQuery(host), facts)?.nfs !== true
+  const possiblyQueriedTopologies = [topology, remainingTopology]
   const isRefused = (host: HostName): boolean =>
-    [topology, remainingTopology].some(one => lacksSharedFiles(one, facts, host))
+    possiblyQueriedTopologies.some(queried => lacksSharedFiles(queried, facts, host))
   return replicaHosts(remainingTopology).filter(host => isRefused(host) && !lacksClient(host))
 }
 
@@ -46,6 +44,6 @@ export function isDtrStorageFailing({ topology, facts, lost }: RecoveryContext):
   if (!asDtrTopology(remainingTopology) || topology.storage.kind === 'local') return false
   return (
     findReplicasWithStorageErrors(remainingTopology, facts).length > 0 ||
-    findReplicaHostsWithBrokenStorage(remainingTopology, facts).length > 0
+    isStorageBrokenOnReplicaHost(remainingTopology, facts)
   )
 }

@@ -1,23 +1,20 @@
-import { getClusterSpec } from '../compile/clusterSpec.ts'
+import { listClusterManagers } from '../compile/clusterSpec.ts'
 import { checkHolds } from '../plan/check.ts'
 import type { HostName } from '../plan/step.ts'
 import { buildDatabasesRunningCheck } from '../products/ucp/cluster.ts'
-import { diagnoseHost } from './hosts.ts'
+import { diagnoseHost, wasGivenUp } from './hosts.ts'
 import type { RecoveryContext } from './recoveryContext.ts'
 import { diagnoseSwarm } from './swarm.ts'
 
 export function findSurvivingManagers({ topology, facts, lost }: RecoveryContext): readonly HostName[] {
-  return (getClusterSpec(topology)?.managers ?? []).filter(
+  return listClusterManagers(topology).filter(
     host => !lost.includes(host) && diagnoseHost(facts, host).runsAsManager,
   )
 }
 
 /** Returns the swarm's only reachable manager if the others are still listed as down. An interrupted quorum recovery leaves this state. */
-export function findSoleManagerWhileAnotherIsDown({
-  topology,
-  facts,
-  lost,
-}: RecoveryContext): HostName | undefined {
+export function findSoleManagerWhileAnotherIsDown(context: RecoveryContext): HostName | undefined {
+  const { topology, facts, lost } = context
   const { nodes } = diagnoseSwarm(topology, facts)
   const [sole, ...others] = nodes.filter(node => node.role === 'manager' && node.reachability === 'reachable')
   if (!sole || others.length > 0 || lost.includes(sole.hostname)) return undefined
@@ -25,7 +22,7 @@ export function findSoleManagerWhileAnotherIsDown({
     ({ hostname, state }) =>
       hostname !== sole.hostname &&
       state !== 'ready' &&
-      getClusterSpec(topology)?.managers.includes(hostname) &&
+      listClusterManagers(topology).includes(hostname) &&
       !diagnoseHost(facts, hostname).seesLeader,
   )
   return hasDownManager ? sole.hostname : undefined
@@ -39,7 +36,7 @@ export function findSoleManagerWhileAnotherIsDown({
 export function chooseSurvivingManager(context: RecoveryContext): HostName | undefined {
   const { facts } = context
   const running = findSurvivingManagers(context)
-  const current = running.filter(host => diagnoseHost(facts, host).is !== 'givenUp')
+  const current = running.filter(host => !wasGivenUp(facts, host))
   const survivors = current.length > 0 ? current : running
   return (
     findSoleManagerWhileAnotherIsDown(context) ??

@@ -1,6 +1,6 @@
-import { getClusterSpec } from '../compile/clusterSpec.ts'
+import { getClusterSpec, listClusterManagers } from '../compile/clusterSpec.ts'
 import { listSpareHosts } from '../compile/usedHosts.ts'
-import { getOrCompute } from '../plan/cached.ts'
+import { cacheByPair } from '../plan/cached.ts'
 import { type Facts, lookUpAnswer } from '../plan/fact.ts'
 import type { HostName } from '../plan/step.ts'
 import type { Topology } from '../playbook/topology.ts'
@@ -14,7 +14,7 @@ import { swarmNodesQuery } from '../products/docker/swarmFacts.ts'
 import { diagnoseHost, getHalt, findManagersWithQuorum, hasManagerState, reportsNoSwarm } from './hosts.ts'
 import { holdsNoSwarmState, isOrphanedNode, listPeers } from './orphans.ts'
 import { pickPrimaryManager } from './primaryManager.ts'
-import { listSwarmNodes } from './swarmNodes.ts'
+import { listSwarmNodes, isMissingFromNodeList } from './swarmNodes.ts'
 
 /** The playbook's swarm as a whole. */
 export interface SwarmState {
@@ -51,16 +51,11 @@ export interface SwarmState {
 
 export type SleepingHost = Omit<StoppedEngineState, 'member'> & { readonly host: HostName }
 
-const statesByFacts = new WeakMap<Facts, WeakMap<Topology, SwarmState>>()
-
-export function diagnoseSwarm(topology: Topology, facts: Facts): SwarmState {
-  const states = getOrCompute(statesByFacts, facts, () => new WeakMap())
-  return getOrCompute(states, topology, () => buildSwarmState(topology, facts))
-}
+export const diagnoseSwarm = cacheByPair(buildSwarmState)
 
 /** True if no manager is in a swarm. Of a stopped engine, its disk tells. */
 export function areManagersEmpty(topology: Topology, facts: Facts): boolean {
-  const { managers = [] } = getClusterSpec(topology) ?? {}
+  const managers = listClusterManagers(topology)
   return managers.length > 0 && managers.every(host => diagnoseHost(facts, host).is === 'empty')
 }
 
@@ -122,9 +117,8 @@ function listSleepingHosts(topology: Topology, facts: Facts): readonly SleepingH
   return [...new Set([...topology.docker.hosts, ...others])].flatMap((host): readonly SleepingHost[] => {
     const state = diagnoseHost(facts, host)
     if (state.is === 'unreadable') return [{ host, readable: false, manager: false, containers: {} }]
-    return state.is === 'asleep'
-      ? [{ host, readable: true, manager: state.role === 'manager', containers: state.containers }]
-      : []
+    if (state.is !== 'asleep') return []
+    return [{ host, readable: true, manager: state.role === 'manager', containers: state.containers }]
   })
 }
 
@@ -142,22 +136,24 @@ export function findForeignNodes(
   primary: HostName,
   facts: Facts,
 ): readonly HostName[] {
-  const nodes = lookUpAnswer(swarmNodesQuery(primary), facts) ?? []
-  return hosts.filter(host => isForeign(facts, host, primary, nodes))
+  return hosts.filter(host => runsOutsideSwarmOfPrimary(facts, host, primary))
 }
 
-function isForeign(facts: Facts, host: HostName, primary: HostName, nodes: readonly Node[]): boolean {
-  const state = diagnoseHost(facts, host)
-  if (['unknown', 'unreadable', 'empty', 'asleep'].includes(state.is)) return false
-  if (host === primary) return state.is === 'worker'
-  // A halted host does not report its swarm, so look for its hostname in the node list.
-  if (state.is === 'halted') return nodes.length > 0 && !nodes.some(node => node.hostname === host)
-  // The playbook's swarm does not exist yet, so this host must be in an unrelated swarm.
-  if (reportsNoSwarm(facts, primary)) return true
+function runsOutsideSwarmOfPrimary(facts: Facts, host: HostName, primary: HostName): boolean {
+  const { is: nodeState, seesLeader } = diagnoseHost(facts, host)
+  const showsNoRunningSwarm = ['unknown', 'unreadable', 'empty', 'asleep'].includes(nodeState)
+  if (showsNoRunningSwarm) return false
+  const followsAnotherManager = nodeState === 'worker'
+  if (host === primary) return followsAnotherManager
+  const nodes = lookUpAnswer(swarmNodesQuery(primary), facts) ?? []
+  const cannotReportItsIds = nodeState === 'halted'
+  if (cannotReportItsIds) return isMissingFromNodeList(nodes, host)
+  const isOwnSwarmYetToBeCreated = reportsNoSwarm(facts, primary)
   // A manager that was given up still has the swarm's cluster id, and may still be in its list of nodes.
-  if (state.is === 'givenUp' && (state.seesLeader || nodes.length > 0)) return true
-  const [ownId, otherId] = [primary, host].map(name => getSwarmField(facts, name, 'clusterId'))
-  if (ownId && otherId) return ownId !== otherId
-  const id = getSwarmField(facts, host, 'nodeId')
-  return nodes.length > 0 && !!id && !nodes.some(node => node.id === id)
+  const isRemovedManager = nodeState === 'givenUp' && (seesLeader || nodes.length > 0)
+  if (isOwnSwarmYetToBeCreated || isRemovedManager) return true
+  const [ownClusterId, hostClusterId] = [primary, host].map(name => getSwarmField(facts, name, 'clusterId'))
+  if (ownClusterId && hostClusterId) return ownClusterId !== hostClusterId
+  const nodeId = getSwarmField(facts, host, 'nodeId')
+  return nodes.length > 0 && !!nodeId && !nodes.some(node => node.id === nodeId)
 }

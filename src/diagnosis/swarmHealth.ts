@@ -23,19 +23,21 @@ export function collectEngineVersions(
 
 /** Reports the health of the Docker Engines. With UCP, the report also covers the swarm. */
 export function assessDockerHealth(topology: Topology, facts: Facts): ProductHealth {
-  const verdict = topology.swarm ? assessEngines(topology, facts) : assessSwarm(topology, facts)
-  const isAnyFull = topology.docker.hosts.some(host => describeFullDataRoot(host, facts) !== undefined)
+  const hasSeparateSwarmReport = topology.swarm !== undefined
+  const verdict = hasSeparateSwarmReport ? assessEngines(topology, facts) : assessSwarm(topology, facts)
+  const isAnyDiskFull = topology.docker.hosts.some(host => describeFullDataRoot(host, facts) !== undefined)
   return {
     product: 'Docker Engine',
     ...collectEngineVersions(topology, facts),
-    ...(verdict.state === 'healthy' && isAnyFull ? DEGRADED : verdict),
+    ...(verdict.state === 'healthy' && isAnyDiskFull ? DEGRADED : verdict),
   }
 }
 
 function assessEngines(topology: Topology, facts: Facts): Verdict {
   const engines = topology.docker.hosts.map(host => lookUpAnswer(engineQuery(topology, host), facts))
   if (engines.some(engine => engine?.running === false)) return DEGRADED
-  return engines.includes(undefined) ? UNKNOWN_HEALTH : engines.includes(null) ? NOT_INSTALLED : HEALTHY
+  if (engines.includes(undefined)) return UNKNOWN_HEALTH
+  return engines.includes(null) ? NOT_INSTALLED : HEALTHY
 }
 
 /** Assesses swarm health. Quorum counts as lost only if the responding managers see no leader. */
@@ -56,9 +58,8 @@ export function assessSwarm(topology: Topology, facts: Facts): Verdict {
   if (hasEvenManagerCount(topology, facts))
     return { state: 'degraded', verdict: [isNodeOut ? 'degraded' : 'healthy', 'even'] }
   if (isNodeOut || isEngineDown) return DEGRADED
-  return nodes.length > 0 && nodes.every(node => classifyNodeState(node) !== 'unknown')
-    ? HEALTHY
-    : UNKNOWN_HEALTH
+  const areAllNodesKnown = nodes.length > 0 && nodes.every(node => classifyNodeState(node) !== 'unknown')
+  return areAllNodesKnown ? HEALTHY : UNKNOWN_HEALTH
 }
 
 /** Leaves out the nodes that have their id in place of a hostname. Failed attempts to join have left them (RB0846). */

@@ -23,3 +23,8 @@ export function isNodeIdStaleForHost(facts: Facts, host: HostName, id: string): 
 export function listSwarmNodes(spec: ClusterSpec, facts: Facts): readonly Node[] {
   return lookUpAnswer(swarmNodesQuery(pickPrimaryManager(spec, facts)), facts) ?? []
 }
+
+/** An empty list is one that no manager could give, and proves nothing. */
+export function isMissingFromNodeList(nodes: readonly Node[], host: HostName): boolean {
+  return nodes.length > 0 && !nodes.some(({ hostname }) => hostname === host)
+}

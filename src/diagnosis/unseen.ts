@@ -1,4 +1,4 @@
-import { getClusterSpec } from '../compile/clusterSpec.ts'
+import { listClusterManagers } from '../compile/clusterSpec.ts'
 import { factKey, type Facts } from '../plan/fact.ts'
 import type { KindName } from '../plan/names.gen.ts'
 import { comesFromPlaybook } from '../plan/only.ts'
@@ -21,7 +21,7 @@ interface ClusterPart {
 
 function listParts(topology: Topology, facts: Facts): readonly ClusterPart[] {
   const { ucp, dtr, registry } = topology
-  const managers = (getClusterSpec(topology)?.managers ?? []).filter(host => !reportsNoSwarm(facts, host))
+  const managers = listClusterManagers(topology).filter(host => !reportsNoSwarm(facts, host))
   const members = registry?.hosts.map(host => registryMemberQuery(registry, host)) ?? []
   return [
     { name: 'the swarm', queries: managers.map(swarmQuery), kinds: ['swarm.init'] },
@@ -53,7 +53,8 @@ export function findUnseenParts(
     if (!install || queries.length === 0 || earlierWork.some(comesFromPlaybook)) return []
     const isSeen = queries.some(query => !!facts.get(factKey(query)))
     const isStuck = forecast[index]?.will === 'depend' && earlierWork.length === 0
-    const missing = (isSeen ? (isStuck ? install.goal : []) : queries).filter(isUnanswered)
+    if (isSeen && !isStuck) return []
+    const missing = (isSeen ? install.goal : queries).filter(isUnanswered)
     return missing.length === 0 ? [] : { name, queries: missing }
   })
 }

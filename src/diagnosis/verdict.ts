@@ -4,18 +4,12 @@ import type { Facts } from '../plan/fact.ts'
 import type { DataState } from './diagnosis.ts'
 
 /** Judges an endpoint. One that is down always says what clients cannot do. */
-export function judgeEndpoint(
-  { name, use: clientAction, judge }: ClientEndpoint,
-  facts: Facts,
-): ServiceReport {
-  const service = judge(facts)
-  const refused = service.state === 'down' ? (service.refused ?? clientAction) : undefined
-  return {
-    name,
-    hasClients: clientAction !== undefined,
-    ...service,
-    ...(refused !== undefined && { refused }),
-  }
+export function judgeEndpoint(endpoint: ClientEndpoint, facts: Facts): ServiceReport {
+  const { name, use: whatClientsDo, judge: assessHealth } = endpoint
+  const health = assessHealth(facts)
+  const whatClientsCannotDo = health.state === 'down' ? (health.refused ?? whatClientsDo) : undefined
+  const report = { name, hasClients: whatClientsDo !== undefined, ...health }
+  return whatClientsCannotDo === undefined ? report : { ...report, refused: whatClientsCannotDo }
 }
 
 /** Judges a data item. Only the backup store, or a note of a loss, tells data that was lost from data that never was. */

@@ -1,6 +1,6 @@
 /** Where the data of a volume lies, from the swarm's record and from what the nodes have. */
 import { isAccepted } from '../compile/accept.ts'
-import { getClusterSpec } from '../compile/clusterSpec.ts'
+import { getClusterSpec, listClusterManagers } from '../compile/clusterSpec.ts'
 import { createFinding, type Finding } from '../findings/finding.ts'
 import { ANONYMOUS_DATA, FORMER_COPY } from '../findings/volumes.ts'
 import { type Facts, lookUpAnswer } from '../plan/fact.ts'
@@ -56,19 +56,22 @@ export function listHostsWithData(topology: Topology, facts: Facts, volume: Volu
   return listNodeHosts(topology).filter(host => findCopy(topology, facts, volume, host)?.isFilled)
 }
 
-/** Returns the answer of whichever manager was asked, unless the swarm has gone on without it; null if there is no swarm. */
+const NO_SWARM = null
+const COULD_NOT_TELL = undefined
+
+/** Returns the answer of whichever manager was asked, unless the swarm has gone on without it. */
 export function readVolumeUses(topology: Topology, facts: Facts) {
-  const managers = (getClusterSpec(topology)?.managers ?? []).filter(host => !wasGivenUp(facts, host))
+  const managers = listClusterManagers(topology).filter(host => !wasGivenUp(facts, host))
   const answers = managers.map(host => lookUpAnswer(usesQuery(topology, host), facts))
   const uses = answers.find(Boolean)
   if (uses) return uses
-  const hasNoSwarm = answers.includes(null) || areManagersEmpty(topology, facts)
-  return hasNoSwarm ? null : undefined
+  const hasNoSwarm = answers.includes(NO_SWARM) || areManagersEmpty(topology, facts)
+  return hasNoSwarm ? NO_SWARM : COULD_NOT_TELL
 }
 
 export function locateVolume(topology: Topology, facts: Facts, volume: Volume): VolumeLocation {
   const uses = readVolumeUses(topology, facts)
-  if (!uses) return { is: uses === null ? 'none' : 'unknown', runsOn: [] }
+  if (!uses) return { is: uses === NO_SWARM ? 'none' : 'unknown', runsOn: [] }
   const { home: record, runsOn = [] } = uses.volumes[volume.name] ?? {}
   if (!record) {
     const [host, ...others] = runsOn.length > 0 ? runsOn : listHostsWithData(topology, facts, volume)
@@ -161,7 +164,7 @@ export function warnOfFormerCopies(topology: Topology, facts: Facts): readonly F
   )
 }
 
-interface MissingVolume {
+export interface MissingVolume {
   readonly volume: Volume
   /** The host on which it lay, if the swarm has a record. */
   readonly host: HostName | undefined

@@ -1,4 +1,4 @@
-import type { Check, Json } from './step.ts'
+import type { Check, Json, Step } from './step.ts'
 import { factKey, type Facts } from './fact.ts'
 
 /** True if `actual` contains every member of `expected`, recursively. Arrays must have the same length and match item by item. */
@@ -34,4 +34,9 @@ export function isObject(value: unknown): boolean {
 /** True if the host's answer matches what the check expects. False if the answer is unknown. */
 export function checkHolds(check: Check, facts: Facts): boolean {
   return matchesSubset(check.is, facts.get(factKey(check)))
+}
+
+/** False for a step without a goal, which always runs. */
+export function isGoalMet({ goal }: Step, facts: Facts): boolean {
+  return goal.length > 0 && goal.every(check => checkHolds(check, facts))
 }

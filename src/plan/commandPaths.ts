@@ -133,11 +133,11 @@ function parseShellLine(line: string): readonly SimpleCommand[] | undefined {
   return commands.filter(({ words, outputFiles }) => words.length + outputFiles.length > 0)
 }
 
+const ABSOLUTE_PATH = /(?<![\w:/.$}~-])\/[^\s"'`\\;|&<>()=,:]*/g
+
 /** True if a shell command mentions the path or one of its parent folders. A glob is compared up to its first wildcard. */
 export function commandMayTouchPath(commandText: string, path: string, mustExist: boolean): boolean {
-  const absolutePaths = [...commandText.matchAll(/(?<![\w:/.$}~-])\/[^\s"'`\\;|&<>()=,:]*/g)].map(
-    ([candidate]) => candidate,
-  )
+  const absolutePaths: readonly string[] = commandText.match(ABSOLUTE_PATH) ?? []
   return absolutePaths.some(candidate => {
     const wildcard = /[*?[{$]/.exec(candidate)
     if (wildcard !== null) return path.startsWith(candidate.slice(0, wildcard.index))

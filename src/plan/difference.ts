@@ -27,9 +27,7 @@ export function comparePlans(before: Plan, after: Plan): PlanDifference {
   const newSteps = new Map(after.steps.map(step => [step.id, step]))
   const changed = after.steps.flatMap(step => {
     const oldStep = oldSteps.get(step.id)
-    return oldStep === undefined || canonicalJson(oldStep) === canonicalJson(step)
-      ? []
-      : [compareSteps(oldStep, step)]
+    return oldStep && canonicalJson(oldStep) !== canonicalJson(step) ? [compareSteps(oldStep, step)] : []
   })
   return {
     from: digest(before),

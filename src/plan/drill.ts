@@ -121,8 +121,7 @@ export interface AbortRule {
   readonly forSeconds: number
 }
 
-export const drillRequirements = ['quorums-full', 'canaries-good', 'on-call-acked', 'business-hours'] as const
-export type Requirement = (typeof drillRequirements)[number]
+export type Requirement = 'quorums-full' | 'canaries-good' | 'on-call-acked' | 'business-hours'
 
 /** A weakness that an earlier drill revealed. */
 export interface Shortcoming {

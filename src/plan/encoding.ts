@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto'
+import { sha256Hex } from './canonical.ts'
 import type { Digest } from './step.ts'
 
 export function detectUtf16Order([first, second]: Uint8Array): 'little' | 'big' | undefined {
@@ -31,9 +31,7 @@ export function decodeText(content: Uint8Array): string {
 
 /** Returns the file's text if its sha256 still matches, either as it is or after conversion to UTF-8. */
 export function decodeIfDigestMatches(content: Buffer, expectedSha256: Digest): string | undefined {
-  return [content, toUtf8(content)]
-    .find(bytes => createHash('sha256').update(bytes).digest('hex') === expectedSha256)
-    ?.toString()
+  return [content, toUtf8(content)].find(bytes => sha256Hex(bytes) === expectedSha256)?.toString()
 }
 
 /** Says why a result of `toUtf8` is no text, in words that follow the file's name. */

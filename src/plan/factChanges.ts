@@ -1,5 +1,6 @@
 import { canonicalJson } from './canonical.ts'
 import { isObject } from './check.ts'
+import { getOwn } from './collections.ts'
 import type { Facts } from './fact.ts'
 import type { HostName, Json } from './step.ts'
 
@@ -27,13 +28,8 @@ export function diffFacts(before: Facts, after: Facts): readonly FactChange[] {
     .sort((a, b) => (a.host === b.host ? 0 : a.host < b.host ? -1 : 1))
 }
 
-export function formatFactChange({
-  host,
-  question: query,
-  at: memberPath,
-  was: oldValue,
-  is: newValue,
-}: FactChange): string {
+export function formatFactChange(change: FactChange): string {
+  const { host, question: query, at: memberPath, was: oldValue, is: newValue } = change
   const [fact = '', ...args] = query.split(' ')
   const subject = [`${fact}@${host}`, ...args, ...(memberPath === '' ? [] : [memberPath])].join(' ')
   return `${subject} was ${oldValue}, is ${newValue}`
@@ -44,7 +40,6 @@ export function parseFactKey(key: string): { readonly host: HostName; readonly q
   return { host, question: args === '' ? fact : `${fact} ${args}` }
 }
 
-/** Returns the hosts that have answered at least one query. */
 export function listAnsweringHosts(facts: Facts): ReadonlySet<HostName> {
   return new Set([...facts.keys()].map(key => parseFactKey(key).host))
 }
@@ -57,11 +52,7 @@ function diffValues(
   if (isObject(before) && isObject(after)) {
     const keys = [...new Set([...Object.keys(before), ...Object.keys(after)])].sort()
     return keys.flatMap(key =>
-      diffValues(
-        memberPath === '' ? key : `${memberPath}.${key}`,
-        Object.hasOwn(before, key) ? before[key] : undefined,
-        Object.hasOwn(after, key) ? after[key] : undefined,
-      ),
+      diffValues(memberPath === '' ? key : `${memberPath}.${key}`, getOwn(before, key), getOwn(after, key)),
     )
   }
   const [oldText, newText] = [formatAnswer(before), formatAnswer(after)]

@@ -1,4 +1,4 @@
-import { getOrCompute } from './cached.ts'
+import { getOrCompute, cacheByPair } from './cached.ts'
 import { canonicalJson } from './canonical.ts'
 import { contradictsExpectedJson, checkHolds } from './check.ts'
 import { EffectLog } from './effectLog.ts'
@@ -6,6 +6,7 @@ import { computeEffects, isPlaybookAction } from './effects.ts'
 import { factKey, type Facts } from './fact.ts'
 import { createEffectForecaster, findCheckedFile } from './influence.ts'
 import { factsAfterChecksPass, updateFactsAsIfChecksPass } from './assumeChecks.ts'
+import { listAffectedHosts } from './order.ts'
 import { type Margin, computeQuorumMargins } from './quorum.ts'
 import type { Check, HostName, Json, Plan, Step, StepId } from './step.ts'
 
@@ -27,26 +28,23 @@ export interface StepForecast {
   readonly margins: { readonly [quorum: string]: Margin }
 }
 
-/** Caches forecasts, because one command needs the same one for its guards, its file diffs and its summary. */
-const forecastCache = new WeakMap<Plan, WeakMap<Facts, readonly StepForecast[]>>()
-
-/** Forecasts which steps will run, by applying each step's expected result to a copy of the hosts' state, in order. */
-export function forecastPlan(plan: Plan, facts: Facts): readonly StepForecast[] {
-  const forecasts = getOrCompute(forecastCache, plan, () => new WeakMap())
-  return getOrCompute(forecasts, facts, () => forecastSteps(plan, facts))
-}
+/**
+ * Forecasts which steps will run, by applying each step's expected result to a copy of the hosts' state, in order.
+ * Cached, because one command needs the same forecast for its guards, its file diffs and its summary.
+ */
+export const forecastPlan = cacheByPair(forecastSteps)
 
 function forecastSteps(plan: Plan, facts: Facts): readonly StepForecast[] {
   const expectedFacts = new Map(facts)
-  const expectedFactKeys = new Set<string>()
-  const guess = (checks: readonly Check[]): void => {
-    for (const key of checks.map(factKey)) if (!facts.has(key)) expectedFactKeys.add(key)
+  const partlyKnownKeys = new Set<string>()
+  const markAsPartlyKnown = (checks: readonly Check[]): void => {
+    for (const key of checks.map(factKey)) if (!facts.has(key)) partlyKnownKeys.add(key)
   }
   const activeSteps: Step[] = []
   const activeIds = new Set<StepId>()
   const effectTracker = new EffectTracker()
   const triggerTracker = new TriggerTracker()
-  const countMargins = (at: Facts) => computeQuorumMargins(plan.quorums, at, expectedFactKeys)
+  const countMargins = (at: Facts) => computeQuorumMargins(plan.quorums, at, partlyKnownKeys)
   let margins = countMargins(facts)
   const activeGroups = new Set<string>()
   return plan.steps.map((step): StepForecast => {
@@ -59,21 +57,20 @@ function forecastSteps(plan: Plan, facts: Facts): readonly StepForecast[] {
     if (knownAfter.length > 0) dropForecastsThatDependOnRuntimeValues(step, expectedFacts)
     const changedBy = effectTracker.applyEarlierEffects(step, expectedFacts)
     const because = triggerTracker.listTriggeringSteps(step, expectedFacts)
-    const { will: byGoal, failingChecks } = forecastIfStepHasWork(step, expectedFacts, expectedFactKeys)
-    const byCondition = forecastIfRunConditionMet(step, expectedFacts, expectedFactKeys, effectTracker)
+    const { will: byGoal, failingChecks } = forecastIfStepHasWork(step, expectedFacts, partlyKnownKeys)
+    const byCondition = forecastIfRunConditionMet(step, expectedFacts, partlyKnownKeys, effectTracker)
     const needed = byCondition === 'run' || byGoal === 'hold' ? byGoal : byCondition
     const after = needed === 'run' ? findStepsThatMayFixChecks(step, failingChecks, activeSteps) : []
     const isUnsure = after.length > 0 || (needed === 'run' && step.given !== undefined && !step.onlyFor)
     const will = isUnsure || (needed === 'hold' && changedBy.length > 0) ? 'depend' : needed
     effectTracker.add(step, will !== 'hold')
+    let lowest = margins
     if (will !== 'hold') {
       activeSteps.push(step)
       activeIds.add(step.id)
       for (const group of step.within ?? []) activeGroups.add(group)
-      guess([...step.during, ...step.goal])
-    }
-    const lowest = will === 'hold' ? margins : countMargins(factsAfterChecksPass(expectedFacts, step.during))
-    if (will !== 'hold') {
+      markAsPartlyKnown([...step.during, ...step.goal])
+      lowest = countMargins(factsAfterChecksPass(expectedFacts, step.during))
       updateFactsAsIfChecksPass(expectedFacts, [...step.goal, ...(step.afterwards ?? [])])
       triggerTracker.add(step, will, expectedFacts)
       margins = countMargins(expectedFacts)
@@ -95,12 +92,10 @@ function forecastSteps(plan: Plan, facts: Facts): readonly StepForecast[] {
  * Forgets the expected result of each check whose arguments are known only at run time, since the result depends on them.
  * Exception: if the thing that the step sets up is expected to be missing, that expectation is kept.
  */
-function dropForecastsThatDependOnRuntimeValues(
-  { goal, onlyFor = [] }: Step,
-  expectedFacts: Map<string, Json>,
-): void {
-  const isKnownAbsent = (check: Check): boolean => expectedFacts.get(factKey(check)) === null
-  for (const check of [...onlyFor, ...goal.filter(goalCheck => !isKnownAbsent(goalCheck))])
+function dropForecastsThatDependOnRuntimeValues(step: Step, expectedFacts: Map<string, Json>): void {
+  const { goal, onlyFor: skipConditions = [] } = step
+  const failsWhateverTheValue = (check: Check): boolean => expectedFacts.get(factKey(check)) === null
+  for (const check of [...skipConditions, ...goal.filter(goalCheck => !failsWhateverTheValue(goalCheck))])
     if (containsRuntimeValue(check.args)) expectedFacts.delete(factKey(check))
 }
 
@@ -194,39 +189,36 @@ function checkKey(check: Check): string {
   return `${factKey(check)} ${canonicalJson(check.is)}`
 }
 
-function listAffectedHosts({ host, run, goal }: Step): readonly HostName[] {
-  return [host, ...run.flatMap(op => ('on' in op ? [op.on ?? host] : [])), ...goal.map(check => check.host)]
-}
-
 function forecastIfRunConditionMet(
   step: Step,
   expectedFacts: Map<string, Json>,
-  expectedFactKeys: ReadonlySet<string>,
+  partlyKnownKeys: ReadonlySet<string>,
   effectTracker: EffectTracker,
 ): StepForecast['will'] {
-  if (step.onlyFor === undefined) return 'run'
-  // The step is skipped if all checks in `onlyFor` pass. To forecast that, reuse the code that forecasts a step's `goal` checks:
-  // give it a copy of the step with `onlyFor` as the goal.
-  const conditionStep: Step = { ...step, kind: 'step.command', goal: step.onlyFor }
-  const earlierStepMayChangeIt = effectTracker.applyEarlierEffects(conditionStep, expectedFacts).length > 0
-  const { will } = forecastIfStepHasWork(conditionStep, expectedFacts, expectedFactKeys)
-  return will === 'hold' && earlierStepMayChangeIt ? 'depend' : will
+  const { onlyFor: skipIfAllPass } = step
+  if (skipIfAllPass === undefined) return 'run'
+  // A step is skipped if its goal holds, too. So the same code can forecast both.
+  const asCustomStepWithThatGoal: Step = { ...step, kind: 'step.command', goal: skipIfAllPass }
+  const interferingSteps = effectTracker.applyEarlierEffects(asCustomStepWithThatGoal, expectedFacts)
+  const { will } = forecastIfStepHasWork(asCustomStepWithThatGoal, expectedFacts, partlyKnownKeys)
+  const isSkipUncertain = will === 'hold' && interferingSteps.length > 0
+  return isSkipUncertain ? 'depend' : will
 }
 
 /** Forecasts whether a step will run by comparing its desired state with the hosts' state. Also returns the checks known to fail. */
 function forecastIfStepHasWork(
   step: Step,
   expectedFacts: Facts,
-  expectedFactKeys: ReadonlySet<string>,
+  partlyKnownKeys: ReadonlySet<string>,
 ): { readonly will: StepForecast['will']; readonly failingChecks: readonly Check[] } {
-  const unmetChecks = step.goal.filter(check => !checkHolds(check, expectedFacts))
-  const failingChecks = unmetChecks.filter(check => {
+  const failingOrUnknown = step.goal.filter(check => !checkHolds(check, expectedFacts))
+  const failingChecks = failingOrUnknown.filter(check => {
     const key = factKey(check)
-    return expectedFactKeys.has(key)
-      ? contradictsExpectedJson(check.is, expectedFacts.get(key))
-      : expectedFacts.has(key)
+    const mayLackFields = partlyKnownKeys.has(key)
+    return mayLackFields ? contradictsExpectedJson(check.is, expectedFacts.get(key)) : expectedFacts.has(key)
   })
-  if (step.goal.length === 0) return { will: step.barrier ? 'hold' : 'run', failingChecks }
-  if (unmetChecks.length === 0) return { will: 'hold', failingChecks }
-  return { will: failingChecks.length > 0 ? 'run' : 'depend', failingChecks }
+  const hasNothingToDo = step.goal.length === 0 ? step.barrier : failingOrUnknown.length === 0
+  if (hasNothingToDo) return { will: 'hold', failingChecks }
+  const isKnownOnlyAtRunTime = failingOrUnknown.length > 0 && failingChecks.length === 0
+  return { will: isKnownOnlyAtRunTime ? 'depend' : 'run', failingChecks }
 }

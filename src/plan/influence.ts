@@ -34,13 +34,13 @@ export function createEffectForecaster(check: Check, laterStep: Step): (effects:
   }
 }
 
-/** Returns the file that a check is about. */
 export function findCheckedFile(check: Check, step: Step): string | undefined {
   const path = getCheckedPath(check)
   if (path === undefined) return undefined
   const mayReadAnyFile = Array.isArray(getMember(check.args, 'argv'))
-  const mayBeFolderOrMountPoint = step.touches?.paths?.includes(path)
-  return mayReadAnyFile || mayBeFolderOrMountPoint ? undefined : path
+  const foldersAndMountPoints = step.touches?.paths ?? []
+  const isAboutSingleFile = !mayReadAnyFile && !foldersAndMountPoints.includes(path)
+  return isAboutSingleFile ? path : undefined
 }
 
 /** True if the step may change the outcome of a read-only command. A command with unknown inputs depends on everything. */
@@ -89,12 +89,10 @@ function mayChangeSetting(
 ): boolean {
   if (getMember(check.args, 'port') !== undefined || getMember(check.args, 'url') !== undefined)
     return touches?.programs !== undefined
-  const subject = checkSubject(check)
-  if (
-    subject !== undefined &&
-    step.goal.some(goalCheck => goalCheck.fact === check.fact && checkSubject(goalCheck) === subject)
-  )
-    return true
+  const subject = getSubject(check)
+  const isOfSameSubject = (other: Check): boolean =>
+    other.fact === check.fact && getSubject(other) === subject
+  if (subject !== undefined && step.goal.some(isOfSameSubject)) return true
   if (subject !== undefined && containsWordStartingWith(unanalyzedCommandText, subject)) return true
   // Also report a change if the earlier step writes the file that stores the checked setting, such as the passwd file.
   return (laterStep.touches?.paths ?? []).some(
@@ -113,7 +111,7 @@ function mayStepChangeCheckedPackageOrAccount({ touches }: Effects, check: Check
   if (mayAddWhatMustBeAbsent) return true
   const changedNames = touches?.names
   if (changedNames === undefined) return false
-  const checkedNames = [checkSubject(check), getMember(check.is, 'owner'), getMember(check.is, 'group')]
+  const checkedNames = [getSubject(check), getMember(check.is, 'owner'), getMember(check.is, 'group')]
   return checkedNames.some(
     checkedName =>
       typeof checkedName === 'string' &&
@@ -153,7 +151,7 @@ function wantsPresence({ is }: Check): boolean {
   return is !== null && is !== false
 }
 
-function checkSubject(check: Check): string | undefined {
+function getSubject(check: Check): string | undefined {
   const name = getMember(check.args, 'name')
   return getCheckedPath(check) ?? (typeof name === 'string' ? name.replace(/\.service$/, '') : undefined)
 }

@@ -1,5 +1,5 @@
 import { factsAfterChecksPass, updateFactsAsIfChecksPass } from './assumeChecks.ts'
-import { checkHolds } from './check.ts'
+import { isGoalMet } from './check.ts'
 import { factKey, type Facts } from './fact.ts'
 import { forecastPlan } from './forecast.ts'
 import { countQuorum } from './quorum.ts'
@@ -33,18 +33,12 @@ export function findBrokenQuorums(
   const factsBefore = factsAfterChecksPass(expected, otherOutages)
   const factsDuring = factsAfterChecksPass(factsBefore, step.during)
   return quorums.flatMap((quorum): readonly BrokenQuorum[] => {
-    const marginBefore = countQuorum(quorum, factsBefore, expectedKeys)
-    const marginDuring = countQuorum(quorum, factsDuring, expectedKeys)
-    if (marginBefore.members === 0 || marginDuring.spare >= 0 || marginDuring.spare >= marginBefore.spare)
-      return []
-    if (
-      marginBefore.members <= 2 &&
-      marginBefore.spare === 0 &&
-      marginBefore.up === marginBefore.members &&
-      marginDuring.up === marginBefore.up - 1
-    )
-      return []
-    return [{ quorum, up: marginDuring.up, members: marginDuring.members }]
+    const before = countQuorum(quorum, factsBefore, expectedKeys)
+    const during = countQuorum(quorum, factsDuring, expectedKeys)
+    if (before.members === 0 || during.spare >= 0 || during.spare >= before.spare) return []
+    const isHealthyButTooSmall = before.members <= 2 && before.spare === 0 && before.up === before.members
+    const losesOneMember = during.up === before.up - 1
+    return isHealthyButTooSmall && losesOneMember ? [] : [{ quorum, up: during.up, members: during.members }]
   })
 }
 
@@ -58,9 +52,9 @@ export function findQuorumBreakingSteps(
   return plan.steps.flatMap(step => {
     const { id, goal, leaves = [], afterwards = [] } = step
     if (forecastByStep.get(id) === 'hold' || step.cleanup?.part === 'rescue') return []
-    const isGoalMet = goal.length > 0 && goal.every(check => checkHolds(check, expectedFacts))
-    const brokenQuorums = isGoalMet ? [] : findBrokenQuorums(step, [], plan.quorums, expectedFacts)
-    updateFactsAsIfChecksPass(expectedFacts, [...goal, ...(isGoalMet ? [] : leaves), ...afterwards])
+    const isSkipped = isGoalMet(step, expectedFacts)
+    const brokenQuorums = isSkipped ? [] : findBrokenQuorums(step, [], plan.quorums, expectedFacts)
+    updateFactsAsIfChecksPass(expectedFacts, [...goal, ...(isSkipped ? [] : leaves), ...afterwards])
     return brokenQuorums.length === 0 ? [] : [{ step: step.id, groups: brokenQuorums }]
   })
 }

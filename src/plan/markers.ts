@@ -71,10 +71,8 @@ export function buildOpToClearPendingHandler(host: HostName, marker: MarkerName)
 
 /** Wraps a command so that, on success, it deletes the marker files that record the step as pending. */
 export function clearPendingMarkOnSuccess(command: Command, marker: MarkerName): Command {
-  return {
-    ...command,
-    argv: ['sh', '-c', RUN_AND_CLEAR_SCRIPT, RUN_AND_CLEAR_SCRIPT_NAME, marker, ...command.argv],
-  }
+  const argv = ['sh', '-c', RUN_AND_CLEAR_SCRIPT, RUN_AND_CLEAR_SCRIPT_NAME, marker, ...command.argv]
+  return { ...command, argv }
 }
 
 /** Removes the wrapper script that tracks pending `onChange` steps. Returns undefined if the command does nothing but that tracking. */
@@ -85,8 +83,10 @@ export function stripHandlerBookkeeping(command: Command): Command | undefined {
 }
 
 export function inferHandlerVerb({ run }: Pick<Step, 'run'>): string {
-  const scriptWords = run.flatMap(op => ('exec' in op ? op.exec.argv.slice(3, 6) : []))
-  if (scriptWords.includes('restart')) return 'restart'
-  if (scriptWords.includes('reload-or-restart')) return 'reload'
-  return scriptWords.some(arg => typeof arg === 'string' && arg.endsWith('+boot')) ? 'reboot' : 'run'
+  const commandLines = run.filter(op => 'exec' in op).map(op => op.exec.argv)
+  const firstScriptArgs = commandLines.flatMap(([_sh, _dashC, _script, ...args]) => args.slice(0, 3))
+  if (firstScriptArgs.includes('restart')) return 'restart'
+  if (firstScriptArgs.includes('reload-or-restart')) return 'reload'
+  const namesRebootMarker = firstScriptArgs.some(arg => typeof arg === 'string' && arg.endsWith('+boot'))
+  return namesRebootMarker ? 'reboot' : 'run'
 }

@@ -12,8 +12,8 @@ export function keepsProducts({
   tags = ['all'],
   skippedTags = [],
 }: { readonly [Key in 'steps' | 'tags' | 'skippedTags']?: readonly string[] } = {}): boolean {
-  const meansUntagged = (tag: string): boolean => tag === 'all' || tag === 'untagged'
-  return steps === undefined && tags.some(meansUntagged) && !skippedTags.some(meansUntagged)
+  const coversUntaggedSteps = (tag: string): boolean => tag === 'all' || tag === 'untagged'
+  return steps === undefined && tags.some(coversUntaggedSteps) && !skippedTags.some(coversUntaggedSteps)
 }
 
 /** Returns the hosts that are excluded from the plan for a reason other than `--only`, such as `--without`. */

@@ -38,6 +38,10 @@ export function listStepHosts(step: Step): readonly HostName[] {
   return [step.host, ...step.run.flatMap(op => getOpHost(op) ?? [])]
 }
 
+export function listAffectedHosts(step: Step): readonly HostName[] {
+  return [...listStepHosts(step), ...step.goal.map(check => check.host)]
+}
+
 /** Returns the host that an op names in place of its step's host. */
 function getOpHost(op: Op): HostName | undefined {
   return 'await' in op || 'ask' in op ? undefined : op.on

@@ -1,4 +1,4 @@
-import { groupByKey } from './collections.ts'
+import { groupByKey, getOwn } from './collections.ts'
 import type { Step } from './step.ts'
 
 /** How long steps of one kind took in earlier runs, as multiples of the built-in estimate (`takes.p50Seconds`). */
@@ -42,7 +42,7 @@ export function estimateStepDuration(
   { kind, takes: defaultEstimate }: { readonly kind: string } & Pick<Step, 'takes'>,
   historyByKind: Paces = {},
 ): Step['takes'] {
-  const measuredRatio = Object.hasOwn(historyByKind, kind) ? historyByKind[kind] : undefined
+  const measuredRatio = getOwn(historyByKind, kind)
   if (measuredRatio === undefined) return defaultEstimate
   const scaleEstimate = (factor: number): number => Math.round(defaultEstimate.p50Seconds * factor * 10) / 10
   return {

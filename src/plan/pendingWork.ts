@@ -33,7 +33,8 @@ export function comparePendingWork(
   // The usual case needs no comparison step by step, which is slow for large plans.
   if (digest(approved.steps) === digest(current.steps))
     return approved.steps.flatMap(step => (isUndone(step.id) ? { how: 'undone', step } : []))
-  const [before, now] = [listPending(approved, forecast), listPending(current, forecastPlan(current, facts))]
+  const before = mapPendingStepsToPredecessors(approved, forecast)
+  const now = mapPendingStepsToPredecessors(current, forecastPlan(current, facts))
   const compare = (id: StepId): WorkChange['how'] | undefined => {
     const [old, fresh] = [before.get(id), now.get(id)]
     if (isUndone(id)) return 'undone'
@@ -43,7 +44,7 @@ export function comparePendingWork(
     const serialize = ({ notes: _notes, ...step }: Step, plan: Plan): string => serializeWork(step, plan)
     if (hasNewNote || serialize(old.step, approved) !== serialize(fresh.step, current)) return 'changed'
     const isOrderKept =
-      [...fresh.after].every(earlier => old.after.has(earlier) || !before.has(earlier)) &&
+      [...fresh.predecessors].every(earlier => old.predecessors.has(earlier) || !before.has(earlier)) &&
       (old.step.beside ?? []).every(other => !now.has(other) || fresh.step.beside?.includes(other))
     return isOrderKept ? undefined : 'reordered'
   }
@@ -54,15 +55,15 @@ export function comparePendingWork(
 }
 
 /** Returns the steps that may have work to do, each with the others of them that it waits for, directly or not. */
-function listPending({ steps }: Plan, forecast: readonly StepForecast[]) {
-  const pendingIds = new Set(forecast.flatMap(({ step, will }) => (will === 'hold' ? [] : step)))
-  const pending = new Map<StepId, { readonly step: Step; readonly after: ReadonlySet<StepId> }>()
-  const upTo = new Map<StepId, readonly StepId[]>()
+function mapPendingStepsToPredecessors({ steps }: Plan, forecast: readonly StepForecast[]) {
+  const idsThatMayRun = new Set(forecast.filter(({ will }) => will !== 'hold').map(({ step }) => step))
+  const pending = new Map<StepId, { readonly step: Step; readonly predecessors: ReadonlySet<StepId> }>()
+  const inheritedByDependents = new Map<StepId, readonly StepId[]>()
   for (const step of steps) {
-    const after = new Set(step.needs.flatMap(id => upTo.get(id) ?? []))
-    const isPending = pendingIds.has(step.id) && !step.barrier
-    upTo.set(step.id, isPending ? [...after, step.id] : [...after])
-    if (isPending) pending.set(step.id, { step, after })
+    const predecessors = new Set(step.needs.flatMap(id => inheritedByDependents.get(id) ?? []))
+    const isPending = idsThatMayRun.has(step.id) && !step.barrier
+    inheritedByDependents.set(step.id, isPending ? [...predecessors, step.id] : [...predecessors])
+    if (isPending) pending.set(step.id, { step, predecessors })
   }
   return pending
 }

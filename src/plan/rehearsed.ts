@@ -31,12 +31,11 @@ export function isRehearsalClean({ stuck, diverged, wrong }: RehearsalResult): b
 }
 
 export function summarizeRehearsal(result: RehearsalResult): string {
-  const failuresText =
-    result.seed === undefined
-      ? `${result.injected} failures`
-      : `${result.injected} of ${result.faults} failures`
+  const { injected, faults, seed } = result
+  const isSample = seed !== undefined
+  const failures = isSample ? `${injected} of ${faults}` : injected
   return [
-    `rehearsed in the simulator from ${result.from}: ${failuresText} injected${result.seed === undefined ? '' : ` (seed ${result.seed})`}`,
+    `rehearsed in the simulator from ${result.from}: ${failures} failures injected${isSample ? ` (seed ${seed})` : ''}`,
     ...(result.pairs === undefined ? [] : [`${result.pairs} double failures`]),
     `${result.stuck.length} stuck`,
     ...(result.diverged.length === 0 ? [] : [`${result.diverged.length} ended in a different state`]),

@@ -20,19 +20,18 @@ export function stopsRollback(step: Step): boolean {
   return step.undo === undefined && !isKeptByRollback(step)
 }
 
-/** Lists the data that a step's commands delete. */
 export function listDeletions({ run }: Pick<Step, 'run'>): readonly string[] {
   const deletions = new Set<string>()
   for (const op of run) if ('exec' in op && op.exec.deletes !== undefined) deletions.add(op.exec.deletes)
   return [...deletions]
 }
 
-/** Rates a step irreversible if it deletes data. Every plan's steps pass through here. */
+/** Every plan's steps pass through here. */
 export function rateDeletions(step: Step): Step {
   if (step.risk === 'irreversible' || listDeletions(step).length === 0) return step
   // A step has one risk, so `interrupts` keeps the former one.
-  const interrupts = step.risk === 'interrupts' && { interrupts: step.interrupts ?? [] }
-  return { ...step, ...interrupts, risk: 'irreversible', inferredRisk: true }
+  const reminderOfInterruption = step.risk === 'interrupts' && { interrupts: step.interrupts ?? [] }
+  return { ...step, ...reminderOfInterruption, risk: 'irreversible', inferredRisk: true }
 }
 
 /** True if nothing takes back all that the step does. An undo brings no deleted data back. */

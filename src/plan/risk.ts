@@ -4,11 +4,11 @@ import type { Risk, Step } from './step.ts'
 
 /** True if a step interrupts a service. The step may say so, or the page of its kind, which also covers plans that were saved earlier. */
 export function isInterrupting(step: Step, describer: StepDescriber | undefined): boolean {
-  const isRatedForDeletingData = step.inferredRisk === true
-  const interruptsBesidesDeleting = isRatedForDeletingData && step.interrupts !== undefined
-  return (
-    step.risk === 'interrupts' || interruptsBesidesDeleting || describer?.interruption(step) !== undefined
-  )
+  const { risk, inferredRisk: wasRiskRaisedForDeletion, interrupts: interruptedServices } = step
+  const interruptsBesidesDeleting = wasRiskRaisedForDeletion && interruptedServices !== undefined
+  if (risk === 'interrupts' || interruptsBesidesDeleting) return true
+  const interruptionByStepKind = describer?.interruption(step)
+  return interruptionByStepKind !== undefined
 }
 
 /** Returns a step's highest risk. */

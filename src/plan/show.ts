@@ -58,27 +58,19 @@ export function showOp(op: Op): string {
   return escapeToOneLine(describeBackupTransfer(op))
 }
 
-function describeImageCopy({
-  copy: source,
-  into: target,
-  also: untaggedImages,
-  except: excluded,
-  last: isFinalCopy,
-  ...options
-}: ImageCopy): string {
+function describeImageCopy(op: ImageCopy): string {
+  const { copy: source, into: target, also: untaggedImages, except: excluded, last: isFinalCopy } = op
   const untagged = untaggedImages.length === 0 ? '' : `, and ${untaggedImages.length} without a tag`
   const exclusions = excluded.length === 0 ? '' : `, but ${excluded.join(', ')}`
   const precondition = isFinalCopy ? `when ${source.url} refuses pushes, ` : ''
   const details = [
-    ...(options.only ? [`only ${options.only.join(', ')}`] : []),
-    ...(options.map ? [`rename${options.reverse ? ' back' : ''} by ${options.map.join(', ')}`] : []),
-    ...(options.keepNewer ? [`keep tags that were pushed to ${target.url}`] : []),
-    ...(options.preferOld ? [`in a conflict take the old registry's ${options.preferOld.join(', ')}`] : []),
-    ...(options.preferNew ? [`in a conflict take the new registry's ${options.preferNew.join(', ')}`] : []),
-    ...(options.allowPublic ? [`let ${options.allowPublic.join(', ')} become public`] : []),
-    ...(options.quietSeconds === undefined
-      ? []
-      : [`repeat until nothing was pushed for ${options.quietSeconds} s`]),
+    ...(op.only ? [`only ${op.only.join(', ')}`] : []),
+    ...(op.map ? [`rename${op.reverse ? ' back' : ''} by ${op.map.join(', ')}`] : []),
+    ...(op.keepNewer ? [`keep tags that were pushed to ${target.url}`] : []),
+    ...(op.preferOld ? [`in a conflict take the old registry's ${op.preferOld.join(', ')}`] : []),
+    ...(op.preferNew ? [`in a conflict take the new registry's ${op.preferNew.join(', ')}`] : []),
+    ...(op.allowPublic ? [`let ${op.allowPublic.join(', ')} become public`] : []),
+    ...(op.quietSeconds === undefined ? [] : [`repeat until nothing was pushed for ${op.quietSeconds} s`]),
     'compare every digest',
   ]
   return `${precondition}copy every image that ${target.url} misses from ${source.url}${untagged}${exclusions}; ${details.join('; ')}`

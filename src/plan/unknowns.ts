@@ -29,16 +29,13 @@ const PREEXISTING_FACT_PREFIXES = new Set(['os.', 'step.'])
  * - the last earlier step that checks the same software, such as UCP, on the same host
  */
 export function findRuntimeValues(plan: Plan, forecasts: readonly StepForecast[]): readonly RuntimeValue[] {
-  const skippedSteps = new Set(
-    forecasts.filter(forecast => forecast.will === 'hold').map(forecast => forecast.step),
-  )
+  const skippedSteps = new Set(forecasts.filter(({ will }) => will === 'hold').map(({ step }) => step))
   const valuesByKey = new Map<string, RuntimeValue & { readonly usedBy: StepId[] }>()
   const alreadyAvailable = new Set<string>()
   const producers = new ProducerIndex()
   for (const step of plan.steps) {
     if (skippedSteps.has(step.id)) continue
-    for (const { ref, pick } of listHostValuesUsedBy(step)) {
-      const key = `${ref.fact}@${ref.host} ${pick}`
+    for (const [key, { ref, pick }] of collectHostValuesUsedBy(step)) {
       if (alreadyAvailable.has(key)) continue
       const existing = valuesByKey.get(key)
       const lastProducer = step.knownAfter?.findLast(id => !skippedSteps.has(id))
@@ -51,14 +48,8 @@ export function findRuntimeValues(plan: Plan, forecasts: readonly StepForecast[]
       }
       const usedBy = existing?.usedBy ?? []
       usedBy.push(step.id)
-      valuesByKey.set(key, {
-        fact: ref.fact,
-        host: ref.host,
-        pick,
-        step: source.step,
-        when: source.when,
-        usedBy,
-      })
+      const { fact, host } = ref
+      valuesByKey.set(key, { fact, host, pick, step: source.step, when: source.when, usedBy })
     }
     producers.add(step)
   }
@@ -91,13 +82,15 @@ function factPrefix(fact: string): string {
   return fact.slice(0, fact.indexOf('.') + 1)
 }
 
-function listHostValuesUsedBy(step: Step): readonly { readonly ref: FactRef; readonly pick: string }[] {
-  const valuesByKey = new Map<string, { readonly ref: FactRef; readonly pick: string }>()
+type HostValue = { readonly ref: FactRef; readonly pick: string }
+
+function collectHostValuesUsedBy(step: Step): ReadonlyMap<string, HostValue> {
+  const valuesByKey = new Map<string, HostValue>()
   visitNestedObjects(step.run, value => {
     const isFactReference = 'pick' in value && 'fact' in value && typeof value.fact === 'object'
     if (!isFactReference) return
     const { fact: ref, pick } = value as { readonly fact: FactRef; readonly pick: string }
     valuesByKey.set(`${ref.fact}@${ref.host} ${pick}`, { ref, pick })
   })
-  return [...valuesByKey.values()]
+  return valuesByKey
 }

@@ -1,9 +1,9 @@
-import { checkHolds, isObject } from './check.ts'
+import { isObject, isGoalMet } from './check.ts'
 import { groupByKey, visitNestedObjects } from './collections.ts'
 import { factKey, type Facts } from './fact.ts'
 import { comesFromPlaybook } from './only.ts'
 import { countNeededMembers } from './quorum.ts'
-import type { Check, HostName, Plan, Quorum, Step, StepId } from './step.ts'
+import type { Check, HostName, Plan, Quorum, Step, StepId, Voter } from './step.ts'
 
 /** A cluster that has no majority without the excluded hosts, together with a planned step that would affect its members. */
 export interface EndangeredQuorum {
@@ -54,8 +54,7 @@ export function planWithoutHosts(plan: Plan, excluded: readonly HostName[], fact
     comesFromPlaybook(step) &&
     step.during.length > 0 &&
     listAwaitedChecks(step).some(({ host }) => host !== step.host && excluded.includes(host))
-  const isMet = (step: Step): boolean =>
-    step.goal.length > 0 && step.goal.every(check => checkHolds(check, facts)) && !awaitsExcludedPeer(step)
+  const isMet = (step: Step): boolean => isGoalMet(step, facts) && !awaitsExcludedPeer(step)
   const reasons = new Map(plan.steps.map(step => [step.id, isMet(step) ? undefined : findSkipReason(step)]))
   const runnableSteps = plan.steps.filter(step => reasons.get(step.id) === undefined)
   const runnableByPrefix = groupByKey(runnableSteps, stepIdPrefix)
@@ -70,18 +69,13 @@ export function planWithoutHosts(plan: Plan, excluded: readonly HostName[], fact
     const transitive = direct.flatMap(need => ignored.get(need) ?? [need])
     const dependencies = [...new Set(comesFromPlaybook(step) ? transitive : direct)]
     const blocker = dependencies.find(need => skipped.has(need))
-    if (step.barrier) {
-      steps.push({ ...step, needs: dependencies.filter(need => !skipped.has(need)) })
-      if (blocker !== undefined) bypassed.set(step.id, [step.id, blocker])
-      continue
-    }
-    if (isMet(step) && needsNoRecheck(step)) {
+    if (!step.barrier && isMet(step) && needsNoRecheck(step)) {
       bypassed.set(step.id, dependencies)
       continue
     }
     const reason =
       reasons.get(step.id) ?? (blocker === undefined || isMet(step) ? undefined : `needs ${blocker}`)
-    if (reason === undefined) {
+    if (step.barrier || reason === undefined) {
       steps.push({ ...step, needs: dependencies.filter(need => !skipped.has(need)) })
       // This step stays in the plan although a step that it depends on was skipped.
       // Make the steps that follow it depend on the skipped step directly, so that they do not run without it.
@@ -177,16 +171,15 @@ function stepIdPrefix({ id }: Step): string {
  */
 function listNodeIdsOfExcludedMembers(quorum: Quorum, excluded: readonly HostName[]): readonly string[] {
   const voters = [...quorum.voters, ...(quorum.outsiders ?? [])]
-  if (voters.length < 2) return []
-  const listExpectedKeys = (check: Check): readonly string[] =>
-    isObject(check.is) ? Object.keys(check.is) : []
-  return voters
-    .filter(voter => excluded.includes(voter.member.host))
-    .flatMap(voter =>
-      listExpectedKeys(voter.member).filter(key =>
-        voters.every(other => other === voter || !listExpectedKeys(other.member).includes(key)),
-      ),
-    )
+  const canTellIdsFromFieldNames = voters.length >= 2
+  if (!canTellIdsFromFieldNames) return []
+  const listIdsAndFieldNames = ({ member: { is: expectedAnswer } }: Voter): readonly string[] =>
+    isObject(expectedAnswer) ? Object.keys(expectedAnswer) : []
+  const excludedVoters = voters.filter(voter => excluded.includes(voter.member.host))
+  return excludedVoters.flatMap(voter => {
+    const keysOfOthers = voters.filter(other => other !== voter).flatMap(listIdsAndFieldNames)
+    return listIdsAndFieldNames(voter).filter(key => !keysOfOthers.includes(key))
+  })
 }
 
 function findEndangeredQuorum(
@@ -199,15 +192,12 @@ function findEndangeredQuorum(
     ({ member, up: check }) => !excluded.includes(member.host) && !excluded.includes(check.host),
   ).length
   if (remainingCount === voterCount || remainingCount >= countNeededMembers(quorum, voterCount)) return []
-  const quorumFactKeys = new Set(
-    quorum.voters.flatMap(({ member, up: check }) => [factKey(member), factKey(check)]),
-  )
+  const quorumFactKeys = new Set(quorum.voters.flatMap(({ member, up }) => [factKey(member), factKey(up)]))
   const disturbingStep = steps.find(candidate =>
     [...candidate.goal, ...candidate.during].some(check => quorumFactKeys.has(factKey(check))),
   )
-  return disturbingStep === undefined
-    ? []
-    : [{ quorum: quorum.name, up: remainingCount, voters: voterCount, step: disturbingStep.id }]
+  if (disturbingStep === undefined) return []
+  return [{ quorum: quorum.name, up: remainingCount, voters: voterCount, step: disturbingStep.id }]
 }
 
 function listAwaitedChecks(step: Step): readonly Check[] {

@@ -559,8 +559,8 @@
 - name: marked and damaged sets count toward the number of sets to keep
   area: deletions
   blind: true
-  right: const sound = backupSets.filter(isSoundBackup)
-  wrong: const sound = backupSets.filter(({ missing }) => missing.length === 0)
+  right: const sound = newestFirst.filter(isSoundBackup)
+  wrong: const sound = newestFirst.filter(({ missing }) => missing.length === 0)
   test: pruning.test.ts
   title: does not count towards
 
@@ -667,8 +667,8 @@
 - name: a record that only one host has steers a repair while the other hosts answer without one
   area: guards
   blind: true
-  right: isAgreed(record, pickVersions, survivorCount)
-  wrong: isAgreed(record, pickVersions, records.length)
+  right: isAgreed(record, pickPlaybookVersions, survivorCount)
+  wrong: isAgreed(record, pickPlaybookVersions, records.length)
   test: cli/record.test.ts
   title: does not follow the only copy
 
